@@ -64,7 +64,7 @@ def open_connections(
             failed += 1
         elif (
             steps.choose_destination(tables, row, now_ps) < 0
-            or steps.track_connection(tables, row, namespaces, 1, now_ps) < 0
+            or steps.create_conntrack_entries_for_syn(tables, row, namespaces, 1, now_ps) < 0
         ):
             failed += 1
             steps.end_connection(tables, row, now_ps, 0)
@@ -80,7 +80,7 @@ def measure_connection_rate(
     """Return connections per second, the number of failures and the table size in bytes."""
     table = FlowTable(client_count)
     node = table.add_node()
-    namespaces = table.intern_namespace_set(
+    namespaces = table.get_or_store_namespace_id_list(
         [
             table.add_namespace(node, CONNTRACK_MAX, has_ipvs=has_ipvs)
             for has_ipvs in (False, True, False)

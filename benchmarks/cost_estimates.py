@@ -29,7 +29,7 @@ from benchmarks.measure_process import REPOSITORY_ROOT, measure_process
 from netsim.analysis.loading import load, loads
 from netsim.network.build import build_model
 from netsim.network.limits import check_limits
-from netsim.simulation.runner.cost_model import estimate_cost
+from netsim.simulation.runner.cost_model import estimate_run_time_and_memory
 from netsim.simulation.runner.precompile import precompile_engine
 from netsim.simulation.runner.workload_size import estimate_workload_size
 
@@ -75,7 +75,7 @@ def main() -> int:
         scenario = load(source) if isinstance(source, Path) else loads(source)
         workload_size = estimate_workload_size(build_model(scenario))
         usage = measure_process(source, runs)
-        cost = estimate_cost(workload_size, usage.engine)
+        cost = estimate_run_time_and_memory(workload_size, usage.engine)
         pairs = (
             (usage.cpu_s, cost.total_time_s(runs)),
             (usage.peak_mib, cost.total_memory_bytes(runs) / BYTES_PER_MIB),

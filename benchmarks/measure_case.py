@@ -50,7 +50,7 @@ def time_requests(scenario: Scenario) -> dict[str, float]:
     start_s = time.perf_counter()
     record = get_simulator("fast")(scenario, build_model(scenario), 1, 0)
     wall_s = time.perf_counter() - start_s
-    completed = sum(workload.completed_in_period for workload in record.workloads.values())
+    completed = sum(workload.completed_in_measured_period for workload in record.workloads.values())
     return {"work": completed, "events": record.events, "wall_s": wall_s}
 
 

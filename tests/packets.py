@@ -69,7 +69,7 @@ class PacketHarness:
             path_index,
             payload_bytes=size_bytes,
         )
-        self.memory.run.skbs[skb_id].last_packet_at_ps = at_ps
+        self.memory.run.skbs[skb_id].last_packet_arrival_ps = at_ps
         SKB_HANDLERS.forward_skb(run, skb_id, at_ps)
 
     def run(self, until_ps: int) -> None:

@@ -6,7 +6,11 @@ from collections.abc import Iterable
 
 from netsim.core.data_files import load_data_table
 from netsim.network.drivers.base import Driver, Stages
-from netsim.network.drivers.registry import BUILT_IN_DRIVERS, PREDEFINED_NETWORKS, driver_of
+from netsim.network.drivers.registry import (
+    BUILT_IN_DRIVERS,
+    PREDEFINED_NETWORKS,
+    get_network_driver,
+)
 from netsim.network.linux.host_profile import (
     BUILT_IN_PROFILES,
     STAGE_DESCRIPTIONS,
@@ -333,10 +337,10 @@ def _render_networks() -> str:
     for title, example in EXAMPLE_NETWORKS.items():
         if isinstance(example, str):
             network = PREDEFINED_NETWORKS[example]
-            driver = driver_of(example, network)
+            driver = get_network_driver(example, network)
         else:
             network = NetworkSpec.model_validate(example)
-            driver = driver_of("", network)
+            driver = get_network_driver("", network)
         internal_rows.append((title, *_describe_network(driver, network)))
         if driver.provides_gateway(network):
             request = driver.egress_stages(network, is_new=False)

@@ -4,7 +4,12 @@ from __future__ import annotations
 
 import pytest
 
-from netsim.core.formatting import format_change, format_count, format_list, format_quantity
+from netsim.core.formatting import (
+    format_count,
+    format_quantity,
+    format_signed_percent,
+    join_with_conjunction,
+)
 
 
 @pytest.mark.parametrize(
@@ -28,7 +33,7 @@ def test_quantity_uses_unit_that_fits(value, unit, expected) -> None:
 
 
 def test_change_has_a_sign_unless_zero() -> None:
-    assert [format_change(value) for value in (0.052, -0.83, 0)] == ["+5.2%", "-83%", "0%"]
+    assert [format_signed_percent(value) for value in (0.052, -0.83, 0)] == ["+5.2%", "-83%", "0%"]
 
 
 def test_count_agrees_with_rounded_number() -> None:
@@ -40,4 +45,4 @@ def test_count_agrees_with_rounded_number() -> None:
 
 
 def test_list_counts_items_beyond_limit() -> None:
-    assert format_list("abcde", limit=2) == "a, b and 3 more"
+    assert join_with_conjunction("abcde", limit=2) == "a, b and 3 more"

@@ -17,7 +17,7 @@ from netsim.core import units
         (units.parse_size, "64kB", 64_000),
         (units.parse_size, "64KiB", 65_536),
         (units.parse_memory, "1MB", 2**20),
-        (units.parse_per_second, "30/m", 0.5),
+        (units.parse_events_per_second, "30/m", 0.5),
         (units.parse_fraction, "25%", 0.25),
     ],
 )
@@ -34,7 +34,7 @@ def test_quantity_is_converted_to_base_unit(
         (units.parse_duration, "2 minutes", "2m"),
         (units.parse_bit_rate, "10Gbps", "10Gbit"),
         (units.parse_size, "64k", "64KiB"),
-        (units.parse_per_second, "100 req/s", "100/s"),
+        (units.parse_events_per_second, "100 req/s", "100/s"),
     ],
 )
 def test_wrong_unit_suggests_valid_spelling(

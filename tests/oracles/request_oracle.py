@@ -23,9 +23,13 @@ from typing import Any
 from netsim.network.linux.tcp import load_tcp_constants
 from netsim.network.model.entities import OUTSIDE_ENDPOINT, Model, SwarmNode, Task
 from netsim.network.path.dns import compute_dns_lookup_cost, plan_dns_lookup
-from netsim.network.path.reachability import Reachability, resolve_target
-from netsim.network.path.routes import link_specs, reply_path, request_path
-from netsim.network.path.stage import PacketPath, StageContext
+from netsim.network.path.reachability import Reachability, determine_how_target_is_reached
+from netsim.network.path.routes import (
+    build_link_specs_by_resource_name,
+    build_reply_packet_path,
+    build_request_packet_path,
+)
+from netsim.network.path.stage import PacketPath, StageExecutionContext
 from netsim.scenario.schema.load import WorkloadSpec
 from netsim.scenario.schema.root import Scenario
 from netsim.scenario.schema.work import CallSpec, Distribution
@@ -135,7 +139,9 @@ class OracleSimulation:
     ) -> None:
         self.scenario, self.model, self.rng = scenario, model, random.Random(seed)
         self.clock = EventLoop(-(scenario.warmup or 0))
-        self.links = {name: FifoLink(spec) for name, spec in link_specs(model).items()}
+        self.links = {
+            name: FifoLink(spec) for name, spec in build_link_specs_by_resource_name(model).items()
+        }
         self.cores = {
             n.name: [EevdfCore(self.clock, n.profile.quantum_ps) for _ in range(n.cores)]
             for n in model.nodes.values()
@@ -289,8 +295,8 @@ class OracleSimulation:
         lookup = plan_dns_lookup(self.model, target, client.name, client.spec.to)
         if lookup is not None:
             cost = compute_dns_lookup_cost(self.model, lookup)
-            yield from self.use_cpu(node, client.thread, cost.query_ps)
-            yield from self.use_cpu(node, EevdfThread(), cost.answer_ps)
+            yield from self.use_cpu(node, client.thread, cost.client_query_cpu_ps)
+            yield from self.use_cpu(node, EevdfThread(), cost.dockerd_answer_cpu_ps)
             yield cost.wake_ps
         if target.entry_nodes:
             connection.ingress_node = target.entry_nodes[
@@ -431,7 +437,7 @@ class OracleSimulation:
         return None if client.name == OUTSIDE_ENDPOINT else self.model.tasks[client.name].node
 
     def resolve(self, client: RequestSender) -> Reachability:
-        return resolve_target(self.model, client.name, client.spec.to)
+        return determine_how_target_is_reached(self.model, client.name, client.spec.to)
 
     def get_path(
         self, client: RequestSender, connection: OracleConnection, message: str, size_bytes: int
@@ -442,9 +448,9 @@ class OracleSimulation:
         if key not in self.paths:
             target = self.resolve(client)
             path = (
-                reply_path(self.model, target, *ends)
+                build_reply_packet_path(self.model, target, *ends)
                 if message == RESPONSE
-                else request_path(self.model, target, *ends, is_new=message == SYN)
+                else build_request_packet_path(self.model, target, *ends, is_new=message == SYN)
             )
             self.paths[key] = self.summarize_path(path, size_bytes)
         return self.paths[key]
@@ -464,7 +470,7 @@ class OracleSimulation:
                 + stage.per_byte_fs * size_bytes // 1000
             )
             cost = 0 if size_bytes <= stage.free_up_to_bytes else cost
-            if stage.context == StageContext.LINK:
+            if stage.context == StageExecutionContext.LINK:
                 first, end = (
                     max(MIN_FRAME_BYTES, part + headers)
                     for part in (min(size_bytes, path.mss_bytes), last)
@@ -472,7 +478,7 @@ class OracleSimulation:
                 hops.append(
                     (self.links[stage.resource], ((packets - 1) * first + end, first, end, packets))
                 )
-            elif stage.context == StageContext.SOFTIRQ:
+            elif stage.context == StageExecutionContext.SOFTIRQ:
                 node = self.model.nodes[stage.node]
                 interrupt_ps = stage.cold_start_ps
                 if hops and isinstance(hops[-1], tuple) and hops[-1][0] is node:
@@ -481,7 +487,7 @@ class OracleSimulation:
                 hops.append((node, (cost, interrupt_ps)))
             elif stage.stage == "core.wake":
                 wake_ps = cost
-            elif stage.context == StageContext.DELAY:
+            elif stage.context == StageExecutionContext.DELAY:
                 hops.append(cost)
             elif hops or wake_ps:
                 read_ps += cost

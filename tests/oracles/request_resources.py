@@ -64,7 +64,7 @@ class FifoLink:
             spec.buffer_bytes,
             spec.ring_packets,
         )
-        self.free_at_ps = self.bytes = self.packets = 0
+        self.busy_until_ps = self.bytes = self.packets = 0
         # (departure time, bytes, packets) of each queued skb.
         self.waiting: deque[tuple[int, int, int]] = deque()
 
@@ -94,14 +94,14 @@ class FifoLink:
             and self.packets + packets > self.ring_packets
         ):
             return None
-        start = max(now_ps, self.free_at_ps)
+        start = max(now_ps, self.busy_until_ps)
         first_ps, total_ps, last_ps = (
             size * 8 * SECOND_PS // self.rate_bps for size in (first, total, last)
         )
-        self.free_at_ps = max(start + total_ps, now_ps + lag_ps + last_ps)
-        self.waiting.append((self.free_at_ps, total, packets))
+        self.busy_until_ps = max(start + total_ps, now_ps + lag_ps + last_ps)
+        self.waiting.append((self.busy_until_ps, total, packets))
         self.bytes, self.packets = self.bytes + total, self.packets + packets
-        return start + first_ps - now_ps, self.free_at_ps - start - first_ps
+        return start + first_ps - now_ps, self.busy_until_ps - start - first_ps
 
 
 @dataclass(eq=False)

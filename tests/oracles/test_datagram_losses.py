@@ -35,7 +35,7 @@ load:
 
 def count_outcomes(record: RunRecord, name: str) -> dict[str, int]:
     """Return the number of datagrams by outcome, omitting outcomes that did not occur."""
-    samples = record.workloads[name].outcome_counts.sum(axis=0)
+    samples = record.workloads[name].outcome_counts_by_start_slice.sum(axis=0)
     return {
         cause: int(n) for cause, n in zip((*REQUEST_OUTCOMES, "open"), samples, strict=True) if n
     }

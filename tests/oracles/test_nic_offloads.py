@@ -8,7 +8,7 @@ import pytest
 
 from netsim.core.time_units import PS_PER_S
 from netsim.network.build import build_model
-from netsim.network.path.stage import PacketStage, StageContext
+from netsim.network.path.stage import PacketStage, StageExecutionContext
 from netsim.results.records.run_record import RunRecord
 from netsim.simulation.dataplane.engine import DataPlane, run_to_completion
 from netsim.simulation.dataplane.setup.topology import Topology
@@ -146,7 +146,7 @@ def test_cpu_time_per_packet_falls_with_packet_rate_as_published(mpps: float) ->
     stage = PacketStage(
         "nic.rx",
         "n-1",
-        StageContext.SOFTIRQ,
+        StageExecutionContext.SOFTIRQ,
         "n-1/cpu",
         per_packet_ps=198_000,
         cold_start_ps=800_000,

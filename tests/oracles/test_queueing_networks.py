@@ -105,7 +105,7 @@ def test_closed_network_matches_mean_value_analysis(tmp_path: Path, users: int) 
     for replication in range(8):
         record = simulate_with_log(scenario, replication)
         jobs = record.workloads["jobs"]
-        rates.append(jobs.completed_in_period / 200)
+        rates.append(jobs.completed_in_measured_period / 200)
         times.append(float(np.mean((jobs.log.finish_ps - jobs.log.start_ps) / 1e12)))
         utilizations.append(record.resources["host-2/cpu0"].busy_ps / record.duration_ps)
     wire_s = 4 * 2e-5  # Upper bound for the network delay of four messages.

@@ -116,9 +116,12 @@ def test_threads_share_a_core_like_processor_sharing(tmp_path: Path) -> None:
     records = simulate_runs(tmp_path, "cpu: {lognormal: {mean: 300ms, cv: 2}}", load / mean_s, 1200)
     times = []
     for record in records:
-        total_s, rest_ps, _ = record.workloads["users"].latency_totals.sum(axis=0).tolist()
+        total_s, rest_ps, _ = (
+            record.workloads["users"].latency_sum_and_max_by_start_slice.sum(axis=0).tolist()
+        )
         times.append(
-            (total_s + rest_ps / PS_PER_S) / record.workloads["users"].outcome_counts[:, 0].sum()
+            (total_s + rest_ps / PS_PER_S)
+            / record.workloads["users"].outcome_counts_by_start_slice[:, 0].sum()
             - 0.001
         )
     mean, half_width = estimate_mean(times)

@@ -6,7 +6,7 @@ import numpy as np
 import pytest
 
 from netsim.core.time_units import PS_PER_S
-from netsim.network.path.stage import PacketStage, StageContext
+from netsim.network.path.stage import PacketStage, StageExecutionContext
 from tests.packets import PacketHarness
 
 PS_PER_NS = 1000
@@ -26,16 +26,33 @@ def make_receiver(cores: int, *, steered: bool) -> PacketHarness:
     )
     stages = [
         PacketStage(
-            "nic.rx", "n-1", StageContext.SOFTIRQ, "n-1/cpu", per_packet_ps=DRIVER_NS * PS_PER_NS
+            "nic.rx",
+            "n-1",
+            StageExecutionContext.SOFTIRQ,
+            "n-1/cpu",
+            per_packet_ps=DRIVER_NS * PS_PER_NS,
         ),
         PacketStage(
-            "rps", "n-1", StageContext.SOFTIRQ, "n-1/cpu", per_packet_ps=STEERING_NS * PS_PER_NS
+            "rps",
+            "n-1",
+            StageExecutionContext.SOFTIRQ,
+            "n-1/cpu",
+            per_packet_ps=STEERING_NS * PS_PER_NS,
         ),
         PacketStage(
-            "rps.backlog", "n-1", StageContext.SOFTIRQ, "n-1/cpu", per_packet_ps=1, rps_mode=1
+            "rps.backlog",
+            "n-1",
+            StageExecutionContext.SOFTIRQ,
+            "n-1/cpu",
+            per_packet_ps=1,
+            rps_mode=1,
         ),
         PacketStage(
-            "ip.recv", "n-1", StageContext.SOFTIRQ, "n-1/cpu", per_packet_ps=STACK_NS * PS_PER_NS
+            "ip.recv",
+            "n-1",
+            StageExecutionContext.SOFTIRQ,
+            "n-1/cpu",
+            per_packet_ps=STACK_NS * PS_PER_NS,
         ),
     ]
     profile = f"kernel: {{netdev_max_backlog: {BACKLOG_PACKETS}}}"

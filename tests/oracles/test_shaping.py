@@ -11,7 +11,7 @@ from hypothesis import strategies as st
 
 from netsim.network.build import build_model
 from netsim.network.linux.shaping import count_packets_fitting_in_queue
-from netsim.network.path.stage import PacketStage, StageContext
+from netsim.network.path.stage import PacketStage, StageExecutionContext
 from netsim.results.records.run_record import RunRecord
 from netsim.simulation.dataplane.engine import DataPlane, run_to_completion
 from netsim.simulation.dataplane.setup.topology import Topology
@@ -35,14 +35,16 @@ class NicTransmitter:
     def __init__(self, nic: str) -> None:
         name = "m-1/eth0.tx"
         text = SCENARIO_TEMPLATE.format(count=1, nic=nic, fabric="buffer: 1MB")
-        self.packets = PacketHarness(text, [PacketStage("nic.tx", "m-1", StageContext.LINK, name)])
+        self.packets = PacketHarness(
+            text, [PacketStage("nic.tx", "m-1", StageExecutionContext.LINK, name)]
+        )
         self.link = self.packets.get_link(name)
 
     def enqueue(self, now_ps: int, size_bytes: int) -> int:
         """Enqueue a packet and return the time at which it will have been sent."""
         self.packets.send(now_ps, size_bytes)
         self.packets.run(now_ps + 1)
-        return int(self.link.free_at_ps)
+        return int(self.link.busy_until_ps)
 
 
 @settings(max_examples=40)
@@ -82,7 +84,7 @@ def test_busy_nic_sends_at_line_rate_until_credit_is_exhausted(credit: int, size
     # Seconds at line rate. The credit keeps refilling at the baseline rate meanwhile.
     burst = Fraction(credit * 8, rate - base)
     total_s = burst + (packets * size * 8 - burst * rate) / base
-    assert nic.link.free_at_ps / SECOND_PS == pytest.approx(float(total_s), rel=2e-4)
+    assert nic.link.busy_until_ps / SECOND_PS == pytest.approx(float(total_s), rel=2e-4)
     assert nic.link.credit_exhausted_at_ps / SECOND_PS == pytest.approx(
         float(burst), abs=2 * size * 8 / base
     )
@@ -98,7 +100,7 @@ def test_credit_refills_at_baseline_rate_up_to_its_maximum() -> None:
         for _ in range(21):
             nic.packets.send(last + pause, full // 20)
         nic.packets.run(last + pause + 1)
-        duration_ps = nic.link.free_at_ps - last - pause
+        duration_ps = nic.link.busy_until_ps - last - pause
         assert duration_ps / SECOND_PS == pytest.approx((21 * full // 20 - left) / full, abs=0.01)
 
 
@@ -108,7 +110,7 @@ def test_packet_rate_limit_slows_small_packets_but_not_large_ones() -> None:
         for _ in range(1000):
             nic.packets.send(1, size)
         nic.packets.run(2)
-        assert nic.link.free_at_ps == 1 + 1000 * each_ps
+        assert nic.link.busy_until_ps == 1 + 1000 * each_ps
 
 
 @pytest.mark.parametrize("alpha", [0.125, 0.5, 1, 4])
@@ -121,7 +123,8 @@ def test_shared_buffer_occupancy_follows_dynamic_threshold(alpha: float, busy: i
     )
     names = [f"switch/m-{k}" for k in range(1, 12)]
     ports = PacketHarness(
-        text, *([PacketStage("switch", name[7:], StageContext.LINK, name)] for name in names)
+        text,
+        *([PacketStage("switch", name[7:], StageExecutionContext.LINK, name)] for name in names),
     )
     for _ in range(1100):
         for path_index in range(busy):
@@ -145,7 +148,9 @@ def test_port_accepts_same_packets_from_train_as_one_by_one(speed: int, room: in
         room * frame, frame, packets, (packets - 1) * gap, rate
     )
     text = SCENARIO_TEMPLATE.format(count=1, nic="rate: 1Gbit", fabric=f"buffer: {60 * frame}B")
-    single = PacketHarness(text, [PacketStage("switch", "m-1", StageContext.LINK, "switch/m-1")])
+    single = PacketHarness(
+        text, [PacketStage("switch", "m-1", StageExecutionContext.LINK, "switch/m-1")]
+    )
     for _ in range(60 - room):
         single.send(1, frame)
     for k in range(packets):
@@ -178,7 +183,7 @@ def test_bulk_transfer_exhausts_credit_then_runs_at_baseline(tmp_path: Path) -> 
     nic = record.resources["m-1/eth0.tx"]
     assert nic.bytes_sent == pytest.approx(50e6 + 4 * 25e6, rel=0.005)
     assert nic.credit_exhausted_at_ps is not None
-    assert (nic.credit_left_bytes or 0) < 72_000
+    assert (nic.burst_credit_left_bytes or 0) < 72_000
     # The tolerance covers the round trips of slow start.
     assert nic.credit_exhausted_at_ps / SECOND_PS == pytest.approx(50e6 * 8 / 0.8e9, rel=0.03)
 

@@ -61,7 +61,7 @@ def test_saturated_smt_throughput_scales_with_sibling_speed(tmp_path: Path, spee
     done = (
         simulate_requests(tmp_path, 4, 2000, f", smt: {speed}")
         .workloads["users"]
-        .completed_in_period
+        .completed_in_measured_period
         / 5
     )
     assert done == pytest.approx(4 * speed / 4e-3, rel=0.01)

@@ -106,7 +106,7 @@ def test_probe_time_counts_from_latest_send_or_ack() -> None:
         < NEVER_PS
     )
     flow.on_loss(1, 1, sent_ps)
-    assert flow.state.ca_state == CA_STATE_RECOVERY
+    assert flow.state.loss_recovery_state == CA_STATE_RECOVERY
     assert (
         flow.compute_loss_probe_time(
             160 * MILLISECOND_PS, 2, sent_ps, 8 * MILLISECOND_PS, 200 * MILLISECOND_PS
@@ -124,7 +124,7 @@ def test_lost_tails_of_two_skbs_cause_one_window_reduction() -> None:
     before = flow.cwnd
     flow.on_loss(2, 15, last + 1)  # Sent before the first reduction.
     assert flow.cwnd == before == 5
-    assert flow.state.ca_state == CA_STATE_RECOVERY
+    assert flow.state.loss_recovery_state == CA_STATE_RECOVERY
 
 
 def test_probe_that_repairs_only_loss_halves_window() -> None:
@@ -132,6 +132,6 @@ def test_probe_that_repairs_only_loss_halves_window() -> None:
     flow.on_send(0)
     flow.on_loss_probe_ack(0)
     assert flow.cwnd == 5
-    assert flow.state.ca_state == CA_STATE_RECOVERY
+    assert flow.state.loss_recovery_state == CA_STATE_RECOVERY
     flow.on_ack(50 * MILLISECOND_PS, 1, 1, flow.on_send(30 * MILLISECOND_PS), 20 * MILLISECOND_PS)
-    assert flow.state.ca_state == CA_STATE_OPEN
+    assert flow.state.loss_recovery_state == CA_STATE_OPEN

@@ -12,7 +12,7 @@ from netsim.api.result import Result
 from netsim.network.build import build_model
 from netsim.results.build import build_result
 from netsim.results.records.histogram import get_bucket_index
-from netsim.results.records.latency_components import COMPONENT_INDEX
+from netsim.results.records.latency_components import COLUMN_BY_LATENCY_COMPONENT
 from netsim.results.records.run_record import (
     RequestOutcome,
     ResourceRecord,
@@ -21,8 +21,8 @@ from netsim.results.records.run_record import (
 )
 from netsim.scenario.schema.root import Scenario
 from netsim.simulation.dataplane.request_stats import (
-    FIRST_BREAKDOWN_COLUMN,
-    REQUEST_ROW_CELLS,
+    FIRST_LATENCY_COMPONENT_COLUMN,
+    REQUEST_ROW_COLUMN_COUNT,
     RequestAggregator,
 )
 
@@ -77,7 +77,7 @@ def make_workload_record(
             default, every request spends a quarter of its time in `queue:cpu`.
     """
     outcomes = outcomes or [RequestOutcome.COMPLETED] * len(starts_ps)
-    rows = np.zeros((len(starts_ps), REQUEST_ROW_CELLS), np.int64)
+    rows = np.zeros((len(starts_ps), REQUEST_ROW_COLUMN_COUNT), np.int64)
     requests = zip(starts_ps, latencies_ps, outcomes, strict=True)
     for index, (start_ps, latency_ps, outcome) in enumerate(requests):
         succeeded = outcome == RequestOutcome.COMPLETED
@@ -88,7 +88,9 @@ def make_workload_record(
         else:
             split = splits.get(index, {"app.work": latency_ps})
         for component, time_ps in split.items():
-            rows[index, FIRST_BREAKDOWN_COLUMN + COMPONENT_INDEX[component]] = time_ps * succeeded
+            rows[index, FIRST_LATENCY_COMPONENT_COLUMN + COLUMN_BY_LATENCY_COMPONENT[component]] = (
+                time_ps * succeeded
+            )
     tally = RequestAggregator(["users"], duration_ps, keep=True)
     tally.add(rows)
     completed = outcomes.count(RequestOutcome.COMPLETED)

@@ -148,7 +148,9 @@ def test_unquoted_release_in_a_sweep_keeps_its_trailing_zero(tmp_path: Path) -> 
     sweep = tmp_path / "sweep.yaml"
     sweep.write_text("sweep: {scenario: s.yaml, vary: {swarm.engine: [20.10, 29.7]}}\n")
 
-    assert [point["swarm.engine"] for point in read_sweep_file(sweep).list_points()] == [
+    assert [
+        point["swarm.engine"] for point in read_sweep_file(sweep).list_parameter_combinations()
+    ] == [
         "20.10",
         "29.7",
     ]

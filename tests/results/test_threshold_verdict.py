@@ -9,9 +9,9 @@ from netsim.core.stats.intervals import Estimate, estimate_mean
 from netsim.results.schema.thresholds import ThresholdResult
 from netsim.results.thresholds.verdict import (
     combine_statuses,
-    compare_with_limit,
     estimate_additional_runs,
-    evaluate_estimate,
+    judge_confidence_interval_against_limit,
+    judge_estimate_against_threshold,
     select_worst_verdict,
 )
 from netsim.scenario.thresholds import parse_threshold
@@ -27,7 +27,9 @@ CPU_BY_NODE = {
 def evaluate_nodes(comparison: str, nodes: list[str]) -> ThresholdResult:
     """Return the combined verdict of `nodes.*.cpu COMPARISON` on some of `CPU_BY_NODE`."""
     threshold = parse_threshold(f"nodes.*.cpu {comparison}", [], nodes)
-    verdicts = [evaluate_estimate(threshold, CPU_BY_NODE[node], 5, node) for node in nodes]
+    verdicts = [
+        judge_estimate_against_threshold(threshold, CPU_BY_NODE[node], 5, node) for node in nodes
+    ]
     return select_worst_verdict(threshold, verdicts)
 
 
@@ -53,7 +55,7 @@ def evaluate_nodes(comparison: str, nodes: list[str]) -> ThresholdResult:
 def test_status_depends_on_both_ends_of_the_interval(
     low: float | None, high: float | None, op: str, status: str
 ) -> None:
-    assert compare_with_limit(Estimate(2.0, low, high), op, 3.0) == status
+    assert judge_confidence_interval_against_limit(Estimate(2.0, low, high), op, 3.0) == status
 
 
 @pytest.mark.parametrize(
@@ -88,9 +90,14 @@ def test_suggested_runs_decide_most_inconclusive_thresholds() -> None:
         samples = rng.normal(10.0, 1.0, 5)
         estimate = estimate_mean(samples)
         more_runs = estimate_additional_runs(estimate, 10.8, 5) or 1000
-        if compare_with_limit(estimate, "<", 10.8) == "inconclusive" and more_runs < 1000:
+        if (
+            judge_confidence_interval_against_limit(estimate, "<", 10.8) == "inconclusive"
+            and more_runs < 1000
+        ):
             extra = rng.normal(samples.mean(), samples.std(ddof=1), more_runs)
-            status = compare_with_limit(estimate_mean([*samples, *extra]), "<", 10.8)
+            status = judge_confidence_interval_against_limit(
+                estimate_mean([*samples, *extra]), "<", 10.8
+            )
             is_decided.append(status != "inconclusive")
 
     assert sum(is_decided) > 120

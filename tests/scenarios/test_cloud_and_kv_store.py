@@ -48,7 +48,7 @@ def store_results() -> dict[tuple[str, str], netsim.Result]:
     """Return one run for each point of the kv-stores sweep, by store and first fault."""
     spec = read_sweep_file(REPO_ROOT / "scenarios" / "sweeps" / "kv-stores.yaml")
     results = {}
-    for values in spec.list_points():
+    for values in spec.list_parameter_combinations():
         result = netsim.run(netsim.load(spec.scenario, values), runs=1)
         results[values["cluster_store.kind"], result.failovers[0].fault] = result
     return results

@@ -81,8 +81,13 @@ def test_every_packet_and_request_is_accounted_for(name: str) -> None:
     for resource in record.resources.values():
         assert resource.arrived == resource.served + resource.dropped + resource.in_progress
     for workload_name, workload in record.workloads.items():
-        assert workload.outcome_counts.sum() > 100 or scenario.load[workload_name].bulk is not None
-        assert workload.outcome_counts[:, -1].sum() == 0  # Every request ends once arrivals stop.
+        assert (
+            workload.outcome_counts_by_start_slice.sum() > 100
+            or scenario.load[workload_name].bulk is not None
+        )
+        assert (
+            workload.outcome_counts_by_start_slice[:, -1].sum() == 0
+        )  # Every request ends once arrivals stop.
 
 
 @pytest.mark.parametrize(("name", "limit"), EXCEEDED_LIMIT_BY_SCENARIO.items())

@@ -61,9 +61,12 @@ def test_one_minute_matches_the_calculation_within_sampling_noise() -> None:
     record = simulate_shop("60s")
 
     users = record.workloads["users"]
-    sent = int(users.outcome_counts.sum())
+    sent = int(users.outcome_counts_by_start_slice.sum())
     calls, busy_s = measure_per_request(record, sent)
-    routes = {name: int(route.outcome_counts.sum()) / sent for name, route in users.routes.items()}
+    routes = {
+        name: int(route.outcome_counts_by_start_slice.sum()) / sent
+        for name, route in users.routes.items()
+    }
     assert routes == pytest.approx({"/": 0.7, "/search": 0.25, "/order": 0.05}, rel=0.1)
     assert calls == pytest.approx(CALLS_PER_REQUEST, rel=0.1)
     assert calls["db"] == pytest.approx(CALLS_PER_REQUEST["db"], rel=0.04)

@@ -37,7 +37,7 @@ from netsim.report.text.terminal import render_run
 from netsim.results.io import load_result
 from netsim.scenario.problems import ScenarioError
 from netsim.scenario.schema.root import Scenario
-from netsim.simulation.analytic.supported_keys import find_unsupported_key
+from netsim.simulation.analytic.supported_keys import find_unsupported_scenario_setting
 from netsim.simulation.runner.workload_size import estimate_workload_size
 
 MAX_CPU_S = 60
@@ -150,11 +150,11 @@ def validate_scenario(text: str, folder: Path) -> FuzzOutcome:
 def simulate_scenario(text: str, folder: Path) -> FuzzOutcome:
     """Simulate a scenario on every engine that supports it and check the results."""
     parsed, model = _load_scenario_and_model(text, folder)
-    unsupported_key = find_unsupported_key(parsed)
-    event_count = estimate_workload_size(model)["event"]
-    if event_count > MAX_EVENTS:
+    unsupported_key = find_unsupported_scenario_setting(parsed)
+    handled_resource_event_count = estimate_workload_size(model)["event"]
+    if handled_resource_event_count > MAX_EVENTS:
         return FuzzOutcome("too large")
-    reference = ("reference",) if event_count <= MAX_REFERENCE_EVENTS else ()
+    reference = ("reference",) if handled_resource_event_count <= MAX_REFERENCE_EVENTS else ()
     documents = {}
     for engine in ("fast", *reference) + (() if unsupported_key else ("flow",)):
         result = netsim.run(parsed, seed=7, runs=1, engine=engine, advice="none")

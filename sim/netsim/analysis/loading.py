@@ -10,7 +10,7 @@ import os
 import re
 from collections.abc import Mapping
 
-from netsim.network.drivers.validation import DriverFacts
+from netsim.network.drivers.validation import NetworkDriverValidator
 from netsim.scenario.loader import IncludedStack, parse_scenario
 from netsim.scenario.overrides import Overrides
 from netsim.scenario.problems import Problem
@@ -19,7 +19,7 @@ from netsim.scenario.validation.file_kind import reject_non_scenario_file
 from netsim.scenario.yaml_tree import YamlNode, read_text
 
 _SERVICES_KEY_PATTERN = re.compile(r"^[\"']?services[\"']?\s*:", re.MULTILINE)
-_VERSION_KEY_PATTERN = re.compile(r"^[\"']?netsim[\"']?\s*:", re.MULTILINE)
+_NETSIM_VERSION_YAML_KEY_PATTERN = re.compile(r"^[\"']?netsim[\"']?\s*:", re.MULTILINE)
 
 
 def load(
@@ -50,7 +50,7 @@ def load(
     """
     file = name = os.fspath(path)
     text = read_text(file)
-    if not _VERSION_KEY_PATTERN.search(text):
+    if not _NETSIM_VERSION_YAML_KEY_PATTERN.search(text):
         if _SERVICES_KEY_PATTERN.search(text):
             # Imported here because plain scenarios should not pay for importing it.
             from netsim.importers.stack.importer import generate_scenario_yaml
@@ -83,7 +83,12 @@ def loads(
         ScenarioError: The scenario is invalid.
     """
     return parse_scenario(
-        text, file, overrides, source=source, driver_checks=DriverFacts, include=_merge_stack_files
+        text,
+        file,
+        overrides,
+        source=source,
+        driver_checks=NetworkDriverValidator,
+        include=_merge_stack_files,
     )
 
 

@@ -14,7 +14,7 @@ def describe_invalid_scenario(error: ScenarioError) -> Message:
     return message("analysis.invalid_scenario", problem=error.problems[0].summary)
 
 
-def find_blocking_limit(scenario: Scenario) -> Message | None:
+def describe_first_exceeded_hard_limit(scenario: Scenario) -> Message | None:
     """Check whether a scenario exceeds a hard limit, such as a subnet size, and cannot be run.
 
     Returns:

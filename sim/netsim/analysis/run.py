@@ -7,7 +7,12 @@ import time
 from collections.abc import Callable
 from dataclasses import dataclass
 
-from netsim.analysis.advice.advise import ADVICE_LEVELS, AdviceLevel, CompletedRun, summarize
+from netsim.analysis.advice.advise import (
+    ADVICE_LEVELS,
+    AdviceLevel,
+    CompletedSimulation,
+    build_capacity_and_advice_summary,
+)
 from netsim.analysis.loading import load
 from netsim.core.errors import EngineError
 from netsim.core.messages import message
@@ -20,14 +25,18 @@ from netsim.results.schema.manifest import RunCommand
 from netsim.results.schema.summary import Summary
 from netsim.results.thresholds.evaluate import check_threshold_resources
 from netsim.scenario.schema.root import Scenario
-from netsim.simulation.runner.run import catch_first_ctrl_c, prepare_runs, run_replications
+from netsim.simulation.runner.run import (
+    catch_first_ctrl_c,
+    run_replications,
+    select_and_compile_engine,
+)
 from netsim.simulation.runner.stopping import build_stopping_rule
 
 #: The fraction of the total time that the runs take if advice trials follow them.
-PROGRESS_FRACTION_FOR_MAIN_RUNS = 0.5
+PROGRESS_BAR_FRACTION_BEFORE_ADVICE = 0.5
 #: The number of advice trials is not known in advance, so each one shrinks the remaining part of
 #: the progress bar by this factor.
-_REMAINING_PROGRESS_FACTOR_PER_TRIAL = 0.85
+_REMAINING_PROGRESS_DECAY_PER_TRIAL = 0.85
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -123,11 +132,11 @@ def run(
     )
     check_threshold_resources(model)
     local_jobs = 0 if execution.dask_address else execution.jobs
-    work, cost = prepare_runs(
+    work, cost = select_and_compile_engine(
         model, engine, seed, rule.planned_runs, local_jobs, progress.on_compile
     )
 
-    run_fraction = 1.0 if level == "none" else PROGRESS_FRACTION_FOR_MAIN_RUNS
+    run_fraction = 1.0 if level == "none" else PROGRESS_BAR_FRACTION_BEFORE_ADVICE
     on_progress = progress.on_progress or (lambda fraction: None)
     if progress.on_forecast is not None:
         progress.on_forecast(cost.total_time_s(rule.planned_runs, execution.jobs) / run_fraction)
@@ -141,10 +150,10 @@ def run(
     engine_used = work.engine.removesuffix("-swarm")
     result = build_result(model, records, engine_used, wall_s, baseline=baseline)
     summary, is_summary_complete = _build_summary_unless_interrupted(
-        CompletedRun(scenario, model, records, work.engine),
+        CompletedSimulation(scenario, model, records, work.engine),
         "none" if interrupted else level,
         lambda trials: on_progress(
-            1 - (1 - run_fraction) * _REMAINING_PROGRESS_FACTOR_PER_TRIAL**trials
+            1 - (1 - run_fraction) * _REMAINING_PROGRESS_DECAY_PER_TRIAL**trials
         ),
     )
 
@@ -181,7 +190,7 @@ def run(
 
 
 def _build_summary_unless_interrupted(
-    completed: CompletedRun, level: AdviceLevel, on_trial: Callable[[int], None]
+    completed: CompletedSimulation, level: AdviceLevel, on_trial: Callable[[int], None]
 ) -> tuple[Summary, bool]:
     """Build the summary of a result, and return it with a flag that says whether it is complete.
 
@@ -189,8 +198,8 @@ def _build_summary_unless_interrupted(
     and the summary is based only on the original runs.
     """
     with catch_first_ctrl_c() as flag:
-        summary = summarize(completed, level, flag.is_set, on_trial)
+        summary = build_capacity_and_advice_summary(completed, level, flag.is_set, on_trial)
         is_complete = not flag.is_set()
     if not is_complete:
-        summary = summarize(completed, "none", lambda: False)
+        summary = build_capacity_and_advice_summary(completed, "none", lambda: False)
     return summary, is_complete

@@ -25,14 +25,14 @@ from netsim.importers.live.usage import measure_container_usage, measure_service
 from netsim.importers.stack.assumption_comments import replace_assumed_values
 from netsim.results.result import ResultData
 from netsim.scenario.call_graph import count_requests_by_endpoint
-from netsim.scenario.load_factor import scale_load
+from netsim.scenario.load_factor import scale_scenario_load_and_duration
 from netsim.scenario.problems import ScenarioError, format_key_path
 from netsim.scenario.schema.root import Scenario
 
 #: CPU usage below this number of cores is too small for its relative error to matter.
-MIN_CPU_CORES_FOR_MISMATCH = 0.02
+MIN_CPU_CORES_TO_REPORT_MISMATCH = 0.02
 #: The number of assumptions that are simulated at both ends of their range to explain a mismatch.
-MAX_ASSUMPTIONS_TRIED = 6
+MAX_ASSUMPTIONS_TO_TEST_FOR_MISMATCH = 6
 #: An assumption explains a mismatch if changing it leaves at most this fraction of the error.
 MAX_UNEXPLAINED_ERROR_FRACTION = 0.75
 
@@ -136,7 +136,7 @@ def verify(
     )
     load_factor = recorded_rps / scenario_rps if recorded_rps and scenario_rps else None
     if load_factor is not None:
-        scenario = scale_load(scenario, load_factor)
+        scenario = scale_scenario_load_and_duration(scenario, load_factor)
     result = simulate(scenario)
     rows = _compare_metrics(scenario, result, recording)
     if not rows:
@@ -180,7 +180,7 @@ def _compare_metrics(
     ]
 
 
-def _estimate_idle_cores(recording: SwarmRecording) -> dict[str, float]:
+def _estimate_idle_cpu_usage_by_service(recording: SwarmRecording) -> dict[str, float]:
     """Estimate how many CPU cores one task of each service uses while it receives no requests.
 
     The result is keyed by the Docker service name.
@@ -203,7 +203,7 @@ def _compare_cpu_usage(
 
     Only the CPU time spent on requests is compared, because idle usage is not simulated.
     """
-    swarm, idle_cores = recording.swarm, _estimate_idle_cores(recording)
+    swarm, idle_cores = recording.swarm, _estimate_idle_cpu_usage_by_service(recording)
     scenario_names = strip_stack_prefixes(swarm, list(swarm.services))
     for service, usage in measure_service_usage(swarm).items():
         name = scenario_names.get(service, service)
@@ -239,7 +239,7 @@ def _compare_cpu_cores_used(
         model=predicted,
         model_95=interval,
         measured=measured,
-        judged=max(predicted, measured) > MIN_CPU_CORES_FOR_MISMATCH,
+        judged=max(predicted, measured) > MIN_CPU_CORES_TO_REPORT_MISMATCH,
     )
 
 
@@ -349,7 +349,7 @@ def _explain_mismatches_by_assumptions(
         row.metric: MAX_UNEXPLAINED_ERROR_FRACTION * abs(row.error) for row in mismatches
     }
     uncertain = [assumed for assumed in scenario.assumptions if assumed.low != assumed.high]
-    for assumed in uncertain[:MAX_ASSUMPTIONS_TRIED]:
+    for assumed in uncertain[:MAX_ASSUMPTIONS_TO_TEST_FOR_MISMATCH]:
         for value in sorted({assumed.low, assumed.high} - {assumed.value}):
             trial = replace_assumed_values(scenario, {assumed: value})
             try:

@@ -12,7 +12,7 @@ from netsim.analysis.sweep import run as analysis
 from netsim.analysis.sweep.result import SweepData
 from netsim.analysis.sweep.sensitivity import Sensitivity
 from netsim.api.json_document import JsonDocument
-from netsim.core.atomic_write import replace_files
+from netsim.core.atomic_write import write_files_atomically
 from netsim.core.extras import require_extra
 from netsim.report.html.sweep_page import render_sweep
 from netsim.report.messages import render
@@ -62,7 +62,7 @@ class Sweep(SweepData, JsonDocument):
         if parquet:
             require_extra("parquet", "Parquet output")
             paths.insert(0, str(Path(directory) / "points.parquet"))
-            replace_files({paths[0]: self.frame.to_parquet()})
+            write_files_atomically({paths[0]: self.frame.to_parquet()})
         return paths
 
     def _build_table(self) -> tuple[list[str], list[list[Any]]]:

@@ -53,7 +53,7 @@ def import_scenario(
             SCENARIO_HELP_HEADING,
         ),
     ] = None,
-    is_live: Annotated[
+    is_daemon_active_in_swarm: Annotated[
         bool,
         declare_option(
             "--live", "Measure a running swarm. The swarm is not modified.", live.SWARM_HELP_HEADING
@@ -78,7 +78,7 @@ def import_scenario(
         netsim import docker-stack.yml --nodes 3x4 --load 200/s -o scenario.yaml
         netsim import --live --host ssh://manager-1 --requests access.log -o swarm.yaml
     """
-    from netsim.core.units import parse_per_second
+    from netsim.core.units import parse_events_per_second
     from netsim.importers.live.importer import import_swarm
     from netsim.importers.live.load import apply_traffic_to_workloads
     from netsim.importers.live.recording import read_recording
@@ -89,10 +89,10 @@ def import_scenario(
 
     recordings = [path for path in sources or () if path.is_dir()]
     files = [path for path in sources or () if path not in recordings]
-    swarm_count = len(recordings) + is_live
+    swarm_count = len(recordings) + is_daemon_active_in_swarm
     if not files and not swarm_count:
         raise UsageError("nothing to import: pass stack files, a recording or --live")
-    if not is_live and (hosts or prometheus_url):
+    if not is_daemon_active_in_swarm and (hosts or prometheus_url):
         raise UsageError("--host and --prometheus require --live")
     if swarm_count > 1:
         raise UsageError("only one swarm can be imported: pass either --live or one recording")
@@ -100,14 +100,16 @@ def import_scenario(
         raise UsageError("--nodes cannot be used with --live or a recording, which list the nodes")
     if nodes is not None and parse_cluster_size(nodes) is None:
         raise UsageError(f"invalid --nodes {nodes}: expected nodes x CPUs per node, such as 3x4")
-    load_rps = None if load is None else options.parse_quantity("--load", load, parse_per_second)
+    load_rps = (
+        None if load is None else options.parse_quantity("--load", load, parse_events_per_second)
+    )
 
     source = live.TrafficSource(requests, log_format, prometheus_url)
-    traffic = None if is_live else source.read(quiet=quiet)
+    traffic = None if is_daemon_active_in_swarm else source.read(quiet=quiet)
     if swarm_count:
         recording = (
             live.measure_swarm(hosts, duration, source, quiet=quiet)
-            if is_live
+            if is_daemon_active_in_swarm
             else read_recording(recordings[0])
         )
         imported: ImportedStack = import_swarm(

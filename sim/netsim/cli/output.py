@@ -13,7 +13,7 @@ import typer
 
 from netsim.cli.errors import UsageError, describe_write_error, print_warning
 from netsim.cli.options import OutputFormat
-from netsim.core.atomic_write import replace_files
+from netsim.core.atomic_write import write_files_atomically
 
 if TYPE_CHECKING:
     from netsim.core.messages import Message
@@ -54,7 +54,7 @@ def write_output(text: str, file: Path | None) -> None:
         typer.echo(text, nl=False)
         return
     with convert_write_errors_to_usage_errors(file):
-        replace_files({os.fspath(file): text.encode()})
+        write_files_atomically({os.fspath(file): text.encode()})
 
 
 def print_warnings(warnings: Iterable[Message]) -> None:

@@ -117,10 +117,10 @@ def plan_capacity(
     from netsim.analysis.plan.search import SearchOptions
     from netsim.analysis.run import ProgressCallbacks
     from netsim.api.plan import plan
-    from netsim.core.units import parse_precision
+    from netsim.core.units import parse_relative_precision
     from netsim.report.text.plan import render_plan_text
 
-    margin = options.parse_quantity("--tolerance", tolerance, parse_precision)
+    margin = options.parse_quantity("--tolerance", tolerance, parse_relative_precision)
     create_output_directory(out)
     with show_search_progress(margin, quiet=quiet) as on_point:
         result = plan(

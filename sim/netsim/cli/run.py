@@ -19,7 +19,7 @@ from netsim.cli.output import (
     write_output,
 )
 from netsim.cli.progress import show_progress
-from netsim.core.formatting import format_count, format_list
+from netsim.core.formatting import format_count, join_with_conjunction
 
 if TYPE_CHECKING:
     from netsim.analysis.run import Stopping
@@ -178,14 +178,14 @@ def _parse_stopping_rule(
     scenario: Scenario, precision: str | None, max_runs: int | None, max_time: str | None
 ) -> Stopping:
     from netsim.analysis.run import Stopping
-    from netsim.core.units import parse_precision
+    from netsim.core.units import parse_relative_precision
 
     if precision is None and scenario.precision is None and (max_runs or max_time):
         raise UsageError("--max-runs and --max-time require --precision, such as --precision 5%")
     return Stopping(
         precision=None
         if precision is None
-        else options.parse_quantity("--precision", precision, parse_precision),
+        else options.parse_quantity("--precision", precision, parse_relative_precision),
         max_runs=max_runs,
         max_time_s=None if max_time is None else options.parse_seconds("--max-time", max_time),
     )
@@ -196,7 +196,7 @@ def _build_model_within_limits(file: Path, scenario: Scenario, *, ignore_limits:
     from netsim.analysis.result_base import get_hostnames
     from netsim.network.build import ModelError, build_model
     from netsim.network.limits import check_limits
-    from netsim.report.text.check import render_limits
+    from netsim.report.text.check import render_exceeded_or_at_risk_limits
 
     try:
         model, is_complete = build_model(scenario), True
@@ -207,9 +207,13 @@ def _build_model_within_limits(file: Path, scenario: Scenario, *, ignore_limits:
         scenario.ignore_limits()
         if names := model.tasks_without_address:
             tasks = format_count(len(names), "task")
-            print_warning(f"no IP address is left for {tasks}: {format_list(names, limit=3)}")
+            print_warning(
+                f"no IP address is left for {tasks}: {join_with_conjunction(names, limit=3)}"
+            )
     elif exceeded := [limit for limit in check_limits(model) if limit.blocks_simulation]:
-        print_stderr(render_limits(str(file), exceeded, get_hostnames(scenario)))
+        print_stderr(
+            render_exceeded_or_at_risk_limits(str(file), exceeded, get_hostnames(scenario))
+        )
         print_stderr(
             f"error: {format_count(len(exceeded), 'hard limit')} exceeded; "
             "pass --ignore-limits to simulate anyway"

@@ -11,7 +11,7 @@ from collections.abc import Mapping
 STALE_TEMP_FILE_AGE_S = 600
 
 
-def replace_files(contents: Mapping[str, bytes], *, fsync: bool = True) -> None:
+def write_files_atomically(contents: Mapping[str, bytes], *, fsync: bool = True) -> None:
     """Write several files under temporary names, then rename them all.
 
     Readers see either the old set or the new set, except during the renames themselves.

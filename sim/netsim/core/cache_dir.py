@@ -20,16 +20,16 @@ def get_cache_root() -> str:
     )
 
 
-def get_cache_dir(name: str) -> str | None:
+def get_or_create_cache_dir(name: str) -> str | None:
     """Return a subdirectory of the cache, creating it if needed.
 
     Returns:
         The path, or None if it is not writable or if other users could put code into it.
     """
-    return None if find_cache_problem(name) else os.path.join(get_cache_root(), name)
+    return None if explain_unusable_cache_dir(name) else os.path.join(get_cache_root(), name)
 
 
-def find_cache_problem(name: str) -> str:
+def explain_unusable_cache_dir(name: str) -> str:
     """Return why a subdirectory of the cache cannot be used, or "" if it can."""
     root = get_cache_root()
     parent, directory = os.path.dirname(root), os.path.join(root, name)

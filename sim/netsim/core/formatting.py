@@ -73,7 +73,7 @@ def format_percent(fraction: float | None, digits: int = 3) -> str:
     return MISSING_VALUE_TEXT if fraction is None else f"{format_number(100 * fraction, digits)}%"
 
 
-def format_change(fraction: float | None) -> str:
+def format_signed_percent(fraction: float | None) -> str:
     """Format a relative change with its sign: 0.052 becomes `+5.2%`."""
     return ("+" if fraction and fraction > 0 else "") + format_percent(fraction)
 
@@ -108,7 +108,9 @@ def format_count(count: float, noun: str, plural: str | None = None) -> str:
     return f"{rounded:,} {noun if rounded == 1 else plural or noun + 's'}"
 
 
-def format_list(items: Iterable[object], conjunction: str = "and", limit: int | None = None) -> str:
+def join_with_conjunction(
+    items: Iterable[object], conjunction: str = "and", limit: int | None = None
+) -> str:
     """Join items as in a sentence: `a, b and c`.
 
     Args:

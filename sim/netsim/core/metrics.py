@@ -23,7 +23,8 @@ class MetricDefinition(NamedTuple):
         label: The name in tables and charts, such as `p99 latency`.
         unit: A unit of `netsim.core.formatting.format_quantity`; empty for a count.
         higher_is_worse: Whether an increase is a regression.
-        is_compared: Whether comparisons and `baseline:` thresholds include the metric.
+        is_included_in_comparisons: Whether comparisons and `baseline:` thresholds include the
+            metric.
     """
 
     name: str
@@ -31,7 +32,7 @@ class MetricDefinition(NamedTuple):
     label: str
     unit: str
     higher_is_worse: bool = True
-    is_compared: bool = True
+    is_included_in_comparisons: bool = True
 
 
 #: All workload metrics by their name in thresholds.
@@ -45,7 +46,7 @@ WORKLOAD_METRICS = {
                 f"latency_s.{key}",
                 f"{key} latency",
                 "s",
-                is_compared=key != "max",
+                is_included_in_comparisons=key != "max",
             )
             for key in LATENCY_STATISTICS
         ),
@@ -58,12 +59,17 @@ WORKLOAD_METRICS = {
         MetricDefinition("goodput", "goodput_bps", "goodput", "bit/s", higher_is_worse=False),
         MetricDefinition("speed", "speed_bps", "transfer speed", "bit/s", higher_is_worse=False),
         MetricDefinition(
-            "completed", "completed", "completed", "", higher_is_worse=False, is_compared=False
+            "completed",
+            "completed",
+            "completed",
+            "",
+            higher_is_worse=False,
+            is_included_in_comparisons=False,
         ),
-        MetricDefinition("failed", "failed", "failed", "", is_compared=False),
+        MetricDefinition("failed", "failed", "failed", "", is_included_in_comparisons=False),
     )
 }
 #: The metrics that comparisons and `baseline:` thresholds include, by path.
 COMPARED_METRICS = {
-    metric.path: metric for metric in WORKLOAD_METRICS.values() if metric.is_compared
+    metric.path: metric for metric in WORKLOAD_METRICS.values() if metric.is_included_in_comparisons
 }

@@ -250,7 +250,7 @@ def _check_size_range(size_bytes: int, *, positive: bool) -> int:
     return size_bytes
 
 
-def parse_per_second(value: object) -> float:
+def parse_events_per_second(value: object) -> float:
     """Convert a rate such as `1000/s`, `30/m` or `5/h` to events per second."""
     text = _EVENT_RATE_NOTATION.require_string(value)
     match = _EVENT_RATE_PATTERN.fullmatch(text)
@@ -289,7 +289,7 @@ def parse_fraction(
     return fraction
 
 
-def parse_precision(value: object) -> float:
+def parse_relative_precision(value: object) -> float:
     """Convert `0.05` or `5%` to a number strictly between 0 and 1."""
     expected = "a precision between 0% and 100%, such as 5%"
     fraction = parse_fraction(value, expected)

@@ -34,7 +34,7 @@ FIRST_DYNAMIC_PORT, LAST_DYNAMIC_PORT = 30000, 32767
 FIRST_EPHEMERAL_PORT = 32768
 
 
-class RuntimeTask(NamedTuple):
+class TaskAddedDuringRun(NamedTuple):
     """A task that the control plane creates during the simulation.
 
     Attributes:
@@ -90,12 +90,12 @@ def build_model(scenario: Scenario, *, audit: bool = False) -> Model:
     deployed_networks = create_networks_with_subnets(scenario, problems)
     problems.raise_if_any()
     ports, ingress = _assign_published_ports(scenario, problems), ingress_network_name(scenario)
-    ingress_services = {port.endpoint for port in ports if port.mode == "ingress"}
+    services_using_routing_mesh = {port.endpoint for port in ports if port.mode == "ingress"}
     gateways: dict[tuple[str, ...], str | None] = {}
     for task in tasks.values():
         key = (
             (*task.networks, ingress)
-            if task.endpoint in ingress_services
+            if task.endpoint in services_using_routing_mesh
             else task.spec.networks or task.networks
         )
         if key not in gateways or task.service is None:
@@ -104,7 +104,7 @@ def build_model(scenario: Scenario, *, audit: bool = False) -> Model:
     assigner = AddressAssigner(
         deployed_networks,
         nodes,
-        ingress_services,
+        services_using_routing_mesh,
         ingress,
         is_swarm_mode=scenario.cluster_store is None,
     )
@@ -143,7 +143,9 @@ def build_model(scenario: Scenario, *, audit: bool = False) -> Model:
     return model
 
 
-def copy_model_with_runtime_tasks(model: Model, runtime_tasks: Sequence[RuntimeTask]) -> Model:
+def copy_model_with_runtime_tasks(
+    model: Model, runtime_tasks: Sequence[TaskAddedDuringRun]
+) -> Model:
     """Return a copy of a model that also has the tasks created during a simulation.
 
     Args:

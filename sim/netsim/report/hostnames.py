@@ -10,14 +10,14 @@ from typing import Any, TypeVar
 
 from pydantic import BaseModel
 
-from netsim.results.metrics.resource_columns import ResourceColumns
+from netsim.results.metrics.resource_columns import ColumnarResourceMetrics
 from netsim.results.result import ResultData
 from netsim.results.schema.manifest import RunCommand, ScenarioIdentity
 
 ResultT = TypeVar("ResultT", bound=ResultData)
 
 
-def with_hostnames(result: ResultT) -> ResultT:
+def copy_result_with_node_hostnames(result: ResultT) -> ResultT:
     """Return a copy of a result in which every node has its hostname, for display only.
 
     Names are also replaced in keys, in resource names such as `worker-1/cpu` and in messages. The
@@ -42,5 +42,5 @@ def with_hostnames(result: ResultT) -> ResultT:
     # Without the mapping, a second call returns at once.
     summary = result.summary.model_copy(update={"hostnames": {}})
     renamed: ResultT = rename(result.model_copy(update={"summary": summary}))
-    resources = ResourceColumns(lambda: rename(result.all_resources.columns))
+    resources = ColumnarResourceMetrics(lambda: rename(result.all_resources.columns))
     return renamed.with_tables(resources, result.series, result.source)

@@ -18,7 +18,7 @@ from netsim.results.io import (
     format_resources_csv,
     write_text_files,
 )
-from netsim.results.metrics.timeseries import SeriesRow
+from netsim.results.metrics.timeseries import WorkloadTimeSeriesRow
 from netsim.results.result import ResultData
 
 JUNIT_FILE = "junit.xml"
@@ -59,7 +59,7 @@ def save_result(result: ResultData, directory: str | os.PathLike[str]) -> list[s
 
     texts = {
         RESULT_FILE: result_to_json(result),
-        TIMESERIES_FILE: format_csv(SeriesRow._fields, result.series),
+        TIMESERIES_FILE: format_csv(WorkloadTimeSeriesRow._fields, result.series),
         RESOURCES_FILE: format_resources_csv(result),
         **({JUNIT_FILE: render_junit(result)} if result.thresholds else {}),
         REPORT_FILE: render_run(result),

@@ -30,7 +30,7 @@ def list_assumptions(model: Model, engine: str) -> Iterator[Message]:
     )
     yield from _list_fabric_assumptions(model)
     yield from _list_hardware_assumptions(scenario)
-    yield from _list_host_profiles(model)
+    yield from _list_host_profile_source_notes(model)
     yield from list_release_assumptions(scenario)
     yield from _list_software_assumptions(scenario)
     yield from _list_control_plane_assumptions(model, engine)
@@ -122,7 +122,7 @@ def _list_hardware_assumptions(scenario: Scenario) -> Iterator[Message]:
             yield message("modeling.shared_nic", hypervisor=name)
 
 
-def _list_host_profiles(model: Model) -> Iterator[Message]:
+def _list_host_profile_source_notes(model: Model) -> Iterator[Message]:
     """Yield a note for each host profile in use, saying where its per-packet costs come from."""
     groups_by_reference: dict[str, list[str]] = {}
     for name, group in model.scenario.nodes.items():

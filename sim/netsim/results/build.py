@@ -10,14 +10,14 @@ from netsim.core.stats.intervals import CONFIDENCE_LEVEL
 from netsim.core.time_units import PS_PER_S
 from netsim.network.limits import check_limits
 from netsim.network.model.entities import Model
-from netsim.results.metrics.burst_credit import compute_burst_credit
+from netsim.results.metrics.burst_credit import compute_nic_burst_credit_metrics
 from netsim.results.metrics.failovers import compute_failover_metrics
-from netsim.results.metrics.failure_domains import compute_failure_domains
+from netsim.results.metrics.failure_domains import compute_failure_domain_metrics
 from netsim.results.metrics.queues import compute_queue_metrics
 from netsim.results.metrics.request_path import trace_request_paths
-from netsim.results.metrics.resource_columns import ResourceColumns
+from netsim.results.metrics.resource_columns import ColumnarResourceMetrics
 from netsim.results.metrics.run_metrics import RunMetrics, compute_run_metrics
-from netsim.results.metrics.samples import collect_samples, explain_missing_values
+from netsim.results.metrics.samples import collect_per_run_values_by_metric, explain_missing_values
 from netsim.results.metrics.services import compute_service_metrics
 from netsim.results.metrics.timeseries import compute_timeseries
 from netsim.results.metrics.warmup_warnings import find_warmup_warnings
@@ -27,7 +27,7 @@ from netsim.results.scenario_summary import describe_setup
 from netsim.results.schema.failovers import TimelineEvent
 from netsim.results.schema.manifest import Manifest, ScenarioIdentity
 from netsim.results.schema.resources import Bottleneck
-from netsim.results.thresholds.baseline import BaselineSamples
+from netsim.results.thresholds.baseline import BaselineAndCurrentSamples
 from netsim.results.thresholds.evaluate import evaluate_thresholds
 from netsim.results.versions import get_versions
 
@@ -54,15 +54,15 @@ def build_result(
     """
     scenario, first = model.scenario, records[0]
     metrics = compute_run_metrics(model, records)
-    samples = collect_samples(metrics, MAX_RESOURCES_IN_JSON)
+    samples = collect_per_run_values_by_metric(metrics, MAX_RESOURCES_IN_JSON)
     baseline_samples = (
         None
         if baseline is None
-        else BaselineSamples(
+        else BaselineAndCurrentSamples(
             baseline.samples, samples, is_paired=baseline.manifest.seed == first.seed
         )
     )
-    burst_credit = compute_burst_credit(model, records)
+    burst_credit = compute_nic_burst_credit_metrics(model, records)
     warnings = [warning for record in records for warning in record.warnings]
     # Latency changes when burst credit runs out, and a longer warm-up would not fix that.
     if not any(nic.exhausted_runs for nic in burst_credit):
@@ -75,7 +75,7 @@ def build_result(
         bottleneck=_add_source_position_to_bottleneck(metrics),
         nodes=metrics.nodes,
         resources=dict(islice(metrics.resources.items(), MAX_RESOURCES_IN_JSON)),
-        failure_domains=compute_failure_domains(model, metrics.resources, records),
+        failure_domains=compute_failure_domain_metrics(model, metrics.resources, records),
         burst_credit=burst_credit,
         services={name: compute_service_metrics(name, records) for name in first.services},
         queues={name: compute_queue_metrics(name, records) for name in first.queues},
@@ -100,7 +100,7 @@ def build_result(
         inputs=scenario.to_input_data() or {},
         samples=samples,
     )
-    all_resources = ResourceColumns(metrics.resources.build_columns)
+    all_resources = ColumnarResourceMetrics(metrics.resources.build_resources_csv_columns)
     return result.with_tables(all_resources, compute_timeseries(records), scenario.source)
 
 

@@ -10,7 +10,7 @@ from collections.abc import Callable, Iterator, Mapping
 from ipaddress import IPv4Network
 
 from netsim.core.messages import Message, message
-from netsim.network.limits.base import NEAR_LIMIT_FRACTION
+from netsim.network.limits.base import NEAR_LIMIT_USAGE_FRACTION
 from netsim.network.limits.open_files import open_connections_per_task, open_file_limit
 from netsim.network.model.entities import Model
 from netsim.results.schema.setup import DockerSetup
@@ -21,7 +21,7 @@ from netsim.scenario.engine_versions import (
 )
 from netsim.scenario.schema.root import Scenario
 
-MAX_LISTED_DIFFERENCES = 3
+MAX_LISTED_RELEASE_DIFFERENCES = 3
 #: The operations that stop tasks with a grace period.
 GRACEFUL_STOP_OPERATIONS = {"drain", "scale", "update", "rollback"}
 #: Parts of the names of images that use the Docker API.
@@ -37,7 +37,7 @@ DOCKER_API_CLIENT_IMAGE_KEYWORDS = (
     "dozzle",
 )
 #: With this many VIPs on one overlay network, programming them one at a time is noticeably slow.
-MIN_VIPS_FOR_SLOW_PROGRAMMING = 30
+MIN_VIPS_FOR_SLOW_LOAD_BALANCER_SETUP = 30
 
 
 def _has_docker_api_client(model: Model) -> bool:
@@ -72,7 +72,7 @@ def _has_network_with_many_vips(model: Model) -> bool:
         if service.endpoint_mode == "vip"
         for network in service.networks
     )
-    return max(vip_counts.values(), default=0) >= MIN_VIPS_FOR_SLOW_PROGRAMMING
+    return max(vip_counts.values(), default=0) >= MIN_VIPS_FOR_SLOW_LOAD_BALANCER_SETUP
 
 
 def _has_multi_node_overlay(model: Model) -> bool:
@@ -86,7 +86,8 @@ def _has_multi_node_overlay(model: Model) -> bool:
 def _is_near_open_file_limit(model: Model) -> bool:
     return any(
         used
-        > NEAR_LIMIT_FRACTION * open_file_limit(model, endpoint, load_benchmarked_engine_versions())
+        > NEAR_LIMIT_USAGE_FRACTION
+        * open_file_limit(model, endpoint, load_benchmarked_engine_versions())
         for endpoint, used in open_connections_per_task(model).items()
     )
 
@@ -176,7 +177,7 @@ def list_release_differences(before: DockerSetup, after: DockerSetup) -> list[Me
                     old_releases=_describe_value_by_node_group(before.releases),
                 )
             )
-    return differences[:MAX_LISTED_DIFFERENCES] or [message("docker_release.no_difference")]
+    return differences[:MAX_LISTED_RELEASE_DIFFERENCES] or [message("docker_release.no_difference")]
 
 
 def list_bugs_fixed_in_later_releases(docker: DockerSetup) -> Iterator[Message]:

@@ -16,15 +16,15 @@ from typing import Any
 
 from pydantic import ValidationError
 
-from netsim.core.atomic_write import replace_files
+from netsim.core.atomic_write import write_files_atomically
 from netsim.core.errors import ResultError
 from netsim.results.metrics.resource_columns import (
     ESTIMATE_COLUMNS,
     RESOURCE_COLUMNS,
-    ResourceColumns,
+    ColumnarResourceMetrics,
     ValuesByColumn,
 )
-from netsim.results.metrics.timeseries import SeriesRow
+from netsim.results.metrics.timeseries import WorkloadTimeSeriesRow
 from netsim.results.result import SCHEMA_VERSION, ResultData
 from netsim.scenario.sanitize import sanitize_strings
 
@@ -34,7 +34,7 @@ RESOURCES_FILE = "resources.csv"
 REPORT_FILE = "report.html"
 CSV_SIGNIFICANT_DIGITS = 9
 #: An error about a damaged result lists at most this many problems.
-MAX_LISTED_PROBLEMS = 8
+MAX_LISTED_VALIDATION_PROBLEMS = 8
 
 #: A spreadsheet evaluates a cell that starts with one of these characters (CSV injection).
 _SPREADSHEET_FORMULA_PREFIXES = tuple("=+-@\t\r")
@@ -48,7 +48,7 @@ def write_atomic(path: str | os.PathLike[str], text: str) -> None:
     Raises:
         OSError: The file cannot be written.
     """
-    replace_files({os.fspath(path): text.encode()})
+    write_files_atomically({os.fspath(path): text.encode()})
 
 
 def write_text_files(
@@ -65,7 +65,7 @@ def write_text_files(
     folder = Path(directory)
     folder.mkdir(parents=True, exist_ok=True)
     contents = {str(folder / name): text.encode() for name, text in text_by_name.items()}
-    replace_files(contents)
+    write_files_atomically(contents)
     return list(contents)
 
 
@@ -137,15 +137,15 @@ def load_result(path: str | os.PathLike[str]) -> ResultData:
         | {"drops": int}
     )
     series_parsers = (
-        dict.fromkeys(SeriesRow._fields, _parse_number)
+        dict.fromkeys(WorkloadTimeSeriesRow._fields, _parse_number)
         | dict.fromkeys(("p50_s", "p99_s"), _parse_optional_number)
         | {"workload": sanitize_strings}
     )
     resources = _read_csv_columns(file.parent / RESOURCES_FILE, resource_parsers)
     series = _read_csv_columns(file.parent / TIMESERIES_FILE, series_parsers)
     return result.with_tables(
-        ResourceColumns(partial(dict, resources)) if resources["resource"] else None,
-        list(map(SeriesRow, *series.values())),
+        ColumnarResourceMetrics(partial(dict, resources)) if resources["resource"] else None,
+        list(map(WorkloadTimeSeriesRow, *series.values())),
     )
 
 
@@ -153,8 +153,10 @@ def _list_validation_problems(error: ValidationError) -> str:
     lines = [
         f"  {'.'.join(map(str, problem['loc']))}: {problem['msg']}" for problem in error.errors()
     ]
-    if len(lines) > MAX_LISTED_PROBLEMS:
-        lines[MAX_LISTED_PROBLEMS:] = [f"  and {len(lines) - MAX_LISTED_PROBLEMS} more"]
+    if len(lines) > MAX_LISTED_VALIDATION_PROBLEMS:
+        lines[MAX_LISTED_VALIDATION_PROBLEMS:] = [
+            f"  and {len(lines) - MAX_LISTED_VALIDATION_PROBLEMS} more"
+        ]
     return "\n".join(lines)
 
 

@@ -11,8 +11,11 @@ from pydantic import Field, PrivateAttr
 from netsim.core.messages import Message
 from netsim.core.stats.intervals import COLUMN_SUFFIX_BY_ESTIMATE_FIELD
 from netsim.network.limits.base import Limit
-from netsim.results.metrics.resource_columns import ResourceColumns, to_columns
-from netsim.results.metrics.timeseries import SeriesRow
+from netsim.results.metrics.resource_columns import (
+    ColumnarResourceMetrics,
+    convert_resource_metrics_to_columns,
+)
+from netsim.results.metrics.timeseries import WorkloadTimeSeriesRow
 from netsim.results.schema.base import ResultModel, SamplesByMetric
 from netsim.results.schema.failovers import FailoverMetrics, TimelineEvent
 from netsim.results.schema.manifest import Manifest, ScenarioIdentity
@@ -88,12 +91,15 @@ class ResultData(ResultModel):
     """The value of each run by the path of its estimate, for workloads, nodes and the busiest
     resources. Null where a run has no value."""
 
-    _all_resources: ResourceColumns | None = PrivateAttr(default=None)
-    _series: list[SeriesRow] = PrivateAttr(default_factory=list)
+    _all_resources: ColumnarResourceMetrics | None = PrivateAttr(default=None)
+    _series: list[WorkloadTimeSeriesRow] = PrivateAttr(default_factory=list)
     _source: str | None = PrivateAttr(default=None)
 
     def with_tables(
-        self, resources: ResourceColumns | None, series: list[SeriesRow], source: str | None = None
+        self,
+        resources: ColumnarResourceMetrics | None,
+        series: list[WorkloadTimeSeriesRow],
+        source: str | None = None,
     ) -> Self:
         """Return a copy with the data that `result.json` does not store.
 
@@ -104,17 +110,19 @@ class ResultData(ResultModel):
         return copy
 
     @property
-    def all_resources(self) -> ResourceColumns:
+    def all_resources(self) -> ColumnarResourceMetrics:
         """The metrics of every resource, such as a CPU or a link, by name.
 
         If the result was loaded without `resources.csv`, only the busiest resources are available.
         """
         if self._all_resources is None:
-            return ResourceColumns(partial(to_columns, self.resource_metrics))
+            return ColumnarResourceMetrics(
+                partial(convert_resource_metrics_to_columns, self.resource_metrics)
+            )
         return self._all_resources
 
     @property
-    def series(self) -> list[SeriesRow]:
+    def series(self) -> list[WorkloadTimeSeriesRow]:
         """The rows of `timeseries.csv`."""
         return self._series
 
@@ -184,7 +192,7 @@ class ResultData(ResultModel):
         """A row for each time slice and workload, with the columns of `timeseries.csv`."""
         import pandas as pd
 
-        return pd.DataFrame(self.series, columns=list(SeriesRow._fields))
+        return pd.DataFrame(self.series, columns=list(WorkloadTimeSeriesRow._fields))
 
     def __repr__(self) -> str:
         """Summarize the result in one line instead of listing every field."""

@@ -10,7 +10,7 @@ from __future__ import annotations
 from collections import defaultdict
 from typing import TypeVar
 
-from netsim.core.formatting import format_list
+from netsim.core.formatting import join_with_conjunction
 from netsim.scenario.call_graph import transform_calls, transform_endpoints
 from netsim.scenario.problems import PathTuple, Problem
 from netsim.scenario.schema.attachments import get_aliases
@@ -171,7 +171,8 @@ class _NetworkAliasResolver:
             reason = (
                 f"{owner} has it on {network} but not on {without_alias[0]}"
                 if without_alias
-                else f"it names {format_list(candidates)} on different networks of {caller}"
+                else f"it names {join_with_conjunction(candidates)} on different networks of "
+                f"{caller}"
             )
             text = f'cannot simulate a call to the alias "{alias}": {reason}'
             self._report(path, "UNSUPPORTED", text, f"call {owner} by its name")

@@ -65,7 +65,9 @@ def list_port_publishers(scenario: Scenario, port: str) -> list[str]:
     ]
 
 
-def find_port_owner(scenario: Scenario, target: str, protocol: str = "tcp") -> str | None:
+def find_endpoint_publishing_port(
+    scenario: Scenario, target: str, protocol: str = "tcp"
+) -> str | None:
     """Return the service or container that receives traffic sent to a target like `node-2:80`.
 
     If several publish the port, a standalone container on that node is preferred, then a service in
@@ -100,7 +102,7 @@ def resolve_node_port_targets(scenario: Scenario) -> Scenario:
     """
     rewritten = {}
     for name, workload in scenario.load.items():
-        if owner := find_port_owner(scenario, workload.to, workload.protocol):
+        if owner := find_endpoint_publishing_port(scenario, workload.to, workload.protocol):
             node, _, port = workload.to.partition(":")
             target = f"{owner}:{port}{TARGET_NODE_SEPARATOR}{node}"
             rewritten[name] = workload.model_copy(update={"to": target})
@@ -235,7 +237,7 @@ def list_workload_url_routes(scenario: Scenario, name: str) -> list[str]:
     return list(service.routes)
 
 
-def has_task_discovery(scenario: Scenario) -> bool:
+def has_calls_using_service_discovery(scenario: Scenario) -> bool:
     """Return whether any service keeps a list of another service's tasks (`discovery`)."""
     return any(
         call.discovery is not None
@@ -297,13 +299,13 @@ class ReachableCall(NamedTuple):
         caller: The name of the endpoint that makes the call.
         path: The key path of the call, relative to that endpoint.
         call: The call.
-        expected_count: The expected number of such calls per original request.
+        expected_calls_per_request: The expected number of such calls per original request.
     """
 
     caller: str
     path: PathTuple
     call: CallSpec
-    expected_count: float
+    expected_calls_per_request: float
 
 
 class RequestFanOut:

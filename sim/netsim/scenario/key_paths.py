@@ -17,7 +17,7 @@ from netsim.scenario.problems import (
     format_key_path,
     format_yaml_value,
 )
-from netsim.scenario.renamed_keys import DeprecatedKeyRenamer, get_current_name
+from netsim.scenario.renamed_keys import DeprecatedKeyRenamer, resolve_deprecated_spelling
 from netsim.scenario.schema.introspection import list_valid_keys_at_path
 from netsim.scenario.yaml_tree import YamlEntry, YamlNode, parse_yaml
 
@@ -126,7 +126,7 @@ class _OverrideWriter:
 
         Returns the key and the number of parts that it consists of.
         """
-        key = get_current_name(parent, parts[0])
+        key = resolve_deprecated_spelling(parent, parts[0])
         self.renamer.warn(parts[0], key, self.origin, 0)
         for count in range(len(parts), 0, -1):  # A key can contain dots: net.core.somaxconn.
             if (dotted_key := ".".join([key, *parts[1:count]])) in entries:

@@ -13,7 +13,9 @@ from netsim.scenario.schema.load import MAX_FLOWS_PER_WORKLOAD, MAX_USERS_PER_WO
 from netsim.scenario.schema.root import Scenario
 
 
-def scale_load(scenario: Scenario, factor: float, only: Collection[str] | None = None) -> Scenario:
+def scale_scenario_load_and_duration(
+    scenario: Scenario, factor: float, only: Collection[str] | None = None
+) -> Scenario:
     """Return a copy of a scenario with its workloads multiplied by a factor.
 
     Request rates are multiplied at every point of their profile. Users, and the size and flows of
@@ -36,7 +38,7 @@ def scale_load(scenario: Scenario, factor: float, only: Collection[str] | None =
         for name, workload in scenario.load.items()
     }
     scaled = scenario.model_copy(update={"load": load})
-    if problems := list(_iter_exceeded_maximums(scaled, factor)):
+    if problems := list(_iter_excessive_scaled_load_problems(scaled, factor)):
         raise ScenarioError(problems)
     if only is None:
         scaled._overrides = replace(scenario.overrides, load=scenario.overrides.load * factor)
@@ -54,7 +56,7 @@ def _scale_workload(workload: WorkloadSpec, factor: float) -> WorkloadSpec:
     return workload.model_copy(update=update)
 
 
-def _iter_exceeded_maximums(scenario: Scenario, factor: float) -> Iterator[Problem]:
+def _iter_excessive_scaled_load_problems(scenario: Scenario, factor: float) -> Iterator[Problem]:
     for name, workload in scenario.load.items():
         peak_per_s = max(rate for _, rate in workload.rate.points) if workload.rate else 0.0
         for key, maximum, amount, unit in (

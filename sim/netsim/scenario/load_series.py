@@ -19,8 +19,13 @@ from datetime import datetime
 from typing import Any
 
 from netsim.core.time_units import PS_PER_S
-from netsim.core.units import UnitError, parse_duration, parse_per_second
-from netsim.scenario.problems import Problem, ScenarioError, describe_mismatch, format_yaml_value
+from netsim.core.units import UnitError, parse_duration, parse_events_per_second
+from netsim.scenario.problems import (
+    Problem,
+    ScenarioError,
+    format_expected_vs_found_message,
+    format_yaml_value,
+)
 from netsim.scenario.yaml_tree import YamlEntry, YamlNode, read_text
 
 #: Enough for a day at one line per second.
@@ -50,7 +55,8 @@ def inline_csv_rates(tree: YamlNode, problems: list[Problem]) -> str:
                 texts.append(_inline_csv_file(node))
                 continue
             except UnitError as error:
-                code, text = error.code, describe_mismatch(error.expected, error.found or "")
+                code = error.code
+                text = format_expected_vs_found_message(error.expected, error.found or "")
             except ScenarioError as error:
                 (problem,) = error.problems
                 code, text = problem.code, f"cannot load {problem.file}: {problem.message}"
@@ -128,7 +134,7 @@ def _parse_time_ps(cell: str) -> int:
 
 
 def _parse_rate_per_s(cell: str) -> float:
-    rate_per_s = parse_per_second(cell) if "/" in cell else float(cell)
+    rate_per_s = parse_events_per_second(cell) if "/" in cell else float(cell)
     if not 0 <= rate_per_s < 1e12:
         raise ValueError(cell)
     return rate_per_s

@@ -17,7 +17,7 @@ from netsim.scenario.engine_versions import convert_float_to_release_string
 from netsim.scenario.findings import Finding
 from netsim.scenario.hostnames import replace_hostnames_with_node_names
 from netsim.scenario.key_paths import apply_overrides
-from netsim.scenario.load_factor import scale_load
+from netsim.scenario.load_factor import scale_scenario_load_and_duration
 from netsim.scenario.load_series import inline_csv_rates
 from netsim.scenario.overrides import Overrides
 from netsim.scenario.problems import Problem, ScenarioError, format_yaml_value
@@ -27,7 +27,10 @@ from netsim.scenario.schema.root import Scenario
 from netsim.scenario.software_presets import apply_presets
 from netsim.scenario.thresholds import parse_threshold
 from netsim.scenario.validation.collector import DriverCheckerFactory
-from netsim.scenario.validation.partial import UNKNOWN_NAME_ERROR_CODES, build_partial_scenario
+from netsim.scenario.validation.partial import (
+    UNKNOWN_NAME_ERROR_CODES,
+    build_scenario_without_invalid_values,
+)
 from netsim.scenario.validation.schema_errors import translate_schema_errors
 from netsim.scenario.validation.validate import validate_scenario
 from netsim.scenario.yaml_tree import YamlNode, decode_text, parse_yaml
@@ -119,10 +122,16 @@ def parse_scenario(
     scenario._warnings = tuple(renamer.warnings.values())
     scenario._source = source
     scenario._tree = tree
-    scenario._overrides = replace(overrides, load=1.0)  # scale_load records the factor.
+    scenario._overrides = replace(
+        overrides, load=1.0
+    )  # scale_scenario_load_and_duration records the factor.
     if stack is not None:
         scenario._findings, scenario._assumptions = stack.findings, stack.assumptions
-    return scenario if overrides.load == 1 else scale_load(scenario, overrides.load)
+    return (
+        scenario
+        if overrides.load == 1
+        else scale_scenario_load_and_duration(scenario, overrides.load)
+    )
 
 
 def _restore_version_strings(tree: YamlNode) -> None:
@@ -154,7 +163,7 @@ def _build_scenario(
         scenario, is_partial = Scenario.model_validate(tree.to_python()), False
     except ValidationError as error:
         problems += translate_schema_errors(tree, error)
-        scenario, is_partial = build_partial_scenario(tree), True
+        scenario, is_partial = build_scenario_without_invalid_values(tree), True
     if scenario is None:
         return None
     if scenario.warmup is None:

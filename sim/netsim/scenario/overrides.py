@@ -64,8 +64,10 @@ class Overrides:
 
         A value that cannot be serialized is left out, and an error is appended to `problems`.
         """
-        to_set = _convert_values(self.set, "--set", problems)
-        return Overrides(to_set, _convert_values(self.add, "--add", problems), self.load)
+        to_set = _convert_override_values_to_yaml(self.set, "--set", problems)
+        return Overrides(
+            to_set, _convert_override_values_to_yaml(self.add, "--add", problems), self.load
+        )
 
     def describe(self) -> list[str]:
         """Describe each override as `PATH=VALUE`, and the load factor as `load 3x`."""
@@ -99,7 +101,7 @@ def _convert_numpy(value: Any) -> Any:
     raise TypeError(f"a {type(value).__name__}")
 
 
-def _convert_values(
+def _convert_override_values_to_yaml(
     values: Mapping[str, object], option: str, problems: list[Problem]
 ) -> dict[str, str]:
     texts = {}

@@ -74,7 +74,7 @@ class ScenarioError(NetsimError, ValueError):
         return "\n".join(problem.text() for problem in self.problems)
 
 
-def describe_mismatch(expected: str, found: str) -> str:
+def format_expected_vs_found_message(expected: str, found: str) -> str:
     """Return the error message for a wrong value, in the form "expected X, got Y"."""
     return f"expected {expected}, got {found}"
 

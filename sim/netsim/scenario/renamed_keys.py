@@ -58,7 +58,7 @@ RENAMED_KEYS: dict[str, dict[str, str]] = {
 _DEPRECATED_KEY_NAMES = frozenset(old for names in RENAMED_KEYS.values() for old in names)
 
 
-def get_current_name(parent: PathTuple, name: str) -> str:
+def resolve_deprecated_spelling(parent: PathTuple, name: str) -> str:
     """Return the current spelling of a key or value, which is `name` unless it was renamed.
 
     Args:
@@ -76,7 +76,7 @@ def rename_deprecated_keys_in_path(path: str) -> str:
     """Return a dotted key path, such as `load.users.arrivals`, in the current spelling."""
     parts: PathTuple = ()
     for key, index in re.findall(r"([^.\[]+)|\[(\d{1,9})\]", path):
-        parts += (int(index) if index else get_current_name(parts, key),)
+        parts += (int(index) if index else resolve_deprecated_spelling(parts, key),)
     return format_key_path(parts)
 
 
@@ -105,7 +105,9 @@ class DeprecatedKeyRenamer:
         """
         if isinstance(node.value, str):
             new_value = (
-                get_current_name(path, node.value) if path[-1:] == ("retry_on",) else node.value
+                resolve_deprecated_spelling(path, node.value)
+                if path[-1:] == ("retry_on",)
+                else node.value
             )
             self.warn(node.value, new_value, node.file, 0 if is_override else node.line)
             node.value = new_value
@@ -115,7 +117,7 @@ class DeprecatedKeyRenamer:
         elif isinstance(node.value, dict):
             entries: dict[str, YamlEntry] = {}
             for key, entry in node.value.items():
-                new_key = get_current_name(path, key)
+                new_key = resolve_deprecated_spelling(path, key)
                 if new_key != key and new_key in node.value:
                     position = node.file, entry.line, entry.col
                     text = f'"{key}" is the old name of "{new_key}", and both are given'

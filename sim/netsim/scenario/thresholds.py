@@ -13,10 +13,14 @@ from fnmatch import fnmatchcase
 
 from netsim.core import metrics, units
 from netsim.core.errors import NetsimError
-from netsim.core.formatting import format_list
+from netsim.core.formatting import join_with_conjunction
 from netsim.core.time_units import PS_PER_S
-from netsim.scenario.problems import describe_mismatch, suggest_closest_name, suggest_valid_names
-from netsim.scenario.renamed_keys import get_current_name
+from netsim.scenario.problems import (
+    format_expected_vs_found_message,
+    suggest_closest_name,
+    suggest_valid_names,
+)
+from netsim.scenario.renamed_keys import resolve_deprecated_spelling
 
 LATENCY_STATISTICS = metrics.LATENCY_STATISTICS
 #: The names that can follow a workload's name.
@@ -163,9 +167,9 @@ def _parse_unquoted_threshold(text: str, workloads: list[str], nodes: list[str])
     relative = _BASELINE_RELATIVE_LIMIT_PATTERN.fullmatch(limit)
     if relative is None:
         try:
-            value = _parse_limit(kind, metric, limit)
+            value = _parse_threshold_limit_value(kind, metric, limit)
         except units.UnitError as error:
-            reason = describe_mismatch(error.expected, limit)
+            reason = format_expected_vs_found_message(error.expected, limit)
             raise ThresholdSyntaxError(error.code, reason, error.help, column) from None
     elif kind in ("bottleneck", "failover") or metric == "drops":
         reason = f"{match['metric']} cannot be compared with a baseline"
@@ -185,7 +189,7 @@ def _parse_percent_change(text: str, column: int) -> float:
     """Convert `5%` or `+5%` to a fraction of the baseline's value."""
     if match := _PERCENT_CHANGE_PATTERN.fullmatch(text.strip()):
         return float(match[1]) / 100
-    reason = describe_mismatch("a percentage such as +5%", text.strip() or "nothing")
+    reason = format_expected_vs_found_message("a percentage such as +5%", text.strip() or "nothing")
     help = 'to limit a decrease, name the metric, as in "users.throughput > baseline - 5%"'
     raise ThresholdSyntaxError("UNIT", reason, help if text.startswith("-") else None, column)
 
@@ -240,7 +244,7 @@ class _MetricNameParser:
         return section.removesuffix("s"), name, metric, ""
 
     def _rename_deprecated_part(self, name: str, *parent: str) -> str:
-        if (current := get_current_name(("metric", *parent), name)) != name:
+        if (current := resolve_deprecated_spelling(("metric", *parent), name)) != name:
             self.renamed.append((name, current))
         return current
 
@@ -255,9 +259,10 @@ class _MetricNameParser:
     def _require_valid_name_part(self, index: int, name: str, options: Collection[str]) -> None:
         if name not in options:
             expected = (
-                f'{format_list(options, "or") or "nothing"} after "{".".join(self.parts[:index])}"'
+                f"{join_with_conjunction(options, 'or') or 'nothing'} after "
+                f'"{".".join(self.parts[:index])}"'
             )
-            reason = describe_mismatch(expected, name or "nothing")
+            reason = format_expected_vs_found_message(expected, name or "nothing")
             help = suggest_closest_name(name, options)
             raise ThresholdSyntaxError("BAD_EXPECTATION", reason, help, self._get_column(index))
 
@@ -265,7 +270,7 @@ class _MetricNameParser:
         return min(self.column + sum(len(part) + 1 for part in self.parts[:index]), self.end_column)
 
 
-def _parse_limit(kind: str, metric: str, text: str) -> float:
+def _parse_threshold_limit_value(kind: str, metric: str, text: str) -> float:
     """Parse the limit of a threshold, such as `50ms` or `1%`, to a plain number.
 
     The unit depends on the metric: seconds, req/s, bit/s, a fraction or a count. Raises `UnitError`
@@ -274,7 +279,7 @@ def _parse_limit(kind: str, metric: str, text: str) -> float:
     if kind == "failover" or metric in ("latency", "jitter", "outage", "wait"):
         return units.parse_duration(text) / PS_PER_S
     if metric == "throughput":
-        return units.parse_per_second(text)
+        return units.parse_events_per_second(text)
     if metric in ("goodput", "speed"):
         return float(units.parse_bit_rate(text))
     if metric in ("errors", "utilization", *_METRICS_BY_SECTION["nodes"]):

@@ -90,7 +90,7 @@ class YamlNode:
         col: The column in which the value starts, counted from 1.
         value: A scalar, a list of nodes, or a mapping of keys to entries.
         size: The number of values in the subtree, with aliases expanded.
-        quote_width: The width of a string's opening quote, or None for a block scalar.
+        opening_quote_length: The width of a string's opening quote, or None for a block scalar.
         text: A scalar as it was written. It distinguishes the versions 5.10 and 5.1.
     """
 
@@ -99,7 +99,7 @@ class YamlNode:
     col: int
     value: Scalar | list[YamlNode] | dict[str, YamlEntry]
     size: int = 1
-    quote_width: int | None = 0
+    opening_quote_length: int | None = 0
     text: str = ""
 
     def to_python(self) -> object:
@@ -382,7 +382,7 @@ class _TreeBuilder:
                 )
         quote = _QUOTE_WIDTH_BY_STYLE.get(event.style or "", 0)
         text = escape_control_characters(event.value)
-        node = YamlNode(self.file, *position, value, quote_width=quote, text=text)
+        node = YamlNode(self.file, *position, value, opening_quote_length=quote, text=text)
         if event.anchor:
             self.anchors[event.anchor] = node
         self._attach(node, position)

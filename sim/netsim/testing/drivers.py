@@ -22,8 +22,8 @@ from netsim.network.drivers import registry
 from netsim.network.drivers.base import Driver, Stages
 from netsim.network.linux.host_profile import FOLLOW_UP_STAGE_RULES, STAGE_DESCRIPTIONS
 from netsim.network.model.entities import Model
-from netsim.network.path.reachability import UnreachableError, resolve_target
-from netsim.network.path.routes import reply_path, request_path
+from netsim.network.path.reachability import UnreachableError, determine_how_target_is_reached
+from netsim.network.path.routes import build_reply_packet_path, build_request_packet_path
 from netsim.network.path.stage import PacketPath
 from netsim.scenario.schema.networks import NetworkSpec
 
@@ -333,9 +333,9 @@ def _scenario_text(driver: Driver, settings: Mapping[str, Any]) -> str:
 
 
 def _build_request_and_reply_paths(model: Model, target: str) -> tuple[PacketPath, PacketPath]:
-    reachability = resolve_target(model, "client", target)
+    reachability = determine_how_target_is_reached(model, "client", target)
     arguments = (model, reachability, "client", reachability.candidates[0], None)
-    return request_path(*arguments, is_new=True), reply_path(*arguments)
+    return build_request_packet_path(*arguments, is_new=True), build_reply_packet_path(*arguments)
 
 
 def _nat_stages(stages: Stages) -> list[str]:
@@ -353,7 +353,7 @@ def _assert_path_is_complete(path: PacketPath) -> None:
 def _unreachable_reason(model: Model, target: str) -> str:
     """Return why the client cannot reach a target, or "" if it can."""
     try:
-        resolve_target(model, "client", target)
+        determine_how_target_is_reached(model, "client", target)
     except UnreachableError as error:
         return str(error)
     return ""

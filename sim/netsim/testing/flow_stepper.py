@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from netsim.core.arrays import Ints
+from netsim.core.arrays import Int64Array
 from netsim.core.jit.compiled import entry_point
 from netsim.network.linux.conntrack import datagrams, steps, timers
 from netsim.network.linux.conntrack.layout import (
@@ -11,7 +11,7 @@ from netsim.network.linux.conntrack.layout import (
     conntrack_state_at,
 )
 from netsim.network.linux.conntrack.table import FlowTable
-from netsim.network.linux.conntrack.templates import expire_templates
+from netsim.network.linux.conntrack.templates import expire_persistence_templates
 
 (
     _STEP_CHOOSE_DESTINATION,
@@ -29,7 +29,7 @@ from netsim.network.linux.conntrack.templates import expire_templates
 
 @entry_point
 def _begin_connection(
-    memory: Ints,
+    memory: Int64Array,
     client: int,
     server: int,
     source: int,
@@ -52,7 +52,7 @@ def _begin_connection(
 
 @entry_point
 def _run_conntrack_step(
-    memory: Ints, step: int, record_id: int, now_ps: int, option: int, nat_space: int
+    memory: Int64Array, step: int, record_id: int, now_ps: int, option: int, nat_space: int
 ) -> int:
     """Run one conntrack or IPVS operation, which the `_STEP_*` constant in `step` selects.
 
@@ -64,11 +64,11 @@ def _run_conntrack_step(
     if step == _STEP_CHOOSE_DESTINATION:
         return steps.choose_destination(tables, record_id, now_ps)
     if step == _STEP_TRACK_CONNECTION:
-        return steps.track_connection(tables, record_id, option, nat_space, now_ps)
+        return steps.create_conntrack_entries_for_syn(tables, record_id, option, nat_space, now_ps)
     if step == _STEP_MATCH_DATAGRAM:
-        return datagrams.match_datagram(tables, record_id, now_ps)
+        return datagrams.look_up_and_refresh_udp_flow(tables, record_id, now_ps)
     if step == _STEP_TRACK_DATAGRAM:
-        return datagrams.track_datagram(tables, record_id, option, nat_space, now_ps)
+        return datagrams.create_udp_flow_entries(tables, record_id, option, nat_space, now_ps)
     if step == _STEP_SEND_REQUEST:
         return 1 if steps.send_request_on_connection(tables, record_id, now_ps) else 0
     if step == _STEP_ESTABLISH_CONNECTION:
@@ -83,7 +83,7 @@ def _run_conntrack_step(
         steps.expire_entries(tables, now_ps)
         if record_id >= 0:
             steps.apply_due_destination_changes(tables, record_id, now_ps)
-            expire_templates(tables, record_id, now_ps)
+            expire_persistence_templates(tables, record_id, now_ps)
     return 0
 
 

@@ -73,7 +73,7 @@ class TimedTraceReplayer:
         self.now_ps = 0
         self.table = table = FlowStepper(256)
         table.tables.random_draw_count = seed << 32
-        self.namespaces = table.intern_namespace_set(
+        self.namespaces = table.get_or_store_namespace_id_list(
             [table.add_namespace(table.add_node(), UNLIMITED_CONNTRACK_ENTRIES, has_ipvs=True)]
         )
         persistence = None
@@ -97,7 +97,7 @@ class TimedTraceReplayer:
             drops_reused_syn=False,
             expire_nodest=bool(sysctls["expire_nodest_conn"]),
             persistence=persistence,
-            random_drop=sysctls["drop_entry"] == IPVS_DROP_ENTRY_ALWAYS,
+            randomly_dropped_ipvs_entry_count=sysctls["drop_entry"] == IPVS_DROP_ENTRY_ALWAYS,
         )
         self.open_connections: dict[Any, int] = {}
 
@@ -135,7 +135,7 @@ class TimedTraceReplayer:
                 "weight": y.CHANGE_SET_WEIGHT,
                 "del": y.CHANGE_REMOVE_DESTINATION,
             }[verb]
-            table.schedule_change(
+            table.schedule_backend_change(
                 self.balancer,
                 self.indexes[op[1]],
                 command,

@@ -11,7 +11,7 @@ from dataclasses import dataclass
 
 from netsim.analysis.loading import loads
 from netsim.network.build import build_model
-from netsim.network.path.stage import PacketPath, PacketStage, StageContext
+from netsim.network.path.stage import PacketPath, PacketStage, StageExecutionContext
 from netsim.results.records.run_record import ResourceRecord
 from netsim.simulation.dataplane import tables
 from netsim.simulation.dataplane.collect import collect_resource_table
@@ -65,17 +65,21 @@ class StarBenchmark:
         self.streams = []
         for i, source in enumerate(nodes):
             target = nodes[(i + 1) % hosts]
-            wire = PacketStage("wire", target.name, StageContext.DELAY, None, LINK_LATENCY_PS)
+            wire = PacketStage(
+                "wire", target.name, StageExecutionContext.DELAY, None, LINK_LATENCY_PS
+            )
             stages = (
                 PacketStage(
                     "nic.tx",
                     source.name,
-                    StageContext.LINK,
+                    StageExecutionContext.LINK,
                     source.tx_resource,
                     bytes_added=DATAGRAM_HEADER_BYTES,
                 ),
                 wire,
-                PacketStage("switch", target.name, StageContext.LINK, target.switch_resource),
+                PacketStage(
+                    "switch", target.name, StageExecutionContext.LINK, target.switch_port_name
+                ),
                 wire,
             )
             route = PacketRoute(PacketPath(stages, payload_bytes))
@@ -94,5 +98,9 @@ class StarBenchmark:
             int(rows[name].sum()) for name in ("sent_count", "arrived_count", "lost_count")
         )
         return StarBenchmarkResult(
-            sent, arrived, lost, memory.run.event_count, collect_resource_table(memory)
+            sent,
+            arrived,
+            lost,
+            memory.run.handled_resource_event_count,
+            collect_resource_table(memory),
         )

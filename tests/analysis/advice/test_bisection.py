@@ -8,33 +8,33 @@ import numpy as np
 import pytest
 
 from netsim.analysis.advice.bisection import (
-    CONFIDENCE_LEVEL_PER_CHECK,
-    MAX_CHECKS_PER_POINT,
-    SearchSample,
+    CONFIDENCE_LEVEL_PER_SEQUENTIAL_TEST,
+    MAX_SEQUENTIAL_TESTS_PER_SEARCH_POINT,
+    SearchPointVerdict,
     SearchSpace,
     find_pass_fail_boundary,
 )
 from netsim.core.stats.intervals import t_quantile
 
 LOADS = SearchSpace(
-    low=1e-3, high=1e6, larger_is_worse=True, is_integer=False, relative_tolerance=0.02
+    low=1e-3, high=1e6, larger_values_tend_to_fail=True, is_integer=False, relative_tolerance=0.02
 )
 NODE_COUNTS = SearchSpace(
-    low=1, high=1000, larger_is_worse=False, is_integer=True, relative_tolerance=0.0
+    low=1, high=1000, larger_values_tend_to_fail=False, is_integer=True, relative_tolerance=0.0
 )
 # The half-width of a confidence interval in standard deviations, by the runs at each checkpoint.
 HALF_WIDTHS = {
-    runs: t_quantile((1 + CONFIDENCE_LEVEL_PER_CHECK) / 2, runs - 1) / math.sqrt(runs)
-    for runs in (5 * 2**k for k in range(MAX_CHECKS_PER_POINT))
+    runs: t_quantile((1 + CONFIDENCE_LEVEL_PER_SEQUENTIAL_TEST) / 2, runs - 1) / math.sqrt(runs)
+    for runs in (5 * 2**k for k in range(MAX_SEQUENTIAL_TESTS_PER_SEARCH_POINT))
 }
 
 
-def make_exact_evaluator(boundary: float, *, larger_is_worse: bool = True):
+def make_exact_evaluator(boundary: float, *, larger_values_tend_to_fail: bool = True):
     """Return an evaluator without noise, for which the boundary itself passes."""
 
-    def evaluate(x: float) -> SearchSample:
-        distance = math.log(x / boundary) if larger_is_worse else math.log(boundary / x)
-        return SearchSample("fail" if distance > 0 else "pass", distance)
+    def evaluate(x: float) -> SearchPointVerdict:
+        distance = math.log(x / boundary) if larger_values_tend_to_fail else math.log(boundary / x)
+        return SearchPointVerdict("fail" if distance > 0 else "pass", distance)
 
     return evaluate
 
@@ -43,7 +43,7 @@ def make_noisy_evaluator(boundary: float, noise: float, correlation: float, seed
     """Return an evaluator with normal noise that is partly shared by all points."""
     shared = math.sqrt(correlation) * np.random.default_rng([seed, 0]).normal(size=40)
 
-    def evaluate(x: float) -> SearchSample:
+    def evaluate(x: float) -> SearchPointVerdict:
         rng = np.random.default_rng([seed, *divmod(int(x * 1e9), 2**32)])
         errors = shared + math.sqrt(1 - correlation) * rng.normal(size=40)
         distances = (math.log(x / boundary) + noise * errors).tolist()
@@ -51,8 +51,8 @@ def make_noisy_evaluator(boundary: float, noise: float, correlation: float, seed
             mean = math.fsum(distances[:runs]) / runs
             variance = math.fsum((each - mean) ** 2 for each in distances[:runs]) / (runs - 1)
             if abs(mean) > half_width * math.sqrt(variance):
-                return SearchSample("fail" if mean > 0 else "pass", mean)
-        return SearchSample("inconclusive", mean)
+                return SearchPointVerdict("fail" if mean > 0 else "pass", mean)
+        return SearchPointVerdict("inconclusive", mean)
 
     return evaluate
 
@@ -71,7 +71,7 @@ def test_exact_boundary_is_bracketed_within_the_tolerance(boundary: float) -> No
 @pytest.mark.parametrize("boundary", [1, 2, 3, 7, 8, 9, 31, 500, 999])
 @pytest.mark.parametrize("start", [1, 8, 700])
 def test_integer_search_finds_the_smallest_passing_count(boundary: int, start: int) -> None:
-    evaluate = make_exact_evaluator(boundary, larger_is_worse=False)
+    evaluate = make_exact_evaluator(boundary, larger_values_tend_to_fail=False)
 
     result = find_pass_fail_boundary(evaluate, NODE_COUNTS, start)
 
@@ -85,8 +85,12 @@ def test_boundary_outside_the_space_is_reported(boundary: float, ending: str) ->
 
 
 def test_monotonicity_check_finds_failures_below_the_boundary() -> None:
-    def evaluate(x: float) -> SearchSample:
-        return SearchSample("fail", 1.0) if x > 10 or 4 < x < 6 else SearchSample("pass", -1.0)
+    def evaluate(x: float) -> SearchPointVerdict:
+        return (
+            SearchPointVerdict("fail", 1.0)
+            if x > 10 or 4 < x < 6
+            else SearchPointVerdict("pass", -1.0)
+        )
 
     contradictions = find_pass_fail_boundary(evaluate, LOADS, 7.0).non_monotonic_pairs
 

@@ -9,7 +9,7 @@ import pytest
 
 import netsim
 from netsim.analysis.advice import advise, steady_state
-from netsim.analysis.advice.advise import CompletedRun, summarize
+from netsim.analysis.advice.advise import CompletedSimulation, build_capacity_and_advice_summary
 from netsim.analysis.loading import loads
 from netsim.network.build import build_model
 from netsim.results.schema.summary import Summary
@@ -219,12 +219,14 @@ def test_replicas_are_not_recommended_for_a_global_service() -> None:
 def test_interrupted_search_does_not_report_an_overload(polls_before_stop: int) -> None:
     scenario = loads(SMALL)
     model = build_model(scenario)
-    completed = CompletedRun(
+    completed = CompletedSimulation(
         scenario, model, [get_simulator("fast")(scenario, model, 1, 0)], "fast"
     )
     polls = iter(range(100))
 
-    summary = summarize(completed, "quick", lambda: next(polls) >= polls_before_stop)
+    summary = build_capacity_and_advice_summary(
+        completed, "quick", lambda: next(polls) >= polls_before_stop
+    )
 
     assert summary.load_status in ("ok", "near_capacity", "unknown")
 

@@ -16,7 +16,7 @@ import netsim
 from netsim import SearchOptions
 from netsim.analysis.loading import loads
 from netsim.analysis.plan.result import PlanPoint, PlanSummary
-from netsim.analysis.plan.search import forecast_growth
+from netsim.analysis.plan.search import forecast_time_until_capacity_reached
 
 WriteScenario = Callable[[str], Path]
 
@@ -306,7 +306,7 @@ def test_growth_forecast_compounds() -> None:
     """From 100 to 150 req/s at 3% takes ln(1.5) / ln(1.03) = 13.7 periods."""
     summary = PlanSummary(unit="/s", current=100, value=150, low=148, high=152)
 
-    growth = forecast_growth(summary, 0.03, "month")
+    growth = forecast_time_until_capacity_reached(summary, 0.03, "month")
 
     assert (growth.low, growth.value, growth.high) == pytest.approx(
         (13.26, 13.72, 14.17), abs=0.005
@@ -316,4 +316,4 @@ def test_growth_forecast_compounds() -> None:
 def test_growth_forecast_is_zero_when_already_overloaded() -> None:
     summary = PlanSummary(unit="/s", current=100, value=80)
 
-    assert forecast_growth(summary, 0.03, "month").value == 0
+    assert forecast_time_until_capacity_reached(summary, 0.03, "month").value == 0

@@ -6,7 +6,12 @@ from collections import Counter
 
 import pytest
 
-from netsim.analysis.sweep.axes import AxisError, ListAxis, generate_points, parse_axis
+from netsim.analysis.sweep.axes import (
+    AxisError,
+    ValueListSweepAxis,
+    generate_parameter_combinations,
+    parse_axis,
+)
 
 SAMPLED_AXES = {
     "count": parse_axis({"from": 1, "to": 8}),
@@ -18,7 +23,7 @@ SAMPLED_AXES = {
 def test_grid_lists_all_combinations_in_order() -> None:
     axes = {"a": parse_axis([1, 2]), "b": parse_axis({"from": "100/s", "to": "300/s", "steps": 3})}
 
-    points = generate_points(axes, "grid", 0, 1)
+    points = generate_parameter_combinations(axes, "grid", 0, 1)
 
     assert points == [{"a": a, "b": b} for a in "12" for b in ("100/s", "200/s", "300/s")]
 
@@ -39,7 +44,7 @@ def test_range_has_evenly_spaced_distinct_values(axis: object, values: tuple[str
 def test_list_values_become_yaml_text() -> None:
     axis = parse_axis([{"poisson": "5/s"}, "200/s", True])
 
-    assert axis == ListAxis(('{"poisson": "5/s"}', "200/s", "true"))
+    assert axis == ValueListSweepAxis(('{"poisson": "5/s"}', "200/s", "true"))
 
 
 def test_integer_range_includes_both_ends() -> None:
@@ -50,7 +55,7 @@ def test_integer_range_includes_both_ends() -> None:
 
 @pytest.mark.parametrize("design", ["lhs", "sobol"])
 def test_sampled_design_has_one_point_in_each_stratum(design: str) -> None:
-    points = generate_points(SAMPLED_AXES, design, 64, 7)
+    points = generate_parameter_combinations(SAMPLED_AXES, design, 64, 7)
 
     delays_ms = sorted(int(float(point["delay"].removesuffix("ms"))) for point in points)
     assert delays_ms == list(range(64))
@@ -60,10 +65,10 @@ def test_sampled_design_has_one_point_in_each_stratum(design: str) -> None:
 
 @pytest.mark.parametrize("design", ["lhs", "sobol"])
 def test_sampled_design_depends_only_on_the_seed(design: str) -> None:
-    points = generate_points(SAMPLED_AXES, design, 64, 7)
+    points = generate_parameter_combinations(SAMPLED_AXES, design, 64, 7)
 
-    assert points == generate_points(SAMPLED_AXES, design, 64, 7)
-    assert points != generate_points(SAMPLED_AXES, design, 64, 8)
+    assert points == generate_parameter_combinations(SAMPLED_AXES, design, 64, 7)
+    assert points != generate_parameter_combinations(SAMPLED_AXES, design, 64, 8)
 
 
 @pytest.mark.parametrize(

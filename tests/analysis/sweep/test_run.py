@@ -13,7 +13,7 @@ import pytest
 
 import netsim
 from netsim.analysis.sweep.result import SweepPoint
-from netsim.analysis.sweep.sizing import find_cheapest_points
+from netsim.analysis.sweep.sizing import find_cheapest_passing_point_per_load
 from netsim.analysis.sweep.worker import flatten_estimates
 from netsim.results.schema.base import SampledEstimate
 
@@ -109,7 +109,7 @@ def test_growing_backlog_fails_a_point_without_thresholds(write_sweep: WriteSwee
     sweep = netsim.sweep(write_sweep(vary, WORKER_POOL_SCENARIO))
 
     assert [point.result for point in sweep.points] == ["pass", "pass", "fail", "pass"]
-    assert find_cheapest_points(sweep) == [sweep.points[0], sweep.points[3]]
+    assert find_cheapest_passing_point_per_load(sweep) == [sweep.points[0], sweep.points[3]]
 
 
 def test_sweep_over_faults_has_failover_metrics(write_sweep: WriteSweep) -> None:

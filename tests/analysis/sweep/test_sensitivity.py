@@ -15,7 +15,7 @@ from netsim.analysis.sweep.sensitivity import (
     estimate_parameter_effects,
     sample_unit_cube,
 )
-from netsim.core.arrays import Floats
+from netsim.core.arrays import Float64Array
 from netsim.core.errors import EngineError
 
 PATHS = ["x1", "x2", "x3"]
@@ -39,13 +39,13 @@ VARY = f"""vary: {{
 
 
 def analyze_function(
-    function: Callable[[Floats], Floats], method: str, samples: int, seed: int = 3
+    function: Callable[[Float64Array], Float64Array], method: str, samples: int, seed: int = 3
 ) -> tuple[ParameterEffect, ...]:
     positions = sample_unit_cube(PATHS, Sensitivity(method, samples=samples), seed)
     return estimate_parameter_effects(PATHS, method, positions, function(positions), seed)
 
 
-def ishigami(positions: Floats) -> Floats:
+def ishigami(positions: Float64Array) -> Float64Array:
     """Evaluate the test function of Ishigami and Homma (ISUMA 1990) with a = 7 and b = 0.1."""
     x = np.pi * (2 * positions - 1)
     return np.sin(x[:, 0]) + 7 * np.sin(x[:, 1]) ** 2 + 0.1 * x[:, 2] ** 4 * np.sin(x[:, 0])

@@ -43,7 +43,7 @@ def test_schema_is_valid_and_has_every_key() -> None:
 def test_reader_and_schema_accept_valid_file(write_sweep: WriteSweep, settings: str) -> None:
     file = write_sweep(settings)
 
-    assert read_sweep_file(file).list_points()
+    assert read_sweep_file(file).list_parameter_combinations()
     assert matches_schema(file)
 
 
@@ -112,5 +112,5 @@ def test_shipped_sweep_has_only_valid_points_and_current_keys(file: Path) -> Non
 
     assert matches_schema(file)
     assert spec.warnings == ()
-    for values in spec.list_points():
+    for values in spec.list_parameter_combinations():
         load(spec.scenario, values)

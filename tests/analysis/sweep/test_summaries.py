@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from netsim.analysis.sweep.result import SweepData
-from netsim.analysis.sweep.sizing import find_cheapest_points
+from netsim.analysis.sweep.sizing import find_cheapest_passing_point_per_load
 from netsim.analysis.sweep.summaries import (
     build_heatmaps,
     build_load_curves,
@@ -17,7 +17,10 @@ from tests.analysis.sample_results import SWEEP_THRESHOLD, make_sweep
 
 
 def list_cheapest_node_counts(sweep: SweepData) -> list[str | None]:
-    return [point and point.values["nodes.node.count"] for point in find_cheapest_points(sweep)]
+    return [
+        point and point.values["nodes.node.count"]
+        for point in find_cheapest_passing_point_per_load(sweep)
+    ]
 
 
 @pytest.mark.parametrize("with_prices", [True, False])
@@ -33,7 +36,7 @@ def test_two_choices_without_prices_cannot_be_ranked() -> None:
 
     sweep = sweep.model_copy(update={"points": points, "varied": (*sweep.varied, *extra)})
 
-    assert find_cheapest_points(sweep) == []
+    assert find_cheapest_passing_point_per_load(sweep) == []
 
 
 def test_only_passing_points_can_be_the_cheapest() -> None:

@@ -12,7 +12,7 @@ import pytest
 
 from netsim.core.jit.compiled import entry_point, get_data_pointer
 from netsim.core.jit.interpreted import Interpreter
-from netsim.core.jit.records import Row, float64_view_at, make_root_accessor
+from netsim.core.jit.records import Row, float64_view_at, make_root_struct_accessor
 from netsim.core.jit.types import CompileError
 
 NUMBERS = (-(1 << 40), -7, -3, -1, 0, 1, 2, 3, 8, 41, 1 << 40)
@@ -256,7 +256,7 @@ def increment_counter(counter, offset):
 
 def test_row_view_is_shared_between_python_and_compiled_code() -> None:
     memory, floats = np.zeros(Counter.WIDTH, np.int64), np.zeros(2)
-    counter = make_root_accessor(Counter)(memory)
+    counter = make_root_struct_accessor(Counter)(memory)
     counter.floats = floats.ctypes.data
     increment_counter(counter, 3)
     interpret(increment_counter, counter, 4)

@@ -21,7 +21,7 @@ from netsim.core.stats.intervals import (
     estimate_mean,
     get_quantile_index,
 )
-from netsim.core.stats.quantiles import find_quantile_interval_levels
+from netsim.core.stats.quantiles import find_quantiles_bounding_quantile_ci
 
 pytestmark = pytest.mark.slow
 RUNS = 1000
@@ -92,7 +92,7 @@ def estimate_quantile_of_run(row: Runs, p: float) -> Estimate:
     values = np.sort(row)
     edges = np.unique(values[:: max(1, len(row) // 2000)])
     bins = np.searchsorted(edges, row).reshape(BATCHES, -1)
-    levels = find_quantile_interval_levels(
+    levels = find_quantiles_bounding_quantile_ci(
         np.stack([np.bincount(part, minlength=len(edges) + 1) for part in bins]), p
     )
     value = float(values[get_quantile_index(p, len(row))])

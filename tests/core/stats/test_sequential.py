@@ -8,20 +8,22 @@ import pytest
 from netsim.core.stats.intervals import estimate_mean
 from netsim.core.stats.sequential import (
     INITIAL_REPLICATIONS,
+    compute_relative_ci_half_width,
     find_least_precise_metric,
     plan_next_replication_count,
-    relative_half_width,
 )
 
 
 def test_relative_half_width_matches_hand_calculation() -> None:
-    assert relative_half_width([9.0, 10.0, 11.0, 10.0, 10.0]) == pytest.approx(
+    assert compute_relative_ci_half_width([9.0, 10.0, 11.0, 10.0, 10.0]) == pytest.approx(
         2.776445 * 0.1**0.5 / 10
     )
-    assert relative_half_width([5.0]) is None
-    assert relative_half_width([0.0, 0.0]) is None
-    assert relative_half_width([None, None]) is None
-    assert relative_half_width([-9.0, -11.0]) == relative_half_width([9.0, 11.0])
+    assert compute_relative_ci_half_width([5.0]) is None
+    assert compute_relative_ci_half_width([0.0, 0.0]) is None
+    assert compute_relative_ci_half_width([None, None]) is None
+    assert compute_relative_ci_half_width([-9.0, -11.0]) == compute_relative_ci_half_width(
+        [9.0, 11.0]
+    )
 
 
 def test_least_precise_metric_is_selected() -> None:
@@ -53,7 +55,9 @@ def test_sequentially_stopped_interval_has_95_percent_coverage(law: str) -> None
         else:
             numbers = random.exponential(1.0, (4000, 50)).mean(axis=1)  # CV 14%, skewness 0.28.
         total = INITIAL_REPLICATIONS
-        while (half := relative_half_width(numbers[:total].tolist())) is not None and half > 0.05:
+        while (
+            half := compute_relative_ci_half_width(numbers[:total].tolist())
+        ) is not None and half > 0.05:
             total = plan_next_replication_count(total, half, 0.05)
         result = estimate_mean(numbers[:total])
         assert result.low is not None

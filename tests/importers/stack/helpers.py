@@ -26,14 +26,16 @@ def dump_service(service: StackService) -> dict[str, Any]:
             {key: value for key, value in _dump_node(port.node).items() if value is not None}
             for port in service.ports
         ],
-        "limits": _dump_node(service.get_node("deploy", "resources", "limits")),
-        "reservations": _dump_node(service.get_node("deploy", "resources", "reservations")),
+        "limits": _dump_node(service.get_yaml_node_at_path("deploy", "resources", "limits")),
+        "reservations": _dump_node(
+            service.get_yaml_node_at_path("deploy", "resources", "reservations")
+        ),
         "constraints": [
-            node.value for node in service.get_scalars("deploy", "placement", "constraints")
+            node.value for node in service.get_scalars_at_path("deploy", "placement", "constraints")
         ],
-        "networks": sorted(get_mapping_entries(service.get_node("networks"))),
-        "environment": _dump_node(service.get_node("environment")),
-        "deploy_labels": _dump_node(service.get_node("deploy", "labels")),
+        "networks": sorted(get_mapping_entries(service.get_yaml_node_at_path("networks"))),
+        "environment": _dump_node(service.get_yaml_node_at_path("environment")),
+        "deploy_labels": _dump_node(service.get_yaml_node_at_path("deploy", "labels")),
     }
 
 

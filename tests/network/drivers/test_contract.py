@@ -14,7 +14,7 @@ from netsim.network.drivers.overlay import OverlayDriver
 from netsim.network.drivers.registry import (
     BUILT_IN_DRIVERS,
     PREDEFINED_NETWORKS,
-    driver_of,
+    get_network_driver,
     list_drivers_including_predefined,
 )
 from netsim.scenario.schema.networks import NetworkSpec
@@ -91,17 +91,17 @@ class TestNone(DriverContract):
 
 
 class TestIngress(DriverContract):
-    driver = driver_of("ingress", PREDEFINED_NETWORKS["ingress"])
+    driver = get_network_driver("ingress", PREDEFINED_NETWORKS["ingress"])
     attachable = False
 
 
 class TestDefaultBridge(DriverContract):
-    driver = driver_of("bridge", PREDEFINED_NETWORKS["bridge"])
+    driver = get_network_driver("bridge", PREDEFINED_NETWORKS["bridge"])
     attachable = False
 
 
 class TestGatewayBridge(DriverContract):
-    driver = driver_of("docker_gwbridge", PREDEFINED_NETWORKS["docker_gwbridge"])
+    driver = get_network_driver("docker_gwbridge", PREDEFINED_NETWORKS["docker_gwbridge"])
     attachable = False
 
 

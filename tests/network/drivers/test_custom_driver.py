@@ -6,9 +6,9 @@ from netsim.analysis.loading import loads
 from netsim.network.build import build_model
 from netsim.network.drivers.base import Stages
 from netsim.network.drivers.overlay import OverlayDriver
-from netsim.network.path.reachability import resolve_target
-from netsim.network.path.routes import request_path
-from netsim.network.path.stage import StageContext
+from netsim.network.path.reachability import determine_how_target_is_reached
+from netsim.network.path.routes import build_request_packet_path
+from netsim.network.path.stage import StageExecutionContext
 from netsim.scenario.schema.networks import NetworkSpec
 from netsim.simulation.dataplane.engine import simulate
 from netsim.testing import installed
@@ -42,13 +42,15 @@ def test_wakeup_stage_of_a_driver_is_a_delay_without_cpu_time() -> None:
     with installed(Sleeve()):
         scenario = loads(SLEEVE)
         model = build_model(scenario)
-        path = request_path(model, resolve_target(model, "a", "b"), "a", "b", None)
+        path = build_request_packet_path(
+            model, determine_how_target_is_reached(model, "a", "b"), "a", "b", None
+        )
         log = simulate(scenario, model, 3, 1, keep_requests=True).workloads["x"].log
     wakes = [stage for stage in path.stages if stage.stage == "core.wake"]
     assert [(stage.node, stage.context, stage.resource) for stage in wakes] == [
-        ("m-1", StageContext.DELAY, None),
-        ("m-2", StageContext.DELAY, None),
-        ("m-2", StageContext.DELAY, None),
+        ("m-1", StageExecutionContext.DELAY, None),
+        ("m-2", StageExecutionContext.DELAY, None),
+        ("m-2", StageExecutionContext.DELAY, None),
     ]
     assert len(log.outcome) > 100
     assert not log.outcome.any()

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from netsim.network.drivers.gateway import choose_gateway_network, dns_search_order
+from netsim.network.drivers.gateway import choose_gateway_network, sort_networks_in_dns_search_order
 from netsim.scenario.schema.networks import NetworkSpec
 
 BRIDGE, OVERLAY = NetworkSpec(driver="bridge"), NetworkSpec(driver="overlay", attachable=True)
@@ -30,7 +30,10 @@ def attachments(names: str) -> list[tuple[str, NetworkSpec, int]]:
 def test_dns_and_default_route_match_docker(
     networks: str, dns_network: str, route_network: str
 ) -> None:
-    assert dns_search_order(attachments(networks), is_swarm_mode=True)[0] == dns_network
+    assert (
+        sort_networks_in_dns_search_order(attachments(networks), is_swarm_mode=True)[0]
+        == dns_network
+    )
     assert choose_gateway_network(attachments(networks)) == route_network
 
 
@@ -38,8 +41,11 @@ def test_dns_order_puts_high_priority_first_and_internal_networks_last() -> None
     internal = NetworkSpec(driver="bridge", internal=True)
     networks = [("aa", BRIDGE, 0), ("bb", BRIDGE, 1), ("cc", internal, 0)]
 
-    assert dns_search_order(networks, is_swarm_mode=True) == ["bb", "aa", "cc"]
+    assert sort_networks_in_dns_search_order(networks, is_swarm_mode=True) == ["bb", "aa", "cc"]
 
 
 def test_dns_order_prefers_a_gateway_to_an_overlay_without_swarm_mode() -> None:
-    assert dns_search_order(attachments("ov aa"), is_swarm_mode=False) == ["aa", "ov"]
+    assert sort_networks_in_dns_search_order(attachments("ov aa"), is_swarm_mode=False) == [
+        "aa",
+        "ov",
+    ]

@@ -16,7 +16,7 @@ from netsim.network.linux.congestion.window import congestion_state_at
 # Python can call compiled code only through entry points, so each step needs a wrapper.
 @entry_point
 def _init_connection(cells: Any, algorithm: int, packets: int) -> None:
-    steps.init_connection(congestion_state_at(cells), algorithm, packets, 0)
+    steps.init_congestion_state(congestion_state_at(cells), algorithm, packets, 0)
 
 
 @entry_point

@@ -162,7 +162,7 @@ def test_cubic_fast_convergence_lowers_target_after_loss_below_last_peak() -> No
     sender = make_sender_after_loss("cubic", 1000, 100 * MILLISECOND_PS)
     lose_and_retransmit(sender, SECOND_PS, 100 * MILLISECOND_PS)
     assert sender.cwnd == 1000 * 717 // 1024 * 717 // 1024
-    assert sender.state.cubic.last_max_cwnd == 700 * (1024 + 717) // 2048
+    assert sender.state.cubic.cwnd_before_last_loss == 700 * (1024 + 717) // 2048
 
 
 def test_hystart_leaves_slow_start_when_the_round_trip_grows() -> None:

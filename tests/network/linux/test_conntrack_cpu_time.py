@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from netsim.network.build import build_model
-from netsim.network.linux.contention import add_contention_ps
+from netsim.network.linux.contention import compute_cpu_time_with_contention_ps
 from netsim.network.linux.host_profile import load_profile
 from netsim.simulation.dataplane.engine import simulate
 from tests.helpers import load_scenario_text
@@ -30,7 +30,7 @@ def test_contention_between_six_cores_matches_published_measurement() -> None:
     cost = load_profile("stock").cost("conntrack.hit")
     one_core_ns, six_cores_ns = 1000 / 1.82 - 1000 / 3.32, 6000 / 8.73 - 6000 / 19.5
     slowdown = (
-        add_contention_ps(
+        compute_cpu_time_with_contention_ps(
             cost.fixed_ps,
             cost.per_core_slowdown_per_mille,
             5,

@@ -27,11 +27,11 @@ class TcpBalancerNode:
         drops_reused_syn: bool = False,
         can_evict_nat: bool = False,
         persistence: PersistenceSettings | None = None,
-        random_drop: bool = False,
+        randomly_dropped_ipvs_entry_count: bool = False,
     ) -> None:
         self.stepper = FlowStepper(100)
         self.node = self.stepper.add_node()
-        self.namespaces = self.stepper.intern_namespace_set(
+        self.namespaces = self.stepper.get_or_store_namespace_id_list(
             [
                 self.stepper.add_namespace(
                     self.node, max_entries, has_ipvs=sandbox, can_evict_nat=can_evict_nat
@@ -49,7 +49,7 @@ class TcpBalancerNode:
             drops_reused_syn=drops_reused_syn,
             expire_nodest=True,
             persistence=persistence,
-            random_drop=random_drop,
+            randomly_dropped_ipvs_entry_count=randomly_dropped_ipvs_entry_count,
             node=self.node,
         )
 
@@ -97,7 +97,7 @@ def test_connection_expires_after_900_s_idle_unless_it_is_used() -> None:
     assert node.stepper.use_connection(used, 1700 * SECOND_PS)
     assert not node.stepper.use_connection(idle, 1701 * SECOND_PS)
     assert node.stepper.tables.idle_timeout_count == 1
-    assert node.stepper.tables.orphaned_packets == 1
+    assert node.stepper.tables.packets_without_ipvs_entry_count == 1
 
 
 def test_entries_expire_120_s_after_close() -> None:
@@ -136,7 +136,7 @@ def test_nat_port_search_fails_shortly_before_64512_connections_per_backend() ->
             failed += 1
     assert opened <= 64_512
     assert opened > 63_500
-    assert failed == node.stepper.tables.insert_failed == 67_000 - opened
+    assert failed == node.stepper.tables.nat_port_exhaustion_count == 67_000 - opened
 
 
 def test_table_at_limit_drops_syn_when_all_entries_are_established() -> None:
@@ -153,7 +153,7 @@ def test_table_at_limit_evicts_unanswered_entry_for_new_syn() -> None:
     for client in range(8):
         assert node.send_syn(node.begin_connection(client, 0), 0) >= 0
     assert node.send_syn(node.begin_connection(9, 0), 0) >= 0
-    assert node.stepper.tables.early_drop == 1
+    assert node.stepper.tables.early_drop_eviction_count == 1
 
 
 def test_reused_port_keeps_its_backend_only_with_conn_reuse_mode_0() -> None:
@@ -177,7 +177,9 @@ def test_reused_port_keeps_its_backend_only_with_conn_reuse_mode_0() -> None:
 def test_weight_0_stops_new_connections_and_removal_breaks_existing_ones() -> None:
     node = TcpBalancerNode()
     first, second = node.open_connection(1, 0), node.open_connection(2, 0)
-    node.stepper.schedule_change(node.balancer, 0, layout.CHANGE_SET_WEIGHT, 0, 5 * SECOND_PS)
+    node.stepper.schedule_backend_change(
+        node.balancer, 0, layout.CHANGE_SET_WEIGHT, 0, 5 * SECOND_PS
+    )
     assert [
         node.send_syn(node.begin_connection(client, 6 * SECOND_PS), 6 * SECOND_PS)
         for client in (3, 4, 5)
@@ -187,15 +189,17 @@ def test_weight_0_stops_new_connections_and_removal_breaks_existing_ones() -> No
         1,
     ]
     assert node.stepper.use_connection(first, 7 * SECOND_PS)
-    node.stepper.schedule_change(
+    node.stepper.schedule_backend_change(
         node.balancer, 0, layout.CHANGE_REMOVE_DESTINATION, 0, 8 * SECOND_PS
     )
     assert not node.stepper.use_connection(first, 9 * SECOND_PS)
     assert node.stepper.use_connection(second, 9 * SECOND_PS)
     waiting = node.begin_connection(6, 9 * SECOND_PS)
     assert node.send_syn(waiting, 9 * SECOND_PS) == 1
-    node.stepper.schedule_change(node.balancer, 0, layout.CHANGE_ADD_DESTINATION, 1, 9 * SECOND_PS)
-    node.stepper.schedule_change(
+    node.stepper.schedule_backend_change(
+        node.balancer, 0, layout.CHANGE_ADD_DESTINATION, 1, 9 * SECOND_PS
+    )
+    node.stepper.schedule_backend_change(
         node.balancer, 1, layout.CHANGE_REMOVE_DESTINATION, 0, 9 * SECOND_PS
     )
     assert node.send_syn(waiting, 10 * SECOND_PS) == 0  # The retransmitted SYN is scheduled again.
@@ -285,7 +289,7 @@ def test_scan_after_drop_evicts_closing_entries_from_nearly_full_table() -> None
     # Each of the three tables evicts closed entries until it is below 95% of its limit. IPVS still
     # counts those connections.
     assert node.count_entries() == 3 * 94
-    assert node.stepper.tables.early_drop == 18
+    assert node.stepper.tables.early_drop_eviction_count == 18
     assert sum(node.read_counters("inactconns")) == 60
     assert node.send_syn(node.begin_connection(201, 120 * SECOND_PS), 120 * SECOND_PS) >= 0
     node.stepper.expire_entries(121 * SECOND_PS)
@@ -301,7 +305,7 @@ def test_kernels_since_6_5_reuse_nat_ports_of_closed_connections() -> None:
         assert node.send_syn(flow_id, now_ps) >= 0
         node.stepper.establish_connection(flow_id, now_ps)
         node.stepper.end_connection(flow_id, now_ps)
-    assert node.stepper.tables.nat_evictions >= 65_000 - 64_512
+    assert node.stepper.tables.nat_eviction_count >= 65_000 - 64_512
 
 
 def test_persistent_client_keeps_its_backend_until_timeout() -> None:
@@ -349,7 +353,9 @@ def test_weight_0_backend_keeps_clients_only_without_expire_quiescent_template()
             persistence=PersistenceSettings(300 * SECOND_PS, quiescent=quiescent)
         )
         assert node.send_syn(node.begin_connection(1, 0), 0) == 0
-        node.stepper.schedule_change(node.balancer, 0, layout.CHANGE_SET_WEIGHT, 0, SECOND_PS)
+        node.stepper.schedule_backend_change(
+            node.balancer, 0, layout.CHANGE_SET_WEIGHT, 0, SECOND_PS
+        )
         assert node.send_syn(node.begin_connection(1, 2 * SECOND_PS), 2 * SECOND_PS) == expected
         assert node.send_syn(node.begin_connection(2, 2 * SECOND_PS), 2 * SECOND_PS) == 1
 
@@ -367,17 +373,19 @@ def test_templates_survive_table_growth() -> None:
 
 def test_drop_entry_removes_one_32nd_of_unanswered_syns_per_second() -> None:
     """Ten scans leave 3,658 of 5,000 entries on average; 128 is four standard deviations."""
-    for random_drop in (False, True):
-        node = TcpBalancerNode(random_drop=random_drop)
+    for randomly_dropped_ipvs_entry_count in (False, True):
+        node = TcpBalancerNode(randomly_dropped_ipvs_entry_count=randomly_dropped_ipvs_entry_count)
         for client in range(5_000):
             node.send_syn(node.begin_connection(client, 0), 0)
         for client in range(5_000, 6_000):
             node.open_connection(client, 0)
         node.stepper.expire_entries(10 * SECOND_PS)
         remaining = sum(node.read_counters("activeconns")) - 1_000
-        assert node.stepper.tables.random_drop == 5_000 - remaining
+        assert node.stepper.tables.randomly_dropped_ipvs_entry_count == 5_000 - remaining
         assert (
-            abs(remaining - 5_000 * math.exp(-10 / 32)) < 128 if random_drop else remaining == 5_000
+            abs(remaining - 5_000 * math.exp(-10 / 32)) < 128
+            if randomly_dropped_ipvs_entry_count
+            else remaining == 5_000
         )
 
 
@@ -395,7 +403,7 @@ def test_reboot_clears_connections_of_the_node() -> None:
     assert node.count_entries() == 9
     assert sum(node.read_counters("activeconns")) == 3
     assert sum(node.read_counters("persistconns")) == 4
-    node.stepper.clear_node(node.node, [node.balancer], 2 * SECOND_PS)
+    node.stepper.remove_entries_of_node(node.node, [node.balancer], 2 * SECOND_PS)
     for name in ("activeconns", "inactconns", "persistconns"):
         assert node.read_counters(name) == [0, 0]
     assert node.count_entries() == 0
@@ -408,7 +416,7 @@ def test_reboot_clears_connections_of_the_node() -> None:
     node.stepper.end_connection(opened, 5 * SECOND_PS)
     node.stepper.expire_entries(1000 * SECOND_PS, node.balancer)
     assert node.count_entries() == 0
-    assert node.stepper.tables.free_count == node.stepper.record_count
+    assert node.stepper.tables.free_record_count == node.stepper.record_count
 
 
 def test_reboot_leaves_entries_on_other_nodes() -> None:
@@ -417,13 +425,15 @@ def test_reboot_leaves_entries_on_other_nodes() -> None:
     other = node.stepper.add_node()
     remote_namespace = node.stepper.add_namespace(other, 100, has_ipvs=False)
     local_namespace = node.stepper.add_namespace(node.node, 100, has_ipvs=True)
-    node.namespaces = node.stepper.intern_namespace_set([local_namespace, remote_namespace])
+    node.namespaces = node.stepper.get_or_store_namespace_id_list(
+        [local_namespace, remote_namespace]
+    )
     flow_ids = [node.open_connection(client, 0) for client in range(3)]
-    node.stepper.clear_node(other, [], SECOND_PS)
+    node.stepper.remove_entries_of_node(other, [], SECOND_PS)
     assert node.count_entries() == 3
     assert layout.conntrack_node_at(node.stepper.memory, other).count == 0
     assert all(node.stepper.use_connection(flow_id, SECOND_PS) for flow_id in flow_ids)
-    node.stepper.clear_node(node.node, [node.balancer], 2 * SECOND_PS)
+    node.stepper.remove_entries_of_node(node.node, [node.balancer], 2 * SECOND_PS)
     assert node.count_entries() == 0
     assert not any(node.stepper.use_connection(flow_id, 2 * SECOND_PS) for flow_id in flow_ids)
 
@@ -443,7 +453,7 @@ def test_syn_retransmitted_after_backend_removal_is_rescheduled_without_corrupti
         "scan_interval_ps",
     ]
     before = [getattr(node.stepper.tables, name) for name in constant_fields]
-    node.stepper.schedule_change(
+    node.stepper.schedule_backend_change(
         node.balancer, first, layout.CHANGE_REMOVE_DESTINATION, 0, SECOND_PS
     )
     assert node.send_syn(flow_id, 2 * SECOND_PS) == 1 - first

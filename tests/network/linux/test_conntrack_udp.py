@@ -27,7 +27,7 @@ class UdpBalancerNode:
         self.stepper = FlowStepper(4)
         self.node = self.stepper.add_node()
         namespace = self.stepper.add_namespace(self.node, max_entries, has_ipvs=True)
-        self.namespaces = self.stepper.intern_namespace_set([namespace])
+        self.namespaces = self.stepper.get_or_store_namespace_id_list([namespace])
         self.balancer = self.stepper.add_balancer(
             7,
             "rr",
@@ -38,7 +38,7 @@ class UdpBalancerNode:
             drops_reused_syn=False,
             expire_nodest=expire_nodest,
             node=self.node,
-            keeps_orphaned_entries=keeps_orphaned_ipvs_entries(kernel_version),
+            keeps_entries_of_removed_backends=keeps_orphaned_ipvs_entries(kernel_version),
         )
 
     def open_socket(self, client: int, now_ps: int = 0, *, balanced: bool = True) -> int:
@@ -71,7 +71,7 @@ class UdpBalancerNode:
         )
 
     def change_backend(self, action: int, backend: int, weight: int, now_ps: int) -> None:
-        self.stepper.schedule_change(self.balancer, backend, action, weight, now_ps)
+        self.stepper.schedule_backend_change(self.balancer, backend, action, weight, now_ps)
 
     @property
     def entry_count(self) -> int:
@@ -156,7 +156,7 @@ def test_flows_are_rescheduled_after_reboot() -> None:
     before = [node.send_datagram(flow_id, 0) for flow_id in flow_ids]
     assert len(set(before[:3])) == 3
     assert node.entry_count == 4
-    node.stepper.clear_node(node.node, [node.balancer], SECOND_PS)
+    node.stepper.remove_entries_of_node(node.node, [node.balancer], SECOND_PS)
     assert node.entry_count == 0
     after = [node.send_datagram(flow_id, 2 * SECOND_PS) for flow_id in flow_ids]
     assert None not in after
@@ -169,7 +169,7 @@ def test_unbalanced_flow_is_tracked_again_after_reboot() -> None:
     flow_id = node.open_socket(0, balanced=False)
     assert node.send_datagram(flow_id, 0, balanced=False) == 0
     assert node.entry_count == 1
-    node.stepper.clear_node(node.node, [], SECOND_PS)
+    node.stepper.remove_entries_of_node(node.node, [], SECOND_PS)
     assert node.entry_count == 0
     assert node.send_datagram(flow_id, 2 * SECOND_PS, balanced=False) == 0
     assert node.entry_count == 1

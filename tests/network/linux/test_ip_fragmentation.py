@@ -14,9 +14,9 @@ import pytest
 import yaml
 
 from netsim.network.build import build_model
-from netsim.network.path.reachability import resolve_target
-from netsim.network.path.routes import reply_path, request_path
-from netsim.network.path.stage import PacketPath, StageContext
+from netsim.network.path.reachability import determine_how_target_is_reached
+from netsim.network.path.routes import build_reply_packet_path, build_request_packet_path
+from netsim.network.path.stage import PacketPath, StageExecutionContext
 from netsim.results.records.run_record import RunRecord
 from netsim.simulation.dataplane.commands import CommandKind, DataPlaneCommand, LinkState
 from netsim.simulation.dataplane.engine import DataPlane, run_to_completion, simulate
@@ -66,13 +66,17 @@ def build_request_path(
     model = build_model(
         load_scenario_text(make_scenario_yaml(mtu, encrypted=encrypted, version=version), folder)
     )
-    return request_path(model, resolve_target(model, "a", "b"), "a", "b", None)
+    return build_request_packet_path(
+        model, determine_how_target_is_reached(model, "a", "b"), "a", "b", None
+    )
 
 
 def collect_link_fragmentation(path: PacketPath) -> set[tuple[int, int | None]]:
     """Return (fragments per packet, largest unfragmented TCP payload) for the path's links."""
     return {
-        (s.fragments, s.max_payload_bytes) for s in path.stages if s.context == StageContext.LINK
+        (s.fragments, s.max_payload_bytes)
+        for s in path.stages
+        if s.context == StageExecutionContext.LINK
     }
 
 
@@ -165,9 +169,9 @@ def test_receiver_with_smaller_mtu_than_sender_drops_fragments(folder: Path) -> 
     scenario = load_scenario_text(yaml.safe_dump(document), folder)
     scenario.ignore_limits()
     model = build_model(scenario)
-    target = resolve_target(model, "a", "b")
-    request = request_path(model, target, "a", "b", None)
-    reply = reply_path(model, target, "a", "b", None)
+    target = determine_how_target_is_reached(model, "a", "b")
+    request = build_request_packet_path(model, target, "a", "b", None)
+    reply = build_reply_packet_path(model, target, "a", "b", None)
     max_payloads_bytes = [
         [s.max_payload_bytes for s in path.stages if s.stage == "nic.rx"]
         for path in (request, reply)

@@ -10,7 +10,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from netsim.network.linux.segmentation import compute_skb_bytes, starts_split_end_of_write
+from netsim.network.linux.segmentation import compute_skb_bytes, is_rest_of_write_split_in_two_skbs
 from tests.helpers import REPO_ROOT
 
 # (MSS, write size, skb sizes of one write), in bytes. Recorded with `iperf3 -l` between two
@@ -80,7 +80,7 @@ def test_split_tail_predicts_which_writes_gain_from_nodelay(row: dict[str, Any])
     max_skb_bytes = 65160 // mss * mss
     speedup = statistics.median(row["nodelay_bps"]) / statistics.median(row["plain_bps"])
     assert any(
-        starts_split_end_of_write(offset_bytes, write_bytes, max_skb_bytes, mss)
+        is_rest_of_write_split_in_two_skbs(offset_bytes, write_bytes, max_skb_bytes, mss)
         for offset_bytes in range(0, write_bytes, max_skb_bytes)
     ) == (speedup > 1.12)
 

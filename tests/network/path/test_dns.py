@@ -10,7 +10,7 @@ from netsim.analysis.loading import loads
 from netsim.network.build import build_model
 from netsim.network.model.entities import Model
 from netsim.network.path.dns import compute_dns_lookup_cost, load_dns_constants, plan_dns_lookup
-from netsim.network.path.reachability import UnreachableError, resolve_target
+from netsim.network.path.reachability import UnreachableError, determine_how_target_is_reached
 from netsim.network.path.trace import trace
 
 SCENARIO = """
@@ -69,7 +69,9 @@ def test_lookup_uses_the_resolver_that_knows_the_name(
     *,
     uses_embedded_dns: bool,
 ) -> None:
-    lookup = plan_dns_lookup(model, resolve_target(model, src, target), src, target)
+    lookup = plan_dns_lookup(
+        model, determine_how_target_is_reached(model, src, target), src, target
+    )
 
     assert lookup.uses_embedded_dns == uses_embedded_dns
     assert lookup.record_count == record_count
@@ -80,35 +82,48 @@ def test_lookup_uses_the_resolver_that_knows_the_name(
     ("src", "target"), [("outside", "web:8080"), ("older", "old"), ("box", "box"), ("box", "m-2")]
 )
 def test_addresses_and_legacy_links_need_no_lookup(model: Model, src: str, target: str) -> None:
-    assert plan_dns_lookup(model, resolve_target(model, src, target), src, target) is None
+    assert (
+        plan_dns_lookup(model, determine_how_target_is_reached(model, src, target), src, target)
+        is None
+    )
 
 
 def test_tasks_prefix_resolves_to_task_addresses_instead_of_the_vip(model: Model) -> None:
-    by_name = resolve_target(model, "box", "web")
-    by_tasks = resolve_target(model, "box", "tasks.web")
+    by_name = determine_how_target_is_reached(model, "box", "web")
+    by_tasks = determine_how_target_is_reached(model, "box", "tasks.web")
     assert (by_name.kind, by_name.balancer) == ("vip", "ipvs")
     assert (by_tasks.kind, by_tasks.balancer) == ("direct", None)
     assert sorted(by_tasks.candidates) == ["web.1", "web.2", "web.3"]
     with pytest.raises(UnreachableError, match="tasks.box"):
-        resolve_target(model, "box", "tasks.box")
+        determine_how_target_is_reached(model, "box", "tasks.box")
 
 
 def test_truncated_response_is_repeated_over_tcp(model: Model) -> None:
-    lookup = plan_dns_lookup(model, resolve_target(model, "box", "rr"), "box", "rr")
+    lookup = plan_dns_lookup(
+        model, determine_how_target_is_reached(model, "box", "rr"), "box", "rr"
+    )
     assert lookup is not None
     assert lookup.max_udp_records == 30
     cost = model.nodes["m-1"].profile.cost
     complete, truncated = (
         compute_dns_lookup_cost(model, replace(lookup, record_count=n)) for n in (30, 31)
     )
-    assert (complete.query_ps, complete.tcp_ps) == (cost("dns.query").fixed_ps, 0)
-    assert complete.answer_ps == cost("dns.answer").fixed_ps + 30 * cost("dns.answer").per_packet_ps
+    assert (complete.client_query_cpu_ps, complete.tcp_retry_cpu_ps) == (
+        cost("dns.query").fixed_ps,
+        0,
+    )
+    assert (
+        complete.dockerd_answer_cpu_ps
+        == cost("dns.answer").fixed_ps + 30 * cost("dns.answer").per_packet_ps
+    )
     assert complete.wake_ps == 2 * cost("core.wake").fixed_ps
-    assert (truncated.query_ps, truncated.tcp_ps) == (
-        2 * complete.query_ps,
+    assert (truncated.client_query_cpu_ps, truncated.tcp_retry_cpu_ps) == (
+        2 * complete.client_query_cpu_ps,
         cost("dns.tcp").fixed_ps,
     )
-    assert truncated.answer_ps == 2 * (complete.answer_ps + cost("dns.answer").per_packet_ps)
+    assert truncated.dockerd_answer_cpu_ps == 2 * (
+        complete.dockerd_answer_cpu_ps + cost("dns.answer").per_packet_ps
+    )
     assert truncated.wake_ps == 2 * complete.wake_ps
 
 

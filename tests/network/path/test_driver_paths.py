@@ -7,9 +7,9 @@ import yaml
 
 from netsim.analysis.loading import loads
 from netsim.network.build import build_model
-from netsim.network.path.reachability import UnreachableError, resolve_target
-from netsim.network.path.routes import reply_path, request_path
-from netsim.network.path.stage import PacketPath, StageContext
+from netsim.network.path.reachability import UnreachableError, determine_how_target_is_reached
+from netsim.network.path.routes import build_reply_packet_path, build_request_packet_path
+from netsim.network.path.stage import PacketPath, StageExecutionContext
 
 SCENARIO = """
 netsim: 1
@@ -251,7 +251,7 @@ def summarize_stages(path: PacketPath) -> str:
 
 def round_trip(src: str, target: str) -> tuple[PacketPath, PacketPath]:
     """Return the request and reply path, preferring a backend on another node."""
-    reachability = resolve_target(MODEL, src, target)
+    reachability = determine_how_target_is_reached(MODEL, src, target)
     via = reachability.entry_nodes[0] if reachability.entry_nodes else None
     dst = next(
         (c for c in reachability.candidates if via and MODEL.tasks[c].node.name != via),
@@ -260,7 +260,7 @@ def round_trip(src: str, target: str) -> tuple[PacketPath, PacketPath]:
     if reachability.kind == "vip":
         client_node = MODEL.nodes.get(src) or MODEL.tasks[src].node
         dst = next(c for c in reachability.candidates if MODEL.tasks[c].node is not client_node)
-    return request_path(MODEL, reachability, src, dst, via), reply_path(
+    return build_request_packet_path(MODEL, reachability, src, dst, via), build_reply_packet_path(
         MODEL, reachability, src, dst, via
     )
 
@@ -282,15 +282,17 @@ def test_path_has_dockers_stages(
 @pytest.mark.parametrize(("src", "target", "reason"), UNREACHABLE_PAIRS)
 def test_unreachable_target_raises_with_the_reason(src: str, target: str, reason: str) -> None:
     with pytest.raises(UnreachableError, match=reason):
-        resolve_target(MODEL, src, target)
+        determine_how_target_is_reached(MODEL, src, target)
 
 
 @pytest.mark.parametrize(("src", "target"), [row[:2] for row in EXPECTED_PATHS])
 def test_first_packet_differs_only_by_socket_and_new_entries(src: str, target: str) -> None:
-    reachability = resolve_target(MODEL, src, target)
+    reachability = determine_how_target_is_reached(MODEL, src, target)
     via = reachability.entry_nodes[0] if reachability.entry_nodes else None
     new, known = (
-        request_path(MODEL, reachability, src, reachability.candidates[0], via, is_new=n)
+        build_request_packet_path(
+            MODEL, reachability, src, reachability.candidates[0], via, is_new=n
+        )
         for n in (True, False)
     )
     stages = [s for s in new.stages if s.stage != "tcp.socket"]
@@ -318,7 +320,7 @@ def test_headers_reduce_the_payload_of_a_full_packet(
 ) -> None:
     path, _ = round_trip(src, target)
 
-    first_link = [stage.context for stage in path.stages].index(StageContext.LINK)
+    first_link = [stage.context for stage in path.stages].index(StageExecutionContext.LINK)
     assert path.mss_bytes == mss_bytes
     assert mss_bytes + sum(s.bytes_added for s in path.stages[: first_link + 1]) == wire_bytes
 
@@ -344,7 +346,9 @@ containers: {{a: {{node: m-1, networks: [net]}}, b: {{node: m-1, networks: [net]
 """
     model = build_model(loads(text))
 
-    path = request_path(model, resolve_target(model, "a", "b"), "a", "b", None)
+    path = build_request_packet_path(
+        model, determine_how_target_is_reached(model, "a", "b"), "a", "b", None
+    )
 
     assert path.mss_bytes == mtu - 52
 
@@ -376,9 +380,15 @@ containers:
     model = build_model(loads(text), audit=True)
     plan = model.networks["net"]
 
-    request = request_path(model, resolve_target(model, "x", "y"), "x", "y", None)
-    reply = reply_path(model, resolve_target(model, "x", "y"), "x", "y", None)
-    local = request_path(model, resolve_target(model, "x", "z"), "x", "z", None)
+    request = build_request_packet_path(
+        model, determine_how_target_is_reached(model, "x", "y"), "x", "y", None
+    )
+    reply = build_reply_packet_path(
+        model, determine_how_target_is_reached(model, "x", "y"), "x", "y", None
+    )
+    local = build_request_packet_path(
+        model, determine_how_target_is_reached(model, "x", "z"), "x", "z", None
+    )
 
     assert (request.mss_bytes, reply.mss_bytes) == mss_bytes
     assert local.mss_bytes == plan.driver.mtu(plan.spec, nic_mtus[0]) - 52

@@ -13,8 +13,8 @@ from netsim.analysis.loading import loads
 from netsim.network.build import build_model
 from netsim.network.linux.host_profile import load_profile
 from netsim.network.linux.sysctl import parse_kernel_version
-from netsim.network.path.reachability import resolve_target
-from netsim.network.path.routes import request_path
+from netsim.network.path.reachability import determine_how_target_is_reached
+from netsim.network.path.routes import build_request_packet_path
 from netsim.scenario import ScenarioError
 from tests.helpers import REPO_ROOT, load_scenario_text
 
@@ -119,7 +119,9 @@ def test_virtual_nic_lacks_tunnel_tso_by_default(
     """moby#37214 measured 19.3 Gbit/s between two VMs, and 3.25 Gbit/s over an overlay."""
     model = build_model(loads(NODES.format(hypervisors=hypervisors, nic=nic)))
 
-    path = request_path(model, resolve_target(model, "a", "b"), "a", "b", None)
+    path = build_request_packet_path(
+        model, determine_how_target_is_reached(model, "a", "b"), "a", "b", None
+    )
 
     assert any(stage.stage == "gso.segment" for stage in path.stages) == uses_gso
 

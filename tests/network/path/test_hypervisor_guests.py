@@ -11,9 +11,9 @@ from netsim.analysis.loading import loads
 from netsim.network.build import build_model
 from netsim.network.linux.host_profile import load_profile
 from netsim.network.model.entities import Model
-from netsim.network.path.reachability import resolve_target
-from netsim.network.path.routes import link_specs, request_path
-from netsim.network.path.stage import PacketPath, StageContext
+from netsim.network.path.reachability import determine_how_target_is_reached
+from netsim.network.path.routes import build_link_specs_by_resource_name, build_request_packet_path
+from netsim.network.path.stage import PacketPath, StageExecutionContext
 from tests.helpers import load_scenario_text
 
 SCENARIO = """netsim: 1
@@ -42,7 +42,9 @@ def model() -> Model:
 def path_to_node(model: Model, node: str) -> PacketPath:
     """Return the path from the container on m-1 to the task of web on a node."""
     (task,) = (task for task in model.services["web"] if task.node.name == node)
-    return request_path(model, resolve_target(model, "box", "web"), "box", task.name, None)
+    return build_request_packet_path(
+        model, determine_how_target_is_reached(model, "box", "web"), "box", task.name, None
+    )
 
 
 @pytest.mark.parametrize(
@@ -58,8 +60,10 @@ def test_only_packets_that_leave_a_hypervisor_pass_its_nic(
 ) -> None:
     stages = path_to_node(model, node).stages
 
-    assert [stage.resource for stage in stages if stage.context == StageContext.LINK] == expected
-    assert set(expected) <= set(link_specs(model))
+    assert [
+        stage.resource for stage in stages if stage.context == StageExecutionContext.LINK
+    ] == expected
+    assert set(expected) <= set(build_link_specs_by_resource_name(model))
 
 
 @pytest.mark.parametrize(("node", "count"), [("m-2", 2), ("m-3", 2), ("m-4", 1), ("m-1", 0)])

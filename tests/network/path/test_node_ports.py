@@ -7,8 +7,8 @@ from pathlib import Path
 import pytest
 
 from netsim.network.build import build_model
-from netsim.network.path.reachability import UnreachableError, resolve_target
-from netsim.network.path.routes import reply_path, request_path
+from netsim.network.path.reachability import UnreachableError, determine_how_target_is_reached
+from netsim.network.path.routes import build_reply_packet_path, build_request_packet_path
 from netsim.scenario import ScenarioError
 from tests.helpers import load_scenario_text, simulate_with_log
 
@@ -58,17 +58,19 @@ def test_node_port_reaches_its_publisher_through_that_node(
     src: str, target: str, backend: str, stages_by_node: dict[str, str], tmp_path: Path
 ) -> None:
     model = build_model(load_scenario_text(SCENARIO, tmp_path))
-    reachability = resolve_target(model, src, target)
+    reachability = determine_how_target_is_reached(model, src, target)
     assert reachability.candidates == (backend,)
     via = reachability.entry_nodes[0] if reachability.entry_nodes else None
     actual: dict[str, list[str]] = {}
-    for stage in request_path(model, reachability, src, backend, via, is_new=True).stages:
+    for stage in build_request_packet_path(
+        model, reachability, src, backend, via, is_new=True
+    ).stages:
         if stage.stage in NAT_AND_TUNNEL_STAGES:
             actual.setdefault(stage.node, []).append(stage.stage)
     assert {node: " ".join(stages) for node, stages in actual.items()} == stages_by_node
     nodes = [
         stage.node
-        for stage in reply_path(model, reachability, src, backend, via).stages
+        for stage in build_reply_packet_path(model, reachability, src, backend, via).stages
         if stage.node in model.nodes
     ]
     client_node = (
@@ -84,7 +86,9 @@ def test_node_port_reaches_its_publisher_through_that_node(
 @pytest.mark.parametrize("src", ["a", "vm-1", "outside"])
 def test_unpublished_node_port_is_rejected(src: str, tmp_path: Path) -> None:
     with pytest.raises(UnreachableError, match=r"81 is not published on vm-3"):
-        resolve_target(build_model(load_scenario_text(SCENARIO, tmp_path)), src, "vm-3:81")
+        determine_how_target_is_reached(
+            build_model(load_scenario_text(SCENARIO, tmp_path)), src, "vm-3:81"
+        )
     with pytest.raises(ScenarioError, match=r"load\.x\.to: "):
         build_model(
             load_scenario_text(
@@ -99,7 +103,7 @@ def test_requests_use_only_the_nodes_on_their_path(src: str, tmp_path: Path) -> 
     text = f"{SCENARIO}load: {{x: {{{load}, to: 'vm-3:8080'}}, y: {{{load}, to: 'vm-2:81'}}}}\n"
     record = simulate_with_log(load_scenario_text(text, tmp_path))
     for name in ("x", "y"):
-        outcomes = record.workloads[name].outcome_counts
+        outcomes = record.workloads[name].outcome_counts_by_start_slice
         assert outcomes.sum() == outcomes[:, 0].sum() == 9
     assert record.resources["vm-3/eth0.tx"].served > 0
     assert (record.resources["vm-1/eth0.tx"].served > 0) == (src != "outside")

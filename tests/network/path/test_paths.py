@@ -8,9 +8,13 @@ from netsim.analysis.loading import loads
 from netsim.network.build import build_model
 from netsim.network.linux.host_profile import load_profile
 from netsim.network.model.entities import Model
-from netsim.network.path.reachability import UnreachableError, resolve_target
-from netsim.network.path.routes import link_specs, reply_path, request_path
-from netsim.network.path.stage import PacketPath, PacketStage, StageContext
+from netsim.network.path.reachability import UnreachableError, determine_how_target_is_reached
+from netsim.network.path.routes import (
+    build_link_specs_by_resource_name,
+    build_reply_packet_path,
+    build_request_packet_path,
+)
+from netsim.network.path.stage import PacketPath, PacketStage, StageExecutionContext
 from netsim.network.path.trace import trace
 from netsim.simulation.dataplane.setup.route import compute_stage_cost_ps
 
@@ -40,7 +44,7 @@ def build_with_profile(profile: str = "stock") -> Model:
 MODEL = build_with_profile()
 
 
-def stage_names(path: PacketPath, context: StageContext | None = None) -> list[str]:
+def stage_names(path: PacketPath, context: StageExecutionContext | None = None) -> list[str]:
     return [s.stage for s in path.stages if context is None or s.context == context]
 
 
@@ -49,7 +53,7 @@ def wire_bytes(path: PacketPath) -> list[tuple[str, int]]:
     total, sizes = 0, []
     for stage in path.stages:
         total += stage.bytes_added
-        if stage.context == StageContext.LINK:
+        if stage.context == StageExecutionContext.LINK:
             sizes.append((stage.resource or "", path.mss_bytes + total))
     return sizes
 
@@ -57,10 +61,10 @@ def wire_bytes(path: PacketPath) -> list[tuple[str, int]]:
 def round_trip(
     src: str, target: str, dst: str, via: str | None = None, *, is_new: bool = False
 ) -> tuple[PacketPath, PacketPath]:
-    reachability = resolve_target(MODEL, src, target)
-    return request_path(MODEL, reachability, src, dst, via, is_new=is_new), reply_path(
-        MODEL, reachability, src, dst, via
-    )
+    reachability = determine_how_target_is_reached(MODEL, src, target)
+    return build_request_packet_path(
+        MODEL, reachability, src, dst, via, is_new=is_new
+    ), build_reply_packet_path(MODEL, reachability, src, dst, via)
 
 
 def test_path_within_a_container_uses_only_loopback() -> None:
@@ -77,7 +81,7 @@ def softirq_ns(stages: tuple[PacketStage, ...], payload_bytes: int, packets: int
     return {
         s.stage: compute_stage_cost_ps(s, payload_bytes, packets) // 1000
         for s in stages
-        if s.context == StageContext.SOFTIRQ
+        if s.context == StageExecutionContext.SOFTIRQ
     }
 
 
@@ -102,7 +106,9 @@ containers: {a: {node: m-1, networks: [host]}, b: {node: m-2, networks: [%s]}}
     rx = {}
     for network in ("host", "bridge"):
         model = build_model(loads(text % network))
-        path = request_path(model, resolve_target(model, "m-1", "m-2"), "m-1", "m-2", None)
+        path = build_request_packet_path(
+            model, determine_how_target_is_reached(model, "m-1", "m-2"), "m-1", "m-2", None
+        )
         rx[network] = softirq_ns(path.stages, 45 * path.mss_bytes, 45)["nic.rx"]
     assert rx["host"] < 5_000
     assert rx["bridge"] > 4 * rx["host"]
@@ -144,7 +150,7 @@ def test_overlay_path_between_nodes_is_encapsulated() -> None:
         "core.wake",
         "tcp.recv",
     ]
-    assert stage_names(request, StageContext.SOFTIRQ) == [
+    assert stage_names(request, StageExecutionContext.SOFTIRQ) == [
         "nic.rx",
         "vxlan.decap",
         "bridge",
@@ -206,11 +212,13 @@ def test_routing_mesh_reply_returns_through_the_entry_node() -> None:
 
 
 def test_stages_before_backend_selection_do_not_depend_on_the_backend() -> None:
-    reachability = resolve_target(MODEL, "outside", "web:8080")
+    reachability = determine_how_target_is_reached(MODEL, "outside", "web:8080")
     for via in MODEL.nodes:
         before = set()
         for dst in reachability.candidates:
-            stages = request_path(MODEL, reachability, "outside", dst, via, is_new=True).stages
+            stages = build_request_packet_path(
+                MODEL, reachability, "outside", dst, via, is_new=True
+            ).stages
             chosen = next(i for i, s in enumerate(stages) if s.selects_backend)
             before.add(stages[: chosen + 1])
         assert len(before) == 1
@@ -227,7 +235,9 @@ def test_vip_is_balanced_on_the_clients_node() -> None:
     assert (
         next(s for s in request.stages if s.selects_backend).node == MODEL.tasks["web.1"].node.name
     )
-    assert next(s for s in request.stages if s.selects_backend).context == StageContext.THREAD
+    assert (
+        next(s for s in request.stages if s.selects_backend).context == StageExecutionContext.THREAD
+    )
     assert stage_names(reply).count("ipvs.hit") == 1
     assert (
         next(s for s in reply.stages if s.stage == "ipvs.hit").node
@@ -236,7 +246,7 @@ def test_vip_is_balanced_on_the_clients_node() -> None:
 
 
 def test_host_mode_port_bypasses_ipvs() -> None:
-    reachability = resolve_target(MODEL, "outside", "web:9090")
+    reachability = determine_how_target_is_reached(MODEL, "outside", "web:9090")
     assert reachability.kind == "host"
     assert len(reachability.candidates) == 3
     request, reply = round_trip("outside", "web:9090", "web.3")
@@ -247,7 +257,11 @@ def test_host_mode_port_bypasses_ipvs() -> None:
 
 
 def test_candidates_are_newest_first() -> None:
-    assert resolve_target(MODEL, "outside", "web:8080").candidates == ("web.3", "web.2", "web.1")
+    assert determine_how_target_is_reached(MODEL, "outside", "web:8080").candidates == (
+        "web.3",
+        "web.2",
+        "web.1",
+    )
 
 
 @pytest.mark.parametrize(
@@ -264,7 +278,7 @@ def test_candidates_are_newest_first() -> None:
 )
 def test_unreachable_target_raises_with_the_reason(src: str, target: str, reason: str) -> None:
     with pytest.raises(UnreachableError, match=reason):
-        resolve_target(MODEL, src, target)
+        determine_how_target_is_reached(MODEL, src, target)
 
 
 def test_idle_one_way_latency_is_80_us_when_stock_and_8_us_when_tuned() -> None:
@@ -275,7 +289,7 @@ def test_idle_one_way_latency_is_80_us_when_stock_and_8_us_when_tuned() -> None:
 
 
 def test_every_link_of_every_path_has_a_rate() -> None:
-    rates = link_specs(MODEL)
+    rates = build_link_specs_by_resource_name(MODEL)
     for src, target, dst, via in (
         ("outside", "web:8080", "web.2", "m-1"),
         ("web.1", "outside", "outside", None),
@@ -304,8 +318,8 @@ containers:
   set: {node: m-1, networks: {mm: {gw_priority: 1}, kk: }, ports: ["8081:80"]}
 """
     model = build_model(loads(text))
-    assert resolve_target(model, "outside", "box:8080").network == "kk"
-    assert resolve_target(model, "outside", "set:8081").network == "mm"
+    assert determine_how_target_is_reached(model, "outside", "box:8080").network == "kk"
+    assert determine_how_target_is_reached(model, "outside", "set:8081").network == "mm"
 
 
 def test_tcp_small_queues_applies_only_to_unrouted_packets_from_the_sending_node() -> None:
@@ -333,12 +347,18 @@ def test_rps_follows_gro_on_multicore_nodes_without_rfs(
         f"stock, cores: {cores}, nic: {{offloads: [rx-checksum, gro, {offloads}]}}"
     )
 
-    path = request_path(
-        model, resolve_target(model, "outside", "web:8080"), "outside", "web.2", "m-1"
+    path = build_request_packet_path(
+        model,
+        determine_how_target_is_reached(model, "outside", "web:8080"),
+        "outside",
+        "web.2",
+        "m-1",
     )
 
     assert ("rps" in stage_names(path)) == uses_rps
     for node in ("m-1", "m-2"):
-        stages = [s for s in path.stages if s.node == node and s.context == StageContext.SOFTIRQ]
+        stages = [
+            s for s in path.stages if s.node == node and s.context == StageExecutionContext.SOFTIRQ
+        ]
         assert ([s.stage for s in stages[:3]] == ["nic.rx", "rps", "rps.backlog"]) == uses_rps
         assert [s.rps_mode for s in stages if s.rps_mode] == ([1] if uses_rps else [])

@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 
 from netsim.report.html.run_page import render_run
-from netsim.report.presentation import present
+from netsim.report.presentation import build_run_view
 from tests.report.browser.chromium import CHROMIUM_PATH, ChromiumTab, launch_chromium
 from tests.report.hostile_results import make_hostile
 from tests.report.html.sample_pages import ANALYSIS_PAGES
@@ -90,7 +90,7 @@ def test_copy_button_writes_the_command_to_the_clipboard(tab: ChromiumTab) -> No
         })"""
     )
 
-    assert copied == present(simulate("steady")).recommendations[0].command
+    assert copied == build_run_view(simulate("steady")).recommendations[0].command
 
 
 @pytest.mark.slow

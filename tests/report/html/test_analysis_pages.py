@@ -6,7 +6,7 @@ import pytest
 from syrupy.assertion import SnapshotAssertion
 
 from netsim.analysis.sweep.result import ParameterEffect, SensitivityRanking
-from netsim.report.html.plan_page import build_threshold_chart
+from netsim.report.html.plan_page import build_metric_vs_load_or_nodes_chart
 from netsim.report.html.sweep_page import render_sweep
 from tests.analysis.sample_results import make_plan, make_sweep, make_verification
 from tests.report.html.parsed_page import ParsedPage
@@ -23,7 +23,7 @@ def test_wording_matches_snapshot(command: str, snapshot: SnapshotAssertion) -> 
 def test_plan_chart_shows_every_point_with_the_limit_and_the_answer() -> None:
     plan = make_plan()
 
-    figure = build_threshold_chart(plan, 0)
+    figure = build_metric_vs_load_or_nodes_chart(plan, 0)
 
     threshold_line, answer_line = figure.layout.shapes
     assert sorted(x for trace in figure.data for x in trace.x) == [each.at for each in plan.points]

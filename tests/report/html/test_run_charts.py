@@ -7,14 +7,18 @@ import pytest
 from netsim.core.stats.intervals import Estimate
 from netsim.report.html import charts
 from netsim.report.html.network_layers import (
-    find_layer,
+    find_network_layer_of_packet_stage,
     group_hops_by_node,
     sum_latency_by_component,
     sum_latency_by_network_layer,
 )
 from netsim.report.html.run_charts import FIGURE_BUILDERS, build_figure, get_error_label
 from netsim.report.html.service_map import lay_out_service_map
-from netsim.report.html.utilization import format_utilization, list_nodes, list_services
+from netsim.report.html.utilization import (
+    build_node_table_rows,
+    build_service_table_rows,
+    format_utilization,
+)
 from netsim.results.records.latency_components import LATENCY_COMPONENTS
 from netsim.results.records.run_record import REQUEST_OUTCOMES
 from netsim.results.schema.setup import PathStage
@@ -97,7 +101,11 @@ def test_chart_labels_are_escaped_for_plotly_but_not_in_the_csv() -> None:
 
 
 def test_every_latency_component_has_a_label() -> None:
-    unchanged = {name for name in LATENCY_COMPONENTS if find_layer(name).label == name}
+    unchanged = {
+        name
+        for name in LATENCY_COMPONENTS
+        if find_network_layer_of_packet_stage(name).label == name
+    }
 
     assert unchanged == {"macvlan", "ipvlan"}  # These drivers are known by their lowercase names.
 
@@ -148,7 +156,7 @@ def test_service_map_places_each_service_right_of_its_callers(
 
 
 def test_service_row_shows_workers_only_if_they_are_limited() -> None:
-    services = list_services(simulate("steady"))
+    services = build_service_table_rows(simulate("steady"))
 
     assert services["web"].workers is not None
     assert services["db"].workers is None
@@ -156,7 +164,7 @@ def test_service_row_shows_workers_only_if_they_are_limited() -> None:
 
 
 def test_nodes_are_listed_busiest_first_with_their_group_and_tasks() -> None:
-    rows = list_nodes(simulate("steady"))
+    rows = build_node_table_rows(simulate("steady"))
 
     assert [row.group.group for row in rows] == ["worker", "worker", "worker", "manager"]
     assert rows[-1].tasks == {"db": 1}

@@ -12,7 +12,7 @@ import netsim
 from netsim.core.metrics import LATENCY_STATISTICS
 from netsim.report.html.notebook import render_notebook
 from netsim.report.html.run_page import has_changes_over_time, render_run
-from netsim.report.presentation import present
+from netsim.report.presentation import build_run_view
 from netsim.report.save import save_result
 from netsim.results.io import REPORT_FILE, load_result
 from netsim.results.schema.summary import AssumedInput
@@ -28,7 +28,7 @@ def render(kind: str) -> ParsedPage:
 
 @pytest.mark.parametrize("kind", QUICK_KINDS)
 def test_verdict_is_the_same_as_in_the_terminal(kind: str) -> None:
-    verdict = present(simulate(kind)).verdict
+    verdict = build_run_view(simulate(kind)).verdict
 
     assert render(kind).get_texts(".verdict > span") == [verdict.word, verdict.sentence]
 
@@ -78,7 +78,7 @@ def test_wording_matches_snapshot(kind: str, snapshot: SnapshotAssertion) -> Non
 
 
 def test_copy_buttons_hold_the_commands_of_the_recommendations() -> None:
-    commands = [each.command for each in present(simulate("steady")).recommendations]
+    commands = [each.command for each in build_run_view(simulate("steady")).recommendations]
 
     assert commands
     assert render("steady").get_attributes(".recommendations button", "data-copy") == commands

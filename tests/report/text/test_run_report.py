@@ -9,8 +9,8 @@ import pytest
 
 from netsim.core.stats.intervals import Estimate
 from netsim.report.ci.annotations import format_github_command, render_sarif
-from netsim.report.hostnames import with_hostnames
-from netsim.report.presentation import present
+from netsim.report.hostnames import copy_result_with_node_hostnames
+from netsim.report.presentation import build_run_view
 from netsim.report.text.layout import format_table
 from netsim.report.text.markdown import render_run_markdown
 from netsim.report.text.terminal import render_run
@@ -31,15 +31,15 @@ def test_last_line_starts_with_the_status_that_sets_the_exit_code(status: str) -
 
 
 def test_interrupted_run_is_not_reported_as_a_pass() -> None:
-    assert present(make_result(manifest={"interrupted": True})).verdict.word == "INTERRUPTED"
+    assert build_run_view(make_result(manifest={"interrupted": True})).verdict.word == "INTERRUPTED"
 
 
 def test_stack_file_alone_is_an_estimate() -> None:
-    assert present(samples.make_stack_estimate()).verdict.word == "ESTIMATE"
+    assert build_run_view(samples.make_stack_estimate()).verdict.word == "ESTIMATE"
 
 
 def test_pass_without_thresholds_warns_of_failing_requests() -> None:
-    verdict = present(samples.make_overloaded(thresholds=[])).verdict
+    verdict = build_run_view(samples.make_overloaded(thresholds=[])).verdict
 
     assert (verdict.word, verdict.tone) == ("PASS", "warning")
     assert "80%" in verdict.sentence
@@ -68,7 +68,7 @@ def test_request_rates_add_up_under_overload() -> None:
 def test_max_load_is_given_in_requests_per_second(rps: Estimate, shown: str) -> None:
     result = make_result({"capacity": samples.make_capacity(rps.value and 0.711, rps=rps)})
 
-    assert present(result).max_load.value.endswith(shown)
+    assert build_run_view(result).max_load.value.endswith(shown)
 
 
 @pytest.mark.parametrize("render", [render_run, render_run_markdown, render_sarif])
@@ -85,17 +85,17 @@ def test_hostname_does_not_replace_the_start_of_a_longer_name() -> None:
         failovers=[samples.make_failover("partition worker-3, worker-30", None)],
     )
 
-    assert with_hostnames(result).failovers[0].fault == "partition vm3, worker-30"
+    assert copy_result_with_node_hostnames(result).failovers[0].fault == "partition vm3, worker-30"
 
 
 def test_worst_event_comes_first() -> None:
-    rows = present(samples.make_with_faults()).events.rows
+    rows = build_run_view(samples.make_with_faults()).events.rows
 
     assert [row.tone for row in rows] == ["bad", "good"]
 
 
 def test_unfinished_node_failure_offers_a_longer_simulation() -> None:
-    events = present(samples.make_near_capacity()).events
+    events = build_run_view(samples.make_near_capacity()).events
 
     assert "crash: worker-3" in events.flags
     assert events.rows[0].tone != "bad"
@@ -105,13 +105,13 @@ def test_flags_of_a_recommendation_survive_the_shell() -> None:
     result = samples.make_near_capacity()
     overrides = result.summary.node_failure.recommendation.set
 
-    arguments = shlex.split(present(result).recommendations[0].flags)
+    arguments = shlex.split(build_run_view(result).recommendations[0].flags)
 
     assert arguments[1::2] == [f"{key}={value}" for key, value in overrides.items()]
 
 
 def test_recommendation_omits_a_cost_that_does_not_change() -> None:
-    effects = present(samples.make_near_capacity()).recommendations[1].effects
+    effects = build_run_view(samples.make_near_capacity()).recommendations[1].effects
 
     assert [effect.label for effect in effects] == ["Max load", "p99"]
 

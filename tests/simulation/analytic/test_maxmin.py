@@ -169,7 +169,7 @@ def test_slots_grow_with_concurrent_transfers() -> None:
     """Equal transfers that share one link all end together, when the link has sent their total."""
     flows = [(0.0, 1.0, ({0: 1.0}, 1.0, INF)) for _ in range(1200)]
     simulation = simulate(np.array([1.0]), build_transfers(flows))
-    assert fluid.INITIAL_TRANSFER_SLOTS < 1200
+    assert fluid.INITIAL_ACTIVE_TRANSFER_CAPACITY < 1200
     np.testing.assert_allclose(simulation.ends_s, 1200.0, rtol=1e-9)
 
 

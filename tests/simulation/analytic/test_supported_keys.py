@@ -10,7 +10,7 @@ from netsim.scenario.schema.load import WorkloadSpec
 from netsim.simulation.analytic.supported_keys import (
     SUPPORTED_FIELDS_BY_SECTION,
     _list_section_fields,
-    find_unsupported_key,
+    find_unsupported_scenario_setting,
 )
 
 BULK_ONLY = """netsim: 1
@@ -24,7 +24,7 @@ load:
 
 
 def test_bulk_only_scenario_is_supported() -> None:
-    assert find_unsupported_key(loads(BULK_ONLY)) is None
+    assert find_unsupported_scenario_setting(loads(BULK_ONLY)) is None
 
 
 @pytest.mark.parametrize(
@@ -44,7 +44,7 @@ def test_bulk_only_scenario_is_supported() -> None:
 )
 def test_unsupported_key_is_named(text: str, key: str) -> None:
     scenario = loads(text)
-    assert find_unsupported_key(scenario) == key
+    assert find_unsupported_scenario_setting(scenario) == key
     with pytest.raises(netsim.EngineError, match=f'"{key}"'):
         netsim.run(scenario, engine="flow")
 
@@ -55,7 +55,7 @@ def test_key_that_is_missing_from_allow_list_is_refused(monkeypatch: pytest.Monk
         WorkloadSpec,
         SUPPORTED_FIELDS_BY_SECTION[WorkloadSpec].replace("flows", ""),
     )
-    assert find_unsupported_key(loads(BULK_ONLY)) == "load.copy.flows"
+    assert find_unsupported_scenario_setting(loads(BULK_ONLY)) == "load.copy.flows"
 
 
 @pytest.mark.parametrize("section", SUPPORTED_FIELDS_BY_SECTION)

@@ -90,7 +90,8 @@ class LabMachine:
         """Return the behavior of a Docker release with this host's container start cost."""
         behavior = get_dockerd_behavior(release)
         return replace(
-            behavior, start_work_ps=round(self.start_cpu_factor * behavior.start_work_ps)
+            behavior,
+            container_start_cpu_ps=round(self.start_cpu_factor * behavior.container_start_cpu_ps),
         )
 
 
@@ -122,7 +123,7 @@ def _build_cached_swarms(
 
 def get_member_states(cluster: SwarmCluster) -> np.ndarray:
     """Return the gossip state that each node (row) holds for each member (column)."""
-    return cluster.members.get_beliefs(np.arange(len(cluster.store.nodes)))["state"].T
+    return cluster.members.get_beliefs_about_members(np.arange(len(cluster.store.nodes)))["state"].T
 
 
 def disable_gossip(cluster: SwarmCluster) -> SwarmCluster:

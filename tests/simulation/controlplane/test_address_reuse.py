@@ -16,7 +16,7 @@ import pytest
 
 from netsim.analysis.loading import loads
 from netsim.core.time_units import PS_PER_S
-from netsim.network.build import RuntimeTask, build_model, copy_model_with_runtime_tasks
+from netsim.network.build import TaskAddedDuringRun, build_model, copy_model_with_runtime_tasks
 from netsim.network.model.entities import Model
 from netsim.results.records.run_record import REQUEST_OUTCOMES, RequestLog
 from netsim.simulation.coupling.address_reuse import apply_address_reuse
@@ -142,7 +142,7 @@ def build_reuse_case(
     """Stop web.1 on m-1 at 2 s and give its address to a new task of `service` at 5 s."""
     scenario = loads(TWO_SERVICES_YAML)
     old = build_model(scenario).tasks["web.1"]
-    new_task = RuntimeTask(
+    new_task = TaskAddedDuringRun(
         service, f"{service}.1.9", 1, node, scenario.services[service], old.addresses
     )
     changes = [
@@ -225,7 +225,8 @@ def test_cached_dns_answer_reaches_new_owner_of_address() -> None:
     _, changes = build_reuse_case("db", "m-2", (5.5, 5.2, 6), (2, 3, 4))
     old = build_model(scenario).tasks["web.1"].addresses
     model = copy_model_with_runtime_tasks(
-        build_model(scenario), [RuntimeTask("db", "db.1.9", 1, "m-2", scenario.services["db"], old)]
+        build_model(scenario),
+        [TaskAddedDuringRun("db", "db.1.9", 1, "m-2", scenario.services["db"], old)],
     )
     assert summarize_commands(
         list(apply_address_reuse(model, changes, 0)), CommandKind.ADDRESS_REUSED

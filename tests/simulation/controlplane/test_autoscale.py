@@ -15,7 +15,7 @@ from netsim.simulation.controlplane.managers.autoscale import (
     ScalingDecision,
     compute_desired_replicas,
 )
-from netsim.simulation.coupling.fixed_point import FixedPointIteration
+from netsim.simulation.coupling.fixed_point import ControlAndDataPlaneFixedPointSolver
 from netsim.simulation.dataplane.engine import DataPlane, drain_requests
 from tests.helpers import load_scenario_text
 from tests.simulation.controlplane.loaded_swarms import simulate_with_load
@@ -148,7 +148,7 @@ def test_scaling_decision_does_not_change_earlier_requests(tmp_path: Path) -> No
     model = build_model(scenario)
 
     def run(decisions: list[ScalingDecision]) -> RunRecord | ScalingDecision:
-        iteration = FixedPointIteration(
+        iteration = ControlAndDataPlaneFixedPointSolver(
             DataPlane, model, 3, 0, lambda now_ps: False, keep_requests=True
         )
         iteration.reactions = [*decisions]

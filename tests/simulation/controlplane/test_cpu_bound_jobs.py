@@ -8,7 +8,7 @@ import pytest
 from netsim.analysis.loading import loads
 from netsim.core.time_units import PS_PER_S
 from netsim.scenario.schema.services import ServiceSpec
-from netsim.simulation.controlplane.agents.cpu_bound_tasks import BusyThreadCpu
+from netsim.simulation.controlplane.agents.cpu_bound_tasks import CpuBoundThreadScheduler
 from netsim.simulation.controlplane.environment import PicosecondEnvironment
 from tests.simulation.controlplane.swarms import scenario_yaml, swarm_from_yaml
 
@@ -30,7 +30,7 @@ def simulate_finish_times_s(
     A CPU time of None means that the job never finishes. `nodes` maps a node to its core count.
     """
     env, finished_s = PicosecondEnvironment(), [float("inf")] * len(jobs)
-    machine = BusyThreadCpu(env, cores, nodes)
+    machine = CpuBoundThreadScheduler(env, cores, nodes)
 
     def run_job(k: int, start_s: float, node: int, spec: ServiceSpec, cpu_s: float | None):  # type: ignore[no-untyped-def]
         yield env.timeout(round(start_s * PS_PER_S))

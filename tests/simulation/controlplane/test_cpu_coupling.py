@@ -13,11 +13,15 @@ import pytest
 
 from netsim.core.time_units import PS_PER_S
 from netsim.network.build import build_model
-from netsim.simulation.controlplane.cpu_feedback import CpuUsageRecorder, CpuUsageTrace, SpareCpu
+from netsim.simulation.controlplane.cpu_feedback import (
+    CpuUsageRecorder,
+    CpuUsageTrace,
+    SpareCpuCapacityTimeline,
+)
 from netsim.simulation.controlplane.link_feedback import LinkLoadTrace
 from netsim.simulation.controlplane.managers.autoscale import ScalingDecision
 from netsim.simulation.coupling.control_events import ControlPlaneTrace
-from netsim.simulation.coupling.fixed_point import FixedPointIteration
+from netsim.simulation.coupling.fixed_point import ControlAndDataPlaneFixedPointSolver
 from netsim.simulation.dataplane.engine import DataPlane
 from tests.helpers import load_scenario_text
 
@@ -42,7 +46,7 @@ def job_under_load_yaml(load: str, workers: int = 16) -> str:
     return SCENARIO_YAML.replace("LOAD", load).replace("workers: 16", f"workers: {workers}")
 
 
-class CountingIteration(FixedPointIteration):
+class CountingIteration(ControlAndDataPlaneFixedPointSolver):
     """A fixed-point iteration that counts its data plane runs."""
 
     count = 0
@@ -61,7 +65,7 @@ def build_iteration(source: str, folder: Path, replication: int = 0) -> Counting
     )
 
 
-def job_duration_s(iteration: FixedPointIteration) -> float:
+def job_duration_s(iteration: ControlAndDataPlaneFixedPointSolver) -> float:
     """Return how long the job ran according to the latest iteration."""
     (run_ps,) = iteration.run_control_plane().machine_cpus[1][1].run_periods_ps
     return (run_ps[1] - run_ps[0]) / PS_PER_S
@@ -192,15 +196,17 @@ def test_spare_cpu_matches_hand_calculation() -> None:
         np.array([[1.0], [6.0]]),
         np.array([[np.nan], [0.8]]),
     )
-    spare = SpareCpu(usage, 0, 4)
+    spare = SpareCpuCapacityTimeline(usage, 0, 4)
     assert (
-        spare.get_satisfied_demand_fraction(0, 1) == spare.get_satisfied_demand_fraction(0, 2) == 1
+        spare.get_granted_dockerd_cpu_fraction(0, 1)
+        == spare.get_granted_dockerd_cpu_fraction(0, 2)
+        == 1
     )
-    assert spare.get_satisfied_demand_fraction(0, 4) == 0.5
-    assert spare.get_satisfied_demand_fraction(PS_PER_S, 2) == pytest.approx(2 / 8 * 4 / 2)
-    assert spare.get_satisfied_demand_fraction(
+    assert spare.get_granted_dockerd_cpu_fraction(0, 4) == 0.5
+    assert spare.get_granted_dockerd_cpu_fraction(PS_PER_S, 2) == pytest.approx(2 / 8 * 4 / 2)
+    assert spare.get_granted_dockerd_cpu_fraction(
         9 * PS_PER_S, 2
-    ) == spare.get_satisfied_demand_fraction(PS_PER_S, 2)
+    ) == spare.get_granted_dockerd_cpu_fraction(PS_PER_S, 2)
     assert spare.get_granted_job_cpu_fraction(0, 4) == 0.5
     assert spare.get_granted_job_cpu_fraction(PS_PER_S, 4) == 0.8
     assert spare.get_time_to_next_interval_ps(PS_PER_S // 4) == 0.75 * PS_PER_S

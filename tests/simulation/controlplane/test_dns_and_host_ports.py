@@ -17,7 +17,10 @@ from netsim.results.records.run_record import REQUEST_OUTCOMES, RequestLog, RunR
 from netsim.scenario.schema.ingress import LoadBalancerHealthcheck
 from netsim.simulation.controlplane.faults.lb_health_checks import run_health_checks
 from netsim.simulation.coupling.fixed_point import simulate_with_control_plane
-from netsim.simulation.coupling.host_ports import HostPortTarget, _build_lb_rotation_commands
+from netsim.simulation.coupling.host_ports import (
+    HostPortTarget,
+    _build_lb_backend_add_remove_commands,
+)
 from netsim.simulation.dataplane.commands import CommandKind, DataPlaneCommand
 from netsim.simulation.dataplane.engine import DataPlane
 from tests.helpers import load_scenario_text
@@ -266,7 +269,7 @@ def test_host_port_health_checks_produce_add_and_remove_commands() -> None:
     ]
     commands = [
         (command.kind, command.subject, command.at_ps)
-        for command in _build_lb_rotation_commands(target, transitions, 0)
+        for command in _build_lb_backend_add_remove_commands(target, transitions, 0)
     ]
     assert commands == [
         (CommandKind.HOST_PORT_REMOVE, "new", 0),
@@ -274,7 +277,7 @@ def test_host_port_health_checks_produce_add_and_remove_commands() -> None:
         (CommandKind.HOST_PORT_ADD, "new", 20 * PS_PER_S + PS_PER_S // 1000),
         (CommandKind.HOST_PORT_REMOVE, "new", 45 * PS_PER_S),
     ]
-    (first, *swap) = _build_lb_rotation_commands(
+    (first, *swap) = _build_lb_backend_add_remove_commands(
         HostPortTarget(
             owners_by_start_time=[(0, "old"), (20 * PS_PER_S, "new")], is_initially_in_rotation=True
         ),

@@ -6,7 +6,7 @@ import numpy as np
 import pytest
 
 from netsim.core.time_units import PS_PER_S
-from netsim.simulation.controlplane.agents.dockerd_cpu import BackgroundThreads, DockerdCpu
+from netsim.simulation.controlplane.agents.dockerd_cpu import CompetingBackgroundThreads, DockerdCpu
 from netsim.simulation.controlplane.agents.fair_share import compute_fair_share
 from netsim.simulation.controlplane.environment import PicosecondEnvironment
 
@@ -62,7 +62,7 @@ def test_cores_stay_busy_while_work_is_waiting() -> None:
 
 def test_background_thread_count_matches_m_m_infinity_queue() -> None:
     """The count is Poisson distributed, with an autocorrelation of exp(-t / mean lifetime)."""
-    work = BackgroundThreads(lambda: np.random.default_rng(1), 2.0, 10 * PS_PER_S, 0)
+    work = CompetingBackgroundThreads(lambda: np.random.default_rng(1), 2.0, 10 * PS_PER_S, 0)
     counts = np.array([work.sample_thread_count(k * 5 * PS_PER_S) for k in range(1, 40001)])
     assert counts.mean() == pytest.approx(2.0, abs=0.05)
     assert counts.var() == pytest.approx(2.0, abs=0.1)

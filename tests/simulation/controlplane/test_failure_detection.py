@@ -13,8 +13,8 @@ from netsim.network.model.gossip_load import push_pull_interval_ps
 from netsim.network.model.swarm_constants import load_swarm_constants
 from netsim.simulation.controlplane.gossip.broadcasts import compute_retransmit_limit
 from netsim.simulation.controlplane.gossip.suspicion import (
-    compute_timeout_ps,
-    compute_timeout_range_ps,
+    compute_suspicion_timeout_ps,
+    compute_suspicion_timeout_range_ps,
 )
 from tests.simulation.controlplane.swarms import (
     build_swarms,
@@ -79,18 +79,18 @@ def test_leader_election_time_follows_raft_timeouts() -> None:
 def test_suspicion_timeout_range_grows_with_cluster_size(
     members: int, expected_min_s: float
 ) -> None:
-    min_ps, max_ps = compute_timeout_range_ps(4, 6, members, PS_PER_S)
+    min_ps, max_ps = compute_suspicion_timeout_range_ps(4, 6, members, PS_PER_S)
     assert min_ps / PS_PER_S == pytest.approx(expected_min_s, abs=0.01)
     assert max_ps == 6 * min_ps
 
 
 def test_confirmations_shorten_suspicion_timeout() -> None:
     timeouts_s = [
-        compute_timeout_ps(4 * PS_PER_S, 24 * PS_PER_S, confirmations, 2) / PS_PER_S
+        compute_suspicion_timeout_ps(4 * PS_PER_S, 24 * PS_PER_S, confirmations, 2) / PS_PER_S
         for confirmations in range(3)
     ]
     assert timeouts_s == pytest.approx([24.0, 11.38, 4.0], abs=0.01)
-    assert compute_timeout_ps(4 * PS_PER_S, 24 * PS_PER_S, 0, 0) == 4 * PS_PER_S
+    assert compute_suspicion_timeout_ps(4 * PS_PER_S, 24 * PS_PER_S, 0, 0) == 4 * PS_PER_S
 
 
 @pytest.mark.parametrize(
@@ -267,7 +267,7 @@ def test_member_with_slow_link_raises_its_awareness_score_and_recovers() -> None
     cluster.env.run(until=40 * PS_PER_S)
     # The 1.5 s round trip exceeds the probe timeout, so the slow member has to refute suspicions.
     assert score[slow] >= 1
-    assert members.get_beliefs(slow)["incarnation"][slow] >= 1
+    assert members.get_beliefs_about_members(slow)["incarnation"][slow] >= 1
     assert score.max() == score[slow]
     cluster.env.run(until=100 * PS_PER_S)
     cluster.membership.resume_gossip()

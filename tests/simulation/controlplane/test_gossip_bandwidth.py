@@ -21,7 +21,7 @@ from netsim.network.model.fabric import DIRECTION_WAN, fabric_port_name
 from netsim.network.model.gossip_load import steady_gossip_bps
 from netsim.network.model.swarm_constants import load_swarm_constants
 from netsim.simulation.controlplane.gossip.traffic import build_idle_gossip_commands
-from netsim.simulation.controlplane.transmitters import TransmitterGroups
+from netsim.simulation.controlplane.transmitters import ParallelLinkGroups
 from netsim.simulation.dataplane.commands import CommandKind, DataPlaneCommand
 from netsim.simulation.dataplane.engine import DataPlane
 from netsim.simulation.dataplane.setup.topology import Topology
@@ -92,10 +92,10 @@ nodes:
 def test_wan_links_carry_cross_site_fraction_of_gossip() -> None:
     """Five of a node's seven peers are remote at site a, and three of seven at site b."""
     model = build_model(loads(TWO_SITE_NODES_YAML + WAN_YAML))
-    groups = TransmitterGroups(model)
+    groups = ParallelLinkGroups(model)
     sends = np.arange(1.0, 9.0)
     receives = (sends.sum() - sends) / 7
-    rates = groups.compute_group_rates(sends, receives)
+    rates = groups.compute_traffic_bps_by_link_group(sends, receives)
     assert rates[:8] == pytest.approx(sends)
     assert rates[8:16] == pytest.approx(receives)
     rate_by_port = {
@@ -112,11 +112,11 @@ def test_wan_links_carry_cross_site_fraction_of_gossip() -> None:
 def test_idle_gossip_reduces_available_link_rate() -> None:
     """The reduction applies to NICs, switch ports and WAN links."""
     model = build_model(loads(TWO_SITE_NODES_YAML + WAN_YAML))
-    groups = TransmitterGroups(model)
+    groups = ParallelLinkGroups(model)
     plane = DataPlane(Topology(model.scenario, model, 1, 0))
     plane.apply(list(build_idle_gossip_commands(model, groups, CONSTANTS, plane.now_ps)))
     steady = steady_gossip_bps(model, CONSTANTS)
-    rates = groups.compute_group_rates(steady, steady)
+    rates = groups.compute_traffic_bps_by_link_group(steady, steady)
     for group, names in enumerate(groups.resources):
         for name in names:
             nominal_bps = groups.rates_bps[group] / len(names)

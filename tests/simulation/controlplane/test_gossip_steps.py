@@ -36,7 +36,7 @@ interpreted = Interpreter()
 def build_idle_cluster(members: int, *tracked_members: int) -> SwarmCluster:
     cluster = swarm_from_yaml(scenario_yaml("", workers=members - 3))
     for member in tracked_members:
-        cluster.members.assign_belief_slot(member)
+        cluster.members.allocate_belief_row_for_member(member)
     return cluster
 
 
@@ -62,21 +62,23 @@ def test_random_members_are_distinct_and_uniform_when_few_are_eligible() -> None
             )
             == 3
         )
-        assert len(set(gossip.picked_members.tolist())) == 3
-        chosen.update(gossip.picked_members.tolist())
+        assert len(set(gossip.randomly_picked_members.tolist())) == 3
+        chosen.update(gossip.randomly_picked_members.tolist())
     assert sorted(chosen) == [1, 2, 3, 4]
     assert chisquare(list(chosen.values())).pvalue > 1e-4
 
 
 def test_broadcast_queue_sends_least_transmitted_first_until_limit() -> None:
-    queues = broadcasts.grow_queues(broadcasts.create_queues(1, np.zeros(2), 8, 300, 100), 10, 0)
+    queues = broadcasts.grow_broadcast_queues(
+        broadcasts.create_broadcast_queues(1, np.zeros(2), 8, 300, 100), 10, 0
+    )
     for message, times in enumerate([2, 8, 5, 5, 5, 8, 1]):
         broadcasts.set_transmits_left(queues, 0, message, times)
     sent = Counter[int]()
     while queues.queue_length[0]:
-        before = queues.transmits_left[0].copy()
-        packet = queues.last_packet_messages[
-            : interpreted(broadcasts.fill_packet)(queues, 0)
+        before = queues.remaining_transmit_counts[0].copy()
+        packet = queues.message_indices_in_last_packet[
+            : interpreted(broadcasts.fill_packet_from_broadcast_queue)(queues, 0)
         ].tolist()
         assert len(packet) == min(3, np.count_nonzero(before))
         assert before[packet].min() >= np.delete(before, packet).max()
@@ -88,19 +90,20 @@ def test_memberlist_counts_transmits_per_datagram_and_networkdb_per_tick() -> No
     """Compare `gossip` in memberlist's state.go with `gossip` in networkdb/cluster.go."""
     cluster, senders = build_idle_cluster(50, 7), np.array([0])
     gossip, database = cluster.members.state, cluster.networkdb
-    broadcasts.set_transmits_left(gossip.queues, 0, gossip.slot_by_member[7], 8)
+    broadcasts.set_transmits_left(gossip.queues, 0, gossip.belief_row_by_member[7], 8)
     interpreted(memberlist.gossip_to_peers)(gossip, 0, 0)
-    assert gossip.queues.transmits_left[0, gossip.slot_by_member[7]] == 5
+    assert gossip.queues.remaining_transmit_counts[0, gossip.belief_row_by_member[7]] == 5
     database.write_entry(1, 0)
     database.grow_table(1)
     assert networkdb.run_networkdb_step(database.table, gossip, senders, 0) == 3
-    assert database.table.queues.transmits_left[0, 0] == 7
+    assert database.table.queues.remaining_transmit_counts[0, 0] == 7
 
 
 def test_suspicion_shrinks_only_with_new_accusers_and_ends_with_newer_incarnation() -> None:
     cluster = build_idle_cluster(10, 7)
-    gossip, handle_message = cluster.members.state, interpreted(suspicion.handle_message)
-    slot, deadlines_s = int(gossip.slot_by_member[7]), []
+    gossip = cluster.members.state
+    handle_message = interpreted(suspicion.handle_member_state_message)
+    slot, deadlines_s = int(gossip.belief_row_by_member[7]), []
     for accuser in (0, 0, 2, 0, 2, 3, 4):
         handle_message(gossip, 1, slot, MEMBER_SUSPECT, 0, accuser, 0)
         deadlines_s.append(round(int(gossip.beliefs[slot, 1].dead_at_ps) / PS_PER_S, 1))

@@ -42,7 +42,7 @@ def count_false_deaths(stalled_count: int, stall_s: float, runs_s: float, **cons
             begin, end = cluster.env.now, cluster.env.now + round(stall_s * PS_PER_S)
             while cluster.env.now < end:
                 underlay.link_delay_ps[:, stalled] = end - cluster.env.now
-                underlay.refresh_cached_flags()
+                underlay.recompute_delay_and_loss_flags()
                 # A stalled member evaluates its pending probe when it resumes, and starts no other.
                 probing = stalled[
                     (probes["target"][stalled] >= 0) & (probes["deadline_ps"][stalled] > begin)
@@ -51,7 +51,7 @@ def count_false_deaths(stalled_count: int, stall_s: float, runs_s: float, **cons
                 cluster.membership.resume_gossip()
                 yield cluster.env.timeout(min(end - cluster.env.now, table.gossip_step_ps))
             underlay.link_delay_ps[:, stalled] = 0
-            underlay.refresh_cached_flags()
+            underlay.recompute_delay_and_loss_flags()
             yield cluster.env.timeout(round(runs_s * PS_PER_S))
 
     cluster.env.process(stall_repeatedly())

@@ -19,9 +19,9 @@ from netsim.results.records.run_record import RunRecord
 from netsim.simulation.controlplane.link_feedback import LinkLoadRecorder, LinkLoadTrace
 from netsim.simulation.controlplane.simulate import build_swarm, collect_failovers
 from netsim.simulation.controlplane.swarm import SwarmCluster
-from netsim.simulation.controlplane.transmitters import TransmitterGroups
+from netsim.simulation.controlplane.transmitters import ParallelLinkGroups
 from netsim.simulation.coupling.fixed_point import (
-    FixedPointIteration,
+    ControlAndDataPlaneFixedPointSolver,
     find_first_command_difference,
 )
 from netsim.simulation.dataplane.commands import CommandKind
@@ -44,7 +44,7 @@ def build_congested_cluster(
 ) -> SwarmCluster:
     """Build a cluster with constant queueing delay and loss at the given transmitter groups."""
     model = build_model(loads(scenario))
-    count = len(TransmitterGroups(model).resources)
+    count = len(ParallelLinkGroups(model).resources)
     steps, loss = np.zeros(count, np.int32), np.zeros(count, np.int8)
     steps[groups], loss[groups] = wait_ms // 10, loss_tenths
     load = LinkLoadTrace(10 * PS_PER_MS, TICK_PS, [(-model.scenario.warmup_ps, steps, loss)])
@@ -80,7 +80,7 @@ def test_queue_delay_is_capped_by_time_until_link_recovers() -> None:
         (at * PS_PER_S, np.array([steps], np.int32), no_loss)
         for at, steps in zip((0, 2, 3, 4), waits, strict=True)
     ]
-    trace = LinkLoadTrace(10 * PS_PER_MS, TICK_PS, changes).enforce_fifo_order()
+    trace = LinkLoadTrace(10 * PS_PER_MS, TICK_PS, changes).cap_delays_to_keep_fifo_order()
     assert [int(steps[0]) for _, steps, _ in trace.congestion_changes] == [301, 101, 1, 0]
 
 
@@ -107,15 +107,20 @@ def test_tcp_loss_delay_follows_exponential_backoff() -> None:
     assert cluster.underlay.get_loss_rate(1, 0) == pytest.approx(0.3)
     assert cluster.underlay.get_loss_rate(0, 1) == 0
     delays_s = (
-        np.array([cluster.context.tcp.draw_extra_delay_ps("test", 1, 0) for _ in range(2000)])
+        np.array(
+            [
+                cluster.context.tcp.draw_congestion_and_loss_delay_ps("test", 1, 0)
+                for _ in range(2000)
+            ]
+        )
         / PS_PER_S
     )
     expected_s = sum(0.7 * 0.3**k * 0.2 * (2**k - 1) for k in range(7)) + 0.3**7 * 0.2 * 127
     assert np.mean(delays_s) == pytest.approx(expected_s, abs=5 * np.std(delays_s) / 2000**0.5)
     assert {round(x, 9) for x in delays_s} <= {round(0.2 * (2**k - 1), 9) for k in range(8)}
     assert (
-        cluster.context.tcp.draw_extra_delay_ps("test", 0, 1)
-        == cluster.context.tcp.draw_extra_delay_ps("test", 1, 1)
+        cluster.context.tcp.draw_congestion_and_loss_delay_ps("test", 0, 1)
+        == cluster.context.tcp.draw_congestion_and_loss_delay_ps("test", 1, 1)
         == 0
     )
 
@@ -174,9 +179,11 @@ UPLOAD_YAML = "  up: {from: outside, to: 'store:9000', bulk: 20GiB, flows: 16}\n
 KILL_TASK_YAML = "faults: [{at: 40s, kill_task: web.1}]\n"
 
 
-def build_iteration(source: str, folder: Path) -> FixedPointIteration:
+def build_iteration(source: str, folder: Path) -> ControlAndDataPlaneFixedPointSolver:
     model = build_model(load_scenario_text(source, folder))
-    return FixedPointIteration(DataPlane, model, 3, 0, lambda now_ps: False, keep_requests=True)
+    return ControlAndDataPlaneFixedPointSolver(
+        DataPlane, model, 3, 0, lambda now_ps: False, keep_requests=True
+    )
 
 
 def list_down_nodes(result: RunRecord) -> list[object]:
@@ -290,7 +297,7 @@ def test_image_pull_and_requests_share_link_bandwidth(
     requests queue.
     """
     scenario = load_scenario_text(IMAGE_PULL_YAML.replace("SIZE", size), tmp_path)
-    iteration = FixedPointIteration(
+    iteration = ControlAndDataPlaneFixedPointSolver(
         DataPlane, build_model(scenario), 3, 0, lambda now_ps: False, keep_requests=True
     )
     result = iteration.run()

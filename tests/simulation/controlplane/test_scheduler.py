@@ -14,17 +14,19 @@ def test_node_with_five_recent_failures_of_service_is_ranked_last() -> None:
     service = cluster.store.services["web"]
     replicas_by_node = cluster.scheduler.replicas_by_node["web"]
     allowed = cluster.scheduler.ranking.eligible_nodes(service.spec)
-    best = cluster.scheduler.ranking.best_nodes(allowed, allowed, service.spec, replicas_by_node)[0]
+    best = cluster.scheduler.ranking.find_best_nodes_for_next_task(
+        allowed, allowed, service.spec, replicas_by_node
+    )[0]
     service.failure_times_ps[(best.index, 0)] = [cluster.env.now] * 4
-    assert cluster.scheduler._find_faulty_nodes(service, 0) == {}
+    assert cluster.scheduler._find_nodes_with_repeated_task_failures(service, 0) == {}
     service.failure_times_ps[(best.index, 0)].append(cluster.env.now)
-    failing = cluster.scheduler._find_faulty_nodes(service, 0)
+    failing = cluster.scheduler._find_nodes_with_repeated_task_failures(service, 0)
     assert failing == {best.name: 5}
-    assert best not in cluster.scheduler.ranking.best_nodes(
+    assert best not in cluster.scheduler.ranking.find_best_nodes_for_next_task(
         allowed, allowed, service.spec, replicas_by_node, failing
     )
     service.failure_times_ps[(best.index, 0)] = [cluster.env.now - 301 * PS_PER_S] * 9
-    assert cluster.scheduler._find_faulty_nodes(service, 0) == {}
+    assert cluster.scheduler._find_nodes_with_repeated_task_failures(service, 0) == {}
 
 
 def test_scaling_up_and_down_keeps_tasks_evenly_spread() -> None:

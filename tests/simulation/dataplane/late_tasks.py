@@ -17,8 +17,8 @@ def add_task(plane: DataPlane, task: Task) -> None:
     topology.model.tasks[task.name] = task
     server = topology.servers[task.name] = SimulatedServer(topology.resources, task)
     server.listens_at_start = False
-    topology._add_call_clients(server)
-    topology.add_delivery_clients(server)
+    topology._add_downstream_call_clients(server)
+    topology.add_queue_delivery_clients(server)
     builder._add_resources([server.worker_pool])
     builder.server_ids[server.name] = len(builder.servers.rows)
     builder._add_servers([server])
@@ -27,7 +27,7 @@ def add_task(plane: DataPlane, task: Task) -> None:
         load = topology.scenario.load[workload]
         if load.from_ == task.service:
             pool = clients[0].max_connections if clients else load.connection.pool
-            sources._replace_slot_client(
+            sources._replace_replica_client(
                 workload, sources._create_client(workload, server.name, pool)
             )
     builder._add_secondary_network_rows()

@@ -26,7 +26,7 @@ from netsim.network.build import build_model
 from netsim.network.model.entities import Model
 from netsim.results.records.run_record import REQUEST_OUTCOMES, RunRecord, WorkloadRecord
 from netsim.scenario import Scenario
-from netsim.scenario.load_factor import scale_load
+from netsim.scenario.load_factor import scale_scenario_load_and_duration
 from netsim.simulation.coupling.fixed_point import simulate_with_control_plane
 from netsim.simulation.dataplane.commands import (
     NEVER_PS,
@@ -90,7 +90,7 @@ class ScriptedCase:
         links = sorted(plane.topology.resources.links)
         for at_ps, step in sorted(map(parse_step_time, self.steps), key=lambda pair: pair[0]):
             plane.advance(at_ps)
-            samples.append(plane.sample_links(plane.get_link_ids(links), 300).tolist())
+            samples.append(plane.sample_link_queues(plane.get_link_ids(links), 300).tolist())
             apply_step(plane, step)
             samples.append(None)  # The recorded digests have this placeholder for each step.
         record = run_to_completion(plane)
@@ -113,7 +113,7 @@ def apply_step(plane: DataPlane, step: Step) -> None:
             add_task(plane, replace(old, name=new, node=last_node, addresses=dict(old.addresses)))
     elif "control" in step:
         for name, node in model.nodes.items():
-            rate_bps = round(step["control"].get(name, 0)) * len(node.tx_resources)
+            rate_bps = round(step["control"].get(name, 0)) * len(node.tx_queue_names_per_link)
             plane.apply(
                 [
                     DataPlaneCommand(
@@ -213,12 +213,12 @@ def summarize_workload(workload: WorkloadRecord) -> RunSummary:
             log.response_bytes,
             [sorted((name, ps) for name, ps in split.items() if ps) for split in log.split],
             trim_outcome_counts(workload),
-            workload.ended_counts,
-            workload.latency_totals,
+            workload.request_totals_by_end_slice,
+            workload.latency_sum_and_max_by_start_slice,
             workload.histogram,
             workload.components_ps,
-            workload.outage_counts,
-            workload.completed_in_period,
+            workload.started_and_failed_by_outage_bucket,
+            workload.completed_in_measured_period,
             workload.goodput_bytes_in_period,
             workload.jitter_sum_ps,
             workload.jitter_count,
@@ -231,9 +231,9 @@ def trim_outcome_counts(workload: WorkloadRecord) -> Any:
     unused_columns = [
         REQUEST_OUTCOMES.index(outcome)
         for outcome in ("rejected",)
-        if not workload.outcome_counts[:, REQUEST_OUTCOMES.index(outcome)].any()
+        if not workload.outcome_counts_by_start_slice[:, REQUEST_OUTCOMES.index(outcome)].any()
     ]
-    return np.delete(workload.outcome_counts, unused_columns, axis=1)
+    return np.delete(workload.outcome_counts_by_start_slice, unused_columns, axis=1)
 
 
 def compute_digest(*values: object) -> str:
@@ -302,7 +302,7 @@ def load_shortened_scenario(path: Path) -> tuple[Scenario, Model]:
     """Load a cheap version of a scenario: at 5% load if its tasks change, else only its start."""
     scenario = load(path)
     if scenario.has_task_changes:
-        scenario = scale_load(scenario, 0.05)
+        scenario = scale_scenario_load_and_duration(scenario, 0.05)
     else:
         duration_ps = scenario.duration // 20 if path.stem == "idle-900s" else SECOND_PS // 10
         scenario = scenario.model_copy(update={"duration": duration_ps, "warmup": duration_ps // 5})

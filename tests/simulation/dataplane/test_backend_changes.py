@@ -42,7 +42,7 @@ def test_zero_weight_diverts_new_connections_at_each_nodes_own_time(tmp_path: Pa
         CommandKind.BACKEND_WEIGHT, "web.1", value=0, times_ps=make_node_times(SECOND_PS, NEVER_PS)
     )
     record = run_with_commands(SCENARIO.replace("CONNECTION", "new"), tmp_path, command)
-    assert record.workloads["users"].outcome_counts[:, 0].sum() == 799
+    assert record.workloads["users"].outcome_counts_by_start_slice[:, 0].sum() == 799
     # web.1 gets half of the first node's first 100 requests and half of the second node's 400.
     assert count_served(record, "web.1") == pytest.approx(50 + 200, abs=2)
 
@@ -61,7 +61,7 @@ def test_open_connections_survive_zero_weight_and_are_reset_on_backend_removal(
             times_ps=make_node_times(SECOND_PS, SECOND_PS),
         ),
     )
-    assert drained.workloads["users"].outcome_counts[:, 0].sum() == 799
+    assert drained.workloads["users"].outcome_counts_by_start_slice[:, 0].sum() == 799
     assert count_served(drained, "web.1") == pytest.approx(400, abs=3)
     removed = run_with_commands(
         text,

@@ -26,7 +26,9 @@ class SingleCoreHarness:
 
     def __init__(self) -> None:
         scenario = loads(SCENARIO)
-        interpreter = Interpreter({primitives.push_retained_operation: self.intercept_work_done})
+        interpreter = Interpreter(
+            {primitives.push_operation_without_retaining: self.intercept_work_done}
+        )
         self.plane = DataPlane(
             Topology(scenario, build_model(scenario), 1, 0), interpreter=interpreter
         )

@@ -38,8 +38,8 @@ def _replay_steps(memory: Any, actions: Any, times_ps: Any, orders: Any, popped:
             run.now_ps = event.time_ps
             popped[i, 0], popped[i, 1], popped[i, 2] = (
                 event.time_ps,
-                event.sort_order,
-                event.subject_row_id,
+                event.tiebreak_order,
+                event.operated_on_row_id,
             )
 
 

@@ -308,7 +308,7 @@ def test_link_sample_shows_backlog_and_bytes_sent(tmp_path: Path) -> None:
     samples = []
     for time_ps in range(MS_PS, 1800 * MS_PS, MS_PS):
         plane.advance(time_ps)
-        samples.append(plane.sample_links(nic, 300)[0].tolist())
+        samples.append(plane.sample_link_queues(nic, 300)[0].tolist())
     backlogs_ps, is_full, sent_bytes = zip(*samples, strict=True)
     peak = backlogs_ps.index(max(backlogs_ps))
     assert 84 * MS_PS < backlogs_ps[peak] < 96 * MS_PS  # Seven packets with headers, and the ACKs.

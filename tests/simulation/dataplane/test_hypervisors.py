@@ -64,7 +64,9 @@ def test_two_nodes_on_one_core_get_half_each(tmp_path: Path) -> None:
     # One core gets 1.6 cores of work, so it completes 125 of 200 req/s, half for each node.
     assert compute_core_utilization(shared)["h/cpu0"] == pytest.approx(1, abs=0.001)
     assert "a-1/cpu0" not in shared.resources
-    rates_per_s = [workload.completed_in_period / 10 for workload in shared.workloads.values()]
+    rates_per_s = [
+        workload.completed_in_measured_period / 10 for workload in shared.workloads.values()
+    ]
     assert rates_per_s == pytest.approx([62.5, 62.5], rel=0.03)
 
 
@@ -87,7 +89,7 @@ def test_failed_node_frees_shared_core(tmp_path: Path) -> None:
     is_late = log.start_ps > 5 * 10**12
     assert is_late.any()
     assert (log.finish_ps[is_late] - log.start_ps[is_late]).max() < 30 * 10**9
-    assert record.workloads["v"].completed_in_period == 0
+    assert record.workloads["v"].completed_in_measured_period == 0
     busy_by_slice_ps = record.resources["h/cpu0"].busy_by_slice_ps
     second_half_ps = busy_by_slice_ps[len(busy_by_slice_ps) // 2 :]
     assert sum(second_half_ps) / (record.duration_ps / 2) == pytest.approx(0.8, abs=0.01)

@@ -53,7 +53,8 @@ def run_without_log(scenario: Scenario, replication: int) -> RunRecord:
 def is_message_count_conserved(record: RunRecord) -> bool:
     resource = record.resources["orders"]
     return (
-        resource.arrived == resource.served + resource.dropped + record.queues["orders"].depth_end
+        resource.arrived
+        == resource.served + resource.dropped + record.queues["orders"].depth_at_end_of_run
     )
 
 
@@ -68,7 +69,7 @@ def test_queue_depth_and_wait_match_erlang_c(tmp_path: Path) -> None:
         expected_depth / 160, rel=0.08
     )
     assert queue.done == pytest.approx(queue.published, abs=50)
-    assert queue.oldest_ps < 2e12
+    assert queue.oldest_message_age_ps < 2e12
     assert is_message_count_conserved(record)
 
 
@@ -112,7 +113,7 @@ def test_full_queue_applies_overflow_policy(overflow: str, tmp_path: Path) -> No
         300 * 20 if overflow != "block" else 200 * 20, rel=0.06
     )
     assert lost == (0 if overflow == "block" else pytest.approx(100 * 20, rel=0.12))
-    failed = users.outcome_counts.sum(axis=0)[1:-1].sum()
+    failed = users.outcome_counts_by_start_slice.sum(axis=0)[1:-1].sum()
     assert failed == (queue.rejected if overflow == "reject" else 0)
     assert is_message_count_conserved(record)
 
@@ -129,7 +130,7 @@ def test_consumer_failure_loses_no_messages(tmp_path: Path) -> None:
     text = OVERLOADED.replace("300/s", "150/s") + "faults: [{at: 10s, kill_task: packer.1}]\n"
     queue = run_with_control_plane(text, tmp_path).queues["orders"]
     assert queue.published == pytest.approx(150 * 20, abs=2)
-    assert queue.done + queue.depth_end == pytest.approx(150 * 20, abs=10)
+    assert queue.done + queue.depth_at_end_of_run == pytest.approx(150 * 20, abs=10)
     assert queue.lost == queue.failed == queue.dropped == 0
     assert queue.depth_max > 100  # The two remaining workers process only 100 per second.
 

@@ -14,7 +14,7 @@ import pytest
 
 from netsim.analysis.loading import loads
 from netsim.core import process_pool
-from netsim.core.cache_dir import find_cache_problem, get_cache_dir
+from netsim.core.cache_dir import explain_unusable_cache_dir, get_or_create_cache_dir
 from netsim.core.jit import code_cache, compiled, llvm
 from netsim.network.linux.conntrack import table
 from netsim.network.linux.ipvs import cache, dispatch, wrr
@@ -52,7 +52,7 @@ def test_entry_point_is_compiled_with_its_callees_only() -> None:
     lblc_job = dispatch.get_compiled_scheduler_functions("lblc")["schedule"].job
     assert is_compiled_in(cpu.remove_killed_thread, kill_job)
     assert is_compiled_in(primitives.record_drop, kill_job)
-    assert not is_compiled_in(loop.dispatch, kill_job)
+    assert not is_compiled_in(loop.dispatch_non_resource_operation, kill_job)
     # It is called as a module attribute.
     assert is_compiled_in(cache.get_or_create_cache_entry, lblc_job)
 
@@ -63,7 +63,12 @@ EXTERNAL_WORKLOAD = 'from: outside, to: "s:80", users: 1, think_time: 1ms'
 @pytest.mark.parametrize(
     ("unit", "function", "before", "after"),
     [
-        (lazy_units.run_bulk_op, bulk.receive_bulk_skb, "users: 1, think_time: 1ms", "bulk: 1MB"),
+        (
+            lazy_units.dispatch_bulk_flow_operation,
+            bulk.receive_bulk_skb,
+            "users: 1, think_time: 1ms",
+            "bulk: 1MB",
+        ),
         (
             lazy_units.run_udp_op,
             udp.receive_datagram,
@@ -71,7 +76,7 @@ EXTERNAL_WORKLOAD = 'from: outside, to: "s:80", users: 1, think_time: 1ms'
             "from: s, to: outside, rate: 1/s, datagram: 9B",
         ),
         (
-            lazy_units.run_faulty_link,
+            lazy_units.run_transmit_with_link_faults,
             link_faults.transmit_with_faults,
             "load:",
             "faults: [{at: 1ms, crash: m-1}]\nload:",
@@ -90,11 +95,13 @@ def test_optional_unit_is_compiled_only_for_scenarios_that_need_it(
     assert is_compiled_in(function, unit.job)
     assert not any(
         is_compiled_in(function, _create_compile_job(entry))
-        for entry in (loop.advance, table._start_virtual_service)
+        for entry in (loop.run_events_until, table._start_virtual_service)
     )
-    assert lazy_units.list_needed_lazy_units(loads(MINIMAL_SCENARIO)) == []
-    assert unit in lazy_units.list_needed_lazy_units(loads(MINIMAL_SCENARIO.replace(before, after)))
-    assert unit in lazy_units.ALL_LAZY_UNITS
+    assert lazy_units.list_lazy_handlers_to_precompile(loads(MINIMAL_SCENARIO)) == []
+    assert unit in lazy_units.list_lazy_handlers_to_precompile(
+        loads(MINIMAL_SCENARIO.replace(before, after))
+    )
+    assert unit in lazy_units.ALL_LAZILY_COMPILED_HANDLERS
 
 
 def test_cache_is_disabled_if_directory_cannot_be_created(
@@ -102,9 +109,9 @@ def test_cache_is_disabled_if_directory_cannot_be_created(
 ) -> None:
     (tmp_path / "file").write_text("")
     monkeypatch.setenv("NETSIM_CACHE_DIR", str(tmp_path / "file"))
-    assert get_cache_dir("code") is None
+    assert get_or_create_cache_dir("code") is None
     monkeypatch.setenv("NETSIM_CACHE_DIR", str(tmp_path))
-    assert get_cache_dir("code") == str(tmp_path / "netsim" / "code")
+    assert get_or_create_cache_dir("code") == str(tmp_path / "netsim" / "code")
 
 
 @pytest.mark.parametrize("folder", [".", "netsim", "netsim/code"])
@@ -112,14 +119,14 @@ def test_cache_is_disabled_if_other_users_can_write_to_it(
     folder: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setenv("NETSIM_CACHE_DIR", str(tmp_path))
-    cache_dir = get_cache_dir("code")
+    cache_dir = get_or_create_cache_dir("code")
     assert cache_dir is not None
     (tmp_path / folder).chmod(0o777)
-    assert get_cache_dir("code") is None
-    assert str(tmp_path / folder) in find_cache_problem("code")
+    assert get_or_create_cache_dir("code") is None
+    assert str(tmp_path / folder) in explain_unusable_cache_dir("code")
     # With the sticky bit, as on /tmp, other users cannot replace a directory inside this one.
     (tmp_path / folder).chmod(0o1777)
-    assert (get_cache_dir("code") is None) == (folder != ".")
+    assert (get_or_create_cache_dir("code") is None) == (folder != ".")
 
 
 @pytest.mark.slow

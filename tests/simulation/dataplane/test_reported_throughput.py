@@ -44,7 +44,7 @@ def load_report_scenario(name: str, variant: str, folder: Path) -> Scenario:
 
 def compute_failure_fractions(record: RunRecord, workload: str) -> dict[str, float]:
     """Return the fraction of a workload's requests that failed, by cause."""
-    counts = record.workloads[workload].outcome_counts.sum(axis=0)
+    counts = record.workloads[workload].outcome_counts_by_start_slice.sum(axis=0)
     return {
         cause: count / counts.sum()
         for cause, count in zip(REQUEST_OUTCOMES, counts[: len(REQUEST_OUTCOMES)], strict=True)
@@ -70,9 +70,9 @@ def test_simulation_matches_user_report(name: str, variant: str, tmp_path: Path)
         assert compute_failure_fractions(record, workload) == pytest.approx(causes, abs=0.06)
     for workload, per_s in expected.get("per_s", {}).items():
         duration_s = scenario.duration / 1e12
-        assert record.workloads[workload].completed_in_period / duration_s == pytest.approx(
-            per_s, rel=0.01
-        )
+        assert record.workloads[
+            workload
+        ].completed_in_measured_period / duration_s == pytest.approx(per_s, rel=0.01)
     for names, (low, high) in expected.get("ratio", {}).items():
         numerator, denominator = (
             record.workloads[workload].goodput_bytes_in_period for workload in names.split(" / ")

@@ -12,7 +12,7 @@ from netsim.simulation.dataplane.memory import DataPlaneMemory
 from netsim.simulation.dataplane.setup.connection_routes import ConnectionRoutes
 from netsim.simulation.dataplane.setup.flow_tables import SANDBOX_NETNS, TASK_NETNS
 from netsim.simulation.dataplane.setup.topology import Topology
-from netsim.simulation.dataplane.tables import RouteIds
+from netsim.simulation.dataplane.tables import RouteIdsByPacketKind
 from tests.helpers import REPO_ROOT
 
 # The remaining fields of a hop cache the cost of the last skb.
@@ -53,7 +53,7 @@ def build_expected_rows(
 ) -> list[tuple[int, ...]]:
     """Return the route and hop rows of routes that were built stage by stage."""
     route_tables, rows = memory.builder.route_tables, []
-    for name in RouteIds.PLACES:
+    for name in RouteIdsByPacketKind.PLACES:
         route = getattr(connection_routes, name.removesuffix("_route_id"))
         rows += [
             (len(route.hops), *route_tables.build_route_fields(route)),
@@ -65,7 +65,7 @@ def build_expected_rows(
 def read_route_rows(memory: DataPlaneMemory, route_set_id: int) -> list[tuple[int, ...]]:
     """Return the route and hop rows of a route set in the data plane's memory."""
     run, rows = memory.run, []
-    for name in RouteIds.PLACES:
+    for name in RouteIdsByPacketKind.PLACES:
         route_offset = (
             run.routes.first
             + getattr(memory.run.route_sets[route_set_id], name) * tables.RouteRow.WIDTH
@@ -85,7 +85,7 @@ def read_route_rows(memory: DataPlaneMemory, route_set_id: int) -> list[tuple[in
 def read_conntrack_path(memory: DataPlaneMemory, route_set_id: int) -> list[tuple[int, int]]:
     """Return the node of each namespace that tracks a SYN, and whether it has IPVS."""
     table = memory.topology.flow_tables.table.memory
-    first = memory.run.route_sets[route_set_id].namespace_set_id
+    first = memory.run.route_sets[route_set_id].conntrack_namespace_set_id
     ids = [
         namespace_id
         for namespace_id in table[first : first + MAX_NAMESPACES_PER_FLOW].tolist()
@@ -134,7 +134,9 @@ def test_pattern_routes_equal_routes_built_stage_by_stage(scenario_name: str) ->
                 )
                 for position, (node, kind) in enumerate(conntrack_entries):
                     owner = {SANDBOX_NETNS: reachability.network, TASK_NETNS: name}.get(kind, "")
-                    first = memory.run.route_sets[route_set_id].namespace_set_id + position
+                    first = (
+                        memory.run.route_sets[route_set_id].conntrack_namespace_set_id + position
+                    )
                     namespace_id = int(memory.topology.flow_tables.table.memory[first])
                     namespaces.setdefault((node, kind, owner), set()).add(namespace_id)
     assert all(len(ids) == 1 for ids in namespaces.values())

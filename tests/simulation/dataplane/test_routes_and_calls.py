@@ -59,8 +59,8 @@ def test_requests_follow_route_shares_and_do_not_wait_for_async_calls(tmp_path: 
     assert list(requests_by_route) == ["/", "/search"]
     assert sum(requests_by_route.values()) == len(users.log.start_ps)
     assert (
-        sum(route_record.completed_in_period for route_record in users.routes.values())
-        == users.completed_in_period
+        sum(route_record.completed_in_measured_period for route_record in users.routes.values())
+        == users.completed_in_measured_period
     )
     assert is_near_poisson_mean(requests_by_route["/search"], 0.2 * 500 * 20)
     # The tolerance covers the calls that are still in flight at the end.

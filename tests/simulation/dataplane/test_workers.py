@@ -159,7 +159,7 @@ def test_late_tls_reply_to_external_client_uses_no_cpu_time() -> None:
     record = run_to_completion(
         DataPlane(Topology(scenario, build_model(scenario), 1, 1), interpreter=interpreter)
     )
-    assert record.workloads["users"].outcome_counts.sum() > 200
+    assert record.workloads["users"].outcome_counts_by_start_slice.sum() > 200
     assert started_by_opcode[Opcode.SERVER_TLS_DONE] > 100
     assert started_by_opcode[Opcode.CLIENT_TLS_DONE] == 0
 

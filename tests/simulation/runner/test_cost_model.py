@@ -18,10 +18,13 @@ from netsim.network.limits import check_limits
 from netsim.simulation.dataplane.setup.builder import TableBuilder
 from netsim.simulation.dataplane.setup.topology import Topology
 from netsim.simulation.runner import cost_model
-from netsim.simulation.runner.cost_model import RunCost, estimate_cost
-from netsim.simulation.runner.run import prepare_runs
+from netsim.simulation.runner.cost_model import (
+    RunTimeAndMemoryEstimate,
+    estimate_run_time_and_memory,
+)
+from netsim.simulation.runner.run import select_and_compile_engine
 from netsim.simulation.runner.workload_size import (
-    WorkloadSize,
+    CountsByCostItem,
     estimate_workload_size,
     load_unit_costs,
 )
@@ -87,12 +90,12 @@ faults: [{faults}]
 """
 
 
-def estimate_size(text: str) -> WorkloadSize:
+def estimate_size(text: str) -> CountsByCostItem:
     return estimate_workload_size(build_model(loads(text)))
 
 
-def estimate_fast_cost(text: str) -> RunCost:
-    return estimate_cost(estimate_size(text), "fast")
+def estimate_fast_cost(text: str) -> RunTimeAndMemoryEstimate:
+    return estimate_run_time_and_memory(estimate_size(text), "fast")
 
 
 @pytest.mark.parametrize("baseline", BASELINES, ids=lambda path: path.stem)
@@ -137,7 +140,7 @@ def test_fault_adds_cost_of_heartbeats() -> None:
     ids=["small-transfer", "large-transfer", "large-transfer-with-fault", "many-requests"],
 )
 def test_auto_selects_flow_only_for_large_supported_transfers(text: str, engine: str) -> None:
-    job, _ = prepare_runs(build_model(loads(text)), "auto", 1, 5, 1, None)
+    job, _ = select_and_compile_engine(build_model(loads(text)), "auto", 1, 5, 1, None)
     assert job.engine == engine
 
 
@@ -211,7 +214,10 @@ def test_rack_failure_adds_memory_for_backend_changes() -> None:
     healthy, faulty = (estimate_size(write_two_tier_scenario(500, f)) for f in ("", RACK_CRASH))
     assert faulty["backend_change"] == pytest.approx(500 * 7500 / 5, rel=0.01)
     assert not healthy["backend_change"]
-    low, high = (estimate_cost(size, "fast").total_memory_bytes(1) for size in (healthy, faulty))
+    low, high = (
+        estimate_run_time_and_memory(size, "fast").total_memory_bytes(1)
+        for size in (healthy, faulty)
+    )
     assert high > 5 * low
 
 

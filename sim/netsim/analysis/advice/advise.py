@@ -16,33 +16,33 @@ from netsim.analysis.advice.bottlenecks.base import BottleneckCandidate
 from netsim.analysis.advice.capacity import CapacitySearchResult, LoadTester, find_capacity
 from netsim.analysis.advice.change import ScenarioChange
 from netsim.analysis.advice.fault_impact import (
-    FaultExperiment,
-    find_harmful_events,
-    measure_performance,
+    FaultRemedyExperiment,
+    find_harmful_faults_and_operations,
+    measure_p99_latency_and_error_rate,
 )
 from netsim.analysis.advice.node_failure import simulate_node_failure
 from netsim.analysis.advice.objectives import (
     is_threshold_of_workload,
     remove_workloads,
-    select_load_objectives,
+    select_load_sensitive_objectives,
 )
 from netsim.analysis.advice.recommendations import CapacityExperiment, SimulatedChange
 from netsim.analysis.advice.root_cause import (
     RootCause,
     find_bottleneck,
-    find_bottleneck_by_lifting_limits,
+    find_bottleneck_by_enlarging_resources,
 )
 from netsim.analysis.advice.steady_state import (
     compute_load_rps,
     get_peak_rates,
-    list_request_workloads,
-    list_workloads_in_total_load,
+    list_non_bulk_transfer_workloads,
+    list_workloads_counted_in_total_rps,
     measure_rps,
     to_steady_state,
 )
 from netsim.analysis.advice.sustainability import (
-    evaluate_trial,
     explain_failure,
+    judge_whether_trial_sustained_load,
     list_failing_workloads,
 )
 from netsim.analysis.advice.trial import Trial
@@ -70,10 +70,10 @@ ADVICE_LEVELS: tuple[AdviceLevel, ...] = ("none", "quick", "full")
 class _AdviceLimits(NamedTuple):
     """The limits on the extra simulations for one advice level, such as `quick`.
 
-    `event_budget_factor` is a multiple of the number of events in the original runs.
+    `trial_to_original_events_ratio` is a multiple of the number of events in the original runs.
     """
 
-    event_budget_factor: float
+    trial_to_original_events_ratio: float
     max_bottlenecks_tested: int
     max_recommended_changes: int
     max_remedies_tried: int
@@ -85,7 +85,7 @@ _LIMITS_BY_ADVICE_LEVEL = {
     "full": _AdviceLimits(30, 8, 4, 4),
 }
 # For the budget, smaller simulations count as this many events, which take a few seconds.
-MIN_EVENTS_FOR_TRIAL_BUDGET = 3e6
+MIN_BASE_EVENT_COUNT_FOR_TRIAL_BUDGET = 3e6
 # The load is near capacity above 70% of the maximum. Below that, queues stay short and there is
 # headroom for a peak hour.
 MIN_CAPACITY_TO_LOAD_RATIO = 1 / 0.7
@@ -96,7 +96,7 @@ LOW_LOAD_CURVE_CAPACITY_FRACTIONS = (0.25, 0.5)
 CLOSED_LOOP_SATURATED_UTILIZATION = 0.9
 
 
-class CompletedRun(NamedTuple):
+class CompletedSimulation(NamedTuple):
     """The complete runs of a scenario, and the engine that simulated them."""
 
     scenario: Scenario
@@ -105,8 +105,8 @@ class CompletedRun(NamedTuple):
     engine: str
 
 
-def summarize(
-    run: CompletedRun,
+def build_capacity_and_advice_summary(
+    run: CompletedSimulation,
     level: AdviceLevel,
     stop: Callable[[], bool],
     on_trial: Callable[[int], None] | None = None,
@@ -127,8 +127,8 @@ def summarize(
     engine = run.engine.removesuffix("-swarm")
     with TrialRunner(engine, run.records[0].seed, [1], 1, stop, on_trial) as runner:
         events = sum(record.events for record in run.records)
-        runner.event_budget = _LIMITS_BY_ADVICE_LEVEL[level].event_budget_factor * max(
-            MIN_EVENTS_FOR_TRIAL_BUDGET, events
+        runner.event_budget = _LIMITS_BY_ADVICE_LEVEL[level].trial_to_original_events_ratio * max(
+            MIN_BASE_EVENT_COUNT_FOR_TRIAL_BUDGET, events
         )
         return _SummaryBuilder(run, level, runner).build()
 
@@ -142,9 +142,10 @@ class _SteadyStateFindings:
     Attributes:
         scenario: The scenario, without the workloads that fail at any load.
         capacity_search: The capacity search, if there was one.
-        helpful_changes: The changes that helped, each with the load in req/s that its search refers
+        helpful_changes_with_load_rps: The changes that helped, each with the load in req/s that its
+            search refers
             to.
-        assumption_effects: The effect of the most influential assumed inputs.
+        max_rps_range_by_assumption: The effect of the most influential assumed inputs.
     """
 
     scenario: Scenario
@@ -158,8 +159,8 @@ class _SteadyStateFindings:
     notes: tuple[Message, ...] = ()
     causes: tuple[Cause, ...] = ()
     capacity_search: CapacitySearchResult | None = None
-    helpful_changes: list[tuple[SimulatedChange, float]] = field(default_factory=list)
-    assumption_effects: MaxRpsRangeByAssumption = field(default_factory=dict)
+    helpful_changes_with_load_rps: list[tuple[SimulatedChange, float]] = field(default_factory=list)
+    max_rps_range_by_assumption: MaxRpsRangeByAssumption = field(default_factory=dict)
 
 
 class _SummaryBuilder:
@@ -168,7 +169,7 @@ class _SummaryBuilder:
     All analyses share one budget of simulated events, so the most important ones run first.
     """
 
-    def __init__(self, run: CompletedRun, level: AdviceLevel, runner: TrialRunner) -> None:
+    def __init__(self, run: CompletedSimulation, level: AdviceLevel, runner: TrialRunner) -> None:
         self.run, self.level, self.runner, self.effort = (
             run,
             level,
@@ -181,8 +182,8 @@ class _SummaryBuilder:
         findings = self._analyze_steady_state(run.scenario)
         has_budget = self.level != "none" and not runner.is_over_event_budget
         has_events = bool(run.records[0].failovers)
-        events = find_harmful_events(run.scenario, run.records) if has_budget else {}
-        experiment = FaultExperiment(
+        events = find_harmful_faults_and_operations(run.scenario, run.records) if has_budget else {}
+        experiment = FaultRemedyExperiment(
             run.scenario, run.records, findings.main_workload, self._simulate_variant
         )
         remedies = [
@@ -199,7 +200,7 @@ class _SummaryBuilder:
             )
         changes = [
             self._build_recommendation(*each, findings.main_workload)
-            for each in findings.helpful_changes
+            for each in findings.helpful_changes_with_load_rps
         ]
         curve = tuple(self._build_load_curve(findings))
         return Summary(
@@ -207,7 +208,7 @@ class _SummaryBuilder:
             overload_reason=findings.overload_reason,
             workload=findings.main_workload,
             load_rps=findings.load_rps,
-            load_workloads=tuple(list_workloads_in_total_load(findings.scenario)),
+            load_workloads=tuple(list_workloads_counted_in_total_rps(findings.scenario)),
             is_load_assumed=any(each.path[0] == "load" for each in run.scenario.assumptions),
             failing_workloads=findings.failing_workloads,
             capacity=findings.capacity,
@@ -217,7 +218,9 @@ class _SummaryBuilder:
             curve=curve,
             node_failure=node_failure,
             range_per_s=findings.capacity_range_rps,
-            assumptions=tuple(list_assumed_inputs(run.scenario, findings.assumption_effects)),
+            assumptions=tuple(
+                list_assumed_inputs(run.scenario, findings.max_rps_range_by_assumption)
+            ),
             hostnames={
                 name: node.hostname
                 for name, node in run.model.nodes.items()
@@ -230,7 +233,7 @@ class _SummaryBuilder:
         """Simulate one run of a variant exactly as `netsim run` would."""
         return self.runner.simulate(scenario, self.run.engine, run_index)
 
-    def _is_original_without_task_changes(self, scenario: Scenario) -> bool:
+    def _is_original_scenario_with_stable_tasks(self, scenario: Scenario) -> bool:
         """Return whether `scenario` is the unmodified scenario and its tasks never change."""
         return scenario is self.run.scenario and not scenario.has_task_changes
 
@@ -248,9 +251,9 @@ class _SummaryBuilder:
             resource = saturated.description if saturated else None
             note = message("summary.no_think_time", workload=workload, resource=resource)
             return replace(findings, load_status="ok", notes=(note,))
-        objectives, steady = select_load_objectives(scenario), to_steady_state(scenario)
+        objectives, steady = select_load_sensitive_objectives(scenario), to_steady_state(scenario)
         current = None
-        if self._is_original_without_task_changes(scenario):
+        if self._is_original_scenario_with_stable_tasks(scenario):
             current = Trial(
                 objectives.apply_to(steady),
                 run.model,
@@ -264,7 +267,7 @@ class _SummaryBuilder:
         if findings.capacity_search is not None:
             return self._analyze_capacity(findings, findings.capacity_search)
         if current is not None and self.level == "none":
-            outcome = evaluate_trial(current, objectives)
+            outcome = judge_whether_trial_sustained_load(current, objectives)
             if outcome.status != "fail":
                 return replace(findings, load_status="ok")
             findings.load_status, findings.overload_reason = "failing", explain_failure(outcome)
@@ -279,8 +282,8 @@ class _SummaryBuilder:
         the maximum load depends on inputs that netsim had to assume.
         """
         scenario, records = findings.scenario, self.run.records
-        objectives, steady = select_load_objectives(scenario), to_steady_state(scenario)
-        user_objectives = select_load_objectives(scenario, user_facing=True)
+        objectives, steady = select_load_sensitive_objectives(scenario), to_steady_state(scenario)
+        user_objectives = select_load_sensitive_objectives(scenario, user_facing=True)
         user_tester = LoadTester(self.runner, user_objectives, search.duration_policy)
         bottleneck = find_bottleneck(
             user_tester, steady, search, self.effort.max_bottlenecks_tested
@@ -290,14 +293,15 @@ class _SummaryBuilder:
         current = user_tester.reevaluate_thresholds(search.outcome_by_load_factor[1.0])
         current_cause = bottleneck if current.status == "fail" else None
         if current.status == "fail" and not (bottleneck and bottleneck.affects_users):
-            current_cause = find_bottleneck_by_lifting_limits(
+            current_cause = find_bottleneck_by_enlarging_resources(
                 user_tester, steady, 1.0, current, self.effort.max_bottlenecks_tested
             )
 
         load_rps = compute_load_rps(scenario, records)
         if scenario.assumptions:  # The ranges of assumed inputs refer to the measured rate.
             load_rps = sum(
-                measure_rps(records[0], name) for name in list_workloads_in_total_load(scenario)
+                measure_rps(records[0], name)
+                for name in list_workloads_counted_in_total_rps(scenario)
             )
         findings.load_status = _classify_load_status(search, bottleneck)
         findings.capacity = self._describe_capacity(scenario, search, bottleneck, load_rps)
@@ -305,7 +309,7 @@ class _SummaryBuilder:
         findings.notes = tuple(_list_capacity_caveats(scenario))
         if search.outcome_by_load_factor[1.0].status == "fail":
             findings.overload_reason = explain_failure(search.outcome_by_load_factor[1.0])
-        elif search.calculated_bottleneck and search.sustained_load_factor < 1:
+        elif search.analytically_predicted_bottleneck and search.sustained_load_factor < 1:
             findings.overload_reason = message("overload.after_minutes")
         if findings.load_status != "ok" or self.level == "full":
             experiment = CapacityExperiment(steady, search, objectives, user_tester, len(records))
@@ -313,10 +317,10 @@ class _SummaryBuilder:
                 # More client connections are no fix while the bottleneck is in the swarm.
                 is_swarm_limited = bottleneck and not bottleneck.bottleneck.is_on_load_generator
                 current_cause = None if is_swarm_limited else current_cause
-            changes = _propose_changes(search, current_cause, bottleneck)
+            changes = _propose_changes_to_relieve_bottlenecks(search, current_cause, bottleneck)
             max_count = self.effort.max_recommended_changes + (current_cause is not None)
-            helpful = experiment.find_helpful_changes(changes, max_count)
-            findings.helpful_changes = [(change, load_rps) for change in helpful]
+            helpful = experiment.find_changes_that_raise_capacity(changes, max_count)
+            findings.helpful_changes_with_load_rps = [(change, load_rps) for change in helpful]
         if not search.max_load_factor.value:
             if search.max_load_factor.value == 0 and not self.runner.is_over_event_budget:
                 outcome = search.outcome_by_load_factor[min(search.outcome_by_load_factor)]
@@ -327,7 +331,7 @@ class _SummaryBuilder:
             scenario, search, LOAD_CURVE_CAPACITY_FRACTIONS, min(search.outcome_by_load_factor)
         )
         tester = LoadTester(self.runner, objectives, search.duration_policy)
-        findings.capacity_range_rps, findings.assumption_effects = estimate_capacity_range(
+        findings.capacity_range_rps, findings.max_rps_range_by_assumption = estimate_capacity_range(
             tester, steady, search.max_load_factor.value, load_rps
         )
         return findings
@@ -349,7 +353,8 @@ class _SummaryBuilder:
             overload_reason=findings.overload_reason,
             failing_workloads=(*failing, *others.failing_workloads),
             causes=findings.causes + others.causes,
-            helpful_changes=findings.helpful_changes + others.helpful_changes,
+            helpful_changes_with_load_rps=findings.helpful_changes_with_load_rps
+            + others.helpful_changes_with_load_rps,
         )
 
     def _get_current_load_trial(
@@ -360,12 +365,12 @@ class _SummaryBuilder:
         The original runs are used if their load was constant and nothing disturbed the tasks.
         Otherwise the capacity search's trial at the current load is used.
         """
-        if self._is_original_without_task_changes(scenario) and not _has_load_ramp(scenario):
-            return self._original_runs_as_trial
+        if self._is_original_scenario_with_stable_tasks(scenario) and not _has_load_ramp(scenario):
+            return self._trial_from_original_runs
         return search.outcome_by_load_factor[1.0].trial
 
     @cached_property
-    def _original_runs_as_trial(self) -> Trial:
+    def _trial_from_original_runs(self) -> Trial:
         return Trial(self.run.scenario, self.run.model, self.run.records)
 
     def _describe_capacity(
@@ -378,18 +383,21 @@ class _SummaryBuilder:
         cause = utilization = limit = None
         if bottleneck is not None:
             baseline = self._get_current_load_trial(scenario, search)
-            now = bottleneck.bottleneck.find_same_resource(
+            now = bottleneck.bottleneck.find_candidate_for_same_resource(
                 baseline.bottleneck_candidates if baseline else ()
             )
             cause = (now or bottleneck.bottleneck).to_cause()
             utilization = now.utilization if now and not now.is_detected_by_errors else None
-        if search.lowest_failing_load_factor is not None and search.calculated_bottleneck is None:
+        if (
+            search.lowest_failing_load_factor is not None
+            and search.analytically_predicted_bottleneck is None
+        ):
             limit = explain_failure(
                 search.outcome_by_load_factor[search.lowest_failing_load_factor]
             )
         return Capacity(
             factor=search.max_load_factor,
-            rps=search.convert_to_rps(load_rps),
+            rps=search.compute_capacity_rps(load_rps),
             cause=cause,
             utilization=utilization,
             limit=limit,
@@ -406,14 +414,21 @@ class _SummaryBuilder:
         run, change = self.run, simulated.change
         variant = change.apply_to(run.scenario)
         before = after = Performance()
-        if self._is_original_without_task_changes(run.scenario) and is_cheap_to_repeat(run.records):
+        if self._is_original_scenario_with_stable_tasks(run.scenario) and is_cheap_to_repeat(
+            run.records
+        ):
             records = [self._simulate_variant(variant, index) for index in range(len(run.records))]
             if all(records):
-                before = measure_performance(run.scenario, run.records, workload)
-                after = measure_performance(variant, list(filter(None, records)), workload)
+                before = measure_p99_latency_and_error_rate(run.scenario, run.records, workload)
+                after = measure_p99_latency_and_error_rate(
+                    variant, list(filter(None, records)), workload
+                )
         before, after = (
             each.model_copy(
-                update={"factor": found.max_load_factor, "rps": found.convert_to_rps(load_rps)}
+                update={
+                    "factor": found.max_load_factor,
+                    "rps": found.compute_capacity_rps(load_rps),
+                }
             )
             for each, found in (
                 (before, simulated.capacity_before),
@@ -446,7 +461,7 @@ class _SummaryBuilder:
         length = replace(
             search.duration_policy, requests_per_trial=search.duration_policy.requests_per_trial / 3
         )
-        tester = LoadTester(self.runner, select_load_objectives(scenario), length)
+        tester = LoadTester(self.runner, select_load_sensitive_objectives(scenario), length)
         for fraction in fractions:
             factor = (search.max_load_factor.value or 0.0) * fraction
             is_gap = not any(0.8 < tried / factor < 1.25 for tried in search.outcome_by_load_factor)
@@ -486,7 +501,7 @@ def _choose_main_workload(scenario: Scenario, record: RunRecord) -> str | None:
     This is the first workload that a threshold names. If no threshold names one, it is the workload
     with the most requests. Return None if no workload sent any requests.
     """
-    rates = {name: measure_rps(record, name) for name in list_request_workloads(scenario)}
+    rates = {name: measure_rps(record, name) for name in list_non_bulk_transfer_workloads(scenario)}
     named = [
         name
         for text in scenario.thresholds
@@ -503,7 +518,7 @@ def _has_only_users_without_think_time(scenario: Scenario) -> bool:
 
     Such users send as fast as the system responds, so there is no request rate to increase.
     """
-    loads = (scenario.load[name] for name in list_request_workloads(scenario))
+    loads = (scenario.load[name] for name in list_non_bulk_transfer_workloads(scenario))
     return all(load.users is not None and not load.think_time.mean for load in loads)
 
 
@@ -520,7 +535,7 @@ def _classify_load_status(search: CapacitySearchResult, bottleneck: RootCause | 
     return "ok" if factor >= MIN_CAPACITY_TO_LOAD_RATIO else "near_capacity"
 
 
-def _propose_changes(
+def _propose_changes_to_relieve_bottlenecks(
     search: CapacitySearchResult, current_cause: RootCause | None, bottleneck: RootCause | None
 ) -> list[ScenarioChange]:
     """Propose scenario changes, such as more replicas, that could relieve the bottlenecks.
@@ -534,7 +549,7 @@ def _propose_changes(
     current, factor = search.outcome_by_load_factor[1.0].trial, search.max_load_factor.value
     scaled: Sequence[BottleneckCandidate] = ()
     if current is not None and factor and factor < 1:
-        scaled = current.find_bottlenecks_sized_for_overload(1 / factor)
+        scaled = current.find_bottlenecks_with_fixes_for_overload(1 / factor)
     return [
         change
         for candidate in candidates

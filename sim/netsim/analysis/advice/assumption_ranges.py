@@ -16,9 +16,9 @@ from netsim.scenario.problems import ScenarioError, format_key_path
 from netsim.scenario.schema.root import Scenario
 
 # An input matters if its worst value cuts the maximum load to less than this fraction.
-INFLUENTIAL_INPUT_CAPACITY_FRACTION = 0.8
-MAX_INFLUENTIAL_INPUTS = 3
-MAX_TRIALS_PER_ESTIMATE = 4
+CAPACITY_FRACTION_TO_FLAG_ASSUMPTION = 0.8
+MAX_INFLUENTIAL_ASSUMPTIONS = 3
+MAX_TRIALS_PER_CAPACITY_ESTIMATE = 4
 # A passing trial is trusted to predict a maximum load of up to this many times the load it had.
 MAX_LOAD_EXTRAPOLATION_FACTOR = 5.0
 
@@ -53,7 +53,7 @@ def estimate_capacity_range(
     def estimate(values: dict[Assumption, str], start: float) -> float:
         return _estimate_capacity(tester, replace_assumed_values(scenario, values), start)
 
-    test_factor = INFLUENTIAL_INPUT_CAPACITY_FRACTION * capacity
+    test_factor = CAPACITY_FRACTION_TO_FLAG_ASSUMPTION * capacity
     effects: MaxRpsRangeByAssumption = {}
     for assumption in variable:
         worst, best = _get_worst_and_best_values(assumption)
@@ -64,10 +64,10 @@ def estimate_capacity_range(
             max_rps = max(capacity, estimate({assumption: best}, test_factor)) * load_rps
             is_rising = worst == assumption.low
             effects[assumption] = (min_rps, max_rps) if is_rising else (max_rps, min_rps)
-        if len(effects) == 2 * MAX_INFLUENTIAL_INPUTS or tester.runner.stop():
+        if len(effects) == 2 * MAX_INFLUENTIAL_ASSUMPTIONS or tester.runner.stop():
             break
     ranked = sorted(effects.items(), key=lambda item: -max(item[1]) / max(min(item[1]), 1e-9))
-    effects = dict(ranked[:MAX_INFLUENTIAL_INPUTS])
+    effects = dict(ranked[:MAX_INFLUENTIAL_ASSUMPTIONS])
     low = min(map(min, effects.values()), default=capacity * load_rps)
     high = max(map(max, effects.values()), default=capacity * load_rps)
     if len(effects) > 1:
@@ -121,7 +121,7 @@ def _estimate_capacity(tester: LoadTester, scenario: Scenario | None, factor: fl
         return factor
     estimate = None
     max_factor = min(MAX_LOAD_FACTOR, max(tester.duration_policy.max_load_factor, factor))
-    for _ in range(MAX_TRIALS_PER_ESTIMATE):
+    for _ in range(MAX_TRIALS_PER_CAPACITY_ESTIMATE):
         try:
             outcome = tester.evaluate(scenario, factor)
         except ScenarioError:

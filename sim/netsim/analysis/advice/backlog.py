@@ -28,9 +28,16 @@ def measure_workload_backlog_growth(
     `records` has one record of the workload for each run. The result is 0 if sampling noise can
     explain the growth.
     """
-    slices = min(min(len(record.outcome_counts), len(record.ended_counts)) for record in records)
-    started = np.mean([record.outcome_counts[:slices].sum(axis=1) for record in records], axis=0)
-    ended = np.mean([record.ended_counts[:slices, :2].sum(axis=1) for record in records], axis=0)
+    slices = min(
+        min(len(record.outcome_counts_by_start_slice), len(record.request_totals_by_end_slice))
+        for record in records
+    )
+    started = np.mean(
+        [record.outcome_counts_by_start_slice[:slices].sum(axis=1) for record in records], axis=0
+    )
+    ended = np.mean(
+        [record.request_totals_by_end_slice[:slices, :2].sum(axis=1) for record in records], axis=0
+    )
     return measure_backlog_growth(started, ended, len(records), is_saturated=is_saturated)
 
 

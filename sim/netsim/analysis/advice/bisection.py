@@ -6,8 +6,8 @@ one failing point. Inconclusive points between them keep the bracket as wide as 
 the bracket is a confidence interval of the boundary.
 
 Only the two points next to the boundary are likely to be misjudged, each at one of at most
-`MAX_CHECKS_PER_POINT` checkpoints. By Bonferroni's inequality, judging each checkpoint at
-`CONFIDENCE_LEVEL_PER_CHECK` leaves 95% for the bracket.
+`MAX_SEQUENTIAL_TESTS_PER_SEARCH_POINT` checkpoints. By Bonferroni's inequality, judging each
+checkpoint at `CONFIDENCE_LEVEL_PER_SEQUENTIAL_TEST` leaves 95% for the bracket.
 """
 
 from __future__ import annotations
@@ -20,27 +20,28 @@ from typing import Literal, NamedTuple
 from netsim.results.schema.thresholds import Status
 
 # 4 one-sided tests at each of 2 ends: 1 - 2 * 4 * (1 - 0.9875) / 2 = 95%.
-CONFIDENCE_LEVEL_PER_CHECK = 0.9875
-MAX_CHECKS_PER_POINT = 4
+CONFIDENCE_LEVEL_PER_SEQUENTIAL_TEST = 0.9875
+MAX_SEQUENTIAL_TESTS_PER_SEARCH_POINT = 4
 # After this many steps in one direction, the search stops trusting predictions of the boundary.
 MAX_PREDICTION_GUIDED_STEPS = 4
 
 SearchEndReason = Literal["found", "wide", "all_pass", "all_fail", "stopped"]
 
 
-class SearchSample(NamedTuple):
+class SearchPointVerdict(NamedTuple):
     """The pass or fail verdict on one value, such as a load, that the bisection tried.
 
     Attributes:
         status: Whether the point passes.
         log_ratio_to_limit: How far it is from the limit, positive on the failing side. None if
             unknown.
-        predicted_boundary: Where the utilization at this point suggests that the boundary is.
+        predicted_pass_fail_boundary: Where the utilization at this point suggests that the boundary
+            is.
     """
 
     status: Status
     log_ratio_to_limit: float | None = None
-    predicted_boundary: float | None = None
+    predicted_pass_fail_boundary: float | None = None
 
 
 class SearchSpace(NamedTuple):
@@ -49,7 +50,7 @@ class SearchSpace(NamedTuple):
     Attributes:
         low: The smallest point.
         high: The largest point.
-        larger_is_worse: True for a load, False for a number of nodes.
+        larger_values_tend_to_fail: True for a load, False for a number of nodes.
         is_integer: Whether only integers are allowed.
         relative_tolerance: The search stops when the bracket's ends differ by this fraction.
         step_factor: The ratio between steps while the boundary is not bracketed yet.
@@ -57,7 +58,7 @@ class SearchSpace(NamedTuple):
 
     low: float
     high: float
-    larger_is_worse: bool
+    larger_values_tend_to_fail: bool
     is_integer: bool
     relative_tolerance: float
     step_factor: float = 2.0
@@ -70,7 +71,7 @@ class SearchSpace(NamedTuple):
 
     def is_more_likely_to_pass(self, a: float, b: float) -> bool:
         """Return whether `a` is more likely to pass than `b`: a lower load, or more nodes."""
-        return a < b if self.larger_is_worse else a > b
+        return a < b if self.larger_values_tend_to_fail else a > b
 
     def is_within_tolerance(self, a: float, b: float, tolerances: float = 1.0) -> bool:
         """Return whether two values are so close that the search need not look between them.
@@ -114,18 +115,18 @@ class SearchResult(NamedTuple):
 class _BoundarySearch:
     """The state of a bisection: the values tried so far, and how to choose the next one."""
 
-    def __init__(self, evaluate: Callable[[float], SearchSample], space: SearchSpace) -> None:
+    def __init__(self, evaluate: Callable[[float], SearchPointVerdict], space: SearchSpace) -> None:
         self._evaluate, self.space = evaluate, space
-        self.samples: dict[float, SearchSample] = {}
+        self.samples: dict[float, SearchPointVerdict] = {}
 
-    def evaluate_once(self, x: float) -> None:
+    def evaluate_point_cached(self, x: float) -> None:
         if x not in self.samples:
             self.samples[x] = self._evaluate(x)
 
     def list_points_with_status(self, status: Status) -> list[float]:
         """Return the tried values with this status, from the most to the least likely to pass."""
         points = (x for x, sample in self.samples.items() if sample.status == status)
-        return sorted(points, reverse=not self.space.larger_is_worse)
+        return sorted(points, reverse=not self.space.larger_values_tend_to_fail)
 
     def get_pass_fail_bracket(self) -> tuple[float | None, float | None]:
         """Return the passing value and the failing value that enclose the boundary most tightly.
@@ -140,12 +141,12 @@ class _BoundarySearch:
         ]
         return (passing[-1] if passing else None), failing
 
-    def step_until_status(self, wanted: Status, x: float, max_points: int) -> None:
+    def search_outward_until_status(self, wanted: Status, x: float, max_points: int) -> None:
         """Evaluate values ever farther from `x` until one has the status `wanted` (pass or fail).
 
         Give up at the end of the search range, or once `max_points` values have been evaluated.
         """
-        is_upward = (wanted == "fail") == self.space.larger_is_worse
+        is_upward = (wanted == "fail") == self.space.larger_values_tend_to_fail
         steps = 0
         while not self.list_points_with_status(wanted) and len(self.samples) < max_points:
             next_x = self._step_past_predicted_boundary(x, steps, is_upward=is_upward)
@@ -156,7 +157,7 @@ class _BoundarySearch:
             if next_x == x:
                 return
             x, steps = next_x, steps + 1
-            self.evaluate_once(x)
+            self.evaluate_point_cached(x)
 
     def _step_past_predicted_boundary(self, x: float, steps: int, *, is_upward: bool) -> float:
         """Return the next value to try: just beyond where the result at `x` predicts the boundary.
@@ -164,7 +165,7 @@ class _BoundarySearch:
         `steps` is the number of steps already taken in this direction. If there is no usable
         prediction, return `x` itself.
         """
-        boundary = self.samples[x].predicted_boundary
+        boundary = self.samples[x].predicted_pass_fail_boundary
         if boundary is None or self.space.is_integer or steps > MAX_PREDICTION_GUIDED_STEPS:
             return x
         sign = 1.0 if is_upward else -1.0
@@ -175,7 +176,7 @@ class _BoundarySearch:
         past = boundary * math.exp(sign * 0.5 * math.log1p(self.space.relative_tolerance))
         return self.space.clamp(max(past, x * min_step) if is_upward else min(past, x * min_step))
 
-    def choose_inner_point(self, passing: float, failing: float) -> float | None:
+    def choose_next_point_in_bracket(self, passing: float, failing: float) -> float | None:
         """Return the next value to try between a passing and a failing one, or None to stop."""
         low, high = sorted((passing, failing))
         inconclusive = [x for x in self.list_points_with_status("inconclusive") if low < x < high]
@@ -193,7 +194,7 @@ class _BoundarySearch:
     def _choose_split_fraction(self, passing: float, failing: float) -> float:
         """Return where to evaluate next, as a fraction of the way from `passing` to `failing`."""
         width = abs(math.log(failing / passing))
-        boundary = self.samples[passing].predicted_boundary
+        boundary = self.samples[passing].predicted_pass_fail_boundary
         if (
             boundary is not None
             and not self.space.is_more_likely_to_pass(boundary, passing)
@@ -208,7 +209,7 @@ class _BoundarySearch:
             )
             predicted = math.log(boundary / passing) / math.log(failing / passing)
             return max(0.1, min(max(predicted, lowest), highest)) if lowest < highest else 0.5
-        crossing = self._find_zero_crossing(passing, failing)
+        crossing = self._interpolate_threshold_crossing(passing, failing)
         # Every third point is the midpoint, in case the distances are misleading.
         if crossing is None or len(self.samples) % 3 == 2:
             return 0.5
@@ -216,7 +217,7 @@ class _BoundarySearch:
         overshoot = 0.4 * math.log1p(self.space.relative_tolerance) / width
         return min(max(crossing + (overshoot if crossing < 0.5 else -overshoot), 0.1), 0.9)
 
-    def _find_zero_crossing(self, better: float, worse: float) -> float | None:
+    def _interpolate_threshold_crossing(self, better: float, worse: float) -> float | None:
         """Interpolate where the measured metric reaches its limit between two tried values.
 
         The result is a fraction of the way from `better` to `worse`, or None if the measurements do
@@ -233,8 +234,8 @@ class _BoundarySearch:
         if self.space.is_integer:
             return passing
         inside = (x for x in self.samples if min(passing, failing) <= x <= max(passing, failing))
-        for a, b in pairwise(sorted(inside, reverse=not self.space.larger_is_worse)):
-            if (crossing := self._find_zero_crossing(a, b)) is not None:
+        for a, b in pairwise(sorted(inside, reverse=not self.space.larger_values_tend_to_fail)):
+            if (crossing := self._interpolate_threshold_crossing(a, b)) is not None:
                 return self.space.interpolate(a, b, crossing)
         return math.sqrt(passing * failing)
 
@@ -248,7 +249,7 @@ class _BoundarySearch:
 
 
 def find_pass_fail_boundary(
-    evaluate: Callable[[float], SearchSample],
+    evaluate: Callable[[float], SearchPointVerdict],
     space: SearchSpace,
     start: float,
     max_points: int = 40,
@@ -272,9 +273,9 @@ def find_pass_fail_boundary(
     """
     search = _BoundarySearch(evaluate, space)
     start = space.clamp(start)
-    search.evaluate_once(start)
-    search.step_until_status("fail", start, max_points)
-    search.step_until_status("pass", start, max_points)
+    search.evaluate_point_cached(start)
+    search.search_outward_until_status("fail", start, max_points)
+    search.search_outward_until_status("pass", start, max_points)
     passing, failing = search.get_pass_fail_bracket()
     if passing is None or failing is None:
         ending: SearchEndReason = "stopped" if stop() else "wide"
@@ -282,17 +283,21 @@ def find_pass_fail_boundary(
             ending = "all_pass" if failing is None else "all_fail"
         return SearchResult(ending, passing, failing, None, search.list_non_monotonic_pairs())
     while len(search.samples) < max_points and not stop():
-        x = search.choose_inner_point(passing, failing)
+        x = search.choose_next_point_in_bracket(passing, failing)
         if x is None or x in search.samples:
             break
-        search.evaluate_once(x)
+        search.evaluate_point_cached(x)
         new_passing, new_failing = search.get_pass_fail_bracket()
         if new_passing is None or new_failing is None:
             break
         passing, failing = new_passing, new_failing
     if check_monotonic and not stop():
-        search.evaluate_once(space.clamp(passing * (0.5 if space.larger_is_worse else 2)))
-        search.evaluate_once(space.clamp(failing * (1.5 if space.larger_is_worse else 0.67)))
+        search.evaluate_point_cached(
+            space.clamp(passing * (0.5 if space.larger_values_tend_to_fail else 2))
+        )
+        search.evaluate_point_cached(
+            space.clamp(failing * (1.5 if space.larger_values_tend_to_fail else 0.67))
+        )
     ending = (
         "stopped"
         if stop()

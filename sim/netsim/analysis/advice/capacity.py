@@ -5,15 +5,19 @@ from __future__ import annotations
 import math
 from dataclasses import dataclass, replace
 
-from netsim.analysis.advice.bisection import SearchSample, SearchSpace, find_pass_fail_boundary
+from netsim.analysis.advice.bisection import (
+    SearchPointVerdict,
+    SearchSpace,
+    find_pass_fail_boundary,
+)
 from netsim.analysis.advice.bottlenecks.base import BottleneckCandidate
-from netsim.analysis.advice.objectives import Objectives
+from netsim.analysis.advice.objectives import ServiceLevelObjectives
 from netsim.analysis.advice.steady_state import TrialDurationPolicy, compute_load_rps
 from netsim.analysis.advice.sustainability import (
     CI_HALF_WIDTH_IN_STANDARD_ERRORS,
     QUEUEING_ONSET_UTILIZATION,
     TrialOutcome,
-    evaluate_trial,
+    judge_whether_trial_sustained_load,
 )
 from netsim.analysis.advice.trial import Trial
 from netsim.analysis.advice.trial_runner import TrialRunner
@@ -27,7 +31,7 @@ SEARCH_RELATIVE_TOLERANCE = 0.08
 MAX_SEARCH_TRIALS = 9
 # A calculated limit counts as the bottleneck unless trials fail this much earlier. A long trial
 # can run into that limit itself.
-CALCULATED_LIMIT_MARGIN_FACTOR = 1.1
+ANALYTICAL_CAPACITY_MARGIN_FACTOR = 1.1
 
 
 @dataclass(slots=True)
@@ -39,13 +43,14 @@ class CapacitySearchResult:
             load failed. It is None if no load failed; `low` is then the highest load tried.
         duration_policy: The length of the trials.
         outcome_by_load_factor: The outcome of every trial, by load.
-        calculated_bottleneck: The bottleneck, if it is a limit that takes minutes to reach.
+        analytically_predicted_bottleneck: The bottleneck, if it is a limit that takes minutes to
+            reach.
     """
 
     max_load_factor: Estimate
     duration_policy: TrialDurationPolicy
     outcome_by_load_factor: dict[float, TrialOutcome]
-    calculated_bottleneck: BottleneckCandidate | None = None
+    analytically_predicted_bottleneck: BottleneckCandidate | None = None
 
     @property
     def sustained_load_factor(self) -> float:
@@ -75,7 +80,7 @@ class CapacitySearchResult:
         )
         return utilization if QUEUEING_ONSET_UTILIZATION < utilization < 1 else 1.0
 
-    def convert_to_rps(self, load_rps: float) -> Estimate:
+    def compute_capacity_rps(self, load_rps: float) -> Estimate:
         """Return the maximum load in req/s, given the current load in req/s."""
         factor, trial = self._get_highest_passing_trial()
         if trial and any(load.users is not None for load in trial.scenario.load.values()):
@@ -99,12 +104,14 @@ class LoadTester:
     """Simulates a scenario at a multiple of its load and checks the thresholds in `objectives`."""
 
     runner: TrialRunner
-    objectives: Objectives
+    objectives: ServiceLevelObjectives
     duration_policy: TrialDurationPolicy
 
     def evaluate(self, scenario: Scenario, factor: float) -> TrialOutcome:
         """Simulate the scenario at `factor` times its load and check whether it sustains that."""
-        variant = self.objectives.apply_to(self.duration_policy.scale_load(scenario, factor))
+        variant = self.objectives.apply_to(
+            self.duration_policy.scale_scenario_load_and_duration(scenario, factor)
+        )
         return self.runner.evaluate(variant, self.objectives)
 
     def reevaluate_thresholds(self, outcome: TrialOutcome) -> TrialOutcome:
@@ -112,12 +119,14 @@ class LoadTester:
         if outcome.trial is None:
             return outcome
         scenario = self.objectives.apply_to(outcome.trial.scenario)
-        return evaluate_trial(outcome.trial.with_thresholds_of(scenario), self.objectives)
+        return judge_whether_trial_sustained_load(
+            outcome.trial.with_thresholds_of(scenario), self.objectives
+        )
 
 
 def find_capacity(
     runner: TrialRunner,
-    objectives: Objectives,
+    objectives: ServiceLevelObjectives,
     scenario: Scenario,
     runs: int,
     current: Trial | None = None,
@@ -141,29 +150,30 @@ def find_capacity(
         return None
     length = TrialDurationPolicy.from_record(scenario, current.records[0], runs)
     tester = LoadTester(runner, objectives, length)
-    outcomes = {1.0: evaluate_trial(current, objectives)}
+    outcomes = {1.0: judge_whether_trial_sustained_load(current, objectives)}
 
-    def evaluate(factor: float) -> SearchSample:
+    def evaluate(factor: float) -> SearchPointVerdict:
         if factor not in outcomes:
             try:
                 outcomes[factor] = tester.evaluate(scenario, factor)
             except ScenarioError:  # The load is higher than a scenario allows.
-                return SearchSample("pass")
+                return SearchPointVerdict("pass")
         outcome = outcomes[factor]
-        return outcome.to_search_sample(outcome.predict_capacity(factor, max_utilization))
+        return outcome.to_search_point_verdict(outcome.predict_capacity(factor, max_utilization))
 
     # Trials beyond a calculated limit are slow, because each connection searches a full table.
     limit = next(
-        (each for each in current.bottleneck_candidates if each.has_calculated_utilization), None
+        (each for each in current.bottleneck_candidates if each.is_utilization_analytical_estimate),
+        None,
     )
     limit_usage = limit.utilization if limit else 0.0
     highest = min(MAX_LOAD_FACTOR, length.max_load_factor)
     if limit_usage:
-        highest = min(highest, max(1.0, CALCULATED_LIMIT_MARGIN_FACTOR / limit_usage))
+        highest = min(highest, max(1.0, ANALYTICAL_CAPACITY_MARGIN_FACTOR / limit_usage))
     space = SearchSpace(
         1 / MAX_LOAD_FACTOR,
         highest,
-        larger_is_worse=True,
+        larger_values_tend_to_fail=True,
         is_integer=False,
         relative_tolerance=SEARCH_RELATIVE_TOLERANCE,
         step_factor=4.0,
@@ -189,10 +199,10 @@ def find_capacity(
         noise *= math.sqrt(current.duration_s / (duration_s * low))
         low, high = min(low, value / (1 + noise)), max(high, value * (1 + noise))
     search = CapacitySearchResult(Estimate(value, low, high), length, outcomes)
-    return _cap_capacity_at_calculated_limit(search, limit) if limit and limit_usage else search
+    return _cap_capacity_at_resource_exhaustion(search, limit) if limit and limit_usage else search
 
 
-def _cap_capacity_at_calculated_limit(
+def _cap_capacity_at_resource_exhaustion(
     search: CapacitySearchResult, limit: BottleneckCandidate
 ) -> CapacitySearchResult:
     """Lower the maximum load that a search found if the resource `limit` would run out sooner.
@@ -204,8 +214,8 @@ def _cap_capacity_at_calculated_limit(
     if (
         factor > MAX_LOAD_FACTOR
         if found is None
-        else found * CALCULATED_LIMIT_MARGIN_FACTOR <= factor
+        else found * ANALYTICAL_CAPACITY_MARGIN_FACTOR <= factor
     ):
         return search
     estimate = Estimate(factor, factor / 1.02, factor * 1.02)
-    return replace(search, max_load_factor=estimate, calculated_bottleneck=limit)
+    return replace(search, max_load_factor=estimate, analytically_predicted_bottleneck=limit)

@@ -27,11 +27,11 @@ from netsim.scenario.problems import ScenarioError
 from netsim.scenario.schema.root import Scenario
 
 # An event needs a remedy if more than this fraction of a run's requests fail because of it.
-MIN_FAILED_FRACTION_FOR_REMEDY = 0.01
+MIN_FAILED_REQUEST_FRACTION_FOR_REMEDY = 0.01
 # A remedy helps if it leaves less than this fraction of the failed requests.
-MAX_FAILURE_RATIO_AFTER_REMEDY = 0.5
+MAX_FAILURES_LEFT_BY_REMEDY_FRACTION = 0.5
 # Timeouts on top of a remedy can save less, because nothing is served until the tasks are back.
-MAX_FAILURE_RATIO_AFTER_TIMEOUTS = 0.75
+MAX_FAILURES_LEFT_BY_TIMEOUTS_FRACTION = 0.75
 # The time to detect a failure is random, so figures are averaged over at least this many runs.
 MIN_RUNS_TO_AVERAGE = 3
 # Runs are extended by this much if recovery is still in progress at their end.
@@ -39,7 +39,9 @@ RUN_EXTENSION_FOR_RECOVERY_PS = 60 * PS_PER_S
 RECOVERY_OUTCOMES_WORST_FIRST = ("not_recovered", "degraded", None, "recovered")
 
 
-def find_harmful_events(scenario: Scenario, records: Sequence[RunRecord]) -> dict[Cause, int]:
+def find_harmful_faults_and_operations(
+    scenario: Scenario, records: Sequence[RunRecord]
+) -> dict[Cause, int]:
     """Find the faults and operations that did harm, and the cause of the harm.
 
     An event did harm if the swarm did not fully recover from it, or if many requests failed.
@@ -50,8 +52,10 @@ def find_harmful_events(scenario: Scenario, records: Sequence[RunRecord]) -> dic
     events: dict[Cause, int] = {}
     for index, event in enumerate(compute_failover_metrics(records)):
         cause = event.cause if event.outcome in ("not_recovered", "degraded") else None
-        if not cause and event.failed_requests > MIN_FAILED_FRACTION_FOR_REMEDY * count_requests(
-            records[0]
+        if (
+            not cause
+            and event.failed_requests
+            > MIN_FAILED_REQUEST_FRACTION_FOR_REMEDY * count_requests(records[0])
         ):
             cause = _explain_failed_requests(scenario, event)
         if cause:
@@ -98,7 +102,7 @@ def _explain_failed_requests(scenario: Scenario, event: FailoverMetrics) -> Caus
 
 
 @dataclass(frozen=True, slots=True)
-class FaultExperiment:
+class FaultRemedyExperiment:
     """Runs of a scenario with faults or operations, on which remedies can be tried.
 
     Attributes:
@@ -127,7 +131,7 @@ class FaultExperiment:
     def _try_remedy(
         self, change: ScenarioChange, cause: Cause, event_index: int
     ) -> Recommendation | None:
-        before: FaultExperiment | None = self
+        before: FaultRemedyExperiment | None = self
         after = self._run_variant(change.apply_to(self.scenario))
         if after is not None and after._is_still_recovering_at_end(event_index):
             duration_ps = self.scenario.duration + RUN_EXTENSION_FOR_RECOVERY_PS
@@ -138,19 +142,19 @@ class FaultExperiment:
         runs = min(MIN_RUNS_TO_AVERAGE, len(self.records))
         # The age of a polled task list at the time of the event is random, so one run is too few.
         deciding_runs = runs if cause.code == "old_list" else 1
-        before = before._extend_to_run_count(deciding_runs)
-        after = after._extend_to_run_count(deciding_runs)
+        before = before._copy_with_more_simulated_runs(deciding_runs)
+        after = after._copy_with_more_simulated_runs(deciding_runs)
         old, new = (
             each._measure_event_impact(event_index, deciding_runs) for each in (before, after)
         )
         if not _is_improvement(old, new):
             return None
         failed = new.failed_requests or 0.0
-        if failed >= MAX_FAILURE_RATIO_AFTER_REMEDY * (old.failed_requests or 0.0) > 0:
+        if failed >= MAX_FAILURES_LEFT_BY_REMEDY_FRACTION * (old.failed_requests or 0.0) > 0:
             # The tasks are back, but calls to the dead ones may still be blocked.
             for timeouts in propose_call_timeouts(after.scenario):
                 both = after._run_variant(timeouts.apply_to(after.scenario))
-                limit = MAX_FAILURE_RATIO_AFTER_TIMEOUTS * failed
+                limit = MAX_FAILURES_LEFT_BY_TIMEOUTS_FRACTION * failed
                 if (
                     both
                     and (both._measure_event_impact(event_index, 1).failed_requests or 0.0) < limit
@@ -159,7 +163,8 @@ class FaultExperiment:
         is_extended = before.scenario is not self.scenario
         if not is_extended and is_cheap_to_repeat(self.records):
             runs = len(self.records)
-        before, after = before._extend_to_run_count(runs), after._extend_to_run_count(runs)
+        before = before._copy_with_more_simulated_runs(runs)
+        after = after._copy_with_more_simulated_runs(runs)
         return Recommendation(
             goal="fault",
             title=change.title,
@@ -173,7 +178,7 @@ class FaultExperiment:
             duration_s=after.scenario.duration / PS_PER_S if is_extended else None,
         )
 
-    def _run_variant(self, scenario: Scenario) -> FaultExperiment | None:
+    def _run_variant(self, scenario: Scenario) -> FaultRemedyExperiment | None:
         """Simulate one run of a modified scenario and return it as a new experiment.
 
         Return None if the scenario is invalid or the simulation is interrupted.
@@ -184,7 +189,7 @@ class FaultExperiment:
             return None
         return None if record is None else replace(self, scenario=scenario, records=[record])
 
-    def _extend_to_run_count(self, runs: int) -> FaultExperiment:
+    def _copy_with_more_simulated_runs(self, runs: int) -> FaultRemedyExperiment:
         """Return a copy of this experiment after simulating more runs, to reach `runs` in total.
 
         The copy has fewer runs if the simulation is interrupted.
@@ -202,7 +207,7 @@ class FaultExperiment:
     def _measure_event_impact(self, event_index: int, runs: int) -> Performance:
         """Return the recovery, failures and latency for one fault, over the first `runs` runs."""
         records = self.records[:runs]
-        performance = measure_performance(self.scenario, records, self.workload)
+        performance = measure_p99_latency_and_error_rate(self.scenario, records, self.workload)
         for event in compute_failover_metrics(records)[event_index : event_index + 1]:
             impact = {
                 "outcome": event.outcome,
@@ -213,7 +218,7 @@ class FaultExperiment:
         return performance
 
 
-def measure_performance(
+def measure_p99_latency_and_error_rate(
     scenario: Scenario, records: Sequence[RunRecord], workload: str | None
 ) -> Performance:
     """Return the p99 latency and the error rate of a workload, as a result would report them."""
@@ -230,5 +235,7 @@ def _is_improvement(old: Performance, new: Performance) -> bool:
             new.outcome
         ) > RECOVERY_OUTCOMES_WORST_FIRST.index(old.outcome)
     if old.failed_requests is None or new.failed_requests is None:
-        return (new.error_rate or 0.0) < MAX_FAILURE_RATIO_AFTER_REMEDY * (old.error_rate or 0.0)
-    return new.failed_requests < MAX_FAILURE_RATIO_AFTER_REMEDY * old.failed_requests
+        return (new.error_rate or 0.0) < MAX_FAILURES_LEFT_BY_REMEDY_FRACTION * (
+            old.error_rate or 0.0
+        )
+    return new.failed_requests < MAX_FAILURES_LEFT_BY_REMEDY_FRACTION * old.failed_requests

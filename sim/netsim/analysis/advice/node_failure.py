@@ -6,7 +6,7 @@ from collections.abc import Callable
 
 import numpy as np
 
-from netsim.analysis.advice.fault_impact import MAX_FAILURE_RATIO_AFTER_REMEDY
+from netsim.analysis.advice.fault_impact import MAX_FAILURES_LEFT_BY_REMEDY_FRACTION
 from netsim.analysis.advice.remedies import propose_call_timeouts
 from netsim.analysis.advice.steady_state import count_requests, to_steady_state
 from netsim.core.time_units import PS_PER_S
@@ -24,10 +24,10 @@ CRASH_AT_S = 1
 # Managers mark a silent node as Down after 10 to 15 s, and new tasks start about 5 s later.
 OBSERVATION_AFTER_CRASH_S = 25
 # The crash is skipped if it would take more events than both of these limits allow.
-CRASH_EVENT_BUDGET_FACTOR = 3.0
-MIN_CRASH_EVENT_BUDGET = 1e6
+MAX_CRASH_RUN_TO_BASELINE_EVENTS_RATIO = 3.0
+MIN_EVENT_BUDGET_FOR_CRASH_SIMULATION = 1e6
 # If a larger fraction of the requests fails, callers are probably blocked by dead tasks.
-MIN_ERROR_RATE_FOR_BLOCKED_CALLERS = 0.2
+MIN_ERROR_RATE_TO_SUSPECT_HUNG_CALLS = 0.2
 
 
 def simulate_node_failure(
@@ -48,7 +48,11 @@ def simulate_node_failure(
     duration_ps = (CRASH_AT_S + OBSERVATION_AFTER_CRASH_S) * PS_PER_S
     events = baseline.events * duration_ps / max(1, baseline.simulated_ps)
     if (
-        events > max(CRASH_EVENT_BUDGET_FACTOR * baseline.events, MIN_CRASH_EVENT_BUDGET)
+        events
+        > max(
+            MAX_CRASH_RUN_TO_BASELINE_EVENTS_RATIO * baseline.events,
+            MIN_EVENT_BUDGET_FOR_CRASH_SIMULATION,
+        )
         or is_success_rate_degraded(*count_requests_and_responses(baseline))
         or scenario.has_planned_events
         or scenario.cluster_store is not None
@@ -75,7 +79,7 @@ def simulate_node_failure(
         return None
     crash = compute_failover_metrics([record])[0]
     requests = count_requests(baseline) / baseline.duration_ps * duration_ps
-    callers_hang = crash.failed_requests > MIN_ERROR_RATE_FOR_BLOCKED_CALLERS * requests
+    callers_hang = crash.failed_requests > MIN_ERROR_RATE_TO_SUSPECT_HUNG_CALLS * requests
     return NodeFailure(
         node=node,
         services=tuple(
@@ -114,7 +118,7 @@ def _recommend_call_timeouts(
         remaining = (
             compute_failover_metrics([record])[0].failed_requests if record else failed_requests
         )
-        if remaining < MAX_FAILURE_RATIO_AFTER_REMEDY * failed_requests:
+        if remaining < MAX_FAILURES_LEFT_BY_REMEDY_FRACTION * failed_requests:
             return Recommendation(
                 goal="node_failure",
                 title=change.title,
@@ -129,7 +133,10 @@ def _recommend_call_timeouts(
 def _compute_request_rates(record: RunRecord) -> tuple[RequestRates, ...]:
     workloads = list(record.workloads.values())
     slice_s = workloads[0].slice_ps / PS_PER_S
-    rates = np.sum([workload.ended_counts[:, :2] for workload in workloads], axis=0) / slice_s
+    rates = (
+        np.sum([workload.request_totals_by_end_slice[:, :2] for workload in workloads], axis=0)
+        / slice_s
+    )
     return tuple(
         RequestRates(t_s=index * slice_s, completed_per_s=completed, failed_per_s=failed)
         for index, (completed, failed) in enumerate(rates.tolist())

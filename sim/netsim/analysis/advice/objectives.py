@@ -6,11 +6,11 @@ import math
 from collections.abc import Sequence
 from typing import NamedTuple
 
-from netsim.analysis.advice.bisection import CONFIDENCE_LEVEL_PER_CHECK
+from netsim.analysis.advice.bisection import CONFIDENCE_LEVEL_PER_SEQUENTIAL_TEST
 from netsim.core.errors import EngineError
 from netsim.core.stats.intervals import CONFIDENCE_LEVEL, Estimate, t_quantile
 from netsim.results.schema.thresholds import Status
-from netsim.results.thresholds.verdict import compare_with_limit, meets_limit
+from netsim.results.thresholds.verdict import judge_confidence_interval_against_limit, meets_limit
 from netsim.scenario.schema.root import Scenario
 from netsim.scenario.thresholds import (
     LATENCY_STATISTICS,
@@ -25,10 +25,10 @@ IMPLIED_ERROR_THRESHOLD = "errors < 1%"
 # An upper limit on these metrics is not violated by adding load.
 LOAD_INDEPENDENT_METRICS = ("throughput", "goodput", "completed", "outage", "headroom")
 # Distances from a limit are logarithms of ratios, and are clipped to this magnitude.
-MAX_LOG_RATIO_TO_LIMIT = 3.0
+MAX_LOG_METRIC_TO_THRESHOLD_RATIO = 3.0
 
 
-class Objectives(NamedTuple):
+class ServiceLevelObjectives(NamedTuple):
     """The thresholds that a simulated load must meet to count as sustained.
 
     The last `implicit_threshold_count` thresholds were added by netsim, not written by the user.
@@ -55,13 +55,15 @@ class Objectives(NamedTuple):
             and not meets_limit(estimate.value, threshold.op, threshold.limit)
         ]
 
-    def evaluate_confidence_intervals(self, estimates: Sequence[Estimate], runs: int) -> Status:
+    def judge_thresholds_by_confidence_intervals(
+        self, estimates: Sequence[Estimate], runs: int
+    ) -> Status:
         """Return the overall verdict on the thresholds, based on their confidence intervals.
 
         The intervals are widened first, because the test is repeated as more runs are added.
         """
         statuses = {
-            compare_with_limit(
+            judge_confidence_interval_against_limit(
                 _widen_interval_for_repeated_tests(estimate, runs), threshold.op, threshold.limit
             )
             for threshold, estimate in zip(self.thresholds, estimates, strict=True)
@@ -85,16 +87,26 @@ class Objectives(NamedTuple):
             value = estimate.value
             if value is not None and threshold.limit > 0:
                 log_ratio = (
-                    math.log(value / threshold.limit) if value > 0 else -MAX_LOG_RATIO_TO_LIMIT
+                    math.log(value / threshold.limit)
+                    if value > 0
+                    else -MAX_LOG_METRIC_TO_THRESHOLD_RATIO
                 )
                 distance = log_ratio if threshold.op in ("<", "<=") else -log_ratio
                 distances.append(
-                    (max(-MAX_LOG_RATIO_TO_LIMIT, min(distance, MAX_LOG_RATIO_TO_LIMIT)), index)
+                    (
+                        max(
+                            -MAX_LOG_METRIC_TO_THRESHOLD_RATIO,
+                            min(distance, MAX_LOG_METRIC_TO_THRESHOLD_RATIO),
+                        ),
+                        index,
+                    )
                 )
         return max(distances, key=lambda pair: pair[0], default=(None, None))
 
 
-def parse_objectives(scenario: Scenario, texts: Sequence[str], workload: str | None) -> Objectives:
+def parse_objectives(
+    scenario: Scenario, texts: Sequence[str], workload: str | None
+) -> ServiceLevelObjectives:
     """Parse the thresholds for `netsim plan`, adding an error rate threshold if there is none.
 
     Args:
@@ -117,7 +129,7 @@ def parse_objectives(scenario: Scenario, texts: Sequence[str], workload: str | N
     subject = workload or (next(iter(scenario.load)) if len(scenario.load) == 1 else "*")
     thresholds = []
     for text in texts or scenario.thresholds:
-        prefix = _infer_threshold_prefix(text, scenario, subject)
+        prefix = _infer_metric_prefix_for_short_threshold(text, scenario, subject)
         try:
             threshold = parse_scenario_threshold(scenario, prefix + text)
         except ThresholdSyntaxError as error:
@@ -135,7 +147,9 @@ def parse_objectives(scenario: Scenario, texts: Sequence[str], workload: str | N
     return _add_error_threshold(scenario, thresholds, subject)
 
 
-def select_load_objectives(scenario: Scenario, *, user_facing: bool = False) -> Objectives:
+def select_load_sensitive_objectives(
+    scenario: Scenario, *, user_facing: bool = False
+) -> ServiceLevelObjectives:
     """Return the thresholds that a higher load can violate, always including an error limit.
 
     Args:
@@ -177,14 +191,14 @@ def remove_workloads(scenario: Scenario, names: Sequence[str]) -> Scenario:
 
 def _add_error_threshold(
     scenario: Scenario, thresholds: Sequence[Threshold], subject: str
-) -> Objectives:
+) -> ServiceLevelObjectives:
     if not scenario.load or any(each.metric in ("errors", "failed") for each in thresholds):
-        return Objectives(tuple(thresholds), 0)
+        return ServiceLevelObjectives(tuple(thresholds), 0)
     implied = parse_scenario_threshold(scenario, f"{subject}.{IMPLIED_ERROR_THRESHOLD}")
-    return Objectives((*thresholds, implied), 1)
+    return ServiceLevelObjectives((*thresholds, implied), 1)
 
 
-def _infer_threshold_prefix(text: str, scenario: Scenario, subject: str) -> str:
+def _infer_metric_prefix_for_short_threshold(text: str, scenario: Scenario, subject: str) -> str:
     """Return the prefix that expands an abbreviated threshold to its full form.
 
     `subject` is the workload name. For the workload `users`, `p99 < 50ms` needs the prefix
@@ -205,7 +219,7 @@ def _widen_interval_for_repeated_tests(estimate: Estimate, runs: int) -> Estimat
         return estimate
     wide, narrow = (
         t_quantile((1 + level) / 2, runs - 1)
-        for level in (CONFIDENCE_LEVEL_PER_CHECK, CONFIDENCE_LEVEL)
+        for level in (CONFIDENCE_LEVEL_PER_SEQUENTIAL_TEST, CONFIDENCE_LEVEL)
     )
     factor = wide / narrow
     return Estimate(value, value - factor * (value - low), value + factor * (high - value))

@@ -9,7 +9,7 @@ from typing import NamedTuple
 
 from netsim.analysis.advice.capacity import CapacitySearchResult, LoadTester, find_capacity
 from netsim.analysis.advice.change import ScenarioChange
-from netsim.analysis.advice.objectives import Objectives
+from netsim.analysis.advice.objectives import ServiceLevelObjectives
 from netsim.analysis.advice.root_cause import find_bottleneck
 from netsim.core.messages import message
 from netsim.scenario.schema.root import Scenario
@@ -17,8 +17,8 @@ from netsim.scenario.schema.root import Scenario
 # A change must multiply the maximum load by this much to be recommended.
 MIN_CAPACITY_GAIN_FACTOR = 1.1
 # If a change is not enough for the current load, up to this many others are added to it.
-MAX_FOLLOW_UP_CHANGES = 3
-MAX_BOTTLENECKS_TESTED_PER_FOLLOW_UP = 2
+MAX_EXTRA_CHANGES_PER_RECOMMENDATION = 3
+MAX_BOTTLENECKS_TESTED_PER_EXTRA_CHANGE = 2
 
 
 class SimulatedChange(NamedTuple):
@@ -52,11 +52,11 @@ class CapacityExperiment:
 
     scenario: Scenario
     capacity_before: CapacitySearchResult
-    objectives: Objectives
+    objectives: ServiceLevelObjectives
     user_facing_load_tester: LoadTester
     original_run_count: int
 
-    def find_helpful_changes(
+    def find_changes_that_raise_capacity(
         self, changes: Sequence[ScenarioChange], max_count: int
     ) -> list[SimulatedChange]:
         """Simulate the changes and return up to `max_count` that help, the most effective first.
@@ -87,7 +87,7 @@ class CapacityExperiment:
                 ).status
                 == "pass"
             ):
-                helpful.append(self._add_follow_up_changes(change, after))
+                helpful.append(self._add_changes_until_load_is_sustained(change, after))
         return sorted(helpful, key=lambda simulated: -simulated.capacity_gain_factor)
 
     def _find_capacity_after_change(
@@ -102,7 +102,7 @@ class CapacityExperiment:
             max_utilization=guide.utilization_at_capacity,
         )
 
-    def _add_follow_up_changes(
+    def _add_changes_until_load_is_sustained(
         self, change: ScenarioChange, after: CapacitySearchResult
     ) -> SimulatedChange:
         """Add further fixes to a change if it is not enough to sustain the current load.
@@ -110,7 +110,7 @@ class CapacityExperiment:
         Each added fix targets the bottleneck that remains. `after` is the search for the maximum
         load with `change` alone applied.
         """
-        for _ in range(MAX_FOLLOW_UP_CHANGES):
+        for _ in range(MAX_EXTRA_CHANGES_PER_RECOMMENDATION):
             if (
                 after.sustained_load_factor >= 1
                 or self.user_facing_load_tester.runner.is_over_event_budget
@@ -118,7 +118,7 @@ class CapacityExperiment:
                 break
             tester = replace(self.user_facing_load_tester, duration_policy=after.duration_policy)
             variant = change.apply_to(self.scenario)
-            cause = find_bottleneck(tester, variant, after, MAX_BOTTLENECKS_TESTED_PER_FOLLOW_UP)
+            cause = find_bottleneck(tester, variant, after, MAX_BOTTLENECKS_TESTED_PER_EXTRA_CHANGE)
             if cause is None or not cause.bottleneck.proposed_changes:
                 break
             if cause.bottleneck.is_on_load_generator:

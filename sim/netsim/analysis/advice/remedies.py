@@ -61,7 +61,9 @@ def propose_fewer_placement_constraints(scenario: Scenario, where: str) -> Itera
     )
 
 
-def propose_room_for_pending_tasks(scenario: Scenario, where: str) -> Iterator[ScenarioChange]:
+def propose_fixes_for_unschedulable_tasks(
+    scenario: Scenario, where: str
+) -> Iterator[ScenarioChange]:
     """Propose changes that free up capacity for tasks that cannot be scheduled.
 
     One change switches the service named `where` to `stop-first` updates. The other adds a node.
@@ -85,7 +87,7 @@ def propose_higher_memory_limit(scenario: Scenario, where: str) -> Iterator[Scen
     """
     service = scenario.services.get(where)
     if service is None or (old_bytes := service.resources.limits.memory) is None:
-        yield from propose_room_for_pending_tasks(scenario, where)
+        yield from propose_fixes_for_unschedulable_tasks(scenario, where)
         return
     new_bytes = 2 * max(old_bytes, service.memory.base)
     yield ScenarioChange.from_keys_and_value(
@@ -254,7 +256,7 @@ def propose_call_timeouts(scenario: Scenario, where: str = "") -> Iterator[Scena
 REMEDY_PROPOSERS_BY_CAUSE: dict[str, Callable[[Scenario, str], Iterator[ScenarioChange]]] = {
     "no_majority": propose_more_managers,
     "no_suitable_node": propose_fewer_placement_constraints,
-    "no_room": propose_room_for_pending_tasks,
+    "no_room": propose_fixes_for_unschedulable_tasks,
     "memory": propose_higher_memory_limit,
     "no_address": propose_larger_subnet,
     "unhealthy": propose_longer_healthcheck_start_period,

@@ -13,13 +13,13 @@ from netsim.scenario.schema.root import Scenario
 
 # Candidates are tested at this multiple of the maximum load, where the bottleneck shows but the
 # next one does not yet. An earlier trial in the range below is reused.
-TEST_LOAD_TO_CAPACITY_RATIO = 1.2
-MIN_TEST_LOAD_TO_CAPACITY_RATIO, MAX_TEST_LOAD_TO_CAPACITY_RATIO = 1.05, 1.4
+BOTTLENECK_TEST_OVERLOAD_FACTOR = 1.2
+MIN_BOTTLENECK_TEST_OVERLOAD_FACTOR, MAX_BOTTLENECK_TEST_OVERLOAD_FACTOR = 1.05, 1.4
 # A relieved trial that passes by this distance (the logarithm of a ratio) ends the search.
 MIN_LOG_MARGIN_FOR_CLEAR_PASS = 0.1
 SATURATED_UTILIZATION = 0.97
 # Candidates below this fraction of the highest utilization are not tested.
-MIN_FRACTION_OF_HIGHEST_UTILIZATION = 0.85
+MIN_CANDIDATE_TO_TOP_UTILIZATION_RATIO = 0.85
 # Causes before symptoms: a busy CPU ties up workers, and busy workers tie up connections.
 CAUSAL_ORDER = (
     "cpu",
@@ -63,8 +63,8 @@ def find_bottleneck(
     Returns:
         The bottleneck, or None if no load failed or relieving the candidates did not help.
     """
-    if search.calculated_bottleneck is not None:
-        return RootCause(search.calculated_bottleneck)
+    if search.analytically_predicted_bottleneck is not None:
+        return RootCause(search.analytically_predicted_bottleneck)
     capacity, failing_factor = search.max_load_factor.value, search.lowest_failing_load_factor
     if capacity is None or failing_factor is None:
         return None
@@ -81,18 +81,18 @@ def find_bottleneck(
             for load, outcome in search.outcome_by_load_factor.items()
             if outcome.status == "fail"
             and outcome.trial is not None
-            and MIN_TEST_LOAD_TO_CAPACITY_RATIO
+            and MIN_BOTTLENECK_TEST_OVERLOAD_FACTOR
             <= load / capacity
-            <= MAX_TEST_LOAD_TO_CAPACITY_RATIO
+            <= MAX_BOTTLENECK_TEST_OVERLOAD_FACTOR
         ]
-        factor = min(reusable, default=capacity * TEST_LOAD_TO_CAPACITY_RATIO)
+        factor = min(reusable, default=capacity * BOTTLENECK_TEST_OVERLOAD_FACTOR)
         if not reusable:
             search.outcome_by_load_factor[factor] = tester.evaluate(scenario, factor)
     before = tester.reevaluate_thresholds(search.outcome_by_load_factor[factor])
-    return find_bottleneck_by_lifting_limits(tester, scenario, factor, before, max_candidates)
+    return find_bottleneck_by_enlarging_resources(tester, scenario, factor, before, max_candidates)
 
 
-def find_bottleneck_by_lifting_limits(
+def find_bottleneck_by_enlarging_resources(
     tester: LoadTester, scenario: Scenario, factor: float, before: TrialOutcome, max_candidates: int
 ) -> RootCause | None:
     """Identify the bottleneck by simulating a failing load with one resource enlarged at a time.
@@ -111,7 +111,9 @@ def find_bottleneck_by_lifting_limits(
     for candidate in (
         _rank_bottleneck_candidates(before.trial)[:max_candidates] if before.trial else ()
     ):
-        after = tester.evaluate(replace_values(scenario, candidate.values_that_lift_limit), factor)
+        after = tester.evaluate(
+            replace_values(scenario, candidate.overrides_that_remove_bottleneck), factor
+        )
         tested.append((after, candidate))
         if (
             after.status == "pass"
@@ -133,12 +135,12 @@ def _rank_bottleneck_candidates(trial: Trial) -> list[BottleneckCandidate]:
     def estimate_demand(candidate: BottleneckCandidate) -> float:
         # Hardware can look idle only because something else holds the requests back.
         if candidate.is_hardware_resource:
-            return min(1.0, candidate.utilization / trial.min_served_load_fraction)
+            return min(1.0, candidate.utilization / trial.lowest_throughput_to_offered_load_ratio)
         return candidate.utilization
 
     def rank(candidate: BottleneckCandidate) -> tuple[int, int, float]:
         would_saturate = estimate_demand(candidate) >= SATURATED_UTILIZATION
-        cutoff = MIN_FRACTION_OF_HIGHEST_UTILIZATION if would_saturate else SATURATED_UTILIZATION
+        cutoff = MIN_CANDIDATE_TO_TOP_UTILIZATION_RATIO if would_saturate else SATURATED_UTILIZATION
         tiers = (
             candidate.utilization >= cutoff,
             candidate.is_detected_by_errors,
@@ -154,9 +156,9 @@ def _rank_bottleneck_candidates(trial: Trial) -> list[BottleneckCandidate]:
     measured = [
         candidate
         for candidate in trial.bottleneck_candidates
-        if not candidate.has_calculated_utilization
+        if not candidate.is_utilization_analytical_estimate
     ]
-    min_demand = MIN_FRACTION_OF_HIGHEST_UTILIZATION * max(
+    min_demand = MIN_CANDIDATE_TO_TOP_UTILIZATION_RATIO * max(
         map(estimate_demand, measured), default=0.0
     )
     return sorted(

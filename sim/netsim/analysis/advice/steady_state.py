@@ -11,7 +11,7 @@ from netsim.core.time_units import PS_PER_S
 from netsim.network.model.entities import OUTSIDE_ENDPOINT
 from netsim.results.metrics.latency import compute_mean_latency_ps
 from netsim.results.records.run_record import RunRecord
-from netsim.scenario.load_factor import scale_load
+from netsim.scenario.load_factor import scale_scenario_load_and_duration
 from netsim.scenario.schema.root import Scenario
 
 MIN_TRIAL_DURATION_PS = PS_PER_S // 4
@@ -21,14 +21,14 @@ MIN_DURATION_TO_LATENCY_RATIO = 20
 WARMUP_FRACTION = 0.25
 # A trial simulates this fraction of the events of the original runs, within the limits below. An
 # event takes about a microsecond.
-TRIAL_FRACTION_OF_ORIGINAL_EVENTS = 0.1
+TRIAL_TO_ORIGINAL_EVENT_COUNT_RATIO = 0.1
 MIN_TRIAL_EVENTS, MAX_TRIAL_EVENTS = 1e5, 2e6
 # The search does not try a load at which even the shortest trial would have more events.
 MAX_TRIAL_EVENTS_AT_HIGHEST_LOAD = 4e6
 MIN_TRIAL_REQUESTS = 2500.0
 MIN_REQUESTS_PER_WORKLOAD = 150.0
 # A request with this many events moves many megabytes. Trials have fewer such requests.
-MIN_EVENTS_PER_LARGE_REQUEST = 1e3
+MIN_EVENTS_TO_COUNT_REQUEST_AS_LARGE = 1e3
 MIN_TRIAL_EVENTS_FOR_LARGE_REQUESTS = 5e5
 
 
@@ -55,17 +55,17 @@ def to_steady_state(scenario: Scenario) -> Scenario:
     )
 
 
-def list_request_workloads(scenario: Scenario) -> list[str]:
+def list_non_bulk_transfer_workloads(scenario: Scenario) -> list[str]:
     """Return the names of the workloads that send requests or datagrams, not bulk transfers."""
     return [name for name, workload in scenario.load.items() if workload.bulk is None]
 
 
-def list_workloads_in_total_load(scenario: Scenario) -> list[str]:
+def list_workloads_counted_in_total_rps(scenario: Scenario) -> list[str]:
     """Return the names of the workloads whose request rates add up to the reported load.
 
     These are the workloads from outside the swarm or, if there are none, all request workloads.
     """
-    names = list_request_workloads(scenario)
+    names = list_non_bulk_transfer_workloads(scenario)
     return [name for name in names if scenario.load[name].from_ == OUTSIDE_ENDPOINT] or names
 
 
@@ -80,12 +80,16 @@ def get_peak_rates(scenario: Scenario) -> dict[str, float]:
 
 def count_requests(record: RunRecord) -> int:
     """Return the number of requests that all workloads started in one run."""
-    return sum(int(workload.outcome_counts.sum()) for workload in record.workloads.values())
+    return sum(
+        int(workload.outcome_counts_by_start_slice.sum()) for workload in record.workloads.values()
+    )
 
 
 def measure_rps(record: RunRecord, workload: str) -> float:
     """Return the requests per second that a workload started in one run."""
-    return float(record.workloads[workload].outcome_counts.sum()) / (record.duration_ps / PS_PER_S)
+    return float(record.workloads[workload].outcome_counts_by_start_slice.sum()) / (
+        record.duration_ps / PS_PER_S
+    )
 
 
 def compute_load_rps(scenario: Scenario, records: Sequence[RunRecord]) -> float:
@@ -97,7 +101,7 @@ def compute_load_rps(scenario: Scenario, records: Sequence[RunRecord]) -> float:
     peaks = get_peak_rates(scenario)
     return sum(
         peaks[name] if name in peaks else fmean(measure_rps(record, name) for record in records)
-        for name in list_workloads_in_total_load(scenario)
+        for name in list_workloads_counted_in_total_rps(scenario)
     )
 
 
@@ -136,10 +140,12 @@ class TrialDurationPolicy:
 
         `record` is one of the scenario's original runs, and `runs` is their number.
         """
-        names = list_request_workloads(scenario)
-        sent = sum(float(record.workloads[name].outcome_counts.sum()) for name in names)
+        names = list_non_bulk_transfer_workloads(scenario)
+        sent = sum(
+            float(record.workloads[name].outcome_counts_by_start_slice.sum()) for name in names
+        )
         events_per_request = record.events / max(1.0, sent)
-        events = runs * record.events * TRIAL_FRACTION_OF_ORIGINAL_EVENTS
+        events = runs * record.events * TRIAL_TO_ORIGINAL_EVENT_COUNT_RATIO
         events = min(max(events, MIN_TRIAL_EVENTS), MAX_TRIAL_EVENTS)
         rates = {name: measure_rps(record, name) for name in names}
         latency_ps = max(
@@ -151,7 +157,7 @@ class TrialDurationPolicy:
         events_per_s = events_per_request * sum(rates.values())
         min_events = events_per_s * (1 + WARMUP_FRACTION) * min_duration_ps / PS_PER_S
         max_factor = max(2.0, MAX_TRIAL_EVENTS_AT_HIGHEST_LOAD / max(1.0, min_events))
-        is_heavy = events_per_request >= MIN_EVENTS_PER_LARGE_REQUEST
+        is_heavy = events_per_request >= MIN_EVENTS_TO_COUNT_REQUEST_AS_LARGE
         requests = max(
             events / max(events_per_request, 1.0),
             MIN_TRIAL_EVENTS_FOR_LARGE_REQUESTS / events_per_request
@@ -160,7 +166,7 @@ class TrialDurationPolicy:
         )
         return cls(rates, requests, MIN_REQUESTS_PER_WORKLOAD, min_duration_ps, max_factor)
 
-    def scale_load(self, scenario: Scenario, factor: float) -> Scenario:
+    def scale_scenario_load_and_duration(self, scenario: Scenario, factor: float) -> Scenario:
         """Return the scenario with its load multiplied by `factor` and its duration adjusted.
 
         If `factor` is 1, the scenario is returned unchanged, so that simulating it reproduces its
@@ -168,10 +174,12 @@ class TrialDurationPolicy:
         """
         if factor == 1:
             return scenario
-        scaled = scale_load(scenario, factor, list_request_workloads(scenario))
-        return self.set_duration(scaled, factor)
+        scaled = scale_scenario_load_and_duration(
+            scenario, factor, list_non_bulk_transfer_workloads(scenario)
+        )
+        return self.copy_scenario_with_trial_duration(scaled, factor)
 
-    def set_duration(self, scenario: Scenario, factor: float) -> Scenario:
+    def copy_scenario_with_trial_duration(self, scenario: Scenario, factor: float) -> Scenario:
         """Return the scenario with the duration and warm-up for a trial at `factor` times the load.
 
         The scenario's load must already be scaled by `factor`.

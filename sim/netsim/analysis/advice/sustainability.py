@@ -13,10 +13,10 @@ from netsim.analysis.advice.backlog import (
     MAX_BACKLOG_GROWTH_FRACTION,
     measure_workload_backlog_growth,
 )
-from netsim.analysis.advice.bisection import SearchSample
+from netsim.analysis.advice.bisection import SearchPointVerdict
 from netsim.analysis.advice.objectives import (
-    MAX_LOG_RATIO_TO_LIMIT,
-    Objectives,
+    MAX_LOG_METRIC_TO_THRESHOLD_RATIO,
+    ServiceLevelObjectives,
     parse_scenario_threshold,
 )
 from netsim.analysis.advice.trial import Trial
@@ -39,11 +39,14 @@ MIN_ERROR_RATE_FOR_FAILURE = 0.01
 QUEUEING_ONSET_UTILIZATION = 0.6
 # In this range, the served fraction of an overload predicts the capacity. Above it, only latency
 # fails. Below it, timeouts have caused a congestion collapse.
-MIN_SERVED_FRACTION_FOR_PREDICTION, MAX_SERVED_FRACTION_FOR_PREDICTION = 0.02, 0.97
+MIN_SERVED_FRACTION_TO_PREDICT_CAPACITY, MAX_SERVED_FRACTION_TO_PREDICT_CAPACITY = 0.02, 0.97
 # The hard limits that can explain an error. Utilization does not show them.
-HARD_LIMIT_CHECKS_BY_REQUEST_ERROR = {
-    "ports_exhausted": (connections.check_client_ports,),
-    "snat_exhausted": (connections.check_masquerade_ports, connections.check_snat_ports),
+HARD_LIMITS_THAT_EXPLAIN_REQUEST_ERROR = {
+    "ports_exhausted": (connections.check_ephemeral_port_exhaustion,),
+    "snat_exhausted": (
+        connections.check_masquerade_port_exhaustion,
+        connections.check_snat_port_exhaustion,
+    ),
     "dns": (dns.check_dns_lookups,),
     "refused": (max_connections.enforced_connection_limits,),
 }
@@ -87,9 +90,13 @@ class TrialOutcome:
             for threshold in self.thresholds
         ]
 
-    def to_search_sample(self, predicted_boundary: float | None = None) -> SearchSample:
+    def to_search_point_verdict(
+        self, predicted_pass_fail_boundary: float | None = None
+    ) -> SearchPointVerdict:
         """Convert the verdict to a `SearchSample` for the bisection over loads or node counts."""
-        return SearchSample(self.status, self.log_ratio_to_limit, predicted_boundary)
+        return SearchPointVerdict(
+            self.status, self.log_ratio_to_limit, predicted_pass_fail_boundary
+        )
 
     def predict_capacity(self, factor: float, max_utilization: float = 1.0) -> float | None:
         """Predict the maximum load from this trial alone. Queues grow as 1 / (1 - utilization).
@@ -106,11 +113,11 @@ class TrialOutcome:
         utilization = self.trial.max_utilization
         is_queueing = utilization > QUEUEING_ONSET_UTILIZATION
         if self.status == "fail":
-            served_fraction = self.trial.min_served_load_fraction
+            served_fraction = self.trial.lowest_throughput_to_offered_load_ratio
             is_informative = (
-                MIN_SERVED_FRACTION_FOR_PREDICTION
+                MIN_SERVED_FRACTION_TO_PREDICT_CAPACITY
                 < served_fraction
-                < MAX_SERVED_FRACTION_FOR_PREDICTION
+                < MAX_SERVED_FRACTION_TO_PREDICT_CAPACITY
             )
             return factor * served_fraction if is_informative and is_queueing else None
         if not 0 < utilization < 1:
@@ -127,8 +134,8 @@ class _OverloadEvidence(NamedTuple):
     log_ratio_to_limit: float
 
 
-def evaluate_trial(
-    trial: Trial, objectives: Objectives, *, use_intervals: bool = False
+def judge_whether_trial_sustained_load(
+    trial: Trial, objectives: ServiceLevelObjectives, *, use_intervals: bool = False
 ) -> TrialOutcome:
     """Judge whether a trial sustained its load.
 
@@ -143,7 +150,9 @@ def evaluate_trial(
     outcome = TrialOutcome("pass", trial, thresholds)
     margin = 0.0
     if use_intervals:
-        outcome.status = objectives.evaluate_confidence_intervals(outcome.threshold_estimates, runs)
+        outcome.status = objectives.judge_thresholds_by_confidence_intervals(
+            outcome.threshold_estimates, runs
+        )
         # A plan must also hold in a longer run with another seed.
         margin = (
             CI_HALF_WIDTH_IN_STANDARD_ERRORS
@@ -184,7 +193,7 @@ def explain_failure(outcome: TrialOutcome) -> Message | None:
     errors = [error for error, _ in Counter(worst.errors).most_common(2)]
     exceeded = [
         limit
-        for rule in HARD_LIMIT_CHECKS_BY_REQUEST_ERROR.get(errors[0], ())
+        for rule in HARD_LIMITS_THAT_EXPLAIN_REQUEST_ERROR.get(errors[0], ())
         for limit in rule(outcome.trial.model)
         if limit.max and limit.used > limit.max
     ]
@@ -202,7 +211,7 @@ def explain_failure(outcome: TrialOutcome) -> Message | None:
     )
 
 
-def list_failing_workloads(outcome: TrialOutcome, objectives: Objectives) -> list[str]:
+def list_failing_workloads(outcome: TrialOutcome, objectives: ServiceLevelObjectives) -> list[str]:
     """Return the workloads that have errors, violate a threshold or are overloaded in a trial."""
     if outcome.trial is None:
         return []
@@ -237,7 +246,7 @@ def _detect_overload(trial: Trial, workload: str, margin: float = 0.0) -> _Overl
     if metrics.sent and not metrics.completed:
         errors = [error for error, _ in Counter(metrics.errors).most_common(2)]
         reason = message("overload.nothing_completed", workload=workload, errors=errors)
-        return _OverloadEvidence(reason, MAX_LOG_RATIO_TO_LIMIT)
+        return _OverloadEvidence(reason, MAX_LOG_METRIC_TO_THRESHOLD_RATIO)
     saturated = trial.find_saturated_resource(SATURATED_UTILIZATION)
     if spec.users is not None:
         # A closed loop builds no backlog. Once a resource is saturated, more users only wait.
@@ -287,12 +296,12 @@ def _detect_queue_growth(trial: Trial, workload: str) -> _OverloadEvidence | Non
         for made in RequestFanOut(scenario, spec.to, spec.from_, spec.route).list_calls():
             queue = made.call.publish
             if (
-                made.expected_count
+                made.expected_calls_per_request
                 and queue is not None
                 and (name == workload or queue in published_per_s)
             ):
                 published_per_s[queue] = (
-                    published_per_s.get(queue, 0.0) + offered_rps * made.expected_count
+                    published_per_s.get(queue, 0.0) + offered_rps * made.expected_calls_per_request
                 )
     for queue, rate in published_per_s.items():
         max_rate = sum(

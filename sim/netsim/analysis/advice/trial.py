@@ -17,7 +17,7 @@ from netsim.results.records.resource_table import ResourceTable
 from netsim.scenario.schema.root import Scenario
 
 # Resources count toward the sampling noise if they reach this fraction of the highest utilization.
-MIN_FRACTION_OF_HIGHEST_UTILIZATION = 0.7
+MIN_RELATIVE_UTILIZATION_TO_ESTIMATE_NOISE = 0.7
 # The median absolute deviation of a normal distribution, in standard deviations.
 NORMAL_MEDIAN_ABSOLUTE_DEVIATION = 0.6745
 
@@ -43,11 +43,15 @@ class Trial(TrialMeasurements):
         Return None if no resource is that busy.
         """
         measured = (
-            each for each in self.bottleneck_candidates if not each.has_calculated_utilization
+            each
+            for each in self.bottleneck_candidates
+            if not each.is_utilization_analytical_estimate
         )
         return next((each for each in measured if each.utilization >= min_utilization), None)
 
-    def find_bottlenecks_sized_for_overload(self, overload: float) -> list[BottleneckCandidate]:
+    def find_bottlenecks_with_fixes_for_overload(
+        self, overload: float
+    ) -> list[BottleneckCandidate]:
         """Return the possible bottlenecks, each with fixes large enough to remove an overload.
 
         `overload` is the current load divided by the maximum load. The proposed fixes, such as
@@ -80,11 +84,11 @@ class Trial(TrialMeasurements):
         table = ResourceTable.from_records(self.records[0].resources)
         busy_ps, servers = table.get_counter("busy_ps"), table.get_counter("servers")
         rows_by_group: dict[tuple[str, str], list[int]] = {}
-        for row in np.flatnonzero(table.has_time_slices & (busy_ps > 0)).tolist():
+        for row in np.flatnonzero(table.has_per_slice_busy_time & (busy_ps > 0)).tolist():
             rows_by_group.setdefault((table.nodes[row], table.kinds[row]), []).append(row)
         groups = list(rows_by_group.values())
         busy_per_server = [float(busy_ps[rows].sum() / servers[rows].sum()) for rows in groups]
-        cutoff = MIN_FRACTION_OF_HIGHEST_UTILIZATION * max(busy_per_server, default=0.0)
+        cutoff = MIN_RELATIVE_UTILIZATION_TO_ESTIMATE_NOISE * max(busy_per_server, default=0.0)
         errors = [1 / math.sqrt(max(1, count_requests(self.records[0])))]
         for rows, busy in zip(groups, busy_per_server, strict=True):
             if busy >= cutoff:
@@ -95,7 +99,7 @@ class Trial(TrialMeasurements):
         return max(errors)
 
     @cached_property
-    def min_served_load_fraction(self) -> float:
+    def lowest_throughput_to_offered_load_ratio(self) -> float:
         """Throughput divided by offered load, for the workload where that ratio is lowest."""
         fractions = [
             workload.throughput_per_s.value / workload.offered_per_s.value

@@ -5,9 +5,9 @@ from __future__ import annotations
 import math
 from collections.abc import Callable, Sequence
 
-from netsim.analysis.advice.bisection import MAX_CHECKS_PER_POINT
-from netsim.analysis.advice.objectives import Objectives
-from netsim.analysis.advice.sustainability import TrialOutcome, evaluate_trial
+from netsim.analysis.advice.bisection import MAX_SEQUENTIAL_TESTS_PER_SEARCH_POINT
+from netsim.analysis.advice.objectives import ServiceLevelObjectives
+from netsim.analysis.advice.sustainability import TrialOutcome, judge_whether_trial_sustained_load
 from netsim.analysis.advice.trial import Trial
 from netsim.core.messages import message
 from netsim.network.build import build_model
@@ -16,23 +16,33 @@ from netsim.scenario.problems import ScenarioError
 from netsim.scenario.schema.root import Scenario
 from netsim.simulation.coupling.control_events import ControlPlaneCache
 from netsim.simulation.runner.executor import WorkerPool
-from netsim.simulation.runner.run import SimulationJob, check_engine, get_simulator, simulate_batch
+from netsim.simulation.runner.run import (
+    SimulationJob,
+    check_engine,
+    get_simulator,
+    simulate_replication_batch,
+)
 
 # The number of runs at the first checkpoint of a plan.
-MIN_RUNS_BEFORE_FIRST_CHECK = 5
+MIN_RUNS_BEFORE_FIRST_THRESHOLD_CHECK = 5
 # All runs of a scenario are repeated for a recommendation only if that takes a few seconds.
 MAX_RUNS_FOR_CHEAP_RERUN = 10
 MAX_EVENTS_FOR_CHEAP_RERUN = 2.5e6
 
 
-def plan_run_counts_to_check(min_runs: int, max_runs: int) -> list[int]:
+def plan_run_counts_for_threshold_checks(min_runs: int, max_runs: int) -> list[int]:
     """Return the run counts at which to pause a simulation and check its thresholds.
 
     The counts grow geometrically from `min_runs` to `max_runs`.
     """
     min_runs = min(min_runs, max_runs)
-    ratio = (max_runs / min_runs) ** (1 / (MAX_CHECKS_PER_POINT - 1))
-    return sorted({max(min_runs, round(min_runs * ratio**k)) for k in range(MAX_CHECKS_PER_POINT)})
+    ratio = (max_runs / min_runs) ** (1 / (MAX_SEQUENTIAL_TESTS_PER_SEARCH_POINT - 1))
+    return sorted(
+        {
+            max(min_runs, round(min_runs * ratio**k))
+            for k in range(MAX_SEQUENTIAL_TESTS_PER_SEARCH_POINT)
+        }
+    )
 
 
 def is_cheap_to_repeat(records: Sequence[RunRecord]) -> bool:
@@ -88,7 +98,7 @@ class TrialRunner:
         """Whether this runner has simulated more events in total than `event_budget` allows."""
         return self.events > self.event_budget
 
-    def evaluate(self, scenario: Scenario, objectives: Objectives) -> TrialOutcome:
+    def evaluate(self, scenario: Scenario, objectives: ServiceLevelObjectives) -> TrialOutcome:
         """Simulate a scenario without faults, adding runs until it clearly passes or fails.
 
         Args:
@@ -108,13 +118,19 @@ class TrialRunner:
         records: list[RunRecord] = []
         outcome = TrialOutcome("inconclusive")
         for total in self.checkpoints:
-            batch = simulate_batch(job, range(len(records), total), self._pool, self.stop)
+            batch = simulate_replication_batch(
+                job, range(len(records), total), self._pool, self.stop
+            )
             self._update_run_and_event_counts(batch)
             records = [*records, *batch]
             if len(records) < total:  # The batch was interrupted.
                 break
-            trial = Trial(scenario, model, records, skip_resource_intervals=not use_intervals)
-            outcome = evaluate_trial(trial, objectives, use_intervals=use_intervals)
+            trial = Trial(
+                scenario, model, records, skip_resource_confidence_intervals=not use_intervals
+            )
+            outcome = judge_whether_trial_sustained_load(
+                trial, objectives, use_intervals=use_intervals
+            )
             if outcome.status != "inconclusive" or outcome.reason is not None:
                 break
         return outcome

@@ -9,8 +9,8 @@ from typing import NamedTuple, get_args
 
 from netsim.analysis.compare.input_diff import list_docker_engine_changes, list_input_changes
 from netsim.analysis.compare.result import (
-    MIN_RELATIVE_CHANGE,
-    NOTABLE_RELATIVE_CHANGE,
+    MAX_NEGLIGIBLE_RELATIVE_CHANGE,
+    MIN_RELATIVE_CHANGE_TO_HIGHLIGHT,
     SIGNIFICANCE_LEVEL,
     ChangeVerdict,
     ComparisonData,
@@ -74,9 +74,9 @@ def compare_results(
     paired = a.manifest.seed == b.manifest.seed
     inputs = list_input_changes(a, b)
     pairs = [
-        *_pair_workload_samples(a, b, inputs),
-        *_pair_failover_samples(a, b),
-        *_pair_utilization_samples(a, b),
+        *_pair_workload_metrics_across_results(a, b, inputs),
+        *_pair_failover_times_across_results(a, b),
+        *_pair_utilizations_across_results(a, b),
     ]
     # Separate corrections keep thousands of resources from weakening the tests that matter.
     differences = [
@@ -92,7 +92,7 @@ def compare_results(
         b=name_b,
         paired=paired,
         runs=(a.manifest.runs, b.manifest.runs),
-        notes=tuple(_list_caveats(a, b)),
+        notes=tuple(_list_comparison_caveats(a, b)),
         upgrade=list_docker_engine_changes(a, b),
         inputs=inputs,
         differences=tuple(sorted(differences, key=_get_change_sort_key)),
@@ -100,7 +100,7 @@ def compare_results(
     )
 
 
-def _pair_workload_samples(
+def _pair_workload_metrics_across_results(
     a: ResultData, b: ResultData, inputs: Sequence[InputChange]
 ) -> Iterator[_MetricSamplePair]:
     for workload in a.workload_metrics:
@@ -138,7 +138,9 @@ def _list_completion_rates(result: ResultData, workload: str) -> PerRunValues:
     ]
 
 
-def _pair_failover_samples(a: ResultData, b: ResultData) -> Iterator[_MetricSamplePair]:
+def _pair_failover_times_across_results(
+    a: ResultData, b: ResultData
+) -> Iterator[_MetricSamplePair]:
     """Pair up the recovery times of the faults that two compared results have in common.
 
     Two faults match if they have the same position and label in both scenarios.
@@ -151,7 +153,7 @@ def _pair_failover_samples(a: ResultData, b: ResultData) -> Iterator[_MetricSamp
                 yield _MetricSamplePair(metric, "s", time_a.samples, time_b.samples)
 
 
-def _pair_utilization_samples(a: ResultData, b: ResultData) -> Iterator[_MetricSamplePair]:
+def _pair_utilizations_across_results(a: ResultData, b: ResultData) -> Iterator[_MetricSamplePair]:
     """Pair up the utilization samples of the nodes and resources in two compared results.
 
     Of these, only the mean CPU utilization of a node group can count as a regression.
@@ -212,7 +214,7 @@ def _run_significance_tests(
 
 def _classify_metric_change(metric: MetricChange) -> ChangeVerdict:
     is_significant = metric.p_adjusted is not None and metric.p_adjusted < SIGNIFICANCE_LEVEL
-    if is_significant and metric.effect_size > MIN_RELATIVE_CHANGE:
+    if is_significant and metric.effect_size > MAX_NEGLIGIBLE_RELATIVE_CHANGE:
         return (
             "changed"
             if not metric.can_be_regression
@@ -221,7 +223,9 @@ def _classify_metric_change(metric: MetricChange) -> ChangeVerdict:
             else "better"
         )
     low, high = metric.relative.low, metric.relative.high
-    is_negligible = low is not None and high is not None and max(-low, high) <= MIN_RELATIVE_CHANGE
+    is_negligible = (
+        low is not None and high is not None and max(-low, high) <= MAX_NEGLIGIBLE_RELATIVE_CHANGE
+    )
     return "same" if is_negligible else "unclear"
 
 
@@ -230,7 +234,7 @@ def is_minor_change(metric: MetricChange) -> bool:
 
     A change in p99 latency, errors, throughput or completion rate never counts as minor.
     """
-    is_small = metric.verdict == "unclear" and metric.effect_size < NOTABLE_RELATIVE_CHANGE
+    is_small = metric.verdict == "unclear" and metric.effect_size < MIN_RELATIVE_CHANGE_TO_HIGHLIGHT
     return (is_small or metric.verdict == "same") and not metric.metric.endswith(
         HEADLINE_METRIC_SUFFIXES
     )
@@ -246,7 +250,7 @@ def _get_change_sort_key(metric: MetricChange) -> tuple[bool, int, int, float, s
     return is_minor_change(metric), section, severity, -metric.effect_size, metric.metric
 
 
-def _list_caveats(a: ResultData, b: ResultData) -> Iterator[Message]:
+def _list_comparison_caveats(a: ResultData, b: ResultData) -> Iterator[Message]:
     runs = min(a.manifest.runs, b.manifest.runs)
     paired = a.manifest.seed == b.manifest.seed
     if not paired:

@@ -23,7 +23,9 @@ MAX_DOCKER_CHANGES_LISTED = 3
 
 def list_input_changes(a: ResultData, b: ResultData) -> tuple[InputChange, ...]:
     """List the scenario settings and command-line options that differ between two results."""
-    changes = _diff_values(_collect_inputs(a), _collect_inputs(b), ())
+    changes = _diff_values(
+        _collect_scenario_settings_and_options(a), _collect_scenario_settings_and_options(b), ()
+    )
     return tuple(
         InputChange(path=format_key_path(path), a=_to_yaml_line(old), b=_to_yaml_line(new))
         for path, old, new in sorted(
@@ -39,7 +41,7 @@ def _get_section_sort_key(key: str | int) -> int:
     )
 
 
-def _collect_inputs(result: ResultData) -> dict[str, Any]:
+def _collect_scenario_settings_and_options(result: ResultData) -> dict[str, Any]:
     manifest = result.manifest
     return {
         key: value for key, value in result.inputs.items() if key not in _IGNORED_SCENARIO_KEYS

@@ -15,9 +15,9 @@ from netsim.results.result import ResultData
 #: The significance level, which applies to all metrics of a comparison together.
 SIGNIFICANCE_LEVEL = 0.01
 #: Relative changes up to this size count as no change, even if they are significant.
-MIN_RELATIVE_CHANGE = 0.01
+MAX_NEGLIGIBLE_RELATIVE_CHANGE = 0.01
 #: Relative changes of at least this size are pointed out even if they are not significant.
-NOTABLE_RELATIVE_CHANGE = 0.1
+MIN_RELATIVE_CHANGE_TO_HIGHLIGHT = 0.1
 
 #: In the order of importance.
 ChangeVerdict = Literal["worse", "better", "changed", "unclear", "same"]
@@ -78,7 +78,9 @@ class MetricChange(AnalysisModel):
     def is_possible_regression(self) -> bool:
         """Whether the metric looks notably worse, but the runs are too few to be sure."""
         is_unclear = self.can_be_regression and self.verdict == "unclear"
-        return is_unclear and self.is_adverse and self.effect_size >= NOTABLE_RELATIVE_CHANGE
+        return (
+            is_unclear and self.is_adverse and self.effect_size >= MIN_RELATIVE_CHANGE_TO_HIGHLIGHT
+        )
 
 
 class ComparisonData(AnalysisModel):
@@ -104,7 +106,7 @@ class ComparisonData(AnalysisModel):
     paired: bool
     runs: tuple[int, int]
     level: float = SIGNIFICANCE_LEVEL
-    effect: float = MIN_RELATIVE_CHANGE
+    effect: float = MAX_NEGLIGIBLE_RELATIVE_CHANGE
     notes: tuple[Message, ...]
     upgrade: tuple[Message, ...]
     inputs: tuple[InputChange, ...]

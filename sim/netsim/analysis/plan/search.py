@@ -10,18 +10,18 @@ from collections.abc import Callable, Collection, Mapping, Sequence
 from dataclasses import dataclass, field
 
 from netsim.analysis.advice.bisection import (
+    SearchPointVerdict,
     SearchResult,
-    SearchSample,
     SearchSpace,
     find_pass_fail_boundary,
 )
-from netsim.analysis.advice.objectives import Objectives, parse_objectives
+from netsim.analysis.advice.objectives import ServiceLevelObjectives, parse_objectives
 from netsim.analysis.advice.steady_state import TrialDurationPolicy, to_steady_state
 from netsim.analysis.advice.sustainability import TrialOutcome
 from netsim.analysis.advice.trial_runner import (
-    MIN_RUNS_BEFORE_FIRST_CHECK,
+    MIN_RUNS_BEFORE_FIRST_THRESHOLD_CHECK,
     TrialRunner,
-    plan_run_counts_to_check,
+    plan_run_counts_for_threshold_checks,
 )
 from netsim.analysis.loading import load
 from netsim.analysis.plan.result import (
@@ -37,16 +37,16 @@ from netsim.analysis.plan.result import (
 from netsim.analysis.plan.variants import (
     explain_unrecoverable_node_loss,
     list_failed_node_combinations,
+    map_surviving_nodes_to_new_names,
     remove_nodes,
-    renumber_nodes,
 )
-from netsim.analysis.rejections import describe_invalid_scenario, find_blocking_limit
+from netsim.analysis.rejections import describe_first_exceeded_hard_limit, describe_invalid_scenario
 from netsim.analysis.result_base import get_hostnames
 from netsim.analysis.run import Execution, ProgressCallbacks
 from netsim.core.errors import EngineError
 from netsim.core.messages import Message, message
 from netsim.results.schema.manifest import ScenarioIdentity
-from netsim.scenario.load_factor import scale_load
+from netsim.scenario.load_factor import scale_scenario_load_and_duration
 from netsim.scenario.overrides import Overrides
 from netsim.scenario.problems import ScenarioError, suggest_valid_names
 from netsim.scenario.schema.root import Scenario
@@ -56,7 +56,7 @@ from netsim.simulation.runner.run import catch_first_ctrl_c, resolve_engine
 # The search stays within these factors of the scenario's load and node count.
 MAX_LOAD_FACTOR = 1024
 MAX_NODE_COUNT_FACTOR = 64
-MAX_SEARCH_POINTS = 40
+MAX_BISECTION_EVALUATIONS = 40
 #: At every load, a run has as many requests as the scenario itself, but at least this many.
 MIN_REQUESTS_PER_RUN = 5000.0
 #: Ordered from best to worst.
@@ -112,13 +112,15 @@ def plan(
     if engine == "fast":
         precompile_engine(progress.on_compile, scenario)
     seed = scenario.seed if search.seed is None else search.seed
-    run_counts = plan_run_counts_to_check(MIN_RUNS_BEFORE_FIRST_CHECK, search.max_runs)
+    run_counts = plan_run_counts_for_threshold_checks(
+        MIN_RUNS_BEFORE_FIRST_THRESHOLD_CHECK, search.max_runs
+    )
     started_at_s = time.perf_counter()
     with (
         catch_first_ctrl_c() as interrupt,
         TrialRunner(engine, seed, run_counts, execution.jobs, interrupt.is_set) as runner,
     ):
-        planner = _Planner(runner, objectives, question.n_plus, search)
+        planner = _CapacityPlanner(runner, objectives, question.n_plus, search)
         if question.max_load is not None:
             summary = planner.find_max_load(scenario, question.max_load)
         elif question.min_nodes is not None:
@@ -126,7 +128,7 @@ def plan(
                 scenario, question.min_nodes, lambda values: load(file, base.with_values(values))
             )
         else:
-            summary = planner.check_redundancy(scenario)
+            summary = planner.check_node_failure_tolerance(scenario)
         is_interrupted = interrupt.is_set()
     if question.n_plus:
         planner.notes.append(message("analysis.steady_state_only"))
@@ -138,7 +140,7 @@ def plan(
         status="inconclusive" if is_interrupted else planner.status,
         summary=summary,
         limited_by=planner.limiting_point,
-        growth=growth and forecast_growth(summary, *growth),
+        growth=growth and forecast_time_until_capacity_reached(summary, *growth),
         price=_estimate_price(scenario, question, summary),
         contradictions=tuple(planner.non_monotonic_pairs),
         points=tuple(sorted(planner.evaluated_points, key=lambda point: point.at or 0.0)),
@@ -158,11 +160,11 @@ def plan(
 
 
 @dataclass
-class _Planner:
+class _CapacityPlanner:
     """Runs a `netsim plan` search and collects the evaluated loads or node counts."""
 
     runner: TrialRunner
-    objectives: Objectives
+    objectives: ServiceLevelObjectives
     tolerated_node_failures: int
     options: SearchOptions
     status: PlanStatus = "inconclusive"
@@ -186,11 +188,15 @@ class _Planner:
                 f'--max-load needs a workload with "rate" or "users", but {name} is a bulk transfer'
             )
 
-        def evaluate(value: float) -> SearchSample:
-            variant = scale_load(steady_scenario, value / current, {name})
-            variant = variant if length is None else length.set_duration(variant, value / current)
-            outcome = self._evaluate_point(value, lambda: variant)
-            return outcome.to_search_sample(outcome.predict_capacity(value))
+        def evaluate(value: float) -> SearchPointVerdict:
+            variant = scale_scenario_load_and_duration(steady_scenario, value / current, {name})
+            variant = (
+                variant
+                if length is None
+                else length.copy_scenario_with_trial_duration(variant, value / current)
+            )
+            outcome = self._evaluate_load_or_node_count(value, lambda: variant)
+            return outcome.to_search_point_verdict(outcome.predict_capacity(value))
 
         is_closed_loop = workload.rate is None
         edge = self._bisect(
@@ -198,7 +204,7 @@ class _Planner:
             SearchSpace(
                 low,
                 high,
-                larger_is_worse=True,
+                larger_values_tend_to_fail=True,
                 is_integer=is_closed_loop,
                 relative_tolerance=tolerance,
             ),
@@ -224,14 +230,16 @@ class _Planner:
         """
         current = scenario.nodes[group].count
 
-        def evaluate(count: float) -> SearchSample:
+        def evaluate(count: float) -> SearchPointVerdict:
             override = {f"nodes.{group}.count": round(count)}
-            return self._evaluate_point(count, lambda: reload(override)).to_search_sample()
+            return self._evaluate_load_or_node_count(
+                count, lambda: reload(override)
+            ).to_search_point_verdict()
 
         space = SearchSpace(
             1,
             min(current * MAX_NODE_COUNT_FACTOR, 10_000),
-            larger_is_worse=False,
+            larger_values_tend_to_fail=False,
             is_integer=True,
             relative_tolerance=0.0,
         )
@@ -254,24 +262,26 @@ class _Planner:
             high=edge.passing_bound,
         )
 
-    def check_redundancy(self, scenario: Scenario) -> PlanSummary:
+    def check_node_failure_tolerance(self, scenario: Scenario) -> PlanSummary:
         """Check whether the scenario still meets its thresholds when some of its nodes are down.
 
         The number of failed nodes is `tolerated_node_failures`. The verdict is stored in `status`.
         """
-        self._evaluate_point(None, lambda: scenario)
+        self._evaluate_load_or_node_count(None, lambda: scenario)
         self.limiting_point = self.evaluated_points[0]
         self.status = self.limiting_point.status
         return PlanSummary(unit="nodes")
 
     def _bisect(
-        self, evaluate: Callable[[float], SearchSample], space: SearchSpace, start: float
+        self, evaluate: Callable[[float], SearchPointVerdict], space: SearchSpace, start: float
     ) -> SearchResult:
         """Search for the load or node count at which the scenario starts to fail its thresholds.
 
         This also updates the planner's `status`, `limiting_point` and `notes`.
         """
-        edge = find_pass_fail_boundary(evaluate, space, start, MAX_SEARCH_POINTS, self.runner.stop)
+        edge = find_pass_fail_boundary(
+            evaluate, space, start, MAX_BISECTION_EVALUATIONS, self.runner.stop
+        )
         self.non_monotonic_pairs = edge.non_monotonic_pairs
         self.limiting_point = next(
             (point for point in self.evaluated_points if point.at == edge.failing_bound), None
@@ -296,7 +306,7 @@ class _Planner:
             self.notes.append(message("analysis.undecided_point", reason=reason))
         return edge
 
-    def _evaluate_point(
+    def _evaluate_load_or_node_count(
         self, at: float | None, build_variant: Callable[[], Scenario]
     ) -> TrialOutcome:
         """Simulate the scenario at one load or node count, `at`, and record the outcome.
@@ -308,7 +318,7 @@ class _Planner:
             scenario = build_variant()
         except ScenarioError as error:
             rejected = TrialOutcome("fail", reason=describe_invalid_scenario(error))
-            self._add_point(at, rejected, (), {})
+            self._record_evaluated_plan_point(at, rejected, (), {})
             return rejected
         outcomes = {}
         for nodes_down in [
@@ -323,12 +333,13 @@ class _Planner:
             if outcomes[nodes_down].status == "fail" or self.runner.stop():
                 break
         nodes_down = max(outcomes, key=lambda nodes: _get_severity_sort_key(outcomes[nodes]))
-        hostnames, new_names = get_hostnames(scenario), renumber_nodes(scenario, nodes_down)
+        hostnames = get_hostnames(scenario)
+        new_names = map_surviving_nodes_to_new_names(scenario, nodes_down)
         renumbered = {new: hostnames.get(old, old) for old, new in new_names.items() if old != new}
-        self._add_point(at, outcomes[nodes_down], nodes_down, renumbered)
+        self._record_evaluated_plan_point(at, outcomes[nodes_down], nodes_down, renumbered)
         return outcomes[nodes_down]
 
-    def _add_point(
+    def _record_evaluated_plan_point(
         self,
         at: float | None,
         outcome: TrialOutcome,
@@ -363,7 +374,7 @@ class _Planner:
                 return TrialOutcome("fail", reason=reason)
             scenario = remove_nodes(scenario, nodes_down)
         try:
-            reason = find_blocking_limit(scenario)
+            reason = describe_first_exceeded_hard_limit(scenario)
         except ScenarioError as error:
             reason = describe_invalid_scenario(error)
         if reason is not None:
@@ -400,7 +411,9 @@ def _estimate_price(
     return PlanPrice(per_h=per_h, current_per_h=current_per_h)
 
 
-def forecast_growth(summary: PlanSummary, rate: float, period: str) -> GrowthForecast:
+def forecast_time_until_capacity_reached(
+    summary: PlanSummary, rate: float, period: str
+) -> GrowthForecast:
     """Forecast how long a growing load takes to reach the maximum load that a plan found.
 
     `rate` is the growth per `period`, such as 0.03 for 3% per month.

@@ -27,7 +27,7 @@ def list_failed_node_combinations(scenario: Scenario, size: int) -> list[tuple[s
     node_count = sum(spec.count for spec in scenario.nodes.values())
     if size >= node_count:
         raise EngineError(f"--n-plus {size} must be less than the number of nodes ({node_count})")
-    referenced = _list_referenced_nodes(scenario)
+    referenced = _list_nodes_named_in_scenario(scenario)
     nodes_by_class = defaultdict(list)
     for group, spec in scenario.nodes.items():
         for index in range(spec.count):
@@ -52,7 +52,7 @@ def list_failed_node_combinations(scenario: Scenario, size: int) -> list[tuple[s
     return failure_sets
 
 
-def _list_referenced_nodes(scenario: Scenario) -> set[str]:
+def _list_nodes_named_in_scenario(scenario: Scenario) -> set[str]:
     names = {container.node for container in scenario.containers.values()}
     if scenario.outside.load_balancer.nodes != "all":
         names.update(scenario.outside.load_balancer.nodes)
@@ -83,7 +83,9 @@ def explain_unrecoverable_node_loss(
     return None
 
 
-def renumber_nodes(scenario: Scenario, nodes_down: Collection[str]) -> dict[str, str]:
+def map_surviving_nodes_to_new_names(
+    scenario: Scenario, nodes_down: Collection[str]
+) -> dict[str, str]:
     """Map the old name of each surviving node to its new name once `nodes_down` are removed.
 
     For example, `worker-3` becomes `worker-2` if `worker-1` is removed.
@@ -105,7 +107,7 @@ def remove_nodes(scenario: Scenario, nodes_down: Collection[str]) -> Scenario:
         scenario: The scenario with all nodes.
         nodes_down: Names of nodes for which `explain_unrecoverable_node_loss` returns None.
     """
-    groups, new_names = {}, renumber_nodes(scenario, nodes_down)
+    groups, new_names = {}, map_surviving_nodes_to_new_names(scenario, nodes_down)
     for group, spec in scenario.nodes.items():
         remaining = [i for i in range(spec.count) if f"{group}-{i + 1}" not in nodes_down]
         if remaining:

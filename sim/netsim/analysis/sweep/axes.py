@@ -20,7 +20,7 @@ _RANGE_YAML_KEYS = ("from", "to", "steps", "log")
 
 
 @dataclass(frozen=True, slots=True)
-class ListAxis:
+class ValueListSweepAxis:
     """The values of one sweep parameter, given as an explicit list of YAML texts."""
 
     values: tuple[str, ...]
@@ -76,7 +76,7 @@ class RangeAxis:
         return f"{round(number)}" if self.is_integer else f"{number:.6g}{self.unit}"
 
 
-Axis = ListAxis | RangeAxis
+SweepAxis = ValueListSweepAxis | RangeAxis
 
 
 class AxisError(NetsimError, ValueError):
@@ -87,14 +87,14 @@ class AxisError(NetsimError, ValueError):
         self.help = help
 
 
-def parse_axis(value: object) -> Axis:
+def parse_axis(value: object) -> SweepAxis:
     """Parse a list of values, or a range such as `{from: 1ms, to: 9ms, steps: 3, log: true}`.
 
     Raises:
         AxisError: The value is neither.
     """
     if isinstance(value, list) and value:
-        return ListAxis(tuple(dict.fromkeys(to_yaml_text(item) for item in value)))
+        return ValueListSweepAxis(tuple(dict.fromkeys(to_yaml_text(item) for item in value)))
     if not isinstance(value, dict):
         raise AxisError(
             f"expected a list of values or {{from: LOW, to: HIGH}}, got {format_yaml_value(value)}"
@@ -105,8 +105,8 @@ def parse_axis(value: object) -> Axis:
                 f"a range has no key {format_yaml_value(key)}",
                 suggest_valid_names(key, _RANGE_YAML_KEYS, "keys"),
             )
-    low, unit = _parse_range_end(value, "from")
-    high, high_unit = _parse_range_end(value, "to")
+    low, unit = _parse_range_bound(value, "from")
+    high, high_unit = _parse_range_bound(value, "to")
     if unit != high_unit:
         raise AxisError(
             f'"from" and "to" must use the same unit, got {value["from"]} and {value["to"]}'
@@ -127,7 +127,7 @@ def parse_axis(value: object) -> Axis:
     return RangeAxis(low, high, unit, steps, is_integer, is_logarithmic)
 
 
-def _parse_range_end(range_keys: Mapping[str, object], key: str) -> tuple[float, str]:
+def _parse_range_bound(range_keys: Mapping[str, object], key: str) -> tuple[float, str]:
     end = split_quantity(range_keys.get(key))
     if end is None:
         raise AxisError(
@@ -136,7 +136,7 @@ def _parse_range_end(range_keys: Mapping[str, object], key: str) -> tuple[float,
     return end
 
 
-def get_axis_values_at(axes: Mapping[str, Axis], positions: Iterable[float]) -> dict[str, str]:
+def get_axis_values_at(axes: Mapping[str, SweepAxis], positions: Iterable[float]) -> dict[str, str]:
     """Return the value of each sweep parameter at one sampled point, keyed by scenario path.
 
     `positions` has one number for each parameter, from 0 (its first value) to 1 (its last value).
@@ -152,8 +152,8 @@ def drop_duplicate_points(points: Iterable[dict[str, str]]) -> list[dict[str, st
     return list({tuple(point.values()): point for point in points}.values())
 
 
-def generate_points(
-    axes: Mapping[str, Axis], design: str, count: int, seed: int
+def generate_parameter_combinations(
+    axes: Mapping[str, SweepAxis], design: str, count: int, seed: int
 ) -> list[dict[str, str]]:
     """Generate the distinct parameter combinations of a grid, Latin hypercube or Sobol design.
 

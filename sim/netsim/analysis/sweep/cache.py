@@ -9,7 +9,7 @@ from importlib.resources import files
 from pathlib import Path
 
 from netsim.analysis.sweep.result import SweepPoint
-from netsim.core.atomic_write import replace_files
+from netsim.core.atomic_write import write_files_atomically
 from netsim.core.cache_dir import get_cache_root
 from netsim.scenario.schema.root import Scenario
 
@@ -58,4 +58,4 @@ def write_cached_point(file: Path, point: SweepPoint) -> None:
     """Write a sweep point's results to its cache file, ignoring errors such as a full disk."""
     with suppress(OSError):
         file.parent.mkdir(parents=True, exist_ok=True)
-        replace_files({str(file): point.model_dump_json().encode()})
+        write_files_atomically({str(file): point.model_dump_json().encode()})

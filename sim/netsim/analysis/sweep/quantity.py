@@ -14,7 +14,7 @@ _UNIT_PARSERS_AND_DIVISORS = (
     (units.parse_duration, PS_PER_S),
     (units.parse_bit_rate, 1),
     (units.parse_size, 1),
-    (units.parse_per_second, 1),
+    (units.parse_events_per_second, 1),
     (units.parse_fraction, 1),
     (units.parse_price, 1),
 )

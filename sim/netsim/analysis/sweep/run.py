@@ -61,7 +61,7 @@ def sweep(
     spec, engine, base = read_sweep_file(file), resolve_engine(engine), Overrides.coerce(overrides)
     _check_override_paths(spec, base)
     if sensitivity is None:
-        design = spec.list_points()
+        design = spec.list_parameter_combinations()
     elif spec.constraints:
         raise EngineError('--sensitivity samples all combinations of values; remove "where"')
     else:

@@ -20,7 +20,7 @@ from netsim.analysis.sweep.axes import get_axis_values_at
 from netsim.analysis.sweep.result import ParameterEffect, SensitivityRanking, SweepData
 from netsim.analysis.sweep.spec import SweepSpec
 from netsim.analysis.sweep.summaries import P99_METRIC_SUFFIX
-from netsim.core.arrays import Floats
+from netsim.core.arrays import Float64Array
 from netsim.core.errors import EngineError
 from netsim.core.extras import require_extra
 from netsim.scenario.problems import suggest_valid_names
@@ -56,7 +56,7 @@ class Sensitivity:
     samples: int | None = None
 
 
-def sample_unit_cube(paths: Sequence[str], request: Sensitivity, seed: int) -> Floats:
+def sample_unit_cube(paths: Sequence[str], request: Sensitivity, seed: int) -> Float64Array:
     """Generate Morris or Sobol samples from 0 to 1, with a column for each varied scenario key.
 
     Raises:
@@ -79,7 +79,7 @@ def sample_unit_cube(paths: Sequence[str], request: Sensitivity, seed: int) -> F
 
 
 def estimate_parameter_effects(
-    paths: Sequence[str], method: str, positions: Floats, values: Floats, seed: int
+    paths: Sequence[str], method: str, positions: Float64Array, values: Float64Array, seed: int
 ) -> tuple[ParameterEffect, ...]:
     """Estimate how strongly each varied scenario key influences a metric, largest effect first.
 
@@ -112,7 +112,7 @@ def estimate_parameter_effects(
 
 
 def rank_parameters_by_influence(
-    spec: SweepSpec, request: Sensitivity, positions: Floats, sweep: SweepData
+    spec: SweepSpec, request: Sensitivity, positions: Float64Array, sweep: SweepData
 ) -> SensitivityRanking:
     """Rank the scenario keys that a completed sweep varied by their influence on a metric.
 

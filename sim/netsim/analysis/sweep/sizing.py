@@ -21,7 +21,7 @@ LOAD_DEFINING_WORKLOAD_KEYS = (
 )
 
 
-def find_cheapest_points(sweep: SweepData) -> list[SweepPoint | None]:
+def find_cheapest_passing_point_per_load(sweep: SweepData) -> list[SweepPoint | None]:
     """Find the cheapest configuration that meets the thresholds at each load in a sweep.
 
     The cost of a point is its price. Without prices, it is the value of the only varied path that
@@ -34,7 +34,7 @@ def find_cheapest_points(sweep: SweepData) -> list[SweepPoint | None]:
         One entry per load in the order of the design, which is None if no point passes at that
         load. The list is empty if the points have no cost.
     """
-    demand_paths = [path for path in sweep.varied if _is_load_defining_key(path)]
+    demand_paths = [path for path in sweep.varied if _is_offered_load_setting(path)]
     choice_paths = [path for path in sweep.varied if path not in demand_paths]
     costs, points_by_load = {}, defaultdict(list)
     for point in sweep.simulated_points:
@@ -51,6 +51,6 @@ def find_cheapest_points(sweep: SweepData) -> list[SweepPoint | None]:
     ]
 
 
-def _is_load_defining_key(path: str) -> bool:
+def _is_offered_load_setting(path: str) -> bool:
     keys = rename_deprecated_keys_in_path(path).split(".")
     return keys[0] == "load" and len(keys) > 2 and keys[2] in LOAD_DEFINING_WORKLOAD_KEYS

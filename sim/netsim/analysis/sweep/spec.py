@@ -12,9 +12,9 @@ from netsim.analysis.loading import load
 from netsim.analysis.sweep.axes import (
     MAX_SWEEP_POINTS,
     SAMPLING_DESIGNS,
-    Axis,
     AxisError,
-    generate_points,
+    SweepAxis,
+    generate_parameter_combinations,
     parse_axis,
 )
 from netsim.analysis.sweep.constraints import ConstraintError, SweepConstraint
@@ -55,7 +55,7 @@ class SweepSpec:
     """
 
     scenario: Path
-    axes: dict[str, Axis]
+    axes: dict[str, SweepAxis]
     design: str = "grid"
     sample_count: int = 0
     seed: int = 1
@@ -63,9 +63,11 @@ class SweepSpec:
     runs: int | None = None
     warnings: tuple[Message, ...] = ()
 
-    def list_points(self) -> list[dict[str, str]]:
+    def list_parameter_combinations(self) -> list[dict[str, str]]:
         """Return the combinations of parameter values to simulate, filtered by the constraints."""
-        points = generate_points(self.axes, self.design, self.sample_count, self.seed)
+        points = generate_parameter_combinations(
+            self.axes, self.design, self.sample_count, self.seed
+        )
         return [p for p in points if all(rule.is_satisfied_by(p) for rule in self.constraints)]
 
 
@@ -172,7 +174,7 @@ class _SweepReader:
         self._report_problem((key,), "OUT_OF_RANGE", text)
         return None
 
-    def _read_axes(self) -> dict[str, Axis]:
+    def _read_axes(self) -> dict[str, SweepAxis]:
         varied = self._settings.get("vary")
         if not isinstance(varied, dict) or not varied:
             text = f"expected scenario paths with their values, got {format_yaml_value(varied)}"
@@ -191,7 +193,7 @@ class _SweepReader:
                 self._report_problem(("vary", path), "BAD_VALUE", str(error), error.help)
         return axes
 
-    def _read_sampling_design(self, axes: dict[str, Axis]) -> tuple[str, int]:
+    def _read_sampling_design(self, axes: dict[str, SweepAxis]) -> tuple[str, int]:
         """Return the sweep's sampling design (grid, lhs or sobol) and its number of samples."""
         design = self._settings.get("design", "grid")
         sample_count = self._read_integer("points", 1, MAX_SWEEP_POINTS)
@@ -213,7 +215,7 @@ class _SweepReader:
             )
         return str(design), sample_count or 0
 
-    def _read_constraints(self, axes: dict[str, Axis]) -> list[SweepConstraint]:
+    def _read_constraints(self, axes: dict[str, SweepAxis]) -> list[SweepConstraint]:
         where = self._settings.get("where", [])
         texts = [where] if isinstance(where, str) else where
         if not isinstance(texts, list) or not all(isinstance(text, str) for text in texts):
@@ -229,7 +231,7 @@ class _SweepReader:
                 self._report_problem(path, "BAD_VALUE", str(error), column_offset=error.column - 1)
         return constraints
 
-    def _check_scenario(self, scenario: Path, axes: dict[str, Axis]) -> None:
+    def _check_scenario(self, scenario: Path, axes: dict[str, SweepAxis]) -> None:
         """Record a problem if the sweep's scenario is invalid or lacks a key to be varied."""
         try:
             self._warnings += load(scenario).warnings

@@ -13,7 +13,7 @@ from netsim.analysis.sweep.result import PRICE_METRIC, UTILIZATION_METRIC, Sweep
 from netsim.scenario.renamed_keys import rename_deprecated_keys_in_path
 
 P99_METRIC_SUFFIX = ".latency.p99"
-_KEY_METRIC_SUFFIXES = (P99_METRIC_SUFFIX, ".throughput", ".errors", UTILIZATION_METRIC)
+_HEADLINE_METRIC_SUFFIXES = (P99_METRIC_SUFFIX, ".throughput", ".errors", UTILIZATION_METRIC)
 _UNIT_BY_METRIC_SUFFIX = {
     ".reached": "share",
     ".outage": "s",
@@ -51,8 +51,8 @@ class SweepLoadCurve:
         fixed: The values of the other varied paths.
         loads: The loads in ascending order, in `unit`.
         p99_s: 99th percentile of latency at each load.
-        p99_low_s: Lower end of the 95% confidence interval of `p99_s`.
-        p99_high_s: Upper end of that interval.
+        p99_ci_lower_bounds_s: Lower end of the 95% confidence interval of `p99_s`.
+        p99_ci_upper_bounds_s: Upper end of that interval.
         knee_index: Index of the load that maximizes throughput divided by mean latency
             (Kleinrock's power, ICC 1979). None if that is the first or last load.
     """
@@ -62,8 +62,8 @@ class SweepLoadCurve:
     fixed: dict[str, str]
     loads: list[float]
     p99_s: list[float | None]
-    p99_low_s: list[float | None]
-    p99_high_s: list[float | None]
+    p99_ci_lower_bounds_s: list[float | None]
+    p99_ci_upper_bounds_s: list[float | None]
     knee_index: int | None
 
     @property
@@ -79,8 +79,8 @@ class SweepHeatmap:
     `rows[y][x]` is None if that combination has no result.
     """
 
-    x_path: str
-    y_path: str
+    x_parameter_path: str
+    y_parameter_path: str
     metric: str
     x_values: list[str]
     y_values: list[str]
@@ -116,10 +116,10 @@ def get_metric_unit(metric: str) -> str:
     return next(units, "s" if is_time else "")
 
 
-def list_key_metrics(sweep: SweepData) -> list[str]:
+def list_headline_metric_names(sweep: SweepData) -> list[str]:
     """Return the paths of the p99, throughput, error and utilization metrics, in this order."""
     names = sweep.metric_names
-    return [name for suffix in _KEY_METRIC_SUFFIXES for name in names if name.endswith(suffix)]
+    return [name for suffix in _HEADLINE_METRIC_SUFFIXES for name in names if name.endswith(suffix)]
 
 
 def _sort_distinct(values: Iterable[str]) -> list[str]:
@@ -149,7 +149,7 @@ def summarize_metrics_by_parameter(sweep: SweepData) -> list[MetricByParameterVa
     Parameters with more than `MAX_CHART_AXIS_VALUES` values are left out.
     """
     responses = []
-    for metric in list_key_metrics(sweep):
+    for metric in list_headline_metric_names(sweep):
         for path in sweep.varied:
             groups = _group_metric_by_parameters(sweep, metric, path)
             if 0 < len(groups) <= MAX_CHART_AXIS_VALUES:
@@ -207,15 +207,22 @@ def build_heatmaps(sweep: SweepData) -> list[SweepHeatmap]:
     """Build heatmaps of the sweep's main metric, usually p99 latency, over pairs of parameters."""
     heatmaps = []
     points = sweep.simulated_points
-    for metric in list_key_metrics(sweep)[:1]:
-        for x_path, y_path in combinations(sweep.varied, 2):
-            xs, ys = (_sort_distinct(p.values[path] for p in points) for path in (x_path, y_path))
+    for metric in list_headline_metric_names(sweep)[:1]:
+        for x_parameter_path, y_parameter_path in combinations(sweep.varied, 2):
+            xs, ys = (
+                _sort_distinct(p.values[path] for p in points)
+                for path in (x_parameter_path, y_parameter_path)
+            )
             # Sampled designs rarely repeat a value and would leave most cells empty.
             is_dense = len(xs) * len(ys) <= 4 * len(points)
             if is_dense and all(1 < len(values) <= MAX_CHART_AXIS_VALUES for values in (xs, ys)):
-                cells = _group_metric_by_parameters(sweep, metric, x_path, y_path)
+                cells = _group_metric_by_parameters(
+                    sweep, metric, x_parameter_path, y_parameter_path
+                )
                 rows = [[fmean(cells[x, y]) if (x, y) in cells else None for x in xs] for y in ys]
-                heatmaps.append(SweepHeatmap(x_path, y_path, metric, xs, ys, rows))
+                heatmaps.append(
+                    SweepHeatmap(x_parameter_path, y_parameter_path, metric, xs, ys, rows)
+                )
     return heatmaps[:MAX_HEATMAPS]
 
 

@@ -8,7 +8,7 @@ import numpy as np
 
 from netsim.analysis.advice.backlog import MAX_BACKLOG_GROWTH_FRACTION, measure_backlog_growth
 from netsim.analysis.advice.sustainability import MIN_ERROR_RATE_FOR_FAILURE
-from netsim.analysis.rejections import find_blocking_limit
+from netsim.analysis.rejections import describe_first_exceeded_hard_limit
 from netsim.analysis.run import run
 from netsim.analysis.sweep.result import PRICE_METRIC, MetricValues, SweepPoint
 from netsim.core.errors import Interrupted
@@ -35,7 +35,7 @@ def simulate_point(
     After Ctrl-C, the point is returned unchanged.
     """
     try:
-        if limit := find_blocking_limit(scenario):
+        if limit := describe_first_exceeded_hard_limit(scenario):
             return point.model_copy(update={"status": "limit", "reason": limit})
         result = run(scenario, seed=seed, runs=runs, engine=engine, advice="none")
     except Interrupted:

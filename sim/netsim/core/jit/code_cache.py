@@ -19,7 +19,7 @@ from importlib.resources import files
 from pathlib import Path
 from types import FunctionType
 
-from netsim.core.atomic_write import replace_files
+from netsim.core.atomic_write import write_files_atomically
 
 _IMPORT_PATTERN = re.compile(r"\n(?:from ([\w.]+) import (\([^)]*\)|.*)|import ([\w.]+))")
 #: Finds the data files that a module reads. Their values can end up in compiled code as constants.
@@ -109,4 +109,4 @@ def store_cached_code(
         checksum = hashlib.blake2b(object_code, digest_size=_CHECKSUM_BYTES).digest()
         path = _get_cache_path(function, key, cache_dir)
         with suppress(OSError):
-            replace_files({path: checksum + object_code}, fsync=False)
+            write_files_atomically({path: checksum + object_code}, fsync=False)

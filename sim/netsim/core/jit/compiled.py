@@ -15,22 +15,22 @@ from typing import Any, NamedTuple
 
 import numpy as np
 
-from netsim.core.cache_dir import get_cache_dir
+from netsim.core.cache_dir import get_or_create_cache_dir
 from netsim.core.jit import types as jit_types
 from netsim.core.jit.code_cache import load_cached_code, store_cached_code
 from netsim.core.jit.expressions import FLOOR_DIVMOD_IR, ExpressionEmitter, register_intrinsic
 from netsim.core.jit.python_binding import (
     DTYPES_BY_LLVM_TYPE,
-    ENTRY_SYMBOL,
+    ENTRY_WRAPPER_SYMBOL_NAME,
     TYPE_MISMATCH_SENTINEL,
-    emit_python_entry,
+    emit_wrapper_for_python_callers,
     make_builtin_function,
 )
 from netsim.core.jit.statements import TranslatedFunction, translate_function
 from netsim.core.jit.types import FLOAT, INT, UINT, VOID, CompileError, IrValue, JitType
 
 #: The directory of the code cache, or None if there is no private, writable one.
-CODE_CACHE_DIR = get_cache_dir("code")
+CODE_CACHE_DIR = get_or_create_cache_dir("code")
 
 #: The JIT type of an argument, by its Python class. Named tuple classes are added on first use.
 _JIT_TYPE_BY_PYTHON_CLASS: dict[type, JitType] = {
@@ -110,13 +110,15 @@ class CompiledFunction:
         )
         signature = arg_types, tuple(map(type, args))
         if signature not in self._specializations:
-            job = CompileJob(self, arg_types, emit_python_entry)
+            job = CompileJob(self, arg_types, emit_wrapper_for_python_callers)
             self._specializations[signature] = make_builtin_function(load_or_compile(job), args)
         self._latest = self._specializations[signature]
         return self._latest(*args)
 
 
-def emit_native_entry(function: TranslatedFunction, arg_types: tuple[JitType, ...]) -> str:
+def emit_wrapper_for_native_callers(
+    function: TranslatedFunction, arg_types: tuple[JitType, ...]
+) -> str:
     """Return the LLVM IR of a wrapper through which other compiled code calls a function.
 
     The wrapper is called with `call_at`. It returns 0 if the function has no return value.
@@ -128,7 +130,8 @@ def emit_native_entry(function: TranslatedFunction, arg_types: tuple[JitType, ..
     parameters = ", ".join(f"{arg.kind.llvm} {arg.text}" for arg in args)
     lines = "\n".join(map(str, body.lines))
     return (
-        f"define i64 @{ENTRY_SYMBOL}({parameters}) nounwind {{\n{lines}\nret i64 {returned}\n}}\n"
+        f"define i64 @{ENTRY_WRAPPER_SYMBOL_NAME}({parameters}) nounwind "
+        f"{{\n{lines}\nret i64 {returned}\n}}\n"
     )
 
 
@@ -165,18 +168,22 @@ class CompileJob(NamedTuple):
     Attributes:
         function: The function.
         arg_types: The types of its arguments.
-        emit_entry: `emit_python_entry` or `emit_native_entry`, depending on the caller.
+        emit_entry_wrapper_ir: `emit_python_entry` or `emit_wrapper_for_native_callers`, depending
+            on the caller.
     """
 
     function: CompiledFunction
     arg_types: tuple[JitType, ...]
-    emit_entry: Callable[[TranslatedFunction, tuple[JitType, ...]], str]
+    emit_entry_wrapper_ir: Callable[[TranslatedFunction, tuple[JitType, ...]], str]
 
     @property
     def cache_key(self) -> str:
         """The key of this job in the code cache: the function name, wrapper and argument types."""
         type_names = " ".join(kind.name for kind in self.arg_types)
-        return f"{self.function.__wrapped__.__qualname__} {self.emit_entry.__name__} {type_names}"
+        return (
+            f"{self.function.__wrapped__.__qualname__} {self.emit_entry_wrapper_ir.__name__} "
+            f"{type_names}"
+        )
 
     def read_cache(self) -> bytes | None:
         """Return the cached object code, or None if there is none."""
@@ -193,10 +200,11 @@ class CompileJob(NamedTuple):
             CompileError: The function uses unsupported Python.
         """
         translated = translate_function(self.function.__wrapped__, self.arg_types)
-        return build_module_ir(translated, self.emit_entry(translated, self.arg_types))
+        return build_module_ir(translated, self.emit_entry_wrapper_ir(translated, self.arg_types))
 
 
-#: Object code from `compile_ahead`. It is kept in memory because the disk cache may be unavailable.
+#: Object code from `precompile_uncached_functions`. It is kept in memory because the disk cache may
+#: be unavailable.
 _object_code_by_job: dict[CompileJob, bytes] = {}
 
 
@@ -208,14 +216,14 @@ def load_or_compile(job: CompileJob) -> int:
     if object_code is None:
         object_code = compile_ir(job.generate_ir())
         job.write_cache(object_code)
-    return load_object_code(object_code, ENTRY_SYMBOL)
+    return load_object_code(object_code, ENTRY_WRAPPER_SYMBOL_NAME)
 
 
 #: LLVM takes about this many times as long to compile IR as we take to generate it.
 COMPILE_TO_IR_GENERATION_TIME_RATIO = 25
 
 
-def compile_ahead(
+def precompile_uncached_functions(
     jobs: Iterable[CompileJob], on_progress: Callable[[float, float], None] | None = None
 ) -> None:
     """Compile the jobs that are not cached yet, on all cores.
@@ -288,19 +296,21 @@ class LazyUnit:
     """
 
     #: The units whose address has been handed out.
-    by_address: dict[int, LazyUnit] = {}
+    instances_by_code_address: dict[int, LazyUnit] = {}
 
     def __init__(self, function: Callable[..., Any]) -> None:
         self.code = CompiledFunction(function)
         self.job = CompileJob(
-            self.code, (jit_types.get_pointer_type("i64"), INT, INT, INT), emit_native_entry
+            self.code,
+            (jit_types.get_pointer_type("i64"), INT, INT, INT),
+            emit_wrapper_for_native_callers,
         )
 
     @cached_property
     def address(self) -> int:
         """The address of the machine code. The first access loads or compiles it."""
         address = load_or_compile(self.job)
-        LazyUnit.by_address[address] = self
+        LazyUnit.instances_by_code_address[address] = self
         return address
 
 
@@ -317,7 +327,9 @@ def _emit_data_pointer(body: ExpressionEmitter, args: list[IrValue]) -> IrValue:
     kind = args[0].kind
     if not isinstance(kind, jit_types.ArrayType):
         raise CompileError(f"{kind.name} is not an array")
-    return IrValue(jit_types.get_pointer_type(kind.item), body.extract_member(args[0], 0))
+    return IrValue(
+        jit_types.get_pointer_type(kind.item), body.emit_extract_struct_member(args[0], 0)
+    )
 
 
 def call_at(address: int, memory: Any, a: Any, b: Any, c: Any) -> Any:

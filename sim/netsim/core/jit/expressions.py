@@ -256,11 +256,11 @@ class ExpressionEmitter:
         if value.known is not None:
             return list(value.known)
         return [
-            IrValue(element, self.extract_member(value, index))
+            IrValue(element, self.emit_extract_struct_member(value, index))
             for index, element in enumerate(kind.kinds)
         ]
 
-    def extract_member(self, value: IrValue, index: int) -> str:
+    def emit_extract_struct_member(self, value: IrValue, index: int) -> str:
         """Extract one member of an LLVM struct and return its register."""
         return self.emit(f"extractvalue {value.kind.llvm} {value.text}, {index}")
 
@@ -284,12 +284,17 @@ class ExpressionEmitter:
             for number, (name, field_type) in enumerate(kind.fields):
                 if name == node.attr:
                     return self.unbox_object(
-                        self.load_pointer_at(value.text, tuple.__basicsize__ + 8 * number),
+                        self.emit_load_pointer_at_offset(
+                            value.text, tuple.__basicsize__ + 8 * number
+                        ),
                         field_type,
                     )
         if isinstance(kind, jit_types.ArrayType) and node.attr == "shape":
             return self.make_tuple(
-                [IrValue(INT, self.extract_member(value, 1 + k)) for k in range(kind.dimensions)]
+                [
+                    IrValue(INT, self.emit_extract_struct_member(value, 1 + k))
+                    for k in range(kind.dimensions)
+                ]
             )
         raise CompileError(f"{kind.name} has no attribute {node.attr}")
 
@@ -316,7 +321,7 @@ class ExpressionEmitter:
             text,
         )
 
-    def load_pointer_at(self, pointer: str, offset_bytes: int) -> str:
+    def emit_load_pointer_at_offset(self, pointer: str, offset_bytes: int) -> str:
         """Emit a load of the pointer that is stored `offset_bytes` into a Python object.
 
         `pointer` is the address of the object. The stored pointer must never change. Return the
@@ -335,13 +340,13 @@ class ExpressionEmitter:
         if not isinstance(kind, jit_types.ArrayType):
             return IrValue(
                 kind,
-                self.load_pointer_at(pointer, object.__basicsize__)
+                self.emit_load_pointer_at_offset(pointer, object.__basicsize__)
                 if isinstance(kind, jit_types.RecordType)
                 else pointer,
             )
-        data = self.load_pointer_at(pointer, object.__basicsize__)
+        data = self.emit_load_pointer_at_offset(pointer, object.__basicsize__)
         text = self.emit(f"insertvalue {kind.llvm} poison, ptr {data}, 0")
-        sizes = self.load_pointer_at(pointer, object.__basicsize__ + 16)
+        sizes = self.emit_load_pointer_at_offset(pointer, object.__basicsize__ + 16)
         for k in range(kind.dimensions):
             address = self.emit(f"getelementptr inbounds i64, ptr {sizes}, i64 {k}")
             size = self.emit(f"load i64, ptr {address}, !invariant.load !0")
@@ -368,9 +373,9 @@ class ExpressionEmitter:
         self.lines.append(f"store {item} {text}, ptr {pointer.text}")
 
     def _emit_subscript(self, node: ast.Subscript) -> IrValue:
-        table = self.match_table(node.value)
+        table = self.resolve_table_field_access(node.value)
         if table is not None:
-            return self.emit_table_item(*table, self.emit_expression(node.slice))
+            return self.emit_table_row_access(*table, self.emit_expression(node.slice))
         value = self.emit_expression(node.value)
         if isinstance(value.kind, jit_types.TupleType):
             number = self.emit_expression(node.slice).known
@@ -384,7 +389,7 @@ class ExpressionEmitter:
             return IrValue(jit_types.get_record_type(value.kind.row), pointer.text)
         return self.load(pointer)
 
-    def match_table(self, node: ast.expr) -> tuple[IrValue, int, Any] | None:
+    def resolve_table_field_access(self, node: ast.expr) -> tuple[IrValue, int, Any] | None:
         """Check whether an expression refers to a `Table` field of a struct, such as `run.skbs`.
 
         If it does, return the struct, the offset of the field within it, and the table's class.
@@ -402,7 +407,7 @@ class ExpressionEmitter:
             else (self._emit_name(node.value), offset, table)
         )
 
-    def emit_table_item(
+    def emit_table_row_access(
         self, root: IrValue, header_offset: int, table: Any, row_index: IrValue
     ) -> IrValue:
         """Emit the IR for `table[row_index]`, and return the resulting value.
@@ -439,7 +444,7 @@ class ExpressionEmitter:
             raise CompileError(f"{kind.name} cannot be indexed with {len(indices)} indices")
         flat_index = ""
         for k, position in enumerate(indices):
-            size = self.extract_member(value, 1 + k)
+            size = self.emit_extract_struct_member(value, 1 + k)
             from_end = self.emit(f"add i64 {position.text}, {size}")
             is_negative = self.emit(f"icmp slt i64 {position.text}, 0")
             index_at = self.emit(f"select i1 {is_negative}, i64 {from_end}, i64 {position.text}")
@@ -449,7 +454,8 @@ class ExpressionEmitter:
                 else index_at
             )
         text = self.emit(
-            f"getelementptr {kind.item}, ptr {self.extract_member(value, 0)}, i64 {flat_index}"
+            f"getelementptr {kind.item}, ptr {self.emit_extract_struct_member(value, 0)}, "
+            f"i64 {flat_index}"
         )
         return IrValue(jit_types.get_pointer_type(kind.item), text)
 
@@ -459,7 +465,9 @@ class ExpressionEmitter:
         if node.lower is None or node.upper is None or node.step is not None:
             raise CompileError("a slice needs a start and a stop, and no step")
         if isinstance(kind, jit_types.ArrayType) and kind.dimensions == 1:
-            value = IrValue(jit_types.get_pointer_type(kind.item), self.extract_member(value, 0))
+            value = IrValue(
+                jit_types.get_pointer_type(kind.item), self.emit_extract_struct_member(value, 0)
+            )
         elif not isinstance(kind, jit_types.PointerType):
             raise CompileError(f"{kind.name} cannot be sliced")
         first = self.to_int(self.emit_expression(node.lower)).text
@@ -486,7 +494,7 @@ class ExpressionEmitter:
             return make_constant(_CONSTANT_FOLDING_OPERATORS[op](a.known, b.known))
         if op is ast.Pow:
             self.declare("llvm.pow.f64", "double", "double", "double")
-            return self.call_float_function("llvm.pow.f64", [a, b])
+            return self.emit_external_float_function_call("llvm.pow.f64", [a, b])
         if op is ast.Div or FLOAT in (a.kind, b.kind):
             if op not in _LLVM_FLOAT_INSTRUCTION_BY_OPERATOR:
                 raise CompileError(f"{op.__name__} is not supported for floats")
@@ -563,7 +571,7 @@ class ExpressionEmitter:
 
     # Calls
 
-    def call_float_function(self, name: str, args: Sequence[IrValue]) -> IrValue:
+    def emit_external_float_function_call(self, name: str, args: Sequence[IrValue]) -> IrValue:
         """Call an external function whose arguments and result are floats."""
         operands = ", ".join(f"double {self.cast(element, FLOAT).text}" for element in args)
         return IrValue(FLOAT, self.emit(f"call double @{name}({operands})"))
@@ -616,7 +624,7 @@ INTRINSIC_EMITTER_BY_FUNCTION[min], INTRINSIC_EMITTER_BY_FUNCTION[max] = (
 def _register_math_function(function: Any, name: str) -> None:
     def emitter(body: ExpressionEmitter, args: list[IrValue]) -> IrValue:
         body.declare(name, "double", "double")
-        return body.call_float_function(name, args)
+        return body.emit_external_float_function_call(name, args)
 
     INTRINSIC_EMITTER_BY_FUNCTION[function] = emitter
 
@@ -636,7 +644,7 @@ for _function, _name in {
 def _emit_abs(body: ExpressionEmitter, args: list[IrValue]) -> IrValue:
     if args[0].kind == FLOAT:
         body.declare("llvm.fabs.f64", "double", "double")
-        return body.call_float_function("llvm.fabs.f64", args)
+        return body.emit_external_float_function_call("llvm.fabs.f64", args)
     number = body.to_int(args[0]).text
     is_negative, negated = body.emit(f"icmp slt i64 {number}, 0"), body.emit(f"sub i64 0, {number}")
     return IrValue(INT, body.emit(f"select i1 {is_negative}, i64 {negated}, i64 {number}"))
@@ -667,4 +675,4 @@ def _emit_len(body: ExpressionEmitter, args: list[IrValue]) -> IrValue:
         return make_constant(len(args[0].kind.kinds))
     if not isinstance(args[0].kind, jit_types.ArrayType):
         raise CompileError(f"{args[0].kind.name} has no length")
-    return IrValue(INT, body.extract_member(args[0], 1))
+    return IrValue(INT, body.emit_extract_struct_member(args[0], 1))

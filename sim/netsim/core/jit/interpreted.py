@@ -51,7 +51,7 @@ class Interpreter:
         self._globals: dict[int, dict[str, Any]] = {}  # Keyed by the `id` of the original globals.
         #: The interpreted replacement of each function or module, by the original's `id`.
         self._replacements: dict[int, Any] = {
-            id(compiled.call_at): self._call_at,
+            id(compiled.call_at): self._call_function_at_address,
             id(np): _NumpyWithIntegerOverflow(),
         }
 
@@ -89,16 +89,18 @@ class Interpreter:
 
         The interpreted `call_at` uses this address to find the function and run it as Python.
         """
-        compiled.LazyUnit.by_address[-id(unit)] = unit
+        compiled.LazyUnit.instances_by_code_address[-id(unit)] = unit
         return -id(unit)
 
-    def _call_at(self, address: int, memory: memoryview, a: int, b: int, c: int) -> int:
+    def _call_function_at_address(
+        self, address: int, memory: memoryview, a: int, b: int, c: int
+    ) -> int:
         """Call the function at an address, as the interpreter's replacement for `call_at`.
 
         If the address belongs to a `LazyUnit`, its function runs as Python. Any other address is
         called as machine code.
         """
-        unit = compiled.LazyUnit.by_address.get(int(address))
+        unit = compiled.LazyUnit.instances_by_code_address.get(int(address))
         if unit is not None:
             return int(self(unit.code)(memory, a, b, c) or 0)
         number = ctypes.c_int64

@@ -17,7 +17,7 @@ from netsim.core.jit.expressions import ExpressionEmitter
 from netsim.core.jit.statements import TranslatedFunction
 from netsim.core.jit.types import BOOL, FLOAT, INT, UINT, VOID, CompileError, IrValue, JitType
 
-ENTRY_SYMBOL = "entry"
+ENTRY_WRAPPER_SYMBOL_NAME = "entry"
 #: The wrapper returns this if the arguments do not have the types that it was compiled for.
 TYPE_MISMATCH_SENTINEL = object()
 #: The NumPy types that each LLVM element type accepts.
@@ -58,7 +58,8 @@ METH_FASTCALL = 0x80
 def make_builtin_function(address: int, args: Sequence[Any]) -> Callable[..., Any]:
     """Create a Python built-in function that calls the compiled wrapper at `address`.
 
-    The wrapper comes from `emit_python_entry` and accepts arguments of the same types as `args`.
+    The wrapper comes from `emit_wrapper_for_python_callers` and accepts arguments of the same types
+    as `args`.
     """
     method = _PyMethodDef(b"compiled", address, METH_FASTCALL, None)
     # Leak the struct. Python reads it when it frees the function, possibly during shutdown.
@@ -74,7 +75,9 @@ def make_builtin_function(address: int, args: Sequence[Any]) -> Callable[..., An
     return function
 
 
-def emit_python_entry(function: TranslatedFunction, arg_types: tuple[JitType, ...]) -> str:
+def emit_wrapper_for_python_callers(
+    function: TranslatedFunction, arg_types: tuple[JitType, ...]
+) -> str:
     """Return the LLVM IR of a wrapper through which Python calls a compiled function.
 
     The wrapper checks the argument types, converts the arguments to native values, and converts the
@@ -85,7 +88,7 @@ def emit_python_entry(function: TranslatedFunction, arg_types: tuple[JitType, ..
     body = ExpressionEmitter({}, set())
     # `self` is the tuple that `make_builtin_function` binds to the function.
     mismatch, none, *types = (
-        body.load_pointer_at("%self", tuple.__basicsize__ + 8 * index)
+        body.emit_load_pointer_at_offset("%self", tuple.__basicsize__ + 8 * index)
         for index in range(2 + len(arg_types))
     )
     _emit_argument_type_guard(
@@ -96,7 +99,10 @@ def emit_python_entry(function: TranslatedFunction, arg_types: tuple[JitType, ..
         for k in range(len(arg_types))
     ]
     matches = [
-        body.emit(f"icmp eq ptr {body.load_pointer_at(obj, object.__basicsize__ - 8)}, {expected}")
+        body.emit(
+            "icmp eq ptr "
+            f"{body.emit_load_pointer_at_offset(obj, object.__basicsize__ - 8)}, {expected}"
+        )
         for obj, expected in zip(objects, types, strict=True)
     ]
     _emit_argument_type_guard(body, matches, "types")
@@ -127,7 +133,8 @@ def emit_python_entry(function: TranslatedFunction, arg_types: tuple[JitType, ..
     body.lines.append(f"mismatch:\ncall void @Py_IncRef(ptr {mismatch})\nret ptr {mismatch}")
     lines = "\n".join(map(str, body.lines))
     text = (
-        f"define ptr @{ENTRY_SYMBOL}(ptr %self, ptr %args, i64 %count) nounwind {{\n{lines}\n}}\n"
+        f"define ptr @{ENTRY_WRAPPER_SYMBOL_NAME}(ptr %self, ptr %args, i64 %count) nounwind "
+        f"{{\n{lines}\n}}\n"
     )
     return "\n".join([*sorted(body.declarations), text])
 
@@ -153,7 +160,7 @@ def _emit_array_checks(body: ExpressionEmitter, array: str, kind: jit_types.Arra
     dimensions matches, and whether the array is C-contiguous.
     """
     header_bytes = object.__basicsize__
-    dtype = body.load_pointer_at(array, header_bytes + 40)
+    dtype = body.emit_load_pointer_at_offset(array, header_bytes + 40)
     dtype_char_pointer = body.emit(f"getelementptr i8, ptr {dtype}, i64 {header_bytes + 9}")
     dtype_char = body.emit(f"load i8, ptr {dtype_char_pointer}")
     matches = [

@@ -22,13 +22,13 @@ from netsim.core.jit.expressions import ExpressionEmitter, register_intrinsic
 from netsim.core.jit.types import INT, CompileError, IrValue
 
 #: Tables start at a cache line boundary, and so does each row unless its class opts out.
-CELLS_PER_CACHE_LINE = 8
+INT64_WORDS_PER_CACHE_LINE = 8
 MAX_CACHED_CTYPES_VIEWS = 1 << 17  # For each row class or element type.
 _INT64_POINTER_TYPE = jit_types.get_pointer_type("i64")
 #: The ID of no record, as in an empty list or a failed lookup.
-NO_ROW = -1
+NULL_ROW_INDEX = -1
 #: Anything that starts at the beginning of a memory: its array, its root record or its address.
-RowMemory = Any
+MemoryBlockReference = Any
 #: A view of consecutive integers in a memory, indexed from 0 and without a known end.
 IntView = Any
 
@@ -78,7 +78,7 @@ class Row:
             used_cells += 1 if nested is None else nested.WIDTH
         cls.WIDTH = used_cells + behind
         if line:
-            cls.WIDTH += -cls.WIDTH % CELLS_PER_CACHE_LINE
+            cls.WIDTH += -cls.WIDTH % INT64_WORDS_PER_CACHE_LINE
         cls.DTYPE = np.dtype(
             {
                 "names": list(field_types),
@@ -132,7 +132,7 @@ def _resolve_field_type(owner: type, annotation: Any) -> type[Row] | None:
     return None if field_type in ("int", int) else field_type
 
 
-class QueueEnds(Row, line=False):
+class LinkedQueueHeadAndTail(Row, line=False):
     """The indices of the first and last row of a linked queue. `head` is -1 if it is empty."""
 
     head: int
@@ -221,7 +221,7 @@ def _emit_base_pointer(body: ExpressionEmitter, memory: IrValue) -> str:
     if memory.kind == INT:
         return body.emit(f"inttoptr i64 {memory.text} to ptr")
     if isinstance(memory.kind, jit_types.ArrayType):
-        return body.extract_member(memory, 0)
+        return body.emit_extract_struct_member(memory, 0)
     if memory.kind.llvm != "ptr":
         raise CompileError(f"{memory.kind.name} is not a row, an array or an address")
     return memory.text
@@ -273,7 +273,7 @@ int32_view_at = _make_number_view_factory(ctypes.c_int32, "i", "i32")
 float64_view_at = _make_number_view_factory(ctypes.c_double, "d", "double")
 
 
-def view_rows(memory: Any, table: Table[Any], begin: int, end: int) -> Any:
+def view_table_rows_as_numpy(memory: Any, table: Table[Any], begin: int, end: int) -> Any:
     """Return rows `begin` to `end` of a table as a writable NumPy view of shape (rows, width)."""
     width = table.width
     return memory[table.first + begin * width : table.first + end * width].reshape(-1, width)
@@ -288,7 +288,7 @@ def get_address(memory: Any) -> int:
     return ctypes.addressof(ctypes.c_char.from_buffer(memory))  # 6x faster than `ndarray.ctypes`.
 
 
-def make_root_accessor(row_class: type[_RowT]) -> Callable[[RowMemory], _RowT]:
+def make_root_struct_accessor(row_class: type[_RowT]) -> Callable[[MemoryBlockReference], _RowT]:
     """Return a function that interprets the start of a memory block as a `row_class` struct.
 
     The function takes an array, a struct or an address, and also works in compiled code. In Python,
@@ -318,7 +318,7 @@ def make_root_accessor(row_class: type[_RowT]) -> Callable[[RowMemory], _RowT]:
 
 def make_row_accessor(
     row_class: type[_RowT], first: int = 0, width: int = 1
-) -> Callable[[RowMemory, int], _RowT]:
+) -> Callable[[MemoryBlockReference, int], _RowT]:
     """Return a function `(memory, index)` that accesses a `row_class` struct in an int64 array.
 
     The struct starts at array element `first + width * index`. The function also works in compiled
@@ -343,7 +343,7 @@ def make_row_accessor(
     return get_row
 
 
-def view_ints(memory: Any) -> Any:
+def view_as_int64_array(memory: Any) -> Any:
     """Return a view of the 64-bit integers of a row or an array, without bounds checks."""
     return int64_view_at(get_address(memory))
 
@@ -353,7 +353,7 @@ def view_ints_at(memory: Any, offset: int) -> Any:
     return int64_view_at(get_address(memory) + 8 * int(offset))
 
 
-def view_ints_after(row: Any) -> Any:
+def view_int64s_after_row(row: Any) -> Any:
     """Return an unchecked view of the 64-bit integers that follow a row in memory."""
     return int64_view_at(ctypes.addressof(row) + ctypes.sizeof(row))
 
@@ -363,13 +363,13 @@ def clear_row(row: Any) -> None:
     ctypes.memset(ctypes.addressof(row), 0, ctypes.sizeof(row))
 
 
-@register_intrinsic(view_ints)
-def _emit_view_ints(body: ExpressionEmitter, args: list[IrValue]) -> IrValue:
+@register_intrinsic(view_as_int64_array)
+def _emit_view_as_int64_array(body: ExpressionEmitter, args: list[IrValue]) -> IrValue:
     return IrValue(_INT64_POINTER_TYPE, _emit_base_pointer(body, args[0]))
 
 
 @register_intrinsic(view_ints_at)
-def _emit_view_ints_at(body: ExpressionEmitter, args: list[IrValue]) -> IrValue:
+def _emit_view_int64s_at_offset(body: ExpressionEmitter, args: list[IrValue]) -> IrValue:
     offset = body.to_int(args[1]).text
     return IrValue(
         _INT64_POINTER_TYPE,
@@ -384,8 +384,8 @@ def _get_row_class(value: IrValue) -> type[Row]:
     return row_class
 
 
-@register_intrinsic(view_ints_after)
-def _emit_view_ints_after(body: ExpressionEmitter, args: list[IrValue]) -> IrValue:
+@register_intrinsic(view_int64s_after_row)
+def _emit_view_int64s_after_row(body: ExpressionEmitter, args: list[IrValue]) -> IrValue:
     width = _get_row_class(args[0]).WIDTH
     return IrValue(
         _INT64_POINTER_TYPE,

@@ -305,13 +305,15 @@ class FunctionEmitter(ExpressionEmitter):
             self.start_block(label)
             if not self.is_terminated:
                 incoming.append(
-                    self.jump_with_value(
+                    self.emit_jump_to_merge_block(
                         item if isinstance(item, IrValue) else self.emit_expression(item), end_label
                     )
                 )
-        return self.merge_values(incoming, end_label)
+        return self.emit_phi_for_branch_values(incoming, end_label)
 
-    def jump_with_value(self, value: IrValue, end_label: str) -> tuple[IrValue, str, list[str]]:
+    def emit_jump_to_merge_block(
+        self, value: IrValue, end_label: str
+    ) -> tuple[IrValue, str, list[str]]:
         """End one branch of a conditional expression by jumping to the block where they merge.
 
         Return the branch's value, the label of its block, and a placeholder for a cast that may be
@@ -323,13 +325,13 @@ class FunctionEmitter(ExpressionEmitter):
         self.jump(end_label)
         return value, source_label, cast_slot
 
-    def merge_values(
+    def emit_phi_for_branch_values(
         self, incoming: Sequence[tuple[IrValue, str, list[str]]], end_label: str
     ) -> IrValue:
         """Start the block where a conditional expression's branches join, and return the result.
 
-        `incoming` holds the result of `jump_with_value` for each branch. An LLVM `phi` instruction
-        selects the value of the branch that was taken.
+        `incoming` holds the result of `emit_jump_to_merge_block` for each branch. An LLVM `phi`
+        instruction selects the value of the branch that was taken.
         """
         self.start_block(end_label)
         kind = incoming[0][0].kind
@@ -359,10 +361,12 @@ class FunctionEmitter(ExpressionEmitter):
                 ),
             )
             self.start_block(exit_label)
-            incoming.append(self.jump_with_value(value, end_label))
+            incoming.append(self.emit_jump_to_merge_block(value, end_label))
             self.start_block(next_label)
-        incoming.append(self.jump_with_value(self.emit_expression(node.values[-1]), end_label))
-        return self.merge_values(incoming, end_label)
+        incoming.append(
+            self.emit_jump_to_merge_block(self.emit_expression(node.values[-1]), end_label)
+        )
+        return self.emit_phi_for_branch_values(incoming, end_label)
 
     # Statements
 
@@ -415,13 +419,13 @@ class FunctionEmitter(ExpressionEmitter):
     def _emit_assign(self, node: ast.Assign) -> None:
         value = self.emit_expression(node.value)
         for target in node.targets:
-            self.assign_target(target, value)
+            self.emit_assignment_to_target(target, value)
 
     def _emit_annassign(self, node: ast.AnnAssign) -> None:
         if node.value is not None:
-            self.assign_target(node.target, self.emit_expression(node.value))
+            self.emit_assignment_to_target(node.target, self.emit_expression(node.value))
 
-    def assign_target(self, target: ast.expr, value: IrValue) -> None:
+    def emit_assignment_to_target(self, target: ast.expr, value: IrValue) -> None:
         """Emit the IR that assigns a value to the left side of an assignment.
 
         The target can be a variable, a struct field, an array element or a tuple of such targets.
@@ -430,7 +434,7 @@ class FunctionEmitter(ExpressionEmitter):
             self.assign_local(target.id, value)
         elif isinstance(target, ast.Tuple):
             for item, part in zip(target.elts, self.unpack_tuple(value), strict=True):
-                self.assign_target(item, part)
+                self.emit_assignment_to_target(item, part)
         else:
             self.store(self.emit_target_pointer(target), value)
 
@@ -523,7 +527,7 @@ class FunctionEmitter(ExpressionEmitter):
             end_label,
         )
         self.start_block(inside)
-        self.assign_target(node.target, IrValue(INT, counter))
+        self.emit_assignment_to_target(node.target, IrValue(INT, counter))
         self.emit_loop_body(node, continue_label, end_label)
         self.start_block(continue_label)
         if not self.is_terminated:
@@ -538,7 +542,7 @@ class FunctionEmitter(ExpressionEmitter):
         end_label = self.new_label()
         for value in values:
             continue_label = self.new_label()
-            self.assign_target(node.target, value)
+            self.emit_assignment_to_target(node.target, value)
             self.emit_loop_body(node, continue_label, end_label)
             self.start_block(continue_label)
             if self.is_terminated:

@@ -18,7 +18,7 @@ CONFIDENCE_LEVEL = 0.95
 MIN_BATCHES_FOR_INTERVAL = 20
 #: Autocorrelated batches are merged into this many. If those are still correlated, the run is too
 #: short for an interval.
-MERGED_BATCH_COUNT = 10
+BATCH_COUNT_AFTER_MERGING = 10
 #: The significance level of the one-sided test for autocorrelation.
 AUTOCORRELATION_ALPHA = 0.1
 
@@ -151,14 +151,14 @@ def _decorrelate_batches(batches: Sequence[float]) -> list[float] | None:
 
 
 def list_batch_groups_to_merge(batch_count: int) -> list[slice]:
-    """Return slices that divide a list of batches into `MERGED_BATCH_COUNT` equal groups.
+    """Return slices that divide a list of batches into `BATCH_COUNT_AFTER_MERGING` equal groups.
 
     If the batches do not divide evenly, the earliest ones are left out.
     """
-    size = batch_count // MERGED_BATCH_COUNT
+    size = batch_count // BATCH_COUNT_AFTER_MERGING
     return [
         slice(k, k + size)
-        for k in range(batch_count - MERGED_BATCH_COUNT * size, batch_count, size)
+        for k in range(batch_count - BATCH_COUNT_AFTER_MERGING * size, batch_count, size)
     ]
 
 
@@ -217,10 +217,10 @@ def get_quantile_index(q: float, n: int) -> int:
 
 def _compute_ci_half_width(values: Sequence[float]) -> float:
     _, variance = compute_mean_and_variance(values)
-    return math.sqrt(variance) * t_half_width_factor(len(values))
+    return math.sqrt(variance) * compute_std_to_ci_half_width_factor(len(values))
 
 
-def t_half_width_factor(n: int) -> float:
+def compute_std_to_ci_half_width_factor(n: int) -> float:
     """Return the factor that turns the standard deviation of n values into a 95% half-width.
 
     The half-width is that of the Student's t confidence interval of their mean.

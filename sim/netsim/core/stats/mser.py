@@ -22,7 +22,7 @@ MIN_TRANSIENT_Z_SCORE = 4.0
 #: From this many replications on, they must also agree in a one-sided t-test. With fewer, the
 #: difference must be larger instead.
 MIN_REPLICATIONS_FOR_T_TEST = 3
-MIN_Z_SCORE_FEW_REPLICATIONS = 8.0
+MIN_TRANSIENT_Z_SCORE_WITHOUT_T_TEST = 8.0
 T_TEST_CONFIDENCE_LEVEL = 0.995
 #: The truncated part must shift the overall mean by at least this fraction.
 MIN_RELATIVE_WARMUP_BIAS = 0.01
@@ -68,7 +68,7 @@ def detect_initial_transient(replications: Sequence[Sequence[float]]) -> int:
     min_z_score = (
         MIN_TRANSIENT_Z_SCORE
         if count >= MIN_REPLICATIONS_FOR_T_TEST
-        else MIN_Z_SCORE_FEW_REPLICATIONS
+        else MIN_TRANSIENT_Z_SCORE_WITHOUT_T_TEST
     )
     if abs(difference) <= min_z_score * _standard_error_of_difference(series, cut):
         return 0

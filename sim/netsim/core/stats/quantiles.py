@@ -18,8 +18,8 @@ import numpy.typing as npt
 
 from netsim.core.messages import Message, message
 from netsim.core.stats.intervals import (
+    BATCH_COUNT_AFTER_MERGING,
     CONFIDENCE_LEVEL,
-    MERGED_BATCH_COUNT,
     MIN_BATCHES_FOR_INTERVAL,
     REASON_AUTOCORRELATED,
     REASON_TOO_FEW_BATCHES,
@@ -43,7 +43,7 @@ def min_samples_for_quantile(p: float) -> int:
     return 1 if p >= 1 else math.ceil(1 / (1 - p) - 1e-6)
 
 
-def min_samples_for_interval(p: float) -> int:
+def min_samples_for_quantile_ci(p: float) -> int:
     """Return the effective sample size that an interval of the p-quantile needs: 1,000 for p99.
 
     In theory 367 samples suffice for p99. In practice such runs would qualify only if their tail
@@ -52,7 +52,7 @@ def min_samples_for_interval(p: float) -> int:
     return math.ceil(MIN_TAIL_SAMPLES / min(p, 1 - p) - 1e-6)
 
 
-def find_quantile_interval_levels(
+def find_quantiles_bounding_quantile_ci(
     batches: HistogramCountMatrix, p: float
 ) -> tuple[float, float] | Message:
     """Find the two quantiles of a run that bound the 95% confidence interval of its p-quantile.
@@ -77,7 +77,7 @@ def find_quantile_interval_levels(
     effective_size = _effective_sample_size(batches, p)
     if reference_size is None or effective_size is None:
         return REASON_AUTOCORRELATED
-    needed = min_samples_for_interval(p)
+    needed = min_samples_for_quantile_ci(p)
     if reference_size < needed:
         return message(
             "estimate.few_independent",
@@ -125,8 +125,8 @@ def _merge_batches(excess: Sequence[float]) -> list[float]:
 
     If the list does not divide evenly, the first sum includes the extra values.
     """
-    size = len(excess) // MERGED_BATCH_COUNT
-    first = len(excess) - size * MERGED_BATCH_COUNT
+    size = len(excess) // BATCH_COUNT_AFTER_MERGING
+    first = len(excess) - size * BATCH_COUNT_AFTER_MERGING
     sums = [math.fsum(excess[k : k + size]) for k in range(first, len(excess), size)]
     sums[0] += math.fsum(excess[:first])
     return sums

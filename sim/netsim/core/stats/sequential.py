@@ -22,7 +22,7 @@ MAX_REPLICATION_GROWTH_FACTOR = 4
 PerRunValuesByMetric = Mapping[str, Sequence[float | None]]
 
 
-def relative_half_width(samples: Sequence[float | None]) -> float | None:
+def compute_relative_ci_half_width(samples: Sequence[float | None]) -> float | None:
     """Return the half-width of the samples' 95% confidence interval as a fraction of the mean.
 
     Return None if there are fewer than two samples or if their mean is 0.
@@ -47,7 +47,7 @@ def find_least_precise_metric(samples: PerRunValuesByMetric) -> tuple[str, float
     half_widths = {
         path: half_width
         for path, values in samples.items()
-        if (half_width := relative_half_width(values)) is not None
+        if (half_width := compute_relative_ci_half_width(values)) is not None
     }
     return max(half_widths.items(), key=lambda item: item[1]) if half_widths else None
 

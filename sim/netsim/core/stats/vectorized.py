@@ -8,7 +8,7 @@ from dataclasses import dataclass
 import numpy as np
 import numpy.typing as npt
 
-from netsim.core.arrays import Floats, Ints
+from netsim.core.arrays import Float64Array, Int64Array
 from netsim.core.messages import Message
 from netsim.core.stats.intervals import (
     MIN_BATCHES_FOR_INTERVAL,
@@ -17,8 +17,8 @@ from netsim.core.stats.intervals import (
     REASON_SINGLE_RUN,
     REASON_TOO_FEW_BATCHES,
     Estimate,
+    compute_std_to_ci_half_width_factor,
     list_batch_groups_to_merge,
-    t_half_width_factor,
     von_neumann_critical_ratio,
 )
 
@@ -41,9 +41,9 @@ class EstimateArray:
     `MISSING_ESTIMATE_REASONS`.
     """
 
-    value: Floats
-    low: Floats
-    high: Floats
+    value: Float64Array
+    low: Float64Array
+    high: Float64Array
     reason: MissingReasonCodeArray
 
     def clip(self, minimum: float, maximum: float = math.inf) -> EstimateArray:
@@ -63,7 +63,7 @@ class EstimateArray:
             MISSING_ESTIMATE_REASONS[self.reason.item(index)],
         )
 
-    def select_field(self, field: str, columns: list[int]) -> list[float | None]:
+    def list_field_values_at_indices(self, field: str, columns: list[int]) -> list[float | None]:
         """Return one field of the estimates at the indices in `columns`, as a list.
 
         `field` is "value", "low" or "high". A missing number is returned as None.
@@ -89,7 +89,7 @@ def make_unknown_estimates(count: int, reason: Message | None = None) -> Estimat
     )
 
 
-def _compensated_sum(rows: Floats) -> Floats:
+def _compensated_sum(rows: Float64Array) -> Float64Array:
     """Sum over the first axis as accurately as `math.fsum`, using Knuth's TwoSum."""
     total, error, next_total, added, scratch = np.zeros((5, *rows.shape[1:]))
     for row in np.ascontiguousarray(rows):  # In-place operations keep the rows in the CPU cache.
@@ -98,11 +98,11 @@ def _compensated_sum(rows: Floats) -> Floats:
         total += np.subtract(row, added, out=added)
         error += total
         total, next_total = next_total, total
-    sums: Floats = total + error
+    sums: Float64Array = total + error
     return sums
 
 
-def estimate_column_means(samples: Floats) -> EstimateArray:
+def estimate_column_means(samples: Float64Array) -> EstimateArray:
     """Estimate the mean and its confidence interval for each column of a matrix.
 
     Each column of `samples` is a metric, and each row is a replication. NaN marks a missing sample.
@@ -126,7 +126,7 @@ def estimate_column_means(samples: Floats) -> EstimateArray:
     return estimates
 
 
-def estimate_columns_by_batch_means(values: Floats, batches: Floats) -> EstimateArray:
+def estimate_columns_by_batch_means(values: Float64Array, batches: Float64Array) -> EstimateArray:
     """Compute confidence intervals for many metrics of one run, by the method of batch means.
 
     `values` holds each metric over the whole run. `batches` has a column for each metric and a row
@@ -164,9 +164,9 @@ def estimate_columns_by_batch_means(values: Floats, batches: Floats) -> Estimate
 
 def _replace_column_estimates(
     estimates: EstimateArray,
-    columns: Ints,
-    mean: Floats,
-    half_width: Floats | None,
+    columns: Int64Array,
+    mean: Float64Array,
+    half_width: Float64Array | None,
     reason: Message | None,
 ) -> EstimateArray:
     """Return a copy of the estimates with new means and intervals in the selected columns.
@@ -184,10 +184,12 @@ def _replace_column_estimates(
     return EstimateArray(value, low, high, reasons)
 
 
-def _sum_squared_deviations(rows: Floats, mean: Floats) -> Floats:
+def _sum_squared_deviations(rows: Float64Array, mean: Float64Array) -> Float64Array:
     return _compensated_sum((rows - mean) ** 2)
 
 
-def _compute_ci_half_widths(squares: Floats, count: int) -> Floats:
-    half_width: Floats = np.sqrt(squares / (count - 1)) * t_half_width_factor(count)
+def _compute_ci_half_widths(squares: Float64Array, count: int) -> Float64Array:
+    half_width: Float64Array = np.sqrt(squares / (count - 1)) * compute_std_to_ci_half_width_factor(
+        count
+    )
     return half_width

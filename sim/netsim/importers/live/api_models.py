@@ -23,7 +23,7 @@ from netsim.importers.live.redact import (
 _STACK_NAMESPACE_LABEL = "com.docker.stack.namespace"
 _SERVICE_NAME_LABEL = "com.docker.swarm.service.name"
 #: Ethernet, IPv4 and TCP (with timestamps) headers of one segment.
-PACKET_HEADER_BYTES = 14 + 20 + 32
+ETHERNET_IP_TCP_HEADER_BYTES = 14 + 20 + 32
 
 
 @dataclass(slots=True)
@@ -234,7 +234,7 @@ def parse_stats_response(response: Mapping[str, Any]) -> ContainerStatsSample | 
             max(
                 0,
                 interface[f"{direction}_bytes"]
-                - PACKET_HEADER_BYTES * interface[f"{direction}_packets"],
+                - ETHERNET_IP_TCP_HEADER_BYTES * interface[f"{direction}_packets"],
             )
             for interface in interfaces
         )

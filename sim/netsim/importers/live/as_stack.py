@@ -10,7 +10,7 @@ from netsim.importers.live.api_models import RecordedSwarm
 from netsim.importers.stack.loader import Stack, parse_stack
 
 #: Used in place of a file name in findings.
-LIVE_SOURCE_NAME = "the running swarm"
+LIVE_SWARM_FILE_NAME_PLACEHOLDER = "the running swarm"
 
 
 def strip_stack_prefixes(swarm: RecordedSwarm, names: list[str]) -> dict[str, str]:
@@ -60,4 +60,4 @@ def convert_swarm_to_stack(swarm: RecordedSwarm) -> Stack:
         networks[name]: settings or None for name, settings in swarm.networks.items()
     }
     text = json.dumps(tree, indent=1, ensure_ascii=False).replace("$", "$$")
-    return parse_stack([(LIVE_SOURCE_NAME, text)], {})
+    return parse_stack([(LIVE_SWARM_FILE_NAME_PLACEHOLDER, text)], {})

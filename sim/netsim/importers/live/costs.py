@@ -9,7 +9,7 @@ from typing import Any
 import numpy as np
 
 from netsim.core.time_units import PS_PER_S
-from netsim.core.units import format_exact_duration, parse_per_second
+from netsim.core.units import format_exact_duration, parse_events_per_second
 from netsim.importers.live.api_models import RecordedContainer, RecordedSwarm
 from netsim.importers.live.usage import ContainerUsage
 from netsim.importers.logs.traffic import Traffic
@@ -81,7 +81,7 @@ def fit_cpu_time(containers: Sequence[RecordedContainer], traffic: Traffic) -> C
     return CpuTimeFit(value, value - half, value + half, idle)
 
 
-def compute_request_rates(draft: ScenarioDraft) -> dict[str, float]:
+def compute_request_rate_by_service(draft: ScenarioDraft) -> dict[str, float]:
     """Return the request rate that each service of a draft scenario receives, in req/s.
 
     A proxy is assumed to split its requests equally between its URL routes.
@@ -108,7 +108,7 @@ def compute_request_rates(draft: ScenarioDraft) -> dict[str, float]:
     rates: dict[str, float] = {}
     for settings in draft.load.values():
         target = str(settings["to"]).partition(":")[0]
-        rates[target] = rates.get(target, 0.0) + parse_per_second(settings["rate"])
+        rates[target] = rates.get(target, 0.0) + parse_events_per_second(settings["rate"])
     for name in reversed(order):
         for to, times in calls.get(name, {}).items():
             rates[to] = rates.get(to, 0.0) + rates.get(name, 0.0) * times
@@ -132,9 +132,9 @@ def apply_measured_cpu_times(
         traffic: The requests in the access log, if there is one.
         is_load_known: Whether the user gave the load during the recording.
     """
-    rates = compute_request_rates(draft)
+    rates = compute_request_rate_by_service(draft)
     total = sum(
-        parse_per_second(settings["rate"])
+        parse_events_per_second(settings["rate"])
         for settings in draft.load.values()
         if settings["from"] == "outside"
     )
@@ -184,7 +184,7 @@ def apply_measured_cpu_times(
                 )
         settings["work"] = {"cpu": {"exponential": {"mean": value}}}
     if without_requests:
-        draft.header_remarks.append(
+        draft.header_comment_sentences.append(
             f"Background CPU usage that is not simulated: {', '.join(without_requests)}"
         )
 

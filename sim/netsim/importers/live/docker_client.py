@@ -158,7 +158,9 @@ def _read_swarm_state(engines: Sequence[DaemonConnection]) -> RecordedSwarm:
     for engine in engines:
         if engine.is_manager and not engine.error:
             swarm = RecordedSwarm()
-            _run_daemon_request(engine, partial(_query_manager, engine.client, swarm))
+            _run_daemon_request(
+                engine, partial(_read_swarm_state_from_manager, engine.client, swarm)
+            )
             if swarm.nodes and swarm.services:
                 return swarm
     reasons = "; ".join(
@@ -167,7 +169,7 @@ def _read_swarm_state(engines: Sequence[DaemonConnection]) -> RecordedSwarm:
     raise SwarmReadError(f"cannot reach a swarm manager ({reasons}). Select one with --host")
 
 
-def _query_manager(client: Any, swarm: RecordedSwarm) -> None:
+def _read_swarm_state_from_manager(client: Any, swarm: RecordedSwarm) -> None:
     nodes, networks, services = client.nodes(), client.networks(), client.services()
     swarm.nodes = parse_nodes_response(nodes)
     known = parse_networks_response(networks)

@@ -88,12 +88,12 @@ def import_swarm(
     ]
     # The labels of the nodes are known.
     plain.findings = [finding for finding in plain.findings if finding.code != "NEEDS_LABEL"]
-    draft.header_remarks = [*swarm.missing, *remarks, *draft.header_remarks]
+    draft.header_comment_sentences = [*swarm.missing, *remarks, *draft.header_comment_sentences]
     engine = find_most_common_engine_release(swarm)
     if is_known_engine_release(engine):
         draft.swarm = {"engine": engine}
     else:
-        draft.header_remarks.append(
+        draft.header_comment_sentences.append(
             f"The swarm runs Docker Engine {engine}, which netsim has no data for"
         )
     names = {
@@ -118,7 +118,7 @@ def import_swarm(
         deployed = swarm.services[full].get("deploy", {}).get("replicas")
         if not count and deployed and names[full] in draft.services:
             draft.services[names[full]]["replicas"] = 0
-            draft.header_remarks.append(
+            draft.header_comment_sentences.append(
                 f"{names[full]} has 0 replicas here, because none was running"
             )
     if not sources:

@@ -31,4 +31,6 @@ def apply_traffic_to_workloads(
                 f"measured: {traffic.requests:,} requests {traffic.origin}, averaged over {when}"
             )
     if not rate:
-        draft.header_remarks.append("The load is assumed, because the log has no arrival times")
+        draft.header_comment_sentences.append(
+            "The load is assumed, because the log has no arrival times"
+        )

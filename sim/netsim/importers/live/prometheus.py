@@ -10,7 +10,7 @@ from typing import Any
 import numpy as np
 
 from netsim.importers.live.api_models import (
-    PACKET_HEADER_BYTES,
+    ETHERNET_IP_TCP_HEADER_BYTES,
     ContainerStatsSample,
     RecordedContainer,
     RecordedSwarm,
@@ -80,7 +80,9 @@ def add_prometheus_samples(
             for kind, samples in series.items()
         }
         received, sent = (
-            np.maximum(0, rest[direction] - PACKET_HEADER_BYTES * rest[f"{direction} packets"])
+            np.maximum(
+                0, rest[direction] - ETHERNET_IP_TCP_HEADER_BYTES * rest[f"{direction} packets"]
+            )
             for direction in ("received", "sent")
         )
         samples = [

@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from collections.abc import Iterable, Mapping
 
-from netsim.importers.stack.addresses import find_addresses
+from netsim.importers.stack.addresses import find_hosts_and_ports_in_setting
 
 _SECRET_NAME_PATTERN = re.compile(
     r"pass|secret|token|credential|auth|private|api.?key|access.?key|\bkey\b|cert|dsn",
@@ -49,7 +49,7 @@ def extract_service_addresses(
     """
     named = []
     for key, text in pairs:
-        for host, port in find_addresses(text, key):
+        for host, port in find_hosts_and_ports_in_setting(text, key):
             plain = host.lower().rstrip(".")
             if plain.removeprefix("tasks.") in known:
                 named.append((key, f"tcp://{plain}" + (f":{port}" if port else "")))

@@ -9,7 +9,7 @@ import numpy as np
 
 from netsim.core.time_units import PS_PER_S
 from netsim.core.units import parse_duration
-from netsim.importers.live.costs import compute_request_rates, format_seconds
+from netsim.importers.live.costs import compute_request_rate_by_service, format_seconds
 from netsim.importers.logs.traffic import Traffic
 from netsim.importers.stack.draft import ScenarioDraft
 
@@ -41,13 +41,14 @@ def fit_draft_to_response_times(
     users = [settings for settings in draft.load.values() if settings["from"] == "outside"]
     times = traffic.low_load_latency_s
     if traffic.is_client_side:
-        draft.header_remarks.append(
+        draft.header_comment_sentences.append(
             "I/O wait is not simulated, because the response times were measured by clients"
         )
         return
     if times is None or len(users) != 1 or not 0 < times["p50"] < times["p99"]:
         return
-    entry_point, rates = str(users[0]["to"]).partition(":")[0], compute_request_rates(draft)
+    entry_point = str(users[0]["to"]).partition(":")[0]
+    rates = compute_request_rate_by_service(draft)
     means = {}
     for name in rates:
         work: Any = draft.services.get(name, {}).get("work") or {}
@@ -59,7 +60,7 @@ def fit_draft_to_response_times(
         parse_duration(mean) / PS_PER_S * rates[name] / rates[entry_point]
         for name, mean in means.items()
     ]
-    cv, waits_s, wait_cv = fit_service_times(
+    cv, waits_s, wait_cv = fit_cpu_and_io_wait_to_latencies(
         cpu_times_s, times, [limits.get(name, 1.0) for name in means]
     )
     for name, mean in means.items():
@@ -68,13 +69,13 @@ def fit_draft_to_response_times(
     if waits_s > 0:
         waits = {"lognormal": {"mean": format_seconds(waits_s), "cv": wait_cv}}
         draft.services[entry_point]["work"]["io_wait"] = waits  # type: ignore[index]
-        draft.header_remarks.append(
+        draft.header_comment_sentences.append(
             f"At low load, responses take {format_seconds(waits_s)} longer than their CPU time. "
             f"This is simulated as I/O wait in {entry_point}"
         )
 
 
-def fit_service_times(
+def fit_cpu_and_io_wait_to_latencies(
     cpu_times_s: Sequence[float], times: Mapping[str, float], limits: Sequence[float]
 ) -> tuple[float, float, float]:
     """Fit lognormal CPU times and an I/O wait to response time quantiles, on a log scale.

@@ -11,7 +11,7 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
-from netsim.core.arrays import Floats
+from netsim.core.arrays import Float64Array
 from netsim.importers.logs.fast_reader import parse_texts_to_array
 from netsim.importers.logs.formats import LogFormat
 
@@ -39,19 +39,19 @@ class RequestColumns:
         status: The HTTP status, or 0 if there is none.
         route: An index into the log's route names.
         is_aborted: Whether the client closed the connection before the response.
-        is_stream: Whether the request is a WebSocket.
+        is_websocket: Whether the request is a WebSocket.
         is_new_connection: Whether the request is the first on its connection.
     """
 
-    arrival_s: Floats
-    response_time_s: Floats
-    backend_time_s: Floats
-    queue_s: Floats
-    size_bytes: Floats
+    arrival_s: Float64Array
+    response_time_s: Float64Array
+    backend_time_s: Float64Array
+    queue_s: Float64Array
+    size_bytes: Float64Array
     status: NDArray[np.int64]
     route: NDArray[np.int64]
     is_aborted: NDArray[np.bool_]
-    is_stream: NDArray[np.bool_]
+    is_websocket: NDArray[np.bool_]
     is_new_connection: NDArray[np.bool_]
 
 
@@ -175,7 +175,9 @@ class LogFieldParser:
             )
         return columns
 
-    def _parse_durations(self, fields: dict[str, Sequence[bytes]], name: str, count: int) -> Floats:
+    def _parse_durations(
+        self, fields: dict[str, Sequence[bytes]], name: str, count: int
+    ) -> Float64Array:
         if name not in fields:
             return np.full(count, np.nan)
         unit = self.log_format.units[name]
@@ -185,8 +187,8 @@ class LogFieldParser:
         return np.where(times < 0, np.nan, times)
 
     def _parse_arrivals(
-        self, fields: dict[str, Sequence[bytes]], total: Floats, count: int
-    ) -> Floats:
+        self, fields: dict[str, Sequence[bytes]], total: Float64Array, count: int
+    ) -> Float64Array:
         """Return the Unix time at which each of `count` logged requests arrived.
 
         Some servers log the time at which a request ended. In that case, the request's duration in
@@ -217,7 +219,7 @@ class LogFieldParser:
         return self.seconds[match[1] + b" " + zone] + float(match[2] or 0)
 
 
-def parse_numbers(texts: Sequence[bytes]) -> Floats:
+def parse_numbers(texts: Sequence[bytes]) -> Float64Array:
     """Convert texts to floats. A dash or an empty text becomes NaN."""
     if isinstance(texts, np.ndarray):
         return texts

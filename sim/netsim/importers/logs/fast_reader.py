@@ -103,7 +103,7 @@ def split_log_block_into_fields(block: bytes, log_format: LogFormat) -> dict[str
     }
     if "at clf" in kinds:
         types[places["at clf"] + 1] = "category"
-    table = _read_columns(block, count, types)
+    table = _read_log_columns_with_pandas(block, count, types)
     if table is None or len(table) != block.count(b"\n") + (not block.endswith(b"\n")):
         return None
     fields: dict[str, Any] = {}
@@ -136,7 +136,7 @@ def split_log_block_into_fields(block: bytes, log_format: LogFormat) -> dict[str
     return fields
 
 
-def _read_columns(block: bytes, count: int, types: dict[int, Any]) -> Any:
+def _read_log_columns_with_pandas(block: bytes, count: int, types: dict[int, Any]) -> Any:
     """Read the selected columns from a block of access log lines with pandas.
 
     Returns None if a numeric column holds an invalid number, as in a truncated line.

@@ -90,7 +90,7 @@ def compile_log_format(program: str, text: str) -> LogFormat:
     ]
     tokens = re.compile("|".join([*sorted(several, key=len, reverse=True), program_info["token"]]))
     given = [program_info["fields"].get(item, "") for item in tokens.findall(text)]
-    kinds = _blank_duplicate_fields(given)
+    kinds = _keep_most_precise_duplicate_fields(given)
     if not any(kinds):
         raise LogReadError(
             f"the log format {text} has no {program} field that netsim can use, "
@@ -136,7 +136,7 @@ def _build_skip_to_literal_pattern(literal: str) -> str:
     return f"(?>[^\\n]*?{literal})" if literal else ""
 
 
-def _blank_duplicate_fields(kinds: list[str]) -> list[str]:
+def _keep_most_precise_duplicate_fields(kinds: list[str]) -> list[str]:
     """Return the field types of a log format, with duplicates replaced by empty strings.
 
     A format can log the same quantity twice, such as a duration in seconds and in milliseconds. The

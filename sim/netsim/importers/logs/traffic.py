@@ -15,11 +15,11 @@ from netsim.importers.logs.reader import AccessLog
 
 SECONDS_PER_HOUR = 3600.0
 #: The maximum number of time steps. Longer logs get longer steps.
-MAX_TIME_STEPS = 100_000
+MAX_REQUEST_COUNT_TIME_BUCKETS = 100_000
 #: Only this many routes are kept, those with the most requests.
 MAX_REPORTED_ROUTES = 20
 #: A path segment with fewer requests is replaced by `*`.
-MIN_REQUESTS_PER_URL_SEGMENT = 5
+MIN_REQUESTS_TO_KEEP_URL_SEGMENT = 5
 
 
 @dataclass(slots=True)
@@ -133,7 +133,7 @@ class Traffic:
 def summarize_log(log: AccessLog) -> Traffic:
     """Summarize a parsed access log."""
     columns = log.columns
-    plain = ~columns.is_stream & ~columns.is_aborted
+    plain = ~columns.is_websocket & ~columns.is_aborted
     traffic = Traffic(
         log.log_format.program,
         len(columns.status),
@@ -141,20 +141,20 @@ def summarize_log(log: AccessLog) -> Traffic:
         log.unparsed_lines,
         int((columns.status >= 500).sum()),
         int(columns.is_aborted.sum()),
-        int(columns.is_stream.sum()),
+        int(columns.is_websocket.sum()),
         response_bytes=_compute_mean(columns.size_bytes[plain]),
         latency_s=compute_mean_and_percentiles(columns.response_time_s[plain]),
         backend_latency_s=compute_mean_and_percentiles(columns.backend_time_s[plain]),
         connections=int(columns.is_new_connection.sum()) if "nth" in log.log_format.units else None,
         is_client_side=log.log_format.program_info.get("seen_by") == "clients",
-        hints=list_missing_fields(log.log_format),
+        hints=list_hints_for_missing_log_fields(log.log_format),
     )
     known = columns.arrival_s[~np.isnan(columns.arrival_s)]
     if len(known):
         first, last = float(np.floor(known.min())), float(known.max())
         traffic.start_s, traffic.step_s = (
             first,
-            float(max(1, np.ceil((last - first + 1) / MAX_TIME_STEPS))),
+            float(max(1, np.ceil((last - first + 1) / MAX_REQUEST_COUNT_TIME_BUCKETS))),
         )
         counts = np.bincount(((known - first) // traffic.step_s).astype(np.int64))
         traffic.counts = counts.tolist()
@@ -209,13 +209,13 @@ def redact_rare_url_segments(names: list[str], counts: Any) -> list[str]:
             if (
                 place < len(item)
                 and item[place]
-                and seen[tuple(item[: place + 1])] < MIN_REQUESTS_PER_URL_SEGMENT
+                and seen[tuple(item[: place + 1])] < MIN_REQUESTS_TO_KEEP_URL_SEGMENT
             ):
                 item[place] = "*"
     return ["/".join(item) for item in parts]
 
 
-def list_missing_fields(log_format: LogFormat) -> list[str]:
+def list_hints_for_missing_log_fields(log_format: LogFormat) -> list[str]:
     """Return hints for the user about useful data that an access log format does not record.
 
     Where possible, a hint names the field to add to the server's log configuration.

@@ -41,7 +41,7 @@ _OWN_OR_CLIENT_ADDRESS_VARIABLE_PATTERN = re.compile(
 )
 
 
-def find_addresses(text: str, key: str = "") -> Iterator[tuple[str, int | None]]:
+def find_hosts_and_ports_in_setting(text: str, key: str = "") -> Iterator[tuple[str, int | None]]:
     """Yield the host and port of every address in a setting. The port can be None.
 
     Args:

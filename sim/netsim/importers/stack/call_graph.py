@@ -12,7 +12,7 @@ import re
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, field
 
-from netsim.importers.stack.addresses import find_addresses
+from netsim.importers.stack.addresses import find_hosts_and_ports_in_setting
 from netsim.importers.stack.loader import Stack
 from netsim.importers.stack.normalize import get_list_items
 from netsim.importers.stack.roles import (
@@ -145,7 +145,7 @@ def map_aliases_to_services(stack: Stack) -> dict[str, str]:
     """Map every lowercase service name, alias and hostname to the name of its service."""
     owners: dict[str, str] = {}
     for name, service in stack.services.items():
-        names = [service.get_text("container_name"), service.get_text("hostname")]
+        names = [service.get_text_at_path("container_name"), service.get_text_at_path("hostname")]
         for network in service.networks.values():
             aliases = network.value.get_child("aliases")
             names += [
@@ -178,10 +178,10 @@ def _add_explicit_calls(graph: CallCollector) -> None:
     names = map_aliases_to_services(graph.stack)
     for name, service in graph.stack.services.items():
         stored = _find_variables_only_written_to_config(service)
-        for key, text, node in _iter_setting_texts(graph.stack, service):
+        for key, text, node in _iter_settings_that_may_hold_addresses(graph.stack, service):
             if key in stored:
                 continue
-            for host, port in find_addresses(text, key):
+            for host, port in find_hosts_and_ports_in_setting(text, key):
                 target = _resolve_host_to_service(names, host)
                 if target is not None:
                     graph.add(
@@ -204,7 +204,7 @@ def _find_variables_only_written_to_config(service: StackService) -> set[str]:
         " ".join(
             str(node.value)
             for key in ("entrypoint", "command")
-            for node in service.get_scalars(key)
+            for node in service.get_scalars_at_path(key)
         ),
     )
     used = [line for line in lines if "$" in line]
@@ -220,18 +220,20 @@ def _find_variables_only_written_to_config(service: StackService) -> set[str]:
         for name in _SHELL_VARIABLE_PATTERN.findall(line)
         if not _CONFIG_WRITING_COMMAND_PATTERN.search(line)
     }
-    everything = set(service.get_mapping("environment")) if stores and not asked else set()
+    everything = set(service.get_mapping_at_path("environment")) if stores and not asked else set()
     return (stores | everything) - asked
 
 
-def _iter_setting_texts(stack: Stack, service: StackService) -> Iterator[tuple[str, str, YamlNode]]:
+def _iter_settings_that_may_hold_addresses(
+    stack: Stack, service: StackService
+) -> Iterator[tuple[str, str, YamlNode]]:
     """Yield the key, text and YAML node of every setting that can contain an address."""
-    for key, node in service.get_mapping("environment").items():
+    for key, node in service.get_mapping_at_path("environment").items():
         if isinstance(node.value, str):
             yield key, node.value, node
     for word in ("entrypoint", "command"):
         before = ""
-        for node in service.get_scalars(word):
+        for node in service.get_scalars_at_path(word):
             text = str(node.value)
             option = _CLI_OPTION_PATTERN.fullmatch(text)
             if option is not None and option[2] is not None:
@@ -252,7 +254,7 @@ def _iter_setting_texts(stack: Stack, service: StackService) -> Iterator[tuple[s
 
 def _iter_config_files(stack: Stack, service: StackService) -> Iterator[tuple[str, YamlNode]]:
     """Yield the local configuration files that the service mounts or uses as configs."""
-    for node in get_list_items(service.get_node("configs")):
+    for node in get_list_items(service.get_yaml_node_at_path("configs")):
         source = node.get_child("source")
         entry = (
             stack.resources_by_section["configs"].get(str(source.value))
@@ -285,7 +287,7 @@ def _add_traefik_calls(graph: CallCollector) -> None:
     for name, service in graph.stack.services.items():
         labels = {
             key: node
-            for key, node in service.get_mapping("deploy", "labels").items()
+            for key, node in service.get_mapping_at_path("deploy", "labels").items()
             if _TRAEFIK_LABEL_PATTERN.match(key)
         }
         routed = next(
@@ -322,12 +324,12 @@ def _add_inferred_calls(graph: CallCollector) -> None:
     for name, service in graph.stack.services.items():
         depends = [
             (str(node.value), node)
-            for node in service.get_scalars("depends_on")
+            for node in service.get_scalars_at_path("depends_on")
             if node.value in graph.stack.services
         ]
         depends += [
             (str(node.value).partition(":")[0], node)
-            for node in service.get_scalars("links")
+            for node in service.get_scalars_at_path("links")
             if str(node.value).partition(":")[0] in graph.stack.services
         ]
         for target, node in depends:
@@ -399,7 +401,7 @@ def _add_calls_typical_for_image(graph: CallCollector, service: StackService) ->
         ):
             continue
         for name in candidates:
-            node = service.get_node("image") or service.location
+            node = service.get_yaml_node_at_path("image") or service.location
             graph.add(
                 service.name, name, node, f"{service.image} normally calls it", CONFIDENCE_ASSUMED
             )
@@ -417,7 +419,7 @@ def _add_calls_from_variable_names(graph: CallCollector, service: StackService) 
         infer_product_name(graph.stack.services[name]) for name in graph.list_callees(service.name)
     }
     stored = _find_variables_only_written_to_config(service)
-    for key, node in service.get_mapping("environment").items():
+    for key, node in service.get_mapping_at_path("environment").items():
         if key in stored:
             continue
         product = key.lower().partition("_")[0]
@@ -446,7 +448,7 @@ def _add_tunnel_to_proxy_call(graph: CallCollector, tunnel: str) -> None:
         graph.add(
             tunnel,
             proxies[0],
-            service.get_node("image") or service.location,
+            service.get_yaml_node_at_path("image") or service.location,
             f"{tunnel} is a tunnel in front of a proxy",
             CONFIDENCE_INFERRED,
         )

@@ -175,7 +175,7 @@ class _SchemaValidator:
                     item, kind.name if kind.collection_kind else "string", (*path, k)
                 )
             if kind.name in _LIST_TYPES_WITH_UNIQUE_ITEMS:
-                yield from _find_duplicates(value, path, place)
+                yield from _find_duplicate_list_items(value, path, place)
         elif kind.collection_kind == "names":
             assert isinstance(value, dict)
             for name, entry in value.items():
@@ -278,7 +278,7 @@ def _suggest_key(name: str, valid_keys: list[str]) -> Message | None:
     )
 
 
-def _find_duplicates(
+def _find_duplicate_list_items(
     values: list[YamlNode], path: PathTuple, place: tuple[str, int]
 ) -> Iterator[SchemaViolation]:
     first: dict[str, int] = {}

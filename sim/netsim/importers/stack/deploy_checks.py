@@ -24,7 +24,7 @@ def find_deploy_errors(stack: Stack) -> Iterator[Finding]:
     """Yield the errors that appear only at deployment: invalid image names and missing files."""
     for name, service in stack.services.items():
         empty = _list_unset_variables(stack, ("services", name, "image"))
-        node = service.get_node("image")
+        node = service.get_yaml_node_at_path("image")
         if empty and node is not None and not _IMAGE_REFERENCE_PATTERN.fullmatch(service.image):
             detail = message(
                 "stack.invalid_image", service=name, image=service.image, variables=empty

@@ -10,7 +10,7 @@ import os
 from collections.abc import Sequence
 from dataclasses import dataclass, field, replace
 
-from netsim.core.formatting import format_list
+from netsim.core.formatting import join_with_conjunction
 from netsim.importers.stack.call_graph import CONFIDENCE_INFERRED, StackCall
 from netsim.importers.stack.entry_points import CallTree, StackEntryPoint, build_call_tree
 from netsim.importers.stack.loader import Stack
@@ -38,7 +38,7 @@ class ScenarioDraft:
         calls: The calls of each service, with their evidence.
         load: The settings of each workload.
         assumptions: The values that were estimated.
-        header_remarks: Sentences for the comment at the top of the file.
+        header_comment_sentences: Sentences for the comment at the top of the file.
         networks: The settings of each network. Empty if the scenario refers to a stack file.
         swarm: The swarm's settings. Empty if the scenario refers to a stack file.
         measurement_comment_by_path: A comment for each measured value, by its dotted path.
@@ -49,7 +49,7 @@ class ScenarioDraft:
     calls: dict[str, list[StackCall]] = field(default_factory=dict)
     load: dict[str, dict[str, object]] = field(default_factory=dict)
     assumptions: list[Assumption] = field(default_factory=list)
-    header_remarks: list[str] = field(default_factory=list)
+    header_comment_sentences: list[str] = field(default_factory=list)
     networks: dict[str, object] = field(default_factory=dict)
     swarm: dict[str, object] = field(default_factory=dict)
     measurement_comment_by_path: dict[str, str] = field(default_factory=dict)
@@ -95,7 +95,7 @@ def build_scenario_draft(
     _add_services(draft, stack, translator, tree)
     for name in machines.unschedulable_services:
         draft.services.setdefault(translator.names[name], {})["replicas"] = 0
-        draft.header_remarks.append(
+        draft.header_comment_sentences.append(
             f"{name} has 0 replicas here, because no node meets its constraints"
         )
     models = any(infer_service_role(stack.services[name]) == "model" for name in tree.calls)
@@ -130,7 +130,9 @@ def _add_services(
             if len(calls) < 2 or role != "proxy":
                 draft.calls[translator.names[name]] = calls
             else:
-                settings["routes"] = _split_routes_equally(draft, name, [call.to for call in calls])
+                settings["routes"] = _build_equal_share_proxy_routes(
+                    draft, name, [call.to for call in calls]
+                )
         if service.mode.endswith("-job"):
             settings["image"] = {"job_duration": "30s"}
             path = f"services.{translator.names[name]}.image.job_duration"
@@ -183,11 +185,11 @@ def _add_workloads(
         )
 
 
-def _split_routes_equally(
+def _build_equal_share_proxy_routes(
     draft: ScenarioDraft, proxy: str, targets: Sequence[str]
 ) -> dict[str, object]:
     """Return routes that split a proxy's requests equally between its backends."""
-    draft.header_remarks.append(
+    draft.header_comment_sentences.append(
         f'{proxy} is assumed to split its requests equally. Set "share" on a route to change that'
     )
     return {f"/{target}": {"calls": [{"to": target}]} for target in targets}
@@ -262,7 +264,7 @@ def _add_external_proxy_service(
         "work": {"cpu": {"exponential": {"mean": value}}},
     }
     if len(entry_points) > 1:
-        settings["routes"] = _split_routes_equally(
+        settings["routes"] = _build_equal_share_proxy_routes(
             draft,
             EXTERNAL_PROXY_SERVICE_NAME,
             [translator.names[entry_point.service] for entry_point in entry_points],
@@ -286,7 +288,7 @@ def _add_external_proxy_service(
 
 def _add_header_remarks(draft: ScenarioDraft, stack: Stack, tree: CallTree) -> None:
     for call in tree.cyclic_calls:
-        draft.header_remarks.append(
+        draft.header_comment_sentences.append(
             f"The call from {call.source} to {call.to} "
             f"({format_location(call.file, call.line)}) is omitted, "
             "because it forms a cycle"
@@ -297,8 +299,9 @@ def _add_header_remarks(draft: ScenarioDraft, stack: Stack, tree: CallTree) -> N
         if name not in tree.calls and service.task_count
     ]
     if idle and tree.entry_points:
-        draft.header_remarks.append(
-            f"No request reaches {format_list(idle, 'or', 8)}, so no CPU time is simulated there"
+        draft.header_comment_sentences.append(
+            f"No request reaches {join_with_conjunction(idle, 'or', 8)}, so no CPU time "
+            "is simulated there"
         )
 
 

@@ -66,11 +66,11 @@ def build_call_tree(stack: Stack, graph: Sequence[StackCall]) -> CallTree:
     ]
     tree = CallTree(_find_entry_points(stack, calls, running))
     for entry_point in tree.entry_points:
-        _follow_calls(entry_point.service, calls, tree, [])
+        _add_reachable_calls_to_tree(entry_point.service, calls, tree, [])
     return tree
 
 
-def _follow_calls(
+def _add_reachable_calls_to_tree(
     name: str, calls: Sequence[StackCall], tree: CallTree, ancestors: list[str]
 ) -> None:
     if name in tree.calls:
@@ -83,7 +83,7 @@ def _follow_calls(
             tree.cyclic_calls.append(call)
             continue
         tree.calls[name].append(call)
-        _follow_calls(call.to, calls, tree, [*ancestors, name])
+        _add_reachable_calls_to_tree(call.to, calls, tree, [*ancestors, name])
 
 
 def _find_entry_points(
@@ -160,7 +160,7 @@ def _find_traefik_entry_point(
 
     Returns a `StackEntryPoint` if the service has Traefik routing labels, and None otherwise.
     """
-    for key, node in service.get_mapping("deploy", "labels").items():
+    for key, node in service.get_mapping_at_path("deploy", "labels").items():
         if key.startswith("traefik.") and ("rule" in key or key.endswith("port")):
             return StackEntryPoint(
                 name, None, node.line, "it has labels for a Traefik in another stack"

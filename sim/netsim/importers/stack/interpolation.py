@@ -149,7 +149,7 @@ class VariableInterpolator:
         return self.values.get(expression, ""), ""
 
     def _cast_value(self, text: str, node: YamlNode, path: PathTuple) -> Scalar:
-        kind = _get_cast_type(tuple(str(part) for part in path))
+        kind = _get_compose_type_at_key_path(tuple(str(part) for part in path))
         if kind is None:
             return text
         value = _cast_text(text, kind)
@@ -181,7 +181,7 @@ def read_env_file(path: str) -> dict[str, str]:
 
 
 @cache
-def _get_cast_type(path: tuple[str, ...]) -> str | None:
+def _get_compose_type_at_key_path(path: tuple[str, ...]) -> str | None:
     """Return the type, such as "integer", that Docker expects at a key path of a stack file.
 
     Docker converts the value to this type after it substitutes variables. Returns None if the value

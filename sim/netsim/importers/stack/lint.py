@@ -7,7 +7,7 @@ from collections.abc import Iterator, Sequence
 
 from netsim.core.messages import Message, message
 from netsim.core.units import UnitError
-from netsim.importers.stack.addresses import find_addresses
+from netsim.importers.stack.addresses import find_hosts_and_ports_in_setting
 from netsim.importers.stack.call_graph import (
     CONFIDENCE_EXPLICIT,
     StackCall,
@@ -105,7 +105,7 @@ def find_pinning_constraint(service: StackService) -> str | None:
 
     Returns None if the service has no such constraint.
     """
-    for node in service.get_scalars("deploy", "placement", "constraints"):
+    for node in service.get_scalars_at_path("deploy", "placement", "constraints"):
         if re.match(r"\s*node\.(hostname|id)\s*==", str(node.value)):
             return str(node.value)
     return None
@@ -114,7 +114,7 @@ def find_pinning_constraint(service: StackService) -> str | None:
 def parse_constraints(service: StackService) -> list[tuple[str, str, str, int]]:
     """Return the key, operator, value and line of each valid placement constraint."""
     rules = []
-    for node in service.get_scalars("deploy", "placement", "constraints"):
+    for node in service.get_scalars_at_path("deploy", "placement", "constraints"):
         try:
             key, operator, value = parse_constraint(node.value).split(" ", 2)
         except UnitError:
@@ -136,11 +136,13 @@ def _find_self_referencing_health_checks(stack: Stack) -> Iterator[Finding]:
     """
     names = map_aliases_to_services(stack)
     for name, service in stack.services.items():
-        test = service.get_scalars("healthcheck", "test")
-        if not test or service.get_text("healthcheck", "disable") == "True":
+        test = service.get_scalars_at_path("healthcheck", "test")
+        if not test or service.get_text_at_path("healthcheck", "disable") == "True":
             continue
-        own = service.get_text("hostname").lower()  # This name is in the container's /etc/hosts.
-        for host, _ in find_addresses(" ".join(str(node.value) for node in test)):
+        own = service.get_text_at_path(
+            "hostname"
+        ).lower()  # This name is in the container's /etc/hosts.
+        for host, _ in find_hosts_and_ports_in_setting(" ".join(str(node.value) for node in test)):
             if names.get(host.lower().removeprefix("tasks.")) == name and host.lower() != own:
                 detail = message("stack.health_check_own_name", service=name, host=host)
                 fix = message("stack_fix.check_localhost")
@@ -273,10 +275,10 @@ def _find_rolling_update_downtime(stack: Stack) -> Iterator[Finding]:
             or infer_service_role(service) in MONITORING_ROLES
         ):
             continue
-        first = service.get_text("deploy", "update_config", "order") == "start-first"
+        first = service.get_text_at_path("deploy", "update_config", "order") == "start-first"
         if service.task_count == 1 and not first:
             with_downtime.append(service)
-        elif first and service.get_node("healthcheck") is None:
+        elif first and service.get_yaml_node_at_path("healthcheck") is None:
             without_health_check.append(service)
     if with_downtime:
         detail = message("stack.update_downtime", services=[item.name for item in with_downtime])
@@ -310,14 +312,15 @@ def _find_slow_starts_without_start_period(stack: Stack) -> Iterator[Finding]:
         command = " ".join(
             str(node.value)
             for key in ("entrypoint", "command")
-            for node in service.get_scalars(key)
+            for node in service.get_scalars_at_path(key)
         )
-        work, check = _SLOW_STARTUP_COMMAND_PATTERN.search(command), service.get_node("healthcheck")
+        work = _SLOW_STARTUP_COMMAND_PATTERN.search(command)
+        check = service.get_yaml_node_at_path("healthcheck")
         if (
             work
             and check is not None
-            and service.get_scalars("healthcheck", "test")
-            and not service.get_text("healthcheck", "start_period")
+            and service.get_scalars_at_path("healthcheck", "test")
+            and not service.get_text_at_path("healthcheck", "start_period")
         ):
             detail = message("stack.slow_start", service=name, command=work[0])
             yield _make_service_finding(
@@ -331,7 +334,7 @@ def _find_ambiguous_traefik_networks(stack: Stack) -> Iterator[Finding]:
     This happens if Traefik chooses one of the service's networks that Traefik is not attached to.
     """
     for name, service in stack.services.items():
-        labels = service.get_mapping("deploy", "labels")
+        labels = service.get_mapping_at_path("deploy", "labels")
         routed = next(
             (node for key, node in labels.items() if re.match(r"traefik\.http\..*rule$", key)), None
         )
@@ -428,16 +431,19 @@ def _has_clustered_replicas(stack: Stack, service: StackService) -> bool:
     """
     names = map_aliases_to_services(stack)
     values = [
-        *service.get_mapping("environment").values(),
-        *service.get_scalars("command"),
-        *service.get_scalars("entrypoint"),
+        *service.get_mapping_at_path("environment").values(),
+        *service.get_scalars_at_path("command"),
+        *service.get_scalars_at_path("entrypoint"),
     ]
     text = " ".join(str(node.value) for node in values)
-    named = {names.get(host.lower().removeprefix("tasks.")) for host, _ in find_addresses(text)}
+    named = {
+        names.get(host.lower().removeprefix("tasks."))
+        for host, _ in find_hosts_and_ports_in_setting(text)
+    }
     own = re.compile(rf"(?<![\w.-]){re.escape(service.name)}(?![\w-])")
     members = [
         str(node.value)
-        for key, node in service.get_mapping("environment").items()
+        for key, node in service.get_mapping_at_path("environment").items()
         if _CLUSTER_MEMBERS_VARIABLE_PATTERN.search(key)
     ]
     return service.name in named or f"tasks.{service.name}" in text or any(map(own.search, members))

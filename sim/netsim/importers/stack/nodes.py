@@ -103,7 +103,7 @@ def _list_minimum_node_counts(
     """
     needs = [(f"{len(hosts)} hosts are named in constraints", len(hosts))]
     for item in services:
-        maximum = item.get_text("deploy", "placement", "max_replicas_per_node")
+        maximum = item.get_text_at_path("deploy", "placement", "max_replicas_per_node")
         if maximum.isdigit() and int(maximum):
             needs.append(
                 (
@@ -121,7 +121,7 @@ def _list_minimum_node_counts(
 
 
 def _get_reserved_cpus(service: StackService) -> float:
-    text = service.get_text("deploy", "resources", "reservations", "cpus")
+    text = service.get_text_at_path("deploy", "resources", "reservations", "cpus")
     return float(text) if re.fullmatch(r"\d*\.?\d+", text) else 0.0
 
 

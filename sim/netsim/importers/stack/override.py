@@ -48,7 +48,10 @@ def build_override_file(stack: Stack, advice: Sequence[Mapping[str, Any]]) -> St
     override: dict[str, Any] = {}
     reason, left = [], []
     for recommendation in advice:
-        stack_keys = {path: _get_stack_keys(stack, path) for path in recommendation["set"]}
+        stack_keys = {
+            path: _convert_scenario_path_to_stack_keys(stack, path)
+            for path in recommendation["set"]
+        }
         if any(place is None for place in stack_keys.values()):
             left.append(str(recommendation["text"]))
             continue
@@ -74,7 +77,7 @@ def build_override_file(stack: Stack, advice: Sequence[Mapping[str, Any]]) -> St
     return StackOverrideFile("\n".join(head) + "\n" + body, tuple(left))
 
 
-def _get_stack_keys(stack: Stack, path: str) -> tuple[str, ...] | None:
+def _convert_scenario_path_to_stack_keys(stack: Stack, path: str) -> tuple[str, ...] | None:
     """Translate a scenario key path to the matching keys under `services` in a stack file.
 
     For example, `services.web.replicas` becomes `("web", "deploy", "replicas")`. Returns None if a

@@ -46,16 +46,16 @@ class StackService:
         """The file and line at which the service is defined."""
         return self.node.file, self.entry.line
 
-    def get_node(self, *path: str) -> YamlNode | None:
+    def get_yaml_node_at_path(self, *path: str) -> YamlNode | None:
         """Return the YAML node at a path of keys, or None if it is not set."""
         node: YamlNode | None = self.node
         for part in path:
             node = None if node is None else node.get_child(part)
         return node
 
-    def get_text(self, *path: str) -> str:
+    def get_text_at_path(self, *path: str) -> str:
         """Return the scalar at a path of keys as a string, which is empty if it is not set."""
-        node = self.get_node(*path)
+        node = self.get_yaml_node_at_path(*path)
         return (
             ""
             if node is None or node.value is None or isinstance(node.value, (dict, list))
@@ -65,17 +65,17 @@ class StackService:
     @property
     def image(self) -> str:
         """The image reference, such as `nginx:1.27`."""
-        return self.get_text("image")
+        return self.get_text_at_path("image")
 
     @property
     def mode(self) -> str:
         """The deploy mode: replicated, global, replicated-job or global-job."""
-        return self.get_text("deploy", "mode") or "replicated"
+        return self.get_text_at_path("deploy", "mode") or "replicated"
 
     @property
     def replicas(self) -> int | None:
         """The value of `deploy.replicas`, or None if it is not set."""
-        node = self.get_node("deploy", "replicas")
+        node = self.get_yaml_node_at_path("deploy", "replicas")
         value = None if node is None else node.value
         if isinstance(value, str) and value.isdigit():
             return int(value)
@@ -95,7 +95,7 @@ class StackService:
     def ports(self) -> tuple[StackPort, ...]:
         """The published ports."""
         parsed = []
-        for node in get_list_items(self.get_node("ports")):
+        for node in get_list_items(self.get_yaml_node_at_path("ports")):
             settings = {key: entry.value.value for key, entry in get_mapping_entries(node).items()}
             target, published = settings.get("target"), settings.get("published")
             if isinstance(target, int):
@@ -109,7 +109,7 @@ class StackService:
     def mounts(self) -> tuple[VolumeMount, ...]:
         """The volumes and bind mounts."""
         parsed = []
-        for node in get_list_items(self.get_node("volumes")):
+        for node in get_list_items(self.get_yaml_node_at_path("volumes")):
             settings = {
                 key: str(entry.value.value or "")
                 for key, entry in get_mapping_entries(node).items()
@@ -127,20 +127,21 @@ class StackService:
     @property
     def networks(self) -> dict[str, YamlEntry]:
         """The service's networks by name. A service that lists none is on `default`."""
-        return get_mapping_entries(self.get_node("networks")) or {
+        return get_mapping_entries(self.get_yaml_node_at_path("networks")) or {
             "default": YamlEntry(self.entry.line, self.entry.col, YamlNode(*self.location, 1, None))
         }
 
-    def get_scalars(self, *path: str) -> list[YamlNode]:
+    def get_scalars_at_path(self, *path: str) -> list[YamlNode]:
         """Return the scalar items of the list at a path of keys."""
         return [
             node
-            for node in get_list_items(self.get_node(*path))
+            for node in get_list_items(self.get_yaml_node_at_path(*path))
             if not isinstance(node.value, (dict, list))
         ]
 
-    def get_mapping(self, *path: str) -> dict[str, YamlNode]:
+    def get_mapping_at_path(self, *path: str) -> dict[str, YamlNode]:
         """Return the values of the mapping at a path of keys, such as environment or labels."""
         return {
-            key: entry.value for key, entry in get_mapping_entries(self.get_node(*path)).items()
+            key: entry.value
+            for key, entry in get_mapping_entries(self.get_yaml_node_at_path(*path)).items()
         }

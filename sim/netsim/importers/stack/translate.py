@@ -49,13 +49,13 @@ class StackTranslator:
         stack: The stack to translate.
         findings: Receives the settings that the Docker daemon rejects or ignores.
         names: The name in the scenario of each service. Filled by `translate_services`.
-        port_owners: The first service that publishes each port and protocol.
+        publishing_service_by_port: The first service that publishes each port and protocol.
     """
 
     stack: Stack
     findings: FindingLog
     names: dict[str, str] = field(default_factory=dict)
-    port_owners: dict[tuple[int, str], str] = field(default_factory=dict)
+    publishing_service_by_port: dict[tuple[int, str], str] = field(default_factory=dict)
 
     def translate_services(self) -> dict[str, YamlEntry]:
         """Return the scenario settings of all services by name."""
@@ -94,10 +94,10 @@ class StackTranslator:
             return YamlEntry(node.line, node.col, copy_node_with_value(node, value))
 
         if service.image:
-            image = service.get_node("image") or service.node
+            image = service.get_yaml_node_at_path("image") or service.node
             yield "image", entry(image, {"name": entry(image, service.image)})
         for key in ("mode", "replicas"):
-            node = service.get_node("deploy", key)
+            node = service.get_yaml_node_at_path("deploy", key)
             if (
                 node is not None
                 and node.value is not None
@@ -109,11 +109,11 @@ class StackTranslator:
             replace(
                 place,
                 value=copy_node_with_value(
-                    service.node, dict(self._translate_attachments(service))
+                    service.node, dict(self._translate_network_attachments(service))
                 ),
             ),
         )
-        dnsrr = service.get_node("deploy", "endpoint_mode")
+        dnsrr = service.get_yaml_node_at_path("deploy", "endpoint_mode")
         meshed = [port for port in service.ports if port.mode != "host"]
         if dnsrr is not None and dnsrr.value == "dnsrr":
             if meshed:
@@ -126,15 +126,17 @@ class StackTranslator:
             yield "ports", replace(place, value=copy_node_with_value(service.node, ports))
         placement = dict(self._translate_placement(service))
         if placement:
-            node = service.get_node("deploy", "placement") or service.node
+            node = service.get_yaml_node_at_path("deploy", "placement") or service.node
             yield "placement", entry(node, placement)
         resources = dict(self._translate_resources(service))
         if resources:
-            node = service.get_node("deploy", "resources") or service.node
+            node = service.get_yaml_node_at_path("deploy", "resources") or service.node
             yield "resources", entry(node, resources)
         yield from self._translate_policies(service)
 
-    def _translate_attachments(self, service: StackService) -> Iterator[tuple[str, YamlEntry]]:
+    def _translate_network_attachments(
+        self, service: StackService
+    ) -> Iterator[tuple[str, YamlEntry]]:
         for name, given in service.networks.items():
             outer = self.stack.get_external_name("networks", name)
             if outer in NODE_LOCAL_NETWORKS and self.stack.is_external("networks", name):
@@ -170,7 +172,9 @@ class StackTranslator:
         for port in service.ports:
             key = (port.published or 0, port.protocol)
             other = (
-                self.port_owners.setdefault(key, service.name) if port.published else service.name
+                self.publishing_service_by_port.setdefault(key, service.name)
+                if port.published
+                else service.name
             )
             if other != service.name and port.mode != "host":
                 detail = message(
@@ -198,7 +202,7 @@ class StackTranslator:
     def _translate_placement(self, service: StackService) -> Iterator[tuple[str, YamlEntry]]:
         path = ("deploy", "placement")
         constraints = []
-        for node in service.get_scalars(*path, "constraints"):
+        for node in service.get_scalars_at_path(*path, "constraints"):
             try:
                 if not parse_constraint(node.value).startswith("node.id"):
                     constraints.append(node)
@@ -220,7 +224,7 @@ class StackTranslator:
             )
         preferences = [
             node
-            for node in get_list_items(service.get_node(*path, "preferences"))
+            for node in get_list_items(service.get_yaml_node_at_path(*path, "preferences"))
             if re.match(
                 r"(node|engine)\.labels\.", format_scalar((node.get_child("spread") or node).value)
             )
@@ -232,13 +236,13 @@ class StackTranslator:
                     preferences[0].line, 1, copy_node_with_value(preferences[0], list(preferences))
                 ),
             )
-        maximum = service.get_node(*path, "max_replicas_per_node")
+        maximum = service.get_yaml_node_at_path(*path, "max_replicas_per_node")
         if maximum is not None and maximum.value:
             yield "max_replicas_per_node", YamlEntry(maximum.line, maximum.col, maximum)
 
     def _translate_resources(self, service: StackService) -> Iterator[tuple[str, YamlEntry]]:
         for part in ("limits", "reservations"):
-            given = service.get_node("deploy", "resources", part)
+            given = service.get_yaml_node_at_path("deploy", "resources", part)
             settings: dict[str, YamlEntry] = {}
             for key, entry in get_mapping_entries(given).items():
                 text = format_scalar(entry.value.value)
@@ -265,7 +269,7 @@ class StackTranslator:
 
     def _translate_policies(self, service: StackService) -> Iterator[tuple[str, YamlEntry]]:
         """Yield the restart, update, rollback and health check settings."""
-        policy = service.get_node("deploy", "restart_policy")
+        policy = service.get_yaml_node_at_path("deploy", "restart_policy")
         if policy is not None:
             yield (
                 "restart_policy",
@@ -275,10 +279,10 @@ class StackTranslator:
                     copy_node_with_value(policy, _drop_null_and_zero_values(policy)),
                 ),
             )
-        elif service.get_text("restart"):
-            yield from self._translate_restart(service)
+        elif service.get_text_at_path("restart"):
+            yield from self._translate_restart_policy(service)
         for key in ("update_config", "rollback_config"):
-            node = service.get_node("deploy", key)
+            node = service.get_yaml_node_at_path("deploy", key)
             if node is not None:
                 settings = {
                     key: entry
@@ -286,7 +290,7 @@ class StackTranslator:
                     if key in _UPDATE_CONFIG_KEYS
                 }
                 yield key, YamlEntry(node.line, node.col, copy_node_with_value(node, settings))
-        check = service.get_node("healthcheck")
+        check = service.get_yaml_node_at_path("healthcheck")
         if check is not None:
             settings = {
                 key: entry
@@ -294,7 +298,8 @@ class StackTranslator:
                 if key != "test"
             }
             test = [
-                format_scalar(node.value) for node in service.get_scalars("healthcheck", "test")
+                format_scalar(node.value)
+                for node in service.get_scalars_at_path("healthcheck", "test")
             ]
             if test[:1] == ["NONE"]:
                 settings = {
@@ -307,13 +312,13 @@ class StackTranslator:
                     "healthcheck",
                     YamlEntry(check.line, check.col, copy_node_with_value(check, settings)),
                 )
-        grace = service.get_node("stop_grace_period")
+        grace = service.get_yaml_node_at_path("stop_grace_period")
         if grace is not None and grace.value is not None:
             yield "stop_grace_period", YamlEntry(grace.line, grace.col, grace)
 
-    def _translate_restart(self, service: StackService) -> Iterator[tuple[str, YamlEntry]]:
+    def _translate_restart_policy(self, service: StackService) -> Iterator[tuple[str, YamlEntry]]:
         """Translate Compose's `restart`, which applies if there is no `restart_policy`."""
-        node = service.get_node("restart")
+        node = service.get_yaml_node_at_path("restart")
         assert node is not None
         name, _, maximum = str(node.value).partition(":")
         if name == "no":

@@ -85,7 +85,7 @@ def format_draft_as_yaml_blocks(
     head = [
         origin if files else "# Imported from a running swarm.",
         '# Values marked "assumed" are estimates. Replace those that matter with measurements.',
-        *(f"# {remark}." for remark in draft.header_remarks),
+        *(f"# {remark}." for remark in draft.header_comment_sentences),
         "netsim: 1",
         f"name: {format_single_line_yaml(_derive_scenario_name(files[0]) if files else 'swarm')}",
         *(

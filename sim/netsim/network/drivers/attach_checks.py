@@ -14,7 +14,7 @@ from netsim.scenario.schema.root import Scenario
 from netsim.scenario.validation.collector import ProblemCollector
 
 
-def check_attachments(collector: ProblemCollector) -> None:
+def check_network_attachments(collector: ProblemCollector) -> None:
     """Report every network attachment that Docker would reject."""
     for path, networks in _iter_attached_network_lists(collector.scenario):
         is_service = path[0] != "containers"

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
-from netsim.network.drivers.registry import GWBRIDGE_NAME, driver_of
+from netsim.network.drivers.registry import GWBRIDGE_NAME, get_network_driver
 from netsim.scenario.schema.networks import NetworkSpec
 
 
@@ -23,14 +23,16 @@ def choose_gateway_network(attachments: Iterable[tuple[str, NetworkSpec, int]]) 
     """
     ranked = sorted(attachments, key=lambda item: (-item[2], item[0]))
     for name, network, _ in ranked:
-        if driver_of(name, network).provides_gateway(network):
+        if get_network_driver(name, network).provides_gateway(network):
             return name
-    if any(driver_of(name, network).needs_gwbridge(network) for name, network, _ in ranked):
+    if any(
+        get_network_driver(name, network).needs_gwbridge(network) for name, network, _ in ranked
+    ):
         return GWBRIDGE_NAME
     return None
 
 
-def dns_search_order(
+def sort_networks_in_dns_search_order(
     attachments: Iterable[tuple[str, NetworkSpec, int]], *, is_swarm_mode: bool
 ) -> list[str]:
     """Sort a container's networks in the order in which the embedded DNS server searches them.
@@ -45,7 +47,7 @@ def dns_search_order(
 
     def sort_key(item: tuple[str, NetworkSpec, int]) -> tuple[bool, int, bool, bool, str]:
         name, network, priority = item
-        driver = driver_of(name, network)
+        driver = get_network_driver(name, network)
         local = is_swarm_mode and driver.scope != "swarm"
         return local, -priority, network.internal, not driver.provides_gateway(network), name
 

@@ -33,6 +33,6 @@ class MacvlanDriver(SubinterfaceDriver):
         return network.mode == "vepa"
 
 
-def is_passthru(network: NetworkSpec) -> bool:
+def is_macvlan_passthru_mode(network: NetworkSpec) -> bool:
     """Return whether a network is a macvlan that gives one container exclusive use of the NIC."""
     return network.driver == MacvlanDriver.name and network.mode == "passthru"

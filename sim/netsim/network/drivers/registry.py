@@ -97,7 +97,7 @@ def available_drivers() -> dict[str, Driver]:
     return _load_plugin_drivers() | DRIVERS_REGISTERED_BY_TESTS | BUILT_IN_DRIVERS
 
 
-def driver_of(name: str, network: NetworkSpec) -> Driver:
+def get_network_driver(name: str, network: NetworkSpec) -> Driver:
     """Return the driver of a network.
 
     Raises:
@@ -115,7 +115,7 @@ def find_driver(scenario: Scenario, name: str) -> Driver | None:
     network = scenario.networks.get(name) or PREDEFINED_NETWORKS.get(name)
     if network is None or network.driver not in available_drivers():
         return None
-    return driver_of(name, network)
+    return get_network_driver(name, network)
 
 
 def list_drivers_including_predefined() -> list[Driver]:

@@ -8,7 +8,7 @@ from netsim.scenario.schema.services import IPVS_SCHEDULERS
 from netsim.scenario.validation.collector import ProblemCollector
 
 
-def check_schedulers(collector: ProblemCollector) -> None:
+def check_ipvs_scheduler_settings(collector: ProblemCollector) -> None:
     """Report unknown schedulers in services and in updates of services."""
     scenario = collector.scenario
     used: dict[PathTuple, object] = {

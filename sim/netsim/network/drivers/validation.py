@@ -5,7 +5,7 @@ from __future__ import annotations
 from ipaddress import IPv4Network
 from typing import Any
 
-from netsim.network.drivers.attach_checks import check_attachments
+from netsim.network.drivers.attach_checks import check_network_attachments
 from netsim.network.drivers.base import MTU_OPTION, Driver, parse_mtu_option
 from netsim.network.drivers.bridge import INTER_CONTAINER_TRAFFIC_OPTION, MASQUERADE_OPTION
 from netsim.network.drivers.overlay import DIRECT_SERVER_RETURN_OPTION
@@ -15,10 +15,10 @@ from netsim.network.drivers.registry import (
     GWBRIDGE_NAME,
     PREDEFINED_NETWORKS,
     available_drivers,
-    driver_of,
     find_driver,
+    get_network_driver,
 )
-from netsim.network.drivers.scheduler_checks import check_schedulers
+from netsim.network.drivers.scheduler_checks import check_ipvs_scheduler_settings
 from netsim.network.drivers.subinterface import parent_nic_name
 from netsim.scenario.engine_versions import get_engine_behavior_value
 from netsim.scenario.problems import format_yaml_value, suggest_valid_names
@@ -44,7 +44,7 @@ SCENARIO_KEY_BY_DOCKER_OPTION = {
 DRIVER_SPECIFIC_KEYS = ("encrypted", "attachable", "ingress", "parent", "icc")
 
 
-class DriverFacts:
+class NetworkDriverValidator:
     """Answers the scenario validator's questions about network drivers and runs their checks.
 
     It implements the `NetworkDriverChecker` protocol.
@@ -68,14 +68,14 @@ class DriverFacts:
         """Report all problems of networks, attachments, published ports and IPVS schedulers."""
         for name, network in self.collector.scenario.networks.items():
             _check_network(self.collector, name, network)
-        _check_single_ingress(self.collector)
+        _check_only_one_ingress_network(self.collector)
         _check_parent_interfaces(self.collector)
-        check_attachments(self.collector)
+        check_network_attachments(self.collector)
         check_published_ports(self.collector)
-        check_schedulers(self.collector)
+        check_ipvs_scheduler_settings(self.collector)
 
 
-def _lowest_docker_engine_setting(scenario: Scenario, key: str) -> Any:
+def _min_setting_across_engine_versions(scenario: Scenario, key: str) -> Any:
     """Return the lowest value of a version-dependent setting among the nodes' Docker Engines."""
     return min(get_engine_behavior_value(key, scenario.release(group)) for group in scenario.nodes)
 
@@ -92,7 +92,7 @@ def _check_network(collector: ProblemCollector, name: str, network: NetworkSpec)
             f'remove this network and attach to the predefined network "{network.driver}"',
         )
         return
-    driver = driver_of(name, network)
+    driver = get_network_driver(name, network)
     for key in DRIVER_SPECIFIC_KEYS:
         is_set = getattr(network, key) != NetworkSpec.model_fields[key].default
         if is_set and key not in driver.scenario_keys:
@@ -110,7 +110,7 @@ def _check_network(collector: ProblemCollector, name: str, network: NetworkSpec)
             f'the {network.driver} driver has no mode "{format_yaml_value(network.mode)}"',
             f"use one of {', '.join(driver.modes)}" if driver.modes else 'remove "mode"',
         )
-    _check_options(collector, name, network, driver)
+    _check_driver_options(collector, name, network, driver)
     if network.ingress and network.driver != "overlay":
         problem = f"an ingress network must span the swarm, which {network.driver} cannot do"
         collector.report((*path, "driver"), "BAD_VALUE", problem, "set driver: overlay")
@@ -120,7 +120,7 @@ def _check_network(collector: ProblemCollector, name: str, network: NetworkSpec)
         collector.report((*path, *rejected.key), rejected.code, rejected.message, rejected.help)
 
 
-def _check_options(
+def _check_driver_options(
     collector: ProblemCollector, name: str, network: NetworkSpec, driver: Driver
 ) -> None:
     for key, value in network.options.items():
@@ -165,7 +165,7 @@ def _check_subnet(
     Only node-local networks can conflict with those bridges, docker0 and docker_gwbridge.
     """
     path, scenario = ("networks", name, "subnet"), collector.scenario
-    if subnet.prefixlen > _lowest_docker_engine_setting(scenario, "smallest_subnet"):
+    if subnet.prefixlen > _min_setting_across_engine_versions(scenario, "smallest_subnet"):
         help = "use a /30 or larger; a /31 needs Docker Engine 23.0 or later (swarm.engine)"
         collector.report(path, "BAD_SUBNET", f"subnet {subnet} is too small", help)
     for other in (
@@ -179,7 +179,7 @@ def _check_subnet(
             collector.report(path, "SUBNET_OVERLAP", problem, "choose a different subnet")
 
 
-def _check_single_ingress(collector: ProblemCollector) -> None:
+def _check_only_one_ingress_network(collector: ProblemCollector) -> None:
     names = [name for name, network in collector.scenario.networks.items() if network.ingress]
     for name in names[1:]:
         collector.report(
@@ -218,7 +218,7 @@ def _check_parent_interfaces(collector: ProblemCollector) -> None:
             or network.driver == "ipvlan"
             or (
                 network.driver == "macvlan"
-                and not _lowest_docker_engine_setting(scenario, "macvlan_shares")
+                and not _min_setting_across_engine_versions(scenario, "macvlan_shares")
             )
         ):
             collector.report(

@@ -6,9 +6,9 @@ from collections.abc import Iterator
 
 from netsim.core.messages import Message, message
 from netsim.network.drivers.ipam import usable_address_count
-from netsim.network.limits.base import Limit, limit_rule, make_limit, network_key_path
+from netsim.network.limits.base import Limit, limit_rule, make_limit, scenario_key_path_of_network
 from netsim.network.model.entities import DeployedNetwork, Model, Task
-from netsim.network.model.fabric import resolve_fault_target
+from netsim.network.model.fabric import find_nodes_targeted_by_fault
 from netsim.network.model.swarm_constants import load_swarm_constants
 from netsim.scenario.problems import PathTuple
 from netsim.scenario.schema.services import ServiceSpec
@@ -37,7 +37,7 @@ def check_subnet_address_usage(model: Model) -> Iterator[Limit]:
             usable_address_count(deployed_network.subnet),
             ("networks", deployed_network.name, "subnet")
             if network is not None and network.subnet
-            else network_key_path(model, deployed_network.name),
+            else scenario_key_path_of_network(model, deployed_network.name),
             message(
                 "limit.addresses",
                 network=deployed_network.name,
@@ -53,7 +53,7 @@ def check_subnet_address_usage(model: Model) -> Iterator[Limit]:
 
 
 @limit_rule
-def check_addresses_during_updates(model: Model) -> Iterator[Limit]:
+def check_free_addresses_during_updates(model: Model) -> Iterator[Limit]:
     """Check that each subnet has enough IP addresses for a start-first rolling update.
 
     Such an update runs old and new tasks side by side, so each task in a batch needs an extra
@@ -86,7 +86,7 @@ def check_addresses_during_updates(model: Model) -> Iterator[Limit]:
 
 
 @limit_rule
-def check_addresses_after_scaling(model: Model) -> Iterator[Limit]:
+def check_free_addresses_after_scaling(model: Model) -> Iterator[Limit]:
     """Count the addresses of the tasks and load balancers that scaling adds.
 
     The limit is hard only if the scheduled operations alone exceed it. Autoscaling may never reach
@@ -124,7 +124,7 @@ def check_addresses_after_scaling(model: Model) -> Iterator[Limit]:
                 deployed_network.name,
                 used,
                 usable_address_count(deployed_network.subnet),
-                _scaling_key_path(model, services[0]),
+                _scenario_key_path_of_scaling(model, services[0]),
                 message(
                     "limit.addresses_scale",
                     network=deployed_network.name,
@@ -142,7 +142,7 @@ def check_addresses_after_scaling(model: Model) -> Iterator[Limit]:
 
 
 @limit_rule
-def check_addresses_after_faults(model: Model) -> Iterator[Limit]:
+def check_free_addresses_after_faults(model: Model) -> Iterator[Limit]:
     """Count the addresses needed to replace the tasks of nodes that faults take down.
 
     The managers keep the addresses of a down node's tasks for a day, so each replacement needs a
@@ -216,7 +216,7 @@ def _find_failed_nodes(model: Model) -> tuple[dict[str, int], bool]:
         target = fault.downed_nodes_target
         if target is None or (fault.for_ is not None and fault.for_ <= grace_ps):
             continue
-        nodes = resolve_fault_target(model, target)
+        nodes = find_nodes_targeted_by_fault(model, target)
         fault_by_node = {node.name: index for node in nodes} | fault_by_node
         is_permanent = is_permanent and (fault.for_ is None or not nodes)
     return fault_by_node, is_permanent
@@ -242,7 +242,7 @@ def _extra_tasks_per_operation(model: Model) -> list[dict[str, int]]:
     return steps
 
 
-def _scaling_key_path(model: Model, service: str) -> PathTuple:
+def _scenario_key_path_of_scaling(model: Model, service: str) -> PathTuple:
     """Return the scenario file path of the autoscaling rule or operation that scales a service."""
     if model.scenario.services[service].autoscale is not None:
         return ("services", service, "autoscale")

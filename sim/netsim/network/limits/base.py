@@ -12,7 +12,7 @@ from netsim.network.model.entities import Model, SwarmNode, cached_per_model
 from netsim.scenario.problems import PathTuple, format_key_path
 
 #: Default fraction of the maximum above which a limit has the status "near".
-NEAR_LIMIT_FRACTION = 0.8
+NEAR_LIMIT_USAGE_FRACTION = 0.8
 
 #: Ordered from worst to best.
 LimitStatus = Literal["exceeded", "risk", "near", "ok"]
@@ -67,7 +67,7 @@ def make_limit(
     fix: Message | None = None,
     *,
     is_hard: bool = False,
-    near_fraction: float = NEAR_LIMIT_FRACTION,
+    near_fraction: float = NEAR_LIMIT_USAGE_FRACTION,
     allows_start: bool = False,
 ) -> Limit:
     """Create a `Limit` and derive its status from the usage.
@@ -106,11 +106,11 @@ def make_limit(
     )
 
 
-LimitRule = Callable[[Model], Iterator[Limit]]
-LIMIT_RULES: list[LimitRule] = []
+LimitCheckFunction = Callable[[Model], Iterator[Limit]]
+LIMIT_RULES: list[LimitCheckFunction] = []
 
 
-def limit_rule(function: LimitRule) -> LimitRule:
+def limit_rule(function: LimitCheckFunction) -> LimitCheckFunction:
     """Register a function that yields limits, so that `check_limits` calls it."""
     LIMIT_RULES.append(function)
     return function
@@ -135,12 +135,12 @@ def check_limits(model: Model) -> Sequence[Limit]:
     return sorted(limits, key=lambda limit: get_args(LimitStatus).index(limit.status))
 
 
-def endpoint_key_path(model: Model, endpoint: str) -> PathTuple:
+def scenario_key_path_of_endpoint(model: Model, endpoint: str) -> PathTuple:
     """Return the path in the scenario file that defines a service or standalone container."""
     return ("services" if endpoint in model.scenario.services else "containers", endpoint)
 
 
-def network_key_path(model: Model, network: str) -> PathTuple:
+def scenario_key_path_of_network(model: Model, network: str) -> PathTuple:
     """Return the path in the scenario file at which a network is defined.
 
     A built-in network has no definition, so the path of something that uses it is returned.

@@ -14,14 +14,14 @@ from typing import NamedTuple
 
 from netsim.core.messages import message
 from netsim.core.time_units import PS_PER_S
-from netsim.network.limits.base import Limit, endpoint_key_path, limit_rule, make_limit
+from netsim.network.limits.base import Limit, limit_rule, make_limit, scenario_key_path_of_endpoint
 from netsim.network.linux.sysctl import (
     load_conntrack_entry_bytes,
     load_conntrack_timeouts_ps,
     load_default_settings,
 )
 from netsim.network.model.entities import OUTSIDE_ENDPOINT, Model
-from netsim.network.path.reachability import UnreachableError, resolve_target
+from netsim.network.path.reachability import UnreachableError, determine_how_target_is_reached
 from netsim.scenario.call_graph import RequestFanOut, resolve_target_to_endpoint
 from netsim.scenario.problems import PathTuple
 from netsim.scenario.schema.load import WorkloadSpec
@@ -31,10 +31,10 @@ from netsim.scenario.schema.work import TARGET_NODE_SEPARATOR, CallSpec, Connect
 #: (nf_nat_l4proto_unique_tuple in nf_nat_core.c).
 SNAT_PORT_COUNT = 65_536 - 1_024
 #: Port usage by fewer keep-alive connections than this is not reported.
-MIN_REPORTED_CONNECTIONS = 1_000
+MIN_CONNECTIONS_TO_REPORT_PORT_USAGE = 1_000
 #: Random arrivals can fall short of their mean rate, so a table is only certain to fill up if the
 #: expected usage exceeds its size by this factor.
-TABLE_EXHAUSTION_FACTOR = 1.1
+USAGE_RATIO_FOR_CERTAIN_EXHAUSTION = 1.1
 
 
 class ConnectionDemand(NamedTuple):
@@ -44,7 +44,7 @@ class ConnectionDemand(NamedTuple):
         source: The service, container or node that connects, or "outside".
         destination: The destination as written in the scenario, such as "web:80".
         new_connections_per_s: New connections per second, over all clients.
-        keep_alive_count: Connections that stay open, over all clients.
+        keep_alive_connection_count: Connections that stay open, over all clients.
         client_count: Number of source IP addresses.
         key_path: The scenario key of the workload or call.
     """
@@ -52,7 +52,7 @@ class ConnectionDemand(NamedTuple):
     source: str
     destination: str
     new_connections_per_s: float
-    keep_alive_count: int
+    keep_alive_connection_count: int
     client_count: int
     key_path: PathTuple
 
@@ -74,7 +74,9 @@ def estimate_connection_demands(model: Model) -> list[ConnectionDemand]:
         if load.datagram is not None:  # A UDP socket is one flow for as long as it sends.
             new_connections_per_s, keep_alive, clients = 0.0, load.flows, min(clients, load.flows)
         else:
-            new_connections_per_s, keep_alive = _count_connections(load.connection, rate, 1)
+            new_connections_per_s, keep_alive = _estimate_new_and_open_connections(
+                load.connection, rate, 1
+            )
         demands.append(
             ConnectionDemand(
                 source, load.to, new_connections_per_s, keep_alive, max(1, clients), key_path
@@ -84,12 +86,14 @@ def estimate_connection_demands(model: Model) -> list[ConnectionDemand]:
             _, previous_rate = call_rates.get((made.caller, made.path), (made.call, 0.0))
             call_rates[made.caller, made.path] = (
                 made.call,
-                previous_rate + rate * made.expected_count,
+                previous_rate + rate * made.expected_calls_per_request,
             )
     for (caller, call_path), (call, rate) in call_rates.items():
         tasks = len(_task_names(model, caller))
-        new_connections_per_s, keep_alive = _count_connections(call.connection, rate, tasks)
-        full_path = (*endpoint_key_path(model, caller), *call_path)
+        new_connections_per_s, keep_alive = _estimate_new_and_open_connections(
+            call.connection, rate, tasks
+        )
+        full_path = (*scenario_key_path_of_endpoint(model, caller), *call_path)
         demands.append(
             ConnectionDemand(
                 caller, call.to, new_connections_per_s, keep_alive, max(1, tasks), full_path
@@ -109,7 +113,7 @@ def peak_request_rate(load: WorkloadSpec) -> float:
     return (load.users or 0) / think_s if think_s > 0 else 0.0
 
 
-def _count_connections(
+def _estimate_new_and_open_connections(
     connection: ConnectionPolicy, requests_per_s: float, pool_count: int
 ) -> tuple[float, int]:
     """Return the new connections per second and the number of connections that stay open."""
@@ -124,7 +128,7 @@ def _task_names(model: Model, endpoint: str) -> list[str]:
     return [endpoint] if tasks is None else [task.name for task in tasks]
 
 
-def active_ingress_nodes(model: Model) -> list[str]:
+def nodes_receiving_external_traffic(model: Model) -> list[str]:
     """Return the nodes that receive external connections. They share the connections equally."""
     nodes = [name for name in model.entry_nodes() if name in model.nodes]
     return nodes[:1] if model.outside.load_balancer.effective_algorithm == "first" else nodes
@@ -158,16 +162,16 @@ def find_exhausted_connection_table(model: Model) -> Limit | None:
     timeouts = load_conntrack_timeouts_ps()
     simulated_ps = model.scenario.duration + model.scenario.warmup_ps
     for rule, timeout_name in (
-        (check_conntrack, "time_wait"),
-        (check_snat_ports, "time_wait"),
-        (check_client_ports, "client_time_wait"),
+        (check_conntrack_table_capacity, "time_wait"),
+        (check_snat_port_exhaustion, "time_wait"),
+        (check_ephemeral_port_exhaustion, "client_time_wait"),
     ):
         # A run that is shorter than the timeout reaches only part of the steady-state usage.
         fraction = min(1.0, simulated_ps / timeouts[timeout_name])
         for limit in rule(model):
             if (
                 limit.max is not None
-                and limit.used * fraction > TABLE_EXHAUSTION_FACTOR * limit.max
+                and limit.used * fraction > USAGE_RATIO_FOR_CERTAIN_EXHAUSTION * limit.max
             ):
                 return limit
     idle_limits = check_ipvs_idle_timeout(model) if simulated_ps > timeouts["idle"] else ()
@@ -175,16 +179,16 @@ def find_exhausted_connection_table(model: Model) -> Limit | None:
 
 
 @limit_rule
-def check_conntrack(model: Model) -> Iterator[Limit]:
+def check_conntrack_table_capacity(model: Model) -> Iterator[Limit]:
     """Check that the routing mesh's connections fit in a node's conntrack table.
 
     The connections are counted per node that receives external traffic, and compared with
     nf_conntrack_max.
     """
-    nodes = active_ingress_nodes(model)
+    nodes = nodes_receiving_external_traffic(model)
     hold_s = load_conntrack_timeouts_ps()["time_wait"] / PS_PER_S
     entries = {
-        demand.key_path: demand.new_connections_per_s * hold_s + demand.keep_alive_count
+        demand.key_path: demand.new_connections_per_s * hold_s + demand.keep_alive_connection_count
         for demand in estimate_connection_demands(model)
         if find_service_behind_routing_mesh(model, demand.source, demand.destination)
     }
@@ -212,9 +216,9 @@ def check_conntrack(model: Model) -> Iterator[Limit]:
 
 
 @limit_rule
-def check_snat_ports(model: Model) -> Iterator[Limit]:
+def check_snat_port_exhaustion(model: Model) -> Iterator[Limit]:
     """Check that the routing mesh has enough source NAT ports for connections to each task."""
-    nodes = active_ingress_nodes(model)
+    nodes = nodes_receiving_external_traffic(model)
     hold_s = load_conntrack_timeouts_ps()["time_wait"] / PS_PER_S
     for demand in estimate_connection_demands(model):
         service = find_service_behind_routing_mesh(model, demand.source, demand.destination)
@@ -247,15 +251,15 @@ def check_snat_ports(model: Model) -> Iterator[Limit]:
 
 
 @limit_rule
-def check_client_ports(model: Model) -> Iterator[Limit]:
+def check_ephemeral_port_exhaustion(model: Model) -> Iterator[Limit]:
     """Check that each client has enough ephemeral ports for its connections to a destination.
 
     A port is in use while its connection is open or in TIME_WAIT.
     """
     hold_s = load_conntrack_timeouts_ps()["client_time_wait"] / PS_PER_S
     for demand in estimate_connection_demands(model):
-        keep_alive = demand.keep_alive_count / demand.client_count
-        if demand.new_connections_per_s == 0 and keep_alive < MIN_REPORTED_CONNECTIONS:
+        keep_alive = demand.keep_alive_connection_count / demand.client_count
+        if demand.new_connections_per_s == 0 and keep_alive < MIN_CONNECTIONS_TO_REPORT_PORT_USAGE:
             continue
         tasks = model.tasks_of(demand.source)
         kernel = tasks[0].node.profile.kernel if tasks else load_default_settings()
@@ -282,7 +286,7 @@ def check_client_ports(model: Model) -> Iterator[Limit]:
 
 
 @limit_rule
-def check_masquerade_ports(model: Model) -> Iterator[Limit]:
+def check_masquerade_port_exhaustion(model: Model) -> Iterator[Limit]:
     """Check that a node has enough source NAT ports for its containers' outbound connections.
 
     All containers on a node share one range of ports for each destination.
@@ -292,7 +296,7 @@ def check_masquerade_ports(model: Model) -> Iterator[Limit]:
     key_paths: dict[tuple[str, str], PathTuple] = {}
     for demand in estimate_connection_demands(model):
         per_task = (
-            demand.keep_alive_count + demand.new_connections_per_s * hold_s
+            demand.keep_alive_connection_count + demand.new_connections_per_s * hold_s
         ) / demand.client_count
         for task in model.tasks_of(demand.source):
             if is_masqueraded(model, task.name, demand.destination):
@@ -300,7 +304,7 @@ def check_masquerade_ports(model: Model) -> Iterator[Limit]:
                 key_paths.setdefault((task.node.name, demand.destination), demand.key_path)
     for (node, destination), count in ports.items():
         # "outside" stands for many addresses, and each has its own port range.
-        if destination != OUTSIDE_ENDPOINT and count >= MIN_REPORTED_CONNECTIONS:
+        if destination != OUTSIDE_ENDPOINT and count >= MIN_CONNECTIONS_TO_REPORT_PORT_USAGE:
             yield make_limit(
                 "masqueraded-ports",
                 f"{node} -> {destination}",
@@ -321,7 +325,7 @@ def check_masquerade_ports(model: Model) -> Iterator[Limit]:
 def is_masqueraded(model: Model, task: str, destination: str) -> bool:
     """Return whether a task reaches a destination through source NAT to its node's address."""
     try:
-        return resolve_target(model, task, destination).kind == "nat"
+        return determine_how_target_is_reached(model, task, destination).kind == "nat"
     except UnreachableError:
         return False
 
@@ -357,7 +361,7 @@ def check_tasks_without_connections(model: Model) -> Iterator[Limit]:
     Each entry node has its own round-robin pointer, and all start at the same backend. With few
     connections per node, they all go to the first tasks in the list.
     """
-    node_count = len(active_ingress_nodes(model))
+    node_count = len(nodes_receiving_external_traffic(model))
     for name, load in model.scenario.load.items():
         service = find_service_behind_routing_mesh(model, load.from_, load.to)
         connection = load.connection

@@ -7,22 +7,22 @@ from collections.abc import Iterator
 
 from netsim.core.messages import Message, message
 from netsim.network.drivers.bridge import MAX_BRIDGE_PORTS
-from netsim.network.drivers.macvlan import is_passthru
+from netsim.network.drivers.macvlan import is_macvlan_passthru_mode
 from netsim.network.drivers.registry import GWBRIDGE_NAME
 from netsim.network.limits.base import (
-    NEAR_LIMIT_FRACTION,
+    NEAR_LIMIT_USAGE_FRACTION,
     Limit,
     limit_rule,
     make_limit,
-    network_key_path,
+    scenario_key_path_of_network,
 )
 from netsim.network.linux.sysctl import has_esp_gso_bug
 from netsim.network.model.entities import Model
 from netsim.network.model.mtu_checks import (
     LargestPacket,
-    fragmented_packets,
+    iter_largest_packet_per_network,
+    iter_packets_needing_fragmentation,
     largest_fitting_mtu,
-    largest_packets,
     pmtu_black_hole_threshold_bytes,
 )
 
@@ -45,7 +45,7 @@ def _count_endpoints(model: Model) -> dict[str, Counter[str]]:
 
 
 @limit_rule
-def check_bridge_ports(model: Model) -> Iterator[Limit]:
+def check_bridge_port_limit(model: Model) -> Iterator[Limit]:
     """Check that no Linux bridge needs more ports than the kernel allows.
 
     Each attached container needs one port, and an overlay's VXLAN device needs another.
@@ -60,7 +60,7 @@ def check_bridge_ports(model: Model) -> Iterator[Limit]:
                 f"{name} on {node}",
                 used,
                 MAX_BRIDGE_PORTS,
-                network_key_path(model, name),
+                scenario_key_path_of_network(model, name),
                 message(
                     "limit.bridge_ports", network=name, node=node, used=used, max=MAX_BRIDGE_PORTS
                 ),
@@ -70,7 +70,7 @@ def check_bridge_ports(model: Model) -> Iterator[Limit]:
 
 
 @limit_rule
-def check_encrypted_gso(model: Model) -> Iterator[Limit]:
+def check_encrypted_overlay_gso_bug(model: Model) -> Iterator[Limit]:
     """Find encrypted overlays on kernels that drop their GSO packets.
 
     Users have reported a drop from 113 to 0.3 MB/s (coreos/bugs#2294), from 900 to between 3 and
@@ -90,7 +90,7 @@ def check_encrypted_gso(model: Model) -> Iterator[Limit]:
                 f"{name} on {affected[0]}",
                 len(affected),
                 0,
-                network_key_path(model, name),
+                scenario_key_path_of_network(model, name),
                 message(
                     "limit.encrypted_gso",
                     network=name,
@@ -112,20 +112,23 @@ def check_arp_flooding(model: Model) -> Iterator[Limit]:
     for name, by_node in _count_endpoints(model).items():
         node, count = by_node.most_common(1)[0]
         maximum = int(model.nodes[node].profile.kernel["netdev_max_backlog"]) + 1
-        if not model.networks[name].driver.has_parent and count > NEAR_LIMIT_FRACTION * maximum:
+        if (
+            not model.networks[name].driver.has_parent
+            and count > NEAR_LIMIT_USAGE_FRACTION * maximum
+        ):
             yield make_limit(
                 "arp",
                 f"{name} on {node}",
                 count,
                 maximum,
-                network_key_path(model, name),
+                scenario_key_path_of_network(model, name),
                 message("limit.arp", network=name, node=node, used=count, max=maximum),
                 message("limit.fix_arp"),
             )
 
 
 @limit_rule
-def check_vxlan_tables(model: Model) -> Iterator[Limit]:
+def check_neighbor_and_fdb_table_sizes(model: Model) -> Iterator[Limit]:
     """Check the size of the neighbor and forwarding (FDB) tables that overlay networks need.
 
     A node keeps one entry in each table for every endpoint on another node.
@@ -142,7 +145,7 @@ def check_vxlan_tables(model: Model) -> Iterator[Limit]:
                 f"{name} on {node}",
                 used,
                 MAX_NEIGHBOR_ENTRIES,
-                network_key_path(model, name),
+                scenario_key_path_of_network(model, name),
                 message(
                     "limit.neighbors", network=name, node=node, used=used, max=MAX_NEIGHBOR_ENTRIES
                 ),
@@ -161,16 +164,16 @@ def check_vxlan_tables(model: Model) -> Iterator[Limit]:
 
 
 @limit_rule
-def check_mtu(model: Model) -> Iterator[Limit]:
+def check_packets_fit_underlay_mtu(model: Model) -> Iterator[Limit]:
     """Compare each network's largest packet between nodes with the MTU of the underlay."""
-    for packet in largest_packets(model):
+    for packet in iter_largest_packet_per_network(model):
         network, node = packet.network.name, packet.node
         yield make_limit(
             "mtu",
             f"{network} on {node.name}",
             packet.size_bytes,
             node.effective_mtu_bytes,
-            network_key_path(model, network),
+            scenario_key_path_of_network(model, network),
             message(
                 "limit.mtu",
                 network=network,
@@ -187,14 +190,14 @@ def check_mtu(model: Model) -> Iterator[Limit]:
 @limit_rule
 def check_fragmentation(model: Model) -> Iterator[Limit]:
     """Find networks whose full-size packets the sender's kernel has to fragment."""
-    for packet in fragmented_packets(model):
+    for packet in iter_packets_needing_fragmentation(model):
         network, node = packet.network.name, packet.node
         yield make_limit(
             "fragments",
             f"{network} on {node.name}",
             packet.size_bytes,
             node.nic.mtu,
-            network_key_path(model, network),
+            scenario_key_path_of_network(model, network),
             message(
                 "limit.fragments",
                 network=network,
@@ -218,17 +221,17 @@ def _suggest_mtu(packet: LargestPacket) -> Message:
 
 
 @limit_rule
-def check_passthru_endpoints(model: Model) -> Iterator[Limit]:
+def check_one_passthru_endpoint_per_node(model: Model) -> Iterator[Limit]:
     """Check that a macvlan network in passthru mode has only one endpoint per node."""
     for name, by_node in _count_endpoints(model).items():
-        if is_passthru(model.networks[name].spec):
+        if is_macvlan_passthru_mode(model.networks[name].spec):
             node, used = by_node.most_common(1)[0]
             yield make_limit(
                 "passthru",
                 f"{name} on {node}",
                 used,
                 1,
-                network_key_path(model, name),
+                scenario_key_path_of_network(model, name),
                 message("limit.passthru", network=name, node=node, used=used),
                 message("limit.fix_passthru"),
                 is_hard=True,

@@ -12,14 +12,14 @@ from netsim.network.limits.connections import (
     find_service_behind_routing_mesh,
     is_masqueraded,
 )
-from netsim.network.linux.sysctl import rejects_late_packets
+from netsim.network.linux.sysctl import marks_late_duplicates_invalid
 from netsim.network.model.entities import OUTSIDE_ENDPOINT, Model
 from netsim.network.path.dns import load_dns_constants, plan_dns_lookup
-from netsim.network.path.reachability import resolve_target
+from netsim.network.path.reachability import determine_how_target_is_reached
 from netsim.scenario.call_graph import format_target_for_display
 
 #: A response of this size has enough packets that some are likely to arrive late.
-LARGE_RESPONSE_BYTES = 1_000_000
+LATE_PACKET_RISK_RESPONSE_BYTES = 1_000_000
 
 
 @limit_rule
@@ -35,7 +35,7 @@ def check_dns_lookups(model: Model) -> Iterator[Limit]:
             continue
         lookup = plan_dns_lookup(
             model,
-            resolve_target(model, tasks[0].name, OUTSIDE_ENDPOINT),
+            determine_how_target_is_reached(model, tasks[0].name, OUTSIDE_ENDPOINT),
             tasks[0].name,
             OUTSIDE_ENDPOINT,
         )
@@ -84,7 +84,7 @@ def check_nat_resets_on_late_packets(model: Model) -> Iterator[Limit]:
     """Find large downloads through NAT, which older kernels reset if a packet arrives late."""
     for name, load in model.scenario.load.items():
         tasks = model.tasks_of(load.from_) if load.to == OUTSIDE_ENDPOINT else []
-        is_large = max(load.response_size, load.bulk or 0) >= LARGE_RESPONSE_BYTES
+        is_large = max(load.response_size, load.bulk or 0) >= LATE_PACKET_RISK_RESPONSE_BYTES
         if tasks and is_large and is_masqueraded(model, tasks[0].name, OUTSIDE_ENDPOINT):
             node = tasks[0].node
             kernel = node.profile.kernel["version"]
@@ -92,10 +92,10 @@ def check_nat_resets_on_late_packets(model: Model) -> Iterator[Limit]:
                 "invalid-packets",
                 f"{name} on {node.name}",
                 0,
-                None if rejects_late_packets(kernel) else 1,
+                None if marks_late_duplicates_invalid(kernel) else 1,
                 ("load", name),
                 message("limit.late_packets", workload=name, node=node.name, kernel=str(kernel))
-                if rejects_late_packets(kernel)
+                if marks_late_duplicates_invalid(kernel)
                 else message("limit.late_packets_accepted", node=node.name, kernel=str(kernel)),
                 message("limit.fix_late_packets"),
             )

@@ -13,13 +13,17 @@ BPS_PER_GBPS = 1e9
 
 
 @limit_rule
-def check_overcommit(model: Model) -> Iterator[Limit]:
+def check_vcpu_and_bandwidth_overcommit(model: Model) -> Iterator[Limit]:
     """Check whether a hypervisor's VMs have more vCPUs or NIC bandwidth than it provides.
 
     Bandwidths are reported in Gbit/s.
     """
     for name, spec in model.scenario.hypervisors.items():
-        guests = [node for node in model.nodes.values() if node.is_guest and node.machine == name]
+        guests = [
+            node
+            for node in model.nodes.values()
+            if node.is_virtual_machine and node.machine == name
+        ]
         vcpus = sum(node.cores for node in guests)
         yield make_limit(
             "hypervisor.cores",
@@ -65,7 +69,7 @@ def check_replicas_per_hypervisor(model: Model) -> Iterator[Limit]:
         if model.scenario.services[service].mode != "replicated":
             continue
         for name, count in Counter(
-            task.node.machine for task in tasks if task.node.is_guest
+            task.node.machine for task in tasks if task.node.is_virtual_machine
         ).items():
             if count > 1:
                 yield make_limit(

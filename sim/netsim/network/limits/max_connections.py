@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from netsim.core.messages import message
-from netsim.network.limits.base import Limit, endpoint_key_path, limit_rule, make_limit
+from netsim.network.limits.base import Limit, limit_rule, make_limit, scenario_key_path_of_endpoint
 from netsim.network.model.entities import Model
 from netsim.scenario.call_graph import iter_calls, resolve_target_to_endpoint
 from netsim.scenario.schema.services import ContainerSpec, ServiceSpec
@@ -63,7 +63,7 @@ def check_max_connections(model: Model) -> Iterator[Limit]:
                 server,
                 used,
                 maximum,
-                endpoint_key_path(model, server),
+                scenario_key_path_of_endpoint(model, server),
                 message(
                     "limit.max_connections",
                     server=server,

@@ -10,8 +10,8 @@ from netsim.core.messages import message
 from netsim.network.drivers.registry import BUILT_IN_DRIVERS
 from netsim.network.limits.base import Limit, limit_rule, make_limit
 from netsim.network.limits.connections import (
-    active_ingress_nodes,
     find_service_behind_routing_mesh,
+    nodes_receiving_external_traffic,
     peak_request_rate,
 )
 from netsim.network.model.entities import OUTSIDE_ENDPOINT, Model
@@ -54,7 +54,7 @@ def _iter_request_traffic(
     Each item holds the share of the clients on each node, the share of the servers on each node,
     the request rate in req/s, and the request and response sizes in bytes.
     """
-    scenario, entry_nodes = model.scenario, active_ingress_nodes(model)
+    scenario, entry_nodes = model.scenario, nodes_receiving_external_traffic(model)
     ingress = {node: 1 / len(entry_nodes) for node in entry_nodes}
     for load in scenario.load.values():
         rate = peak_request_rate(load)
@@ -74,7 +74,7 @@ def _iter_request_traffic(
                 _traffic_fraction_by_node(
                     model, resolve_target_to_endpoint(scenario, made.call.to)
                 ),
-                rate * made.expected_count,
+                rate * made.expected_calls_per_request,
                 (made.call.request_size, made.call.response_size),
             )
 

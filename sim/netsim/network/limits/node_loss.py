@@ -9,20 +9,20 @@ from typing import NamedTuple
 from netsim.core.messages import message
 from netsim.network.drivers.ipam import usable_address_count
 from netsim.network.limits.addresses import is_rescheduled_on_node_failure, suggest_subnet
-from netsim.network.limits.base import Limit, limit_rule, make_limit, network_key_path
-from netsim.network.model.entities import Model, SwarmNode, Task, count_endpoints
-from netsim.network.model.ranking import NodeRanking
+from netsim.network.limits.base import Limit, limit_rule, make_limit, scenario_key_path_of_network
+from netsim.network.model.entities import Model, SwarmNode, Task, count_tasks_by_network_and_node
+from netsim.network.model.ranking import TaskPlacementRanker
 
 #: To bound the run time, only this many classes of equivalent nodes are checked.
 MAX_EQUIVALENT_NODE_GROUPS = 50
 
 
-class StrandedTasks(NamedTuple):
+class UnreschedulableTasks(NamedTuple):
     """The tasks of one service on a failed node that no other node can take."""
 
     service: str
-    stranded_count: int
-    count_on_node: int
+    unreschedulable_task_count: int
+    task_count_on_failed_node: int
     scheduler_error: str
 
 
@@ -36,34 +36,34 @@ def find_irreplaceable_nodes(model: Model) -> dict[str, list[str]]:
         The names of those services by node. Only the first of several equivalent nodes is included.
     """
     services_by_node: dict[str, list[str]] = {}
-    for nodes, tasks in _find_stranded_tasks(model):
-        if tasks.stranded_count == len(model.services[tasks.service]):
+    for nodes, tasks in _find_unreschedulable_tasks(model):
+        if tasks.unreschedulable_task_count == len(model.services[tasks.service]):
             services_by_node.setdefault(nodes[0].name, []).append(tasks.service)
     return services_by_node
 
 
 @limit_rule
-def check_rescheduling(model: Model) -> Iterator[Limit]:
+def check_tasks_fit_after_node_loss(model: Model) -> Iterator[Limit]:
     """Report tasks that no other node could take over if their node failed.
 
     Nodes whose failure would have the same effect are reported together.
     """
-    nodes_by_outcome: dict[StrandedTasks, list[str]] = defaultdict(list)
-    for nodes, tasks in _find_stranded_tasks(model):
+    nodes_by_outcome: dict[UnreschedulableTasks, list[str]] = defaultdict(list)
+    for nodes, tasks in _find_unreschedulable_tasks(model):
         nodes_by_outcome[tasks] += [node.name for node in nodes]
     for tasks, names in nodes_by_outcome.items():
         yield make_limit(
             "single-point.place",
             names[0] if len(names) == 1 else f"{names[0]} (+{len(names) - 1})",
-            tasks.stranded_count,
+            tasks.unreschedulable_task_count,
             None,
             ("services", tasks.service),
             message(
                 "limit.stranded_tasks",
                 nodes=names,
                 service=tasks.service,
-                stranded=tasks.stranded_count,
-                on_node=tasks.count_on_node,
+                stranded=tasks.unreschedulable_task_count,
+                on_node=tasks.task_count_on_failed_node,
                 scheduler_error=tasks.scheduler_error,
             ),
             message("limit.fix_stranded_tasks", service=tasks.service),
@@ -75,7 +75,7 @@ def check_addresses_after_node_loss(model: Model) -> Iterator[Limit]:
     """Find networks that have too few free addresses to replace the tasks of one node."""
     if any(fault.downed_nodes_target for fault in model.scenario.faults):
         return  # `check_addresses_after_faults` covers the nodes that the faults name.
-    counts = count_endpoints(_iter_reschedulable_tasks(model))
+    counts = count_tasks_by_network_and_node(_iter_reschedulable_tasks(model))
     for deployed_network in model.networks.values():
         if (
             deployed_network.name not in counts
@@ -92,7 +92,7 @@ def check_addresses_after_node_loss(model: Model) -> Iterator[Limit]:
                 f"{deployed_network.name} without {node}",
                 used,
                 maximum,
-                network_key_path(model, deployed_network.name),
+                scenario_key_path_of_network(model, deployed_network.name),
                 message(
                     "limit.addresses_node_down",
                     network=deployed_network.name,
@@ -137,7 +137,9 @@ def _group_equivalent_nodes(model: Model) -> list[list[SwarmNode]]:
     return sorted(groups.values(), key=lambda nodes: -tasks[nodes[0].name].total())
 
 
-def _find_stranded_tasks(model: Model) -> Iterator[tuple[list[SwarmNode], StrandedTasks]]:
+def _find_unreschedulable_tasks(
+    model: Model,
+) -> Iterator[tuple[list[SwarmNode], UnreschedulableTasks]]:
     """Yield the tasks that no other node could take over if their node failed.
 
     Nodes that differ only in name are checked once. Each item pairs such a group of nodes with the
@@ -154,7 +156,7 @@ def _find_stranded_tasks(model: Model) -> Iterator[tuple[list[SwarmNode], Strand
 
 def _reschedule_failed_node_tasks(
     model: Model, placement: Mapping[str, Counter[str]], failed: SwarmNode
-) -> Iterator[StrandedTasks]:
+) -> Iterator[UnreschedulableTasks]:
     """Move a failed node's tasks to the other nodes and yield those that do not fit.
 
     Args:
@@ -162,7 +164,7 @@ def _reschedule_failed_node_tasks(
         placement: The number of tasks by service and node.
         failed: The node that fails.
     """
-    ranking = NodeRanking(node for node in model.nodes.values() if node is not failed)
+    ranking = TaskPlacementRanker(node for node in model.nodes.values() if node is not failed)
     running: dict[str, Counter[str]] = defaultdict(Counter)
     displaced: dict[str, int] = {}
     for name, counts in placement.items():
@@ -178,4 +180,4 @@ def _reschedule_failed_node_tasks(
             error = ranking.explain_no_suitable_node(
                 service, running[name], model.nodes.values(), lambda node: node is not failed
             )
-            yield StrandedTasks(name, stranded, count, error)
+            yield UnreschedulableTasks(name, stranded, count, error)

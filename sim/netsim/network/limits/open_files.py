@@ -8,11 +8,11 @@ from collections.abc import Iterable, Iterator
 from netsim.core.messages import message
 from netsim.core.time_units import PS_PER_S
 from netsim.network.limits.base import (
-    NEAR_LIMIT_FRACTION,
+    NEAR_LIMIT_USAGE_FRACTION,
     Limit,
-    endpoint_key_path,
     limit_rule,
     make_limit,
+    scenario_key_path_of_endpoint,
 )
 from netsim.network.limits.connections import estimate_connection_demands
 from netsim.network.model.entities import Model
@@ -37,10 +37,10 @@ def open_connections_per_task(model: Model) -> dict[str, float]:
         if spec is not None and tasks:
             request_s = (spec.work.cpu.mean + spec.work.io_wait.mean) / PS_PER_S
             counts[server] += (
-                demand.keep_alive_count + demand.new_connections_per_s * request_s
+                demand.keep_alive_connection_count + demand.new_connections_per_s * request_s
             ) / tasks
         if get_endpoint_spec(model.scenario, demand.source) is not None:
-            counts[demand.source] += demand.keep_alive_count / demand.client_count
+            counts[demand.source] += demand.keep_alive_connection_count / demand.client_count
     return counts
 
 
@@ -73,13 +73,13 @@ def check_open_files(model: Model) -> Iterator[Limit]:
     for endpoint, used in open_connections_per_task(model).items():
         groups = {task.node.group for task in model.tasks_of(endpoint)}
         maximum = open_file_limit(model, endpoint, set(map(model.scenario.release, groups)))
-        if used > NEAR_LIMIT_FRACTION * maximum > 0:
+        if used > NEAR_LIMIT_USAGE_FRACTION * maximum > 0:
             yield make_limit(
                 "open-files",
                 endpoint,
                 round(used),
                 maximum,
-                endpoint_key_path(model, endpoint),
+                scenario_key_path_of_endpoint(model, endpoint),
                 message("limit.open_files", name=endpoint, used=round(used), max=maximum),
                 message("limit.fix_open_files"),
             )

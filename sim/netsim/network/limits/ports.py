@@ -7,7 +7,7 @@ from collections.abc import Iterator
 
 from netsim.core.messages import message
 from netsim.network.build import FIRST_DYNAMIC_PORT, LAST_DYNAMIC_PORT
-from netsim.network.limits.base import Limit, endpoint_key_path, limit_rule, make_limit
+from netsim.network.limits.base import Limit, limit_rule, make_limit, scenario_key_path_of_endpoint
 from netsim.network.model.entities import Model, PublishedPort
 from netsim.scenario.problems import PathTuple
 
@@ -33,7 +33,7 @@ def check_port_conflicts(model: Model) -> Iterator[Limit]:
                     f"{node}:{port.published}/{port.protocol}",
                     2,
                     1,
-                    _port_key_path(model, port),
+                    _scenario_key_path_of_port(model, port),
                     message(
                         "limit.port_conflict",
                         node=node,
@@ -50,7 +50,7 @@ def check_port_conflicts(model: Model) -> Iterator[Limit]:
             node,
             used,
             MAX_PORT_NUMBER,
-            _port_key_path(model, model.ports[0]),
+            _scenario_key_path_of_port(model, model.ports[0]),
             message("limit.published_ports", node=node, used=used, max=MAX_PORT_NUMBER),
             is_hard=True,
         )
@@ -68,7 +68,7 @@ def check_reserved_ports(model: Model) -> Iterator[Limit]:
                 f"{port.published}/{port.protocol}",
                 2,
                 1,
-                _port_key_path(model, port),
+                _scenario_key_path_of_port(model, port),
                 message(
                     "limit.reserved_port",
                     publisher=port.endpoint,
@@ -96,13 +96,13 @@ def check_dynamic_ports(model: Model) -> Iterator[Limit]:
             "swarm",
             len(ports),
             len(dynamic),
-            _port_key_path(model, ports[-1]),
+            _scenario_key_path_of_port(model, ports[-1]),
             message("limit.dynamic_ports", used=len(ports), max=len(dynamic)),
             is_hard=True,
         )
 
 
-def _port_key_path(model: Model, port: PublishedPort) -> PathTuple:
+def _scenario_key_path_of_port(model: Model, port: PublishedPort) -> PathTuple:
     """Return the path in the scenario file at which a published port is defined.
 
     For a port whose number Swarm assigned, the path is that of the whole port list.
@@ -113,4 +113,4 @@ def _port_key_path(model: Model, port: PublishedPort) -> PathTuple:
         for index, declared in enumerate(spec.ports)
         if (declared.published, declared.protocol) == (port.published, port.protocol)
     ]
-    return (*endpoint_key_path(model, port.endpoint), "ports", *indexes[:1])
+    return (*scenario_key_path_of_endpoint(model, port.endpoint), "ports", *indexes[:1])

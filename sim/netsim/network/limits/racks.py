@@ -13,7 +13,7 @@ from netsim.network.model.fabric import nodes_by_rack, rack_of, site_of
 
 
 @limit_rule
-def check_oversubscription(model: Model) -> Iterator[Limit]:
+def check_rack_uplink_oversubscription(model: Model) -> Iterator[Limit]:
     """Compare the total NIC rate of each rack with the rate of its uplinks, in Gbit/s."""
     leaf_spine = model.fabric.leaf_spine
     for rack, nodes in nodes_by_rack(model).items():
@@ -45,7 +45,7 @@ def check_managers_per_failure_domain(model: Model) -> Iterator[Limit]:
     tolerated = (len(managers) - 1) // 2
     if tolerated == 0:
         return  # `check_manager_quorum` reports this once for the swarm.
-    domains = [("hypervisor", node.machine) for node in managers if node.is_guest] + [
+    domains = [("hypervisor", node.machine) for node in managers if node.is_virtual_machine] + [
         (kind, domain_of(model, node))
         for kind, domain_of in _iter_fabric_failure_domains(model)
         for node in managers

@@ -8,7 +8,7 @@ the buckets, which all namespaces of a node share. Only receive work is affected
 from __future__ import annotations
 
 
-def add_contention_ps(
+def compute_cpu_time_with_contention_ps(
     cost_ps: int,
     per_core_slowdown_per_mille: int,
     other_cores: int,

@@ -12,7 +12,7 @@ from functools import cache
 from netsim.core.data_files import extract_data_table_values, load_data_table
 
 #: Hash slots for counting the flows that are interleaved at a transmitter.
-INTERLEAVED_FLOW_HASH_SLOTS = 64
+CONCURRENT_FLOW_HASH_BUCKET_COUNT = 64
 
 
 @cache
@@ -21,13 +21,13 @@ def load_napi_poll_budget() -> int:
     return int(extract_data_table_values(load_data_table("gro.yaml"))["poll_packets"])
 
 
-def hash_flow_to_interleave_slot(flow_hash: int) -> int:
+def hash_to_concurrent_flow_bucket(flow_hash: int) -> int:
     """Map a flow to a hash bucket that is used to count the flows sharing a transmitter.
 
     The bucket comes from hash bits that RSS and RPS do not use, so it is independent of the
     receiving CPU.
     """
-    return (flow_hash >> 24) % INTERLEAVED_FLOW_HASH_SLOTS
+    return (flow_hash >> 24) % CONCURRENT_FLOW_HASH_BUCKET_COUNT
 
 
 def count_merged_packets(poll_budget: int, gap_ps: int, window_ps: int, flows: int) -> int:

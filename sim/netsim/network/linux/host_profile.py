@@ -15,8 +15,8 @@ from typing import Any, TypeGuard
 
 from netsim.core.data_files import load_data_table
 from netsim.network.linux.sysctl import (
-    SETTING_RANGES,
-    VERSION_PATTERN,
+    KERNEL_VERSION_PATTERN,
+    VALID_RANGE_BY_KERNEL_SETTING,
     KernelVersion,
     change_kernel_version,
     load_default_settings,
@@ -25,15 +25,15 @@ from netsim.network.linux.sysctl import (
 from netsim.scenario.problems import (
     Problem,
     ScenarioError,
-    describe_mismatch,
+    format_expected_vs_found_message,
     format_yaml_value,
     suggest_valid_names,
 )
 from netsim.scenario.yaml_tree import YamlNode, parse_yaml, read_text
 
-PS_PER_UNIT = {"ps": 1, "ns": 1000, "us": 10**6, "ms": 10**9, "s": 10**12}
+PS_PER_TIME_UNIT = {"ps": 1, "ns": 1000, "us": 10**6, "ms": 10**9, "s": 10**12}
 FS_PER_PS = 1000
-DEFAULT_CPU_TIME_SLICE_PS = 3 * PS_PER_UNIT["ms"]
+DEFAULT_CPU_TIME_SLICE_PS = 3 * PS_PER_TIME_UNIT["ms"]
 
 BUILT_IN_PROFILES = ("stock", "tuned", "lab")
 INHERITABLE_PROFILE_NAMES = (*BUILT_IN_PROFILES, "zero")
@@ -190,7 +190,9 @@ class _ProfileParser:
     def report_mismatch(
         self, path: tuple[str, ...], code: str, expected: str, found: object
     ) -> None:
-        self.report(path, code, describe_mismatch(expected, format_yaml_value(found)))
+        self.report(
+            path, code, format_expected_vs_found_message(expected, format_yaml_value(found))
+        )
 
     def check_mapping(
         self, value: object, path: tuple[str, ...], valid_keys: Collection[str]
@@ -245,40 +247,44 @@ class _ProfileParser:
         return HostProfile(
             format_yaml_value(data.get("name", os.path.splitext(os.path.basename(self.file))[0])),
             " ".join(str(data.get("description") or "").split()),
-            self.parse_quantum_ps(data["quantum"]) if "quantum" in data else base.quantum_ps,
+            self.parse_cpu_time_slice_ps(data["quantum"]) if "quantum" in data else base.quantum_ps,
             stages,
-            self.parse_kernel(base.kernel, data.get("kernel", {})),
+            self.parse_kernel_settings(base.kernel, data.get("kernel", {})),
         )
 
-    def parse_kernel(self, base: Mapping[str, float], given: object) -> Mapping[str, float]:
+    def parse_kernel_settings(
+        self, base: Mapping[str, float], given: object
+    ) -> Mapping[str, float]:
         """Apply the given kernel version, and then the given sysctls, to the base settings."""
         values = dict(base)
-        if self.check_mapping(given, ("kernel",), SETTING_RANGES):
+        if self.check_mapping(given, ("kernel",), VALID_RANGE_BY_KERNEL_SETTING):
             for name, value in sorted(given.items(), key=lambda item: item[0] != "version"):
                 if name == "version":
-                    values = change_kernel_version(values, self.parse_version(value))
-                elif name in SETTING_RANGES:
-                    values[name] = self.parse_number(("kernel", name), value, *SETTING_RANGES[name])
+                    values = change_kernel_version(values, self.parse_kernel_version_setting(value))
+                elif name in VALID_RANGE_BY_KERNEL_SETTING:
+                    values[name] = self.parse_number(
+                        ("kernel", name), value, *VALID_RANGE_BY_KERNEL_SETTING[name]
+                    )
         return values
 
-    def parse_version(self, value: object) -> KernelVersion:
+    def parse_kernel_version_setting(self, value: object) -> KernelVersion:
         """Read the kernel version from the source text, because YAML parses 5.10 as 5.1."""
         kernel = self.tree.get_child("kernel")
         node = None if kernel is None else kernel.get_child("version")
         text = str(value) if isinstance(value, str) or node is None or not node.text else node.text
-        path, (low, high) = ("kernel", "version"), SETTING_RANGES["version"]
-        if isinstance(value, bool) or not VERSION_PATTERN.fullmatch(text):
+        path, (low, high) = ("kernel", "version"), VALID_RANGE_BY_KERNEL_SETTING["version"]
+        if isinstance(value, bool) or not KERNEL_VERSION_PATTERN.fullmatch(text):
             self.report_mismatch(path, "BAD_VALUE", "a version such as 6.1 or 6.1.46", value)
             return KernelVersion(low)
         if not low <= parse_kernel_version(KernelVersion(text))[0] <= high:
             self.report_mismatch(path, "OUT_OF_RANGE", f"a version from {low:g} to {high:g}", value)
         return KernelVersion(text)
 
-    def parse_quantum_ps(self, value: object) -> int:
+    def parse_cpu_time_slice_ps(self, value: object) -> int:
         path = ("quantum",)
         if not self.check_mapping(value, path, ("value", "unit", "source", "confidence")):
             return DEFAULT_CPU_TIME_SLICE_PS
-        unit_ps = self.parse_unit_ps(path, value)
+        unit_ps = self.parse_time_unit_ps(path, value)
         if "value" not in value:
             self.report(path, "MISSING", 'the key "value" is required', "add it, such as value: 3")
         number = self.parse_number((*path, "value"), value.get("value", 1), 0, 1e18 / unit_ps)
@@ -291,7 +297,7 @@ class _ProfileParser:
         keys = (*time_keys, *fraction_keys, "unit", "source", "confidence")
         if not self.check_mapping(value, path, keys):
             return StageCost()
-        unit_ps = self.parse_unit_ps(path, value)
+        unit_ps = self.parse_time_unit_ps(path, value)
         confidence = value.get("confidence", "low")
         if confidence not in CONFIDENCE_LEVELS:
             expected = f"one of {', '.join(CONFIDENCE_LEVELS)}"
@@ -316,13 +322,15 @@ class _ProfileParser:
             split_write_ps=round(held),
         )
 
-    def parse_unit_ps(self, path: tuple[str, ...], value: dict[str, object]) -> int:
+    def parse_time_unit_ps(self, path: tuple[str, ...], value: dict[str, object]) -> int:
         """Return the length of an entry's `unit` in picoseconds. The default unit is ns."""
         unit = value.get("unit", "ns")
-        if not isinstance(unit, str) or unit not in PS_PER_UNIT:
-            self.report_mismatch((*path, "unit"), "UNIT", f"one of {', '.join(PS_PER_UNIT)}", unit)
-            return PS_PER_UNIT["ns"]
-        return PS_PER_UNIT[unit]
+        if not isinstance(unit, str) or unit not in PS_PER_TIME_UNIT:
+            self.report_mismatch(
+                (*path, "unit"), "UNIT", f"one of {', '.join(PS_PER_TIME_UNIT)}", unit
+            )
+            return PS_PER_TIME_UNIT["ns"]
+        return PS_PER_TIME_UNIT[unit]
 
     def parse_number(
         self, path: tuple[str, ...], value: object, minimum: float, maximum: float

@@ -2,7 +2,13 @@
 
 from __future__ import annotations
 
-from netsim.core.jit.records import NO_ROW, QueueEnds, Row, RowMemory, make_row_accessor
+from netsim.core.jit.records import (
+    NULL_ROW_INDEX,
+    LinkedQueueHeadAndTail,
+    MemoryBlockReference,
+    Row,
+    make_row_accessor,
+)
 
 
 class ListNode(Row, line=False):
@@ -15,34 +21,38 @@ class ListNode(Row, line=False):
 list_node_at = make_row_accessor(ListNode)
 
 
-def insert_after(tables: RowMemory, queue: QueueEnds, before_id: int, row_id: int) -> None:
+def insert_after(
+    tables: MemoryBlockReference, queue: LinkedQueueHeadAndTail, before_id: int, row_id: int
+) -> None:
     """Insert the record `row_id` into a linked list, after the record `before_id`.
 
     If `before_id` is `NO_ROW`, the record becomes the head of the list.
     """
     row = list_node_at(tables, row_id)
     row.prev = before_id
-    if before_id != NO_ROW:
+    if before_id != NULL_ROW_INDEX:
         before = list_node_at(tables, before_id)
         row.next = before.next
         before.next = row_id
     else:
         row.next = queue.head
         queue.head = row_id
-    if row.next != NO_ROW:
+    if row.next != NULL_ROW_INDEX:
         list_node_at(tables, row.next).prev = row_id
     else:
         queue.tail = row_id
 
 
-def remove_from_list(tables: RowMemory, queue: QueueEnds, row_id: int) -> None:
+def remove_from_list(
+    tables: MemoryBlockReference, queue: LinkedQueueHeadAndTail, row_id: int
+) -> None:
     """Remove a record from its list. Its own links are left unchanged."""
     row = list_node_at(tables, row_id)
-    if row.prev != NO_ROW:
+    if row.prev != NULL_ROW_INDEX:
         list_node_at(tables, row.prev).next = row.next
     else:
         queue.head = row.next
-    if row.next != NO_ROW:
+    if row.next != NULL_ROW_INDEX:
         list_node_at(tables, row.next).prev = row.prev
     else:
         queue.tail = row.prev

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from netsim.core.jit.records import NO_ROW
+from netsim.core.jit.records import NULL_ROW_INDEX
 from netsim.network.linux.conntrack.keys import draw_random, find_flow_by_nat_tuple
 from netsim.network.linux.conntrack.layout import (
     STATE_CLOSE,
@@ -10,15 +10,15 @@ from netsim.network.linux.conntrack.layout import (
     ConntrackState,
     tracked_flow_at,
 )
-from netsim.network.linux.conntrack.timers import forget_flow
+from netsim.network.linux.conntrack.timers import remove_all_flow_entries
 
 #: The number of ports tried in the first round, and the round size at which the search ends.
 MAX_PORT_SEARCH_ATTEMPTS, MIN_PORT_SEARCH_ATTEMPTS = 128, 16
 #: Newer kernels evict closing connections in a round's last attempts (NF_NAT_HARDER_THRESH).
-FINAL_ATTEMPTS_WITH_EVICTION = 32
+PORT_SEARCH_ATTEMPTS_WITH_EVICTION = 32
 HIGHEST_PORT_NUMBER = 65_535
 #: The bit of a random number that serves as a coin flip. Bit 0 of `draw_random` is always set.
-COIN_FLIP_BIT = 1 << 1
+RANDOM_BOOLEAN_BIT_MASK = 1 << 1
 #: The low bits of a random number, including those two, are not used to pick a port.
 DISCARDED_RANDOM_BITS = 8
 
@@ -34,10 +34,10 @@ def try_evict_closing_flow(tables: ConntrackState, flow_id: int, port: int) -> b
         True if the connection was evicted and the port is now free.
     """
     random_bits, state = draw_random(tables, port), tracked_flow_at(tables, flow_id).state
-    if (state != STATE_TIME_WAIT and state != STATE_CLOSE) or random_bits & COIN_FLIP_BIT:
+    if (state != STATE_TIME_WAIT and state != STATE_CLOSE) or random_bits & RANDOM_BOOLEAN_BIT_MASK:
         return False
-    tables.nat_evictions += 1
-    forget_flow(tables, flow_id)
+    tables.nat_eviction_count += 1
+    remove_all_flow_entries(tables, flow_id)
     return True
 
 
@@ -63,7 +63,7 @@ def choose_nat_port(tables: ConntrackState, nat_space: int, port: int, can_evict
     Returns:
         The port, or 0 if the search failed and the packet is dropped.
     """
-    if find_flow_by_nat_tuple(tables, nat_space, port) == NO_ROW:
+    if find_flow_by_nat_tuple(tables, nat_space, port) == NULL_ROW_INDEX:
         return port
     low, high = get_nat_port_range(port)
     size = high - low + 1
@@ -73,9 +73,9 @@ def choose_nat_port(tables: ConntrackState, nat_space: int, port: int, can_evict
         for i in range(attempts):
             candidate = low + (start + i) % size
             flow_id = find_flow_by_nat_tuple(tables, nat_space, candidate)
-            if flow_id == NO_ROW or (
+            if flow_id == NULL_ROW_INDEX or (
                 can_evict
-                and attempts - i <= FINAL_ATTEMPTS_WITH_EVICTION
+                and attempts - i <= PORT_SEARCH_ATTEMPTS_WITH_EVICTION
                 and try_evict_closing_flow(tables, flow_id, candidate)
             ):
                 return candidate

@@ -34,7 +34,7 @@ def compute_skb_bytes(offset_bytes: int, write_bytes: int, max_bytes: int, mss: 
 
 
 @entry_point
-def starts_split_end_of_write(
+def is_rest_of_write_split_in_two_skbs(
     offset_bytes: int, write_bytes: int, max_bytes: int, mss: int
 ) -> bool:
     """Return whether TCP splits the rest of a write, from `offset_bytes` on, into two buffers.

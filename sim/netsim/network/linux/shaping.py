@@ -65,12 +65,12 @@ def count_packets_fitting_in_queue(
     return max(0, min(packets, (free_bytes + drained_bytes) // packet_bytes))
 
 
-def compute_first_packet_ps(service_ps: int, wire_bytes: int, packet_bytes: int) -> int:
+def compute_first_packet_transmit_ps(service_ps: int, wire_bytes: int, packet_bytes: int) -> int:
     """Return the time to transmit a burst's first packet, given the time for the whole burst."""
     return max(1, service_ps * packet_bytes // wire_bytes)
 
 
-def compute_last_packet_ps(service_ps: int, first_ps: int, packets: int) -> int:
+def compute_last_packet_transmit_ps(service_ps: int, first_ps: int, packets: int) -> int:
     """Return the time to transmit the last packet of a burst, given the time for the whole burst.
 
     Every other packet takes `first_ps`, and the last one takes the remainder.

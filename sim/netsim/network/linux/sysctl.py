@@ -10,7 +10,7 @@ from typing import Any
 from netsim.core.data_files import extract_data_table_values, load_data_table
 
 #: The smallest and largest value that a profile can give for each setting.
-SETTING_RANGES: dict[str, tuple[float, float]] = {
+VALID_RANGE_BY_KERNEL_SETTING: dict[str, tuple[float, float]] = {
     "version": (3, 99),
     "nf_conntrack_max": (1, 1 << 31),
     "nf_conntrack_buckets": (1, 1 << 31),
@@ -30,9 +30,9 @@ IPVS_DROP_ENTRY_ALWAYS = 3
 
 
 #: The format of a kernel version in a profile.
-VERSION_PATTERN = re.compile(r"\d{1,4}(\.\d{1,4}){0,2}")
+KERNEL_VERSION_PATTERN = re.compile(r"\d{1,4}(\.\d{1,4}){0,2}")
 #: The first stable release of each series with a correct tunnel PMTU checksum (mainline: 6.5).
-PMTU_CHECKSUM_FIXED_IN = {(5, 10): 191, (5, 15): 127, (6, 1): 46, (6, 4): 11}
+PMTU_CHECKSUM_FIX_RELEASE_BY_SERIES = {(5, 10): 191, (5, 15): 127, (6, 1): 46, (6, 4): 11}
 
 
 class KernelVersion(float):
@@ -105,7 +105,7 @@ def drops_syn_on_port_reuse(version: float) -> bool:
     return parse_kernel_version(version) < (5, 9)
 
 
-def rejects_late_packets(version: float) -> bool:
+def marks_late_duplicates_invalid(version: float) -> bool:
     """Return whether a kernel version's conntrack treats very late TCP packets as invalid.
 
     A packet is very late if it is more than one TCP window behind. Such packets pass since Linux
@@ -139,7 +139,7 @@ def has_pmtu_checksum_bug(version: float) -> bool:
     ("tunnels: fix kasan splat when generating ipv4 pmtu error", 6a7ac3d20593).
     """
     major, minor, release = parse_kernel_version(version)
-    is_fixed = release >= PMTU_CHECKSUM_FIXED_IN.get((major, minor), 1 << 31)
+    is_fixed = release >= PMTU_CHECKSUM_FIX_RELEASE_BY_SERIES.get((major, minor), 1 << 31)
     return (5, 9) <= (major, minor) < (6, 5) and not is_fixed
 
 

@@ -159,20 +159,21 @@ class AddressAssigner:
     Attributes:
         deployed_networks: The networks by name. Their VIPs and load balancers are filled in.
         nodes: All nodes by name.
-        ingress_services: The services that publish a port through the routing mesh.
+        services_using_routing_mesh: The services that publish a port through the routing mesh.
         ingress_network: The name of the ingress network.
         is_swarm_mode: Whether VIPs and load balancers exist.
         tasks_without_address: Names of the tasks for which a subnet had no address left.
-        full_subnets: The node whose subnet is full ("" for a shared one), by network name.
+        full_subnet_node_by_network: The node whose subnet is full ("" for a shared one), by network
+            name.
     """
 
     deployed_networks: dict[str, DeployedNetwork]
     nodes: dict[str, SwarmNode]
-    ingress_services: set[str]
+    services_using_routing_mesh: set[str]
     ingress_network: str
     is_swarm_mode: bool
     tasks_without_address: set[str] = field(default_factory=set)
-    full_subnets: dict[str, str] = field(default_factory=dict)
+    full_subnet_node_by_network: dict[str, str] = field(default_factory=dict)
 
     def assign(self, tasks: Iterable[Task]) -> None:
         """Assign addresses to the tasks and to the VIPs and load balancers that they need."""
@@ -180,18 +181,20 @@ class AddressAssigner:
         # The tasks of a service usually have the same networks.
         networks_of = cache(attached_networks)
         for task in tasks:
-            ingress = self.ingress_network if task.service in self.ingress_services else None
+            ingress = (
+                self.ingress_network if task.service in self.services_using_routing_mesh else None
+            )
             for name in networks_of(task.networks, task.gateway_network, ingress):
                 members[name].append(task)
         for deployed_network in self.deployed_networks.values():
             if deployed_network.subnet and deployed_network.driver.has_subnet_per_node:
-                self._assign_per_node(deployed_network, members[deployed_network.name])
+                self._assign_from_per_node_subnets(deployed_network, members[deployed_network.name])
             elif deployed_network.subnet:
                 self._assign_shared_subnet(deployed_network, members[deployed_network.name])
 
     def report_full_subnets(self, problems: ModelProblems) -> None:
         """Report each subnet that ran out of addresses."""
-        for name, node in self.full_subnets.items():
+        for name, node in self.full_subnet_node_by_network.items():
             deployed_network = self.deployed_networks[name]
             is_declared = name in problems.scenario.networks
             problems.report(
@@ -205,7 +208,9 @@ class AddressAssigner:
                 else "set swarm.default_addr_pool_mask_length: 20",
             )
 
-    def _assign_per_node(self, deployed_network: DeployedNetwork, members: list[Task]) -> None:
+    def _assign_from_per_node_subnets(
+        self, deployed_network: DeployedNetwork, members: list[Task]
+    ) -> None:
         by_node: dict[str, list[Task]] = {}
         for task in members:
             by_node.setdefault(task.node.name, []).append(task)
@@ -218,11 +223,11 @@ class AddressAssigner:
     def _assign_shared_subnet(self, deployed_network: DeployedNetwork, members: list[Task]) -> None:
         allocator = _SubnetAllocator(deployed_network, members)
         unserved: set[str] = set()
-        requests = list(self._vips_and_load_balancers(deployed_network, members))
+        requests = list(self._iter_vip_and_lb_address_requests(deployed_network, members))
         addresses = allocator.allocate(len(requests))
         for (table, owner), address in zip(requests, addresses, strict=True):
             if address is None:
-                self.full_subnets[deployed_network.name] = ""
+                self.full_subnet_node_by_network[deployed_network.name] = ""
                 unserved.add(owner)
             else:
                 table[owner] = address
@@ -234,7 +239,7 @@ class AddressAssigner:
         self.tasks_without_address |= blocked
         self._assign_to_tasks(allocator, [task for task in members if task.name not in blocked])
 
-    def _vips_and_load_balancers(
+    def _iter_vip_and_lb_address_requests(
         self, deployed_network: DeployedNetwork, members: list[Task]
     ) -> Iterator[tuple[dict[str, str], str]]:
         """Yield a (dictionary, name) pair for each service VIP and node load balancer on a network.
@@ -249,7 +254,9 @@ class AddressAssigner:
             yield deployed_network.vips, service
         nodes_with_tasks = {task.node.name for task in members}
         # Every node takes part in the routing mesh, even if it runs no task.
-        is_on_all_nodes = deployed_network.name == self.ingress_network and self.ingress_services
+        is_on_all_nodes = (
+            deployed_network.name == self.ingress_network and self.services_using_routing_mesh
+        )
         for node in self.nodes:
             if node in nodes_with_tasks or is_on_all_nodes:
                 yield deployed_network.load_balancer_ips, node
@@ -260,7 +267,7 @@ class AddressAssigner:
         for task in tasks:
             address = static.get(task.name) or next(dynamic)
             if address is None:
-                self.full_subnets[allocator.network.name] = allocator.node
+                self.full_subnet_node_by_network[allocator.network.name] = allocator.node
                 self.tasks_without_address.add(task.name)
             else:
                 task.addresses[allocator.network.name] = address

@@ -14,7 +14,7 @@ from netsim.network.drivers.registry import (
     DEFAULT_BRIDGE_NAME,
     GWBRIDGE_NAME,
     INGRESS_NETWORK_NAME,
-    driver_of,
+    get_network_driver,
 )
 from netsim.network.linux.host_profile import HostProfile
 from netsim.scenario.schema.networks import NetworkSpec
@@ -46,7 +46,7 @@ def parallel_link_names(base_name: str, count: int) -> tuple[str, ...]:
     return (base_name,) if count == 1 else tuple(f"{base_name}{k}" for k in range(1, count + 1))
 
 
-def nic_tx_resource(machine: str, nic: NicSpec) -> str:
+def nic_tx_queue_name(machine: str, nic: NicSpec) -> str:
     """Return the resource name of a NIC's transmit queue, such as `worker-1/eth0.tx`."""
     return f"{machine}/{nic.name}.tx"
 
@@ -59,7 +59,7 @@ class SwarmNode:
         name: The group name and a number, such as "worker-1".
         index: Its position among all nodes, from 0.
         group: The name of its node group.
-        group_index: Its position within the group, from 0.
+        index_in_group: Its position within the group, from 0.
         role: "manager" or "worker".
         cores: The number of CPUs that it sees.
         profile: The CPU cost of packet processing, and the kernel settings.
@@ -67,10 +67,11 @@ class SwarmNode:
         rx_queues: The number of receive queues of that NIC.
         labels: Its node labels.
         machine: The hypervisor that it runs on, or else its own name.
-        machine_cores: The number of CPUs of that machine.
+        physical_machine_core_count: The number of CPUs of that machine.
         hypervisor_nic: The physical NIC that it shares through a virtual switch, or None if its
             own NIC connects to the fabric.
-        smt_speed: The relative speed of a hardware thread while its sibling is busy, or None
+        speed_with_busy_smt_sibling: The relative speed of a hardware thread while its sibling is
+            busy, or None
             without SMT.
         fabric_mtu_bytes: The largest IP packet that the switches forward, or None for no limit.
         memory_bytes: Its memory, or None if memory never runs out.
@@ -81,7 +82,7 @@ class SwarmNode:
     name: str
     index: int
     group: str
-    group_index: int
+    index_in_group: int
     role: str
     cores: int
     profile: HostProfile
@@ -89,16 +90,16 @@ class SwarmNode:
     rx_queues: int
     labels: Mapping[str, str]
     machine: str
-    machine_cores: int
+    physical_machine_core_count: int
     hypervisor_nic: NicSpec | None = None
-    smt_speed: float | None = None
+    speed_with_busy_smt_sibling: float | None = None
     fabric_mtu_bytes: int | None = None
     memory_bytes: int | None = None
     hostname: str = ""
     engine_labels: Mapping[str, str] = field(default_factory=dict)
 
     @property
-    def is_guest(self) -> bool:
+    def is_virtual_machine(self) -> bool:
         """Whether the node is a virtual machine on one of the scenario's hypervisors."""
         return self.machine != self.name
 
@@ -113,7 +114,7 @@ class SwarmNode:
 
         The links of a bonded NIC append their number to this name.
         """
-        return nic_tx_resource(self.name, self.nic)
+        return nic_tx_queue_name(self.name, self.nic)
 
     @property
     def effective_mtu_bytes(self) -> int:
@@ -126,17 +127,17 @@ class SwarmNode:
         return 1 if self.nic.bond is None else self.nic.bond.links
 
     @property
-    def tx_resources(self) -> tuple[str, ...]:
+    def tx_queue_names_per_link(self) -> tuple[str, ...]:
         """The resource names of the transmit queues, one per link."""
         return parallel_link_names(self.tx_resource, self.link_count)
 
     @property
-    def switch_resources(self) -> tuple[str, ...]:
+    def switch_port_names_per_link(self) -> tuple[str, ...]:
         """The resource names of the switch ports that lead to the node, one per link."""
-        return parallel_link_names(self.switch_resource, self.link_count)
+        return parallel_link_names(self.switch_port_name, self.link_count)
 
     @property
-    def cpu_resource(self) -> str:
+    def cpu_resource_name(self) -> str:
         """The name of the node's CPUs in the simulation, such as `worker-1/cpu`.
 
         Virtual machines on the same hypervisor share one name, because they share its CPUs.
@@ -144,7 +145,7 @@ class SwarmNode:
         return f"{self.machine}/cpu"
 
     @property
-    def switch_resource(self) -> str:
+    def switch_port_name(self) -> str:
         """The name of the switch port that leads to this node, such as `switch/worker-1`.
 
         The links of a bonded NIC append their number to this name.
@@ -183,7 +184,7 @@ class Task:
         return self.service or self.name
 
 
-def count_endpoints(tasks: Iterable[Task]) -> dict[str, Counter[str]]:
+def count_tasks_by_network_and_node(tasks: Iterable[Task]) -> dict[str, Counter[str]]:
     """Count the tasks that have an IP address on each network, by network and node name."""
     combinations = Counter((task.node.name, *task.addresses) for task in tasks)
     counts: dict[str, Counter[str]] = defaultdict(Counter)
@@ -222,7 +223,7 @@ class DeployedNetwork:
 
     def __post_init__(self) -> None:
         """Look up the driver."""
-        self.driver = driver_of(self.name, self.spec)
+        self.driver = get_network_driver(self.name, self.spec)
 
 
 @dataclass(frozen=True, slots=True)
@@ -328,4 +329,4 @@ def cached_per_model(compute: Callable[[Model], CachedValue]) -> Callable[[Model
 
 @cached_per_model
 def _count_initial_endpoints(model: Model) -> dict[str, Counter[str]]:
-    return count_endpoints(model.tasks.values())
+    return count_tasks_by_network_and_node(model.tasks.values())

@@ -49,7 +49,7 @@ def nodes_by_rack(model: Model) -> dict[str, list[SwarmNode]]:
     return by_rack
 
 
-def resolve_fault_target(model: Model, target: str) -> list[SwarmNode]:
+def find_nodes_targeted_by_fault(model: Model, target: str) -> list[SwarmNode]:
     """Find the nodes that a fault's target refers to.
 
     Args:
@@ -60,14 +60,18 @@ def resolve_fault_target(model: Model, target: str) -> list[SwarmNode]:
         The nodes. The list is empty for targets that are resolved at run time, such as "leader".
     """
     if target in model.scenario.hypervisors:
-        return [node for node in model.nodes.values() if node.is_guest and node.machine == target]
+        return [
+            node
+            for node in model.nodes.values()
+            if node.is_virtual_machine and node.machine == target
+        ]
     key, equals, value = target.partition("=")
     if equals:
         return [node for node in model.nodes.values() if node.labels.get(key) == value]
     return [model.nodes[target]] if target in model.nodes else []
 
 
-def fabric_ports(model: Model) -> Iterator[tuple[str, int, int]]:
+def iter_inter_switch_port_capacities(model: Model) -> Iterator[tuple[str, int, int]]:
     """Yield the name, rate (bit/s) and buffer (bytes) of each inter-switch port and backplane."""
     leaf_spine, wan = model.fabric.leaf_spine, model.fabric.wan
     if model.fabric.rate is not None:
@@ -125,10 +129,14 @@ def find_shared_switch_buffers(model: Model) -> dict[str, tuple[int, int, list[s
 
 def _switch_ports_of(node: SwarmNode) -> tuple[str, ...]:
     """Return the switch ports that lead to a node, or to its hypervisor if it shares a NIC."""
-    return node.switch_resources if node.hypervisor_nic is None else (f"switch/{node.machine}",)
+    return (
+        node.switch_port_names_per_link
+        if node.hypervisor_nic is None
+        else (f"switch/{node.machine}",)
+    )
 
 
-def parallel_link_groups(model: Model) -> Iterator[tuple[str, int, bool]]:
+def iter_bond_and_ecmp_link_groups(model: Model) -> Iterator[tuple[str, int, bool]]:
     """Find the bonds and the ECMP groups of spine links.
 
     Yields:
@@ -137,7 +145,7 @@ def parallel_link_groups(model: Model) -> Iterator[tuple[str, int, bool]]:
     """
     for node in model.nodes.values():
         if node.nic.bond is not None:
-            for resource in (node.tx_resource, node.switch_resource):
+            for resource in (node.tx_resource, node.switch_port_name):
                 yield resource, node.link_count, node.nic.bond.mode == "balance"
     if model.fabric.leaf_spine is not None and model.fabric.leaf_spine.spines > 1:
         for rack in nodes_by_rack(model):
@@ -145,7 +153,7 @@ def parallel_link_groups(model: Model) -> Iterator[tuple[str, int, bool]]:
                 yield fabric_port_name(rack, direction), model.fabric.leaf_spine.spines, True
 
 
-def check_fabric_labels(scenario: Scenario, problems: ModelProblems) -> None:
+def check_rack_and_site_labels(scenario: Scenario, problems: ModelProblems) -> None:
     """Check that every node has its rack and site labels, and that no rack spans two sites."""
     leaf_spine, wan = scenario.fabric.leaf_spine, scenario.fabric.wan
     for spec in (leaf_spine, wan):

@@ -12,7 +12,7 @@ from collections.abc import Iterator
 from typing import NamedTuple
 
 from netsim.network.linux.sysctl import (
-    PMTU_CHECKSUM_FIXED_IN,
+    PMTU_CHECKSUM_FIX_RELEASE_BY_SERIES,
     has_pmtu_checksum_bug,
     has_tunnel_pmtu_discovery,
 )
@@ -55,9 +55,9 @@ def pmtu_black_hole_threshold_bytes(
     return max_bytes if driver.mtu(network, node.nic.mtu) > max_bytes else None
 
 
-def fragmented_packets(model: Model) -> Iterator[LargestPacket]:
+def iter_packets_needing_fragmentation(model: Model) -> Iterator[LargestPacket]:
     """Yield the largest packet of each network whose full-size packets the sender must fragment."""
-    for deployed_network, nodes in _iter_distinct_sending_nodes(model):
+    for deployed_network, nodes in _iter_networks_with_sample_nodes(model):
         driver, network, packets = deployed_network.driver, deployed_network.spec, []
         if not driver.can_fragment(network):
             continue
@@ -74,7 +74,9 @@ def fragmented_packets(model: Model) -> Iterator[LargestPacket]:
             yield max(packets, key=lambda packet: packet.size_bytes - packet.node.nic.mtu)
 
 
-def _iter_distinct_sending_nodes(model: Model) -> Iterator[tuple[DeployedNetwork, list[SwarmNode]]]:
+def _iter_networks_with_sample_nodes(
+    model: Model,
+) -> Iterator[tuple[DeployedNetwork, list[SwarmNode]]]:
     """Yield each network that sends packets between nodes, with a list of its nodes.
 
     Nodes with the same NIC settings behave alike, so the list includes only one of them.
@@ -86,16 +88,16 @@ def _iter_distinct_sending_nodes(model: Model) -> Iterator[tuple[DeployedNetwork
         if len(nodes) >= 2 or deployed_network.driver.is_on_underlay:
             kinds: dict[tuple[str, bool], SwarmNode] = {}
             for node in nodes:
-                kinds.setdefault((node.group, node.is_guest), node)
+                kinds.setdefault((node.group, node.is_virtual_machine), node)
             yield deployed_network, list(kinds.values())
 
 
-def largest_packets(model: Model) -> Iterator[LargestPacket]:
+def iter_largest_packet_per_network(model: Model) -> Iterator[LargestPacket]:
     """Yield the largest packet of each network that sends packets between nodes.
 
     Path MTU discovery and fragmentation limit a packet to the MTU of its sender's NIC.
     """
-    for deployed_network, nodes in _iter_distinct_sending_nodes(model):
+    for deployed_network, nodes in _iter_networks_with_sample_nodes(model):
         sizes = [
             (deployed_network.driver.underlay_mtu(deployed_network.spec, node.nic.mtu), node)
             for node in nodes
@@ -123,7 +125,7 @@ def check_packet_sizes(model: Model, problems: ModelProblems) -> None:
 
     Nothing is reported if the scenario ignores limits. The simulation then drops such packets.
     """
-    for packet in largest_packets(model):
+    for packet in iter_largest_packet_per_network(model):
         if packet.is_oversize and not model.scenario.ignores_limits:
             name, node = packet.network.name, packet.node
             device = node.name if node.effective_mtu_bytes == node.nic.mtu else "the fabric"
@@ -131,7 +133,7 @@ def check_packet_sizes(model: Model, problems: ModelProblems) -> None:
             if pmtu_black_hole_threshold_bytes(packet.network, node) is not None:
                 fixed = ", ".join(
                     f"{major}.{minor}.{patch}"
-                    for (major, minor), patch in PMTU_CHECKSUM_FIXED_IN.items()
+                    for (major, minor), patch in PMTU_CHECKSUM_FIX_RELEASE_BY_SERIES.items()
                 )
                 help += (
                     f", or upgrade from Linux {node.profile.kernel['version']}, where path MTU "

@@ -13,7 +13,7 @@ from netsim.network.linux.host_profile import (
 )
 from netsim.network.linux.sysctl import KernelVersion, change_kernel_version
 from netsim.network.model.entities import SwarmNode
-from netsim.network.model.fabric import check_fabric_labels
+from netsim.network.model.fabric import check_rack_and_site_labels
 from netsim.network.model.problems import ModelProblems
 from netsim.scenario.problems import ScenarioError, format_yaml_value
 from netsim.scenario.schema.nodes import NicSpec
@@ -28,7 +28,7 @@ def build_nodes(scenario: Scenario, problems: ModelProblems) -> dict[str, SwarmN
     profiles: dict[str, HostProfile | None] = {}
     nodes: dict[str, SwarmNode] = {}
     hypervisor_by_node = scenario.map_nodes_to_hypervisors()
-    check_fabric_labels(scenario, problems)
+    check_rack_and_site_labels(scenario, problems)
     for group, spec in scenario.nodes.items():
         if spec.profile not in profiles:
             profiles[spec.profile] = _load_group_profile(
@@ -53,7 +53,7 @@ def build_nodes(scenario: Scenario, problems: ModelProblems) -> dict[str, SwarmN
                 name=name,
                 index=len(nodes),
                 group=group,
-                group_index=i,
+                index_in_group=i,
                 role=spec.role,
                 cores=spec.cores,
                 profile=scale_to_cpu_socket_count(profile, spec.sockets),
@@ -61,10 +61,10 @@ def build_nodes(scenario: Scenario, problems: ModelProblems) -> dict[str, SwarmN
                 rx_queues=spec.rx_queues(),
                 labels=labels,
                 machine=machine,
-                machine_cores=scenario.hypervisors[machine].cores
+                physical_machine_core_count=scenario.hypervisors[machine].cores
                 if name in hypervisor_by_node
                 else spec.cores,
-                smt_speed=spec.smt,
+                speed_with_busy_smt_sibling=spec.smt,
                 fabric_mtu_bytes=scenario.fabric.mtu,
                 memory_bytes=spec.memory,
                 hostname=spec.hostname(group, i),

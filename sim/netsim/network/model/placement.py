@@ -7,11 +7,11 @@ from collections.abc import Iterable
 
 from netsim.network.model.entities import SwarmNode
 from netsim.network.model.problems import ModelProblems
-from netsim.network.model.ranking import NodeRanking
+from netsim.network.model.ranking import TaskPlacementRanker
 from netsim.scenario.schema.services import ServiceSpec
 
 
-class InitialTaskPlacer(NodeRanking):
+class InitialTaskPlacer(TaskPlacementRanker):
     """A scheduler that places services one at a time and reports tasks that fit nowhere."""
 
     def __init__(self, nodes: Iterable[SwarmNode], problems: ModelProblems) -> None:
@@ -30,7 +30,7 @@ class InitialTaskPlacer(NodeRanking):
         if service.is_global:
             placed: list[SwarmNode] = []
             for node in eligible:
-                if self.filter_reason(node, service, tasks_by_node) is not None:
+                if self.find_node_rejection_reason(node, service, tasks_by_node) is not None:
                     rejecting_nodes = [node]
                     break
                 self.add_tasks(node, service, tasks_by_node)

@@ -36,7 +36,7 @@ class NodeRejectionReason(StrEnum):
     PORT = "host-mode port already in use"
     REPLICAS = "max replicas per node limit exceed"
 
-    def format_for(self, node_count: int) -> str:
+    def format_for_node_count(self, node_count: int) -> str:
         """Return SwarmKit's explanation for a number of nodes that fail this filter."""
         nodes = f"{node_count} node{'' if node_count == 1 else 's'}"
         if self is NodeRejectionReason.READY:
@@ -55,7 +55,7 @@ class TaskRequirements(NamedTuple):
     host_ports: set[tuple[int, str]]
 
 
-class NodeRanking:
+class TaskPlacementRanker:
     """Tracks the tasks and reservations on each node, and finds the best node for a new task.
 
     Callers keep the number of a service's tasks by node name and pass it as `tasks_by_node`.
@@ -79,25 +79,33 @@ class NodeRanking:
         self, nodes: list[SwarmNode], service: ServiceSpec, tasks_by_node: Mapping[str, int]
     ) -> list[SwarmNode]:
         """Return those of the given eligible nodes that can take one more task of the service."""
-        if self._fits_anywhere(service):
+        if self._needs_no_capacity_check(service):
             return nodes
-        return [node for node in nodes if self.filter_reason(node, service, tasks_by_node) is None]
+        return [
+            node
+            for node in nodes
+            if self.find_node_rejection_reason(node, service, tasks_by_node) is None
+        ]
 
-    def _fits_anywhere(self, service: ServiceSpec) -> bool:
+    def _needs_no_capacity_check(self, service: ServiceSpec) -> bool:
         """Return whether a service's tasks can be placed without checking a node's capacity.
 
         This is true if the service has no reservation, host-mode port or per-node replica limit.
         """
-        return not any(self._requirements(service)) and not service.placement.max_replicas_per_node
+        return (
+            not any(self._get_task_requirements(service))
+            and not service.placement.max_replicas_per_node
+        )
 
-    def filter_reason(
+    def find_node_rejection_reason(
         self, node: SwarmNode, service: ServiceSpec, tasks_by_node: Mapping[str, int]
     ) -> NodeRejectionReason | None:
         """Return why an eligible node cannot take one more task, or None if it can."""
-        if self.missing_resource(node, service):
+        if self.find_insufficient_resource(node, service):
             return NodeRejectionReason.RESOURCES
         if any(
-            self.host_ports[(node.name, *port)] for port in self._requirements(service).host_ports
+            self.host_ports[(node.name, *port)]
+            for port in self._get_task_requirements(service).host_ports
         ):
             return NodeRejectionReason.PORT
         max_replicas = service.placement.max_replicas_per_node
@@ -107,7 +115,7 @@ class NodeRanking:
             else None
         )
 
-    def _requirements(self, service: ServiceSpec) -> TaskRequirements:
+    def _get_task_requirements(self, service: ServiceSpec) -> TaskRequirements:
         if id(service) not in self._requirements_cache:
             reserved = service.resources.reservations
             nano_cpus = round((reserved.cpus or 0) * NANO_CPUS_PER_CPU)
@@ -115,9 +123,9 @@ class NodeRanking:
             self._requirements_cache[id(service)] = service, needs
         return self._requirements_cache[id(service)][1]
 
-    def missing_resource(self, node: SwarmNode, service: ServiceSpec) -> str | None:
+    def find_insufficient_resource(self, node: SwarmNode, service: ServiceSpec) -> str | None:
         """Return "cpus" or "memory" if a task's reservation does not fit on the node, else None."""
-        cpus, memory, _ = self._requirements(service)
+        cpus, memory, _ = self._get_task_requirements(service)
         if cpus and self.reserved_nano_cpus[node.name] + cpus > node.cores * NANO_CPUS_PER_CPU:
             return "cpus"
         if (
@@ -151,7 +159,7 @@ class NodeRanking:
             reason = (
                 NodeRejectionReason.READY
                 if not ready(node)
-                else self.filter_reason(node, service, tasks_by_node)
+                else self.find_node_rejection_reason(node, service, tasks_by_node)
             )
             if reason not in (
                 NodeRejectionReason.READY,
@@ -161,7 +169,7 @@ class NodeRanking:
             if reason is not None:
                 reasons[reason] += 1
         details = "; ".join(
-            reason.format_for(reasons[reason])
+            reason.format_for_node_count(reasons[reason])
             for reason in sorted(reasons, key=lambda r: (-reasons[r], NODE_FILTER_ORDER[r]))
         )
         return f"no suitable node ({details})" if details else "no suitable node"
@@ -177,7 +185,11 @@ class NodeRanking:
                 candidates = self.nodes_with_capacity(eligible, service, tasks_by_node)
                 if not candidates:
                     break
-                placed.append(self.best_nodes(candidates, eligible, service, tasks_by_node)[0])
+                placed.append(
+                    self.find_best_nodes_for_next_task(
+                        candidates, eligible, service, tasks_by_node
+                    )[0]
+                )
                 self.add_tasks(placed[-1], service, tasks_by_node)
             return placed
         # A heap suffices: only the chosen node changes its rank, and a full node stays full.
@@ -186,12 +198,12 @@ class NodeRanking:
             for node in eligible
         ]
         heapq.heapify(heap)
-        needs_filter = not self._fits_anywhere(service)
+        needs_filter = not self._needs_no_capacity_check(service)
         while len(placed) < count:
             while (
                 needs_filter
                 and heap
-                and self.filter_reason(heap[0][3], service, tasks_by_node) is not None
+                and self.find_node_rejection_reason(heap[0][3], service, tasks_by_node) is not None
             ):
                 heapq.heappop(heap)
             if not heap:
@@ -228,13 +240,13 @@ class NodeRanking:
         A negative count releases them. A task holds its reservations until it has stopped (addTask
         and removeTask in swarmkit's manager/scheduler/nodeinfo.go).
         """
-        cpus, memory, ports = self._requirements(service)
+        cpus, memory, ports = self._get_task_requirements(service)
         self.reserved_nano_cpus[node.name] += count * cpus
         self.reserved_bytes[node.name] += count * memory
         for port in ports:
             self.host_ports[(node.name, *port)] += count
 
-    def best_nodes(
+    def find_best_nodes_for_next_task(
         self,
         candidates: list[SwarmNode],
         eligible: list[SwarmNode],
@@ -257,19 +269,21 @@ class NodeRanking:
             # The preferences form a tree of label values. Nodes without the label form their own
             # branch.
             keys = service.placement.preferences[:depth]
-            chosen = {tuple(label_value(node, key) for key in keys) for node in candidates}
+            chosen = {tuple(get_node_label_value(node, key) for key in keys) for node in candidates}
             load: Counter[str] = Counter()
             for node in eligible:
-                if tuple(label_value(node, key) for key in keys) in chosen:
-                    load[label_value(node, preference)] += tasks_by_node[node.name]
-            fewest = min(load[label_value(node, preference)] for node in candidates)
+                if tuple(get_node_label_value(node, key) for key in keys) in chosen:
+                    load[get_node_label_value(node, preference)] += tasks_by_node[node.name]
+            fewest = min(load[get_node_label_value(node, preference)] for node in candidates)
             branches = [
                 value
-                for value in dict.fromkeys(label_value(n, preference) for n in candidates)
+                for value in dict.fromkeys(get_node_label_value(n, preference) for n in candidates)
                 if load[value] == fewest
             ]
             branch = branches[pick(range(len(branches)))]
-            candidates = [node for node in candidates if label_value(node, preference) == branch]
+            candidates = [
+                node for node in candidates if get_node_label_value(node, preference) == branch
+            ]
         failed = failures or {}
         ranks = [
             (failed.get(n.name, 0), tasks_by_node[n.name], self.task_counts[n.name])
@@ -294,7 +308,7 @@ def matches_constraint(node: SwarmNode, constraint: str) -> bool:
         "node.platform.os": "linux",
         "node.platform.arch": "x86_64",
     }
-    actual = known[key] if key in known else label_value(node, key)
+    actual = known[key] if key in known else get_node_label_value(node, key)
     return (actual.casefold() == value.casefold()) == (operator == "==")
 
 
@@ -303,7 +317,7 @@ def meets_constraints(node: SwarmNode, service: ServiceSpec) -> bool:
     return all(matches_constraint(node, constraint) for constraint in service.placement.constraints)
 
 
-def label_value(node: SwarmNode, key: str) -> str:
+def get_node_label_value(node: SwarmNode, key: str) -> str:
     """Return a node's value for `node.labels.NAME` or `engine.labels.NAME`, or "" if unset."""
     if key.startswith("engine.labels."):
         return node.engine_labels.get(key.removeprefix("engine.labels."), "")

@@ -121,20 +121,22 @@ class DockerdBehavior:
     """The behavior of dockerd that depends on the Docker Engine version.
 
     Attributes:
-        start_work_ps: CPU time to start a container.
-        network_work_ps: CPU time to set up an overlay network on a node.
-        service_work_ps: CPU time to program one service's VIP on one network of a node.
-        supports_start_interval: Whether health checks run more often during the start period.
-        keeps_entries_of_failed_nodes: Whether a returning node's NetworkDB entries apply at once.
+        container_start_cpu_ps: CPU time to start a container.
+        overlay_setup_cpu_ps: CPU time to set up an overlay network on a node.
+        service_vip_setup_cpu_ps: CPU time to program one service's VIP on one network of a node.
+        supports_healthcheck_start_interval: Whether health checks run more often during the start
+            period.
+        keeps_networkdb_entries_of_failed_nodes: Whether a returning node's NetworkDB entries apply
+            at once.
         closes_connections_at_stop: Whether a task's routing mesh connections close as soon as it
             starts to stop.
     """
 
-    start_work_ps: int
-    network_work_ps: int
-    service_work_ps: int
-    supports_start_interval: bool
-    keeps_entries_of_failed_nodes: bool
+    container_start_cpu_ps: int
+    overlay_setup_cpu_ps: int
+    service_vip_setup_cpu_ps: int
+    supports_healthcheck_start_interval: bool
+    keeps_networkdb_entries_of_failed_nodes: bool
     closes_connections_at_stop: bool
 
 

@@ -13,7 +13,7 @@ from netsim.network.model.entities import (
     DeployedNetwork,
     Model,
     SwarmNode,
-    nic_tx_resource,
+    nic_tx_queue_name,
 )
 from netsim.network.model.fabric import (
     BACKPLANE_RESOURCE_NAME,
@@ -25,7 +25,7 @@ from netsim.network.model.fabric import (
     site_of,
 )
 from netsim.network.model.mtu_checks import pmtu_black_hole_threshold_bytes
-from netsim.network.path.stage import PacketPath, PacketStage, StageContext
+from netsim.network.path.stage import PacketPath, PacketStage, StageExecutionContext
 
 #: IPv4 header 20, TCP header 20, timestamps 12 (RFC 7323), per wire packet.
 TCP_IP_HEADER_BYTES = 52
@@ -108,7 +108,11 @@ class PathBuilder:
         )
 
     def add_cpu_stages(
-        self, node: SwarmNode, context: StageContext, *names: str, is_destination: bool = False
+        self,
+        node: SwarmNode,
+        context: StageExecutionContext,
+        *names: str,
+        is_destination: bool = False,
     ) -> PathBuilder:
         """Add stages that run on a node's CPUs, and the GSO and RPS stages that they imply.
 
@@ -123,25 +127,25 @@ class PathBuilder:
             if (
                 name == CPU_WAKEUP_STAGE
             ):  # A plug-in driver can pass packets to a user-space process.
-                self.add_profile_delay(node, name)
+                self.add_delay_from_host_profile(node, name)
                 continue
             if name == "nic.xmit":
                 self.guest_delivery = None
                 self._add_fragmentation(node, context)
-                self._segment_without_tso(node, context)
+                self._add_segmentation_if_no_tso(node, context)
             if name == "nic.rx":
                 is_for_host = names == HOST_RECEIVE_STAGES and "lro" in node.nic.offloads
                 self.uses_lro = is_for_host and not is_node_forwarding_packets(self.model, node)
             cost = self._adjust_for_virtual_switch(
                 self._stage_cost(node, name, is_destination=is_destination), node, name
             )
-            is_softirq = context == StageContext.SOFTIRQ
+            is_softirq = context == StageExecutionContext.SOFTIRQ
             self.stages.append(
                 PacketStage(
                     name,
                     node.name,
                     context,
-                    node.cpu_resource,
+                    node.cpu_resource_name,
                     cost.fixed_ps,
                     cost.per_packet_ps,
                     cost.per_byte_fs,
@@ -168,7 +172,7 @@ class PathBuilder:
                 self._add_reassembly(node, context)
             if name in DECAP_STAGES:
                 self.is_segmented, self.packets_per_rx_batch = False, 0
-            if name == last_receive_stage and self._is_receiving():
+            if name == last_receive_stage and self._is_last_stage_inbound():
                 self._add_rps(node, context)
         return self
 
@@ -185,7 +189,7 @@ class PathBuilder:
             self.black_hole_bytes = -1
         return min(limits, default=None)
 
-    def _is_receiving(self) -> bool:
+    def _is_last_stage_inbound(self) -> bool:
         """Return whether the most recently added stage processes an incoming packet.
 
         Only the hypervisor's vhost stage is ambiguous: it is outgoing if it directly follows
@@ -193,7 +197,7 @@ class PathBuilder:
         """
         return self.stages[-1].stage != "vhost" or self.stages[-2].stage != "nic.xmit"
 
-    def _add_rps(self, node: SwarmNode, context: StageContext) -> None:
+    def _add_rps(self, node: SwarmNode, context: StageExecutionContext) -> None:
         """Add the steps of Receive Packet Steering (RPS), if the node has it enabled.
 
         RPS hands a received packet to another CPU after GRO (netif_receive_skb_list_internal).
@@ -207,7 +211,7 @@ class PathBuilder:
                     name,
                     node.name,
                     context,
-                    node.cpu_resource,
+                    node.cpu_resource_name,
                     cost.fixed_ps,
                     cost.per_packet_ps,
                     cost.per_byte_fs,
@@ -216,7 +220,7 @@ class PathBuilder:
                 )
             )
 
-    def _add_fragmentation(self, node: SwarmNode, context: StageContext) -> None:
+    def _add_fragmentation(self, node: SwarmNode, context: StageExecutionContext) -> None:
         """Add IP fragmentation if an encapsulated packet exceeds the NIC's MTU.
 
         The kernel segments a GSO skb first, because a NIC cannot segment fragments
@@ -249,7 +253,7 @@ class PathBuilder:
         self.fragments = -(-(payload_bytes + headers - IP_HEADER_BYTES) // fragment_bytes)
         self._add_per_fragment_stage(node, context, "ip.fragment")
 
-    def _add_reassembly(self, node: SwarmNode, context: StageContext) -> None:
+    def _add_reassembly(self, node: SwarmNode, context: StageExecutionContext) -> None:
         """Add IP reassembly at the receiving node if the packet was fragmented.
 
         GRO does not merge fragments (inet_gro_receive).
@@ -258,7 +262,9 @@ class PathBuilder:
             self._add_per_fragment_stage(node, context, "ip.reassemble")
             self.unfragmented_bytes, self.fragments = -1, 1
 
-    def _add_per_fragment_stage(self, node: SwarmNode, context: StageContext, name: str) -> None:
+    def _add_per_fragment_stage(
+        self, node: SwarmNode, context: StageExecutionContext, name: str
+    ) -> None:
         """Add a stage that costs CPU time per fragment, and nothing for unfragmented packets."""
         cost = node.profile.cost(name)
         self.stages.append(
@@ -266,7 +272,7 @@ class PathBuilder:
                 name,
                 node.name,
                 context,
-                node.cpu_resource,
+                node.cpu_resource_name,
                 0,
                 cost.per_packet_ps * self.fragments,
                 cost.per_byte_fs,
@@ -318,7 +324,7 @@ class PathBuilder:
             return replace(cost, fixed_ps=0, per_packet_ps=cost.fixed_ps + cost.per_packet_ps)
         return cost
 
-    def _segment_without_tso(self, node: SwarmNode, context: StageContext) -> None:
+    def _add_segmentation_if_no_tso(self, node: SwarmNode, context: StageExecutionContext) -> None:
         """Add software segmentation if the NIC lacks TSO. Since Linux 4.17, TCP always uses GSO."""
         names = {stage.stage for stage in self._stages_on_this_node()}
         needs = TSO_OFFLOADS | ({"udp-tunnel-tso"} if names & set(ENCAP_STAGES) else set())
@@ -334,10 +340,12 @@ class PathBuilder:
     def _stages_on_this_node(self) -> list[PacketStage]:
         """Return the steps added since the packet last crossed a network link, newest first."""
         return list(
-            takewhile(lambda stage: stage.context != StageContext.LINK, reversed(self.stages))
+            takewhile(
+                lambda stage: stage.context != StageExecutionContext.LINK, reversed(self.stages)
+            )
         )
 
-    def _add_segmentation(self, node: SwarmNode, context: StageContext) -> None:
+    def _add_segmentation(self, node: SwarmNode, context: StageExecutionContext) -> None:
         """Add the step that splits a large TCP buffer (GSO skb) into packets.
 
         Nothing is added for UDP, or if the buffer has already been split.
@@ -356,7 +364,7 @@ class PathBuilder:
                 "gso.segment",
                 node.name,
                 context,
-                node.cpu_resource,
+                node.cpu_resource_name,
                 -cost.per_packet_ps,
                 cost.per_packet_ps,
                 cost.per_byte_fs,
@@ -382,7 +390,11 @@ class PathBuilder:
             else ()
         )
         return self.add_cpu_stages(
-            node, StageContext.THREAD, "udp.send" if self.udp else "tcp.send", *socket, *names
+            node,
+            StageExecutionContext.THREAD,
+            "udp.send" if self.udp else "tcp.send",
+            *socket,
+            *names,
         )
 
     def receive(self, node: SwarmNode, *names: str) -> PathBuilder:
@@ -390,10 +402,12 @@ class PathBuilder:
 
         These are the steps in `names`, then delivery to the socket and the TCP acknowledgment.
         """
-        self.add_cpu_stages(node, StageContext.SOFTIRQ, *names, "ip.recv", is_destination=True)
-        return self._add_ack(node, names)
+        self.add_cpu_stages(
+            node, StageExecutionContext.SOFTIRQ, *names, "ip.recv", is_destination=True
+        )
+        return self._add_tcp_ack_cost(node, names)
 
-    def _add_ack(self, node: SwarmNode, names: tuple[str, ...]) -> PathBuilder:
+    def _add_tcp_ack_cost(self, node: SwarmNode, names: tuple[str, ...]) -> PathBuilder:
         """Add the CPU cost of sending a TCP acknowledgment (ACK) for received data.
 
         The ACK passes the receive steps in `names` in the opposite direction. TCP acknowledges
@@ -412,8 +426,8 @@ class PathBuilder:
             PacketStage(
                 TCP_ACK_STAGE,
                 node.name,
-                StageContext.SOFTIRQ,
-                node.cpu_resource,
+                StageExecutionContext.SOFTIRQ,
+                node.cpu_resource_name,
                 fixed,
                 packet,
                 free_up_to_bytes=self.mss_bytes,
@@ -423,12 +437,15 @@ class PathBuilder:
 
     def deliver(self, node: SwarmNode) -> PathBuilder:
         """Add the wakeup of the receiving thread and its read system call."""
-        self.add_profile_delay(node, CPU_WAKEUP_STAGE)
+        self.add_delay_from_host_profile(node, CPU_WAKEUP_STAGE)
         return self.add_cpu_stages(
-            node, StageContext.THREAD, "udp.recv" if self.udp else "tcp.recv", is_destination=True
+            node,
+            StageExecutionContext.THREAD,
+            "udp.recv" if self.udp else "tcp.recv",
+            is_destination=True,
         )
 
-    def add_profile_delay(self, node: SwarmNode, name: str) -> PathBuilder:
+    def add_delay_from_host_profile(self, node: SwarmNode, name: str) -> PathBuilder:
         """Add a delay whose length comes from the node's host profile."""
         return self.add_delay(node.name, name, node.profile.cost(name).fixed_ps)
 
@@ -438,7 +455,12 @@ class PathBuilder:
         """Add a fixed delay, such as wire latency, that occupies no CPU or link."""
         self.stages.append(
             PacketStage(
-                name, location, StageContext.DELAY, None, delay_ps, bytes_added=header_bytes
+                name,
+                location,
+                StageExecutionContext.DELAY,
+                None,
+                delay_ps,
+                bytes_added=header_bytes,
             )
         )
         return self
@@ -452,7 +474,7 @@ class PathBuilder:
             PacketStage(
                 name,
                 node,
-                StageContext.LINK,
+                StageExecutionContext.LINK,
                 resource,
                 bytes_added=header_bytes,
                 max_payload_bytes=max_payload_bytes,
@@ -462,7 +484,7 @@ class PathBuilder:
         )
         return self
 
-    def leave_node(self, node: SwarmNode) -> PathBuilder:
+    def add_nic_transmit_stages(self, node: SwarmNode) -> PathBuilder:
         """Add transmission by a node's NIC."""
         self.packets_per_rx_batch = 0  # The receiver's offloads set this again.
         self._apply_tcp_small_queues(node)
@@ -478,7 +500,7 @@ class PathBuilder:
         after IP receive processing (skb_orphan in ip_rcv_core, net/ipv4/ip_input.c).
         """
         is_in_send_call = self.stages[0].stage == "tcp.send" and all(
-            stage.context == StageContext.THREAD for stage in self.stages
+            stage.context == StageExecutionContext.THREAD for stage in self.stages
         )
         if is_in_send_call and not {stage.stage for stage in self.stages} & {
             "ip.forward",
@@ -486,18 +508,24 @@ class PathBuilder:
         }:
             self.tsq_limit_bytes = int(node.profile.kernel["tcp_limit_output_bytes"])
 
-    def enter_node(self, node: SwarmNode) -> PathBuilder:
+    def add_switch_to_nic_stages(self, node: SwarmNode) -> PathBuilder:
         """Add the switch port to a node, the wire, and the NIC's interrupt moderation."""
-        self.add_link(node.name, "switch", node.switch_resource, link_count=node.link_count)
+        self.add_link(node.name, "switch", node.switch_port_name, link_count=node.link_count)
         self.add_delay(node.name, "wire", self.model.fabric.latency)
-        self.add_profile_delay(node, "irq.moderation")
+        self.add_delay_from_host_profile(node, "irq.moderation")
         return self
 
-    def cross_network(self, source: SwarmNode, target: SwarmNode) -> PathBuilder:
+    def add_nic_to_nic_stages(self, source: SwarmNode, target: SwarmNode) -> PathBuilder:
         """Add the path from one node's NIC, through the switches, to another node's NIC."""
-        return self.leave_node(source).cross_fabric(source, target).enter_node(target)
+        return (
+            self.add_nic_transmit_stages(source)
+            .add_switch_fabric_stages(source, target)
+            .add_switch_to_nic_stages(target)
+        )
 
-    def cross_fabric(self, source: SwarmNode | None, target: SwarmNode | None) -> PathBuilder:
+    def add_switch_fabric_stages(
+        self, source: SwarmNode | None, target: SwarmNode | None
+    ) -> PathBuilder:
         """Add the switch ports and links between two nodes.
 
         A `source` or `target` of None means an external host, which connects to the spine switches.
@@ -518,7 +546,7 @@ class PathBuilder:
         self.guest_delivery = None
         if source is not None and source.hypervisor_nic is not None:
             self.add_link(
-                source.machine, "nic.tx", nic_tx_resource(source.machine, source.hypervisor_nic)
+                source.machine, "nic.tx", nic_tx_queue_name(source.machine, source.hypervisor_nic)
             )
         if fabric.rate is not None:
             self.add_link(
@@ -559,7 +587,7 @@ class PathBuilder:
         )
         return self.add_delay(rack_or_site, "wire", self.model.fabric.latency)
 
-    def from_outside(self, node: SwarmNode) -> PathBuilder:
+    def add_stages_from_external_host(self, node: SwarmNode) -> PathBuilder:
         """Add the path from an external host to a node: half the RTT, then the fabric."""
         self.add_delay(
             OUTSIDE_ENDPOINT,
@@ -567,11 +595,11 @@ class PathBuilder:
             self.model.outside.rtt // 2,
             self.header_bytes + ETHERNET_OVERHEAD_BYTES,
         )
-        return self.cross_fabric(None, node).enter_node(node)
+        return self.add_switch_fabric_stages(None, node).add_switch_to_nic_stages(node)
 
-    def to_outside(self, node: SwarmNode) -> PathBuilder:
+    def add_stages_to_external_host(self, node: SwarmNode) -> PathBuilder:
         """Add the path from a node's NIC to an external host."""
-        self.leave_node(node).cross_fabric(node, None).add_link(
+        self.add_nic_transmit_stages(node).add_switch_fabric_stages(node, None).add_link(
             OUTSIDE_ENDPOINT, "switch", f"switch/{OUTSIDE_ENDPOINT}"
         )
         self.add_delay(OUTSIDE_ENDPOINT, "wire", self.model.fabric.latency)

@@ -81,22 +81,23 @@ class DnsLookupCost(NamedTuple):
     """The time that one DNS lookup takes.
 
     Attributes:
-        query_ps: CPU time of the client.
-        tcp_ps: CPU time of the client for repeating a truncated query over TCP.
-        answer_ps: CPU time of dockerd.
+        client_query_cpu_ps: CPU time of the client.
+        tcp_retry_cpu_ps: CPU time of the client for repeating a truncated query over TCP.
+        dockerd_answer_cpu_ps: CPU time of dockerd.
         wake_ps: Delay for waking up the threads involved.
         upstream_ps: Delay for the external resolver.
-        query_race_probability_ppb: Probability, in parts per billion, that the A and AAAA queries
+        conntrack_race_probability_ppb: Probability, in parts per billion, that the A and AAAA
+            queries
             race to create the same conntrack entry. One is dropped (nf_conntrack_confirm), and the
             client retries.
     """
 
-    query_ps: int
-    tcp_ps: int
-    answer_ps: int
+    client_query_cpu_ps: int
+    tcp_retry_cpu_ps: int
+    dockerd_answer_cpu_ps: int
     wake_ps: int
     upstream_ps: int = 0
-    query_race_probability_ppb: int = 0
+    conntrack_race_probability_ppb: int = 0
 
 
 def plan_dns_lookup(

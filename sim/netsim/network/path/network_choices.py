@@ -14,8 +14,8 @@ from netsim.network.model.entities import OUTSIDE_ENDPOINT, Model
 from netsim.network.path.reachability import (
     UnreachableError,
     can_publish_ports,
+    determine_how_target_is_reached,
     is_on_host_network,
-    resolve_target,
     shared_networks,
     strip_tasks_prefix,
 )
@@ -73,7 +73,7 @@ def list_networks_reaching_target(model: Model, src: str, target: str) -> tuple[
     Raises:
         UnreachableError: The source cannot reach the target.
     """
-    first = resolve_target(model, src, target).network
+    first = determine_how_target_is_reached(model, src, target).network
     if not any(
         operation.connect or operation.disconnect or operation.list_network_updates()
         for operation in model.scenario.operations
@@ -133,6 +133,6 @@ def _default_route_networks_over_time(model: Model, container: str) -> list[str]
 
 def _is_reachable_through(model: Model, src: str, target: str, network: str) -> bool:
     try:
-        return resolve_target(model, src, target, network).network == network
+        return determine_how_target_is_reached(model, src, target, network).network == network
     except UnreachableError:
         return False

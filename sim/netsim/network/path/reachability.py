@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass, replace
 
 from netsim.core.errors import NetsimError
-from netsim.network.drivers.gateway import dns_search_order
+from netsim.network.drivers.gateway import sort_networks_in_dns_search_order
 from netsim.network.model.entities import (
     OUTSIDE_ENDPOINT,
     DeployedNetwork,
@@ -14,7 +14,7 @@ from netsim.network.model.entities import (
     Task,
     cached_per_model,
 )
-from netsim.scenario.call_graph import find_port_owner
+from netsim.scenario.call_graph import find_endpoint_publishing_port
 from netsim.scenario.problems import find_closest_name
 from netsim.scenario.schema.attachments import get_gateway_priority
 from netsim.scenario.schema.work import LOCALHOST, TARGET_NODE_SEPARATOR, TASKS_DNS_PREFIX
@@ -46,7 +46,8 @@ class Reachability:
         candidates: The tasks or nodes that can respond. For IPVS, the newest comes first.
         entry_nodes: The nodes through which the routing mesh can be entered.
         network: The network whose driver supplies the stages. "host" between two nodes.
-        requested_network: The network that the caller of `resolve_target` required, or "".
+        requested_network: The network that the caller of `determine_how_target_is_reached`
+            required, or "".
         egress_network: The network through which a container leaves to reach a node's port.
     """
 
@@ -65,7 +66,7 @@ def strip_tasks_prefix(model: Model, name: str) -> str:
     return short if name not in model.services and short in model.services else name
 
 
-def resolve_target(
+def determine_how_target_is_reached(
     model: Model, src: str, target: str, requested_network: str | None = None
 ) -> Reachability:
     """Find out how a source reaches a target.
@@ -94,16 +95,16 @@ def _resolve_reachability(
     name, _, port = target.partition(":")
     port, _, node = port.partition(TARGET_NODE_SEPARATOR)
     if port and name in model.nodes:
-        endpoint = find_port_owner(model.scenario, target)
+        endpoint = find_endpoint_publishing_port(model.scenario, target)
         if endpoint is None:
             raise UnreachableError(f"port {port} is not published on {name}")
         return _resolve_node_port(model, src, endpoint, port, name, requested_network)
     if node:
         return _resolve_node_port(model, src, name, port, node, requested_network)
     if src == OUTSIDE_ENDPOINT:
-        return _resolve_from_outside(model, name, port, requested_network)
+        return _resolve_for_external_client(model, name, port, requested_network)
     if src in model.nodes:
-        return _resolve_from_node(model, src, name, port)
+        return _resolve_for_process_on_node(model, src, name, port)
     if src not in model.tasks:
         raise _unknown_name_error(model, src)
     source = model.tasks[src]
@@ -158,7 +159,7 @@ def _resolve_node_port(
     )
 
 
-def _resolve_from_outside(
+def _resolve_for_external_client(
     model: Model, name: str, port: str, requested_network: str | None = None
 ) -> Reachability:
     if name in model.nodes:
@@ -186,7 +187,9 @@ def _resolve_from_outside(
     )
     if network is None:
         raise (
-            _no_publishing_network_error(name) if reachability else _unpublished_error(model, name)
+            _no_publishing_network_error(name)
+            if reachability
+            else _make_no_published_port_error(model, name)
         )
     deployed_network = model.networks[network]
     # A macvlan or ipvlan address is reachable on any node, a published port only on entry nodes.
@@ -274,7 +277,7 @@ def _tasks_named(model: Model, name: str) -> list[Task]:
     return [model.tasks[name]] if name in model.tasks else model.tasks_of(name)
 
 
-def _resolve_from_node(model: Model, src: str, name: str, port: str) -> Reachability:
+def _resolve_for_process_on_node(model: Model, src: str, name: str, port: str) -> Reachability:
     if name == OUTSIDE_ENDPOINT or name in model.nodes:
         return Reachability("loopback" if name == src else "direct", None, (name,))
     if name == LOCALHOST:
@@ -298,7 +301,7 @@ def _resolve_from_node(model: Model, src: str, name: str, port: str) -> Reachabi
     )
     if network is not None:
         return Reachability("host", None, tuple(task.name for task in tasks), (), network)
-    raise _unpublished_error(model, name)
+    raise _make_no_published_port_error(model, name)
 
 
 def _resolve_node_to_routing_mesh(model: Model, tasks: list[Task]) -> Reachability:
@@ -484,7 +487,7 @@ def shared_networks(model: Model, source: Task, name: str) -> list[str]:
     ]
     if len(attachments) < 2:
         return [network for network, _, _ in attachments]
-    return dns_search_order(attachments, is_swarm_mode=swarm)
+    return sort_networks_in_dns_search_order(attachments, is_swarm_mode=swarm)
 
 
 def _resolve_vip_or_task_addresses(
@@ -566,7 +569,7 @@ def _unknown_name_error(model: Model, name: str) -> UnreachableError:
     return UnreachableError(f'there is no service, task, container or node named "{name}"{hint}')
 
 
-def _unpublished_error(model: Model, name: str) -> UnreachableError:
+def _make_no_published_port_error(model: Model, name: str) -> UnreachableError:
     if ports := [f"{name}:{port.published}" for port in model.ports_of(name)]:
         return UnreachableError(f"{name} is only reachable at {' or '.join(ports)}")
     return UnreachableError(f'{name} publishes no port; add one under "ports"')

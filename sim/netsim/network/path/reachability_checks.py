@@ -6,7 +6,7 @@ from collections.abc import Iterator
 
 from netsim.network.model.entities import Model, Task
 from netsim.network.model.problems import ModelProblems
-from netsim.network.path.reachability import UnreachableError, resolve_target
+from netsim.network.path.reachability import UnreachableError, determine_how_target_is_reached
 from netsim.scenario.call_graph import format_target_for_display, iter_calls
 from netsim.scenario.problems import PathTuple
 
@@ -16,7 +16,7 @@ def check_reachability(model: Model, problems: ModelProblems) -> None:
     for path, source, target in _connections_to_check(model):
         for name in _representative_sources(model, source):
             try:
-                resolve_target(model, name, target)
+                determine_how_target_is_reached(model, name, target)
             except UnreachableError as error:
                 problem = f'"{source}" cannot reach "{format_target_for_display(target)}"'
                 problems.report(path, "NO_WAY", problem, str(error))

@@ -16,13 +16,13 @@ from netsim.network.model.entities import (
     Model,
     SwarmNode,
     cached_per_model,
-    nic_tx_resource,
+    nic_tx_queue_name,
 )
-from netsim.network.model.fabric import fabric_ports
+from netsim.network.model.fabric import iter_inter_switch_port_capacities
 from netsim.network.model.mtu_checks import pmtu_black_hole_threshold_bytes
 from netsim.network.path.builder import TCP_IP_HEADER_BYTES, PathBuilder
 from netsim.network.path.reachability import HOST_NETWORK_NAME, Reachability
-from netsim.network.path.stage import LinkSpec, PacketPath, StageContext
+from netsim.network.path.stage import LinkSpec, PacketPath, StageExecutionContext
 from netsim.scenario.schema.nodes import NicSpec
 
 INTERNET_MTU_BYTES = 1500
@@ -30,7 +30,7 @@ INTERNET_MTU_BYTES = 1500
 QDISC_LIMIT_PACKETS = 10_240
 
 
-def request_path(
+def build_request_packet_path(
     model: Model,
     reachability: Reachability,
     src: str,
@@ -64,35 +64,37 @@ def request_path(
     if kind == "ingress":
         assert entry is not None
         assert server is not None
-        _add_mesh_request(
+        _add_routing_mesh_request_stages(
             builder, deployed_network, client, to_remote_port, entry, server, is_new=is_new
         )
     elif kind == "host":
         published = driver.published_port_stages(network, is_new=is_new)
-        _add_remote_path(builder, client, server, to_remote_port, published)
+        _add_stages_between_hosts(builder, client, server, to_remote_port, published)
     elif kind == "vip" and isinstance(driver, IngressDriver):
         # The client enters the mesh on its own node, so the sandbox runs in the client's thread.
         before = to_local_port + _remove_forwarding_stages(
             driver.sandbox_stages(network, is_new=is_new)
         )
-        _add_network_path(
+        _add_container_to_container_stages(
             builder, deployed_network, client, server, before, driver.redirect_stages(is_new=is_new)
         )
     elif kind in ("vip", "direct"):
         before = driver.vip_stages(network, is_new=is_new) if kind == "vip" else ()
-        _add_network_path(builder, deployed_network, client, server, before, ())
+        _add_container_to_container_stages(builder, deployed_network, client, server, before, ())
     elif client is not None and client is server:
         stages = _same_node_stages(deployed_network, kind, is_new=is_new)
         builder.send(client, *to_local_port, *stages, "ip.recv").deliver(client)
     else:
-        _add_remote_path(builder, client, server, driver.egress_stages(network, is_new=is_new), ())
+        _add_stages_between_hosts(
+            builder, client, server, driver.egress_stages(network, is_new=is_new), ()
+        )
     return builder.build()
 
 
-def reply_path(
+def build_reply_packet_path(
     model: Model, reachability: Reachability, src: str, dst: str, entry_node: str | None
 ) -> PacketPath:
-    """Build the path of the reply from `dst` to `src`. The arguments are as for `request_path`."""
+    """Build the path of the reply from `dst` to `src`. See `build_request_packet_path`."""
     client, server = _node_of(model, src), _node_of(model, dst)
     entry = model.nodes[entry_node] if entry_node else None
     deployed_network = model.networks[reachability.network]
@@ -106,23 +108,25 @@ def reply_path(
     if kind == "ingress":
         assert entry is not None
         assert server is not None
-        _add_mesh_reply(builder, deployed_network, client, from_remote_port, entry, server)
+        _add_routing_mesh_reply_stages(
+            builder, deployed_network, client, from_remote_port, entry, server
+        )
     elif kind == "host":
         published = driver.published_port_reply_stages(network)
-        _add_remote_path(builder, server, client, published, from_remote_port)
+        _add_stages_between_hosts(builder, server, client, published, from_remote_port)
     elif kind == "vip" and isinstance(driver, IngressDriver):
         after = _remove_forwarding_stages(driver.sandbox_reply_stages(network)) + from_local_port
-        _add_network_path(
+        _add_container_to_container_stages(
             builder, deployed_network, server, client, driver.redirect_reply_stages(), after
         )
     elif kind in ("vip", "direct"):
         after = driver.vip_reply_stages(network) if kind == "vip" else ()
-        _add_network_path(builder, deployed_network, server, client, (), after)
+        _add_container_to_container_stages(builder, deployed_network, server, client, (), after)
     elif client is not None and client is server:
         stages = _same_node_reply_stages(deployed_network, kind)
         builder.send(client, *stages, *from_local_port, "ip.recv").deliver(client)
     else:
-        _add_remote_path(builder, server, client, (), driver.egress_reply_stages(network))
+        _add_stages_between_hosts(builder, server, client, (), driver.egress_reply_stages(network))
     return builder.build()
 
 
@@ -159,7 +163,7 @@ def _remove_forwarding_stages(stages: Stages) -> Stages:
     return tuple(stage for stage in stages if stage != "ip.forward")
 
 
-def _add_network_path(
+def _add_container_to_container_stages(
     builder: PathBuilder,
     deployed_network: DeployedNetwork,
     sender: SwarmNode | None,
@@ -178,10 +182,12 @@ def _add_network_path(
         builder.send(sender, *before, *local, *after, "ip.recv").deliver(receiver)
     else:
         transmit, receive = driver.transmit_stages(network), driver.receive_stages(network)
-        _add_remote_path(builder, sender, receiver, (*before, *transmit), (*receive, *after))
+        _add_stages_between_hosts(
+            builder, sender, receiver, (*before, *transmit), (*receive, *after)
+        )
 
 
-def _add_remote_path(
+def _add_stages_between_hosts(
     builder: PathBuilder,
     sender: SwarmNode | None,
     receiver: SwarmNode | None,
@@ -205,14 +211,14 @@ def _add_links_between_nics(
     """Add the links and switches between two NICs. None stands for an external host."""
     if sender is None:
         assert receiver is not None
-        builder.from_outside(receiver)
+        builder.add_stages_from_external_host(receiver)
     elif receiver is None:
-        builder.to_outside(sender)
+        builder.add_stages_to_external_host(sender)
     else:
-        builder.cross_network(sender, receiver)
+        builder.add_nic_to_nic_stages(sender, receiver)
 
 
-def _add_mesh_request(
+def _add_routing_mesh_request_stages(
     builder: PathBuilder,
     deployed_network: DeployedNetwork,
     client: SwarmNode | None,
@@ -229,20 +235,23 @@ def _add_mesh_request(
     _add_links_between_nics(builder, client, entry)
     # This is not `receive`, because IPVS has yet to select the backend that reads the packet.
     builder.add_cpu_stages(
-        entry, StageContext.SOFTIRQ, "nic.rx", *driver.sandbox_stages(network, is_new=is_new)
+        entry,
+        StageExecutionContext.SOFTIRQ,
+        "nic.rx",
+        *driver.sandbox_stages(network, is_new=is_new),
     )
     if entry is server:
         stages = driver.local_stages(network)
     else:
         builder.add_cpu_stages(
-            entry, StageContext.SOFTIRQ, *driver.transmit_stages(network), "nic.xmit"
+            entry, StageExecutionContext.SOFTIRQ, *driver.transmit_stages(network), "nic.xmit"
         )
-        builder.cross_network(entry, server)
+        builder.add_nic_to_nic_stages(entry, server)
         stages = ("nic.rx", *driver.receive_stages(network))
     builder.receive(server, *stages, *driver.redirect_stages(is_new=is_new)).deliver(server)
 
 
-def _add_mesh_reply(
+def _add_routing_mesh_reply_stages(
     builder: PathBuilder,
     deployed_network: DeployedNetwork,
     client: SwarmNode | None,
@@ -257,9 +266,9 @@ def _add_mesh_reply(
         builder.send(server, *redirect, *driver.local_stages(network), *sandbox, "nic.xmit")
     else:
         transmit, receive = driver.transmit_stages(network), driver.receive_stages(network)
-        builder.send(server, *redirect, *transmit, "nic.xmit").cross_network(server, entry)
+        builder.send(server, *redirect, *transmit, "nic.xmit").add_nic_to_nic_stages(server, entry)
         builder.add_cpu_stages(
-            entry, StageContext.SOFTIRQ, "nic.rx", *receive, *sandbox, "nic.xmit"
+            entry, StageExecutionContext.SOFTIRQ, "nic.rx", *receive, *sandbox, "nic.xmit"
         )
     _add_links_between_nics(builder, entry, client)
     if client is not None:
@@ -320,7 +329,7 @@ def _path_mtu_bytes(
 
 
 @cached_per_model
-def link_specs(model: Model) -> Mapping[str, LinkSpec]:
+def build_link_specs_by_resource_name(model: Model) -> Mapping[str, LinkSpec]:
     """Return the capacity of every NIC transmit queue and switch port, by resource name."""
     specs: dict[str, LinkSpec] = {}
     by_nic: dict[int, tuple[LinkSpec, LinkSpec]] = {}  # The nodes of a group share one NIC object.
@@ -328,7 +337,7 @@ def link_specs(model: Model) -> Mapping[str, LinkSpec]:
         if id(node.nic) not in by_nic:
             by_nic[id(node.nic)] = _nic_link_specs(model, node.nic)
         # The engines rely on the links of a bond being consecutive.
-        directions = (node.tx_resources, node.switch_resources)
+        directions = (node.tx_queue_names_per_link, node.switch_port_names_per_link)
         for names, spec in zip(directions, by_nic[id(node.nic)], strict=True):
             for number, name in enumerate(names, 1):
                 specs[name] = (
@@ -337,8 +346,11 @@ def link_specs(model: Model) -> Mapping[str, LinkSpec]:
     for name, hypervisor in model.scenario.hypervisors.items():
         if hypervisor.nic is not None:
             transmit, receive = _nic_link_specs(model, hypervisor.nic)
-            specs |= {nic_tx_resource(name, hypervisor.nic): transmit, f"switch/{name}": receive}
-    specs |= {name: LinkSpec(rate, buffer) for name, rate, buffer in fabric_ports(model)}
+            specs |= {nic_tx_queue_name(name, hypervisor.nic): transmit, f"switch/{name}": receive}
+    specs |= {
+        name: LinkSpec(rate, buffer)
+        for name, rate, buffer in iter_inter_switch_port_capacities(model)
+    }
     specs[f"switch/{OUTSIDE_ENDPOINT}"] = LinkSpec(None)
     return specs
 

@@ -13,7 +13,7 @@ from typing import NamedTuple
 from netsim.core.time_units import PS_PER_S
 
 
-class StageContext(IntEnum):
+class StageExecutionContext(IntEnum):
     """Where a packet processing step runs: in a thread, in softirq, on a link or as a delay."""
 
     DELAY = 0  # No resource: propagation, interrupt moderation, or a CPU waking up.
@@ -22,7 +22,7 @@ class StageContext(IntEnum):
     LINK = 3  # A NIC transmit queue or a switch port.
 
 
-def select_link(flow_hash: int, link_count: int) -> int:
+def select_parallel_link_for_flow(flow_hash: int, link_count: int) -> int:
     """Select one of several parallel links for a flow (ECMP, RFC 2992).
 
     The shift makes the choice independent of the receive queue, which uses the low bits.
@@ -95,7 +95,7 @@ class PacketStage:
 
     stage: str
     node: str
-    context: StageContext
+    context: StageExecutionContext
     resource: str | None
     fixed_ps: int = 0
     per_packet_ps: int = 0

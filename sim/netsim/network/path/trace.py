@@ -7,9 +7,17 @@ from typing import Any
 
 from netsim.network.model.entities import Model
 from netsim.network.path.dns import compute_dns_lookup_cost, plan_dns_lookup
-from netsim.network.path.reachability import Reachability, UnreachableError, resolve_target
-from netsim.network.path.routes import link_specs, reply_path, request_path
-from netsim.network.path.stage import LinkSpec, PacketPath, StageContext
+from netsim.network.path.reachability import (
+    Reachability,
+    UnreachableError,
+    determine_how_target_is_reached,
+)
+from netsim.network.path.routes import (
+    build_link_specs_by_resource_name,
+    build_reply_packet_path,
+    build_request_packet_path,
+)
+from netsim.network.path.stage import LinkSpec, PacketPath, StageExecutionContext
 
 DEFAULT_PAYLOAD_BYTES = 100
 MIN_FRAME_BYTES = 84  # The shortest Ethernet frame, with preamble and inter-frame gap.
@@ -39,17 +47,19 @@ def trace(
         if not tasks:
             raise UnreachableError(f"{src} has no running task to send the request")
         src = tasks[0].name
-    reachability = resolve_target(model, src, dst)
+    reachability = determine_how_target_is_reached(model, src, dst)
     if not reachability.candidates:
         raise UnreachableError(f"{dst} has no running task to receive the request")
     entry_node = reachability.entry_nodes[0] if reachability.entry_nodes else None
     target = reachability.candidates[0]
-    links = link_specs(model)
-    request = _path_trace_rows(
-        links, request_path(model, reachability, src, target, entry_node), payload_bytes
+    links = build_link_specs_by_resource_name(model)
+    request = _build_packet_path_trace_rows(
+        links,
+        build_request_packet_path(model, reachability, src, target, entry_node),
+        payload_bytes,
     )
-    reply = _path_trace_rows(
-        links, reply_path(model, reachability, src, target, entry_node), payload_bytes
+    reply = _build_packet_path_trace_rows(
+        links, build_reply_packet_path(model, reachability, src, target, entry_node), payload_bytes
     )
     return {
         "from": src,
@@ -73,11 +83,11 @@ def _dns_lookup_trace_rows(
     if lookup is None:
         return []
     cost = compute_dns_lookup_cost(model, lookup)
-    cpu = model.nodes[lookup.node].cpu_resource
+    cpu = model.nodes[lookup.node].cpu_resource_name
     parts = (
-        ("dns.query", cpu, cost.query_ps),
-        ("dns.tcp", cpu, cost.tcp_ps),
-        ("dns.answer", cpu, cost.answer_ps),
+        ("dns.query", cpu, cost.client_query_cpu_ps),
+        ("dns.tcp", cpu, cost.tcp_retry_cpu_ps),
+        ("dns.answer", cpu, cost.dockerd_answer_cpu_ps),
         ("core.wake", "-", cost.wake_ps),
         ("outside", "-", cost.upstream_ps),
     )
@@ -94,7 +104,7 @@ def _dns_lookup_trace_rows(
     ]
 
 
-def _path_trace_rows(
+def _build_packet_path_trace_rows(
     links: Mapping[str, LinkSpec], path: PacketPath, payload_bytes: int
 ) -> list[dict[str, Any]]:
     overhead, rows = 0, []
@@ -109,7 +119,7 @@ def _path_trace_rows(
             + stage.per_packet_ps * packets
             + stage.per_byte_fs * payload_bytes // 1000
         )
-        if stage.context == StageContext.LINK and stage.resource is not None:
+        if stage.context == StageExecutionContext.LINK and stage.resource is not None:
             rate = links[stage.resource if stage.link_count == 1 else f"{stage.resource}1"].rate_bps
             wire_bytes = max(payload_bytes + packets * overhead, packets * MIN_FRAME_BYTES)
             ps = wire_bytes * 8 * 10**12 // rate if rate else 0

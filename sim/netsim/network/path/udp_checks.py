@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from netsim.network.model.entities import Model
 from netsim.network.model.problems import ModelProblems
-from netsim.network.path.reachability import UnreachableError, resolve_target
-from netsim.network.path.routes import request_path
+from netsim.network.path.reachability import UnreachableError, determine_how_target_is_reached
+from netsim.network.path.routes import build_request_packet_path
 
 
 def check_datagram_sizes(model: Model, problems: ModelProblems) -> None:
@@ -36,7 +36,7 @@ def largest_datagram_bytes(model: Model, source: str, target: str) -> int | None
     seen = set()
     for src in sources:
         try:
-            reachability = resolve_target(model, src, target)
+            reachability = determine_how_target_is_reached(model, src, target)
         except UnreachableError:
             continue  # `check_reachability` reports this.
         for entry_node in reachability.entry_nodes or (None,):
@@ -47,6 +47,8 @@ def largest_datagram_bytes(model: Model, source: str, target: str) -> int | None
                 if (nodes, entry_node) not in seen:
                     seen.add((nodes, entry_node))
                     sizes_bytes.append(
-                        request_path(model, reachability, src, dst, entry_node, udp=True).mss_bytes
+                        build_request_packet_path(
+                            model, reachability, src, dst, entry_node, udp=True
+                        ).mss_bytes
                     )
     return min(sizes_bytes, default=None)

@@ -7,8 +7,8 @@ from collections import Counter
 from xml.etree import ElementTree
 
 from netsim.report.ci.annotations import to_relative_path
-from netsim.report.hostnames import with_hostnames
-from netsim.report.presentation.verdict import describe_measurement
+from netsim.report.hostnames import copy_result_with_node_hostnames
+from netsim.report.presentation.verdict import format_measured_threshold_value
 from netsim.results.result import ResultData
 
 _INVALID_XML_CHARACTER_PATTERN = re.compile(
@@ -21,7 +21,7 @@ def render_junit(result: ResultData) -> str:
 
     A threshold whose outcome is inconclusive is reported as a skipped test.
     """
-    result = with_hostnames(result)
+    result = copy_result_with_node_hostnames(result)
     counts = Counter(threshold.status for threshold in result.thresholds)
     suite = ElementTree.Element(
         "testsuite",
@@ -43,7 +43,7 @@ def render_junit(result: ResultData) -> str:
             properties = ElementTree.SubElement(case, "properties")
             for name, value in location.items():
                 ElementTree.SubElement(properties, "property", name=name, value=value)
-        measured = describe_measurement(threshold)
+        measured = format_measured_threshold_value(threshold)
         if threshold.status == "fail":
             failure = ElementTree.SubElement(case, "failure", message=measured, type="threshold")
             failure.text = f"{threshold.text}: {measured}"

@@ -143,7 +143,7 @@ def add_threshold_line(figure: Figure, limit: float, label: str) -> None:
     )
 
 
-def add_marker_line(
+def add_labeled_vertical_line(
     figure: Figure, x: float, label: str, color: str = GRAY, anchor: str = "center"
 ) -> None:
     """Add a vertical line with a label above the plot.
@@ -175,7 +175,7 @@ def add_marker_line(
     figure.layout.margin.t = max(figure.layout.margin.t, 22 + 16 * label.count("\n"))
 
 
-def shade_interval(figure: Figure, low: float, high: float, color: str) -> None:
+def shade_x_axis_range(figure: Figure, low: float, high: float, color: str) -> None:
     """Shade the plot between two positions on the x axis."""
     figure.add_vrect(
         low, high, fillcolor=color, opacity=0.12, line_width=0, exclude_empty_subplots=False
@@ -232,7 +232,9 @@ def build_bar_chart(
     return figure
 
 
-def build_deviation_chart(deviations: Mapping[str, Estimate], colors: Sequence[str]) -> Figure:
+def build_relative_change_bar_chart(
+    deviations: Mapping[str, Estimate], colors: Sequence[str]
+) -> Figure:
     """Build a bar chart of signed fractions by label, with their confidence intervals.
 
     Args:

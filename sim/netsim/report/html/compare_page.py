@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from netsim.analysis.compare.result import ComparisonData, MetricChange
-from netsim.core.formatting import format_change, format_quantity
+from netsim.core.formatting import format_quantity, format_signed_percent
 from netsim.report.html import charts
 from netsim.report.html.network_layers import sum_latency_by_component
 from netsim.report.html.page import render_page
@@ -24,7 +24,7 @@ _TILE_STATUS_BY_VERDICT = {"worse": "fail", "better": "pass"}
 def render_comparison(comparison: ComparisonData) -> str:
     """Return the report of a comparison as a self-contained HTML document."""
     before, after = comparison.results
-    figures = {"changes": _build_change_chart(comparison)}
+    figures = {"changes": _build_metric_change_chart(comparison)}
     for name, workload in select_workloads_to_chart(before).items():
         if name in after.workload_metrics:
             sides = {"Before": workload, "After": after.workload_metrics[name]}
@@ -42,25 +42,25 @@ def render_comparison(comparison: ComparisonData) -> str:
         figures,
         comparison=comparison,
         wording=wording,
-        tiles=[_build_tile(change) for change in judged[:_MAX_STAT_TILES]],
+        tiles=[_build_metric_change_tile(change) for change in judged[:_MAX_STAT_TILES]],
     )
 
 
-def _build_tile(change: MetricChange) -> tuple[str, str, str, str]:
+def _build_metric_change_tile(change: MetricChange) -> tuple[str, str, str, str]:
     detail = f"Before: {format_quantity(change.a, change.unit)}"
     if change.relative.value:
-        detail += f" ({format_change(change.relative.value)})"
+        detail += f" ({format_signed_percent(change.relative.value)})"
     status = _TILE_STATUS_BY_VERDICT.get(change.verdict, "")
     return wording.label_metric(change), format_quantity(change.b, change.unit), detail, status
 
 
-def _build_change_chart(comparison: ComparisonData) -> Figure:
+def _build_metric_change_chart(comparison: ComparisonData) -> Figure:
     changes = [
         change
         for change in comparison.differences
         if change.can_be_regression and change.verdict != "same" and change.relative.value
     ][:_MAX_CHART_BARS]
-    return charts.build_deviation_chart(
+    return charts.build_relative_change_bar_chart(
         {wording.label_metric(change): change.relative for change in changes},
         [_VERDICT_COLORS.get(change.verdict, charts.GRAY) for change in changes],
     )

@@ -19,7 +19,7 @@ class NetworkLayer(NamedTuple):
     color: str = GRAY
 
 
-class PathHop(NamedTuple):
+class PacketPathSegment(NamedTuple):
     """Consecutive stages of a packet's path that belong to one layer on one node."""
 
     layer: NetworkLayer
@@ -67,7 +67,7 @@ _NON_NETWORK_LATENCY_COMPONENTS = {
 LAYER_COLORS = dict(_LAYER_BY_STAGE_PREFIX.values())
 
 
-def find_layer(stage: str) -> NetworkLayer:
+def find_network_layer_of_packet_stage(stage: str) -> NetworkLayer:
     """Return the network layer that a packet processing stage belongs to.
 
     A stage that a plug-in defines gets a layer of its own.
@@ -95,7 +95,7 @@ def sum_latency_by_network_layer(seconds_by_stage: Mapping[str, Estimate]) -> di
     Return the seconds by layer name, largest first.
     """
     return _sum_by_label(
-        (find_layer(stage).label, seconds)
+        (find_network_layer_of_packet_stage(stage).label, seconds)
         for stage, seconds in seconds_by_stage.items()
         if stage not in _NON_NETWORK_LATENCY_COMPONENTS
     )
@@ -109,23 +109,28 @@ def _sum_by_label(labeled_seconds: Iterable[tuple[str, Estimate]]) -> dict[str, 
     return dict(sorted(totals_s.items(), key=lambda item: -item[1]))
 
 
-def group_hops_by_node(stages: Iterable[PathStage]) -> list[tuple[str, list[PathHop]]]:
+def group_hops_by_node(stages: Iterable[PathStage]) -> list[tuple[str, list[PacketPathSegment]]]:
     """Group the stages of a packet's path by the nodes that the packet crosses, in order.
 
-    Within a node, consecutive stages of the same network layer are merged into one `PathHop`.
+    Within a node, consecutive stages of the same network layer are merged into one
+    `PacketPathSegment`.
     """
     return [
         (
             node,
             [
-                _merge_stages(layer, list(in_layer))
-                for layer, in_layer in groupby(on_node, lambda stage: find_layer(stage.stage))
+                _merge_stages_into_path_segment(layer, list(in_layer))
+                for layer, in_layer in groupby(
+                    on_node, lambda stage: find_network_layer_of_packet_stage(stage.stage)
+                )
             ],
         )
         for node, on_node in groupby(stages, lambda stage: stage.node)
     ]
 
 
-def _merge_stages(layer: NetworkLayer, stages: list[PathStage]) -> PathHop:
+def _merge_stages_into_path_segment(
+    layer: NetworkLayer, stages: list[PathStage]
+) -> PacketPathSegment:
     duration_s = sum(stage.duration_ns for stage in stages) / 1e9
-    return PathHop(layer, [stage.stage for stage in stages], duration_s)
+    return PacketPathSegment(layer, [stage.stage for stage in stages], duration_s)

@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
-from netsim.report.hostnames import with_hostnames
+from netsim.report.hostnames import copy_result_with_node_hostnames
 from netsim.report.html.page import load_template
-from netsim.report.html.run_charts import build_load_curve
+from netsim.report.html.run_charts import build_latency_vs_load_chart
 from netsim.report.html.tiles import list_run_tiles
-from netsim.report.presentation import present
+from netsim.report.presentation import build_run_view
 from netsim.results.result import ResultData
 
 
@@ -16,9 +16,9 @@ def render_notebook(result: ResultData) -> str:
     Embedding Plotly would add 5 MB to every cell, so the curve loads it from Plotly's CDN, in a
     sandboxed frame. Viewers that remove frames, such as GitHub, still show everything else.
     """
-    view = present(result)
-    result = with_hostnames(result)
-    curve = build_load_curve(result).update_layout(paper_bgcolor="white")
+    view = build_run_view(result)
+    result = copy_result_with_node_hostnames(result)
+    curve = build_latency_vs_load_chart(result).update_layout(paper_bgcolor="white")
     options = {"include_plotlyjs": "cdn", "div_id": "curve", "config": {"displayModeBar": False}}
     return load_template("run/notebook.html.j2").render(
         result=result,

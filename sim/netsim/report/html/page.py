@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING
 import jinja2
 from markupsafe import Markup
 
-from netsim.core.cache_dir import get_cache_dir
+from netsim.core.cache_dir import get_or_create_cache_dir
 from netsim.report import messages
 from netsim.report.html.charts import list_data_points
 from netsim.report.html.utilization import format_resource_label, format_utilization
@@ -61,7 +61,7 @@ def encode_csv_uri(rows: Iterable[Sequence[object]], columns: Sequence[str]) -> 
 def _create_environment() -> jinja2.Environment:
     # Jinja's bytecode cache notices changed templates, but not changes to the options below.
     options = Path(__file__).read_bytes() + jinja2.__version__.encode()
-    folder = get_cache_dir(f"pages-{hashlib.blake2b(options, digest_size=8).hexdigest()}")
+    folder = get_or_create_cache_dir(f"pages-{hashlib.blake2b(options, digest_size=8).hexdigest()}")
     environment = jinja2.Environment(
         loader=jinja2.PackageLoader("netsim.report"),
         autoescape=True,

@@ -19,12 +19,13 @@ _AXIS_TITLES = {"/s": "Load (req/s)", "users": "Concurrent users", "nodes": "Nod
 def render_plan(plan: PlanData) -> str:
     """Return the report of a plan as a self-contained HTML document."""
     figures = {
-        text: build_threshold_chart(plan, index) for index, text in enumerate(plan.thresholds)
+        text: build_metric_vs_load_or_nodes_chart(plan, index)
+        for index, text in enumerate(plan.thresholds)
     }
     return render_page("plan.html.j2", figures, plan=plan, wording=wording)
 
 
-def build_threshold_chart(plan: PlanData, threshold_index: int) -> Figure:
+def build_metric_vs_load_or_nodes_chart(plan: PlanData, threshold_index: int) -> Figure:
     """Plot a threshold's metric at each load or node count that a capacity plan simulated.
 
     Lines mark the threshold's limit and the maximum load or minimum node count that was found. The
@@ -60,7 +61,8 @@ def build_threshold_chart(plan: PlanData, threshold_index: int) -> Figure:
     charts.add_threshold_line(figure, limit, f"Threshold: {format_quantity(limit, unit)}")
     if (answer := plan.summary.value) is not None:
         label = (
-            f"{'Max' if plan.question.max_load else 'Min'} {wording.format_amount(plan, answer)}"
+            f"{'Max' if plan.question.max_load else 'Min'} "
+            f"{wording.format_load_or_node_count(plan, answer)}"
         )
-        charts.add_marker_line(figure, answer, label, charts.BLUE)
+        charts.add_labeled_vertical_line(figure, answer, label, charts.BLUE)
     return figure

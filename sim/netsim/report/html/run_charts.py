@@ -10,14 +10,17 @@ from math import isqrt
 from typing import TYPE_CHECKING
 
 from netsim.core.formatting import format_duration, format_rps
-from netsim.report.hostnames import with_hostnames
+from netsim.report.hostnames import copy_result_with_node_hostnames
 from netsim.report.html import charts
 from netsim.report.html.network_layers import (
     LAYER_COLORS,
     sum_latency_by_component,
     sum_latency_by_network_layer,
 )
-from netsim.report.html.tiles import find_threshold, rank_workloads
+from netsim.report.html.tiles import (
+    find_absolute_threshold_for_metric,
+    sort_workloads_by_importance,
+)
 from netsim.report.html.utilization import list_busiest_resources
 from netsim.report.presentation.capacity import choose_max_load_significant_digits
 from netsim.report.text.run_sections import RECOVERY_MILESTONE_LABELS
@@ -59,10 +62,10 @@ def get_error_label(error: str) -> str:
 
 def select_workloads_to_chart(result: ResultData) -> dict[str, WorkloadMetrics]:
     """Return the most important workloads by name, as many as one chart can show."""
-    return dict(list(rank_workloads(result).items())[:MAX_SERIES_PER_CHART])
+    return dict(list(sort_workloads_by_importance(result).items())[:MAX_SERIES_PER_CHART])
 
 
-def build_load_curve(result: ResultData) -> Figure:
+def build_latency_vs_load_chart(result: ResultData) -> Figure:
     """Plot the p50 and p99 latency against the request rate.
 
     Lines mark the p99 threshold, the current load and the highest load that the cluster sustains.
@@ -98,7 +101,7 @@ def build_load_curve(result: ResultData) -> Figure:
             cliponaxis=False,
             hovertemplate="%{y}",
         )
-    if threshold := find_threshold(result, f"{summary.workload}.latency.p99"):
+    if threshold := find_absolute_threshold_for_metric(result, f"{summary.workload}.latency.p99"):
         label = f"p99 threshold: {format_duration(threshold.limit)}"
         charts.add_threshold_line(figure, threshold.limit, label)
     _mark_current_and_max_load(figure, summary, max(loads_rps))
@@ -114,7 +117,7 @@ def _mark_current_and_max_load(figure: Figure, summary: Summary, highest_rps: fl
         label = f"Max\n{format_rps(maximum.value, choose_max_load_significant_digits(summary))}"
         markers.append((maximum.value, label, charts.ORANGE))
         if maximum.low and maximum.high:
-            charts.shade_interval(figure, maximum.low, maximum.high, charts.ORANGE)
+            charts.shade_x_axis_range(figure, maximum.low, maximum.high, charts.ORANGE)
     positions_rps = [load_rps for load_rps, _, _ in markers] or [0.0]
     end_rps = max(1.03 * highest_rps, 1.3 * max(positions_rps))
     figure.update_xaxes(range=[0, end_rps])
@@ -123,13 +126,13 @@ def _mark_current_and_max_load(figure: Figure, summary: Summary, highest_rps: fl
     is_close = 0 < max(positions_rps) - min(positions_rps) < 0.45 * end_rps
     anchors = ("right", "left") if is_close else ("left", "right")
     for (load_rps, label, color), anchor in zip(sorted(markers), anchors, strict=False):
-        charts.add_marker_line(figure, load_rps, label, color, anchor)
+        charts.add_labeled_vertical_line(figure, load_rps, label, color, anchor)
 
 
 def build_request_rate_chart(result: ResultData) -> Figure:
     """Plot the successful and failed requests per second of all workloads over time."""
     rates = [(row.t_s, row.completed_per_s, row.failed_per_s) for row in result.series]
-    return _add_request_rates(_create_time_figure(result, "/s", "req/s"), rates)
+    return _add_success_and_failure_rate_areas(_create_time_figure(result, "/s", "req/s"), rates)
 
 
 def build_node_failure_chart(result: ResultData) -> Figure:
@@ -141,28 +144,34 @@ def build_node_failure_chart(result: ResultData) -> Figure:
     )
     if failure := result.summary.node_failure:
         rates = [(row.t_s, row.completed_per_s, row.failed_per_s) for row in failure.series]
-        _add_request_rates(figure, rates)
-        charts.add_marker_line(figure, failure.at_s, f"{failure.node} crashes", anchor="left")
+        _add_success_and_failure_rate_areas(figure, rates)
+        charts.add_labeled_vertical_line(
+            figure, failure.at_s, f"{failure.node} crashes", anchor="left"
+        )
         if failure.replaced_s:
-            charts.add_marker_line(
+            charts.add_labeled_vertical_line(
                 figure, failure.at_s + failure.replaced_s, "Tasks replaced", anchor="right"
             )
     return figure
 
 
-def _add_request_rates(figure: Figure, rates: list[tuple[float, float, float]]) -> Figure:
+def _add_success_and_failure_rate_areas(
+    figure: Figure, rates: list[tuple[float, float, float]]
+) -> Figure:
     """Add the successful and failed request rates over time to a figure, as stacked areas.
 
     Each item of `rates` is (time in seconds, successful req/s, failed req/s).
     """
-    successful = _sum_by_time((t_s, completed_per_s) for t_s, completed_per_s, _ in rates)
-    failed = _sum_by_time((t_s, failed_per_s) for t_s, _, failed_per_s in rates)
+    successful = _sum_rates_by_timestamp(
+        (t_s, completed_per_s) for t_s, completed_per_s, _ in rates
+    )
+    failed = _sum_rates_by_timestamp((t_s, failed_per_s) for t_s, _, failed_per_s in rates)
     _add_stacked_area(figure, "Failed", failed, charts.RED)
     _add_stacked_area(figure, "Successful", successful, charts.GREEN)
     return figure
 
 
-def _sum_by_time(rates: Iterable[tuple[float, float]]) -> dict[float, float]:
+def _sum_rates_by_timestamp(rates: Iterable[tuple[float, float]]) -> dict[float, float]:
     totals: dict[float, float] = defaultdict(float)
     for t_s, rate in rates:
         totals[t_s] += rate
@@ -195,7 +204,7 @@ def build_error_rate_chart(result: ResultData) -> Figure:
             ]
     figure = _create_time_figure(result, "/s", "req/s")
     for (error, rates), color in zip(rates_by_error.items(), cycle(_ERROR_COLORS)):
-        _add_stacked_area(figure, get_error_label(error), _sum_by_time(rates), color)
+        _add_stacked_area(figure, get_error_label(error), _sum_rates_by_timestamp(rates), color)
     return figure
 
 
@@ -240,7 +249,7 @@ def _create_time_figure(
     for number, event in enumerate(events, 1):
         label = event.fault if len(events) == 1 else f"#{number}"
         anchor = "left" if event.at_s < result.setup.duration_s / 2 else "right"
-        charts.add_marker_line(figure, event.at_s, label, anchor=anchor)
+        charts.add_labeled_vertical_line(figure, event.at_s, label, anchor=anchor)
     return figure
 
 
@@ -329,13 +338,13 @@ def build_node_heatmap(result: ResultData) -> Figure:
 def _build_for_main_workload(
     build: Callable[[WorkloadMetrics], Figure], result: ResultData
 ) -> Figure:
-    workload = next(iter(rank_workloads(result).values()), None)
+    workload = next(iter(sort_workloads_by_importance(result).values()), None)
     return build(workload) if workload else charts.create_figure()
 
 
 #: The figures that `Result.figure` offers, by name.
 FIGURE_BUILDERS: dict[str, Callable[[ResultData], Figure]] = {
-    "curve": build_load_curve,
+    "curve": build_latency_vs_load_chart,
     "throughput": build_request_rate_chart,
     "errors": build_error_rate_chart,
     "latency": build_latency_over_time,
@@ -364,4 +373,4 @@ def build_figure(result: ResultData, name: str) -> Figure:
     """
     if name not in FIGURE_BUILDERS:
         raise ValueError(f"unknown figure {name!r}: choose one of {', '.join(FIGURE_BUILDERS)}")
-    return FIGURE_BUILDERS[name](with_hostnames(result))
+    return FIGURE_BUILDERS[name](copy_result_with_node_hostnames(result))

@@ -5,13 +5,13 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import TYPE_CHECKING
 
-from netsim.report.hostnames import with_hostnames
+from netsim.report.hostnames import copy_result_with_node_hostnames
 from netsim.report.html import run_charts, utilization
 from netsim.report.html.network_layers import group_hops_by_node
 from netsim.report.html.page import encode_csv_uri, render_page
 from netsim.report.html.service_map import lay_out_service_map
 from netsim.report.html.tiles import list_run_tiles
-from netsim.report.presentation import present
+from netsim.report.presentation import build_run_view
 from netsim.report.text.run_sections import list_service_tables
 from netsim.results.result import ResultData
 
@@ -28,8 +28,8 @@ def render_run(result: ResultData) -> str:
 
     Equal results give equal documents.
     """
-    view = present(result)
-    result = with_hostnames(result)
+    view = build_run_view(result)
+    result = copy_result_with_node_hostnames(result)
     if not any(path.startswith("fabric") for path in result.inputs):
         # The single switch is netsim's default, not a risk in the user's network.
         findings = [row for row in view.findings if row.code != "single-point.switch"]
@@ -45,11 +45,11 @@ def render_run(result: ResultData) -> str:
         view=view,
         tiles=list(list_run_tiles(result, view)),
         charted_workloads=list(run_charts.select_workloads_to_chart(result)),
-        services=utilization.list_services(result),
+        services=utilization.build_service_table_rows(result),
         service_map=lay_out_service_map(result.setup),
         service_tables=list(list_service_tables(result)),
         links=utilization.list_busy_links(result),
-        nodes=utilization.list_nodes(result),
+        nodes=utilization.build_node_table_rows(result),
         nodes_csv_uri=encode_csv_uri(node_rows, ("node", "cpu", "nic_tx", "nic_rx", "tasks")),
         group_hops_by_node=group_hops_by_node,
     )

@@ -28,16 +28,20 @@ def render_sweep(sweep: SweepData) -> str:
     curves = summaries.build_load_curves(sweep)
     for path in dict.fromkeys(curve.path for curve in curves):
         matching = [curve for curve in curves if curve.path == path]
-        figures[f"p99 latency of {matching[0].workload} by load"] = _build_load_chart(matching)
+        figures[f"p99 latency of {matching[0].workload} by load"] = _build_p99_vs_load_chart(
+            matching
+        )
     if front := summaries.build_pareto_front(sweep):
         x_label = "cost" if front.x_metric == PRICE_METRIC else "throughput"
         figures[f"p99 latency by {x_label}"] = _build_pareto_chart(front)
     for heatmap in summaries.build_heatmaps(sweep):
-        title = f"{heatmap.metric} by {heatmap.x_path} and {heatmap.y_path}"
+        title = f"{heatmap.metric} by {heatmap.x_parameter_path} and {heatmap.y_parameter_path}"
         figures[title] = _build_heatmap(heatmap)
     for response in summaries.summarize_metrics_by_parameter(sweep):
         if len(response.values) > 1 and any(response.maximums):
-            figures[f"{response.metric} by {response.path}"] = _build_response_chart(response)
+            figures[f"{response.metric} by {response.path}"] = _build_metric_by_parameter_chart(
+                response
+            )
     return render_page("sweep.html.j2", figures, sweep=sweep, wording=wording)
 
 
@@ -51,7 +55,7 @@ def _build_sensitivity_chart(ranking: SensitivityRanking) -> Figure:
     return figure.update_xaxes(title_text=title)
 
 
-def _build_load_chart(curves: list[summaries.SweepLoadCurve]) -> Figure:
+def _build_p99_vs_load_chart(curves: list[summaries.SweepLoadCurve]) -> Figure:
     x_title = "Concurrent users" if curves[0].unit == "users" else "Load (req/s)"
     figure = charts.create_figure(
         300,
@@ -66,11 +70,16 @@ def _build_load_chart(curves: list[summaries.SweepLoadCurve]) -> Figure:
             y=curve.p99_s,
             mode="lines+markers",
             error_y=charts.build_error_bars(
-                zip(curve.p99_s, curve.p99_low_s, curve.p99_high_s, strict=True)
+                zip(
+                    curve.p99_s,
+                    curve.p99_ci_lower_bounds_s,
+                    curve.p99_ci_upper_bounds_s,
+                    strict=True,
+                )
             ),
         )
     if len(curves) == 1 and (knee := curves[0].knee_index) is not None:
-        charts.add_marker_line(figure, curves[0].loads[knee], "Knee of the curve")
+        charts.add_labeled_vertical_line(figure, curves[0].loads[knee], "Knee of the curve")
     return figure
 
 
@@ -115,8 +124,16 @@ def _build_heatmap(heatmap: summaries.SweepHeatmap) -> Figure:
     has_labels = len(heatmap.x_values) * len(heatmap.y_values) <= _MAX_LABELED_HEATMAP_CELLS
     figure = charts.create_figure(
         max(260, 60 + 24 * len(heatmap.y_values)),
-        xaxis={"type": "category", "title_text": escape_label(heatmap.x_path), "showgrid": False},
-        yaxis={"type": "category", "title_text": escape_label(heatmap.y_path), "showgrid": False},
+        xaxis={
+            "type": "category",
+            "title_text": escape_label(heatmap.x_parameter_path),
+            "showgrid": False,
+        },
+        yaxis={
+            "type": "category",
+            "title_text": escape_label(heatmap.y_parameter_path),
+            "showgrid": False,
+        },
     )
     return figure.add_heatmap(
         x=[escape_label(value) for value in heatmap.x_values],
@@ -135,7 +152,7 @@ def _build_heatmap(heatmap: summaries.SweepHeatmap) -> Figure:
     )
 
 
-def _build_response_chart(response: summaries.MetricByParameterValue) -> Figure:
+def _build_metric_by_parameter_chart(response: summaries.MetricByParameterValue) -> Figure:
     """Plot a bar with the mean of a metric for each value of one swept parameter.
 
     Error bars show the metric's minimum and maximum over all values of the other parameters.

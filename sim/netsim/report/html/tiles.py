@@ -37,7 +37,7 @@ class StatTile(NamedTuple):
     tone: str = ""
 
 
-def rank_workloads(result: ResultData) -> dict[str, WorkloadMetrics]:
+def sort_workloads_by_importance(result: ResultData) -> dict[str, WorkloadMetrics]:
     """Return the metrics of each workload by name, in order of importance.
 
     The workload that the result's summary is about comes first. The others follow in descending
@@ -50,7 +50,7 @@ def rank_workloads(result: ResultData) -> dict[str, WorkloadMetrics]:
     return dict(ranked)
 
 
-def find_threshold(result: ResultData, metric: str) -> ThresholdResult | None:
+def find_absolute_threshold_for_metric(result: ResultData, metric: str) -> ThresholdResult | None:
     """Return the first threshold that sets a fixed limit on a metric like `users.latency.p99`.
 
     Thresholds that are relative to a baseline are ignored. Return None if no threshold matches.
@@ -73,7 +73,7 @@ def list_run_tiles(result: ResultData, view: RunView) -> Iterator[StatTile]:
     elif view.max_load and view.current_load:
         detail = f"max load {view.max_load.value}"
         yield StatTile(view.current_load.label, view.current_load.value, detail)
-    if main_workload := next(iter(rank_workloads(result)), None):
+    if main_workload := next(iter(sort_workloads_by_importance(result)), None):
         yield from _list_workload_tiles(result, main_workload)
     if view.events:
         yield _build_event_tile(result, view.events)
@@ -89,7 +89,7 @@ def _list_workload_tiles(result: ResultData, name: str) -> Iterator[StatTile]:
         label += f" ({name})" if len(result.workload_metrics) > 1 else ""
         if result.summary.is_load_assumed:
             label += f" at {format_rps(result.summary.load_rps)}"
-        threshold = find_threshold(result, f"{name}.{metric}")
+        threshold = find_absolute_threshold_for_metric(result, f"{name}.{metric}")
         if threshold is None:
             return StatTile(label, value, detail, tone)
         limit = format_quantity(threshold.limit, threshold.unit)

@@ -53,9 +53,9 @@ def format_resource_label(name: str) -> str:
     return label[:1].upper() + label[1:]
 
 
-def list_services(result: ResultData) -> dict[str, ServiceRow]:
+def build_service_table_rows(result: ResultData) -> dict[str, ServiceRow]:
     """Build the rows of the report's service table, keyed by service name in scenario order."""
-    pools = _group_worker_pools(result)
+    pools = _group_worker_pools_by_service(result)
     rows = {}
     for service in result.setup.services:
         node_by_pool = pools[service.name]
@@ -65,10 +65,10 @@ def list_services(result: ResultData) -> dict[str, ServiceRow]:
     return rows
 
 
-def list_nodes(result: ResultData) -> list[NodeUtilizationRow]:
+def build_node_table_rows(result: ResultData) -> list[NodeUtilizationRow]:
     """Build the rows of the report's node table, sorted by descending CPU utilization."""
     tasks_by_node: dict[str, Counter[str]] = defaultdict(Counter)
-    for service, node_by_pool in _group_worker_pools(result).items():
+    for service, node_by_pool in _group_worker_pools_by_service(result).items():
         for node in node_by_pool.values():
             tasks_by_node[node][service] += 1
     # A result lists the nodes group by group.
@@ -80,7 +80,7 @@ def list_nodes(result: ResultData) -> list[NodeUtilizationRow]:
     return sorted(rows, key=lambda row: -round(row.metrics.cpu.value or 0.0, 3))
 
 
-def _group_worker_pools(result: ResultData) -> dict[str, dict[str, str]]:
+def _group_worker_pools_by_service(result: ResultData) -> dict[str, dict[str, str]]:
     """Group the worker pools of all tasks by the service or container that they belong to.
 
     Each group maps a pool's resource name to the node that it is on. The busiest pool comes first.

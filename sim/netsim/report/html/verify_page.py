@@ -16,11 +16,11 @@ def render_verification(verification: VerificationData) -> str:
     """Return the report of a verification as a self-contained HTML document."""
     tolerance = verification.tolerance
     judged = [row for row in verification.rows if row.judged]
-    figure = charts.build_deviation_chart(
+    figure = charts.build_relative_change_bar_chart(
         {wording.label_metric(row): _estimate_prediction_error(row) for row in judged},
         [charts.RED if row.is_mismatch(tolerance) else charts.GREEN for row in judged],
     )
-    charts.shade_interval(figure, -tolerance, tolerance, charts.GREEN)
+    charts.shade_x_axis_range(figure, -tolerance, tolerance, charts.GREEN)
     if any(abs(row.error) > _MAX_CHARTED_RELATIVE_ERROR for row in judged):
         figure.update_xaxes(range=[-1, _MAX_CHARTED_RELATIVE_ERROR])
     return render_page(

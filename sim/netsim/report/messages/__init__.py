@@ -26,10 +26,10 @@ TEMPLATE_FILTERS: dict[str, Callable[..., str]] = {
     "bytes": formatting.format_bytes,
     "rps": formatting.format_rps,
     "percent": formatting.format_percent,
-    "change": formatting.format_change,
+    "change": formatting.format_signed_percent,
     "quantity": formatting.format_quantity,
     "plural": formatting.format_count,
-    "listed": formatting.format_list,
+    "listed": formatting.join_with_conjunction,
 }
 
 JINJA_ENVIRONMENT = jinja2.Environment(undefined=jinja2.StrictUndefined)

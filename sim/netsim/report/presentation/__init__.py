@@ -1,27 +1,27 @@
 """Describes the result of a run in English, for the terminal, Markdown and HTML reports alike.
 
-`present` returns a `RunView`, which `view` defines. The other modules each write one part of it:
-`verdict`, `capacity`, `events`, `recommendations` and `findings`. `phrases` has shared helpers.
+`build_run_view` returns a `RunView`, which `view` defines. The other modules each write one part of
+it: `verdict`, `capacity`, `events`, `recommendations` and `findings`. `phrases` has shared helpers.
 """
 
 from __future__ import annotations
 
 from netsim.core.formatting import format_count, format_duration, format_rps
-from netsim.report.hostnames import with_hostnames
+from netsim.report.hostnames import copy_result_with_node_hostnames
 from netsim.report.presentation import capacity
 from netsim.report.presentation.events import describe_events, explain_missing_node_failure
 from netsim.report.presentation.findings import list_findings
 from netsim.report.presentation.recommendations import list_recommendations
 from netsim.report.presentation.verdict import (
-    describe_measurement,
-    describe_metric,
     describe_verdict,
+    explain_failover_metric,
+    format_measured_threshold_value,
 )
 from netsim.report.presentation.view import KeyFigure, RunView, ThresholdRow
 from netsim.results.result import ResultData
 
 
-def present(result: ResultData) -> RunView:
+def build_run_view(result: ResultData) -> RunView:
     """Convert a simulation result to the English text that all report formats share.
 
     Args:
@@ -30,7 +30,7 @@ def present(result: ResultData) -> RunView:
     Returns:
         Plain text, not escaped for any format, in which nodes have the user's own hostnames.
     """
-    result = with_hostnames(result)
+    result = copy_result_with_node_hostnames(result)
     setup, summary = result.setup, result.summary
     size = [format_count(sum(group.count for group in setup.nodes), "node")]
     if setup.services:
@@ -46,7 +46,10 @@ def present(result: ResultData) -> RunView:
         verdict=describe_verdict(result),
         thresholds=[
             ThresholdRow(
-                each.status.upper(), each.text, describe_measurement(each), describe_metric(each)
+                each.status.upper(),
+                each.text,
+                format_measured_threshold_value(each),
+                explain_failover_metric(each),
             )
             for each in result.thresholds
         ],

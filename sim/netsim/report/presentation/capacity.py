@@ -6,7 +6,7 @@ import math
 import re
 from collections.abc import Iterator, Sequence
 
-from netsim.core.formatting import format_list, format_number, format_percent, format_rps
+from netsim.core.formatting import format_number, format_percent, format_rps, join_with_conjunction
 from netsim.network.model.resource_labels import resource_label
 from netsim.report.messages import render
 from netsim.report.presentation.phrases import format_max_load, format_rps_range
@@ -16,7 +16,7 @@ from netsim.results.schema.summary import AssumedInput, Capacity, Summary
 
 MEASURED_OVERLOAD_MESSAGE_CODES = ("overload.threshold", "overload.errors")
 # The effect of exceeding a limit that is calculated, because trials are too short to reach it.
-_EFFECT_BY_CALCULATED_LIMIT = {
+_EXHAUSTION_TEXT_BY_BOTTLENECK_CODE = {
     "bottleneck.conntrack": "the conntrack table fills up and new connections are dropped",
     "bottleneck.ports": "the ports run out and new connections fail",
     "bottleneck.burst_baseline": "the burst credit runs out and the bandwidth drops",
@@ -32,7 +32,7 @@ def choose_max_load_significant_digits(summary: Summary) -> int:
 
 
 def _quote_all(names: Sequence[str]) -> str:
-    return format_list((f'"{name}"' for name in names), limit=4)
+    return join_with_conjunction((f'"{name}"' for name in names), limit=4)
 
 
 def describe_max_load(result: ResultData) -> KeyFigure | None:
@@ -137,7 +137,7 @@ def _describe_excess_load(capacity: Capacity) -> str | None:
     limit = capacity.limit
     if limit is None:
         code = capacity.cause.message.code if capacity.cause else ""
-        return _EFFECT_BY_CALCULATED_LIMIT.get(code)
+        return _EXHAUSTION_TEXT_BY_BOTTLENECK_CODE.get(code)
     # These two messages include a growth rate, which is valid only for the load of one trial.
     if limit.code == "overload.backlog":
         return (

@@ -4,7 +4,12 @@ from __future__ import annotations
 
 import shlex
 
-from netsim.core.formatting import MISSING_VALUE_TEXT, format_count, format_duration, format_list
+from netsim.core.formatting import (
+    MISSING_VALUE_TEXT,
+    format_count,
+    format_duration,
+    join_with_conjunction,
+)
 from netsim.report.messages import render
 from netsim.report.presentation.phrases import format_seconds
 from netsim.report.presentation.view import EventRow, EventsView, Tone
@@ -14,7 +19,7 @@ from netsim.results.schema.failovers import FailoverMetrics, RecoveryState
 from netsim.results.schema.summary import NodeFailure
 
 # Errors that last until this close to the end of a run probably continue after it.
-END_OF_RUN_MARGIN_S = 1.0
+ONGOING_ERRORS_END_OF_RUN_MARGIN_S = 1.0
 # A suggested duration that is long enough for most swarms to recover from a node failure.
 SUGGESTED_RUN_DURATION_S = 90
 # The wording and tone of each outcome, the worst first.
@@ -25,7 +30,7 @@ TEXT_AND_TONE_BY_RECOVERY_STATE: dict[RecoveryState | None, tuple[str, Tone]] = 
     "recovered": ("recovered", "good"),
 }
 # Operations that change a service on purpose, so that there is nothing to recover from.
-_DEPLOY_KINDS = ("update", "rollback", "scale")
+_PLANNED_SERVICE_CHANGE_KINDS = ("update", "rollback", "scale")
 # A recovery that ends this soon after the last task started is attributed to the tasks.
 _MAX_CONVERGENCE_DELAY_S = 1.0
 
@@ -35,7 +40,7 @@ def format_event(event: FailoverMetrics) -> str:
     return f'"{event.fault}" at {format_duration(event.at_s)}'
 
 
-def format_outcome(outcome: RecoveryState | None, recovered_s: float | None) -> str:
+def format_recovery_outcome(outcome: RecoveryState | None, recovered_s: float | None) -> str:
     """Describe whether the swarm recovered from a fault, such as `recovered after 19 s`."""
     if outcome == "recovered" and recovered_s is not None:
         return f"recovered after {format_seconds(recovered_s)}"
@@ -53,7 +58,7 @@ def _describe_recovery(
     is_last = recovered_s and replaced_s and recovered_s - replaced_s <= _MAX_CONVERGENCE_DELAY_S
     if outcome == "recovered" and is_last:
         return f"all tasks running after {format_seconds(recovered_s)}"
-    return format_outcome(outcome, recovered_s)
+    return format_recovery_outcome(outcome, recovered_s)
 
 
 def explain_missing_node_failure(result: ResultData) -> str:
@@ -85,7 +90,7 @@ def describe_node_outage(failure: NodeFailure) -> str:
 
 
 def _format_outage(errors_for_s: float | None, observed_s: float) -> str:
-    is_ongoing = errors_for_s and errors_for_s >= observed_s - END_OF_RUN_MARGIN_S
+    is_ongoing = errors_for_s and errors_for_s >= observed_s - ONGOING_ERRORS_END_OF_RUN_MARGIN_S
     return ("at least " if is_ongoing else "") + format_seconds(errors_for_s)
 
 
@@ -119,7 +124,11 @@ def describe_events(result: ResultData) -> EventsView | None:
 def _describe_event(result: ResultData, event: FailoverMetrics) -> EventRow:
     recovered_s = event.recovered_s.value
     text = _describe_recovery(event.outcome, recovered_s, event.replaced_s.value)
-    if event.kind in _DEPLOY_KINDS and event.outcome == "recovered" and recovered_s is not None:
+    if (
+        event.kind in _PLANNED_SERVICE_CHANGE_KINDS
+        and event.outcome == "recovered"
+        and recovered_s is not None
+    ):
         text = f"completed in {format_seconds(recovered_s)}"
     samples = event.recovered_s.samples
     if event.outcome == "recovered" and recovered_s is not None and None in samples:
@@ -142,7 +151,7 @@ def _describe_node_failure(result: ResultData, failure: NodeFailure) -> EventsVi
     notes, flags = [], ""
     if failure.stranded_services:
         text, tone = "service down until the node recovers", "bad"
-        cause = f"No other node can run {format_list(failure.stranded_services)}."
+        cause = f"No other node can run {join_with_conjunction(failure.stranded_services)}."
         notes.append(f"Failed requests are counted for the first {observed} only.")
     elif failure.outcome == "not_recovered":
         text = "not all tasks replaced"
@@ -170,7 +179,9 @@ def _describe_node_failure(result: ResultData, failure: NodeFailure) -> EventsVi
     moved = (name for name in failure.services if name not in failure.stranded_services)
     if emptied := [name for name in moved if name in has_local_data]:
         tone = "bad"
-        notes.insert(0, f"Data loss: the new tasks of {format_list(emptied)} start with no data.")
+        notes.insert(
+            0, f"Data loss: the new tasks of {join_with_conjunction(emptied)} start with no data."
+        )
     services = failure.services
     tasks = ", ".join(services) if len(services) <= 3 else format_count(len(services), "service")
     row = EventRow(

@@ -27,8 +27,12 @@ def list_findings(result: ResultData) -> list[FindingRow]:
     """Return a result's stack file problems, limits at risk and warnings, most severe first."""
     rows = [
         # The table of assumptions replaces the finding about them.
-        *(_describe_finding(finding) for finding in result.findings if finding.code != "ASSUMED"),
-        *(_describe_limit(limit) for limit in result.limits if limit.status != "ok"),
+        *(
+            _convert_finding_to_row(finding)
+            for finding in result.findings
+            if finding.code != "ASSUMED"
+        ),
+        *(_convert_limit_to_finding_row(limit) for limit in result.limits if limit.status != "ok"),
         # The command line prints these warnings on standard error.
         *(
             FindingRow("warning", "simulation", "", render(warning), "", is_prominent=False)
@@ -38,7 +42,7 @@ def list_findings(result: ResultData) -> list[FindingRow]:
     return sorted(rows, key=lambda row: get_args(Severity).index(row.severity))
 
 
-def _describe_finding(finding: Finding) -> FindingRow:
+def _convert_finding_to_row(finding: Finding) -> FindingRow:
     return FindingRow(
         finding.severity,
         finding.code.lower().replace("_", "-"),
@@ -49,7 +53,7 @@ def _describe_finding(finding: Finding) -> FindingRow:
     )
 
 
-def _describe_limit(limit: Limit) -> FindingRow:
+def _convert_limit_to_finding_row(limit: Limit) -> FindingRow:
     is_prominent = limit.status == "exceeded" or (
         limit.status == "risk" and limit.id in RISKS_NOT_VISIBLE_IN_A_RUN
     )

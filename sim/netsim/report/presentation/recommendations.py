@@ -8,7 +8,7 @@ from collections.abc import Iterator
 from netsim.core.formatting import format_count, format_duration, format_number, format_percent
 from netsim.report.messages import render
 from netsim.report.presentation.capacity import choose_max_load_significant_digits
-from netsim.report.presentation.events import format_event, format_outcome
+from netsim.report.presentation.events import format_event, format_recovery_outcome
 from netsim.report.presentation.phrases import format_max_load, to_sentence
 from netsim.report.presentation.view import RecommendationEffect, RecommendationView
 from netsim.results.result import ResultData
@@ -16,7 +16,7 @@ from netsim.results.schema.summary import Recommendation
 
 HOURS_PER_MONTH = 730
 # A figure that gets worse by less than this factor is probably noise, not a trade-off.
-MIN_TRADE_OFF_RATIO = 1.05
+MIN_WORSENING_FACTOR_FOR_TRADE_OFF = 1.05
 # A remedy for a fault mentions latency only if it multiplies the p99 by this much.
 MIN_REPORTED_P99_SLOWDOWN_FACTOR = 1.5
 
@@ -43,16 +43,24 @@ def describe_recommendation(
     command, shell_line = result.manifest.command, flags
     if command is not None and command.file:
         shell_line = command.model_copy(update={"set": command.set | overrides}).format_for_shell()
-    effects = [each for each in _list_effects(result, recommendation) if each.before != each.after]
+    effects = [
+        each
+        for each in _iter_recommendation_effects(result, recommendation)
+        if each.before != each.after
+    ]
     title = to_sentence(render(recommendation.title))
     return RecommendationView(title, " ".join(notes), effects, flags, shell_line)
 
 
 def _is_clearly_higher(value: float | None, reference: float | None) -> bool:
-    return value is not None and reference is not None and value > MIN_TRADE_OFF_RATIO * reference
+    return (
+        value is not None
+        and reference is not None
+        and value > MIN_WORSENING_FACTOR_FOR_TRADE_OFF * reference
+    )
 
 
-def _list_effects(
+def _iter_recommendation_effects(
     result: ResultData, recommendation: Recommendation
 ) -> Iterator[RecommendationEffect]:
     before = recommendation.before
@@ -73,7 +81,9 @@ def _list_effects(
     if recommendation.failover_index is not None:
         event = format_event(result.failovers[recommendation.failover_index])
         if before.outcome != after.outcome:
-            old, new = (format_outcome(each.outcome, each.recovered_s) for each in (before, after))
+            old, new = (
+                format_recovery_outcome(each.outcome, each.recovered_s) for each in (before, after)
+            )
             yield RecommendationEffect(f"After {event}", old, new)
         else:
             label += f" after {event}"

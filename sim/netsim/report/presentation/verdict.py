@@ -8,11 +8,11 @@ from collections.abc import Iterator
 from fnmatch import fnmatchcase
 
 from netsim.core.formatting import (
-    format_change,
     format_count,
-    format_list,
     format_percent,
     format_quantity,
+    format_signed_percent,
+    join_with_conjunction,
 )
 from netsim.report.messages import render
 from netsim.report.presentation.events import describe_node_outage, format_event
@@ -38,7 +38,7 @@ _MEANING_BY_FAILOVER_METRIC = {
 }
 
 
-def describe_metric(threshold: ThresholdResult) -> str:
+def explain_failover_metric(threshold: ThresholdResult) -> str:
     """Explain a threshold's `failover.*` metric, such as "time until a new leader is elected".
 
     Return an empty string for any other metric.
@@ -48,13 +48,15 @@ def describe_metric(threshold: ThresholdResult) -> str:
     return f"time until {meaning}" if meaning else ""
 
 
-def describe_measurement(threshold: ThresholdResult) -> str:
+def format_measured_threshold_value(threshold: ThresholdResult) -> str:
     """Return what was measured for a threshold, such as `325 ms (95% CI 305 ms to 345 ms)`."""
     reason = render(threshold.reason) if threshold.reason else ""
     if threshold.value is None:
         return reason or "not measured"
     value, low, high = (
-        format_change(number) if threshold.relative else format_quantity(number, threshold.unit)
+        format_signed_percent(number)
+        if threshold.relative
+        else format_quantity(number, threshold.unit)
         for number in (threshold.value, threshold.low, threshold.high)
     )
     if threshold.run_quantile == 0.95:
@@ -73,7 +75,7 @@ def describe_measurement(threshold: ThresholdResult) -> str:
     return f"{text}; {reason}" if reason else text
 
 
-def explain_throughput_gap(result: ResultData, name: str) -> str:
+def explain_differing_throughput_figures(result: ResultData, name: str) -> str:
     """Return a note that explains why a report shows two different throughputs for a workload.
 
     The workload table counts successful requests by their start time, but a throughput threshold
@@ -103,11 +105,11 @@ def describe_verdict(result: ResultData) -> Verdict:
         return Verdict("INTERRUPTED", f"The figures are based on {runs}.", "warning")
     counts = Counter(threshold.status for threshold in result.thresholds)
     total = format_count(len(result.thresholds), "threshold")
-    problem = next(_list_problems(result), None)
+    problem = next(_iter_run_problem_sentences(result), None)
     if result.status == "fail":
         sentence = f"{counts['fail']} of {total} failed."
         return Verdict("FAIL", f"{sentence} {problem}" if problem else sentence, "bad")
-    warning = problem or _describe_node_risk(result)
+    warning = problem or _describe_node_failure_risk(result)
     suffix = f" {warning}" if warning else ""
     if result.status == "inconclusive":
         sentence = f"{counts['inconclusive']} of {total} could not be decided.{suffix}"
@@ -123,7 +125,7 @@ def describe_verdict(result: ResultData) -> Verdict:
     return Verdict("PASS", f"No thresholds are set, so nothing was checked.{suffix}", "neutral")
 
 
-def _list_problems(result: ResultData) -> Iterator[str]:
+def _iter_run_problem_sentences(result: ResultData) -> Iterator[str]:
     """Yield a sentence for each thing that went wrong in the runs, the most serious first."""
     summary = result.summary
     if any(finding.code == FINDING_WILL_NOT_DEPLOY for finding in result.findings):
@@ -149,12 +151,12 @@ def _list_problems(result: ResultData) -> Iterator[str]:
             yield f"The swarm is degraded after {format_event(event)}."
 
 
-def _describe_node_risk(result: ResultData) -> str | None:
+def _describe_node_failure_risk(result: ResultData) -> str | None:
     failure = result.summary.node_failure
     if failure is None:
         return None
     if failure.stranded_services:
-        services = format_list(failure.stranded_services, limit=3)
+        services = join_with_conjunction(failure.stranded_services, limit=3)
         return f"Losing {failure.node} takes down {services}."
     if failure.errors_for_s and round(failure.failed_requests):
         return f"Losing {failure.node} causes {describe_node_outage(failure)} of errors."

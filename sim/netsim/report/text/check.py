@@ -11,7 +11,7 @@ from netsim.core.messages import Message
 from netsim.network.limits import Limit
 from netsim.report.messages import render
 from netsim.report.text.layout import format_section, wrap
-from netsim.report.text.page import FormattedTable, format_page, replace_node_names
+from netsim.report.text.page import FormattedTable, format_command_output, replace_node_names
 from netsim.scenario.findings import FINDING_WILL_NOT_DEPLOY, Finding, Severity
 
 _SEVERITY_BY_LIMIT_STATUS = {"exceeded": "error", "risk": "warning", "near": "warning"}
@@ -41,12 +41,12 @@ def render_check(report: CheckData, file: str, *, verbose: bool = False) -> str:
     ]
     others = [limit for limit in report.limits if limit.status == "ok"]
     count = format_count(len(others), "other limit" if concerns else "limit")
-    return format_page(
+    return format_command_output(
         f"{file}: {', '.join(counts)}",
         format_section("FINDINGS", render_findings(report.findings)),
         format_section(
             "LIMITS",
-            render_limits(file, concerns, report.hostnames),
+            render_exceeded_or_at_risk_limits(file, concerns, report.hostnames),
             f"  {count} OK{':' if verbose else ' (-v lists them)'}" if others else "",
             _build_limit_table(others, report.hostnames).format(right=(2, 3)) if verbose else "",
         ),
@@ -57,7 +57,10 @@ def render_check(report: CheckData, file: str, *, verbose: bool = False) -> str:
 def render_check_errors(report: CheckData, file: str) -> str:
     """Render only what makes a check fail. Return an empty string if it passes."""
     findings = [finding for finding in report.findings if finding.severity == "error"]
-    parts = render_findings(findings), render_limits(file, report.exceeded, report.hostnames)
+    parts = (
+        render_findings(findings),
+        render_exceeded_or_at_risk_limits(file, report.exceeded, report.hostnames),
+    )
     return "\n".join(filter(None, parts)) if report.exceeded or not report.valid else ""
 
 
@@ -74,7 +77,9 @@ def render_findings(findings: Iterable[Finding]) -> str:
     )
 
 
-def render_limits(file: str, limits: Iterable[Limit], hostnames: Mapping[str, str]) -> str:
+def render_exceeded_or_at_risk_limits(
+    file: str, limits: Iterable[Limit], hostnames: Mapping[str, str]
+) -> str:
     """Render limits that are exceeded or at risk, each with its location and fix."""
     return "\n".join(
         _format_diagnostic(

@@ -8,10 +8,10 @@ from netsim.analysis.compare.diff import is_minor_change
 from netsim.analysis.compare.result import ComparisonData, InputChange, MetricChange
 from netsim.core.formatting import (
     MISSING_VALUE_TEXT,
-    format_change,
     format_count,
-    format_list,
     format_quantity,
+    format_signed_percent,
+    join_with_conjunction,
 )
 from netsim.core.metrics import WORKLOAD_METRICS
 from netsim.report.messages import render
@@ -19,8 +19,8 @@ from netsim.report.text.layout import format_section, format_table
 from netsim.report.text.markdown import escape_markdown, format_markdown_table
 from netsim.report.text.page import (
     FormattedTable,
+    format_command_output,
     format_notes,
-    format_page,
     replace_node_names,
     shorten_value,
 )
@@ -51,15 +51,17 @@ def render_comparison_text(
     """
     inputs = comparison.inputs[: None if verbose else MAX_CHANGED_INPUTS_SHOWN]
     hidden_inputs = len(comparison.inputs) - len(inputs)
-    hidden_metrics = len(comparison.differences) - len(_select_changes(comparison, verbose=verbose))
+    hidden_metrics = len(comparison.differences) - len(
+        _select_metric_changes_to_show(comparison, verbose=verbose)
+    )
     word, sentence = describe_verdict(comparison)
     if comparison.regressions and not is_gate:
         word, sentence = "DONE", f"{sentence} Pass --fail-on regression to exit with code 99."
-    return format_page(
+    return format_command_output(
         describe_header(comparison),
         format_section(
             "CHANGED INPUTS",
-            format_table([_format_input(change) for change in inputs]) or "  none",
+            format_table([_format_changed_input_row(change) for change in inputs]) or "  none",
             f"  {hidden_inputs} more (-v lists them)" if hidden_inputs else "",
         ),
         format_notes(map(render, comparison.upgrade), "DOCKER ENGINE CHANGES"),
@@ -111,10 +113,10 @@ def describe_verdict(comparison: ComparisonData) -> tuple[str, str]:
     The verdict is FAIL if any metric regressed, and PASS otherwise.
     """
     if worse := comparison.regressions:
-        names = format_list(map(label_metric, worse), limit=2)
+        names = join_with_conjunction(map(label_metric, worse), limit=2)
         return "FAIL", f"{format_count(len(worse), 'regression')}: {names}."
     if suspects := [change for change in comparison.differences if change.is_possible_regression]:
-        names = format_list(map(label_metric, suspects), limit=2)
+        names = join_with_conjunction(map(label_metric, suspects), limit=2)
         return "PASS", f"No significant regression, but {names} may be worse. Increase --runs."
     better = sum(change.verdict == "better" for change in comparison.differences)
     improved = f" {format_count(better, 'metric')} improved." if better else ""
@@ -150,15 +152,18 @@ def build_table(comparison: ComparisonData, *, verbose: bool = False) -> Formatt
     By default, only the main changes are listed. With `verbose`, all changes are listed with their
     confidence intervals.
     """
-    rows = list(_compare_summaries(comparison))
-    for change in _select_changes(comparison, verbose=verbose):
+    rows = list(_iter_capacity_and_node_failure_rows(comparison))
+    for change in _select_metric_changes_to_show(comparison, verbose=verbose):
         relative, note = change.relative, _NOTE_BY_VERDICT.get(change.verdict, "")
         if verbose and relative.low is not None and relative.low != relative.high:
-            interval = f"95% CI {format_change(relative.low)} to {format_change(relative.high)}"
+            interval = (
+                f"95% CI {format_signed_percent(relative.low)} to "
+                f"{format_signed_percent(relative.high)}"
+            )
             note = f"{note}, {interval}" if note else interval
         rows.append(
             (
-                _judge_row(change),
+                _get_pass_fail_label_for_change(change),
                 replace_node_names(label_metric(change), comparison.results[0].summary.hostnames),
                 format_quantity(change.a, change.unit),
                 format_quantity(change.b, change.unit),
@@ -169,7 +174,9 @@ def build_table(comparison: ComparisonData, *, verbose: bool = False) -> Formatt
     return FormattedTable(("", "Metric", "Before", "After", "Change", ""), rows)
 
 
-def _select_changes(comparison: ComparisonData, *, verbose: bool) -> list[MetricChange]:
+def _select_metric_changes_to_show(
+    comparison: ComparisonData, *, verbose: bool
+) -> list[MetricChange]:
     if verbose:
         return list(comparison.differences)
     judged = (change for change in comparison.differences if change.can_be_regression)
@@ -179,16 +186,16 @@ def _select_changes(comparison: ComparisonData, *, verbose: bool) -> list[Metric
 def _format_relative_change(change: MetricChange) -> str:
     if change.verdict == "same":
         return "none"
-    return "from 0" if change.a == 0 and change.b else format_change(change.relative.value)
+    return "from 0" if change.a == 0 and change.b else format_signed_percent(change.relative.value)
 
 
-def _judge_row(change: MetricChange) -> str:
+def _get_pass_fail_label_for_change(change: MetricChange) -> str:
     if change.is_possible_regression:
         return "INCONCLUSIVE"
     return "FAIL" if change.verdict == "worse" else "PASS" if change.can_be_regression else ""
 
 
-def _compare_summaries(comparison: ComparisonData) -> Iterator[tuple[str, ...]]:
+def _iter_capacity_and_node_failure_rows(comparison: ComparisonData) -> Iterator[tuple[str, ...]]:
     """Yield table rows that compare the capacity and the node failure impact of two results.
 
     A row is left out unless both results contain its value. Only saved results can contain them.
@@ -201,7 +208,7 @@ def _compare_summaries(comparison: ComparisonData) -> Iterator[tuple[str, ...]]:
         ("failed requests if a node fails", "", failed),
     ):
         if a is not None and b is not None:
-            change = "none" if a == b else format_change(b / a - 1 if a else None)
+            change = "none" if a == b else format_signed_percent(b / a - 1 if a else None)
             yield (
                 "",
                 label,
@@ -212,7 +219,7 @@ def _compare_summaries(comparison: ComparisonData) -> Iterator[tuple[str, ...]]:
             )
 
 
-def _format_input(change: InputChange) -> tuple[str, str]:
+def _format_changed_input_row(change: InputChange) -> tuple[str, str]:
     sign = "+" if change.a is None else "-" if change.b is None else "~"
     values = (shorten_value(value) for value in (change.a, change.b) if value is not None)
     return f"{sign} {change.path}", " -> ".join(values)

@@ -4,11 +4,11 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from netsim.core.formatting import format_count, format_list
+from netsim.core.formatting import format_count, join_with_conjunction
 from netsim.importers.stack.importer import ImportedStack
 from netsim.report.text.check import render_findings
 from netsim.report.text.layout import format_section, wrap
-from netsim.report.text.page import FormattedTable, format_page, shorten_value
+from netsim.report.text.page import FormattedTable, format_command_output, shorten_value
 from netsim.scenario.problems import format_key_path
 
 MAX_ASSUMPTIONS_SHOWN = 10
@@ -45,7 +45,7 @@ def render_import(
         findings = f"  {format_count(len(imported.findings), 'finding')}; see netsim check {file}"
     services = format_count(len(imported.stack.services), "service")
     count = format_count(len(imported.assumptions), "assumed input")
-    return format_page(
+    return format_command_output(
         f"{file}: {services}, {format_count(len(imported.service_calls), 'call')} between services",
         format_section(
             "ASSUMPTIONS (replace them with your own values in the scenario)",
@@ -53,7 +53,7 @@ def render_import(
             f"  {hidden_count} more, marked with a comment in {file}" if hidden_count else "",
         ),
         format_section("FINDINGS", findings),
-        wrap(f"Kept your edits to {format_list(edited)}.", "") if edited else "",
+        wrap(f"Kept your edits to {join_with_conjunction(edited)}.", "") if edited else "",
         f"Next: simulate the scenario.\n  netsim run {file}",
         verdict=("DONE", f"Wrote {file} with {count}."),
     )

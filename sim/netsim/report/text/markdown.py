@@ -5,13 +5,13 @@ from __future__ import annotations
 import re
 from collections.abc import Collection, Sequence
 
-from netsim.report.hostnames import with_hostnames
-from netsim.report.presentation import present
+from netsim.report.hostnames import copy_result_with_node_hostnames
+from netsim.report.presentation import build_run_view
 from netsim.report.text.run_sections import (
     ListEntry,
     SectionContentBlock,
-    ShellText,
     TextTable,
+    UnwrappedCommandText,
     build_sections,
 )
 from netsim.results.result import ResultData
@@ -26,8 +26,8 @@ def render_run_markdown(result: ResultData) -> str:
 
     The content is the same as in the terminal output, but the verdict comes first.
     """
-    result = with_hostnames(result)
-    view = present(result)
+    result = copy_result_with_node_hostnames(result)
+    view = build_run_view(result)
     word, sentence, tone = view.verdict
     paragraphs = [
         f"## netsim: {escape_markdown(view.name)}",
@@ -47,7 +47,7 @@ def _format_block(block: SectionContentBlock) -> str:
     if isinstance(block, TextTable):
         header = block.header or [""] * len(block.rows[0])
         return format_markdown_table(header, block.rows, block.right)
-    if isinstance(block, ShellText):
+    if isinstance(block, UnwrappedCommandText):
         return f"`{' '.join(block.text.replace('`', '').split())}`"
     if isinstance(block, ListEntry):
         details = (f"   - {_format_block(detail)}" for detail in block.details)

@@ -27,7 +27,7 @@ class FormattedTable(NamedTuple):
         return format_table([self.columns, *self.rows], right) if self.rows else ""
 
 
-def format_page(
+def format_command_output(
     header: str, *sections: str, verdict: tuple[str, str], report_path: str | None = None
 ) -> str:
     """Join the parts of a command's output. The verdict is always the last line.

@@ -9,20 +9,20 @@ from netsim.core.formatting import (
     MISSING_VALUE_TEXT,
     format_count,
     format_duration,
-    format_list,
     format_number,
     format_percent,
     format_quantity,
     format_rps,
+    join_with_conjunction,
 )
 from netsim.network.model.resource_labels import resource_label
 from netsim.report.messages import render
 from netsim.report.text.layout import format_section, format_table
 from netsim.report.text.page import (
     FormattedTable,
+    format_command_output,
     format_monthly_cost,
     format_notes,
-    format_page,
     replace_node_names,
 )
 
@@ -51,7 +51,7 @@ def render_plan_text(
         f"POINTS ({format_count(manifest.runs, 'run')} in {format_duration(manifest.wall_s)}, "
         f"seed {manifest.seed}, engine {manifest.engine})"
     )
-    return format_page(
+    return format_command_output(
         describe_header(plan),
         format_section("THRESHOLDS", *thresholds),
         format_section("RESULT", format_table(facts)),
@@ -62,7 +62,7 @@ def render_plan_text(
     )
 
 
-def format_amount(plan: PlanData, value: float | None) -> str:
+def format_load_or_node_count(plan: PlanData, value: float | None) -> str:
     """Format a value of the quantity that a capacity plan varies: req/s, users or nodes."""
     if value is None:
         return MISSING_VALUE_TEXT
@@ -79,10 +79,10 @@ def describe_header(plan: PlanData) -> str:
         subject = f"minimum size of node group {question.min_nodes}"
     else:
         subject = "redundancy check"
-    return f"{plan.scenario.name}: {subject}{_describe_redundancy(plan)}"
+    return f"{plan.scenario.name}: {subject}{_describe_tolerated_node_failures(plan)}"
 
 
-def _describe_redundancy(plan: PlanData) -> str:
+def _describe_tolerated_node_failures(plan: PlanData) -> str:
     count = plan.question.n_plus
     return f" with any {format_count(count, 'node')} down" if count else ""
 
@@ -93,24 +93,31 @@ def describe_verdict(plan: PlanData) -> tuple[str, str]:
     The verdict is PASS, FAIL, INCONCLUSIVE or INTERRUPTED.
     """
     summary, is_load = plan.summary, plan.question.max_load is not None
-    subject = ("Max load" if is_load else "Minimum") + _describe_redundancy(plan)
+    subject = ("Max load" if is_load else "Minimum") + _describe_tolerated_node_failures(plan)
     if plan.status == "found":
         return (
             "PASS",
-            f"{subject}: {format_amount(plan, summary.value)} "
+            f"{subject}: {format_load_or_node_count(plan, summary.value)} "
             f"({_compare_to_current_scenario(plan)}).",
         )
     if plan.status == "pass":
-        return "PASS", f"All thresholds are met{_describe_redundancy(plan)}."
+        return "PASS", f"All thresholds are met{_describe_tolerated_node_failures(plan)}."
     if plan.status == "fail":
-        return "FAIL", f"The scenario fails{_locate_point(plan, plan.points[0]) or ' as it is'}."
+        return (
+            "FAIL",
+            "The scenario "
+            f"fails{_describe_point_size_and_nodes_down(plan, plan.points[0]) or ' as it is'}.",
+        )
     if plan.status == "impossible":
-        ends = (format_amount(plan, plan.points[index].at) for index in (0, -1))
+        ends = (format_load_or_node_count(plan, plan.points[index].at) for index in (0, -1))
         kind = "load" if is_load else "node count"
-        return "FAIL", f"No {kind} from {' to '.join(ends)} passes{_describe_redundancy(plan)}."
+        return (
+            "FAIL",
+            f"No {kind} from {' to '.join(ends)} passes{_describe_tolerated_node_failures(plan)}.",
+        )
     word = "INTERRUPTED" if plan.manifest.interrupted else "INCONCLUSIVE"
     bounds = [
-        f"{relation} {format_amount(plan, bound)}"
+        f"{relation} {format_load_or_node_count(plan, bound)}"
         for relation, bound in (("at least", summary.low), ("at most", summary.high))
         if bound is not None
     ]
@@ -134,18 +141,25 @@ def list_facts(plan: PlanData) -> Iterator[tuple[str, str, str]]:
     if summary.current is not None:
         yield (
             "Current load" if is_load else "Current size",
-            format_amount(plan, summary.current),
+            format_load_or_node_count(plan, summary.current),
             "",
         )
     if summary.value is not None:
         detail = _compare_to_current_scenario(plan)
         if summary.high is not None and summary.low != summary.high:
-            detail += f", 95% CI {format_number(summary.low)}-{format_amount(plan, summary.high)}"
-        yield "Max load" if is_load else "Minimum size", format_amount(plan, summary.value), detail
+            detail += (
+                f", 95% CI {format_number(summary.low)}"
+                f"-{format_load_or_node_count(plan, summary.high)}"
+            )
+        yield (
+            "Max load" if is_load else "Minimum size",
+            format_load_or_node_count(plan, summary.value),
+            detail,
+        )
     if (point := plan.limited_by) is not None:
         label = "Worst case" if plan.status == "pass" else "Limited by"
-        cause, measured = _explain_point(plan, point)
-        yield label, cause, (measured + _locate_point(plan, point)).strip()
+        cause, measured = _explain_plan_point_pass_or_fail(plan, point)
+        yield label, cause, (measured + _describe_point_size_and_nodes_down(plan, point)).strip()
         if point.bottleneck and (point.utilization or 0.0) >= MIN_BOTTLENECK_UTILIZATION:
             resource = replace_node_names(
                 render(resource_label(point.bottleneck)), plan.hostnames | point.hostnames
@@ -169,10 +183,10 @@ def build_table(plan: PlanData) -> FormattedTable:
     """Build a table of the loads or node counts that the capacity search simulated."""
     rows: list[tuple[str, ...]] = [
         (
-            format_amount(plan, point.at),
+            format_load_or_node_count(plan, point.at),
             point.status.upper(),
             str(point.runs),
-            ": ".join(filter(None, _explain_point(plan, point)))
+            ": ".join(filter(None, _explain_plan_point_pass_or_fail(plan, point)))
             + _describe_nodes_down(plan, point),
         )
         for point in plan.points
@@ -181,7 +195,7 @@ def build_table(plan: PlanData) -> FormattedTable:
     return FormattedTable((axis, "Result", "Runs", "Closest to failing"), rows)
 
 
-def _explain_point(plan: PlanData, point: PlanPoint) -> tuple[str, str]:
+def _explain_plan_point_pass_or_fail(plan: PlanData, point: PlanPoint) -> tuple[str, str]:
     """Explain why one simulated load or node count passed or failed.
 
     Return the text of the threshold that did worst and the value that was measured for it. If
@@ -197,11 +211,11 @@ def _explain_point(plan: PlanData, point: PlanPoint) -> tuple[str, str]:
     return threshold.text, f"measured {format_quantity(threshold.value, threshold.unit)}"
 
 
-def _locate_point(plan: PlanData, point: PlanPoint) -> str:
-    position = "" if point.at is None else f" at {format_amount(plan, point.at)}"
+def _describe_point_size_and_nodes_down(plan: PlanData, point: PlanPoint) -> str:
+    position = "" if point.at is None else f" at {format_load_or_node_count(plan, point.at)}"
     return position + _describe_nodes_down(plan, point)
 
 
 def _describe_nodes_down(plan: PlanData, point: PlanPoint) -> str:
     names = [plan.hostnames.get(name, name) for name in point.nodes_down]
-    return f" with {format_list(names)} down" if names else ""
+    return f" with {join_with_conjunction(names)} down" if names else ""

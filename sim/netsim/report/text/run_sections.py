@@ -16,7 +16,7 @@ from netsim.core.formatting import (
 )
 from netsim.report.messages import render
 from netsim.report.presentation.phrases import format_seconds
-from netsim.report.presentation.verdict import explain_throughput_gap
+from netsim.report.presentation.verdict import explain_differing_throughput_figures
 from netsim.report.presentation.view import EventsView, FindingRow, RunView
 from netsim.results.result import ResultData
 from netsim.results.schema.base import SampledEstimate
@@ -51,7 +51,7 @@ class TextTable(NamedTuple):
     right: Collection[int] = ()
 
 
-class ShellText(NamedTuple):
+class UnwrappedCommandText(NamedTuple):
     """Command-line text, which is never wrapped."""
 
     text: str
@@ -62,10 +62,10 @@ class ListEntry(NamedTuple):
 
     marker: str
     text: str
-    details: Sequence[str | ShellText]
+    details: Sequence[str | UnwrappedCommandText]
 
 
-SectionContentBlock = str | TextTable | ShellText | ListEntry
+SectionContentBlock = str | TextTable | UnwrappedCommandText | ListEntry
 
 
 class TextSection(NamedTuple):
@@ -90,7 +90,7 @@ def build_sections(result: ResultData, view: RunView, *, verbose: bool) -> list[
     """
     has_events = bool(result.failovers)
     limit = None if verbose else MAX_TABLE_ROWS_SHOWN
-    workloads = list(_list_workloads(result, limit))
+    workloads = list(_iter_workload_tables(result, limit))
     main = result.workload_metrics.get(result.summary.workload or "")
     is_single = len(result.workload_metrics) == 1
     if main and is_single and _can_omit_workload_table(main) and not (has_events or verbose):
@@ -121,7 +121,7 @@ def build_sections(result: ResultData, view: RunView, *, verbose: bool) -> list[
             else "estimate"
             if view.assumptions
             else "",
-            list(_list_capacity_blocks(view, None if workloads else main)),
+            list(_list_capacity_section_content(view, None if workloads else main)),
         ),
         TextSection(
             "Workloads", "including faults and operations" if has_events else "", workloads
@@ -179,7 +179,7 @@ def _truncate_table(
     return [*blocks, f"{hidden} more not shown (-v lists all)."] if hidden else blocks
 
 
-def _list_capacity_blocks(
+def _list_capacity_section_content(
     view: RunView, workload: WorkloadMetrics | None
 ) -> Iterator[SectionContentBlock]:
     figures = [view.current_load, view.max_load]
@@ -198,7 +198,7 @@ def _list_capacity_blocks(
     yield from view.capacity_notes
 
 
-def _list_workloads(result: ResultData, limit: int | None) -> Iterator[SectionContentBlock]:
+def _iter_workload_tables(result: ResultData, limit: int | None) -> Iterator[SectionContentBlock]:
     """Yield the tables of request workloads and bulk transfers.
 
     Requests are counted when they start, so that the successful and failed rates add up.
@@ -235,7 +235,7 @@ def _list_workloads(result: ResultData, limit: int | None) -> Iterator[SectionCo
         reason = result.null_reasons.get(f"workloads.{name}.latency_s.p99")
         if reason and workload.completed and workload.speed_bps is None:
             yield f'The p99 of "{name}" has {render(reason).removeprefix("no value: ")}.'
-        if note := explain_throughput_gap(result, name):
+        if note := explain_differing_throughput_figures(result, name):
             yield note
 
 
@@ -247,7 +247,7 @@ def list_service_tables(result: ResultData) -> Iterator[SectionContentBlock]:
     jobs, scaled = [], []
     for name, service in result.services.items():
         if isinstance(service, JobMetrics):
-            finished = _format_milestone(service.finished_at_s)
+            finished = _format_recovery_milestone_time(service.finished_at_s)
             counts = (format_number(each.value) for each in (service.completed, service.failed))
             jobs.append(
                 (name, *counts, "not finished" if finished == MISSING_VALUE_TEXT else finished)
@@ -290,7 +290,7 @@ def _build_events_section(events: EventsView, limit: int | None) -> TextSection:
     blocks += [row.cause for row in events.rows[:limit] if row.cause]
     blocks += events.notes
     if events.flags:
-        blocks.append(ShellText(events.flags))
+        blocks.append(UnwrappedCommandText(events.flags))
     return TextSection(events.title, events.scope, blocks)
 
 
@@ -305,12 +305,12 @@ def _list_recovery_milestones(
         )
         reached = [(label, time) for label, time in times if time and time.value is not None]
         for label, time in sorted(reached, key=lambda milestone: milestone[1].value):
-            rows.append((name, label, _format_milestone(time)))
+            rows.append((name, label, _format_recovery_milestone_time(time)))
             name = ""
     yield from _truncate_table(("Event", "Milestone", "Mean (range)"), rows)
 
 
-def _format_milestone(time_s: SampledEstimate) -> str:
+def _format_recovery_milestone_time(time_s: SampledEstimate) -> str:
     """Format the mean time to a recovery step, with its range across the runs.
 
     If only some runs reached the step, their number is included.
@@ -330,10 +330,10 @@ def _list_recommendations(
     shown = view.recommendations[: None if verbose else MAX_RECOMMENDATIONS_SHOWN]
     for number, each in enumerate(shown, 1):
         effects = [f"{effect.caption} {effect.before} -> {effect.after}" for effect in each.effects]
-        details: list[str | ShellText] = [
+        details: list[str | UnwrappedCommandText] = [
             *filter(None, [each.note]),
             *effects,
-            ShellText(each.flags),
+            UnwrappedCommandText(each.flags),
         ]
         yield ListEntry(f"{number}.", each.title, details)
     if not shown and summary.capacity is not None and not summary.is_load_assumed:

@@ -12,12 +12,17 @@ from netsim.analysis.sweep.result import (
     SweepData,
     SweepPoint,
 )
-from netsim.analysis.sweep.sizing import find_cheapest_points
+from netsim.analysis.sweep.sizing import find_cheapest_passing_point_per_load
 from netsim.analysis.sweep.summaries import P99_METRIC_SUFFIX, get_metric_unit
 from netsim.core.formatting import format_count, format_percent, format_quantity
 from netsim.report.messages import render
 from netsim.report.text.layout import format_section
-from netsim.report.text.page import FormattedTable, format_monthly_cost, format_page, shorten_value
+from netsim.report.text.page import (
+    FormattedTable,
+    format_command_output,
+    format_monthly_cost,
+    shorten_value,
+)
 
 #: Without `verbose`, the terminal shows at most this many points.
 MAX_TABLE_ROWS_SHOWN = 50
@@ -56,7 +61,7 @@ def render_sweep_text(
     if (ranking := sweep.sensitivity) is not None:
         title = f"SENSITIVITY of {ranking.metric} ({ranking.method.capitalize()} method)"
         sections.append(format_section(title, build_sensitivity_table(ranking).format((1, 2))))
-    return format_page(
+    return format_command_output(
         describe_header(sweep), *sections, verdict=describe_verdict(sweep), report_path=report_path
     )
 
@@ -94,9 +99,9 @@ def describe_verdict(sweep: SweepData) -> tuple[str, str]:
         return "DONE", f"Simulated {results[None]} of {total}. The scenario has no thresholds."
     sentence = f"{results['pass']} of {total} passed"
     sentence += f", {results['inconclusive']} inconclusive." if results["inconclusive"] else "."
-    cheapest = find_cheapest_points(sweep)
+    cheapest = find_cheapest_passing_point_per_load(sweep)
     if len(cheapest) == 1 and cheapest[0] is not None:
-        sentence += f" Cheapest: {_format_values(cheapest[0].values)}."
+        sentence += f" Cheapest: {_format_parameter_assignments(cheapest[0].values)}."
     elif results["pass"] and cheapest:
         sentence += " The cheapest point for each load is marked."
     elif results["pass"] > 1 and not cheapest:
@@ -104,7 +109,7 @@ def describe_verdict(sweep: SweepData) -> tuple[str, str]:
     return "DONE", sentence
 
 
-def _format_values(values: Mapping[str, str]) -> str:
+def _format_parameter_assignments(values: Mapping[str, str]) -> str:
     return ", ".join(f"{path}={shorten_value(value)}" for path, value in values.items())
 
 
@@ -114,7 +119,7 @@ def build_table(sweep: SweepData, *, verbose: bool = False) -> FormattedTable:
     A row shows the parameter values, the main metrics and whether the thresholds were met.
     """
     titles = _choose_metric_columns(sweep, verbose=verbose)
-    cheapest = {point.point for point in find_cheapest_points(sweep) if point}
+    cheapest = {point.point for point in find_cheapest_passing_point_per_load(sweep) if point}
     rows = [
         (
             *map(shorten_value, point.values.values()),
@@ -124,7 +129,7 @@ def build_table(sweep: SweepData, *, verbose: bool = False) -> FormattedTable:
                 else format_metric(metric, point.get_number(metric))
                 for metric in titles
             ),
-            _describe_point(point, verbose=verbose)
+            _describe_sweep_point_outcome(point, verbose=verbose)
             + ("  <- cheapest" if point.point in cheapest else ""),
         )
         for point in sweep.points
@@ -153,7 +158,7 @@ def _choose_metric_columns(sweep: SweepData, *, verbose: bool) -> dict[str, str]
     return titles | ({UTILIZATION_METRIC: "Utilization"} if UTILIZATION_METRIC in known else {})
 
 
-def _describe_point(point: SweepPoint, *, verbose: bool) -> str:
+def _describe_sweep_point_outcome(point: SweepPoint, *, verbose: bool) -> str:
     if point.reason is not None:
         return f"{_LABEL_BY_POINT_STATUS[point.status]}: {render(point.reason)}"
     if point.result is None:

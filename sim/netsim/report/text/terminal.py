@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from netsim.report.hostnames import with_hostnames
-from netsim.report.presentation import present
+from netsim.report.hostnames import copy_result_with_node_hostnames
+from netsim.report.presentation import build_run_view
 from netsim.report.text.layout import (
     INDENT_COLUMNS,
     format_section,
@@ -14,8 +14,8 @@ from netsim.report.text.layout import (
 from netsim.report.text.run_sections import (
     ListEntry,
     SectionContentBlock,
-    ShellText,
     TextTable,
+    UnwrappedCommandText,
     build_sections,
 )
 from netsim.results.result import ResultData
@@ -32,12 +32,14 @@ def render_run(result: ResultData, report_path: str | None = None, *, verbose: b
     Returns:
         The text without a final newline. Its last line is the verdict.
     """
-    view = present(result)
+    view = build_run_view(result)
     sections = (
         format_section(
             f"{title.upper()} ({scope})" if scope else title.upper(), *map(_format_block, blocks)
         )
-        for title, scope, blocks in build_sections(with_hostnames(result), view, verbose=verbose)
+        for title, scope, blocks in build_sections(
+            copy_result_with_node_hostnames(result), view, verbose=verbose
+        )
     )
     return join_sections(
         f"{view.name}: {view.header} ({view.runs})",
@@ -52,7 +54,7 @@ def _format_block(block: SectionContentBlock, indent: int = INDENT_COLUMNS) -> s
     margin = " " * indent
     if isinstance(block, TextTable):
         return format_table([*filter(None, [block.header]), *block.rows], block.right, indent)
-    if isinstance(block, ShellText):
+    if isinstance(block, UnwrappedCommandText):
         return margin + block.text
     if isinstance(block, ListEntry):
         prefix = f"{margin}{block.marker} " if block.marker else margin

@@ -5,15 +5,15 @@ from __future__ import annotations
 from netsim.analysis.verify import VerificationData, VerifiedMetric
 from netsim.core.formatting import (
     MISSING_VALUE_TEXT,
-    format_change,
     format_count,
     format_number,
     format_percent,
     format_quantity,
+    format_signed_percent,
 )
 from netsim.report.messages import render
 from netsim.report.text.layout import format_section
-from netsim.report.text.page import FormattedTable, format_notes, format_page
+from netsim.report.text.page import FormattedTable, format_command_output, format_notes
 
 
 def render_verification_text(
@@ -26,7 +26,7 @@ def render_verification_text(
         if row.explanation is not None
     )
     unscaled = "The recording has no request rate, so the scenario's own load was simulated."
-    return format_page(
+    return format_command_output(
         describe_header(verification),
         format_section("METRICS", build_table(verification, verbose=verbose).format((2, 3, 4))),
         format_notes(causes, "LIKELY CAUSES"),
@@ -77,7 +77,7 @@ def build_table(verification: VerificationData, *, verbose: bool = False) -> For
                 label_metric(row),
                 _format_value(row.model, row.unit),
                 _format_value(row.measured, row.unit),
-                format_change(round(row.error, 2)) if row.judged else "too small",
+                format_signed_percent(round(row.error, 2)) if row.judged else "too small",
                 *([interval or MISSING_VALUE_TEXT] if verbose else []),
             )
         )

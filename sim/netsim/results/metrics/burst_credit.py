@@ -7,12 +7,14 @@ from collections.abc import Sequence
 from netsim.core.stats.intervals import Estimate, estimate_mean
 from netsim.core.time_units import PS_PER_S
 from netsim.network.model.entities import Model
-from netsim.network.path.routes import link_specs
+from netsim.network.path.routes import build_link_specs_by_resource_name
 from netsim.results.records.run_record import RunRecord
 from netsim.results.schema.resources import BurstCreditMetrics
 
 
-def compute_burst_credit(model: Model, records: Sequence[RunRecord]) -> list[BurstCreditMetrics]:
+def compute_nic_burst_credit_metrics(
+    model: Model, records: Sequence[RunRecord]
+) -> list[BurstCreditMetrics]:
     """Compute the credit metrics of each NIC direction that has burst credit.
 
     Args:
@@ -23,14 +25,14 @@ def compute_burst_credit(model: Model, records: Sequence[RunRecord]) -> list[Bur
         The metrics, starting with the NIC whose credit runs out most often and soonest.
     """
     nics = []
-    for name, spec in link_specs(model).items():
+    for name, spec in build_link_specs_by_resource_name(model).items():
         if not spec.baseline_bps or not spec.credit_bytes:
             continue
         links = [record.resources[name] for record in records if name in record.resources]
         exhausted_ps = [
             link.credit_exhausted_at_ps for link in links if link.credit_exhausted_at_ps is not None
         ]
-        remaining_bytes = estimate_mean(link.credit_left_bytes for link in links)
+        remaining_bytes = estimate_mean(link.burst_credit_left_bytes for link in links)
         rates_bps = [link.bytes_sent * 8 * PS_PER_S / records[0].duration_ps for link in links]
         nics.append(
             BurstCreditMetrics(
@@ -69,10 +71,10 @@ def _estimate_credit_lifetime_s(
         link = record.resources.get(name)
         if (
             link is None
-            or link.credit_left_bytes is None
+            or link.burst_credit_left_bytes is None
             or link.credit_exhausted_at_ps is not None
         ):
             return Estimate()
-        if used_bytes := credit_bytes - link.credit_left_bytes:
+        if used_bytes := credit_bytes - link.burst_credit_left_bytes:
             lifetimes_s.append(credit_bytes / used_bytes * record.simulated_ps / PS_PER_S)
     return estimate_mean(lifetimes_s).clip(0)

@@ -11,7 +11,7 @@ from netsim.network.model.entities import Model
 from netsim.results.schema.workloads import WorkloadMetrics
 
 #: The range is only reported if the stages account for at least this fraction of the median.
-MIN_NETWORK_FRACTION_OF_LATENCY = 0.1
+MIN_NETWORK_LATENCY_FRACTION_TO_REPORT = 0.1
 
 
 def describe_latency_uncertainty(
@@ -31,7 +31,7 @@ def describe_latency_uncertainty(
             if stage in factors
         }
         network_s = sum(stages_s.values())
-        if median_s and network_s >= MIN_NETWORK_FRACTION_OF_LATENCY * median_s:
+        if median_s and network_s >= MIN_NETWORK_LATENCY_FRACTION_TO_REPORT * median_s:
             other_s = median_s - network_s
             yield message(
                 "validity.cost_range",

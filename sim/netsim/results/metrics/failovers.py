@@ -15,7 +15,7 @@ from netsim.results.metrics.outage import compute_outage_s
 from netsim.results.metrics.recovery import (
     classify_recovery,
     count_failed_requests,
-    get_event_window_ps,
+    get_fault_and_next_fault_times_ps,
     merge_recovery_outcomes,
 )
 from netsim.results.records.run_record import FAILOVER_MILESTONES, RunRecord
@@ -23,7 +23,7 @@ from netsim.results.schema.base import SampledEstimate
 from netsim.results.schema.failovers import FailoverMetrics
 
 #: The maximum number of nodes in `FailoverMetrics.removed_by_node_s`.
-MAX_LISTED_NODES = 100
+MAX_NODES_WITH_LISTED_REMOVAL_TIME = 100
 
 
 def compute_failover_metrics(records: Sequence[RunRecord]) -> list[FailoverMetrics]:
@@ -38,10 +38,13 @@ def compute_failover_metrics(records: Sequence[RunRecord]) -> list[FailoverMetri
     Returns:
         The metrics in time order.
     """
-    return [_compute_event_metrics(records, index) for index in range(len(records[0].failovers))]
+    return [
+        _compute_metrics_of_one_failover(records, index)
+        for index in range(len(records[0].failovers))
+    ]
 
 
-def _compute_event_metrics(records: Sequence[RunRecord], index: int) -> FailoverMetrics:
+def _compute_metrics_of_one_failover(records: Sequence[RunRecord], index: int) -> FailoverMetrics:
     first = records[0].failovers[index]
     runs = [
         record
@@ -75,18 +78,23 @@ def _compute_event_metrics(records: Sequence[RunRecord], index: int) -> Failover
         error_budget_min=SampledEstimate.from_samples(
             [impact.error_budget_minutes for impact in impacts]
         ),
-        removed_by_node_s=_downsample_node_times(views[index]) if index < len(views) else {},
+        removed_by_node_s=_downsample_per_node_removal_times(views[index])
+        if index < len(views)
+        else {},
     )
 
 
-def _downsample_node_times(time_by_node_s: Mapping[str, float]) -> dict[str, float]:
-    """Reduce a mapping of node names to times to at most `MAX_LISTED_NODES` nodes.
+def _downsample_per_node_removal_times(time_by_node_s: Mapping[str, float]) -> dict[str, float]:
+    """Keep the times of at most `MAX_NODES_WITH_LISTED_REMOVAL_TIME` nodes.
 
     The nodes that are kept are evenly spaced in the mapping, and include the first and the last.
     """
     entries = list(time_by_node_s.items())
-    step = max(1.0, (len(entries) - 1) / (MAX_LISTED_NODES - 1))
-    return dict(entries[round(n * step)] for n in range(min(len(entries), MAX_LISTED_NODES)))
+    step = max(1.0, (len(entries) - 1) / (MAX_NODES_WITH_LISTED_REMOVAL_TIME - 1))
+    return dict(
+        entries[round(n * step)]
+        for n in range(min(len(entries), MAX_NODES_WITH_LISTED_REMOVAL_TIME))
+    )
 
 
 class _ClientImpact(NamedTuple):
@@ -106,12 +114,14 @@ def _measure_client_impact(record: RunRecord, index: int) -> _ClientImpact:
     Requests count if they started before the next fault or operation. The error budget weights time
     by the error rate: a minute in which half of the requests fail counts as half a minute.
     """
-    start_ps, next_ps = get_event_window_ps(record, index)
+    start_ps, next_ps = get_fault_and_next_fault_times_ps(record, index)
     end_ps = record.duration_ps if next_ps is None else next_ps
     outages_s, budgets_min, failures = [], [], 0
     for workload in record.workloads.values():
-        bucket_ps = workload.outage_bucket_ps
-        started, failed = workload.outage_counts[start_ps // bucket_ps : -(-end_ps // bucket_ps)].T
+        bucket_ps = workload.outage_bucket_duration_ps
+        started, failed = workload.started_and_failed_by_outage_bucket[
+            start_ps // bucket_ps : -(-end_ps // bucket_ps)
+        ].T
         failures += int(failed.sum())
         outages_s.append(compute_outage_s(workload, record.duration_ps, start_ps, end_ps))
         budget_ps = bucket_ps * float((failed / np.maximum(1, started)).sum())
@@ -119,7 +129,7 @@ def _measure_client_impact(record: RunRecord, index: int) -> _ClientImpact:
     return _ClientImpact(max(outages_s, default=None), failures, max(budgets_min, default=None))
 
 
-def collect_worst_milestone_times_s(
+def collect_longest_recovery_step_times_s(
     records: Sequence[RunRecord], milestone: str
 ) -> list[float | None]:
     """Return, for each run, the longest time from a fault or operation to a recovery step.

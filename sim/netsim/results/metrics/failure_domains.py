@@ -6,7 +6,7 @@ from collections import Counter
 from collections.abc import Sequence
 
 from netsim.core.stats.intervals import estimate_mean
-from netsim.network.model.entities import Model, SwarmNode, nic_tx_resource
+from netsim.network.model.entities import Model, SwarmNode, nic_tx_queue_name
 from netsim.network.model.fabric import (
     DIRECTION_DOWNLINK,
     DIRECTION_UPLINK,
@@ -21,7 +21,7 @@ from netsim.results.records.run_record import RunRecord
 from netsim.results.schema.resources import FailureDomainMetrics
 
 
-def compute_failure_domains(
+def compute_failure_domain_metrics(
     model: Model, resources: ResourceStatistics, records: Sequence[RunRecord]
 ) -> list[FailureDomainMetrics]:
     """Return the metrics of all sites, then of all racks, then of all shared hypervisors."""
@@ -34,9 +34,11 @@ def compute_failure_domains(
     ]
     domains = []
     for (kind, name), nodes in nodes_by_domain.items():
-        links = [link for link in _list_shared_links(model, kind, name) if link in resources]
+        links = [
+            link for link in _list_failure_domain_uplinks(model, kind, name) if link in resources
+        ]
         link = max(links, key=resources.get_utilization, default=None)
-        cores = {node.machine: node.machine_cores for node in nodes}
+        cores = {node.machine: node.physical_machine_core_count for node in nodes}
         capacity_ps = records[0].duration_ps * sum(cores.values())
         cpu = estimate_mean(
             sum(busy.get(host, 0) for host in cores) / capacity_ps for busy in busy_by_run
@@ -65,17 +67,17 @@ def _group_nodes_by_failure_domain(model: Model) -> dict[tuple[str, str], list[S
     if leaf_spine is not None:
         domains |= {(leaf_spine.label, rack): nodes for rack, nodes in nodes_by_rack(model).items()}
     for node in model.nodes.values():
-        if node.is_guest:
+        if node.is_virtual_machine:
             domains.setdefault(("hypervisor", node.machine), []).append(node)
     return domains
 
 
-def _list_shared_links(model: Model, kind: str, name: str) -> list[str]:
+def _list_failure_domain_uplinks(model: Model, kind: str, name: str) -> list[str]:
     """Return the links that connect a failure domain to the rest of the network."""
     wan, leaf_spine = model.fabric.wan, model.fabric.leaf_spine
     if kind == "hypervisor":
         nic = model.scenario.hypervisors[name].nic
-        return [] if nic is None else [nic_tx_resource(name, nic), f"switch/{name}"]
+        return [] if nic is None else [nic_tx_queue_name(name, nic), f"switch/{name}"]
     if wan is not None and kind == wan.label:
         return [fabric_port_name(name, DIRECTION_WAN)]
     spines = range(1, 1 + (0 if leaf_spine is None else leaf_spine.spines))

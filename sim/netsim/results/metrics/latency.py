@@ -24,7 +24,7 @@ def find_quantile_bucket(counts: npt.NDArray[np.integer], quantile: float) -> in
     return int(np.searchsorted(cumulative, get_quantile_index(quantile, int(cumulative[-1])) + 1))
 
 
-def count_completed(record: WorkloadRecord) -> int:
+def count_completed_requests(record: WorkloadRecord) -> int:
     """Return the number of requests that started in the measured period and succeeded."""
     return int(record.histogram.sum())
 
@@ -45,13 +45,19 @@ def compute_mean_latency_ps(
     count = int(record.histogram[first_slice:end_slice].sum())
     if not count:
         return None
-    seconds, remainder_ps = map(int, record.latency_totals[first_slice:end_slice, :2].sum(axis=0))
+    seconds, remainder_ps = map(
+        int, record.latency_sum_and_max_by_start_slice[first_slice:end_slice, :2].sum(axis=0)
+    )
     return (seconds * PS_PER_S + remainder_ps) / count
 
 
 def compute_max_latency_ps(record: WorkloadRecord) -> int | None:
     """Return the exact maximum latency, or None if no request completed."""
-    return int(record.latency_totals[:, 2].max()) if count_completed(record) else None
+    return (
+        int(record.latency_sum_and_max_by_start_slice[:, 2].max())
+        if count_completed_requests(record)
+        else None
+    )
 
 
 def compute_latency_quantile_ps(record: WorkloadRecord, quantile: float) -> float | None:

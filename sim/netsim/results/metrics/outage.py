@@ -8,7 +8,7 @@ from netsim.core.time_units import PS_PER_S
 from netsim.results.records.run_record import WorkloadRecord
 
 #: An error rate is only computed for a window with at least this many requests.
-MIN_REQUESTS_PER_WINDOW = 20
+MIN_REQUESTS_PER_ERROR_RATE_WINDOW = 20
 OUTAGE_ERROR_THRESHOLD_PERCENT = 1
 
 
@@ -27,7 +27,8 @@ def compute_outage_s(
         since_ps: Outage before this time is not counted.
         until_ps: Outage after this time is not counted. Defaults to the end of the period.
     """
-    started, failed = record.outage_counts[:, 0], record.outage_counts[:, 1]
+    started = record.started_and_failed_by_outage_bucket[:, 0]
+    failed = record.started_and_failed_by_outage_bucket[:, 1]
     total_ps = 0
     for first, end in _merge_time_buckets_into_windows(started.tolist()):
         if (
@@ -35,9 +36,10 @@ def compute_outage_s(
             > OUTAGE_ERROR_THRESHOLD_PERCENT * started[first:end].sum()
         ):
             end_ps = min(
-                end * record.outage_bucket_ps, duration_ps if until_ps is None else until_ps
+                end * record.outage_bucket_duration_ps,
+                duration_ps if until_ps is None else until_ps,
             )
-            total_ps += max(0, end_ps - max(first * record.outage_bucket_ps, since_ps))
+            total_ps += max(0, end_ps - max(first * record.outage_bucket_duration_ps, since_ps))
     return total_ps / PS_PER_S
 
 
@@ -49,7 +51,7 @@ def _merge_time_buckets_into_windows(started: list[int]) -> list[tuple[int, int]
     ends, requests = [], 0
     for bucket, count in enumerate(started):
         requests += count
-        if requests >= MIN_REQUESTS_PER_WINDOW:
+        if requests >= MIN_REQUESTS_PER_ERROR_RATE_WINDOW:
             ends.append(bucket + 1)
             requests = 0
     return list(pairwise([0, *ends[:-1], len(started)]))

@@ -36,7 +36,7 @@ def build_latency_histogram(runs: Sequence[WorkloadRecord]) -> LatencyHistogram:
 
 def count_errors_over_time(runs: Sequence[WorkloadRecord]) -> ErrorsOverTime:
     """Count the failed requests of all runs by error and by the time slice of their start."""
-    outcomes = np.sum([run.outcome_counts for run in runs], axis=0)
+    outcomes = np.sum([run.outcome_counts_by_start_slice for run in runs], axis=0)
     counts = {
         error: outcomes[:, column].tolist()
         for column, error in enumerate(REQUEST_OUTCOMES[1:], start=1)

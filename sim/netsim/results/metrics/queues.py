@@ -19,10 +19,10 @@ def compute_queue_metrics(name: str, records: Sequence[RunRecord]) -> QueueMetri
         depth={
             "mean": _estimate_nonnegative_mean(run.depth_mean for run in runs),
             "max": _estimate_nonnegative_mean(run.depth_max for run in runs),
-            "end": _estimate_nonnegative_mean(run.depth_end for run in runs),
+            "end": _estimate_nonnegative_mean(run.depth_at_end_of_run for run in runs),
         },
         wait_s={"mean": _estimate_nonnegative_mean(mean_waits_s)},
-        oldest_s=_estimate_nonnegative_mean(run.oldest_ps / PS_PER_S for run in runs),
+        oldest_s=_estimate_nonnegative_mean(run.oldest_message_age_ps / PS_PER_S for run in runs),
         published=_estimate_nonnegative_mean(run.published for run in runs),
         acknowledged=_estimate_nonnegative_mean(run.done for run in runs),
         failed=_estimate_nonnegative_mean(run.failed for run in runs),

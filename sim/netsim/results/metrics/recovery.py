@@ -32,7 +32,7 @@ MIN_HUNG_REQUEST_AGE_PS = 10 * PS_PER_S
 MIN_HUNG_AGE_TO_LATENCY_RATIO = 10
 
 
-def get_event_window_ps(record: RunRecord, index: int) -> tuple[int, int | None]:
+def get_fault_and_next_fault_times_ps(record: RunRecord, index: int) -> tuple[int, int | None]:
     """Return the time of the fault or operation at `index`, and the time of the next one.
 
     The second time is None if no later fault or operation follows.
@@ -79,7 +79,8 @@ def count_hung_requests(workload: WorkloadRecord, first_slice: int, end_slice: i
     Only requests that started from time slice `first_slice` up to `end_slice` count. A request
     appears stuck if it has waited a long time and most requests of some later slice have finished.
     """
-    started, in_flight = workload.outcome_counts.sum(axis=1), workload.outcome_counts[:, -1]
+    started = workload.outcome_counts_by_start_slice.sum(axis=1)
+    in_flight = workload.outcome_counts_by_start_slice[:, -1]
     mostly_finished = np.flatnonzero(2 * in_flight < started)
     mean_ps = compute_mean_latency_ps(workload) or 0.0
     hung_ps = max(MIN_HUNG_REQUEST_AGE_PS, MIN_HUNG_AGE_TO_LATENCY_RATIO * mean_ps)
@@ -97,17 +98,20 @@ def count_failed_requests(record: RunRecord, index: int) -> float:
     These are the failures up to the next event, minus the number expected at the error rate before
     the first event.
     """
-    start_ps, next_ps = get_event_window_ps(record, index)
-    first_event_ps = max(0, get_event_window_ps(record, 0)[0])
+    start_ps, next_ps = get_fault_and_next_fault_times_ps(record, index)
+    first_event_ps = max(0, get_fault_and_next_fault_times_ps(record, 0)[0])
     total = 0.0
     for workload in record.workloads.values():
-        slice_ps, ended = workload.slice_ps, workload.ended_counts[:, :2]  # Completed and failed.
+        slice_ps, ended = (
+            workload.slice_ps,
+            workload.request_totals_by_end_slice[:, :2],
+        )  # Completed and failed.
         before = ended[: first_event_ps // slice_ps].sum(axis=0)
         usual_error_rate = before[1] / max(1, before.sum())
         first, end = start_ps // slice_ps, None if next_ps is None else next_ps // slice_ps
         completed, failed = ended[first:end].sum(axis=0).tolist()
         if next_ps is None:  # Failures after the measured period belong to the last event.
-            failed += int(workload.outcome_counts[:, 1:-1].sum() - ended[:, 1].sum())
+            failed += int(workload.outcome_counts_by_start_slice[:, 1:-1].sum() - ended[:, 1].sum())
         excess = max(0.0, failed - usual_error_rate * (completed + failed))
         total += excess + count_hung_requests(workload, first, end)
     return float(total)
@@ -130,9 +134,11 @@ def count_requests_and_responses(
     for workload in record.workloads.values():
         first = math.ceil(since_s * PS_PER_S / workload.slice_ps)
         end = None if until_s is None else int(until_s * PS_PER_S / workload.slice_ps)
-        queued = workload.outcome_counts[:first, -1].sum() - count_hung_requests(workload, 0, first)
-        requests += int(workload.outcome_counts[first:end].sum() + queued)
-        responses += int(workload.ended_counts[first:end, 0].sum())
+        queued = workload.outcome_counts_by_start_slice[:first, -1].sum() - count_hung_requests(
+            workload, 0, first
+        )
+        requests += int(workload.outcome_counts_by_start_slice[first:end].sum() + queued)
+        responses += int(workload.request_totals_by_end_slice[first:end, 0].sum())
     return requests, responses
 
 

@@ -35,8 +35,8 @@ def trace_request_paths(model: Model) -> list[RequestPath]:
             ingress_node=traced["ingress_node"],
             kind=traced["kind"],
             payload_bytes=size_bytes,
-            request=_convert_to_path_stages(traced["request"]),
-            reply=_convert_to_path_stages(traced["reply"]),
+            request=_convert_trace_lines_to_path_stages(traced["request"]),
+            reply=_convert_trace_lines_to_path_stages(traced["reply"]),
             total_ns=traced["total_ns"],
         )
     return list(paths.values())
@@ -52,11 +52,11 @@ def _list_requests_to_trace(model: Model) -> Iterator[tuple[str, str, str, int]]
         yield name, load.from_, load.to, load.request_and_response_bytes[0]
     for name, load in scenario.load.items():
         for made in RequestFanOut(scenario, load.to, load.from_, load.route).list_calls():
-            if made.expected_count:
+            if made.expected_calls_per_request:
                 yield name, made.caller, made.call.to, made.call.request_size
 
 
-def _convert_to_path_stages(lines: list[dict[str, Any]]) -> list[PathStage]:
+def _convert_trace_lines_to_path_stages(lines: list[dict[str, Any]]) -> list[PathStage]:
     return [
         PathStage(line["stage"], line["node"], line["resource"], round(line["ns"], 1))
         for line in lines

@@ -25,7 +25,7 @@ RESOURCE_COLUMNS = ("resource", "kind", "node", *ESTIMATE_COLUMNS, "drops")
 ValuesByColumn = dict[str, list[Any]]
 
 
-def to_columns(resources: Mapping[str, ResourceMetrics]) -> ValuesByColumn:
+def convert_resource_metrics_to_columns(resources: Mapping[str, ResourceMetrics]) -> ValuesByColumn:
     """Convert the metrics of each resource into a table with one list of values per column."""
     columns: ValuesByColumn = {name: [] for name in RESOURCE_COLUMNS}
     for name, resource in resources.items():
@@ -41,12 +41,12 @@ def to_columns(resources: Mapping[str, ResourceMetrics]) -> ValuesByColumn:
     return columns
 
 
-class ResourceColumns(Mapping[str, ResourceMetrics]):
+class ColumnarResourceMetrics(Mapping[str, ResourceMetrics]):
     """The metrics of all resources by name, the busiest first."""
 
-    def __init__(self, build_columns: Callable[[], ValuesByColumn]) -> None:
+    def __init__(self, build_resources_csv_columns: Callable[[], ValuesByColumn]) -> None:
         """Store the function that builds the columns when they are first needed."""
-        self._build_columns = build_columns
+        self._build_columns = build_resources_csv_columns
 
     @cached_property
     def columns(self) -> ValuesByColumn:

@@ -10,7 +10,7 @@ from itertools import takewhile
 
 import numpy as np
 
-from netsim.core.arrays import Floats, Ints
+from netsim.core.arrays import Float64Array, Int64Array
 from netsim.core.messages import message
 from netsim.core.stats.intervals import (
     COLUMN_SUFFIX_BY_ESTIMATE_FIELD,
@@ -27,7 +27,7 @@ from netsim.core.stats.vectorized import make_unknown_estimates as unknown_colum
 from netsim.core.time_units import PS_PER_S
 from netsim.network.linux.cpu_speed import compute_smt_throughput
 from netsim.network.model.entities import Model
-from netsim.network.path.routes import link_specs
+from netsim.network.path.routes import build_link_specs_by_resource_name
 from netsim.results.metrics.latency import ps_to_seconds
 from netsim.results.metrics.resource_columns import ValuesByColumn
 from netsim.results.records.histogram import compute_sparse_quantile
@@ -45,13 +45,13 @@ MIN_WAIT_SAMPLES_FOR_P99 = min_samples_for_quantile(0.99)
 
 def list_resource_names(model: Model) -> Iterator[str]:
     """Yield the name of every resource that a run of the model has at its start."""
-    yield from link_specs(model)
-    machines = {node.machine: node.machine_cores for node in model.nodes.values()}
+    yield from build_link_specs_by_resource_name(model)
+    machines = {node.machine: node.physical_machine_core_count for node in model.nodes.values()}
     for name, cores in machines.items():
         yield from (f"{name}/cpu", *(f"{name}/cpu{core}" for core in range(cores)))
     for node in model.nodes.values():
         yield from (f"{node.name}/{node.nic.name}.rx{queue}" for queue in range(node.rx_queues))
-        backlogs = min(node.cores, node.machine_cores) if node.uses_rps else 0
+        backlogs = min(node.cores, node.physical_machine_core_count) if node.uses_rps else 0
         yield from (f"{node.name}/backlog{core}" for core in range(backlogs))
     yield from (f"{task}/workers" for task in model.tasks)
 
@@ -108,7 +108,7 @@ class ResourceStatistics(Mapping[str, ResourceMetrics]):
         self._total_drops: list[int] = self._drops.sum(axis=0).tolist()
         self._cache: dict[str, ResourceMetrics] = {}
 
-    def _get_counter_by_run(self, counter: str) -> Ints:
+    def _get_counter_by_run(self, counter: str) -> Int64Array:
         """Return one counter, such as `drops`, with a row per run and a column per resource."""
         pairs = zip(self._tables, self._table_rows, strict=True)
         return np.array(
@@ -125,11 +125,13 @@ class ResourceStatistics(Mapping[str, ResourceMetrics]):
             return across_columns(by_run)
         table = self._tables[0]
         estimates = batch_means_columns(by_run[0], _compute_batch_utilization(table, records[0]))
-        if not table.has_time_slices.all():
+        if not table.has_per_slice_busy_time.all():
             unbatched = batch_means_columns(by_run[0], np.zeros((0, 0)))
-            estimates.low = np.where(table.has_time_slices, estimates.low, unbatched.low)
-            estimates.high = np.where(table.has_time_slices, estimates.high, unbatched.high)
-            estimates.reason = np.where(table.has_time_slices, estimates.reason, unbatched.reason)
+            estimates.low = np.where(table.has_per_slice_busy_time, estimates.low, unbatched.low)
+            estimates.high = np.where(table.has_per_slice_busy_time, estimates.high, unbatched.high)
+            estimates.reason = np.where(
+                table.has_per_slice_busy_time, estimates.reason, unbatched.reason
+            )
         return estimates
 
     def __getitem__(self, name: str) -> ResourceMetrics:
@@ -179,7 +181,7 @@ class ResourceStatistics(Mapping[str, ResourceMetrics]):
         index = self._index_by_name.get(name)
         return 0 if index is None else self._total_drops[index]
 
-    def get_samples(self, name: str) -> SamplesByMetric:
+    def get_per_run_metric_values(self, name: str) -> SamplesByMetric:
         """Return the `utilization`, `wait_s.mean` and `drops` of a resource in each run."""
         index = self._index_by_name[name]
         waits_s = self._mean_wait_by_run_s[:, index].tolist()
@@ -195,24 +197,28 @@ class ResourceStatistics(Mapping[str, ResourceMetrics]):
 
     def list_by_kind(self, kind: str) -> list[str]:
         """Return the names of all resources of one kind, the busiest first."""
-        kinds = self._merge_labels_across_runs("kinds")
+        kinds = self._merge_kinds_or_nodes_across_runs("kinds")
         return [self._names[index] for index in self._busiest_first if kinds[index] == kind]
 
-    def build_columns(self) -> ValuesByColumn:
+    def build_resources_csv_columns(self) -> ValuesByColumn:
         """Return the metrics of all resources as the columns of `resources.csv`."""
         order, unknown = self._busiest_first, Estimate()
         has_p99 = (self._min_wait_samples_per_run >= MIN_WAIT_SAMPLES_FOR_P99).tolist()
         p99s = [self._estimate_wait_p99_s(index) if has_p99[index] else unknown for index in order]
         unsorted: ValuesByColumn = {
             "resource": self._names,
-            "kind": self._merge_labels_across_runs("kinds"),
-            "node": self._merge_labels_across_runs("nodes"),
+            "kind": self._merge_kinds_or_nodes_across_runs("kinds"),
+            "node": self._merge_kinds_or_nodes_across_runs("nodes"),
             "drops": self._total_drops,
         }
         columns = {name: [column[index] for index in order] for name, column in unsorted.items()}
         for end, suffix in COLUMN_SUFFIX_BY_ESTIMATE_FIELD.items():
-            columns[f"utilization{suffix}"] = self._utilization.select_field(end, order)
-            columns[f"wait_s_mean{suffix}"] = self._mean_wait_s.select_field(end, order)
+            columns[f"utilization{suffix}"] = self._utilization.list_field_values_at_indices(
+                end, order
+            )
+            columns[f"wait_s_mean{suffix}"] = self._mean_wait_s.list_field_values_at_indices(
+                end, order
+            )
             columns[f"wait_s_p99{suffix}"] = [getattr(p99, end) for p99 in p99s]
         return columns
 
@@ -247,7 +253,7 @@ class ResourceStatistics(Mapping[str, ResourceMetrics]):
         pairs = zip(self._tables, self._table_rows, strict=True)
         return [(table, rows[index]) for table, rows in pairs if rows[index] >= 0]
 
-    def _merge_labels_across_runs(self, attribute: str) -> list[str]:
+    def _merge_kinds_or_nodes_across_runs(self, attribute: str) -> list[str]:
         """Return a list with the kind of every resource, or with the node of every resource.
 
         `attribute` is "kinds" or "nodes". A resource that exists only in some runs takes its value
@@ -261,7 +267,7 @@ class ResourceStatistics(Mapping[str, ResourceMetrics]):
         return labels + [getattr(table, attribute)[row] for table, row in later]
 
     @cached_property
-    def _min_wait_samples_per_run(self) -> Ints:
+    def _min_wait_samples_per_run(self) -> Int64Array:
         """The smallest number of wait time samples that each resource has in any run.
 
         Runs that did not use the resource are ignored. The number is 0 if no run used it.
@@ -314,8 +320,8 @@ def _add_node_cpu_totals(table: ResourceTable, *, brief: bool) -> ResourceTable:
     np.add.at(slices, node_of_core, table.busy_by_slice_ps[cores])
     merged.busy_by_slice_ps = np.vstack([table.busy_by_slice_ps, slices])
     has_slices = np.zeros(len(nodes), np.bool_)
-    np.logical_or.at(has_slices, node_of_core, table.has_time_slices[cores])
-    merged.has_time_slices = np.append(table.has_time_slices, has_slices)
+    np.logical_or.at(has_slices, node_of_core, table.has_per_slice_busy_time[cores])
+    merged.has_per_slice_busy_time = np.append(table.has_per_slice_busy_time, has_slices)
     node_row = np.full(len(table.names), -1)
     node_row[cores] = len(table.names) + node_of_core
     waits = table.wait_histograms[node_row[table.wait_histograms[:, 0]] >= 0]
@@ -326,7 +332,7 @@ def _add_node_cpu_totals(table: ResourceTable, *, brief: bool) -> ResourceTable:
     return merged
 
 
-def _compute_batch_utilization(table: ResourceTable, record: RunRecord) -> Floats:
+def _compute_batch_utilization(table: ResourceTable, record: RunRecord) -> Float64Array:
     """Return each resource's utilization in 20 equal periods of a run, with a row per period.
 
     The result has no rows if the run is too short to be divided.
@@ -343,7 +349,7 @@ def _compute_batch_utilization(table: ResourceTable, record: RunRecord) -> Float
         for offset in range(size)
     )
     capacity_ps = float(size * record.slice_ps) * np.maximum(table.get_counter("servers"), 1)
-    utilization: Floats = np.ascontiguousarray(np.transpose(busy_ps)) / capacity_ps
+    utilization: Float64Array = np.ascontiguousarray(np.transpose(busy_ps)) / capacity_ps
     return utilization
 
 
@@ -359,9 +365,9 @@ def find_bottleneck(model: Model, resources: ResourceStatistics) -> Bottleneck:
     if name is None:
         return Bottleneck(resource=None, utilization=Estimate(), headroom=Estimate())
     smt_by_cpu = {
-        node.cpu_resource: (node.cores, node.smt_speed)
+        node.cpu_resource_name: (node.cores, node.speed_with_busy_smt_sibling)
         for node in model.nodes.values()
-        if node.smt_speed is not None
+        if node.speed_with_busy_smt_sibling is not None
     }
     smt = smt_by_cpu.get(name, (1, 1.0))
     utilization = resources[name].utilization
@@ -384,9 +390,13 @@ def compute_node_metrics(
     task_counts = Counter(task.node.name for task in model.tasks.values())
     return {
         name: NodeMetrics(
-            cpu=resources.estimate_utilization(node.cpu_resource),
-            nic_tx=resources.estimate_utilization(resources.find_busiest(node.tx_resources)),
-            nic_rx=resources.estimate_utilization(resources.find_busiest(node.switch_resources)),
+            cpu=resources.estimate_utilization(node.cpu_resource_name),
+            nic_tx=resources.estimate_utilization(
+                resources.find_busiest(node.tx_queue_names_per_link)
+            ),
+            nic_rx=resources.estimate_utilization(
+                resources.find_busiest(node.switch_port_names_per_link)
+            ),
             tasks=task_counts[name],
             conntrack_peak=max(record.conntrack_peak.get(name, 0) for record in records),
         )

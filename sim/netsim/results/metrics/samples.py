@@ -14,7 +14,7 @@ from netsim.results.schema.base import SamplesByMetric
 SAMPLE_SIGNIFICANT_DIGITS = 7
 
 
-def collect_samples(metrics: RunMetrics, max_resources: int) -> SamplesByMetric:
+def collect_per_run_values_by_metric(metrics: RunMetrics, max_resources: int) -> SamplesByMetric:
     """Return the per-run values of each metric, keyed by the metric's path in `result.json`.
 
     All workloads are included. A resource is included only if it is among the `max_resources`
@@ -29,13 +29,17 @@ def collect_samples(metrics: RunMetrics, max_resources: int) -> SamplesByMetric:
     }
     node_paths = {}
     for node in metrics.model.nodes.values():
-        if not node.is_guest:
-            node_paths[node.cpu_resource] = f"nodes.{node.name}.cpu"
-        node_paths[resources.find_busiest(node.tx_resources)] = f"nodes.{node.name}.nic_tx"
-        node_paths[resources.find_busiest(node.switch_resources)] = f"nodes.{node.name}.nic_rx"
+        if not node.is_virtual_machine:
+            node_paths[node.cpu_resource_name] = f"nodes.{node.name}.cpu"
+        node_paths[resources.find_busiest(node.tx_queue_names_per_link)] = (
+            f"nodes.{node.name}.nic_tx"
+        )
+        node_paths[resources.find_busiest(node.switch_port_names_per_link)] = (
+            f"nodes.{node.name}.nic_rx"
+        )
     for name in islice(resources, max_resources):
         if resources[name].kind in BOTTLENECK_RESOURCE_KINDS:
-            by_run = resources.get_samples(name)
+            by_run = resources.get_per_run_metric_values(name)
             samples[node_paths.get(name, f"resources.{name}.utilization")] = by_run["utilization"]
             samples[f"resources.{name}.wait_s.mean"] = by_run["wait_s.mean"]
     return {

@@ -7,14 +7,14 @@ from typing import NamedTuple
 
 import numpy as np
 
-from netsim.core.arrays import Ints
+from netsim.core.arrays import Int64Array
 from netsim.core.time_units import PS_PER_S
 from netsim.results.metrics.latency import find_quantile_bucket
 from netsim.results.records.histogram import get_bucket_midpoint
 from netsim.results.records.run_record import RunRecord
 
 
-class SeriesRow(NamedTuple):
+class WorkloadTimeSeriesRow(NamedTuple):
     """One workload in the time slice that begins at `t_s`.
 
     The rates count the requests that started, completed or failed in the slice, averaged over the
@@ -31,23 +31,25 @@ class SeriesRow(NamedTuple):
     p99_s: float | None
 
 
-def compute_timeseries(records: Sequence[RunRecord]) -> list[SeriesRow]:
+def compute_timeseries(records: Sequence[RunRecord]) -> list[WorkloadTimeSeriesRow]:
     """Return a row for each time slice and workload, sorted by time and then by workload."""
     return sorted(
         row for name in records[0].workloads for row in _compute_timeseries_rows(name, records)
     )
 
 
-def _compute_timeseries_rows(workload: str, records: Sequence[RunRecord]) -> Iterator[SeriesRow]:
+def _compute_timeseries_rows(
+    workload: str, records: Sequence[RunRecord]
+) -> Iterator[WorkloadTimeSeriesRow]:
     runs = [record.workloads[workload] for record in records]
     slice_ps = runs[0].slice_ps
-    started = np.sum([run.outcome_counts.sum(axis=1) for run in runs], axis=0)
-    ended = np.sum([run.ended_counts for run in runs], axis=0)
+    started = np.sum([run.outcome_counts_by_start_slice.sum(axis=1) for run in runs], axis=0)
+    ended = np.sum([run.request_totals_by_end_slice for run in runs], axis=0)
     histograms = sum((run.histogram for run in runs), start=np.zeros_like(runs[0].histogram))
     for index, histogram in enumerate(histograms):
         start_ps = index * slice_ps
         observed_s = min(slice_ps, records[0].duration_ps - start_ps) / PS_PER_S * len(runs)
-        yield SeriesRow(
+        yield WorkloadTimeSeriesRow(
             t_s=start_ps / PS_PER_S,
             workload=workload,
             started_per_s=float(started[index]) / observed_s,
@@ -58,7 +60,7 @@ def _compute_timeseries_rows(workload: str, records: Sequence[RunRecord]) -> Ite
         )
 
 
-def _compute_quantile_s(histogram: Ints, quantile: float) -> float | None:
+def _compute_quantile_s(histogram: Int64Array, quantile: float) -> float | None:
     if not histogram.any():
         return None
     return get_bucket_midpoint(find_quantile_bucket(histogram, quantile)) / PS_PER_S

@@ -12,7 +12,7 @@ from netsim.results.records.run_record import WorkloadRecord
 from netsim.results.schema.base import SamplesByMetric
 
 
-def compute_transfer_samples(
+def compute_per_run_transfer_metrics(
     runs: Sequence[WorkloadRecord], start_ps: int, duration_ps: int
 ) -> SamplesByMetric:
     """Return `transfer_time_s` and `speed_bps` for each run of a bulk transfer.
@@ -23,7 +23,9 @@ def compute_transfer_samples(
     active = [(run, _compute_active_transfer_time_ps(run, start_ps, duration_ps)) for run in runs]
     return {
         "transfer_time_s": [
-            None if time_ps is None or run.outcome_counts[:, -1].any() else time_ps / PS_PER_S
+            None
+            if time_ps is None or run.outcome_counts_by_start_slice[:, -1].any()
+            else time_ps / PS_PER_S
             for run, time_ps in active
         ],
         "speed_bps": [
@@ -37,12 +39,14 @@ def _compute_active_transfer_time_ps(
     run: WorkloadRecord, start_ps: int, duration_ps: int
 ) -> int | None:
     """Return how long at least one flow was in progress, or None if no flow started."""
-    outcomes = run.outcome_counts.sum(axis=0)
+    outcomes = run.outcome_counts_by_start_slice.sum(axis=0)
     if not outcomes.any():
         return None
     if outcomes[-1]:  # A flow was still in progress at the end.
         return max(duration_ps - start_ps, 1)
     if outcomes[1:].any():  # For a failed flow, only the time slice of its end is recorded.
-        last_slice = int(np.flatnonzero(run.ended_counts[:, :2].any(axis=1)).max(initial=0))
+        last_slice = int(
+            np.flatnonzero(run.request_totals_by_end_slice[:, :2].any(axis=1)).max(initial=0)
+        )
         return max((last_slice + 1) * run.slice_ps - start_ps, 1)
     return compute_max_latency_ps(run)

@@ -10,7 +10,7 @@ from collections.abc import Callable, Sequence
 
 import numpy as np
 
-from netsim.core.arrays import Ints
+from netsim.core.arrays import Int64Array
 from netsim.core.messages import Message, message
 from netsim.core.metrics import LATENCY_QUANTILES
 from netsim.core.stats.intervals import (
@@ -21,18 +21,21 @@ from netsim.core.stats.intervals import (
     estimate_by_batch_means,
     estimate_mean,
 )
-from netsim.core.stats.quantiles import find_quantile_interval_levels, min_samples_for_quantile
+from netsim.core.stats.quantiles import (
+    find_quantiles_bounding_quantile_ci,
+    min_samples_for_quantile,
+)
 from netsim.core.time_units import PS_PER_S
 from netsim.results.metrics.attribution import compute_latency_breakdown_s
 from netsim.results.metrics.latency import (
     compute_latency_quantile_ps,
     compute_mean_latency_ps,
-    count_completed,
+    count_completed_requests,
     ps_to_seconds,
 )
 from netsim.results.metrics.outage import compute_outage_s
 from netsim.results.metrics.over_time import build_latency_histogram, count_errors_over_time
-from netsim.results.metrics.transfers import compute_transfer_samples
+from netsim.results.metrics.transfers import compute_per_run_transfer_metrics
 from netsim.results.records.run_record import REQUEST_OUTCOMES, RunRecord, WorkloadRecord
 from netsim.results.schema.base import SamplesByMetric
 from netsim.results.schema.workloads import ErrorsOverTime, LatencyHistogram, WorkloadMetrics
@@ -66,7 +69,9 @@ def compute_workload_metrics(
     return total.model_copy(update={"routes": routes})
 
 
-def compute_workload_samples(runs: Sequence[WorkloadRecord], duration_ps: int) -> SamplesByMetric:
+def compute_per_run_workload_metrics(
+    runs: Sequence[WorkloadRecord], duration_ps: int
+) -> SamplesByMetric:
     """Compute a workload's metrics, such as throughput and latency, separately for each run.
 
     Args:
@@ -78,12 +83,12 @@ def compute_workload_samples(runs: Sequence[WorkloadRecord], duration_ps: int) -
         few requests to determine it.
     """
     duration_s = duration_ps / PS_PER_S
-    outcomes = [run.outcome_counts.sum(axis=0) for run in runs]
+    outcomes = [run.outcome_counts_by_start_slice.sum(axis=0) for run in runs]
     samples: SamplesByMetric = {
         "offered_per_s": [int(counts.sum()) / duration_s for counts in outcomes],
-        "throughput_per_s": [run.completed_in_period / duration_s for run in runs],
+        "throughput_per_s": [run.completed_in_measured_period / duration_s for run in runs],
         "goodput_bps": [run.goodput_bytes_in_period * 8 / duration_s for run in runs],
-        "error_rate": [_compute_error_rate(run.outcome_counts) for run in runs],
+        "error_rate": [_compute_error_rate(run.outcome_counts_by_start_slice) for run in runs],
         "outage_s": [compute_outage_s(run, duration_ps) for run in runs],
         "completed": [int(counts[0]) for counts in outcomes],
         "failed": [int(counts[1:-1].sum()) for counts in outcomes],
@@ -97,7 +102,7 @@ def compute_workload_samples(runs: Sequence[WorkloadRecord], duration_ps: int) -
     for name, quantile in LATENCY_QUANTILES.items():
         samples[f"latency_s.{name}"] = [
             ps_to_seconds(compute_latency_quantile_ps(run, quantile))
-            if count_completed(run) >= min_samples_for_quantile(quantile)
+            if count_completed_requests(run) >= min_samples_for_quantile(quantile)
             else None
             for run in runs
         ]
@@ -108,11 +113,11 @@ def _compute_metrics(
     load: WorkloadSpec, runs: Sequence[WorkloadRecord], duration_ps: int, *, brief: bool
 ) -> WorkloadMetrics:
     """Compute the metrics of one series of requests: an entire workload or one of its routes."""
-    samples = compute_workload_samples(runs, duration_ps)
+    samples = compute_per_run_workload_metrics(runs, duration_ps)
     if load.bulk is not None:
-        samples |= compute_transfer_samples(runs, load.start, duration_ps)
+        samples |= compute_per_run_transfer_metrics(runs, load.start, duration_ps)
     first = runs[0]
-    batches = _split_into_batches(first, duration_ps) if len(runs) == 1 else []
+    batches = _split_run_for_batch_means(first, duration_ps) if len(runs) == 1 else []
 
     def estimate(path: str, measure_batch: Callable[[slice], float | None]) -> Estimate:
         if len(runs) > 1:
@@ -121,7 +126,7 @@ def _compute_metrics(
             samples[path][0], [measure_batch(batch) for batch in batches]
         ).clip(0)
 
-    def estimate_rate(path: str, count_by_slice: Ints) -> Estimate:
+    def estimate_rate(path: str, count_by_slice: Int64Array) -> Estimate:
         return estimate(
             path,
             lambda batch: (
@@ -141,14 +146,18 @@ def _compute_metrics(
         **{name: _estimate_percentile(name, runs, batches, samples) for name in LATENCY_QUANTILES},
     }
     error_rate = estimate(
-        "error_rate", lambda batch: _compute_error_rate(first.outcome_counts[batch])
+        "error_rate", lambda batch: _compute_error_rate(first.outcome_counts_by_start_slice[batch])
     )
-    outcomes = np.sum([run.outcome_counts.sum(axis=0) for run in runs], axis=0).tolist()
+    outcomes = np.sum(
+        [run.outcome_counts_by_start_slice.sum(axis=0) for run in runs], axis=0
+    ).tolist()
     errors = sorted(zip(REQUEST_OUTCOMES[1:], outcomes[1:-1], strict=True))
     return WorkloadMetrics(
-        offered_per_s=estimate_rate("offered_per_s", first.outcome_counts.sum(axis=1)),
-        throughput_per_s=estimate_rate("throughput_per_s", first.ended_counts[:, 0]),
-        goodput_bps=estimate_rate("goodput_bps", first.ended_counts[:, 2] * 8),
+        offered_per_s=estimate_rate(
+            "offered_per_s", first.outcome_counts_by_start_slice.sum(axis=1)
+        ),
+        throughput_per_s=estimate_rate("throughput_per_s", first.request_totals_by_end_slice[:, 0]),
+        goodput_bps=estimate_rate("goodput_bps", first.request_totals_by_end_slice[:, 2] * 8),
         sent=sum(outcomes),
         completed=outcomes[0],
         failed=sum(outcomes[1:-1]),
@@ -169,7 +178,7 @@ def _compute_metrics(
     )
 
 
-def _split_into_batches(run: WorkloadRecord, duration_ps: int) -> list[slice]:
+def _split_run_for_batch_means(run: WorkloadRecord, duration_ps: int) -> list[slice]:
     """Divide a run into 20 to 39 equal periods, to compute confidence intervals by batch means.
 
     Each period is a range of time slice indices. Return an empty list if the run is too short or
@@ -194,7 +203,7 @@ def _estimate_percentile(
     it comes from `batches`, the equal periods into which that run is divided.
     """
     quantile, values = LATENCY_QUANTILES[name], samples[f"latency_s.{name}"]
-    fewest = min(filter(None, map(count_completed, runs)), default=0)
+    fewest = min(filter(None, map(count_completed_requests, runs)), default=0)
     needed = min_samples_for_quantile(quantile)
     if fewest < needed:
         reason = message("estimate.few_requests", percentile=name, needed=needed, completed=fewest)
@@ -205,7 +214,7 @@ def _estimate_percentile(
     if quantile >= 1:
         return Estimate(value, reason=REASON_SINGLE_RUN)
     histograms = np.array([run.histogram[batch].sum(axis=0) for batch in batches], np.int64)
-    levels = find_quantile_interval_levels(histograms, quantile)
+    levels = find_quantiles_bounding_quantile_ci(histograms, quantile)
     if isinstance(levels, Message):
         return Estimate(value, reason=levels)
     low, high = (ps_to_seconds(compute_latency_quantile_ps(run, level)) or 0.0 for level in levels)
@@ -229,7 +238,7 @@ def _estimate_latency_breakdown(
     }
 
 
-def _compute_error_rate(outcomes_by_slice: Ints) -> float | None:
+def _compute_error_rate(outcomes_by_slice: Int64Array) -> float | None:
     """Return the fraction of finished requests that failed, or None if none finished."""
     finished = outcomes_by_slice.sum(axis=0)[:-1]
     return float(finished[1:].sum() / finished.sum()) if finished.any() else None

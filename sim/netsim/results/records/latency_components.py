@@ -29,9 +29,12 @@ LATENCY_COMPONENTS = (
     "queue:tcp_window",
     "queue:other",
 )
-COMPONENT_INDEX = {name: index for index, name in enumerate(LATENCY_COMPONENTS)}
+COLUMN_BY_LATENCY_COMPONENT = {name: index for index, name in enumerate(LATENCY_COMPONENTS)}
 COMPONENT_COUNT = len(LATENCY_COMPONENTS)
 #: The column indices as constants: `LatencyComponent.QUEUE_CPU` is the column of `queue:cpu`.
 LatencyComponent = SimpleNamespace(
-    **{re.sub(r"\W", "_", name).upper(): index for name, index in COMPONENT_INDEX.items()}
+    **{
+        re.sub(r"\W", "_", name).upper(): index
+        for name, index in COLUMN_BY_LATENCY_COMPONENT.items()
+    }
 )

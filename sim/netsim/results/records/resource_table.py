@@ -15,7 +15,7 @@ from functools import cached_property
 import numpy as np
 import numpy.typing as npt
 
-from netsim.core.arrays import Ints
+from netsim.core.arrays import Int64Array
 from netsim.results.records.run_record import ResourceRecord
 
 #: The integer fields of `ResourceRecord`, followed by the number of waits of zero length.
@@ -44,19 +44,20 @@ class ResourceTable(Mapping[str, ResourceRecord]):
         nodes: The node of each resource.
         counts: A row for each of `RESOURCE_COUNTERS`, and a column for each resource.
         busy_by_slice_ps: A row for each resource, and a column for each time slice.
-        has_time_slices: Whether each resource's row of `busy_by_slice_ps` was recorded.
+        has_per_slice_busy_time: Whether each resource's row of `busy_by_slice_ps` was recorded.
         wait_histograms: Rows of resource index, histogram bucket and count, sorted by resource.
             Bucket 0 is left out, because the counter `zero_waits` holds it.
-        burst_credit: `credit_left_bytes` and `credit_exhausted_at_ps` by link, if it has credit.
+        burst_credit: `burst_credit_left_bytes` and `credit_exhausted_at_ps` by link, if it has
+            credit.
     """
 
     names: list[str]
     kinds: list[str]
     nodes: list[str]
-    counts: Ints
-    busy_by_slice_ps: Ints
-    has_time_slices: npt.NDArray[np.bool_]
-    wait_histograms: Ints
+    counts: Int64Array
+    busy_by_slice_ps: Int64Array
+    has_per_slice_busy_time: npt.NDArray[np.bool_]
+    wait_histograms: Int64Array
     burst_credit: dict[str, tuple[int | None, int | None]] = field(default_factory=dict)
     _cache: dict[str, ResourceRecord] = field(default_factory=dict, repr=False)
 
@@ -75,8 +76,8 @@ class ResourceTable(Mapping[str, ResourceRecord]):
             for bucket, count in sorted(record.wait_histogram.items())
             if bucket
         ]
-        slice_count = max((len(record.busy_by_slice_ps) for record in records), default=0)
-        busy_ps = np.zeros((len(records), slice_count), np.int64)
+        timeline_slice_count = max((len(record.busy_by_slice_ps) for record in records), default=0)
+        busy_ps = np.zeros((len(records), timeline_slice_count), np.int64)
         for index, record in enumerate(records):
             busy_ps[index, : len(record.busy_by_slice_ps)] = record.busy_by_slice_ps
         counts = [[getattr(record, name) for record in records] for name in RESOURCE_COUNTERS[:-1]]
@@ -90,9 +91,9 @@ class ResourceTable(Mapping[str, ResourceRecord]):
             np.array([bool(record.busy_by_slice_ps) for record in records], np.bool_),
             np.array(waits, np.int64).reshape(-1, 3),
             {
-                name: (record.credit_left_bytes, record.credit_exhausted_at_ps)
+                name: (record.burst_credit_left_bytes, record.credit_exhausted_at_ps)
                 for name, record in resources.items()
-                if record.credit_left_bytes is not None
+                if record.burst_credit_left_bytes is not None
             },
         )
 
@@ -101,9 +102,9 @@ class ResourceTable(Mapping[str, ResourceRecord]):
         """The index of each resource."""
         return {name: index for index, name in enumerate(self.names)}
 
-    def get_counter(self, name: str) -> Ints:
+    def get_counter(self, name: str) -> Int64Array:
         """Return one of `RESOURCE_COUNTERS` for all resources."""
-        values: Ints = self.counts[RESOURCE_COUNTERS.index(name)]
+        values: Int64Array = self.counts[RESOURCE_COUNTERS.index(name)]
         return values
 
     def sum_cpu_busy_ps(self) -> dict[str, int]:
@@ -135,10 +136,10 @@ class ResourceTable(Mapping[str, ResourceRecord]):
                 self.nodes[index],
                 **dict(zip(RESOURCE_COUNTERS[:-1], self.counts[:-1, index].tolist(), strict=True)),
                 wait_histogram=self.get_wait_histogram(index),
-                credit_left_bytes=left_bytes,
+                burst_credit_left_bytes=left_bytes,
                 credit_exhausted_at_ps=exhausted_at_ps,
                 busy_by_slice_ps=self.busy_by_slice_ps[index].tolist()
-                if self.has_time_slices[index]
+                if self.has_per_slice_busy_time[index]
                 else [],
             )
         return self._cache[name]
@@ -170,7 +171,7 @@ class ResourceTable(Mapping[str, ResourceRecord]):
             [self.nodes[index] for index in retained],
             self.counts[:, rows],
             self.busy_by_slice_ps[rows],
-            self.has_time_slices[rows],
+            self.has_per_slice_busy_time[rows],
             waits,
             self.burst_credit,
         )

@@ -13,7 +13,7 @@ from types import SimpleNamespace
 import numpy as np
 import numpy.typing as npt
 
-from netsim.core.arrays import Floats, Ints
+from netsim.core.arrays import Float64Array, Int64Array
 from netsim.core.cause import Cause
 from netsim.core.messages import Message
 from netsim.results.records.latency_components import LATENCY_COMPONENTS
@@ -68,12 +68,12 @@ class RequestLog:
         components_ps: The time along the critical path, with a column per latency component.
     """
 
-    start_ps: Ints
-    finish_ps: Ints
+    start_ps: Int64Array
+    finish_ps: Int64Array
     outcome: npt.NDArray[np.int8]
-    response_bytes: Ints
+    response_bytes: Int64Array
     attempts: npt.NDArray[np.int32]
-    components_ps: Ints
+    components_ps: Int64Array
 
     @property
     def split(self) -> list[dict[str, int]]:
@@ -96,18 +96,24 @@ class WorkloadRecord:
     Attributes:
         name: The name of the workload.
         slice_ps: The length of a time slice.
-        outage_bucket_ps: The length of the finer time buckets of `outage_counts`.
-        outcome_counts: A row per slice in which the requests started. There is a column for each of
+        outage_bucket_duration_ps: The length of the finer time buckets of
+            `started_and_failed_by_outage_bucket`.
+        outcome_counts_by_start_slice: A row per slice in which the requests started. There is a
+            column for each of
             `REQUEST_OUTCOMES`, and a last one for requests still in flight at the end.
-        ended_counts: A row per slice in which the requests ended. The columns are the completed
+        request_totals_by_end_slice: A row per slice in which the requests ended. The columns are
+            the completed
             requests, the failed requests and the response bytes.
-        latency_totals: A row per start slice, for completed requests. The columns are the whole
+        latency_sum_and_max_by_start_slice: A row per start slice, for completed requests. The
+            columns are the whole
             seconds of the summed latency, its remaining picoseconds, and the maximum in ps.
         histogram: The completed requests, with a row per start slice and a column per bucket.
         components_ps: The summed time of the completed requests, with a row per latency bucket and
             a column per latency component.
-        outage_counts: A row per outage bucket: the requests that started, and how many failed.
-        completed_in_period: The requests that completed in the measured period, including those
+        started_and_failed_by_outage_bucket: A row per outage bucket: the requests that started, and
+            how many failed.
+        completed_in_measured_period: The requests that completed in the measured period, including
+            those
             that started in the warm-up.
         goodput_bytes_in_period: The payload delivered in the measured period.
         requests: The individual requests, if the engine was asked to keep them.
@@ -118,14 +124,14 @@ class WorkloadRecord:
 
     name: str
     slice_ps: int
-    outage_bucket_ps: int
-    outcome_counts: Ints
-    ended_counts: Ints
-    latency_totals: Ints
+    outage_bucket_duration_ps: int
+    outcome_counts_by_start_slice: Int64Array
+    request_totals_by_end_slice: Int64Array
+    latency_sum_and_max_by_start_slice: Int64Array
     histogram: npt.NDArray[np.int32]
-    components_ps: Floats
-    outage_counts: Ints
-    completed_in_period: int
+    components_ps: Float64Array
+    started_and_failed_by_outage_bucket: Int64Array
+    completed_in_measured_period: int
     goodput_bytes_in_period: int
     requests: RequestLog | None = None
     jitter_sum_ps: int = 0
@@ -162,7 +168,7 @@ class ResourceRecord:
         dropped: The jobs that were dropped.
         in_progress: The jobs that were waiting or in service at the end.
         bytes_sent: The bytes on the wire, for a link.
-        credit_left_bytes: The burst credit at the end. None if the link has no burst credit.
+        burst_credit_left_bytes: The burst credit at the end. None if the link has no burst credit.
         credit_exhausted_at_ps: When a packet first had to wait for credit. None if none did.
         busy_by_slice_ps: The busy time in each time slice. Empty if the engine does not record it.
     """
@@ -181,7 +187,7 @@ class ResourceRecord:
     dropped: int = 0
     in_progress: int = 0
     bytes_sent: int = 0
-    credit_left_bytes: int | None = None
+    burst_credit_left_bytes: int | None = None
     credit_exhausted_at_ps: int | None = None
     busy_by_slice_ps: list[int] = field(default_factory=list)
 
@@ -198,8 +204,8 @@ class QueueRecord:
     lost: int = 0
     depth_mean: float = 0.0
     depth_max: int = 0
-    depth_end: int = 0
-    oldest_ps: int = 0
+    depth_at_end_of_run: int = 0
+    oldest_message_age_ps: int = 0
 
 
 @dataclass(frozen=True, slots=True)

@@ -13,14 +13,14 @@ from netsim.results.schema.base import SamplesByMetric
 from netsim.results.schema.thresholds import Status, ThresholdResult
 from netsim.results.thresholds.verdict import (
     build_verdict,
-    evaluate_estimate,
     get_workload_metric,
+    judge_estimate_against_threshold,
     select_worst_verdict,
 )
 from netsim.scenario.thresholds import Threshold
 
 
-class BaselineSamples(NamedTuple):
+class BaselineAndCurrentSamples(NamedTuple):
     """The per-run metric values of a baseline result and of the current result.
 
     The runs are compared in pairs if both results used the same seed.
@@ -37,8 +37,8 @@ class BaselineSamples(NamedTuple):
         return compare_means(self.baseline[path], self.current[path], paired=self.is_paired)
 
 
-def evaluate_relative_limit(
-    threshold: Threshold, names: Sequence[str], samples: BaselineSamples, runs: int
+def evaluate_threshold_against_baseline(
+    threshold: Threshold, names: Sequence[str], samples: BaselineAndCurrentSamples, runs: int
 ) -> ThresholdResult:
     """Evaluate a threshold that limits how much a metric may change from a baseline result.
 
@@ -47,7 +47,7 @@ def evaluate_relative_limit(
     """
     verdicts = []
     for name in names:
-        path = _get_sample_path(threshold, name)
+        path = _get_metric_path_in_result(threshold, name)
         metric_change = samples.compute_change(path)
         if metric_change is None:
             reason = message("threshold_reason.no_samples", metric=path)
@@ -58,7 +58,7 @@ def evaluate_relative_limit(
 
 
 def evaluate_largest_regression(
-    threshold: Threshold, workloads: Iterable[str], samples: BaselineSamples, runs: int
+    threshold: Threshold, workloads: Iterable[str], samples: BaselineAndCurrentSamples, runs: int
 ) -> ThresholdResult:
     """Evaluate a threshold such as `baseline: +5%`, which limits regressions of all workloads.
 
@@ -84,7 +84,7 @@ def evaluate_largest_regression(
     return select_worst_verdict(threshold, verdicts)
 
 
-def _get_sample_path(threshold: Threshold, name: str) -> str:
+def _get_metric_path_in_result(threshold: Threshold, name: str) -> str:
     if threshold.kind == "workload":
         return f"workloads.{name}.{get_workload_metric(threshold).path}"
     if threshold.kind == "node":
@@ -113,4 +113,4 @@ def _evaluate_change(
         status: Status = "fail" if has_increased else "inconclusive"
         return build_verdict(threshold, status, REASON_ZERO_BASELINE, match=match)
     estimate = relative.map_decreasing(operator.neg) if negate else relative
-    return evaluate_estimate(threshold, estimate, runs, match)
+    return judge_estimate_against_threshold(threshold, estimate, runs, match)

@@ -12,22 +12,22 @@ from netsim.core.stats.intervals import (
     estimate_quantile_over_runs,
 )
 from netsim.network.model.entities import Model
-from netsim.results.metrics.failovers import collect_worst_milestone_times_s
+from netsim.results.metrics.failovers import collect_longest_recovery_step_times_s
 from netsim.results.metrics.resources import list_resource_names
 from netsim.results.metrics.run_metrics import RunMetrics
 from netsim.results.schema.thresholds import ThresholdResult
 from netsim.results.schema.workloads import WorkloadMetrics
 from netsim.results.thresholds.baseline import (
-    BaselineSamples,
+    BaselineAndCurrentSamples,
     evaluate_largest_regression,
-    evaluate_relative_limit,
+    evaluate_threshold_against_baseline,
 )
 from netsim.results.thresholds.missed_milestones import evaluate_missed_milestone
 from netsim.results.thresholds.verdict import (
     QUANTILE_ACROSS_RUNS_BY_SUFFIX,
     build_verdict,
-    evaluate_estimate,
     get_workload_metric,
+    judge_estimate_against_threshold,
     select_worst_verdict,
 )
 from netsim.scenario.problems import Problem, ScenarioError, suggest_valid_names
@@ -36,7 +36,7 @@ from netsim.scenario.thresholds import Threshold, has_wildcards, parse_threshold
 
 
 def evaluate_thresholds(
-    scenario: Scenario, metrics: RunMetrics, baseline: BaselineSamples | None = None
+    scenario: Scenario, metrics: RunMetrics, baseline: BaselineAndCurrentSamples | None = None
 ) -> list[ThresholdResult]:
     """Evaluate all thresholds of a scenario.
 
@@ -89,7 +89,7 @@ def _parse_thresholds(scenario: Scenario) -> Iterable[Threshold]:
 
 
 def _evaluate_threshold(
-    threshold: Threshold, metrics: RunMetrics, baseline: BaselineSamples | None
+    threshold: Threshold, metrics: RunMetrics, baseline: BaselineAndCurrentSamples | None
 ) -> ThresholdResult:
     runs = len(metrics.records)
     if threshold.kind == "failover":
@@ -102,7 +102,7 @@ def _evaluate_threshold(
     names = threshold.filter_matching_names(candidates.get(threshold.kind, ())) or [threshold.name]
     if not threshold.relative:
         verdicts = [
-            evaluate_estimate(
+            judge_estimate_against_threshold(
                 threshold,
                 _get_estimate(threshold, name, metrics),
                 runs,
@@ -115,18 +115,18 @@ def _evaluate_threshold(
         return build_verdict(threshold, "inconclusive", message("threshold_reason.no_baseline"))
     if threshold.kind == "baseline":
         return evaluate_largest_regression(threshold, metrics.workloads, baseline, runs)
-    return evaluate_relative_limit(threshold, names, baseline, runs)
+    return evaluate_threshold_against_baseline(threshold, names, baseline, runs)
 
 
 def _evaluate_failover_threshold(threshold: Threshold, metrics: RunMetrics) -> ThresholdResult:
     milestone = "recovered_s" if threshold.metric == "recovery_time" else f"{threshold.metric}_s"
     if missed := evaluate_missed_milestone(threshold, milestone, metrics.records):
         return missed
-    times_s = collect_worst_milestone_times_s(metrics.records, milestone)
+    times_s = collect_longest_recovery_step_times_s(metrics.records, milestone)
     estimate = estimate_quantile_over_runs(
         times_s, QUANTILE_ACROSS_RUNS_BY_SUFFIX[threshold.detail]
     ).clip(0)
-    return evaluate_estimate(threshold, estimate, len(metrics.records))
+    return judge_estimate_against_threshold(threshold, estimate, len(metrics.records))
 
 
 def _get_estimate(threshold: Threshold, name: str, metrics: RunMetrics) -> Estimate:
@@ -140,7 +140,7 @@ def _get_estimate(threshold: Threshold, name: str, metrics: RunMetrics) -> Estim
     if name not in metrics.resources:
         return Estimate(reason=REASON_NO_DATA)
     if threshold.metric == "drops":
-        return estimate_mean(metrics.resources.get_samples(name)["drops"]).clip(0)
+        return estimate_mean(metrics.resources.get_per_run_metric_values(name)["drops"]).clip(0)
     resource = metrics.resources[name]
     return resource.wait_s["mean"] if threshold.metric == "wait" else resource.utilization
 

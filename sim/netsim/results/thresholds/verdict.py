@@ -13,8 +13,8 @@ from netsim.core.stats.intervals import (
     CONFIDENCE_LEVEL,
     MIN_BATCHES_FOR_INTERVAL,
     Estimate,
+    compute_std_to_ci_half_width_factor,
     round_for_output,
-    t_half_width_factor,
     t_quantile,
 )
 from netsim.results.schema.thresholds import Status, ThresholdResult
@@ -79,7 +79,7 @@ def build_verdict(
     )
 
 
-def evaluate_estimate(
+def judge_estimate_against_threshold(
     threshold: Threshold, estimate: Estimate, runs: int, match: str | None = None
 ) -> ThresholdResult:
     """Decide whether a measured value passes or fails a threshold, using its confidence interval.
@@ -87,7 +87,7 @@ def evaluate_estimate(
     An inconclusive result includes the reason and, if possible, how many more runs would decide it.
     `match` names the workload, node or resource that was measured.
     """
-    status = compare_with_limit(estimate, threshold.op, threshold.limit)
+    status = judge_confidence_interval_against_limit(estimate, threshold.op, threshold.limit)
     if status != "inconclusive":
         return build_verdict(threshold, status, None, estimate=estimate, match=match)
     return build_verdict(
@@ -134,21 +134,21 @@ def estimate_additional_runs(estimate: Estimate, limit: float, runs: int) -> int
     if value is None or low is None or high is None:
         return None
     factor = (
-        t_half_width_factor(runs)
+        compute_std_to_ci_half_width_factor(runs)
         if runs > 1
         else t_quantile((1 + CONFIDENCE_LEVEL) / 2, MIN_BATCHES_FOR_INTERVAL - 1)
     )
     deviation = max(high - value, value - low) / factor
 
     def is_enough(total_runs: int) -> bool:
-        return deviation * t_half_width_factor(total_runs) < abs(value - limit)
+        return deviation * compute_std_to_ci_half_width_factor(total_runs) < abs(value - limit)
 
     if not is_enough(MAX_SUGGESTED_RUNS):
         return None
     return 1 + bisect_left(range(runs + 1, MAX_SUGGESTED_RUNS + 1), True, key=is_enough)  # noqa: FBT003
 
 
-def compare_with_limit(estimate: Estimate, op: str, limit: float) -> Status:
+def judge_confidence_interval_against_limit(estimate: Estimate, op: str, limit: float) -> Status:
     """Compare the confidence interval of a measured value with a threshold's limit.
 
     Args:

@@ -10,14 +10,14 @@ from netsim.scenario.problems import PathTuple, format_yaml_value, suggest_valid
 from netsim.scenario.schema.types import (
     NAME_PATTERN,
     ValidatedName,
-    any_of_schemas,
+    build_any_of_json_schema,
+    build_string_json_schema,
     make_schema_error,
-    string_schema,
 )
 from netsim.scenario.validation.compose_hints import UNKNOWN_KEY_HINTS
 
 _ALIAS_PATTERN = r"^[a-zA-Z0-9_]([a-zA-Z0-9_.-]{0,251}[a-zA-Z0-9_])?$"
-_NAME_SCHEMA = string_schema(NAME_PATTERN)
+_NAME_SCHEMA = build_string_json_schema(NAME_PATTERN)
 _ATTACHMENT_OPTION_SCHEMAS = {
     "ipv4_address": {"type": "string", "description": "Static address in the network's subnet."},
     "gw_priority": {
@@ -26,7 +26,7 @@ _ATTACHMENT_OPTION_SCHEMAS = {
     },
     "aliases": {
         "type": "array",
-        "items": string_schema(_ALIAS_PATTERN),
+        "items": build_string_json_schema(_ALIAS_PATTERN),
         "description": "Additional DNS names on this network.",
     },
 }
@@ -70,7 +70,7 @@ def get_gateway_priority(attachment: str) -> int:
     return getattr(attachment, "gw_priority", 0)
 
 
-def _expand_attachments(value: Any) -> Any:
+def _convert_attachment_mapping_to_list(value: Any) -> Any:
     if not isinstance(value, dict):
         return value
     return [_parse_attachment(name, options) for name, options in value.items()]
@@ -81,7 +81,7 @@ def _expand_single_attachment(value: Any) -> Any:
         return value
     if len(value) != 1:
         raise make_schema_error("BAD_VALUE", expected="exactly one network", found=str(len(value)))
-    return _expand_attachments(value)[0]
+    return _convert_attachment_mapping_to_list(value)[0]
 
 
 def _parse_attachment(name: Any, options: Any) -> Any:
@@ -128,9 +128,11 @@ def _parse_address(value: Any, path: PathTuple) -> str:
 #: The `networks` of a service or container.
 NetworkAttachmentList = Annotated[
     tuple[ValidatedName, ...],
-    BeforeValidator(_expand_attachments),
+    BeforeValidator(_convert_attachment_mapping_to_list),
     WithJsonSchema(
-        any_of_schemas({"type": "array", "items": _NAME_SCHEMA}, _ATTACHMENT_MAPPING_SCHEMA)
+        build_any_of_json_schema(
+            {"type": "array", "items": _NAME_SCHEMA}, _ATTACHMENT_MAPPING_SCHEMA
+        )
     ),
 ]
 #: The network of a `connect` operation, with the options of `docker network connect`.
@@ -138,6 +140,6 @@ SingleNetworkAttachment = Annotated[
     ValidatedName,
     BeforeValidator(_expand_single_attachment),
     WithJsonSchema(
-        any_of_schemas(_NAME_SCHEMA, {**_ATTACHMENT_MAPPING_SCHEMA, "maxProperties": 1})
+        build_any_of_json_schema(_NAME_SCHEMA, {**_ATTACHMENT_MAPPING_SCHEMA, "maxProperties": 1})
     ),
 ]

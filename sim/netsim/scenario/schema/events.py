@@ -4,7 +4,7 @@ from typing import Annotated, Any, ClassVar
 
 from pydantic import Field
 
-from netsim.core.formatting import format_list
+from netsim.core.formatting import join_with_conjunction
 from netsim.scenario.problems import suggest_closest_name
 from netsim.scenario.schema.attachments import SingleNetworkAttachment
 from netsim.scenario.schema.types import (
@@ -12,7 +12,7 @@ from netsim.scenario.schema.types import (
     NonEmptyText,
     SchemaModel,
     ValidatedName,
-    integer_range,
+    make_integer_range_parser,
     make_schema_error,
 )
 
@@ -42,7 +42,7 @@ class ScheduledEvent(SchemaModel):
             raise make_schema_error("WRONG_TYPE", expected=f"a mapping such as {cls.example}")
         given = [verb for verb in cls.verbs if verb in value]
         if len(given) > 1:
-            text = f"{format_list(given)} cannot be combined in one entry"
+            text = f"{join_with_conjunction(given)} cannot be combined in one entry"
             raise make_schema_error("BAD_VALUE", text, help="write a separate list entry for each")
         if not given:
             unknown = next((key for key in value if key not in cls.get_fields_by_key()), None)
@@ -83,8 +83,8 @@ class OperationSpec(ScheduledEvent):
         default=None,
         description="Locked manager to unlock with the swarm's key. See `swarm.autolock`.",
     )
-    scale: dict[ValidatedName, Annotated[int, integer_range(0, 100_000)]] | None = Field(
-        default=None, description="New number of replicas, by service."
+    scale: dict[ValidatedName, Annotated[int, make_integer_range_parser(0, 100_000)]] | None = (
+        Field(default=None, description="New number of replicas, by service.")
     )
     update: dict[ValidatedName, dict[str, Any]] | None = Field(
         default=None, description="Service keys to change in a rolling update, by service."

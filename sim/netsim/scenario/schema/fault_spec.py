@@ -17,8 +17,8 @@ from netsim.scenario.schema.types import (
     PositiveDurationPs,
     StrictBoolean,
     ZeroToOneFraction,
-    integer_range,
-    number_range,
+    make_integer_range_parser,
+    make_number_range_parser,
 )
 
 
@@ -134,21 +134,21 @@ class FaultSpec(ScheduledEvent):
         default=False,
         description="With `link`, `link_down` or `flap`: affect only outgoing packets.",
     )
-    cable: Annotated[int, integer_range(1, 8)] | None = Field(
+    cable: Annotated[int, make_integer_range_parser(1, 8)] | None = Field(
         default=None,
         description="With `link_down`: take down only this link of a bonded NIC, counting from 1.",
     )
     share: ZeroToOneFraction | None = Field(
         default=None, description="With `steal`: fraction of CPU time lost. Default: 50%."
     )
-    factor: Annotated[float, number_range(1, 1e6)] | None = Field(
+    factor: Annotated[float, make_number_range_parser(1, 1e6)] | None = Field(
         default=None,
         description="With `slow_disk`: slowdown factor. Default: 10, or 1 if `delay` is set.",
     )
     period: PositiveDurationPs | None = Field(
         default=None, description="With `flap`: length of one down-and-up cycle. Default: 2s."
     )
-    times: Annotated[int, integer_range(1, 100_000)] | None = Field(
+    times: Annotated[int, make_integer_range_parser(1, 100_000)] | None = Field(
         default=None,
         description="With `flap`: number of cycles. Default: as many as fit in `for`, or 5.",
     )

@@ -13,9 +13,9 @@ from netsim.scenario.schema.types import (
     StrictBoolean,
     ValidatedName,
     ValueParser,
-    any_of_schemas,
+    build_any_of_json_schema,
     choice,
-    integer_range,
+    make_integer_range_parser,
 )
 
 #: The highest VRRP priority, reserved for the node that owns the address (RFC 5798, 5.2.4).
@@ -28,7 +28,7 @@ class LoadBalancerHealthcheck(SchemaModel):
     """The health check with which the external load balancer detects failed nodes."""
 
     interval: PositiveDurationPs = Field(default=2 * PS_PER_S, description="Time between checks.")
-    failures: Annotated[int, integer_range(1, 1000)] = Field(
+    failures: Annotated[int, make_integer_range_parser(1, 1000)] = Field(
         default=3,
         description="Number of consecutive failures after which a node is taken out of rotation.",
     )
@@ -56,7 +56,7 @@ IngressNodes = Annotated[
     str | tuple[str, ...],
     ValueParser(
         _parse_ingress_nodes,
-        any_of_schemas(
+        build_any_of_json_schema(
             {"enum": ["all"]}, {"type": "array", "items": {"type": "string"}, "minItems": 1}
         ),
     ),
@@ -84,15 +84,15 @@ class TrackScript(SchemaModel):
     interval: PositiveDurationPs = Field(
         default=PS_PER_S, description="Time between runs of the script."
     )
-    fall: Annotated[int, integer_range(1, 1000)] = Field(
+    fall: Annotated[int, make_integer_range_parser(1, 1000)] = Field(
         default=1,
         description="Number of consecutive failures after which the script counts as failed.",
     )
-    rise: Annotated[int, integer_range(1, 1000)] = Field(
+    rise: Annotated[int, make_integer_range_parser(1, 1000)] = Field(
         default=1,
         description="Number of consecutive successes after which the script counts as healthy.",
     )
-    weight: Annotated[int, integer_range(-253, 253)] = Field(
+    weight: Annotated[int, make_integer_range_parser(-253, 253)] = Field(
         default=0,
         description="A positive weight is added to the priority while the script is healthy, a "
         "negative one while it has failed. With 0, a failure makes the node release the VIP.",
@@ -102,10 +102,12 @@ class TrackScript(SchemaModel):
 class VrrpSpec(SchemaModel):
     """keepalived on the ingress nodes: the live node with the highest priority holds the VIP."""
 
-    version: Annotated[int, integer_range(2, 3)] = Field(
+    version: Annotated[int, make_integer_range_parser(2, 3)] = Field(
         default=2, description="VRRP version (`vrrp_version`)."
     )
-    priorities: dict[ValidatedName, Annotated[int, integer_range(1, VRRP_OWNER_PRIORITY)]] = Field(
+    priorities: dict[
+        ValidatedName, Annotated[int, make_integer_range_parser(1, VRRP_OWNER_PRIORITY)]
+    ] = Field(
         default={},
         description=f"Priority by node name. Other nodes have {DEFAULT_VRRP_PRIORITY}. "
         f"{VRRP_OWNER_PRIORITY} marks the owner of the address.",
@@ -123,7 +125,7 @@ class VrrpSpec(SchemaModel):
         default=0,
         description="Time that a node with a higher priority waits before it takes the VIP back.",
     )
-    garp_master_repeat: Annotated[int, integer_range(1, 1000)] = Field(
+    garp_master_repeat: Annotated[int, make_integer_range_parser(1, 1000)] = Field(
         default=5, description="Number of gratuitous ARP packets that a new master sends at once."
     )
     garp_master_delay: DurationPs = Field(

@@ -17,7 +17,7 @@ def list_valid_keys_at_path(path: PathTuple) -> list[str] | None:
     return None if model is None else list(model.get_fields_by_key())
 
 
-def describe_key(path: PathTuple) -> str | None:
+def format_missing_key_hint(path: PathTuple) -> str | None:
     """Return a hint that tells the user to add a missing scenario key and what the key means.
 
     Returns None if the schema has no description of the key.

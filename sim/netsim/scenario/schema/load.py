@@ -5,7 +5,12 @@ from typing import Annotated, Any
 
 from pydantic import Field
 
-from netsim.core.units import UnitError, format_exact_duration, parse_duration, parse_per_second
+from netsim.core.units import (
+    UnitError,
+    format_exact_duration,
+    parse_duration,
+    parse_events_per_second,
+)
 from netsim.scenario.problems import format_yaml_value
 from netsim.scenario.schema.types import (
     PER_SECOND_PATTERN,
@@ -18,12 +23,12 @@ from netsim.scenario.schema.types import (
     SchemaModel,
     SizeBytes,
     ValueParser,
-    any_of_schemas,
-    integer_range,
+    build_any_of_json_schema,
+    build_string_json_schema,
+    make_integer_range_parser,
+    make_number_range_parser,
     make_schema_error,
-    number_range,
     require_single_key,
-    string_schema,
 )
 from netsim.scenario.schema.work import (
     ZERO_DURATION,
@@ -59,7 +64,7 @@ class ArrivalRate:
 
 def _parse_rate_profile(value: Any) -> tuple[LoadProfilePoint, ...]:
     if not isinstance(value, list):
-        return ((0, parse_per_second(value)),)
+        return ((0, parse_events_per_second(value)),)
     if not value:
         raise UnitError("BAD_VALUE", "at least one [time, rate] pair, such as [0s, 1000/s]")
     points: list[LoadProfilePoint] = []
@@ -67,7 +72,7 @@ def _parse_rate_profile(value: Any) -> tuple[LoadProfilePoint, ...]:
         if not isinstance(item, list) or len(item) != 2:
             expected = "[time, rate] pairs such as [[0s, 1000/s], [60s, 4000/s]]"
             raise UnitError("BAD_VALUE", expected, found=format_yaml_value(item))
-        time_ps, rate_per_s = parse_duration(item[0]), parse_per_second(item[1])
+        time_ps, rate_per_s = parse_duration(item[0]), parse_events_per_second(item[1])
         if points and time_ps < points[-1][0]:
             found = f"{item[0]} after {format_exact_duration(points[-1][0])}"
             raise UnitError("BAD_VALUE", "times in ascending order", found=found)
@@ -76,14 +81,14 @@ def _parse_rate_profile(value: Any) -> tuple[LoadProfilePoint, ...]:
 
 
 # The last two forms name a CSV file, which `load_series` replaces with points before validation.
-_RATE_PROFILE_SCHEMA = any_of_schemas(
-    string_schema(PER_SECOND_PATTERN),
+_RATE_PROFILE_SCHEMA = build_any_of_json_schema(
+    build_string_json_schema(PER_SECOND_PATTERN),
     {
         "type": "array",
         "minItems": 1,
         "items": {"type": "array", "minItems": 2, "maxItems": 2, "items": {"type": "string"}},
     },
-    string_schema(r"\.[cC][sS][vV]$"),
+    build_string_json_schema(r"\.[cC][sS][vV]$"),
     {
         "type": "object",
         "required": ["series"],
@@ -110,7 +115,7 @@ class LognormalGaps(SchemaModel):
     """An arrival process with lognormal interarrival times."""
 
     rate: RateProfile = Field(description="Request rate, in any form that `poisson` accepts.")
-    cv: Annotated[float, number_range(0.001, 100)] = Field(
+    cv: Annotated[float, make_number_range_parser(0.001, 100)] = Field(
         default=1.0, description="Coefficient of variation of the interarrival times."
     )
 
@@ -132,7 +137,7 @@ class ArrivalsForm(InputForm):
         default=None, description="Arrivals with lognormal interarrival times."
     )
 
-    short_form_json_schema = string_schema(PER_SECOND_PATTERN)
+    short_form_json_schema = build_string_json_schema(PER_SECOND_PATTERN)
     expected_description = "a rate such as 1000/s or {poisson: [[0s, 1000/s], [60s, 4000/s]]}"
 
     @classmethod
@@ -184,7 +189,7 @@ class WorkloadSpec(SchemaModel):
         description="Total request rate of an open-loop workload, which sends regardless of "
         "responses. A plain rate such as `100/s` means Poisson arrivals.",
     )
-    users: Annotated[int, integer_range(1, MAX_USERS_PER_WORKLOAD)] | None = Field(
+    users: Annotated[int, make_integer_range_parser(1, MAX_USERS_PER_WORKLOAD)] | None = Field(
         default=None,
         description="Number of virtual users of a closed-loop workload. Each user waits for a "
         "response before sending the next request.",
@@ -232,7 +237,7 @@ class WorkloadSpec(SchemaModel):
         default=0,
         description="Time at which the workload starts, counted from the end of the warm-up.",
     )
-    flows: Annotated[int, integer_range(1, MAX_FLOWS_PER_WORKLOAD)] = Field(
+    flows: Annotated[int, make_integer_range_parser(1, MAX_FLOWS_PER_WORKLOAD)] = Field(
         default=1,
         description="Number of parallel connections of a bulk transfer, or of sockets that send "
         "datagrams in turn.",

@@ -33,11 +33,11 @@ from netsim.scenario.schema.types import (
     ValidatedName,
     ValueParser,
     ZeroToOneFraction,
-    any_of_schemas,
+    build_any_of_json_schema,
+    build_string_json_schema,
     choice,
-    integer_range,
-    number_range,
-    string_schema,
+    make_integer_range_parser,
+    make_number_range_parser,
     wrap_in_list,
 )
 
@@ -92,19 +92,19 @@ class Burst(SchemaModel):
     baseline: BitsPerSecond = Field(
         description="Bandwidth that is always available. Credit also refills at this rate."
     )
-    credit: Annotated[int, ValueParser(_parse_burst_credit_bytes, string_schema(SIZE_PATTERN))] = (
-        Field(
-            description="Amount of data that can be sent at line rate before the NIC is "
-            "throttled to "
-            "`baseline`. The credit is full at the start."
-        )
+    credit: Annotated[
+        int, ValueParser(_parse_burst_credit_bytes, build_string_json_schema(SIZE_PATTERN))
+    ] = Field(
+        description="Amount of data that can be sent at line rate before the NIC is "
+        "throttled to "
+        "`baseline`. The credit is full at the start."
     )
 
 
 class BondSpec(SchemaModel):
     """Several physical links that act as one NIC (Linux bonding)."""
 
-    links: Annotated[int, integer_range(2, 8)] = Field(
+    links: Annotated[int, make_integer_range_parser(2, 8)] = Field(
         default=2, description="Number of physical links. Each has the NIC's `rate`."
     )
     mode: Annotated[str, choice("balance", "active-backup")] = Field(
@@ -129,10 +129,10 @@ class NicSpec(SchemaModel):
         default=10 * BPS_PER_GBIT, description="Line rate in each direction."
     )
     mtu: Mtu = Field(default=1500, description="Maximum IP packet size in bytes.")
-    rx_queues: Annotated[int, integer_range(1, 256)] | None = Field(
+    rx_queues: Annotated[int, make_integer_range_parser(1, 256)] | None = Field(
         default=None, description="Number of receive queues. Default: one per core, up to 8."
     )
-    ring: Annotated[int, integer_range(1, 65536)] = Field(
+    ring: Annotated[int, make_integer_range_parser(1, 65536)] = Field(
         default=1024, description="Number of descriptors in each transmit and receive ring."
     )
     offloads: tuple[Annotated[str, choice(*NIC_OFFLOAD_NAMES)], ...] = Field(
@@ -164,7 +164,7 @@ def _allow_single_label_value(schema: dict[str, Any]) -> None:
     """Let the JSON Schema of `labels` accept one value as well as a list."""
     labels = schema["patternProperties"]
     for pattern, values in labels.items():
-        labels[pattern] = any_of_schemas(values["items"], {**values, "minItems": 1})
+        labels[pattern] = build_any_of_json_schema(values["items"], {**values, "minItems": 1})
 
 
 def parse_kernel_version(value: Any) -> str:
@@ -194,7 +194,7 @@ KernelVersion = Annotated[
 class NodeGroup(SchemaModel):
     """A group of identical nodes, named after the group: `worker-1`, `worker-2` and so on."""
 
-    count: Annotated[int, integer_range(1, 10_000)] = Field(
+    count: Annotated[int, make_integer_range_parser(1, 10_000)] = Field(
         default=1, description="Number of nodes in the group."
     )
     machine: Annotated[str, ValueParser(_parse_machine_name, NONEMPTY_STRING_SCHEMA)] | None = (
@@ -208,19 +208,19 @@ class NodeGroup(SchemaModel):
     role: Annotated[str, choice("worker", "manager")] = Field(
         default="worker", description="Role of the nodes in the swarm."
     )
-    cores: Annotated[int, integer_range(1, 1024)] = Field(
+    cores: Annotated[int, make_integer_range_parser(1, 1024)] = Field(
         default=4, description="Number of CPU cores (vCPUs) per node."
     )
     memory: PositiveMemoryBytes | None = Field(
         default=None,
         description="Memory per node, such as `8GiB` or `8G`. Default: unlimited.",
     )
-    sockets: Annotated[int, integer_range(1, 8)] = Field(
+    sockets: Annotated[int, make_integer_range_parser(1, 8)] = Field(
         default=1,
         description="Number of CPU sockets. The NIC is attached to one, and copying data costs "
         "more CPU time on the others.",
     )
-    smt: Annotated[float, number_range(0.5, 1)] | None = Field(
+    smt: Annotated[float, make_number_range_parser(0.5, 1)] | None = Field(
         default=None,
         description="Treat `cores` as hardware threads, two per physical core. The value is the "
         "relative speed of a thread while its sibling is busy, typically 0.6.",
@@ -293,7 +293,9 @@ class NodeGroup(SchemaModel):
 class Hypervisor(SchemaModel):
     """A physical host whose CPU cores several nodes share."""
 
-    cores: Annotated[int, integer_range(1, 4096)] = Field(description="Number of physical cores.")
+    cores: Annotated[int, make_integer_range_parser(1, 4096)] = Field(
+        description="Number of physical cores."
+    )
     nodes: tuple[NonEmptyText, ...] = Field(
         description="Nodes that run on this host. Wildcards such as `worker-*` are allowed."
     )
@@ -311,7 +313,7 @@ def _parse_vlan_id(value: Any) -> str:
     return text
 
 
-VlanId = Annotated[str, ValueParser(_parse_vlan_id, string_schema("^[1-9][0-9]{0,3}$"))]
+VlanId = Annotated[str, ValueParser(_parse_vlan_id, build_string_json_schema("^[1-9][0-9]{0,3}$"))]
 
 
 class Vlan(SchemaModel):
@@ -327,7 +329,7 @@ class LeafSpine(SchemaModel):
     """A leaf switch per rack, connected by spine switches. ECMP spreads flows over the spines."""
 
     label: NonEmptyText = Field(default="rack", description="Node label that names a node's rack.")
-    spines: Annotated[int, integer_range(1, 64)] = Field(
+    spines: Annotated[int, make_integer_range_parser(1, 64)] = Field(
         default=2, description="Number of spine switches. Each has one link to every leaf switch."
     )
     uplink: BitsPerSecond = Field(
@@ -386,7 +388,7 @@ class FabricSpec(SchemaModel):
         description="Largest IP packet that the fabric forwards, in bytes. Larger packets are "
         "dropped silently, without ICMP. Default: no limit.",
     )
-    alpha: Annotated[float, number_range(0.01, 100)] | None = Field(
+    alpha: Annotated[float, make_number_range_parser(0.01, 100)] | None = Field(
         default=None,
         description="Make the ports of a switch share one buffer. Each port may queue up to "
         "`alpha` times the free space (dynamic threshold).",
@@ -414,7 +416,7 @@ class FabricSpec(SchemaModel):
 class OutsideSpec(SchemaModel):
     """External clients and their network path to the swarm."""
 
-    clients: Annotated[int, integer_range(1, 10_000_000)] = Field(
+    clients: Annotated[int, make_integer_range_parser(1, 10_000_000)] = Field(
         default=1000, description="Number of external clients. Each has a distinct IP address."
     )
     rtt: DurationPs = Field(
@@ -481,19 +483,19 @@ class SwarmSpec(SchemaModel):
     dispatcher_heartbeat: PositiveDurationPs = Field(
         default=5 * PS_PER_S, description="Interval between heartbeats from a node to its manager."
     )
-    task_history_limit: Annotated[int, integer_range(0, 1000)] = Field(
+    task_history_limit: Annotated[int, make_integer_range_parser(0, 1000)] = Field(
         default=5, description="Number of tasks to retain per slot, including the running one."
     )
-    snapshot_interval: Annotated[int, integer_range(1, 10_000_000)] = Field(
+    snapshot_interval: Annotated[int, make_integer_range_parser(1, 10_000_000)] = Field(
         default=10_000,
         description="Number of Raft log entries between snapshots. A manager that is further "
         "behind receives a full snapshot.",
     )
-    max_snapshots: Annotated[int, integer_range(0, 1000)] = Field(
+    max_snapshots: Annotated[int, make_integer_range_parser(0, 1000)] = Field(
         default=0, description="Number of old Raft snapshots to retain."
     )
     cert_expiry: Annotated[
-        int, ValueParser(_parse_cert_expiry, string_schema(DURATION_PATTERN))
+        int, ValueParser(_parse_cert_expiry, build_string_json_schema(DURATION_PATTERN))
     ] = Field(
         default=90 * 86_400 * PS_PER_S,
         description="Validity period of node certificates, at least 1h. A node whose certificate "
@@ -503,13 +505,13 @@ class SwarmSpec(SchemaModel):
         default=False,
         description="Require a key to start a manager after a restart. See the `unlock` operation.",
     )
-    data_path_port: Annotated[int, integer_range(1024, 49151)] = Field(
+    data_path_port: Annotated[int, make_integer_range_parser(1024, 49151)] = Field(
         default=4789, description="UDP port for VXLAN traffic."
     )
     default_addr_pool: tuple[Subnet, ...] = Field(
         default=("10.0.0.0/8",),
         description="Address pools from which overlay networks get their subnets.",
     )
-    default_addr_pool_mask_length: Annotated[int, integer_range(8, 30)] = Field(
+    default_addr_pool_mask_length: Annotated[int, make_integer_range_parser(8, 30)] = Field(
         default=24, description="Prefix length of the subnets taken from the pools."
     )

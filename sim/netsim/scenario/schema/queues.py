@@ -8,7 +8,7 @@ from netsim.scenario.schema.types import (
     SchemaModel,
     ValidatedName,
     choice,
-    integer_range,
+    make_integer_range_parser,
 )
 
 
@@ -22,7 +22,7 @@ class QueueSpec(SchemaModel):
         description="Service that acts as the broker, such as `rabbitmq`. If it has several "
         "tasks, the queue is partitioned over them."
     )
-    size: Annotated[int, integer_range(1, 10**9)] | None = Field(
+    size: Annotated[int, make_integer_range_parser(1, 10**9)] | None = Field(
         default=None,
         description="Maximum number of waiting messages per broker task. Default: no limit.",
     )

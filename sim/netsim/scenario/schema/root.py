@@ -39,8 +39,8 @@ from netsim.scenario.schema.types import (
     ThresholdText,
     ValidatedName,
     ValueParser,
-    any_of_schemas,
-    integer_range,
+    build_any_of_json_schema,
+    make_integer_range_parser,
     make_schema_error,
     wrap_in_list,
 )
@@ -58,7 +58,7 @@ FilePathList = Annotated[
     tuple[NonEmptyText, ...],
     BeforeValidator(wrap_in_list),
     WithJsonSchema(
-        any_of_schemas(
+        build_any_of_json_schema(
             NONEMPTY_STRING_SCHEMA,
             {"type": "array", "items": NONEMPTY_STRING_SCHEMA, "minItems": 1},
         )
@@ -89,7 +89,7 @@ class Scenario(SchemaModel):
         description="Files with variables to substitute in the stack files. Environment variables "
         "take precedence. Note that `docker stack deploy` itself reads no such file.",
     )
-    seed: Annotated[int, integer_range(0, 2**63 - 1)] = Field(
+    seed: Annotated[int, make_integer_range_parser(0, 2**63 - 1)] = Field(
         default=1, description="Random seed. The same seed gives the same results."
     )
     duration: PositiveDurationPs = Field(
@@ -100,7 +100,7 @@ class Scenario(SchemaModel):
         description="Simulated time before measurement starts at t = 0. Default: 10% of "
         "`duration`, but at least 5s.",
     )
-    runs: Annotated[int, integer_range(1, 10_000)] = Field(
+    runs: Annotated[int, make_integer_range_parser(1, 10_000)] = Field(
         default=5,
         description="Number of independent runs. More runs give narrower confidence intervals.",
     )
@@ -109,7 +109,7 @@ class Scenario(SchemaModel):
         description="Add runs until the 95% confidence intervals of throughput, mean latency and "
         "p99 latency are within this fraction of their values, such as `5%`.",
     )
-    max_runs: Annotated[int, integer_range(2, 10_000)] | None = Field(
+    max_runs: Annotated[int, make_integer_range_parser(2, 10_000)] | None = Field(
         default=None,
         description="Maximum number of runs to spend on reaching `precision`. Default: 100.",
     )

@@ -26,9 +26,9 @@ from netsim.scenario.schema.types import (
     ValidatedName,
     ValueParser,
     ZeroToOneFraction,
-    any_of_schemas,
+    build_any_of_json_schema,
     choice,
-    integer_range,
+    make_integer_range_parser,
     make_schema_error,
     parse_text,
 )
@@ -47,7 +47,7 @@ _PLACEMENT_CONSTRAINT_KEYS = (
     "node.platform.arch",
 )
 _LABEL_PREFIXES = ("node.labels.", "engine.labels.")
-_NonNegativeCount = Annotated[int, integer_range(0, 1_000_000)]
+_NonNegativeCount = Annotated[int, make_integer_range_parser(0, 1_000_000)]
 
 
 def parse_constraint(value: Any) -> str:
@@ -98,7 +98,7 @@ class Placement(SchemaModel):
     preferences: tuple[
         Annotated[str, ValueParser(_parse_placement_preference, _PLACEMENT_PREFERENCE_SCHEMA)], ...
     ] = Field(default=(), description="Labels over whose values the tasks are spread evenly.")
-    max_replicas_per_node: Annotated[int, integer_range(0, 100_000)] = Field(
+    max_replicas_per_node: Annotated[int, make_integer_range_parser(0, 100_000)] = Field(
         default=0, description="Maximum number of tasks per node. 0 means no limit."
     )
 
@@ -110,7 +110,7 @@ class ResourceAmounts(SchemaModel):
     memory: PositiveMemoryBytes | None = Field(
         default=None, description="Amount of memory, such as `512M`."
     )
-    pids: Annotated[int, integer_range(1, 10**7)] | None = Field(
+    pids: Annotated[int, make_integer_range_parser(1, 10**7)] | None = Field(
         default=None, description="Number of processes."
     )
 
@@ -197,7 +197,7 @@ class Healthcheck(SchemaModel):
     timeout: PositiveDurationPs = Field(
         default=30 * PS_PER_S, description="Time after which a check fails."
     )
-    retries: Annotated[int, integer_range(1, 1000)] = Field(
+    retries: Annotated[int, make_integer_range_parser(1, 1000)] = Field(
         default=3,
         description="Number of consecutive failures after which the container is unhealthy.",
     )
@@ -235,7 +235,8 @@ class Ipvs(SchemaModel):
     scheduler: Annotated[
         str,
         ValueParser(
-            parse_text, any_of_schemas({"enum": list(IPVS_SCHEDULERS)}, NONEMPTY_STRING_SCHEMA)
+            parse_text,
+            build_any_of_json_schema({"enum": list(IPVS_SCHEDULERS)}, NONEMPTY_STRING_SCHEMA),
         ),
     ] = Field(
         default="rr",
@@ -252,7 +253,7 @@ class Ipvs(SchemaModel):
         description="Session affinity timeout (`ipvsadm -p`). A client stays with its task until "
         "it has opened no connection for this time.",
     )
-    persistence_prefix: Annotated[int, integer_range(1, 32)] = Field(
+    persistence_prefix: Annotated[int, make_integer_range_parser(1, 32)] = Field(
         default=32,
         description="Prefix length by which persistence groups client addresses (`ipvsadm -M`).",
     )
@@ -324,10 +325,10 @@ class Autoscale(SchemaModel):
     """An external autoscaler that adjusts a service's replicas. Docker has none built in."""
 
     target: ScaleTarget = Field(description="Metric to track, with its maximum value per task.")
-    min: Annotated[int, integer_range(1, 100_000)] = Field(
+    min: Annotated[int, make_integer_range_parser(1, 100_000)] = Field(
         default=1, description="Minimum number of replicas."
     )
-    max: Annotated[int, integer_range(1, 100_000)] = Field(
+    max: Annotated[int, make_integer_range_parser(1, 100_000)] = Field(
         description="Maximum number of replicas."
     )
     interval: PositiveDurationPs = Field(
@@ -349,7 +350,7 @@ class ServiceSpec(SchemaModel):
         description="`replicated` runs `replicas` tasks, and `global` runs one task per node. The "
         "job modes run their tasks to completion.",
     )
-    replicas: Annotated[int, integer_range(0, 100_000)] = Field(
+    replicas: Annotated[int, make_integer_range_parser(0, 100_000)] = Field(
         default=1,
         description="Number of tasks. For a `replicated-job`, the number of tasks to complete.",
     )

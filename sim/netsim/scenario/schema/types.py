@@ -18,7 +18,7 @@ from pydantic.fields import FieldInfo
 from pydantic_core import CoreSchema, PydanticCustomError, core_schema
 
 from netsim.core import units
-from netsim.core.formatting import format_list
+from netsim.core.formatting import join_with_conjunction
 from netsim.core.units import UnitError
 from netsim.scenario.problems import PathTuple, format_yaml_value, suggest_closest_name
 
@@ -90,23 +90,23 @@ class ValueParser:
             ) from None
 
 
-def string_schema(pattern: str) -> JsonSchema:
+def build_string_json_schema(pattern: str) -> JsonSchema:
     """Return the JSON Schema of a string that matches a regular expression."""
     return {"type": "string", "pattern": pattern}
 
 
-def any_of_schemas(*schemas: JsonSchema) -> JsonSchema:
+def build_any_of_json_schema(*schemas: JsonSchema) -> JsonSchema:
     """Return the JSON Schema of a value that matches at least one of the given schemas."""
     return {"anyOf": list(schemas)}
 
 
-def integer_range(low: int, high: int) -> ValueParser:
+def make_integer_range_parser(low: int, high: int) -> ValueParser:
     """Return the parser of an integer from `low` to `high`, inclusive."""
     schema = {"type": "integer", "minimum": low, "maximum": high}
     return ValueParser(partial(units.parse_integer, low=low, high=high), schema)
 
 
-def number_range(low: float, high: float) -> ValueParser:
+def make_number_range_parser(low: float, high: float) -> ValueParser:
     """Return the parser of a unitless number from `low` to `high`, inclusive."""
     schema = {"type": "number", "minimum": low, "maximum": high}
     return ValueParser(partial(units.parse_number, low=low, high=high), schema)
@@ -119,7 +119,7 @@ def choice(*options: str) -> ValueParser:
         if isinstance(value, str) and value in options:
             return value
         raise UnitError(
-            "BAD_VALUE", format_list(options, "or"), suggest_closest_name(value, options)
+            "BAD_VALUE", join_with_conjunction(options, "or"), suggest_closest_name(value, options)
         )
 
     return ValueParser(parse, {"type": "string", "enum": list(options)})
@@ -138,7 +138,7 @@ def make_name_parser(pattern: str, expected: str, max_chars: int = MAX_TEXT_CHAR
             raise UnitError("BAD_NAME", expected)
         return value
 
-    return ValueParser(parse, string_schema(pattern))
+    return ValueParser(parse, build_string_json_schema(pattern))
 
 
 def wrap_in_list(value: Any) -> Any:
@@ -198,7 +198,9 @@ def _parse_restart_policy(value: Any) -> str:
     policies = ("no", "always", "unless-stopped", "on-failure")
     code = "BAD_VALUE" if isinstance(value, str) else "WRONG_TYPE"
     raise UnitError(
-        code, format_list([*policies, "on-failure:N"], "or"), suggest_closest_name(value, policies)
+        code,
+        join_with_conjunction([*policies, "on-failure:N"], "or"),
+        suggest_closest_name(value, policies),
     )
 
 
@@ -244,14 +246,14 @@ def _parse_mtu(value: Any) -> int:
 
 
 def _make_quantity_parser(parse: Callable[..., Any], pattern: str, **options: bool) -> ValueParser:
-    return ValueParser(partial(parse, **options), string_schema(pattern))
+    return ValueParser(partial(parse, **options), build_string_json_schema(pattern))
 
 
-_PERCENT_SCHEMA = string_schema(_NUMBER_PATTERN + r" *%$")
+_PERCENT_SCHEMA = build_string_json_schema(_NUMBER_PATTERN + r" *%$")
 NONEMPTY_STRING_SCHEMA = {"type": "string", "minLength": 1}
 _BASELINE_THRESHOLD_SCHEMA = {
     "type": "object",
-    "properties": {"baseline": string_schema(r"^\+?[0-9]+(\.[0-9]+)? *%$")},
+    "properties": {"baseline": build_string_json_schema(r"^\+?[0-9]+(\.[0-9]+)? *%$")},
     "required": ["baseline"],
     "additionalProperties": False,
 }
@@ -275,7 +277,9 @@ MemoryBytes = Annotated[
     int, _make_quantity_parser(units.parse_memory, _MEMORY_PATTERN, positive=False)
 ]
 PositiveMemoryBytes = Annotated[int, _make_quantity_parser(units.parse_memory, _MEMORY_PATTERN)]
-RatePerSecond = Annotated[float, _make_quantity_parser(units.parse_per_second, PER_SECOND_PATTERN)]
+RatePerSecond = Annotated[
+    float, _make_quantity_parser(units.parse_events_per_second, PER_SECOND_PATTERN)
+]
 HourlyPrice = Annotated[
     float, _make_quantity_parser(units.parse_price, _NUMBER_PATTERN + r" */ *h$")
 ]
@@ -283,14 +287,15 @@ HourlyPrice = Annotated[
 ZeroToOneFraction = Annotated[
     float,
     ValueParser(
-        units.parse_fraction, any_of_schemas(number_range(0, 1).json_schema, _PERCENT_SCHEMA)
+        units.parse_fraction,
+        build_any_of_json_schema(make_number_range_parser(0, 1).json_schema, _PERCENT_SCHEMA),
     ),
 ]
 RelativePrecision = Annotated[
     float,
     ValueParser(
-        units.parse_precision,
-        any_of_schemas(
+        units.parse_relative_precision,
+        build_any_of_json_schema(
             {"type": "number", "exclusiveMinimum": 0, "exclusiveMaximum": 1}, _PERCENT_SCHEMA
         ),
     ),
@@ -299,25 +304,31 @@ Mtu = Annotated[
     int,
     ValueParser(
         _parse_mtu,
-        any_of_schemas(integer_range(576, 65535).json_schema, string_schema(SIZE_PATTERN)),
+        build_any_of_json_schema(
+            make_integer_range_parser(576, 65535).json_schema,
+            build_string_json_schema(SIZE_PATTERN),
+        ),
     ),
 ]
 CpuCores = Annotated[
     float,
     ValueParser(
         _parse_cpus,
-        any_of_schemas({"type": "number", "exclusiveMinimum": 0}, string_schema(_NUMBER_PATTERN)),
+        build_any_of_json_schema(
+            {"type": "number", "exclusiveMinimum": 0}, build_string_json_schema(_NUMBER_PATTERN)
+        ),
     ),
 ]
 ContainerRestartPolicy = Annotated[
-    str, ValueParser(_parse_restart_policy, string_schema(_RESTART_POLICY_PATTERN))
+    str, ValueParser(_parse_restart_policy, build_string_json_schema(_RESTART_POLICY_PATTERN))
 ]
 StrictBoolean = Annotated[bool, ValueParser(_parse_flag, {"type": "boolean"})]
 NonEmptyText = Annotated[str, ValueParser(parse_text, NONEMPTY_STRING_SCHEMA)]
 ThresholdText = Annotated[
     str,
     ValueParser(
-        _parse_threshold_text, any_of_schemas(NONEMPTY_STRING_SCHEMA, _BASELINE_THRESHOLD_SCHEMA)
+        _parse_threshold_text,
+        build_any_of_json_schema(NONEMPTY_STRING_SCHEMA, _BASELINE_THRESHOLD_SCHEMA),
     ),
 ]
 DriverOptionValue = Annotated[
@@ -334,8 +345,10 @@ ValidatedName = Annotated[
 LabelName = Annotated[
     str, make_name_parser(LABEL_PATTERN, 'a label name of letters, digits, ".", "-", "/" and "_"')
 ]
-Subnet = Annotated[str, ValueParser(_parse_subnet, string_schema(r"^[0-9]+(\.[0-9]+){3}/[0-9]+$"))]
-PortNumber = Annotated[int, integer_range(1, 65535)]
+Subnet = Annotated[
+    str, ValueParser(_parse_subnet, build_string_json_schema(r"^[0-9]+(\.[0-9]+){3}/[0-9]+$"))
+]
+PortNumber = Annotated[int, make_integer_range_parser(1, 65535)]
 
 
 class SchemaModel(BaseModel):
@@ -378,7 +391,7 @@ class SchemaModel(BaseModel):
             return {}
         if isinstance(value, (dict, cls)):
             return value
-        keys = format_list(list(cls.get_fields_by_key())[:3])
+        keys = join_with_conjunction(list(cls.get_fields_by_key())[:3])
         expected = cls.expected_description or f"a mapping with keys such as {keys}"
         raise make_schema_error("WRONG_TYPE", expected=expected)
 
@@ -390,7 +403,7 @@ class SchemaModel(BaseModel):
         return (
             full
             if cls.short_form_json_schema is None
-            else any_of_schemas(cls.short_form_json_schema, full)
+            else build_any_of_json_schema(cls.short_form_json_schema, full)
         )
 
 
@@ -404,7 +417,7 @@ class InputForm(SchemaModel):
 
 def require_single_key(mapping: Mapping[str, Any], valid_keys: Collection[str]) -> None:
     """Raise a schema error unless a mapping has exactly one key and that key is valid."""
-    options = format_list(valid_keys, "or")
+    options = join_with_conjunction(valid_keys, "or")
     if len(mapping) != 1:
         found = f"{len(mapping)} keys"
         raise make_schema_error("BAD_VALUE", expected=f"exactly one of {options}", found=found)
@@ -437,4 +450,4 @@ class ParsedFromInputForm:
         self, schema: CoreSchema, handler: GetJsonSchemaHandler
     ) -> JsonSchema:
         full, short = handler(self.form.__pydantic_core_schema__), self.form.short_form_json_schema
-        return full if short is None or "anyOf" in full else any_of_schemas(short, full)
+        return full if short is None or "anyOf" in full else build_any_of_json_schema(short, full)

@@ -20,14 +20,14 @@ from netsim.scenario.schema.types import (
     ValidatedName,
     ValueParser,
     ZeroToOneFraction,
-    any_of_schemas,
+    build_any_of_json_schema,
+    build_string_json_schema,
     choice,
-    integer_range,
+    make_integer_range_parser,
     make_name_parser,
+    make_number_range_parser,
     make_schema_error,
-    number_range,
     require_single_key,
-    string_schema,
 )
 
 #: The supported TCP congestion control algorithms. The first is the default.
@@ -69,7 +69,7 @@ class Lognormal(SchemaModel):
     """A lognormal distribution of durations."""
 
     mean: PositiveDurationPs = Field(description="Mean duration.")
-    cv: Annotated[float, number_range(0.001, 100)] = Field(
+    cv: Annotated[float, make_number_range_parser(0.001, 100)] = Field(
         default=1.0,
         description="Coefficient of variation: the standard deviation divided by the mean.",
     )
@@ -90,7 +90,7 @@ class DistributionForm(InputForm):
     lognormal: Lognormal | None = Field(default=None, description="Lognormal distribution.")
     uniform: Uniform | None = Field(default=None, description="Uniform distribution.")
 
-    short_form_json_schema = string_schema(DURATION_PATTERN)
+    short_form_json_schema = build_string_json_schema(DURATION_PATTERN)
     expected_description = (
         "a duration or a distribution, such as 2ms or {lognormal: {mean: 2ms, cv: 1}}"
     )
@@ -134,10 +134,10 @@ ZERO_DURATION = Distribution("constant", 0)
 class PoolForm(InputForm):
     """How a client uses TCP connections: `new` for one per request, or a keep-alive pool."""
 
-    pool: Annotated[int, integer_range(1, 1_000_000)] = Field(
+    pool: Annotated[int, make_integer_range_parser(1, 1_000_000)] = Field(
         default=1, description="Number of keep-alive connections in the pool."
     )
-    requests: Annotated[int, integer_range(1, 10**9)] | None = Field(
+    requests: Annotated[int, make_integer_range_parser(1, 10**9)] | None = Field(
         default=None,
         description="Close a connection after this number of requests. Default: no limit.",
     )
@@ -200,7 +200,7 @@ ConnectionPolicyField = Annotated[ConnectionPolicy, ParsedFromInputForm(PoolForm
 class RetrySpec(SchemaModel):
     """When and how a client retries a failed attempt."""
 
-    max: Annotated[int, integer_range(0, 100)] = Field(
+    max: Annotated[int, make_integer_range_parser(0, 100)] = Field(
         default=0, description="Maximum number of retries."
     )
     backoff: DurationPs = Field(default=0, description="Delay before the first retry.")
@@ -228,7 +228,7 @@ class RetrySpec(SchemaModel):
         "known backend.",
     )
 
-    short_form_json_schema = integer_range(0, 100).json_schema
+    short_form_json_schema = make_integer_range_parser(0, 100).json_schema
 
     @classmethod
     def expand_short_form(cls, value: Any) -> Any:
@@ -239,7 +239,7 @@ class RetrySpec(SchemaModel):
 class PassiveCheck(SchemaModel):
     """A passive health check: a proxy temporarily ejects backends whose requests fail."""
 
-    max_fails: Annotated[int, integer_range(1, 1000)] = Field(
+    max_fails: Annotated[int, make_integer_range_parser(1, 1000)] = Field(
         default=1,
         description="Number of attempts without a response after which a backend is ejected.",
     )
@@ -285,7 +285,7 @@ DiscoveryIntervalPs = Annotated[
     int,
     ValueParser(
         _parse_discovery_interval,
-        any_of_schemas({"const": "once"}, string_schema(DURATION_PATTERN)),
+        build_any_of_json_schema({"const": "once"}, build_string_json_schema(DURATION_PATTERN)),
     ),
 ]
 UrlRouteName = Annotated[str, make_name_parser(r"^/[^\s?#]*$", "a route such as /search", 200)]
@@ -347,7 +347,7 @@ class CallSpec(SchemaModel):
         description="Wait for the response. If false, the call is fire-and-forget and its failure "
         "does not fail the request.",
     )
-    count: Annotated[int, integer_range(1, 1000)] = Field(
+    count: Annotated[int, make_integer_range_parser(1, 1000)] = Field(
         default=1, description="Number of times that each request makes this call."
     )
     request_size: SizeBytes = Field(default=400, description="Size of the request.")
@@ -442,7 +442,7 @@ class WorkSpec(SchemaModel):
         default=ZERO_DURATION,
         description="Time per request spent waiting without using the CPU, such as for a disk.",
     )
-    workers: Annotated[int, integer_range(1, 100_000)] = Field(
+    workers: Annotated[int, make_integer_range_parser(1, 100_000)] = Field(
         default=UNLIMITED_WORKERS,
         description="Number of requests that one task handles concurrently. The default is "
         "practically unlimited, as in a server with an event loop.",
@@ -450,16 +450,16 @@ class WorkSpec(SchemaModel):
     blocking: StrictBoolean = Field(
         default=True, description="Whether a worker stays occupied while it waits for its calls."
     )
-    background_threads: Annotated[int, integer_range(0, 1024)] = Field(
+    background_threads: Annotated[int, make_integer_range_parser(0, 1024)] = Field(
         default=0,
         description="Number of threads that use the CPU continuously, independent of requests.",
     )
-    connections: Annotated[int, integer_range(1, 10**6)] | None = Field(
+    connections: Annotated[int, make_integer_range_parser(1, 10**6)] | None = Field(
         default=None,
         description="Maximum number of open connections per task. Further connections get an "
         "error, as with PostgreSQL's `max_connections`. Default: no limit.",
     )
-    backlog: Annotated[int, integer_range(1, 65535)] = Field(
+    backlog: Annotated[int, make_integer_range_parser(1, 65535)] = Field(
         default=4096,
         description="Length of the accept queue. When it is full, new SYN packets are dropped.",
     )

@@ -8,7 +8,7 @@ from typing import Protocol
 from netsim.scenario.problems import (
     PathTuple,
     Problem,
-    describe_mismatch,
+    format_expected_vs_found_message,
     format_yaml_value,
     suggest_valid_names,
 )
@@ -83,7 +83,11 @@ class ProblemCollector:
     ) -> None:
         """Record a wrong value as "expected X, got Y". See `report` for the other arguments."""
         self.report(
-            path, code, describe_mismatch(expected, format_yaml_value(found)), help, of_key=of_key
+            path,
+            code,
+            format_expected_vs_found_message(expected, format_yaml_value(found)),
+            help,
+            of_key=of_key,
         )
 
     def check_reference(

@@ -72,9 +72,9 @@ def _check_partition_groups(
     collector: ProblemCollector, path: PathTuple, groups: tuple[tuple[str, ...], ...]
 ) -> None:
     seen: set[str] = set()
-    for group_index, group in enumerate(groups):
+    for index_in_group, group in enumerate(groups):
         for index, name in enumerate(group):
-            name_path = (*path, group_index, index)
+            name_path = (*path, index_in_group, index)
             exists = collector.check_reference(
                 name_path, name, collector.scenario.node_names(), "node"
             )

@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from netsim.core.formatting import format_count, format_list
-from netsim.scenario.call_graph import find_port_owner
+from netsim.core.formatting import format_count, join_with_conjunction
+from netsim.scenario.call_graph import find_endpoint_publishing_port
 from netsim.scenario.problems import PathTuple, suggest_valid_names
 from netsim.scenario.schema.load import WorkloadSpec
 from netsim.scenario.schema.work import LOCALHOST, TASKS_DNS_PREFIX
@@ -54,13 +54,15 @@ def _check_key_combination(
     kinds = [f'"{key}"' for key in ("rate", "users", "bulk") if key in given]
     if len(kinds) != 1:
         text = (
-            f"{format_list(kinds)} cannot be combined" if kinds else "the workload sends no traffic"
+            f"{join_with_conjunction(kinds)} cannot be combined"
+            if kinds
+            else "the workload sends no traffic"
         )
         help = 'set exactly one of "rate" (such as 100/s), "users" and "bulk"'
         collector.report(path, "BAD_LOAD", text, help)
     for key, companions in _PREREQUISITE_KEYS_BY_KEY.items():
         if key in given and given.isdisjoint(companions):
-            names = format_list((f'"{name}"' for name in companions), "or")
+            names = join_with_conjunction((f'"{name}"' for name in companions), "or")
             help = f'add {names}, or remove "{key}"'
             collector.report((*path, key), "BAD_LOAD", f'"{key}" requires {names}', help)
     for kind, excluded in _INCOMPATIBLE_KEYS_BY_KEY.items():
@@ -137,7 +139,9 @@ def _check_target_is_reachable(
     elif source == target == "outside":
         text = "the source and the target are both outside the swarm"
         collector.report(path, "BAD_LOAD", text, "send to a published port, as in web:8080")
-    elif source == "outside" and not find_port_owner(scenario, workload.to, workload.protocol):
+    elif source == "outside" and not find_endpoint_publishing_port(
+        scenario, workload.to, workload.protocol
+    ):
         text = f"no service or container is published at {workload.to}"
         collector.report(path, "BAD_LOAD", text, "send to a published port, as in web:8080")
 
@@ -163,5 +167,5 @@ def _check_port_is_published(
         text = "traffic from outside needs a published port in the target"
         collector.report(path, "NOT_PUBLISHED", text, f"write {target}:{published[0]}")
     elif int(port) not in published:
-        help = f"use port {format_list(dict.fromkeys(published), 'or')}"
+        help = f"use port {join_with_conjunction(dict.fromkeys(published), 'or')}"
         collector.report(path, "NOT_PUBLISHED", f"{target} does not publish port {port}", help)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from ipaddress import IPv4Network, collapse_addresses
 
-from netsim.core.formatting import format_count, format_list
+from netsim.core.formatting import format_count, join_with_conjunction
 from netsim.scenario.problems import PathTuple
 from netsim.scenario.schema.networks import BUILT_IN_NETWORKS
 from netsim.scenario.validation.collector import ProblemCollector
@@ -75,7 +75,8 @@ def check_shared_network(
         collector.report(
             path,
             "NO_COMMON_NETWORK",
-            f"{source} (on {format_list(source_networks) or 'no network'}) and {target} "
-            f"(on {format_list(target_networks) or 'no network'}) have no network in common",
+            f"{source} (on {join_with_conjunction(source_networks) or 'no network'}) and {target} "
+            f"(on {join_with_conjunction(target_networks) or 'no network'}) have no "
+            "network in common",
             "attach both to the same network",
         )

@@ -37,7 +37,7 @@ _KEYS_THAT_DEFINE_NAMES = {
 MAX_VALIDATION_ATTEMPTS = 3
 
 
-def build_partial_scenario(tree: YamlNode) -> Scenario | None:
+def build_scenario_without_invalid_values(tree: YamlNode) -> Scenario | None:
     """Build a scenario without the invalid values, so that its references can still be checked.
 
     Returns None if dropping a value could make valid service, node or network names look unknown.

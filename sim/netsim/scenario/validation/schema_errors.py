@@ -8,11 +8,11 @@ from pydantic_core import ErrorDetails
 from netsim.scenario.problems import (
     PathTuple,
     Problem,
-    describe_mismatch,
+    format_expected_vs_found_message,
     format_yaml_value,
     suggest_valid_names,
 )
-from netsim.scenario.schema.introspection import describe_key, find_schema_model_at_path
+from netsim.scenario.schema.introspection import find_schema_model_at_path, format_missing_key_hint
 from netsim.scenario.validation.compose_hints import UNKNOWN_KEY_HINTS
 from netsim.scenario.yaml_tree import YamlNode
 
@@ -66,14 +66,14 @@ def _convert_error_to_problem(tree: YamlNode, error: ErrorDetails, base: PathTup
         return tree.create_problem(path, "UNKNOWN_KEY", text, help, of_key=True)
     if error["type"] == "missing":
         text = f'the required key "{error["loc"][-1]}" is missing'
-        help = describe_key((*schema_base, *error["loc"]))
+        help = format_missing_key_hint((*schema_base, *error["loc"]))
         return tree.create_problem((*base, *error["loc"]), "MISSING", text, help)
     if error["type"] != "netsim":
         expected = _EXPECTED_TEXT_BY_ERROR_TYPE.get(error["type"], "a different type of value")
-        text = describe_mismatch(expected, format_yaml_value(error["input"]))
+        text = format_expected_vs_found_message(expected, format_yaml_value(error["input"]))
         return tree.create_problem(path, "WRONG_TYPE", text, of_key=of_key)
     context, node = error["ctx"], tree.find(path)
     value = error["input"] if node is None or of_key else node.to_python()
     found = context["found"] or format_yaml_value(value)
-    text = context["message"] or describe_mismatch(context["expected"], found)
+    text = context["message"] or format_expected_vs_found_message(context["expected"], found)
     return tree.create_problem(path, context["code"], text, context["help"], of_key=of_key)

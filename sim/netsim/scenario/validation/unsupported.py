@@ -5,7 +5,11 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import NamedTuple
 
-from netsim.scenario.call_graph import find_port_owner, format_target_for_display, iter_calls
+from netsim.scenario.call_graph import (
+    find_endpoint_publishing_port,
+    format_target_for_display,
+    iter_calls,
+)
 from netsim.scenario.problems import PathTuple
 from netsim.scenario.schema.root import Scenario
 from netsim.scenario.schema.services import EndpointSpec
@@ -55,7 +59,9 @@ def report_unsupported_features(collector: ProblemCollector) -> None:
             *_iter_updates_breaking_connectivity(scenario),
         ]
         features += (
-            iter_features_needing_static_tasks(scenario) if scenario.has_task_changes else ()
+            iter_features_unsupported_with_task_changes(scenario)
+            if scenario.has_task_changes
+            else ()
         )
     features += [
         *_iter_unsupported_workload_features(scenario),
@@ -158,7 +164,7 @@ def _iter_updates_breaking_connectivity(scenario: Scenario) -> Iterator[Unsuppor
                     )
 
 
-def iter_features_needing_static_tasks(scenario: Scenario) -> Iterator[UnsupportedFeature]:
+def iter_features_unsupported_with_task_changes(scenario: Scenario) -> Iterator[UnsupportedFeature]:
     """Yield the features that cannot be simulated if tasks or nodes change during the run."""
     when = "together with faults or operations"
     endpoints = scenario.endpoints
@@ -173,7 +179,7 @@ def iter_features_needing_static_tasks(scenario: Scenario) -> Iterator[Unsupport
     for name, workload in scenario.load.items():
         path, address = ("load", name, "to"), format_target_for_display(workload.to)
         target, _, port = address.partition(":")
-        owner = find_port_owner(scenario, address)
+        owner = find_endpoint_publishing_port(scenario, address)
         is_host_port = "host" in _get_port_publish_modes(
             scenario.services.get(owner or target), port
         )

@@ -36,7 +36,7 @@ def validate_scenario(
     """
     collector = ProblemCollector(scenario, tree, driver_checks)
     for check in (
-        _check_run_budget,
+        _check_max_runs_and_max_time,
         check_infrastructure,
         check_engine_versions,
         check_load_balancer,
@@ -54,7 +54,7 @@ def validate_scenario(
     return collector.problems
 
 
-def _check_run_budget(collector: ProblemCollector) -> None:
+def _check_max_runs_and_max_time(collector: ProblemCollector) -> None:
     scenario = collector.scenario
     if scenario.precision is None:
         for key in ("max_runs", "max_time"):
@@ -91,6 +91,6 @@ def _convert_threshold_error_to_problem(
         path, offset = (*path, "baseline"), offset - len(BASELINE_THRESHOLD_PREFIX)
     problem = tree.create_problem(path, error.code, str(error), error.help)
     node = tree.find(path)
-    if node is None or node.quote_width is None or offset < 0:
+    if node is None or node.opening_quote_length is None or offset < 0:
         return problem
-    return replace(problem, line=node.line, col=node.col + node.quote_width + offset)
+    return replace(problem, line=node.line, col=node.col + node.opening_quote_length + offset)

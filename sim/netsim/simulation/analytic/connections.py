@@ -96,7 +96,7 @@ class BulkConnectionOpener:
         def start_or_record(run: RunState, transfer_id: int) -> None:
             transfer = run.transfers[transfer_id]
             if transfer.kind == MessageKind.BULK:
-                self._record_connection(run, transfer)
+                self._copy_endpoints_and_routes_to_flow(run, transfer)
             else:
                 start_transfer(run, transfer_id)
 
@@ -113,7 +113,7 @@ class BulkConnectionOpener:
 
         return record_and_end
 
-    def _record_connection(self, run: RunState, transfer: TcpTransfer) -> None:
+    def _copy_endpoints_and_routes_to_flow(self, run: RunState, transfer: TcpTransfer) -> None:
         """Copy the endpoints and routes of a newly opened connection to its flow."""
         flow = self._find_flow(run, transfer.attempt_id)
         connection = run.connections[transfer.connection_id]

@@ -13,7 +13,7 @@ from dataclasses import dataclass, field
 from netsim.core.time_units import PS_PER_S
 from netsim.network.linux.congestion.bbr_model import PACKETS_PER_FULL_SKB
 from netsim.network.linux.congestion.steps import SKB_PACING_TIME_PS
-from netsim.network.path.stage import StageContext, select_rps_core
+from netsim.network.path.stage import StageExecutionContext, select_rps_core
 from netsim.simulation.analytic.connections import BulkFlow
 from netsim.simulation.dataplane.setup.route import (
     FRAGMENT_OVERHEAD_BYTES,
@@ -27,7 +27,7 @@ from netsim.simulation.dataplane.setup.topology import Topology
 BITS_PER_BYTE = 8
 #: An skb holds one tick of data at the pacing rate, which is 1.2 times the flow's rate
 #: (tcp_update_pacing_rate in the kernel).
-PACED_DATA_PER_SKB_S = 1.2 * SKB_PACING_TIME_PS / PS_PER_S
+SKB_DURATION_AT_FLOW_RATE_S = 1.2 * SKB_PACING_TIME_PS / PS_PER_S
 #: On short paths an skb holds extra segments. Their number halves with each such step of the RTT
 #: (tcp_tso_autosize in the kernel).
 TSO_AUTOSIZE_RTT_STEP_PS = 512 * 1_000_000
@@ -65,7 +65,7 @@ class FlowCost:
     one_way_delay_s: float = 0.0
 
 
-def _sum_stage_costs_ps(cost: StageCosts) -> int:
+def _sum_stage_cpu_times_ps(cost: StageCosts) -> int:
     return sum(ps for _, ps in cost)
 
 
@@ -96,12 +96,12 @@ class FlowCostCalculator:
         assert flow.routes is not None
         route, servers = flow.routes.request, self._world.servers
         mss_bytes = route.mss_bytes
-        autosized = int(rate_bytes_per_s * PACED_DATA_PER_SKB_S / mss_bytes) + (
+        autosized = int(rate_bytes_per_s * SKB_DURATION_AT_FLOW_RATE_S / mss_bytes) + (
             PACKETS_PER_FULL_SKB >> min(int(rtt_s * PS_PER_S / TSO_AUTOSIZE_RTT_STEP_PS), 60)
         )
         segments = max(2, min(max_segments, self._world.tcp.unit_bytes // mss_bytes, autosized))
         # A receiver without GRO processes each skb of the sender in several pieces.
-        piece_segments = route.batch_packets if flow.receiver_node is not None else 0
+        piece_segments = route.bulk_flow_packets_per_batch if flow.receiver_node is not None else 0
         is_split = piece_segments > 0
         received_segments = min(segments, piece_segments) if is_split else segments
         skb_bytes = received_segments * mss_bytes
@@ -117,15 +117,15 @@ class FlowCostCalculator:
         send_ps = receive_ps = 0.0
         if flow.sender_node is not None:
             pieces = max(1, segments // received_segments)
-            later_pieces_ps = (pieces - 1) * _sum_stage_costs_ps(
+            later_pieces_ps = (pieces - 1) * _sum_stage_cpu_times_ps(
                 route.compute_send_costs(skb_bytes, continues_syscall=is_split)
             )
             send_ps = (
-                _sum_stage_costs_ps(route.compute_send_costs(skb_bytes)) + later_pieces_ps
+                _sum_stage_cpu_times_ps(route.compute_send_costs(skb_bytes)) + later_pieces_ps
             ) / pieces
             self._add_cpu_time(cost.data_busy_s_by_resource, flow.sender_node, send_ps / skb_bytes)
         if flow.receiver_node is not None:
-            receive_ps = _sum_stage_costs_ps(
+            receive_ps = _sum_stage_cpu_times_ps(
                 route.compute_receive_costs(skb_bytes, continues_syscall=is_split)
             )
             self._add_cpu_time(
@@ -162,10 +162,10 @@ class FlowCostCalculator:
         """
         latency_ps, packets = 0.0, route.count_packets(payload_bytes)
         for hop in route.hops:
-            cost.events_per_byte += hop.context != StageContext.DELAY
-            if hop.context == StageContext.DELAY:
-                latency_ps += _sum_stage_costs_ps(hop.get_stage_costs(payload_bytes, packets))
-            elif hop.context == StageContext.LINK:
+            cost.events_per_byte += hop.context != StageExecutionContext.DELAY
+            if hop.context == StageExecutionContext.DELAY:
+                latency_ps += _sum_stage_cpu_times_ps(hop.get_stage_costs(payload_bytes, packets))
+            elif hop.context == StageExecutionContext.LINK:
                 link, wire_bytes, busy_ps = self._compute_link_cost(
                     hop, payload_bytes, packets, flow_hash
                 )
@@ -217,7 +217,7 @@ class FlowCostCalculator:
         core, cores = rings[ring_index].core_index, stations.cpus_by_node[hop.node].cores
         rx_cores = {ring.core_index for ring in rings}
         other_load = sum(utilization.get(cores[k].name, 0.0) for k in rx_cores if k != core)
-        entries, buckets = self._world.flow_tables.get_conntrack_size(hop.node)
+        entries, buckets = self._world.flow_tables.get_conntrack_entry_and_bucket_counts(hop.node)
         cpu_ps = 0.0
         for stage, (_, ps) in zip(
             hop.stages, hop.get_stage_costs(payload_bytes, packets), strict=True

@@ -9,13 +9,13 @@ from typing import NamedTuple
 
 import numpy as np
 
-from netsim.core.arrays import Floats, Ints
+from netsim.core.arrays import Float64Array, Int64Array
 from netsim.core.jit.compiled import entry_point
 from netsim.simulation.analytic import maxmin
 from netsim.simulation.analytic.maxmin import FlowNetwork
 
 #: Room for this many concurrent transfers at first. It doubles whenever it runs out.
-INITIAL_TRANSFER_SLOTS = 1024
+INITIAL_ACTIVE_TRANSFER_CAPACITY = 1024
 #: The indices into `ActiveTransfers.counters`.
 (
     COUNTER_ACTIVE_TRANSFERS,
@@ -39,13 +39,13 @@ class Transfers(NamedTuple):
         max_rates_bytes_per_s: The maximum rate of each transfer. It can be infinite.
     """
 
-    start_times_s: Floats
-    sizes_bytes: Floats
-    path_offsets: Ints
-    path_resources: Ints
-    path_usage_per_byte: Floats
-    fair_share_weights: Floats
-    max_rates_bytes_per_s: Floats
+    start_times_s: Float64Array
+    sizes_bytes: Float64Array
+    path_offsets: Int64Array
+    path_resources: Int64Array
+    path_usage_per_byte: Float64Array
+    fair_share_weights: Float64Array
+    max_rates_bytes_per_s: Float64Array
 
 
 class ActiveTransfers(NamedTuple):
@@ -54,14 +54,14 @@ class ActiveTransfers(NamedTuple):
     Each transfer has the same array position (its slot) here as in the `FlowNetwork` solver.
     """
 
-    transfer_index: Ints
-    remaining_bytes: Floats  # At the time `updated_at_s`.
-    updated_at_s: Floats
-    expected_end_s: Floats  # At the current rate.
-    heap_position: Ints
+    transfer_index: Int64Array
+    remaining_bytes: Float64Array  # At the time `updated_at_s`.
+    updated_at_s: Float64Array
+    expected_end_s: Float64Array  # At the current rate.
+    heap_position: Int64Array
     #: The active slots as a heap ordered by `expected_end_s`, followed by the free slots.
-    slot_heap: Ints
-    solver_counters: Ints
+    slot_heap: Int64Array
+    solver_counters: Int64Array
 
 
 def _create_active_transfers(slots: int) -> ActiveTransfers:
@@ -99,7 +99,7 @@ def _restore_heap_order(active: ActiveTransfers, position: int) -> None:
         position = child
 
 
-def _update_rates(
+def _update_transfer_rates(
     net: FlowNetwork, active: ActiveTransfers, changed_slot: int, now_s: float
 ) -> None:
     """Recompute the fair rates and expected end times after one transfer has started or ended.
@@ -140,22 +140,26 @@ def _start_next_transfer(net: FlowNetwork, active: ActiveTransfers, transfers: T
     active.transfer_index[slot], active.remaining_bytes[slot] = index, transfers.sizes_bytes[index]
     # With an infinite end time, the slot is already in order at the end of the heap.
     active.updated_at_s[slot], active.expected_end_s[slot] = transfers.start_times_s[index], np.inf
-    _update_rates(net, active, slot, transfers.start_times_s[index])
+    _update_transfer_rates(net, active, slot, transfers.start_times_s[index])
 
 
-def _end_earliest_transfer(net: FlowNetwork, active: ActiveTransfers, ends_s: Floats) -> None:
+def _end_earliest_transfer(net: FlowNetwork, active: ActiveTransfers, ends_s: Float64Array) -> None:
     slot = active.slot_heap[0]
     ends_s[active.transfer_index[slot]] = active.expected_end_s[slot]
     active.solver_counters[COUNTER_ACTIVE_TRANSFERS] -= 1
     _swap_in_heap(active, 0, active.solver_counters[COUNTER_ACTIVE_TRANSFERS])
     _restore_heap_order(active, 0)
-    maxmin.unlink_flow(net, slot)
-    _update_rates(net, active, slot, active.expected_end_s[slot])
+    maxmin.remove_flow_from_resources(net, slot)
+    _update_transfer_rates(net, active, slot, active.expected_end_s[slot])
 
 
 @entry_point
 def _start_and_end_transfers_until(
-    net: FlowNetwork, active: ActiveTransfers, transfers: Transfers, ends_s: Floats, until_s: float
+    net: FlowNetwork,
+    active: ActiveTransfers,
+    transfers: Transfers,
+    ends_s: Float64Array,
+    until_s: float,
 ) -> bool:
     """Process all starts and ends of transfers up to the time `until_s`.
 
@@ -189,11 +193,13 @@ class FluidSimulation:
         now_s: The time up to which the transfers have been simulated.
     """
 
-    def __init__(self, capacities: Floats, transfers: Transfers) -> None:
+    def __init__(self, capacities: Float64Array, transfers: Transfers) -> None:
         self._transfers = transfers
         self._max_path_length = int(np.max(np.diff(transfers.path_offsets), initial=1))
-        self._net = maxmin.create_network(capacities, INITIAL_TRANSFER_SLOTS, self._max_path_length)
-        self._active = _create_active_transfers(INITIAL_TRANSFER_SLOTS)
+        self._net = maxmin.create_flow_network(
+            capacities, INITIAL_ACTIVE_TRANSFER_CAPACITY, self._max_path_length
+        )
+        self._active = _create_active_transfers(INITIAL_ACTIVE_TRANSFER_CAPACITY)
         self.ends_s = np.full(len(transfers.start_times_s), np.nan)
         self.now_s = 0.0
 
@@ -202,22 +208,24 @@ class FluidSimulation:
         while not _start_and_end_transfers_until(
             self._net, self._active, self._transfers, self.ends_s, until_s
         ):
-            self._double_slot_capacity()
+            self._double_active_transfer_capacity()
         self.now_s = until_s if np.isfinite(until_s) else float(np.nanmax(self.ends_s, initial=0.0))
 
-    def _double_slot_capacity(self) -> None:
+    def _double_active_transfer_capacity(self) -> None:
         slots, old_arrays = 2 * len(self._active.slot_heap), (*self._net, *self._active)
-        self._net = maxmin.create_network(self._net.resource_capacity, slots, self._max_path_length)
+        self._net = maxmin.create_flow_network(
+            self._net.resource_capacity, slots, self._max_path_length
+        )
         self._active = _create_active_transfers(slots)
         for old, new in zip(old_arrays, (*self._net, *self._active), strict=True):
             new[: len(old)] = old
 
     @property
-    def _active_slots(self) -> Ints:
+    def _active_slots(self) -> Int64Array:
         return self._active.slot_heap[: self._active.solver_counters[COUNTER_ACTIVE_TRANSFERS]]
 
     @property
-    def busy_s_by_resource(self) -> Floats:
+    def busy_s_by_resource(self) -> Float64Array:
         """The used capacity of each resource, integrated over the time so far."""
         net = self._net
         return np.asarray(
@@ -225,14 +233,14 @@ class FluidSimulation:
         )
 
     @property
-    def rates_bytes_per_s(self) -> Floats:
+    def rates_bytes_per_s(self) -> Float64Array:
         """The current rate of each transfer. It is 0 for a transfer that is not under way."""
         rates, slots = np.zeros(len(self.ends_s)), self._active_slots
         rates[self._active.transfer_index[slots]] = self._net.flow_rate[slots]
         return rates
 
     @property
-    def sent_bytes(self) -> Floats:
+    def sent_bytes(self) -> Float64Array:
         """The bytes that each transfer has sent so far."""
         active, slots, sizes = self._active, self._active_slots, self._transfers.sizes_bytes
         sent, indices = np.where(np.isfinite(self.ends_s), sizes, 0.0), active.transfer_index[slots]

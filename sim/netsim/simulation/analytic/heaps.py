@@ -3,10 +3,10 @@
 The heap is the first `size` entries of an array, ordered by `keys[index]`.
 """
 
-from netsim.core.arrays import Floats, Ints
+from netsim.core.arrays import Float64Array, Int64Array
 
 
-def push(heap: Ints, keys: Floats, size: int, item: int) -> int:
+def push(heap: Int64Array, keys: Float64Array, size: int, item: int) -> int:
     """Add an item to a min-heap that is ordered by `keys`, and return the new heap size."""
     position = size
     while position > 0 and keys[heap[(position - 1) >> 1]] > keys[item]:
@@ -16,7 +16,7 @@ def push(heap: Ints, keys: Floats, size: int, item: int) -> int:
     return size + 1
 
 
-def sift_down(heap: Ints, keys: Floats, size: int, position: int) -> None:
+def sift_down(heap: Int64Array, keys: Float64Array, size: int, position: int) -> None:
     """Restore the heap order after the key at a position has increased."""
     item = heap[position]
     while 2 * position + 1 < size:
@@ -30,7 +30,7 @@ def sift_down(heap: Ints, keys: Floats, size: int, position: int) -> None:
     heap[position] = item
 
 
-def pop(heap: Ints, keys: Floats, size: int) -> int:
+def pop(heap: Int64Array, keys: Float64Array, size: int) -> int:
     """Remove the item with the smallest key, `heap[0]`, and return the new size."""
     size -= 1
     if size > 0:

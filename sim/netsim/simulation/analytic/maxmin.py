@@ -21,7 +21,7 @@ from typing import NamedTuple
 
 import numpy as np
 
-from netsim.core.arrays import Floats, Ints
+from netsim.core.arrays import Float64Array, Int64Array
 from netsim.simulation.analytic.heaps import pop, push, sift_down
 
 #: The end of a linked list, or a flow without a bottleneck.
@@ -30,7 +30,7 @@ NO_INDEX = -1
 BOTTLENECK_IS_OWN_MAX_RATE = -2
 RELATIVE_TOLERANCE = 1e-12
 #: The states of a resource during a solution.
-RESOURCE_UNAFFECTED, RESOURCE_ON_BOUNDARY, RESOURCE_DIRTY = range(3)
+RESOURCE_UNAFFECTED, RESOURCE_ON_AFFECTED_SET_BOUNDARY, RESOURCE_DIRTY = range(3)
 #: The states of a flow during a solution: it keeps its rate, it is being raised, or it is final.
 FLOW_UNAFFECTED, FLOW_RATE_GROWING, FLOW_RATE_FROZEN = range(3)
 
@@ -39,47 +39,49 @@ class FlowNetwork(NamedTuple):
     """The state of the max-min fairness solver: resources, and the flows that share them.
 
     Each flow has a position in the per-flow arrays, called its slot. Each resource on its path is
-    one hop, and its hops start at index `slot << log2_hops_per_flow[0]` of the per-hop arrays. The
-    hops at each resource form a doubly linked list. Fields marked "scratch" are valid only while
-    rates are being recomputed.
+    one hop, and its hops start at index `slot << log2_max_hops_per_flow[0]` of the per-hop arrays.
+    The hops at each resource form a doubly linked list. Fields marked "scratch" are valid only
+    while rates are being recomputed.
     """
 
     # By resource.
-    resource_capacity: Floats
-    first_hop_by_resource: Ints
-    used_capacity: Floats
-    busy_s_by_resource: Floats  # The integral of `used_capacity` up to `busy_time_updated_at_s`.
-    busy_time_updated_at_s: Floats
-    spare_capacity: Floats  # Scratch: what is left for growing flows.
+    resource_capacity: Float64Array
+    first_hop_by_resource: Int64Array
+    used_capacity: Float64Array
+    # The integral of `used_capacity` up to `busy_time_updated_at_s`.
+    busy_s_by_resource: Float64Array
+    busy_time_updated_at_s: Float64Array
+    spare_capacity: Float64Array  # Scratch: what is left for growing flows.
     # Scratch: the sum of coefficient times weight over growing flows.
-    growing_flow_weight_sum: Floats
-    growing_flow_count: Ints  # Scratch: the number of growing flows.
-    resource_state: Ints
-    max_frozen_rate_per_weight: Floats  # Scratch.
+    growing_flow_weight_sum: Float64Array
+    growing_flow_count: Int64Array  # Scratch: the number of growing flows.
+    resource_state: Int64Array
+    max_frozen_rate_per_weight: Float64Array  # Scratch.
     # Scratch: the level at which the growing flows fill the resource.
-    saturating_rate_per_weight: Floats
-    affected_resources: Ints  # Scratch: the list of resources that are not clean.
-    resource_heap: Ints  # Scratch: ordered by `saturating_rate_per_weight`.
+    saturating_rate_per_weight: Float64Array
+    affected_resources: Int64Array  # Scratch: the list of resources that are not clean.
+    resource_heap: Int64Array  # Scratch: ordered by `saturating_rate_per_weight`.
     # By slot.
-    path_length: Ints  # 0 for a free slot.
-    flow_weight: Floats
-    max_flow_rate: Floats
-    max_rate_per_weight: Floats  # `max_flow_rate` divided by `flow_weight`.
-    flow_rate: Floats
-    new_flow_rate: Floats  # Scratch.
-    bottleneck_resource: Ints  # A resource, `BOTTLENECK_IS_OWN_MAX_RATE` or `NO_INDEX`.
-    flow_state: Ints
-    affected_flows: Ints  # Scratch: the list of flows that are being solved.
-    flow_heap: Ints  # Scratch: ordered by `max_rate_per_weight`.
+    hop_count_by_flow: Int64Array  # 0 for a free slot.
+    flow_weight: Float64Array
+    max_flow_rate: Float64Array
+    max_rate_per_weight: Float64Array  # `max_flow_rate` divided by `flow_weight`.
+    flow_rate: Float64Array
+    new_flow_rate: Float64Array  # Scratch.
+    # A resource, `BOTTLENECK_IS_OWN_MAX_RATE` or `NO_INDEX`.
+    bottleneck_resource_by_flow: Int64Array
+    flow_state: Int64Array
+    affected_flows: Int64Array  # Scratch: the list of flows that are being solved.
+    flow_heap: Int64Array  # Scratch: ordered by `max_rate_per_weight`.
     # By hop.
-    hop_resource: Ints
-    hop_usage_per_rate: Floats
-    next_hop_at_resource: Ints
-    previous_hop_at_resource: Ints
-    log2_hops_per_flow: Ints  # A single number.
+    resource_index_by_hop: Int64Array
+    resource_usage_per_rate_by_hop: Float64Array
+    next_hop_at_resource: Int64Array
+    previous_hop_at_resource: Int64Array
+    log2_max_hops_per_flow: Int64Array  # A single number.
 
 
-def create_network(capacities: Floats, slots: int, max_path_length: int) -> FlowNetwork:
+def create_flow_network(capacities: Float64Array, slots: int, max_path_length: int) -> FlowNetwork:
     """Create the solver state for the given resources, with room for `slots` concurrent flows."""
     resources, path_bits = len(capacities), max(0, max_path_length - 1).bit_length()
     hops = slots << path_bits
@@ -97,32 +99,37 @@ def create_network(capacities: Floats, slots: int, max_path_length: int) -> Flow
         saturating_rate_per_weight=np.zeros(resources),
         affected_resources=np.zeros(resources, np.int64),
         resource_heap=np.zeros(resources + 1, np.int64),
-        path_length=np.zeros(slots, np.int64),
+        hop_count_by_flow=np.zeros(slots, np.int64),
         flow_weight=np.zeros(slots),
         max_flow_rate=np.zeros(slots),
         max_rate_per_weight=np.zeros(slots),
         flow_rate=np.zeros(slots),
         new_flow_rate=np.zeros(slots),
-        bottleneck_resource=np.full(slots, NO_INDEX, np.int64),
+        bottleneck_resource_by_flow=np.full(slots, NO_INDEX, np.int64),
         flow_state=np.full(slots, FLOW_UNAFFECTED, np.int64),
         affected_flows=np.zeros(slots, np.int64),
         flow_heap=np.zeros(slots + 1, np.int64),
-        hop_resource=np.zeros(hops, np.int64),
-        hop_usage_per_rate=np.zeros(hops),
+        resource_index_by_hop=np.zeros(hops, np.int64),
+        resource_usage_per_rate_by_hop=np.zeros(hops),
         next_hop_at_resource=np.full(hops, NO_INDEX, np.int64),
         previous_hop_at_resource=np.full(hops, NO_INDEX, np.int64),
-        log2_hops_per_flow=np.array([path_bits], np.int64),
+        log2_max_hops_per_flow=np.array([path_bits], np.int64),
     )
 
 
 def add_flow(
-    net: FlowNetwork, slot: int, path: Ints, coefficients: Floats, weight: float, max_rate: float
+    net: FlowNetwork,
+    slot: int,
+    path: Int64Array,
+    coefficients: Float64Array,
+    weight: float,
+    max_rate: float,
 ) -> None:
     """Add a flow to the network, in the unused array position `slot`.
 
     The flow's rate is 0 until `recompute_rates_around_flow` is called.
     """
-    net.path_length[slot], net.flow_rate[slot], net.bottleneck_resource[slot] = (
+    net.hop_count_by_flow[slot], net.flow_rate[slot], net.bottleneck_resource_by_flow[slot] = (
         len(path),
         0.0,
         NO_INDEX,
@@ -133,8 +140,11 @@ def add_flow(
         max_rate / weight,
     )
     for i in range(len(path)):
-        hop, resource = (slot << net.log2_hops_per_flow[0]) + i, path[i]
-        net.hop_resource[hop], net.hop_usage_per_rate[hop] = resource, coefficients[i]
+        hop, resource = (slot << net.log2_max_hops_per_flow[0]) + i, path[i]
+        net.resource_index_by_hop[hop], net.resource_usage_per_rate_by_hop[hop] = (
+            resource,
+            coefficients[i],
+        )
         net.next_hop_at_resource[hop], net.previous_hop_at_resource[hop] = (
             net.first_hop_by_resource[resource],
             NO_INDEX,
@@ -144,18 +154,18 @@ def add_flow(
         net.first_hop_by_resource[resource] = hop
 
 
-def unlink_flow(net: FlowNetwork, slot: int) -> None:
+def remove_flow_from_resources(net: FlowNetwork, slot: int) -> None:
     """Remove a finished flow from the resources that it used.
 
     The flow's path is kept, because `recompute_rates_around_flow` still needs it.
     """
-    first_hop = slot << net.log2_hops_per_flow[0]
-    for hop in range(first_hop, first_hop + net.path_length[slot]):
+    first_hop = slot << net.log2_max_hops_per_flow[0]
+    for hop in range(first_hop, first_hop + net.hop_count_by_flow[slot]):
         before, after = net.previous_hop_at_resource[hop], net.next_hop_at_resource[hop]
         if before != NO_INDEX:
             net.next_hop_at_resource[before] = after
         else:
-            net.first_hop_by_resource[net.hop_resource[hop]] = after
+            net.first_hop_by_resource[net.resource_index_by_hop[hop]] = after
         if after != NO_INDEX:
             net.previous_hop_at_resource[after] = before
 
@@ -170,10 +180,10 @@ def recompute_rates_around_flow(net: FlowNetwork, slot: int) -> tuple[int, int]:
         The number of entries in `affected_resources` and in `affected_flows`.
     """
     resource_count = flow_count = visited = 0
-    first_hop = slot << net.log2_hops_per_flow[0]
-    for hop in range(first_hop, first_hop + net.path_length[slot]):
+    first_hop = slot << net.log2_max_hops_per_flow[0]
+    for hop in range(first_hop, first_hop + net.hop_count_by_flow[slot]):
         resource_count = _mark_resource_affected(
-            net, net.hop_resource[hop], RESOURCE_DIRTY, resource_count
+            net, net.resource_index_by_hop[hop], RESOURCE_DIRTY, resource_count
         )
     while True:
         for i in range(visited, resource_count):
@@ -190,9 +200,9 @@ def recompute_rates_around_flow(net: FlowNetwork, slot: int) -> tuple[int, int]:
         is_fair = True
         for i in range(resource_count):
             resource = net.affected_resources[i]
-            if net.resource_state[resource] == RESOURCE_ON_BOUNDARY and _violates_fairness_at(
-                net, resource
-            ):
+            if net.resource_state[
+                resource
+            ] == RESOURCE_ON_AFFECTED_SET_BOUNDARY and _violates_fairness_at(net, resource):
                 net.resource_state[resource] = RESOURCE_DIRTY
                 is_fair = False
         if is_fair:
@@ -221,7 +231,7 @@ def _mark_flows_through_dirty_resource(
     The other resources of those flows are marked for a fairness check. Returns the new numbers of
     affected resources and flows.
     """
-    bits = net.log2_hops_per_flow[0]
+    bits = net.log2_max_hops_per_flow[0]
     hop = (
         net.first_hop_by_resource[resource]
         if net.resource_state[resource] == RESOURCE_DIRTY
@@ -233,9 +243,12 @@ def _mark_flows_through_dirty_resource(
             net.flow_state[slot] = FLOW_RATE_GROWING
             net.affected_flows[flow_count] = slot
             flow_count += 1
-            for other_hop in range(slot << bits, (slot << bits) + net.path_length[slot]):
+            for other_hop in range(slot << bits, (slot << bits) + net.hop_count_by_flow[slot]):
                 resource_count = _mark_resource_affected(
-                    net, net.hop_resource[other_hop], RESOURCE_ON_BOUNDARY, resource_count
+                    net,
+                    net.resource_index_by_hop[other_hop],
+                    RESOURCE_ON_AFFECTED_SET_BOUNDARY,
+                    resource_count,
                 )
         hop = net.next_hop_at_resource[hop]
     return resource_count, flow_count
@@ -248,7 +261,7 @@ def _violates_fairness_at(net: FlowNetwork, resource: int) -> bool:
     limits a flow that was not recomputed. Or it may limit one flow while another flow through it
     has a higher rate per unit of weight.
     """
-    bits = net.log2_hops_per_flow[0]
+    bits = net.log2_max_hops_per_flow[0]
     max_frozen_level = net.max_frozen_rate_per_weight[resource]
     is_saturated = (
         net.spare_capacity[resource] <= RELATIVE_TOLERANCE * net.resource_capacity[resource]
@@ -260,7 +273,7 @@ def _violates_fairness_at(net: FlowNetwork, resource: int) -> bool:
         if net.flow_state[slot] == FLOW_UNAFFECTED:
             level = net.flow_rate[slot] / net.flow_weight[slot]
             fastest = max(fastest, level)
-            if net.bottleneck_resource[slot] == resource:
+            if net.bottleneck_resource_by_flow[slot] == resource:
                 if not is_saturated:
                     return True
                 slowest = min(slowest, level)
@@ -277,7 +290,7 @@ def _violates_fairness_at(net: FlowNetwork, resource: int) -> bool:
         )
         if (
             net.flow_state[slot] != FLOW_UNAFFECTED
-            and net.bottleneck_resource[slot] == resource
+            and net.bottleneck_resource_by_flow[slot] == resource
             and is_slower
         ):
             return True
@@ -291,7 +304,7 @@ def _run_progressive_filling(net: FlowNetwork, resource_count: int, flow_count: 
     All rates grow in proportion to their weights. A flow stops growing when it reaches its maximum
     rate or a resource on its path is saturated.
     """
-    bits = net.log2_hops_per_flow[0]
+    bits = net.log2_max_hops_per_flow[0]
     for i in range(resource_count):
         resource = net.affected_resources[i]
         spare, weight_sum, growing = net.resource_capacity[resource], 0.0, 0
@@ -299,10 +312,10 @@ def _run_progressive_filling(net: FlowNetwork, resource_count: int, flow_count: 
         while hop != NO_INDEX:
             slot = hop >> bits
             if net.flow_state[slot] != FLOW_UNAFFECTED:
-                weight_sum += net.hop_usage_per_rate[hop] * net.flow_weight[slot]
+                weight_sum += net.resource_usage_per_rate_by_hop[hop] * net.flow_weight[slot]
                 growing += 1
             else:
-                spare -= net.hop_usage_per_rate[hop] * net.flow_rate[slot]
+                spare -= net.resource_usage_per_rate_by_hop[hop] * net.flow_rate[slot]
             hop = net.next_hop_at_resource[hop]
         net.spare_capacity[resource] = max(0.0, spare)
         net.growing_flow_weight_sum[resource] = weight_sum
@@ -379,13 +392,15 @@ def _freeze_flow_rate(net: FlowNetwork, slot: int, rate: float, bottleneck: int)
     """Fix a flow's new rate, and subtract its usage from the spare capacity on its path."""
     net.flow_state[slot] = FLOW_RATE_FROZEN
     net.new_flow_rate[slot] = rate
-    net.bottleneck_resource[slot] = bottleneck
+    net.bottleneck_resource_by_flow[slot] = bottleneck
     level = rate / net.flow_weight[slot]
-    first_hop = slot << net.log2_hops_per_flow[0]
-    for hop in range(first_hop, first_hop + net.path_length[slot]):
-        resource = net.hop_resource[hop]
-        net.spare_capacity[resource] -= net.hop_usage_per_rate[hop] * rate
-        net.growing_flow_weight_sum[resource] -= net.hop_usage_per_rate[hop] * net.flow_weight[slot]
+    first_hop = slot << net.log2_max_hops_per_flow[0]
+    for hop in range(first_hop, first_hop + net.hop_count_by_flow[slot]):
+        resource = net.resource_index_by_hop[hop]
+        net.spare_capacity[resource] -= net.resource_usage_per_rate_by_hop[hop] * rate
+        net.growing_flow_weight_sum[resource] -= (
+            net.resource_usage_per_rate_by_hop[hop] * net.flow_weight[slot]
+        )
         net.growing_flow_count[resource] -= 1
         if level > net.max_frozen_rate_per_weight[resource]:
             net.max_frozen_rate_per_weight[resource] = level
@@ -399,7 +414,7 @@ def finish_rate_update(
     The solver's temporary state is then reset. `resource_count` and `flow_count` are the values
     that `recompute_rates_around_flow` returned.
     """
-    bits = net.log2_hops_per_flow[0]
+    bits = net.log2_max_hops_per_flow[0]
     for i in range(flow_count):
         net.flow_state[net.affected_flows[i]] = FLOW_UNAFFECTED
     for i in range(resource_count):
@@ -412,6 +427,6 @@ def finish_rate_update(
         used = 0.0
         hop = net.first_hop_by_resource[resource]
         while hop != NO_INDEX:
-            used += net.hop_usage_per_rate[hop] * net.flow_rate[hop >> bits]
+            used += net.resource_usage_per_rate_by_hop[hop] * net.flow_rate[hop >> bits]
             hop = net.next_hop_at_resource[hop]
         net.used_capacity[resource] = used

@@ -13,11 +13,11 @@ from dataclasses import dataclass
 
 import numpy as np
 
-from netsim.core.arrays import Floats, Ints
+from netsim.core.arrays import Float64Array, Int64Array
 from netsim.core.messages import Message, message
 from netsim.core.time_units import PS_PER_S
 from netsim.network.model.entities import Model
-from netsim.results.records.latency_components import COMPONENT_INDEX
+from netsim.results.records.latency_components import COLUMN_BY_LATENCY_COMPONENT
 from netsim.results.records.run_record import (
     RequestOutcome,
     ResourceRecord,
@@ -29,7 +29,7 @@ from netsim.simulation.analytic.connections import BulkConnectionOpener, BulkFlo
 from netsim.simulation.analytic.flow_costs import FlowCost, FlowCostCalculator
 from netsim.simulation.analytic.fluid import FluidSimulation, Transfers
 from netsim.simulation.dataplane.request_stats import (
-    FIRST_BREAKDOWN_COLUMN,
+    FIRST_LATENCY_COMPONENT_COLUMN,
     RequestAggregator,
     build_request_rows,
     choose_time_slice_ps,
@@ -38,7 +38,7 @@ from netsim.simulation.dataplane.setup.topology import Topology
 
 #: The cost of a byte depends on the skb size, which depends on the rate. The run is therefore
 #: solved this many times, each time with the mean rates of the previous solution.
-SOLVER_ITERATIONS = 3
+FLOW_RATE_SOLVER_ITERATIONS = 3
 #: From this utilization on, a resource counts as a bottleneck for the accuracy warnings.
 SATURATED_UTILIZATION = 0.9
 #: Segments in an skb after packet loss. The fast engine shows 3 to 10 when an RX ring overflows.
@@ -65,9 +65,9 @@ class FluidSolution:
 
     flow_costs: list[FlowCost]
     resource_names: list[str]
-    sent_bytes: Floats
-    cumulative_busy_s: Floats
-    flow_end_times_s: Floats
+    sent_bytes: Float64Array
+    cumulative_busy_s: Float64Array
+    flow_end_times_s: Float64Array
     saturated_resources: list[str]
     cores_saturated_after_loss: list[str]
 
@@ -144,7 +144,7 @@ def _solve_flow_rates(
     rtts_s = [0.0] * len(flows)
     utilization: dict[str, float] = {}
     ack_load: dict[str, float] = {}
-    for _ in range(SOLVER_ITERATIONS):
+    for _ in range(FLOW_RATE_SOLVER_ITERATIONS):
         costs = [
             calculator.compute_cost(flow, min(rate, UNLIMITED_RATE_BYTES_PER_S), rtt_s, utilization)
             for flow, rate, rtt_s in zip(flows, rates, rtts_s, strict=True)
@@ -169,14 +169,14 @@ def _solve_flow_rates(
         ends_s = fluid.ends_s[flow_order]
         active_s = np.maximum(np.where(np.isfinite(ends_s), ends_s, duration_s) - opened_s, 1e-9)
         rates = sent_bytes[-1] / active_s
-        ack_load = _sum_ack_time(costs, sent_bytes[-1] / duration_s)
+        ack_load = _sum_ack_busy_s_by_resource(costs, sent_bytes[-1] / duration_s)
         longest_s = float(np.max(active_s, initial=1e-9))
         utilization = {
             name: seconds / longest_s + ack_load[name]
             for name, seconds in zip(resources, busy_s[-1], strict=True)
         }
 
-    ack_times = [_sum_ack_time(costs, sample) for sample in sent_bytes]
+    ack_times = [_sum_ack_busy_s_by_resource(costs, sample) for sample in sent_bytes]
     total_busy_s = np.array(busy_s) + [[ack_s[name] for name in resources] for ack_s in ack_times]
     slice_load = np.diff(total_busy_s, axis=0) / np.diff(boundaries_s)[:, None] / capacities
     peaks = zip(resources, slice_load.max(axis=0, initial=0.0), strict=True)
@@ -191,7 +191,9 @@ def _solve_flow_rates(
     )
 
 
-def _sum_ack_time(costs: Sequence[FlowCost], sizes_bytes: Floats) -> defaultdict[str, float]:
+def _sum_ack_busy_s_by_resource(
+    costs: Sequence[FlowCost], sizes_bytes: Float64Array
+) -> defaultdict[str, float]:
     """Return the seconds that each link or CPU spends on ACKs, by resource name.
 
     `costs` and `sizes_bytes` give the cost per byte and the bytes sent for each flow.
@@ -206,12 +208,12 @@ def _sum_ack_time(costs: Sequence[FlowCost], sizes_bytes: Floats) -> defaultdict
 def _count_cores(model: Model) -> dict[str, int]:
     """Return the number of cores of each node and hypervisor."""
     nodes = model.nodes.values()
-    return {node.name: min(node.cores, node.machine_cores) for node in nodes} | {
-        node.machine: node.machine_cores for node in nodes
+    return {node.name: min(node.cores, node.physical_machine_core_count) for node in nodes} | {
+        node.machine: node.physical_machine_core_count for node in nodes
     }
 
 
-def _list_resource_capacities(model: Model, resources: Sequence[str]) -> Floats:
+def _list_resource_capacities(model: Model, resources: Sequence[str]) -> Float64Array:
     """Return the capacity of each named resource, in seconds of work per second.
 
     A link or a single core has a capacity of 1. A whole machine has its number of cores, and a
@@ -224,7 +226,9 @@ def _list_resource_capacities(model: Model, resources: Sequence[str]) -> Floats:
     return np.array([capacities.get(name, 1.0) for name in resources])
 
 
-def _slow_start_delay_s(rtt_s: float, rate_bytes_per_s: float, initial_bytes: float) -> float:
+def _estimate_slow_start_delay_s(
+    rtt_s: float, rate_bytes_per_s: float, initial_bytes: float
+) -> float:
     """Return how much longer a transfer takes because of TCP slow start, in seconds.
 
     The congestion window starts at `initial_bytes` and doubles every round trip. If it takes n
@@ -242,8 +246,8 @@ def _build_transfers(
     flows: Sequence[BulkFlow],
     costs: Sequence[FlowCost],
     resources: Sequence[str],
-    rates_bytes_per_s: Floats,
-) -> tuple[Transfers, Ints]:
+    rates_bytes_per_s: Float64Array,
+) -> tuple[Transfers, Int64Array]:
     """Convert bulk flows to the input arrays of the fluid simulation.
 
     Returns the transfers sorted by start time, and for each transfer its index in `flows`.
@@ -255,7 +259,7 @@ def _build_transfers(
             world.tcp.window_limit_bytes / cost.rtt_s if cost.rtt_s else math.inf,
         )
         initial_bytes = world.tcp.initial_window_packets * cost.mss_bytes
-        delay_s = _slow_start_delay_s(cost.rtt_s, min(max_rate, rate), initial_bytes)
+        delay_s = _estimate_slow_start_delay_s(cost.rtt_s, min(max_rate, rate), initial_bytes)
         max_rates.append(max_rate)
         starts_s.append(flow.handshake_end_ps / PS_PER_S + cost.one_way_delay_s + delay_s)
     order = np.argsort(starts_s, kind="stable")
@@ -305,8 +309,8 @@ def _build_workload_records(
         ends_ps != NO_END_TIME,
         np.where(is_completed, [flow.size_bytes for flow in flows], 0),
     )
-    rows[:, FIRST_BREAKDOWN_COLUMN + COMPONENT_INDEX["queue:tcp_window"]] = np.where(
-        is_completed, ends_ps - starts_ps, 0
+    rows[:, FIRST_LATENCY_COMPONENT_COLUMN + COLUMN_BY_LATENCY_COMPONENT["queue:tcp_window"]] = (
+        np.where(is_completed, ends_ps - starts_ps, 0)
     )
     tally = RequestAggregator(names, scenario.duration)
     tally.add(rows)
@@ -331,7 +335,7 @@ def _build_resource_records(
             strict=True,
         )
     )
-    softirq_ps: dict[str, Floats] = {}
+    softirq_ps: dict[str, Float64Array] = {}
     for name, slices_ps in busy_ps.items():
         if name in records and records[name].kind == "cpu":
             node = records[name].node
@@ -357,7 +361,7 @@ def _is_cpu_resource(resource: str) -> bool:
 def _find_cores_saturated_after_loss(
     calculator: FlowCostCalculator,
     flows: Sequence[BulkFlow],
-    rates_bytes_per_s: Floats,
+    rates_bytes_per_s: Float64Array,
     utilization: Mapping[str, float],
 ) -> list[str]:
     """Return the CPU cores that would saturate if packet loss made TCP send smaller buffers."""

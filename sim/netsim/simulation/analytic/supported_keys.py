@@ -72,13 +72,13 @@ IGNORED_SCENARIO_SECTIONS = (
 )
 
 
-def find_unsupported_key(scenario: Scenario) -> str | None:
+def find_unsupported_scenario_setting(scenario: Scenario) -> str | None:
     """Find a setting that prevents the flow engine from running a scenario.
 
     Returns:
         The dotted path of the first such key, or None if the engine can run the scenario.
     """
-    keys = list(_find_unsupported_key_paths(scenario, ""))
+    keys = list(_find_unsupported_setting_paths(scenario, ""))
     keys += [
         f"nodes.{name}.nic.qdisc"
         for name, group in scenario.nodes.items()
@@ -91,18 +91,18 @@ def find_unsupported_key(scenario: Scenario) -> str | None:
     return keys[0] if keys else None
 
 
-def _find_unsupported_key_paths(value: object, prefix: str) -> Iterator[str]:
+def _find_unsupported_setting_paths(value: object, prefix: str) -> Iterator[str]:
     """Yield the paths of the scenario keys that are set but that the flow engine cannot model."""
     if isinstance(value, Mapping):
         for key, item in value.items():
-            yield from _find_unsupported_key_paths(item, f"{prefix}{key}.")
+            yield from _find_unsupported_setting_paths(item, f"{prefix}{key}.")
     elif isinstance(value, list | tuple):
-        yield from _find_unsupported_key_paths(dict(enumerate(value)), prefix)
+        yield from _find_unsupported_setting_paths(dict(enumerate(value)), prefix)
     elif type(value) in SUPPORTED_FIELDS_BY_SECTION:
         supported = SUPPORTED_FIELDS_BY_SECTION[type(value)].split()
         for name, key, default in _list_section_fields(type(value)):
             if name in supported:
-                yield from _find_unsupported_key_paths(getattr(value, name), f"{prefix}{key}.")
+                yield from _find_unsupported_setting_paths(getattr(value, name), f"{prefix}{key}.")
             elif getattr(value, name) != default:
                 yield prefix + key
     elif isinstance(value, BaseModel) and not isinstance(value, IGNORED_SCENARIO_SECTIONS):

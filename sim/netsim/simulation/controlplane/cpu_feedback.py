@@ -13,20 +13,20 @@ from typing import TYPE_CHECKING, NamedTuple
 
 import numpy as np
 
-from netsim.core.arrays import Floats
+from netsim.core.arrays import Float64Array
 from netsim.core.time_units import PS_PER_S
 from netsim.network.model.entities import Model
 from netsim.network.model.swarm_constants import load_swarm_constants
 from netsim.simulation.dataplane.engine import DataPlane
 
 if TYPE_CHECKING:
-    from netsim.simulation.controlplane.agents.cpu_bound_tasks import BusyThreadCpu
+    from netsim.simulation.controlplane.agents.cpu_bound_tasks import CpuBoundThreadScheduler
     from netsim.simulation.controlplane.agents.dockerd_cpu import DockerdCpu
 
 #: Below this idle fraction, requests queue for the CPU, so it is shared by number of threads.
 MAX_IDLE_FRACTION_OF_SATURATED_CPU = 0.05
 #: The number of recent samples used to extrapolate the speed of a job that runs longer.
-JOB_SPEED_EXTRAPOLATION_SAMPLES = 10
+SAMPLE_COUNT_TO_EXTRAPOLATE_JOB_SPEED = 10
 #: How often measured CPU usage is fed back, in addition to once per scaling decision or OOM kill.
 #: The second time already gives the completion times of jobs to within a few percent.
 MAX_CPU_FEEDBACK_PASSES = 3
@@ -46,12 +46,12 @@ class CpuUsageTrace(NamedTuple):
     """
 
     interval_boundaries_ps: list[int]
-    idle_fraction: Floats
-    runnable_threads: Floats
-    granted_job_cpu_fraction: Floats
+    idle_fraction: Float64Array
+    runnable_threads: Float64Array
+    granted_job_cpu_fraction: Float64Array
 
 
-class SpareCpu:
+class SpareCpuCapacityTimeline:
     """CPU capacity of one machine that request processing leaves unused, over time."""
 
     def __init__(self, usage: CpuUsageTrace, machine: int, cores: float) -> None:
@@ -60,16 +60,16 @@ class SpareCpu:
         self._runnable_threads: list[float] = usage.runnable_threads[:, machine].tolist()
         self._job_fraction: list[float] = usage.granted_job_cpu_fraction[:, machine].tolist()
 
-    def _find_interval(self, now_ps: int) -> int:
+    def _find_sample_interval_index(self, now_ps: int) -> int:
         return min(max(0, bisect_right(self.edges_ps, now_ps) - 1), len(self._idle_fraction) - 1)
 
-    def get_satisfied_demand_fraction(self, now_ps: int, demand_cores: float) -> float:
+    def get_granted_dockerd_cpu_fraction(self, now_ps: int, demand_cores: float) -> float:
         """Return the fraction of its CPU demand that dockerd gets while requests are served.
 
         dockerd asks for `demand_cores` cores and normally gets only CPU time that requests leave
         idle. On a saturated machine it gets a fair share based on the number of runnable threads.
         """
-        interval = self._find_interval(now_ps)
+        interval = self._find_sample_interval_index(now_ps)
         idle = self._idle_fraction[interval]
         if idle < MAX_IDLE_FRACTION_OF_SATURATED_CPU:
             fair_share = demand_cores / (demand_cores + self._runnable_threads[interval])
@@ -78,9 +78,9 @@ class SpareCpu:
 
     def get_granted_job_cpu_fraction(self, now_ps: int, demand_cores: float) -> float:
         """Return the fraction of their CPU demand that CPU-bound container threads get."""
-        fraction = self._job_fraction[self._find_interval(now_ps)]
+        fraction = self._job_fraction[self._find_sample_interval_index(now_ps)]
         if np.isnan(fraction):
-            return self.get_satisfied_demand_fraction(now_ps, demand_cores)
+            return self.get_granted_dockerd_cpu_fraction(now_ps, demand_cores)
         return max(MIN_GRANTED_CPU_FRACTION, fraction)
 
     def get_time_to_next_interval_ps(self, now_ps: int) -> float:
@@ -93,7 +93,7 @@ class CpuUsageRecorder:
     """Samples the CPU usage of a running data plane once per second."""
 
     def __init__(self, model: Model, start_ps: int) -> None:
-        machines = {node.machine: node.machine_cores for node in model.nodes.values()}
+        machines = {node.machine: node.physical_machine_core_count for node in model.nodes.values()}
         self.cores = np.array(list(machines.values()))
         self.edges_ps = [start_ps]
         # By machine: total CPU time, that of busy threads, that of dockerd, and runnable threads.
@@ -112,7 +112,9 @@ class CpuUsageRecorder:
             self.edges_ps.append(plane.now_ps)
             self.samples.append(plane.sample_cpu_usage())
 
-    def would_shift_task_timing(self, machines: Sequence[tuple[DockerdCpu, BusyThreadCpu]]) -> bool:
+    def would_shift_task_timing(
+        self, machines: Sequence[tuple[DockerdCpu, CpuBoundThreadScheduler]]
+    ) -> bool:
         """Return whether the CPU usage of requests would noticeably change the timing of tasks.
 
         This is the case if starting a container or finishing a job would take a different time than
@@ -122,13 +124,13 @@ class CpuUsageRecorder:
             return False
         usage = self.build_trace(machines)
         limits = load_swarm_constants()
-        job_cpu_ps = self._get_job_cpu_ps()
+        job_cpu_ps = self._get_cumulative_busy_thread_cpu_ps()
         return any(
             any(
                 abs(delay_ps)
                 > max(limits.start_tolerance_ps, limits.start_tolerance_fraction * busy_ps)
                 for busy_ps, delay_ps in dockerd.estimate_contention_delays(
-                    SpareCpu(usage, machine, jobs.total_cores)
+                    SpareCpuCapacityTimeline(usage, machine, jobs.total_cores)
                 )
             )
             or any(
@@ -141,11 +143,13 @@ class CpuUsageRecorder:
             for machine, (dockerd, jobs) in enumerate(machines)
         )
 
-    def _get_job_cpu_ps(self) -> Floats:
+    def _get_cumulative_busy_thread_cpu_ps(self) -> Float64Array:
         """Return the cumulative CPU time of CPU-bound container threads, by machine and sample."""
         return np.array([sample[:, 1] for sample in self.samples], np.float64).T
 
-    def build_trace(self, machines: Sequence[tuple[DockerdCpu, BusyThreadCpu]]) -> CpuUsageTrace:
+    def build_trace(
+        self, machines: Sequence[tuple[DockerdCpu, CpuBoundThreadScheduler]]
+    ) -> CpuUsageTrace:
         """Convert the recorded CPU samples to a trace of CPU usage by interval and machine.
 
         `machines` holds the CPU models of each machine, which tell how much CPU time the CPU-bound
@@ -156,7 +160,8 @@ class CpuUsageRecorder:
         used = np.diff(samples[..., 0] - samples[..., 1] - samples[..., 2], axis=0) / capacity_ps
         first = min(int(np.searchsorted(edges_ps, 0)), len(used) - 1)
         used[:first] = used[first]  # The data plane does not count CPU time during the warm-up.
-        job_fraction, job_cpu_ps = np.full(used.shape, np.nan), self._get_job_cpu_ps()
+        job_fraction = np.full(used.shape, np.nan)
+        job_cpu_ps = self._get_cumulative_busy_thread_cpu_ps()
         for machine, (_, jobs) in enumerate(machines):
             has_jobs = any(cores for _, cores, _ in jobs.demand_history)
             if (
@@ -172,7 +177,9 @@ class CpuUsageRecorder:
         return CpuUsageTrace(self.edges_ps, 1 - np.clip(used, 0, 1), runnable, job_fraction)
 
 
-def _compute_granted_cpu_fractions(demand_ps: Floats, received_ps: Floats) -> Floats:
+def _compute_granted_cpu_fractions(
+    demand_ps: Float64Array, received_ps: Float64Array
+) -> Float64Array:
     """Return the ratio of received to demanded CPU time in each interval.
 
     An interval without demand gets the ratio of nearby intervals that had demand.
@@ -181,8 +188,8 @@ def _compute_granted_cpu_fractions(demand_ps: Floats, received_ps: Floats) -> Fl
     fractions = np.empty(len(demand_ps))
     for k, end in enumerate(np.searchsorted(active, np.arange(len(demand_ps)), "right").tolist()):
         nearby = active[
-            max(0, end - JOB_SPEED_EXTRAPOLATION_SAMPLES) : max(
-                end, JOB_SPEED_EXTRAPOLATION_SAMPLES
+            max(0, end - SAMPLE_COUNT_TO_EXTRAPOLATE_JOB_SPEED) : max(
+                end, SAMPLE_COUNT_TO_EXTRAPOLATE_JOB_SPEED
             )
         ]
         basis = [k] if demand_ps[k] > 0 else nearby

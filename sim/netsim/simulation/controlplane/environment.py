@@ -9,7 +9,7 @@ import simpy
 from simpy.core import EmptySchedule
 
 #: The generator of a SimPy process that returns no value.
-ProcessSteps = Generator[simpy.Event, object, None]
+SimpyProcessGenerator = Generator[simpy.Event, object, None]
 
 
 class PicosecondEnvironment(simpy.Environment):

@@ -7,11 +7,11 @@ from dataclasses import dataclass, field
 
 import numpy as np
 
-from netsim.core.arrays import Ints
+from netsim.core.arrays import Int64Array
 from netsim.core.cause import Cause
 from netsim.core.time_units import PS_PER_S
 from netsim.simulation.controlplane.context import SwarmComponent, SwarmContext
-from netsim.simulation.controlplane.gossip.backend_views import BackendViews
+from netsim.simulation.controlplane.gossip.backend_views import PerNodeLoadBalancerBackends
 from netsim.simulation.controlplane.gossip.memberlist import Memberlist
 from netsim.simulation.controlplane.managers.store import StoredTask
 
@@ -36,7 +36,7 @@ class FailoverRecord:
         is_operation_refused: Whether the operation was refused.
         is_fault_active: Whether the fault has not ended yet.
         cause: Why the operation was refused or rolled back, or what lasting damage it did.
-        last_task_id_before_event: The highest task ID before the event.
+        last_task_id_before_failover: The highest task ID before the event.
         milestone_times_s: The time from the event to each milestone reached, by name.
         nodes_marked_down: The failed nodes that the managers have marked Down.
         nodes_returned: The nodes that were marked Down and are Ready again.
@@ -55,7 +55,7 @@ class FailoverRecord:
     is_operation_refused: bool = False
     is_fault_active: bool = False
     cause: Cause | None = None
-    last_task_id_before_event: int = 0
+    last_task_id_before_failover: int = 0
     milestone_times_s: dict[str, float] = field(default_factory=dict)
     nodes_marked_down: set[int] = field(default_factory=set)
     nodes_returned: set[int] = field(default_factory=set)
@@ -82,7 +82,9 @@ class FailoverTimeline(SwarmComponent):
         record_added: Triggers when the next record is added.
     """
 
-    def __init__(self, context: SwarmContext, members: Memberlist, views: BackendViews) -> None:
+    def __init__(
+        self, context: SwarmContext, members: Memberlist, views: PerNodeLoadBalancerBackends
+    ) -> None:
         super().__init__(context)
         self.members = members
         self.views = views
@@ -93,7 +95,7 @@ class FailoverTimeline(SwarmComponent):
 
     def add_record(self, record: FailoverRecord) -> FailoverRecord:
         """Start tracking a fault or operation that is happening now, and return its record."""
-        record.last_task_id_before_event = self.store.last_task_id
+        record.last_task_id_before_failover = self.store.last_task_id
         self.records.append(record)
         self.record_added.succeed()
         self.record_added = self.env.event()
@@ -103,7 +105,7 @@ class FailoverTimeline(SwarmComponent):
         """Return whether the swarm is still recovering from any fault or operation."""
         return any(record.is_awaiting_recovery for record in self.records)
 
-    def _reach_milestone(self, record: FailoverRecord, milestone: str) -> None:
+    def _record_recovery_milestone_time(self, record: FailoverRecord, milestone: str) -> None:
         """Record the time of a recovery milestone, such as `node_down_s`, if it is not yet set."""
         record.milestone_times_s.setdefault(milestone, (self.env.now - record.at_ps) / PS_PER_S)
 
@@ -121,7 +123,7 @@ class FailoverTimeline(SwarmComponent):
         """Record that the managers have learned of a task's exit."""
         for record in self.records:
             if task in record.ended_tasks and not record.failed_nodes:
-                self._reach_milestone(record, "exit_detected_s")
+                self._record_recovery_milestone_time(record, "exit_detected_s")
 
     def on_node_down(self, node: int) -> None:
         """Record that the managers have marked a node Down.
@@ -132,7 +134,7 @@ class FailoverTimeline(SwarmComponent):
             if node in record.failed_nodes:
                 record.nodes_marked_down.add(node)
                 if record.nodes_marked_down == record.failed_nodes:
-                    self._reach_milestone(record, "node_down_s")
+                    self._record_recovery_milestone_time(record, "node_down_s")
 
     def on_node_ready(self, node: int) -> None:
         """Record that a node which was marked Down is Ready again."""
@@ -140,7 +142,7 @@ class FailoverTimeline(SwarmComponent):
             if node in record.nodes_marked_down:
                 record.nodes_returned.add(node)
                 if record.nodes_returned == record.failed_nodes:
-                    self._reach_milestone(record, "node_back_s")
+                    self._record_recovery_milestone_time(record, "node_back_s")
 
     def on_leader_elected(self) -> None:
         """Record that a new Raft leader has been elected.
@@ -149,7 +151,7 @@ class FailoverTimeline(SwarmComponent):
         """
         for record in self.records:
             if record.took_down_leader:
-                self._reach_milestone(record, "leader_elected_s")
+                self._record_recovery_milestone_time(record, "leader_elected_s")
 
     def on_vip_moved(self, previous: int | None, holder: int | None) -> None:
         """Record the `takeover_s` milestone when the VRRP virtual IP moves to a new node.
@@ -163,7 +165,7 @@ class FailoverTimeline(SwarmComponent):
         if holder is not None:
             faults = [r for r in self.records if self._last_vip_holder in r.failed_nodes]
             for record in faults or self.records[-1:]:
-                self._reach_milestone(record, "takeover_s")
+                self._record_recovery_milestone_time(record, "takeover_s")
 
     def _on_backend_removed(self, node: int, task: StoredTask) -> None:
         for record in self.records:
@@ -176,7 +178,7 @@ class FailoverTimeline(SwarmComponent):
             if is_tracked and not any(self.views.has_backend(node, other) for other in tasks):
                 record.backend_removed_at_ps_by_node.setdefault(node, self.env.now)
 
-    def on_member_dead(self, observers: Ints) -> None:
+    def on_member_dead(self, observers: Int64Array) -> None:
         """Update the failover records after the nodes in `observers` have declared a node dead.
 
         For each fault, this records when an observer first considers all of the fault's failed
@@ -194,7 +196,7 @@ class FailoverTimeline(SwarmComponent):
             survivors = self.underlay.live.copy()
             survivors[failed] = False
             if 0 < np.count_nonzero(survivors) == np.count_nonzero(informed & survivors):
-                self._reach_milestone(record, "gossip_removed_s")
+                self._record_recovery_milestone_time(record, "gossip_removed_s")
 
     def update_replacement_milestones(self) -> None:
         """Record `replaced_s` for each failover whose services have all their replicas again."""
@@ -205,7 +207,7 @@ class FailoverTimeline(SwarmComponent):
                 and self.env.now > record.at_ps
                 and all(self.has_all_replicas(record, name) for name in record.affected_services)
             ):
-                self._reach_milestone(record, "replaced_s")
+                self._record_recovery_milestone_time(record, "replaced_s")
 
     def has_all_replicas(self, record: FailoverRecord, service_name: str) -> bool:
         """Return whether a service has its desired replicas again after a fault or operation.
@@ -250,4 +252,4 @@ class FailoverTimeline(SwarmComponent):
                 and (not record.took_down_leader or "leader_elected_s" in reached)
                 and has_converged()
             ):
-                self._reach_milestone(record, "recovered_s")
+                self._record_recovery_milestone_time(record, "recovered_s")

@@ -6,8 +6,8 @@ from collections.abc import Iterable, Sequence
 
 import numpy as np
 
-from netsim.network.build import RuntimeTask
-from netsim.scenario.call_graph import has_task_discovery
+from netsim.network.build import TaskAddedDuringRun
+from netsim.scenario.call_graph import has_calls_using_service_discovery
 from netsim.scenario.schema.root import Scenario
 from netsim.simulation.controlplane.environment import PicosecondEnvironment
 from netsim.simulation.controlplane.managers.store import StoredTask, TaskState
@@ -18,7 +18,7 @@ from netsim.simulation.dataplane.commands import CommandKind, DataPlaneCommand, 
 MAX_STEAL_PPM = 999_999
 
 
-class CommandJournal:
+class DataPlaneCommandJournal:
     """Records data plane commands in the order in which the control plane issues them.
 
     Attributes:
@@ -34,7 +34,7 @@ class CommandJournal:
         self.env = env
         self.underlay = underlay
         self.commands: list[DataPlaneCommand] = []
-        self.runtime_tasks: list[RuntimeTask] = []
+        self.runtime_tasks: list[TaskAddedDuringRun] = []
         self.task_names: dict[StoredTask, str] = {}
         self.tasks_by_node: dict[int, list[StoredTask]] = {}
         self.vip_holders: list[tuple[int, str]] = []
@@ -44,7 +44,9 @@ class CommandJournal:
         self._partition: tuple[tuple[str, ...], ...] = ()
         self._background_bps: dict[int, dict[str, int]] = {}  # By transmitter group and source.
         # The tasks that the Swarm API lists as running; None if no client queries the API.
-        self._listed: set[StoredTask] | None = set() if has_task_discovery(scenario) else None
+        self._listed: set[StoredTask] | None = (
+            set() if has_calls_using_service_discovery(scenario) else None
+        )
 
     def adopt_initial_tasks(self, tasks: Sequence[StoredTask], names: Iterable[str]) -> None:
         """Register tasks that are already running when the simulation starts."""
@@ -62,7 +64,7 @@ class CommandJournal:
         name, node = f"{task.name}.{task.id}", self.underlay.names[task.node]
         self._register_task(task, name)
         self.runtime_tasks.append(
-            RuntimeTask(task.service, name, task.slot, node, task.spec, addresses)
+            TaskAddedDuringRun(task.service, name, task.slot, node, task.spec, addresses)
         )
         self.record_container_event(CommandKind.TASK_LISTENING, name, task.spec.image.startup_time)
 
@@ -108,13 +110,13 @@ class CommandJournal:
         The replica stops sending its own requests once its last process has exited.
         """
         self._removed_slots.add((service, slot))
-        self._end_removed_slot_if_empty(service, slot)
+        self._emit_slot_removal_if_no_live_tasks(service, slot)
 
     def _record_exit(self, task: StoredTask) -> None:
         self._live_tasks_by_slot[task.service, task.slot].discard(task)
-        self._end_removed_slot_if_empty(task.service, task.slot)
+        self._emit_slot_removal_if_no_live_tasks(task.service, task.slot)
 
-    def _end_removed_slot_if_empty(self, service: str, slot: int) -> None:
+    def _emit_slot_removal_if_no_live_tasks(self, service: str, slot: int) -> None:
         key = service, slot
         if key in self._removed_slots and not self._live_tasks_by_slot.get(key):
             self.commands.append(

@@ -7,10 +7,10 @@ from dataclasses import dataclass, field
 import numpy as np
 import numpy.typing as npt
 
-from netsim.core.arrays import Ints
+from netsim.core.arrays import Int64Array
 from netsim.core.time_units import PS_PER_S
 from netsim.network.model.swarm_constants import SwarmConstants
-from netsim.simulation.controlplane.transmitters import TransmitterGroups
+from netsim.simulation.controlplane.transmitters import ParallelLinkGroups
 from netsim.simulation.dataplane.engine import DataPlane
 
 BitRatesByNode = npt.NDArray[np.float32]
@@ -42,7 +42,7 @@ class LinkLoadTrace:
     )
     received_bps: list[BitRatesByNode] = field(default_factory=list)
 
-    def enforce_fifo_order(self) -> LinkLoadTrace:
+    def cap_delays_to_keep_fifo_order(self) -> LinkLoadTrace:
         """Lower the recorded queueing delays so that messages arrive in the order they were sent.
 
         This matters when a slow link regains its rate and its backlog drains faster than expected.
@@ -57,7 +57,9 @@ class LinkLoadTrace:
             self.congestion_changes[k] = at_ps, np.minimum(steps, max_steps).astype(np.int32), full
         return self
 
-    def find_longest_delay(self, transmitters: TransmitterGroups) -> tuple[int, str]:
+    def find_longest_queue_delay_and_link(
+        self, transmitters: ParallelLinkGroups
+    ) -> tuple[int, str]:
         """Return the longest queueing delay (ps) and the NIC or switch port where it occurred."""
         steps = max(
             (steps for _, steps, _ in self.congestion_changes), key=lambda steps: int(steps.max())
@@ -98,7 +100,7 @@ class LinkLoadRecorder:
     def __init__(
         self,
         plane: DataPlane,
-        transmitters: TransmitterGroups,
+        transmitters: ParallelLinkGroups,
         constants: SwarmConstants,
         *,
         record_rates: bool,
@@ -130,11 +132,11 @@ class LinkLoadRecorder:
             next_sample_ps = (plane.now_ps // gap_ps + 1) * gap_ps
             plane.advance(min(next_sample_ps, until_ps))
             if plane.now_ps == next_sample_ps:
-                self._sample(plane)
+                self._sample_link_queues(plane)
 
-    def _sample(self, plane: DataPlane) -> None:
+    def _sample_link_queues(self, plane: DataPlane) -> None:
         # The columns are the queueing delay (ps), whether the queue is full, and the bytes sent.
-        now_ps, samples = plane.now_ps, plane.sample_links(self.links, self.packet_bytes)
+        now_ps, samples = plane.now_ps, plane.sample_link_queues(self.links, self.packet_bytes)
         # The worst link of a group counts, because a connection stays on one link.
         worst = np.zeros((len(self.delay_steps), 2), np.int64)
         worst[self.nonempty_groups] = np.maximum.reduceat(samples[:, :2], self.group_offsets)
@@ -175,7 +177,7 @@ class LinkLoadRecorder:
         )
         self.sample_gap_ps = self.tick_ps if is_busy else min(2 * self.sample_gap_ps, max_gap_ps)
 
-    def _record_receive_rates(self, now_ps: int, link_sent_bytes: Ints) -> None:
+    def _record_receive_rates(self, now_ps: int, link_sent_bytes: Int64Array) -> None:
         sent_bytes = np.zeros(len(self.group_sent_bytes), np.int64)
         sent_bytes[self.nonempty_groups] = np.add.reduceat(link_sent_bytes, self.group_offsets)
         if now_ps > 0:  # Links start counting bytes at time 0.

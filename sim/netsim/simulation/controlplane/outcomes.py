@@ -11,7 +11,7 @@ from netsim.core.time_units import PS_PER_S
 from netsim.results.records.run_record import RecoveryOutcome
 from netsim.simulation.controlplane.failover_timeline import FailoverRecord
 from netsim.simulation.controlplane.managers.store import TaskState
-from netsim.simulation.controlplane.pending_reasons import add_consequence
+from netsim.simulation.controlplane.pending_reasons import prepend_consequence_to_cause_message
 from netsim.simulation.controlplane.swarm import SwarmCluster
 
 #: Causes that retries cannot remove. They persist until another fault or operation occurs.
@@ -24,7 +24,7 @@ def evaluate_recovery_outcomes(swarm: SwarmCluster) -> list[RecoveryOutcome]:
 
     The outcomes are in the order in which the faults and operations began.
     """
-    is_settled, outcomes = _has_no_future_events(swarm), []
+    is_settled, outcomes = _has_no_upcoming_swarm_changes(swarm), []
     for record in swarm.failovers.records:
         incomplete = [
             name
@@ -80,14 +80,16 @@ def _classify_recovery(
         where = incomplete[0] if incomplete else swarm.context.raft_group
         return None, Cause(code="run_ended", where=where, message=reason)
     if no_quorum is not None and _has_caused_quorum_loss(swarm, record):
-        return "degraded", add_consequence(no_quorum, message("cause.swarm_frozen"))
+        return "degraded", prepend_consequence_to_cause_message(
+            no_quorum, message("cause.swarm_frozen")
+        )
     if cause := record.cause or _explain_degradation(swarm, record):
         return "degraded", cause
     for name in record.affected_services:
         kill = swarm.blockers.last_forced_kills.get(name)
         if kill is not None and kill.at_ps >= record.at_ps:
             consequence = message("cause.drops_requests", service=name)
-            return "recovered", add_consequence(kill.cause, consequence)
+            return "recovered", prepend_consequence_to_cause_message(kill.cause, consequence)
     return "recovered", None
 
 
@@ -101,15 +103,19 @@ def _explain_degradation(swarm: SwarmCluster, record: FailoverRecord) -> Cause |
         if (
             failure
             and failure.cause.code == "memory"
-            and failure.task_id > record.last_task_id_before_event
+            and failure.task_id > record.last_task_id_before_failover
         ):
-            return add_consequence(failure.cause, message("cause.killed_repeatedly", service=name))
+            return prepend_consequence_to_cause_message(
+                failure.cause, message("cause.killed_repeatedly", service=name)
+            )
     rejoin_errors = swarm.underlay.rejoin_errors
     if excluded := sorted(record.failed_nodes & rejoin_errors.keys()):
         names = [swarm.underlay.names[node] for node in excluded]
         reason = message("cause.rejoin_error", error=rejoin_errors[excluded[0]])
         cause = Cause(code="kept_out", where=names[0], message=reason)
-        return add_consequence(cause, message("cause.not_rejoined", nodes=names))
+        return prepend_consequence_to_cause_message(
+            cause, message("cause.not_rejoined", nodes=names)
+        )
     if record.is_fault_active and (
         record.verb == "link" or not (record.failed_nodes or record.affected_services)
     ):
@@ -132,7 +138,7 @@ def _explain_missing_replicas(
         for name in incomplete
         if (
             cause := swarm.blockers.explain_missing_tasks(
-                name, record.at_ps, record.last_task_id_before_event
+                name, record.at_ps, record.last_task_id_before_failover
             )
         )
     }
@@ -141,8 +147,9 @@ def _explain_missing_replicas(
         services_by_reason.setdefault(cause.message, []).append(name)
     groups = sorted(services_by_reason.values(), key=len, reverse=True)
     explained = [
-        add_consequence(
-            causes[names[0]], _describe_consequence(swarm, record, names, causes[names[0]].code)
+        prepend_consequence_to_cause_message(
+            causes[names[0]],
+            _build_service_impact_message(swarm, record, names, causes[names[0]].code),
         )
         for names in groups[:MAX_CAUSES_REPORTED]
     ]
@@ -152,7 +159,7 @@ def _explain_missing_replicas(
     return Cause(code=explained[0].code, where=explained[0].where, message=combined)
 
 
-def _describe_consequence(
+def _build_service_impact_message(
     swarm: SwarmCluster, record: FailoverRecord, names: Sequence[str], cause_code: str
 ) -> Message:
     """Build the message that says how the named services are affected, such as "not scaled"."""
@@ -228,7 +235,7 @@ def _has_caused_quorum_loss(swarm: SwarmCluster, record: FailoverRecord) -> bool
     )
 
 
-def _has_no_future_events(swarm: SwarmCluster) -> bool:
+def _has_no_upcoming_swarm_changes(swarm: SwarmCluster) -> bool:
     """Return whether nothing that could change the swarm's state is still to come.
 
     Such a change could come from a fault, an operation, the autoscaler or a task that exits.

@@ -20,7 +20,7 @@ from netsim.simulation.controlplane.managers.raft import RaftGroup
 from netsim.simulation.controlplane.managers.scheduler import TaskScheduler
 from netsim.simulation.controlplane.managers.store import StoredService, StoredTask, TaskState
 
-_CAUSE_CODE_BY_FILTER = {
+_CAUSE_CODE_BY_PLACEMENT_FILTER = {
     NodeRejectionReason.RESOURCES: "no_room",
     NodeRejectionReason.PORT: "port_taken",
     NodeRejectionReason.REPLICAS: "no_suitable_node",
@@ -37,7 +37,7 @@ class TaskFailure:
     is_never_restarted: bool = False
 
 
-def add_consequence(cause: Cause, consequence: Message) -> Cause:
+def prepend_consequence_to_cause_message(cause: Cause, consequence: Message) -> Cause:
     """Return a copy of a failure cause with its consequence added to the message.
 
     The new message has the form "consequence: original message".
@@ -46,7 +46,7 @@ def add_consequence(cause: Cause, consequence: Message) -> Cause:
     return Cause(code=cause.code, where=cause.where, message=combined)
 
 
-class RecoveryBlockers(SwarmComponent):
+class RecoveryBlockerTracker(SwarmComponent):
     """Tracks why tasks stay pending or keep exiting.
 
     Attributes:
@@ -67,7 +67,9 @@ class RecoveryBlockers(SwarmComponent):
         self.allocator = allocator
         self.scheduler = scheduler
         scheduler.on_unschedulable.append(
-            lambda task: self._log_once(task.service, self._explain_unschedulable(task))
+            lambda task: self._log_pending_cause_once(
+                task.service, self._explain_unschedulable(task)
+            )
         )
         self.last_failures: dict[str, TaskFailure] = {}
         self.last_forced_kills: dict[str, TaskFailure] = {}
@@ -78,15 +80,15 @@ class RecoveryBlockers(SwarmComponent):
     def report_waiting_for_address(self, task: StoredTask) -> None:
         """Log that a new task is waiting for an IP address."""
         if (task.service, "no_address") not in self._logged_codes:
-            self._log_once(task.service, self._explain_no_address(task))
+            self._log_pending_cause_once(task.service, self._explain_no_address(task))
 
-    def _log_once(self, service: str, cause: Cause | None) -> None:
+    def _log_pending_cause_once(self, service: str, cause: Cause | None) -> None:
         """Log why a service's tasks are pending, unless that kind of cause is already logged."""
         if cause is not None and (service, cause.code) not in self._logged_codes:
             self._logged_codes.add((service, cause.code))
             self.log("pending", service, cause.message)
 
-    def report_failure(
+    def record_task_failure_cause(
         self, task: StoredTask, code: str, reason: Message, *, is_final: bool = False
     ) -> None:
         """Record why a task that should be running has exited or is about to exit.
@@ -195,11 +197,13 @@ class RecoveryBlockers(SwarmComponent):
                 docker_error=docker_error,
             )
             return Cause(code="no_suitable_node", where=task.service, message=reason)
-        counts = Counter(ranking.filter_reason(node, spec, replicas) for node in available)
+        counts = Counter(
+            ranking.find_node_rejection_reason(node, spec, replicas) for node in available
+        )
         refusals = [refusal for refusal, _ in counts.most_common() if refusal is not None]
         if not refusals:
             return None
-        scarce = {ranking.missing_resource(node, spec) for node in available}
+        scarce = {ranking.find_insufficient_resource(node, spec) for node in available}
         reason = message(
             "cause.no_fitting_node",
             node=fixed_node,
@@ -209,7 +213,9 @@ class RecoveryBlockers(SwarmComponent):
             constraints=spec.placement.constraints,
             docker_error=docker_error,
         )
-        return Cause(code=_CAUSE_CODE_BY_FILTER[refusals[0]], where=task.service, message=reason)
+        return Cause(
+            code=_CAUSE_CODE_BY_PLACEMENT_FILTER[refusals[0]], where=task.service, message=reason
+        )
 
     def _explain_no_address(self, task: StoredTask) -> Cause | None:
         """Return a cause that names the task's network that has run out of IP addresses.

@@ -10,7 +10,7 @@ from typing import TypeVar
 import numpy as np
 
 from netsim.scenario.schema.work import Distribution
-from netsim.simulation.dataplane.random_streams import make_stream_key, uniform
+from netsim.simulation.dataplane.random_streams import make_random_stream_key, uniform
 
 ItemT = TypeVar("ItemT")
 
@@ -34,7 +34,7 @@ class SwarmRandomStreams:
 
         `entity` says who draws, such as a node name. `purpose` says what for, such as "heartbeat".
         """
-        return make_stream_key(self.seed, self.replication, entity, f"swarm {purpose}")
+        return make_random_stream_key(self.seed, self.replication, entity, f"swarm {purpose}")
 
     def uniform(self, entity: str, purpose: str, low: float = 0.0, high: float = 1.0) -> float:
         """Draw a uniformly distributed number between `low` and `high`.

@@ -11,7 +11,7 @@ from typing import NamedTuple
 import numpy as np
 import numpy.typing as npt
 
-from netsim.core.arrays import Floats, Ints
+from netsim.core.arrays import Float64Array, Int64Array
 from netsim.core.jit.compiled import entry_point
 from netsim.core.jit.records import Row
 
@@ -20,7 +20,11 @@ Bools = npt.NDArray[np.bool_]
 #: First index of the arrays that have one value for each direction of a node's link.
 DIRECTION_TX, DIRECTION_RX = 0, 1
 #: Second index of `UnderlayArrays.layers`; see `TransmitterGroups.layers`.
-LAYER_ZONE_COLUMN, LAYER_EGRESS_GROUP_COLUMN, LAYER_INGRESS_GROUP_COLUMN = range(3)
+(
+    TOPOLOGY_LAYER_ZONE_COLUMN,
+    TOPOLOGY_LAYER_EGRESS_LINKS_COLUMN,
+    TOPOLOGY_LAYER_INGRESS_LINKS_COLUMN,
+) = range(3)
 
 
 class FabricState(Row, line=False):
@@ -44,16 +48,16 @@ class UnderlayArrays(NamedTuple):
     frozen: Bools
     tx_up: Bools
     rx_up: Bools
-    partition_side: Ints
-    rack_ids: Ints
-    site_ids: Ints
-    wan_delay_ps: Ints  # By source site and destination site.
-    link_delay_ps: Ints
-    daemon_delay_ps: Ints
-    loss_rate: Floats
-    layers: Ints
-    queue_delay_ps: Ints
-    queue_drop_rate: Floats
+    partition_side: Int64Array
+    rack_ids: Int64Array
+    site_ids: Int64Array
+    wan_delay_ps: Int64Array  # By source site and destination site.
+    link_delay_ps: Int64Array
+    daemon_delay_ps: Int64Array
+    loss_rate: Float64Array
+    layers: Int64Array
+    queue_delay_ps: Int64Array
+    queue_drop_rate: Float64Array
 
 
 @entry_point
@@ -83,7 +87,7 @@ def can_connect(links, src, dst):
 
 
 @entry_point
-def get_extra_delay_ps(links, src, dst):
+def get_degradation_and_queue_delay_ps(links, src, dst):
     """Return the one-way delay caused by degraded links, busy daemons and queued data."""
     if src == dst:
         return 0
@@ -95,15 +99,18 @@ def get_extra_delay_ps(links, src, dst):
     )
     layers = links.layers
     for layer in range(len(layers)):
-        if layers[layer, LAYER_ZONE_COLUMN, src] != layers[layer, LAYER_ZONE_COLUMN, dst]:
-            egress = layers[layer, LAYER_EGRESS_GROUP_COLUMN, src]
-            ingress = layers[layer, LAYER_INGRESS_GROUP_COLUMN, dst]
+        if (
+            layers[layer, TOPOLOGY_LAYER_ZONE_COLUMN, src]
+            != layers[layer, TOPOLOGY_LAYER_ZONE_COLUMN, dst]
+        ):
+            egress = layers[layer, TOPOLOGY_LAYER_EGRESS_LINKS_COLUMN, src]
+            ingress = layers[layer, TOPOLOGY_LAYER_INGRESS_LINKS_COLUMN, dst]
             delay_ps += links.queue_delay_ps[egress] + links.queue_delay_ps[ingress]
     return delay_ps
 
 
 @entry_point
-def get_delay_ps(links, src, dst):
+def get_one_way_delay_ps(links, src, dst):
     """Return the total one-way delay of a datagram from node `src` to node `dst`.
 
     The delay from a node to itself is 1 ps.
@@ -115,13 +122,13 @@ def get_delay_ps(links, src, dst):
         links.fabric.base_delay_ps
         + rack_ps
         + links.wan_delay_ps[links.site_ids[src], links.site_ids[dst]]
-        + get_extra_delay_ps(links, src, dst)
+        + get_degradation_and_queue_delay_ps(links, src, dst)
     )
 
 
 def get_round_trip_ps(links, src, dst):
     """Return the sum of the one-way delays in both directions."""
-    return get_delay_ps(links, src, dst) + get_delay_ps(links, dst, src)
+    return get_one_way_delay_ps(links, src, dst) + get_one_way_delay_ps(links, dst, src)
 
 
 @entry_point
@@ -132,8 +139,11 @@ def get_delivery_probability(links, src, dst):
     )
     layers, drop_rate = links.layers, links.queue_drop_rate
     for layer in range(len(layers)):
-        if layers[layer, LAYER_ZONE_COLUMN, src] != layers[layer, LAYER_ZONE_COLUMN, dst]:
-            egress = layers[layer, LAYER_EGRESS_GROUP_COLUMN, src]
-            ingress = layers[layer, LAYER_INGRESS_GROUP_COLUMN, dst]
+        if (
+            layers[layer, TOPOLOGY_LAYER_ZONE_COLUMN, src]
+            != layers[layer, TOPOLOGY_LAYER_ZONE_COLUMN, dst]
+        ):
+            egress = layers[layer, TOPOLOGY_LAYER_EGRESS_LINKS_COLUMN, src]
+            ingress = layers[layer, TOPOLOGY_LAYER_INGRESS_LINKS_COLUMN, dst]
             probability *= (1 - drop_rate[egress]) * (1 - drop_rate[ingress])
     return probability

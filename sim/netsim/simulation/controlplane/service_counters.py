@@ -5,12 +5,15 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from netsim.core.time_units import PS_PER_S
-from netsim.simulation.controlplane.managers.autoscale import LoadTriggeredEvent, ScalingDecision
+from netsim.simulation.controlplane.managers.autoscale import (
+    ScalingDecision,
+    ScalingDecisionOrOomKills,
+)
 from netsim.simulation.controlplane.swarm import SwarmCluster
 
 
 def collect_service_counters(
-    swarm: SwarmCluster, reactions: Sequence[LoadTriggeredEvent] = ()
+    swarm: SwarmCluster, reactions: Sequence[ScalingDecisionOrOomKills] = ()
 ) -> dict[str, dict[str, float | None]]:
     """Return the current counters of all jobs and autoscaled services.
 

@@ -12,19 +12,19 @@ from netsim.results.records.run_record import FAILOVER_MILESTONES, RunRecord
 from netsim.scenario.schema.root import Scenario
 from netsim.simulation.controlplane.agents.memory import OomKills
 from netsim.simulation.controlplane.cpu_feedback import CpuUsageTrace
-from netsim.simulation.controlplane.environment import ProcessSteps
+from netsim.simulation.controlplane.environment import SimpyProcessGenerator
 from netsim.simulation.controlplane.faults.injection import FaultInjector
 from netsim.simulation.controlplane.faults.operations import OperationRunner
 from netsim.simulation.controlplane.faults.power import NodePower
 from netsim.simulation.controlplane.kv.cluster import KvCluster
 from netsim.simulation.controlplane.link_feedback import LINK_SAMPLES_PER_GOSSIP_TICK, LinkLoadTrace
-from netsim.simulation.controlplane.managers.autoscale import LoadTriggeredEvent
+from netsim.simulation.controlplane.managers.autoscale import ScalingDecisionOrOomKills
 from netsim.simulation.controlplane.outcomes import evaluate_recovery_outcomes
 from netsim.simulation.controlplane.service_counters import collect_service_counters
 from netsim.simulation.controlplane.swarm import SwarmCluster
 
 #: The number of intervals in the time series of a run.
-TIME_SLICES_PER_RUN = 60
+TIME_SERIES_INTERVALS_PER_RUN = 60
 
 
 def simulate_control_plane(
@@ -62,7 +62,7 @@ def simulate_control_plane(
         complete=swarm.env.now >= scenario.duration,
         simulated_ps=swarm.env.now + scenario.warmup_ps,
         events=0,
-        slice_ps=max(1, scenario.duration // TIME_SLICES_PER_RUN),
+        slice_ps=max(1, scenario.duration // TIME_SERIES_INTERVALS_PER_RUN),
         workloads={},
         resources={},
         timeline=swarm.timeline,
@@ -106,7 +106,7 @@ def build_swarm(
     model: Model,
     seed: int,
     replication: int,
-    reactions: Sequence[LoadTriggeredEvent] = (),
+    reactions: Sequence[ScalingDecisionOrOomKills] = (),
     link_load: LinkLoadTrace | None = None,
     cpu_usage: CpuUsageTrace | None = None,
 ) -> SwarmCluster:
@@ -126,7 +126,7 @@ def build_swarm(
     cluster_class = SwarmCluster if model.scenario.cluster_store is None else KvCluster
     swarm = cluster_class(model, seed, replication)
     for reaction in reactions:
-        swarm.env.process(_replay_reaction(swarm, reaction))
+        swarm.env.process(_replay_scaling_or_oom_kills(swarm, reaction))
     power = NodePower(swarm)
     FaultInjector(swarm, power)
     OperationRunner(swarm, power)
@@ -135,11 +135,13 @@ def build_swarm(
         swarm.env.process(_replay_congestion(swarm, link_load))
     if cpu_usage is not None:
         swarm.cpus.apply_measured_cpu_usage(cpu_usage)
-    swarm.env.process(swarm.watch_recovery())
+    swarm.env.process(swarm.poll_failover_recovery())
     return swarm
 
 
-def _replay_reaction(swarm: SwarmCluster, reaction: LoadTriggeredEvent) -> ProcessSteps:
+def _replay_scaling_or_oom_kills(
+    swarm: SwarmCluster, reaction: ScalingDecisionOrOomKills
+) -> SimpyProcessGenerator:
     yield swarm.env.timeout(reaction.at_ps - swarm.env.now)
     if isinstance(reaction, OomKills):
         swarm.oom_killer.replay_oom_kills(reaction)
@@ -148,7 +150,7 @@ def _replay_reaction(swarm: SwarmCluster, reaction: LoadTriggeredEvent) -> Proce
         yield from swarm.orchestrator.scale(reaction.service, reaction.replicas)
 
 
-def _replay_congestion(swarm: SwarmCluster, trace: LinkLoadTrace) -> ProcessSteps:
+def _replay_congestion(swarm: SwarmCluster, trace: LinkLoadTrace) -> SimpyProcessGenerator:
     for at_ps, delay_steps, full_samples in trace.congestion_changes:
         yield swarm.env.timeout(at_ps - swarm.env.now)
         delay_ps = delay_steps.astype(np.int64) * trace.delay_resolution_ps

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from netsim.core.arrays import Ints
+from netsim.core.arrays import Int64Array
 from netsim.core.messages import message
 from netsim.network.model.entities import Model
 from netsim.network.model.swarm_constants import SwarmConstants, load_swarm_constants
@@ -15,10 +15,10 @@ from netsim.simulation.controlplane.agents.standalone import (
     StandaloneContainers,
 )
 from netsim.simulation.controlplane.context import SwarmComponent, SwarmContext
-from netsim.simulation.controlplane.environment import ProcessSteps
+from netsim.simulation.controlplane.environment import SimpyProcessGenerator
 from netsim.simulation.controlplane.failover_timeline import FailoverTimeline
 from netsim.simulation.controlplane.faults.vrrp import VrrpGroup
-from netsim.simulation.controlplane.gossip.backend_views import BackendViews
+from netsim.simulation.controlplane.gossip.backend_views import PerNodeLoadBalancerBackends
 from netsim.simulation.controlplane.gossip.loop import MembershipLoop
 from netsim.simulation.controlplane.gossip.memberlist import Memberlist
 from netsim.simulation.controlplane.gossip.networkdb import NetworkDB
@@ -32,7 +32,7 @@ from netsim.simulation.controlplane.managers.scheduler import TaskScheduler
 from netsim.simulation.controlplane.managers.store import StoredService, StoredTask, TaskState
 from netsim.simulation.controlplane.managers.tasks import TaskLifecycle
 from netsim.simulation.controlplane.managers.updates import ServiceUpdater
-from netsim.simulation.controlplane.pending_reasons import RecoveryBlockers
+from netsim.simulation.controlplane.pending_reasons import RecoveryBlockerTracker
 
 
 class SwarmCluster(SwarmComponent):
@@ -58,14 +58,14 @@ class SwarmCluster(SwarmComponent):
 
         self.traffic = GossipTraffic(context)
         self.members = Memberlist(context, self.traffic.sent_bits)
-        self.views = BackendViews(context, self.members)
+        self.views = PerNodeLoadBalancerBackends(context, self.members)
         self.networkdb = NetworkDB(context, self.members, self.views, self.traffic)
         self.membership = MembershipLoop(context, self.networkdb, self.on_member_dead)
         self.failovers = FailoverTimeline(context, self.members, self.views)
 
         self.allocator = AddressAllocator(context)
         self.scheduler = TaskScheduler(context, self.raft, self.allocator, self.on_task_scheduled)
-        self.blockers = RecoveryBlockers(context, self.raft, self.allocator, self.scheduler)
+        self.blockers = RecoveryBlockerTracker(context, self.raft, self.allocator, self.scheduler)
         self.tasks = TaskLifecycle(
             context,
             self.sessions,
@@ -91,12 +91,12 @@ class SwarmCluster(SwarmComponent):
         vrrp = self.scenario.outside.load_balancer.vrrp
         self.vrrp = None if vrrp is None else VrrpGroup(context, vrrp, self.raft, self.on_vip_moved)
         for name in self.scenario.services:
-            self._adopt_initial_service(name)
+            self._register_initial_service_tasks(name)
 
     def _create_session_tracker(self) -> SessionTracker:
         return Dispatcher(self.context, self.raft, self.on_node_down, self.on_node_ready)
 
-    def _adopt_initial_service(self, name: str) -> None:
+    def _register_initial_service_tasks(self, name: str) -> None:
         """Add a service to the store, with its initial tasks already running."""
         spec, placed = self.scenario.services[name], self.model.services.get(name, [])
         replicas = len(placed) if spec.is_global else spec.replicas
@@ -161,7 +161,7 @@ class SwarmCluster(SwarmComponent):
         self.evict_tasks(node)
         self.env.process(self._orphan_tasks_later(node))
 
-    def _orphan_tasks_later(self, node: int) -> ProcessSteps:
+    def _orphan_tasks_later(self, node: int) -> SimpyProcessGenerator:
         yield self.env.timeout(self.constants.orphaned_after_ps)
         if self.store.nodes[node].state == "down":
             for task in self.store.nodes[node].list_tasks():
@@ -211,18 +211,18 @@ class SwarmCluster(SwarmComponent):
                 self.log("address at", names[holder], detail)
             self.failovers.on_vip_moved(previous, holder)
 
-    def on_member_dead(self, observers: Ints, member: int) -> None:
+    def on_member_dead(self, observers: Int64Array, member: int) -> None:
         """Handle that the nodes in `observers` have declared the node `member` dead.
 
         Each observer removes the dead node's tasks from its load balancers.
         """
-        self.views.remove_node_tasks(observers, member)
-        self.networkdb.attachments.forget_member(observers, member)
+        self.views.remove_backends_of_dead_node(observers, member)
+        self.networkdb.attachments.forget_member_attachments_and_entries(observers, member)
         self.failovers.on_member_dead(observers)
 
     def on_topology_change(self) -> None:
         """Propagate a change of links, switches or partitions in the underlay."""
-        self.underlay.refresh_cached_flags()
+        self.underlay.recompute_delay_and_loss_flags()
         self.on_connectivity_change()
         self.agents.pulls.reallocate_rates()
         self.journal.record_topology_changes()
@@ -236,7 +236,7 @@ class SwarmCluster(SwarmComponent):
 
     def set_network_attachment(
         self, container: str, network: str, *, attached: bool
-    ) -> ProcessSteps:
+    ) -> SimpyProcessGenerator:
         """Run `docker network connect` or `disconnect` for a standalone container."""
         self.log(
             "connected" if attached else "disconnected",
@@ -288,7 +288,7 @@ class SwarmCluster(SwarmComponent):
             and not self.networkdb.has_lost_backends(nodes)
         )
 
-    def watch_recovery(self) -> ProcessSteps:
+    def poll_failover_recovery(self) -> SimpyProcessGenerator:
         """Check periodically whether the swarm has recovered from each fault and operation."""
         start_ps, interval_ps = self.env.now, self.constants.gossip_interval_ps
         while True:

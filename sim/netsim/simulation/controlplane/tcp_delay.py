@@ -23,7 +23,7 @@ class TcpDelayModel:
         self.rng = rng
         self.min_rto_ps = load_tcp_constants().rto_min_ps
 
-    def draw_extra_delay_ps(self, purpose: str, *path: int) -> int:
+    def draw_congestion_and_loss_delay_ps(self, purpose: str, *path: int) -> int:
         """Draw how much longer a TCP message takes than it would on an idle, healthy network.
 
         `path` lists the nodes that the message passes, from sender to receiver. `purpose` selects

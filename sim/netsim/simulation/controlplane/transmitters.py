@@ -7,8 +7,8 @@ from collections.abc import Iterator, Mapping
 
 import numpy as np
 
-from netsim.core.arrays import Floats, Ints
-from netsim.network.model.entities import Model, nic_tx_resource
+from netsim.core.arrays import Float64Array, Int64Array
+from netsim.network.model.entities import Model, nic_tx_queue_name
 from netsim.network.model.fabric import (
     DIRECTION_DOWNLINK,
     DIRECTION_UPLINK,
@@ -18,11 +18,11 @@ from netsim.network.model.fabric import (
     rack_of,
     site_of,
 )
-from netsim.network.path.routes import link_specs
+from netsim.network.path.routes import build_link_specs_by_resource_name
 from netsim.simulation.dataplane.commands import CommandKind, DataPlaneCommand, LinkState
 
 
-class TransmitterGroups:
+class ParallelLinkGroups:
     """The NICs and switch ports between nodes, grouped so that parallel links count as one.
 
     Groups are numbered: first each node's NIC, then the switch port toward each node, and then
@@ -41,12 +41,14 @@ class TransmitterGroups:
         self.node_names = list(model.nodes)
         self.node_count = len(nodes)
         self.slowest_nic_bps = min(node.nic.rate for node in nodes)
-        self.resources: list[tuple[str, ...]] = [node.tx_resources for node in nodes]
-        self.resources += [node.switch_resources for node in nodes]
+        self.resources: list[tuple[str, ...]] = [node.tx_queue_names_per_link for node in nodes]
+        self.resources += [node.switch_port_names_per_link for node in nodes]
         indices = np.arange(len(nodes))
-        self.layers: list[tuple[Ints, Ints, Ints]] = [(indices, indices, len(nodes) + indices)]
+        self.layers: list[tuple[Int64Array, Int64Array, Int64Array]] = [
+            (indices, indices, len(nodes) + indices)
+        ]
         uplinks = {
-            n.machine: (nic_tx_resource(n.machine, n.hypervisor_nic),)
+            n.machine: (nic_tx_queue_name(n.machine, n.hypervisor_nic),)
             for n in nodes
             if n.hypervisor_nic
         }
@@ -75,7 +77,7 @@ class TransmitterGroups:
             (len(nodes) - np.bincount(zones)[zones]) / max(1, len(nodes) - 1)
             for zones, _, _ in self.layers
         ]
-        specs = link_specs(model)
+        specs = build_link_specs_by_resource_name(model)
         self.rates_bps = np.array(
             [sum(specs[name].rate_bps or math.inf for name in names) for names in self.resources],
             np.float64,
@@ -98,7 +100,9 @@ class TransmitterGroups:
         self.resources += [ingress.get(zone, ()) for zone in dict.fromkeys(zones)]
         self.layers.append((zone_ids, first_egress + zone_ids, first_ingress + zone_ids))
 
-    def compute_group_rates(self, tx_bps: Floats, rx_bps: Floats) -> Floats:
+    def compute_traffic_bps_by_link_group(
+        self, tx_bps: Float64Array, rx_bps: Float64Array
+    ) -> Float64Array:
         """Return the traffic (bit/s) on each link group, given each node's send and receive rate.
 
         Each node is assumed to spread its traffic evenly over all other nodes.
@@ -130,7 +134,7 @@ class TransmitterGroups:
             )
 
 
-def assign_ids_to_names(names: list[str]) -> Ints:
+def assign_ids_to_names(names: list[str]) -> Int64Array:
     """Replace each name with an ID, counting from 0 in order of first appearance."""
     ids: dict[str, int] = {}
     return np.array([ids.setdefault(name, len(ids)) for name in names], np.int64)

@@ -10,12 +10,12 @@ from collections.abc import Iterable
 
 import numpy as np
 
-from netsim.core.arrays import Floats, Ints
+from netsim.core.arrays import Float64Array, Int64Array
 from netsim.network.model.entities import Model
 from netsim.network.model.fabric import rack_of, site_of
 from netsim.simulation.controlplane import reachability
 from netsim.simulation.controlplane.reachability import Bools, FabricState, UnderlayArrays
-from netsim.simulation.controlplane.transmitters import TransmitterGroups, assign_ids_to_names
+from netsim.simulation.controlplane.transmitters import ParallelLinkGroups, assign_ids_to_names
 
 #: One-way delay through the network stacks of two idle hosts: half of an 80 us round trip.
 HOST_STACK_DELAY_PS = 40_000_000
@@ -25,7 +25,7 @@ class Underlay:
     """The state of all nodes and their links, in arrays indexed by node.
 
     Change a node's state with `set_node_state`. After changing any other array, call
-    `refresh_cached_flags`.
+    `recompute_delay_and_loss_flags`.
 
     Attributes:
         powered: Whether the host is on.
@@ -62,7 +62,7 @@ class Underlay:
         self.rate_limit_bps = np.zeros((2, count), np.int64)
         self.daemon_delay_ps = np.zeros(count, np.int64)
         self.partition_side = np.zeros(count, np.int64)
-        self.transmitters = TransmitterGroups(model)
+        self.transmitters = ParallelLinkGroups(model)
         self.queue_delay_ps = np.zeros(len(self.transmitters.resources), np.int64)
         self.queue_drop_rate = np.zeros(len(self.transmitters.resources))
         self.base_delay_ps = fabric.latency + HOST_STACK_DELAY_PS
@@ -109,7 +109,7 @@ class Underlay:
             self.is_daemon_up(node) and self.joined[node] and not self.frozen[node]
         )
 
-    def set_congestion(self, queue_delay_ps: Ints, queue_drop_rate: Floats) -> bool:
+    def set_congestion(self, queue_delay_ps: Int64Array, queue_drop_rate: Float64Array) -> bool:
         """Set the queueing delay and the drop rate of every NIC and switch port.
 
         Returns True if the network is congested now and was not before.
@@ -117,7 +117,7 @@ class Underlay:
         was_congested = self._is_congested
         self.queue_delay_ps[:], self.queue_drop_rate[:] = queue_delay_ps, queue_drop_rate
         self._is_congested = bool(queue_delay_ps.any() or queue_drop_rate.any())
-        self.refresh_cached_flags()
+        self.recompute_delay_and_loss_flags()
         return self._is_congested and not was_congested
 
     def partition(self, groups: Iterable[Iterable[int]]) -> None:
@@ -125,9 +125,9 @@ class Underlay:
         self.partition_side[:] = 0
         for side, members in enumerate(groups, 1):
             self.partition_side[list(members)] = side
-        self.refresh_cached_flags()
+        self.recompute_delay_and_loss_flags()
 
-    def refresh_cached_flags(self) -> None:
+    def recompute_delay_and_loss_flags(self) -> None:
         """Recompute `has_extra_delay`, `is_lossless` and `is_ideal` after a link has changed."""
         self.has_extra_delay = self._is_congested or bool(
             np.count_nonzero(self.link_delay_ps) or np.count_nonzero(self.daemon_delay_ps)
@@ -145,7 +145,7 @@ class Underlay:
             and (self.partition_side == self.partition_side[0]).all()
         )
 
-    def is_live(self, node: int) -> bool:
+    def is_daemon_active_in_swarm(self, node: int) -> bool:
         """Return whether a node's dockerd is running and taking part in the swarm."""
         return self._live_list[node]
 
@@ -183,11 +183,11 @@ class Underlay:
         """Return how much longer a packet takes than on an idle, healthy network."""
         if not self.has_extra_delay:
             return 0
-        return int(reachability.get_extra_delay_ps(self.arrays, src, dst))
+        return int(reachability.get_degradation_and_queue_delay_ps(self.arrays, src, dst))
 
     def get_delay_ps(self, src: int, dst: int) -> int:
         """Return the total one-way delay between two nodes, which is at least 1 ps."""
-        return int(reachability.get_delay_ps(self.arrays, src, dst))
+        return int(reachability.get_one_way_delay_ps(self.arrays, src, dst))
 
     def find_reachable_nodes(self, origin: int | None) -> Bools:
         """Return a boolean mask of the live nodes that the node `origin` can reach.

@@ -21,7 +21,7 @@ from itertools import combinations
 
 import numpy as np
 
-from netsim.core.arrays import Ints
+from netsim.core.arrays import Int64Array
 from netsim.network.model.entities import Model, Task
 from netsim.scenario.call_graph import iter_calls, resolve_target_to_endpoint
 from netsim.simulation.dataplane.commands import (
@@ -45,8 +45,8 @@ class AddressLease:
     task: Task
     start_ps: int
     end_ps: int
-    learned_at_ps_by_node: Ints
-    forgotten_at_ps_by_node: Ints
+    learned_at_ps_by_node: Int64Array
+    forgotten_at_ps_by_node: Int64Array
     is_cached_by_clients: bool
 
 
@@ -61,11 +61,11 @@ def apply_address_reuse(
         start_ps: The start of the warm-up.
     """
     history = _AddressLeaseHistory(model, commands, start_ps)
-    delayed_listings: dict[str, dict[str, Ints]] = {}  # By task and network.
+    delayed_listings: dict[str, dict[str, Int64Array]] = {}  # By task and network.
     extra: list[DataPlaneCommand] = []
     for network, leases in history.find_reused_addresses():
         for index, lease in enumerate(leases[1:], 1):
-            listed_ps = _compute_backend_listing_times(lease, leases[:index])
+            listed_ps = _compute_lb_backend_add_times_by_node(lease, leases[:index])
             if (listed_ps > lease.learned_at_ps_by_node).any():
                 delayed_listings.setdefault(lease.task.name, {})[network] = listed_ps
             extra += _block_misrouted_traffic(lease, leases[:index], listed_ps, network)
@@ -157,7 +157,9 @@ class _AddressLeaseHistory:
         )
 
 
-def _compute_backend_listing_times(lease: AddressLease, earlier: Sequence[AddressLease]) -> Ints:
+def _compute_lb_backend_add_times_by_node(
+    lease: AddressLease, earlier: Sequence[AddressLease]
+) -> Int64Array:
     """Return when each node's load balancer lists the task that reuses an IP address.
 
     A node first has to forget all earlier tasks of the same service that had the address.
@@ -169,7 +171,9 @@ def _compute_backend_listing_times(lease: AddressLease, earlier: Sequence[Addres
     return times_ps
 
 
-def _compute_misrouting_end_times(lease: AddressLease, earlier: Sequence[AddressLease]) -> Ints:
+def _compute_misrouting_end_times(
+    lease: AddressLease, earlier: Sequence[AddressLease]
+) -> Int64Array:
     """Return when each node stops sending packets for a reused IP address to its old host."""
     times_ps = np.zeros(len(lease.learned_at_ps_by_node), np.int64)
     for old in earlier:
@@ -178,7 +182,9 @@ def _compute_misrouting_end_times(lease: AddressLease, earlier: Sequence[Address
     return times_ps
 
 
-def _compute_reachable_times(lease: AddressLease, earlier: Sequence[AddressLease]) -> Ints:
+def _compute_new_task_reachable_times(
+    lease: AddressLease, earlier: Sequence[AddressLease]
+) -> Int64Array:
     """Return when each node's packets for a reused IP address start to reach the new task."""
     return np.maximum(
         np.maximum(lease.learned_at_ps_by_node, lease.start_ps),
@@ -187,20 +193,20 @@ def _compute_reachable_times(lease: AddressLease, earlier: Sequence[AddressLease
 
 
 def _block_misrouted_traffic(
-    lease: AddressLease, earlier: Sequence[AddressLease], listed_ps: Ints, network: str
+    lease: AddressLease, earlier: Sequence[AddressLease], listed_ps: Int64Array, network: str
 ) -> Iterator[DataPlaneCommand]:
     """Yield commands that make a task with a reused IP address temporarily unreachable.
 
     This affects nodes that already list the task as a backend (from `listed_ps` on) but still send
     its packets to the host of the address's previous owner.
     """
-    reachable_ps = _compute_reachable_times(lease, earlier)
+    reachable_ps = _compute_new_task_reachable_times(lease, earlier)
     is_misrouted = (reachable_ps > listed_ps) & (listed_ps < NEVER_PS)
     if is_misrouted.any():
-        yield _build_address_holder_command(
+        yield _build_ip_owner_change_command(
             lease, network, AddressHolder.UNUSED, np.where(is_misrouted, lease.start_ps, NEVER_PS)
         )
-        yield _build_address_holder_command(
+        yield _build_ip_owner_change_command(
             lease,
             network,
             AddressHolder.TASK,
@@ -213,7 +219,7 @@ def _redirect_stale_traffic(
     old: AddressLease, new: AddressLease, leases: Sequence[AddressLease], network: str
 ) -> Iterator[DataPlaneCommand]:
     """Yield commands that send traffic meant for an old task to the new owner of its address."""
-    since_ps = _compute_reachable_times(new, leases[: leases.index(new)])
+    since_ps = _compute_new_task_reachable_times(new, leases[: leases.index(new)])
     if old.task.node.name == new.task.node.name:
         via_old_ps = np.maximum(
             new.start_ps, _compute_misrouting_end_times(old, leases[: leases.index(old)])
@@ -228,20 +234,20 @@ def _redirect_stale_traffic(
         return
     times_ps = np.where(is_affected, since_ps, NEVER_PS)
     if old.task.service == new.task.service:
-        yield _build_address_holder_command(old, network, AddressHolder.TASK, times_ps, new)
+        yield _build_ip_owner_change_command(old, network, AddressHolder.TASK, times_ps, new)
     else:
-        yield _build_address_holder_command(old, network, AddressHolder.OTHER_CONTAINER, times_ps)
+        yield _build_ip_owner_change_command(old, network, AddressHolder.OTHER_CONTAINER, times_ps)
         if new.end_ps < NEVER_PS:
-            yield _build_address_holder_command(
+            yield _build_ip_owner_change_command(
                 old, network, AddressHolder.UNUSED, np.where(is_affected, new.end_ps, NEVER_PS)
             )
 
 
-def _build_address_holder_command(
+def _build_ip_owner_change_command(
     lease: AddressLease,
     network: str,
     kind: AddressHolder,
-    times_ps: Ints,
+    times_ps: Int64Array,
     holder: AddressLease | None = None,
 ) -> DataPlaneCommand:
     """Build the command that tells each node who now answers at a task's IP address."""
@@ -259,7 +265,7 @@ def _build_address_holder_command(
 def _delay_backend_addition(
     command: DataPlaneCommand,
     networks: Iterable[str],
-    listed_ps: dict[str, Ints],
+    listed_ps: dict[str, Int64Array],
     related: Sequence[DataPlaneCommand],
 ) -> Iterator[DataPlaneCommand]:
     """Yield delayed copies of a command that adds a backend with a reused IP address.

@@ -7,21 +7,21 @@ from dataclasses import dataclass, field, replace
 
 import numpy as np
 
-from netsim.network.build import RuntimeTask, copy_model_with_runtime_tasks
+from netsim.network.build import TaskAddedDuringRun, copy_model_with_runtime_tasks
 from netsim.network.model.entities import DEFAULT_BRIDGE_NAME, Model
 from netsim.results.records.resource_table import ResourceTable
 from netsim.results.records.run_record import RecoveryOutcome, RunRecord
 from netsim.scenario.schema.root import Scenario
-from netsim.simulation.controlplane.agents.cpu_bound_tasks import BusyThreadCpu
+from netsim.simulation.controlplane.agents.cpu_bound_tasks import CpuBoundThreadScheduler
 from netsim.simulation.controlplane.agents.dockerd_cpu import DockerdCpu
-from netsim.simulation.controlplane.agents.memory import ContainerProcess
+from netsim.simulation.controlplane.agents.memory import ContainerMemoryAccountingEntry
 from netsim.simulation.controlplane.agents.pulls import ImagePulls
 from netsim.simulation.controlplane.cpu_feedback import CpuUsageTrace
 from netsim.simulation.controlplane.faults.lb_health_checks import (
     build_ingress_health_check_commands,
 )
 from netsim.simulation.controlplane.link_feedback import LinkLoadTrace
-from netsim.simulation.controlplane.managers.autoscale import LoadTriggeredEvent
+from netsim.simulation.controlplane.managers.autoscale import ScalingDecisionOrOomKills
 from netsim.simulation.controlplane.outcomes import evaluate_recovery_outcomes
 from netsim.simulation.controlplane.service_counters import collect_service_counters
 from netsim.simulation.controlplane.simulate import (
@@ -31,9 +31,9 @@ from netsim.simulation.controlplane.simulate import (
 )
 from netsim.simulation.coupling.address_reuse import apply_address_reuse
 from netsim.simulation.coupling.host_ports import build_host_port_commands, build_localhost_commands
-from netsim.simulation.coupling.network_changes import build_network_move_commands
+from netsim.simulation.coupling.network_changes import build_connection_network_change_commands
 from netsim.simulation.dataplane.commands import CommandKind, DataPlaneCommand
-from netsim.simulation.dataplane.engine import MAX_DRAIN_PS
+from netsim.simulation.dataplane.engine import MAX_REQUEST_DRAIN_TIME_PS
 
 
 @dataclass(frozen=True, slots=True)
@@ -51,15 +51,15 @@ class ControlPlaneTrace:
 
     model: Model
     commands: list[DataPlaneCommand]
-    runtime_tasks: list[RuntimeTask] = field(default_factory=list)
+    runtime_tasks: list[TaskAddedDuringRun] = field(default_factory=list)
     timeline: list[dict[str, object]] = field(default_factory=list)
     failovers: list[dict[str, str | float | None]] = field(default_factory=list)
     outcomes: list[RecoveryOutcome] = field(default_factory=list)
     backend_removal_times_s: list[dict[str, float]] = field(default_factory=list)
     service_counters: dict[str, dict[str, float | None]] = field(default_factory=dict)
     image_pulls: ImagePulls | None = None
-    machine_cpus: Sequence[tuple[DockerdCpu, BusyThreadCpu]] = ()
-    container_processes: Sequence[ContainerProcess] = ()
+    machine_cpus: Sequence[tuple[DockerdCpu, CpuBoundThreadScheduler]] = ()
+    container_processes: Sequence[ContainerMemoryAccountingEntry] = ()
 
     def merge_into_run_record(self, record: RunRecord) -> RunRecord:
         """Return a copy of a data plane's record with the control plane's results.
@@ -82,7 +82,7 @@ def run_control_plane(
     model: Model,
     seed: int,
     replication: int,
-    reactions: Sequence[LoadTriggeredEvent] = (),
+    reactions: Sequence[ScalingDecisionOrOomKills] = (),
     link_load: LinkLoadTrace | None = None,
     cpu_usage: CpuUsageTrace | None = None,
 ) -> ControlPlaneTrace:
@@ -95,7 +95,7 @@ def run_control_plane(
     outcomes = evaluate_recovery_outcomes(swarm)
     service_counters = collect_service_counters(swarm, reactions)
     # Requests that are in flight at the end still need commands while they drain.
-    swarm.env.run(scenario.duration + MAX_DRAIN_PS)
+    swarm.env.run(scenario.duration + MAX_REQUEST_DRAIN_TIME_PS)
     journal, runtime_tasks = swarm.journal.commands, swarm.journal.runtime_tasks
     full_model = copy_model_with_runtime_tasks(model, runtime_tasks)
     runtime_names = {task.name for task in runtime_tasks}
@@ -103,7 +103,7 @@ def run_control_plane(
         *_build_initial_commands(model, runtime_tasks, start_ps),
         *apply_address_reuse(full_model, journal, start_ps),
         *build_localhost_commands(full_model, runtime_names, journal, start_ps),
-        *build_network_move_commands(full_model, journal, start_ps),
+        *build_connection_network_change_commands(full_model, journal, start_ps),
         *build_ingress_health_check_commands(model, journal),
         *build_host_port_commands(full_model, runtime_names, journal, start_ps),
         *_build_vip_commands(scenario, swarm.journal.vip_holders, start_ps),
@@ -142,7 +142,7 @@ class ControlPlaneCache:
 
 
 def _build_initial_commands(
-    model: Model, runtime_tasks: Sequence[RuntimeTask], start_ps: int
+    model: Model, runtime_tasks: Sequence[TaskAddedDuringRun], start_ps: int
 ) -> Iterator[DataPlaneCommand]:
     """Yield start-of-run commands that hide tasks and network attachments that do not exist yet.
 

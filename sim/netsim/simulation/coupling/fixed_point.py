@@ -23,7 +23,7 @@ from netsim.network.model.swarm_constants import load_swarm_constants
 from netsim.results.records.run_record import RunRecord
 from netsim.scenario.problems import format_key_path
 from netsim.scenario.schema.root import Scenario
-from netsim.scenario.validation.unsupported import iter_features_needing_static_tasks
+from netsim.scenario.validation.unsupported import iter_features_unsupported_with_task_changes
 from netsim.simulation.controlplane.cpu_feedback import (
     MAX_CPU_FEEDBACK_PASSES,
     CpuUsageRecorder,
@@ -32,10 +32,10 @@ from netsim.simulation.controlplane.cpu_feedback import (
 from netsim.simulation.controlplane.gossip.traffic import build_idle_gossip_commands
 from netsim.simulation.controlplane.link_feedback import LinkLoadRecorder, LinkLoadTrace
 from netsim.simulation.controlplane.managers.autoscale import (
-    LoadTriggeredEvent,
-    LoadTriggeredEventFinder,
+    AutoscaleAndOomKillDetector,
+    ScalingDecisionOrOomKills,
 )
-from netsim.simulation.controlplane.transmitters import TransmitterGroups
+from netsim.simulation.controlplane.transmitters import ParallelLinkGroups
 from netsim.simulation.coupling.control_events import (
     ControlPlaneCache,
     ControlPlaneTrace,
@@ -45,7 +45,7 @@ from netsim.simulation.dataplane.commands import NEVER_PS, DataPlaneCommand
 from netsim.simulation.dataplane.engine import (
     DataPlane,
     StopCallback,
-    combine_callbacks,
+    combine_progress_and_stop_callbacks,
     drain_requests,
 )
 from netsim.simulation.dataplane.setup.topology import Topology
@@ -82,14 +82,15 @@ def simulate_with_control_plane(
     Returns:
         The data plane's record, with the timeline and failovers of the control plane.
     """
-    report_progress, latest_ps = combine_callbacks(on_progress, stop), -scenario.warmup_ps
+    report_progress = combine_progress_and_stop_callbacks(on_progress, stop)
+    latest_ps = -scenario.warmup_ps
 
     def report_latest(now_ps: int) -> bool:
         nonlocal latest_ps
         latest_ps = max(latest_ps, now_ps)
         return report_progress(latest_ps)
 
-    return FixedPointIteration(
+    return ControlAndDataPlaneFixedPointSolver(
         create_plane,
         model,
         seed,
@@ -100,7 +101,7 @@ def simulate_with_control_plane(
     ).run()
 
 
-class FixedPointIteration:
+class ControlAndDataPlaneFixedPointSolver:
     """Alternates control plane and data plane simulations of one run until they are consistent.
 
     `reactions`, `link_load` and `cpu_usage` hold what the data plane passes have measured so far.
@@ -121,9 +122,9 @@ class FixedPointIteration:
         self.model, self.scenario = model, model.scenario
         self.seed, self.replication = seed, replication
         self.progress, self.keep_requests, self.cache = progress, keep_requests, cache
-        self.transmitters = TransmitterGroups(model)
+        self.transmitters = ParallelLinkGroups(model)
         self.start_ps = -model.scenario.warmup_ps
-        self.reactions: list[LoadTriggeredEvent] = []
+        self.reactions: list[ScalingDecisionOrOomKills] = []
         self.link_load: LinkLoadTrace | None = None
         self.cpu_usage: CpuUsageTrace | None = None
         self.cpu_feedback_count, self.passes_left = 0, MAX_FIXED_POINT_PASSES
@@ -141,7 +142,9 @@ class FixedPointIteration:
         while True:
             plane, link_load, cpus, reaction = self.run_data_plane(trace)
             applied = trace
-            if not plane.stopped and self._adopt_significant_measurements(trace, link_load, cpus):
+            if not plane.stopped and self._save_link_and_cpu_load_if_significant(
+                trace, link_load, cpus
+            ):
                 trace = self.run_control_plane()
                 if self._should_repeat_data_plane(applied, trace, plane.now_ps):
                     continue
@@ -166,7 +169,7 @@ class FixedPointIteration:
 
     def run_data_plane(
         self, trace: ControlPlaneTrace
-    ) -> tuple[DataPlane, LinkLoadTrace, CpuUsageRecorder, LoadTriggeredEvent | None]:
+    ) -> tuple[DataPlane, LinkLoadTrace, CpuUsageRecorder, ScalingDecisionOrOomKills | None]:
         """Simulate the data plane once, applying the control plane's commands from `trace`.
 
         The simulation stops early if the load triggers a new autoscaling or out-of-memory event.
@@ -200,11 +203,11 @@ class FixedPointIteration:
             else links.advance_and_sample
         )
         plane.apply(trace.commands)
-        finder = LoadTriggeredEventFinder(trace.model, trace.container_processes, self.reactions)
-        reaction = finder.run_until_next_event(plane, advance)
-        return plane, links.trace.enforce_fifo_order(), cpus, reaction
+        finder = AutoscaleAndOomKillDetector(trace.model, trace.container_processes, self.reactions)
+        reaction = finder.run_until_scaling_or_oom_kill(plane, advance)
+        return plane, links.trace.cap_delays_to_keep_fifo_order(), cpus, reaction
 
-    def _adopt_significant_measurements(
+    def _save_link_and_cpu_load_if_significant(
         self, trace: ControlPlaneTrace, link_load: LinkLoadTrace, cpus: CpuUsageRecorder
     ) -> bool:
         """Save the measured link load and CPU usage if they would affect the control plane.
@@ -243,7 +246,7 @@ class FixedPointIteration:
             return False
         self.passes_left -= 1
         if not self.scenario.has_task_changes and (
-            problem := next(iter(iter_features_needing_static_tasks(self.scenario)), None)
+            problem := next(iter(iter_features_unsupported_with_task_changes(self.scenario)), None)
         ):
             self.warnings.append(
                 message("swarm.false_failures_ignored", key=format_key_path(problem[0]))
@@ -262,7 +265,7 @@ class FixedPointIteration:
         """Yield a warning if control messages queue for longer than a gossip probe waits."""
         if self.link_load is None or not self.link_load.congestion_changes:
             return
-        (delay_ps, resource) = self.link_load.find_longest_delay(self.transmitters)
+        (delay_ps, resource) = self.link_load.find_longest_queue_delay_and_link(self.transmitters)
         constants = load_swarm_constants()
         if delay_ps >= constants.probe_timeout_ps:
             yield message(
@@ -293,13 +296,13 @@ def find_first_command_difference(
     Returns None if they are the same up to `until_ps`. Commands at `start_ps` are ignored, because
     they only declare the tasks that will exist.
     """
-    differences = set(_list_command_effects(first, until_ps)) ^ set(
-        _list_command_effects(second, until_ps)
+    differences = set(_list_command_times_and_contents(first, until_ps)) ^ set(
+        _list_command_times_and_contents(second, until_ps)
     )
     return min((at_ps for at_ps, _ in differences if at_ps > start_ps), default=None)
 
 
-def _list_command_effects(
+def _list_command_times_and_contents(
     commands: Sequence[DataPlaneCommand], until_ps: int
 ) -> Iterator[tuple[int, object]]:
     """Yield the time and content of each command that takes effect before `until_ps`.

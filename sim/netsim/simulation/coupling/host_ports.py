@@ -17,7 +17,11 @@ from operator import itemgetter
 import numpy as np
 
 from netsim.network.model.entities import OUTSIDE_ENDPOINT, Model
-from netsim.network.path.reachability import Reachability, resolve_target, uses_node_address
+from netsim.network.path.reachability import (
+    Reachability,
+    determine_how_target_is_reached,
+    uses_node_address,
+)
 from netsim.scenario.schema.work import LOCALHOST
 from netsim.simulation.controlplane.faults.lb_health_checks import (
     HealthCheckTarget,
@@ -31,7 +35,7 @@ from netsim.simulation.dataplane.commands import (
     CommandKind,
     DataPlaneCommand,
 )
-from netsim.simulation.dataplane.engine import MAX_DRAIN_PS
+from netsim.simulation.dataplane.engine import MAX_REQUEST_DRAIN_TIME_PS
 
 
 @dataclass(slots=True)
@@ -69,10 +73,11 @@ def build_host_port_commands(
     for address in dict.fromkeys(
         load.to for load in scenario.load.values() if load.from_ == OUTSIDE_ENDPOINT
     ):
-        route, service = resolve_target(model, OUTSIDE_ENDPOINT, address), address.partition(":")[0]
+        route = determine_how_target_is_reached(model, OUTSIDE_ENDPOINT, address)
+        service = address.partition(":")[0]
         if route.kind == "host" and route.balancer is None and service in model.services:
             routes.setdefault(service, route)
-    end_ps = scenario.duration + MAX_DRAIN_PS
+    end_ps = scenario.duration + MAX_REQUEST_DRAIN_TIME_PS
     for route in routes.values():
         for target in _list_host_port_targets(
             model, route, runtime_tasks, commands, outages, start_ps
@@ -80,7 +85,7 @@ def build_host_port_commands(
             statuses = (
                 () if check is None else run_health_checks(target, check, rtt_ps, start_ps, end_ps)
             )
-            yield from _build_lb_rotation_commands(target, statuses, start_ps)
+            yield from _build_lb_backend_add_remove_commands(target, statuses, start_ps)
 
 
 def _list_host_port_targets(
@@ -117,7 +122,7 @@ def _list_host_port_targets(
     return list(targets.values())
 
 
-def _build_lb_rotation_commands(
+def _build_lb_backend_add_remove_commands(
     target: HostPortTarget, status_changes: Iterable[tuple[int, bool]], start_ps: int
 ) -> Iterator[DataPlaneCommand]:
     """Yield the commands that add and remove a host port's tasks at the external load balancer.
@@ -158,7 +163,7 @@ def build_localhost_commands(
         if load.from_ in model.nodes and load.to.partition(":")[0] == LOCALHOST
     }
     for node, address in sorted(local_clients):
-        route = resolve_target(model, node, address)
+        route = determine_how_target_is_reached(model, node, address)
         if route.kind != "proxy":
             continue
         (target,) = _list_host_port_targets(model, route, runtime_tasks, commands, {}, start_ps)

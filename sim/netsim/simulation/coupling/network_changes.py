@@ -27,7 +27,7 @@ from netsim.simulation.dataplane.commands import NEVER_PS, CommandKind, DataPlan
 NetworkCountChange = tuple[int, str, int]
 
 
-def build_network_move_commands(
+def build_connection_network_change_commands(
     model: Model, commands: Sequence[DataPlaneCommand], start_ps: int
 ) -> Iterator[DataPlaneCommand]:
     """Yield a command whenever a client's connections to a target move to another network.
@@ -42,15 +42,17 @@ def build_network_move_commands(
     ):
         return
     history = _NetworkAttachmentHistory(model, commands, start_ps)
-    for source, target in dict.fromkeys(_list_sources_and_targets(model)):
+    for source, target in dict.fromkeys(_list_client_and_destination_pairs(model)):
         selector = get_network_selection_method(model, source, target)
         if selector == NetworkSelectionMethod.FIXED:
             continue
         if selector == NetworkSelectionMethod.DNS_NAME:
-            moves = history.list_dns_network_moves(source, target)
+            moves = history.list_dns_resolved_network_changes(source, target)
         else:
             is_port = selector == NetworkSelectionMethod.PUBLISHED_PORT
-            moves = history.list_default_route_moves(source, target, is_published_port=is_port)
+            moves = history.list_default_route_network_changes(
+                source, target, is_published_port=is_port
+            )
         for at_ps, network in moves:
             yield DataPlaneCommand(
                 CommandKind.CHANGE_CLIENT_NETWORK,
@@ -61,7 +63,7 @@ def build_network_move_commands(
             )
 
 
-def _list_sources_and_targets(model: Model) -> Iterator[tuple[str, str]]:
+def _list_client_and_destination_pairs(model: Model) -> Iterator[tuple[str, str]]:
     for load in model.scenario.load.values():
         sources = [task.name for task in model.services.get(load.from_, ())] or [load.from_]
         yield from ((source, load.to) for source in sources)
@@ -91,7 +93,7 @@ class _NetworkAttachmentHistory:
             elif command.kind in (CommandKind.BACKEND_ADD, CommandKind.BACKEND_REMOVE):
                 self._backend_commands.setdefault(command.subject, []).append(command)
 
-    def list_default_route_moves(
+    def list_default_route_network_changes(
         self, source: str, target: str, *, is_published_port: bool
     ) -> Iterator[tuple[int, str]]:
         """Yield the time and new network whenever a container's default route changes networks.
@@ -116,7 +118,9 @@ class _NetworkAttachmentHistory:
                 current = route
                 yield at_ps, route
 
-    def list_dns_network_moves(self, source: str, target: str) -> Iterator[tuple[int, str]]:
+    def list_dns_resolved_network_changes(
+        self, source: str, target: str
+    ) -> Iterator[tuple[int, str]]:
         """Yield the time and new network whenever `source` resolves `target` on another network."""
         candidates = list_networks_reaching_target(self.model, source, target)
         if len(candidates) < 2:

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from netsim.core.jit.records import NO_ROW
+from netsim.core.jit.records import NULL_ROW_INDEX
 from netsim.simulation.dataplane.command_registry import register_handler
 from netsim.simulation.dataplane.commands import AddressHolder, CommandKind, DataPlaneCommand
 from netsim.simulation.dataplane.handlers.route_cache import CACHE_ENTRY_INVALIDATED
@@ -31,10 +31,10 @@ def _apply_address_reuse(plane: DataPlane, command: DataPlaneCommand) -> None:
     }
     if kind != AddressHolder.TASK and kind not in builder.placeholder_server_ids:
         builder.placeholder_server_ids[kind] = builder.servers.add(
-            newest_worker_id=NO_ROW,
-            free_worker_id=NO_ROW,
-            waiting_attempts=NO_ROW,
-            task_limits_id=NO_ROW,
+            newest_worker_id=NULL_ROW_INDEX,
+            first_idle_worker_id=NULL_ROW_INDEX,
+            waiting_attempts=NULL_ROW_INDEX,
+            task_limits_id=NULL_ROW_INDEX,
             is_unreachable=kind == AddressHolder.UNUSED,
         )
         memory.sync_from_builder()

@@ -4,20 +4,20 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from netsim.core.jit.records import NO_ROW
+from netsim.core.jit.records import NULL_ROW_INDEX
 from netsim.simulation.dataplane import tables
 from netsim.simulation.dataplane.command_registry import register_handler
 from netsim.simulation.dataplane.commands import CommandKind, DataPlaneCommand, LinkState
 from netsim.simulation.dataplane.handlers import changes as handlers
 from netsim.simulation.dataplane.handlers import cpu, lazy_units, message_queues, rate_changes
-from netsim.simulation.dataplane.handlers.opcodes import PeerState
-from netsim.simulation.dataplane.keys import ChildKeyKind, derive_key, hash_name
+from netsim.simulation.dataplane.handlers.opcodes import ServerSocketState
+from netsim.simulation.dataplane.keys import DerivedRandomKeyTag, derive_key, hash_name
 from netsim.simulation.dataplane.link_state import (
     MILLION,
     decode_bond_cable_mask,
     validate_cpu_steal,
 )
-from netsim.simulation.dataplane.random_streams import PROBABILITY_SCALE
+from netsim.simulation.dataplane.random_streams import PROBABILITY_FIXED_POINT_SCALE
 from netsim.simulation.dataplane.setup.client import SimulatedClient
 from netsim.simulation.dataplane.tables import NO_FLOATING_VIP, UNSET, VIP_UNASSIGNED, has_exited
 
@@ -45,7 +45,7 @@ def _start_task(plane: DataPlane, command: DataPlaneCommand) -> None:
         server.is_listening = 1
         memory.topology.servers[command.subject].starts_later = False
         memory.start_background_threads(command.subject)
-        memory.builder.workload_sources.activate_task(command.subject)
+        memory.builder.workload_sources.activate_task_clients(command.subject)
         if memory.builder.pending_updates:
             memory.sync_from_builder()
         memory.deliver_queued_messages()
@@ -62,7 +62,7 @@ def _restart_task(plane: DataPlane, command: DataPlaneCommand) -> None:
     memory.call(handlers.restart_workers, memory.builder.server_ids[command.subject])
     server.is_unreachable, server.is_listening = 0, 1
     for client in (*task.call_clients, *task.other_clients):
-        _restart_client(memory, client)
+        _mark_client_running(memory, client)
     memory.start_background_threads(command.subject)
     memory.deliver_queued_messages()
 
@@ -92,13 +92,15 @@ def _end_task(plane: DataPlane, command: DataPlaneCommand) -> None:
     memory.call(cpu.kill_threads, memory.builder.node_ids[exited_task.node], server)
     memory.call(handlers.stop_workers, server)
     if memory.run.udp_code_address:
-        memory.call_until_done(handlers.drop_buffered_datagrams, server)
+        memory.call_handler_until_done(handlers.drop_buffered_datagrams, server)
     if memory.run.queue_code_address:
         memory.call(message_queues.discard_broker_queues, server)
     for client in (*exited_task.call_clients, *exited_task.other_clients):
-        memory.call_until_done(handlers.stop_client, memory.builder.client_ids[client])
+        memory.call_handler_until_done(handlers.stop_client, memory.builder.client_ids[client])
     if not get_server_row(memory, task).is_unreachable:
-        memory.call_until_done(handlers.break_server_connections, server, PeerState.RESET)
+        memory.call_handler_until_done(
+            handlers.break_server_connections, server, ServerSocketState.RESET
+        )
 
 
 @register_handler(CommandKind.SANDBOX_REMOVED)
@@ -109,23 +111,25 @@ def _remove_sandbox(plane: DataPlane, command: DataPlaneCommand) -> None:
     """
     get_server_row(plane.memory, command.subject).is_unreachable = 1
     server_id = plane.memory.builder.server_ids[command.subject]
-    plane.memory.call_until_done(handlers.break_server_connections, server_id, PeerState.SILENT)
+    plane.memory.call_handler_until_done(
+        handlers.break_server_connections, server_id, ServerSocketState.SILENT
+    )
     _end_task(plane, command)
 
 
-def _restart_client(memory: DataPlaneMemory, client: SimulatedClient) -> None:
+def _mark_client_running(memory: DataPlaneMemory, client: SimulatedClient) -> None:
     """Mark a client's process as running again."""
     row = memory.run.clients[memory.builder.client_ids[client]]
     row.process_epoch += has_exited(row.process_epoch)
 
 
 @register_handler(CommandKind.SLOT_REMOVED)
-def _remove_slot(plane: DataPlane, command: DataPlaneCommand) -> None:
+def _remove_replica_from_workloads(plane: DataPlane, command: DataPlaneCommand) -> None:
     """Stop sending load from a service replica that was removed by scaling down.
 
     The remaining replicas of the service take over its share of the requests.
     """
-    plane.memory.builder.workload_sources.remove_slot(command.subject, command.value)
+    plane.memory.builder.workload_sources.stop_load_from_replica(command.subject, command.value)
     plane.memory.sync_from_builder()
 
 
@@ -138,15 +142,15 @@ def _power_off_node(plane: DataPlane, command: DataPlaneCommand) -> None:
         return
     plane.link_conditions.down_nodes.add(node)
     memory.call(handlers.power_off_node, row)
-    memory.call(cpu.kill_threads, row, NO_ROW)
+    memory.call(cpu.kill_threads, row, NULL_ROW_INDEX)
     for server in memory.topology.servers.values():
         if server.node == node and not server.starts_later:
             _remove_sandbox(plane, DataPlaneCommand(CommandKind.SANDBOX_REMOVED, server.name))
     for client in memory.builder.workload_sources.clients_by_node.get(node, ()):
-        memory.call_until_done(handlers.stop_client, memory.builder.client_ids[client])
-    for resource in memory.topology.model.nodes[node].tx_resources:
+        memory.call_handler_until_done(handlers.stop_client, memory.builder.client_ids[client])
+    for resource in memory.topology.model.nodes[node].tx_queue_names_per_link:
         memory.call(handlers.drop_link_backlog, memory.builder.link_ids[resource])
-    update_links(plane)
+    sync_link_conditions_to_tables(plane)
 
 
 @register_handler(CommandKind.NODE_UP)
@@ -156,11 +160,11 @@ def _boot_node(plane: DataPlane, command: DataPlaneCommand) -> None:
     plane.link_conditions.down_nodes.discard(node)
     state = memory.topology.flow_tables
     memory.call(handlers.break_connections_through_node, state.node_ids[node])
-    state.reset_node(node, plane.now_ps)
+    state.clear_node_connection_entries(node, plane.now_ps)
     get_node_row(memory, node).is_down = 0
     for client in memory.builder.workload_sources.clients_by_node.get(node, ()):
-        _restart_client(memory, client)
-    update_links(plane)
+        _mark_client_running(memory, client)
+    sync_link_conditions_to_tables(plane)
 
 
 @register_handler(CommandKind.CPU_STEAL)
@@ -186,8 +190,8 @@ def _set_external_lb_rotation(plane: DataPlane, command: DataPlaneCommand) -> No
     memory = plane.memory
     node = get_node_row(memory, command.subject)
     is_out = int(command.kind == CommandKind.EXTERNAL_LB_REMOVE)
-    memory.run.out_of_rotation_count += is_out - node.is_out_of_rotation
-    node.is_out_of_rotation = is_out
+    memory.run.nodes_out_of_lb_rotation_count += is_out - node.is_out_of_external_lb_rotation
+    node.is_out_of_external_lb_rotation = is_out
 
 
 @register_handler(CommandKind.FLOATING_VIP_MOVED)
@@ -197,10 +201,10 @@ def _move_floating_vip(plane: DataPlane, command: DataPlaneCommand) -> None:
     If the command names no node, the address becomes unassigned.
     """
     memory = plane.memory
-    memory.run.vip_holder_id = (
+    memory.run.floating_vip_node_id = (
         memory.builder.node_ids[command.subject] if command.subject else VIP_UNASSIGNED
     )
-    update_links(plane)
+    sync_link_conditions_to_tables(plane)
 
 
 @register_handler(
@@ -212,7 +216,7 @@ def _move_floating_vip(plane: DataPlane, command: DataPlaneCommand) -> None:
     CommandKind.DISCOVERED_BACKEND_ADD,
     CommandKind.DISCOVERED_BACKEND_REMOVE,
 )
-def _change_backend_lists(plane: DataPlane, command: DataPlaneCommand) -> None:
+def _schedule_backend_list_change(plane: DataPlane, command: DataPlaneCommand) -> None:
     """Schedule a change of the backend lists of IPVS, DNS, host ports or API discovery."""
     plane.topology.flow_tables.apply_backend_command(command)
     plane.memory.update_external_array_addresses()
@@ -229,8 +233,8 @@ def _run_dockerd_work(plane: DataPlane, command: DataPlaneCommand) -> None:
     node = command.subject
     if node not in plane.link_conditions.down_nodes:
         plane.dockerd_job_count += 1
-        key = derive_key(hash_name(node), ChildKeyKind.DOCKERD, plane.dockerd_job_count)
-        plane.memory.reserve_event_and_thread()
+        key = derive_key(hash_name(node), DerivedRandomKeyTag.DOCKERD, plane.dockerd_job_count)
+        plane.memory.reserve_event_and_thread_rows()
         plane.memory.call(
             handlers.start_dockerd_work, plane.memory.builder.node_ids[node], key, command.value
         )
@@ -243,16 +247,16 @@ def _set_partition(plane: DataPlane, command: DataPlaneCommand) -> None:
     A command without groups ends the partition.
     """
     plane.link_conditions.set_partition(command.groups)
-    update_links(plane)
+    sync_link_conditions_to_tables(plane)
 
 
 @register_handler(CommandKind.BOND_CABLE_STATE)
-def _set_bond_cable(plane: DataPlane, command: DataPlaneCommand) -> None:
+def _set_bond_cable_state(plane: DataPlane, command: DataPlaneCommand) -> None:
     """Unplug or plug in one cable of a node's bond."""
     unplugged = plane.link_conditions.unplugged_cables
     cable = (plane.topology.model.nodes[command.subject].name, command.value)
     (unplugged.discard if command.link is None or command.link.up else unplugged.add)(cable)
-    update_links(plane)
+    sync_link_conditions_to_tables(plane)
 
 
 @register_handler(CommandKind.LINK_STATE)
@@ -262,10 +266,13 @@ def _set_link_state(plane: DataPlane, command: DataPlaneCommand) -> None:
     If the rate changes, the packets that are queued on the link get new departure times.
     """
     memory, node = plane.memory, plane.topology.model.nodes[command.subject]
-    links = [memory.builder.link_ids[name] for name in (*node.tx_resources, *node.switch_resources)]
+    links = [
+        memory.builder.link_ids[name]
+        for name in (*node.tx_queue_names_per_link, *node.switch_port_names_per_link)
+    ]
     before = [memory.run.links[link].rate_bps for link in links]
-    plane.link_conditions.set_link(command.subject, command.link or LinkState())
-    update_links(plane)
+    plane.link_conditions.set_node_link_state(command.subject, command.link or LinkState())
+    sync_link_conditions_to_tables(plane)
     for link, old in zip(links, before, strict=True):
         new = memory.run.links[link].rate_bps
         if old and new and old != new:
@@ -274,7 +281,7 @@ def _set_link_state(plane: DataPlane, command: DataPlaneCommand) -> None:
 
 
 @register_handler(CommandKind.BACKGROUND_TRAFFIC)
-def _set_background_traffic(plane: DataPlane, command: DataPlaneCommand) -> None:
+def _reserve_control_traffic_bandwidth(plane: DataPlane, command: DataPlaneCommand) -> None:
     """Reserve part of a link's rate for control traffic, such as image pulls."""
     for resource in plane.link_conditions.set_background_traffic(command):
         _update_link_rate(plane, resource)
@@ -285,11 +292,11 @@ def _set_active_bond_cables(plane: DataPlane, command: DataPlaneCommand) -> None
     """Set which cables of a node's bond carry traffic."""
     node = plane.topology.model.nodes[command.subject]
     used = decode_bond_cable_mask(command.value, node.link_count)
-    for resource in (node.tx_resource, node.switch_resource):
+    for resource in (node.tx_resource, node.switch_port_name):
         links, first = plane.memory.run.links, plane.memory.builder.link_ids[f"{resource}1"]
         links[first].active_parallel_link_count = len(used)
         for index, lane in enumerate(used):
-            links[first + index].substitute_link_offset = lane
+            links[first + index].failover_parallel_link_offset = lane
 
 
 def _update_link_rate(plane: DataPlane, resource: str) -> tables.Transmitter:
@@ -302,20 +309,22 @@ def _update_link_rate(plane: DataPlane, resource: str) -> tables.Transmitter:
     return link
 
 
-def update_links(plane: DataPlane) -> None:
+def sync_link_conditions_to_tables(plane: DataPlane) -> None:
     """Copy the current link rates, link faults and partitions into the data plane's tables."""
     memory, conditions, fault_count = plane.memory, plane.link_conditions, 0
     for name in memory.builder.node_ids:
-        get_node_row(memory, name).partition_index = conditions.partition_by_node.get(name, NO_ROW)
+        get_node_row(memory, name).partition_index = conditions.partition_by_node.get(
+            name, NULL_ROW_INDEX
+        )
     for resource, (node, is_switch_port) in conditions.node_and_side_by_link.items():
         link = _update_link_rate(plane, resource)
-        state = conditions.get_state(node, is_switch_port=is_switch_port)
+        state = conditions.get_node_link_state(node, is_switch_port=is_switch_port)
         cable = node, memory.topology.resources.links[resource].bond_link_number
         link.is_down = (
             node in conditions.down_nodes or not state.up or cable in conditions.unplugged_cables
         )
         link.loss_probability, link.fault_delay_ps = (
-            round(state.loss * PROBABILITY_SCALE),
+            round(state.loss * PROBABILITY_FIXED_POINT_SCALE),
             state.delay_ps,
         )
         link.drops_across_partition = (
@@ -327,8 +336,10 @@ def update_links(plane: DataPlane) -> None:
     run = memory.run
     run.link_fault_count = (
         fault_count
-        + (run.vip_holder_id != NO_FLOATING_VIP)
+        + (run.floating_vip_node_id != NO_FLOATING_VIP)
         + (run.external_loss_probability + run.external_reorder_probability > 0)
     )
     if run.link_fault_count:
-        run.link_fault_code_address = memory.get_lazy_unit_address(lazy_units.run_faulty_link)
+        run.link_fault_handler_address = memory.compile_lazy_handler_and_get_address(
+            lazy_units.run_transmit_with_link_faults
+        )

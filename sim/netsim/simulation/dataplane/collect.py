@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import numpy as np
 
-from netsim.core.arrays import Ints
-from netsim.core.jit.records import NO_ROW, view_rows
+from netsim.core.arrays import Int64Array
+from netsim.core.jit.records import NULL_ROW_INDEX, view_table_rows_as_numpy
 from netsim.network.linux.shaping import MILLION, refill_burst_credit
 from netsim.results.records.histogram import BUCKET_COUNT
 from netsim.results.records.resource_table import RESOURCE_COUNTERS, ResourceTable
@@ -14,10 +14,10 @@ from netsim.scenario.call_graph import list_workload_url_routes
 from netsim.simulation.dataplane import tables
 from netsim.simulation.dataplane.handlers.meters import finalize_counters
 from netsim.simulation.dataplane.memory import DataPlaneMemory
-from netsim.simulation.dataplane.request_stats import IN_FLIGHT, build_request_rows
+from netsim.simulation.dataplane.request_stats import IN_FLIGHT_SENTINEL, build_request_rows
 
 #: Histograms that are scanned together. A larger batch is faster but needs more memory.
-HISTOGRAM_BATCH_SIZE = 512
+HISTOGRAMS_PER_SCAN_BATCH = 512
 
 
 def collect_run_record(memory: DataPlaneMemory, *, complete: bool) -> RunRecord:
@@ -29,7 +29,7 @@ def collect_run_record(memory: DataPlaneMemory, *, complete: bool) -> RunRecord:
         duration_ps=topology.scenario.duration,
         complete=complete,
         simulated_ps=memory.run.now_ps + topology.scenario.warmup_ps,
-        events=memory.run.event_count,
+        events=memory.run.handled_resource_event_count,
         slice_ps=topology.slice_ps,
         resources=collect_resource_table(memory),
         workloads=_collect_workload_records(memory),
@@ -49,18 +49,18 @@ def collect_queue_records(memory: DataPlaneMemory) -> dict[str, QueueRecord]:
     for (name, _), number in memory.builder.queue_ids.items():
         row, record = memory.run.message_queues[number], records[name]
         waits, entry_id = [], row.messages.head
-        while entry_id != NO_ROW:
+        while entry_id != NULL_ROW_INDEX:
             entry = memory.run.queue_entries[entry_id]
             waits.append(max(0, duration - max(entry.first, 0)))
-            record.oldest_ps = max(record.oldest_ps, duration - entry.first)
+            record.oldest_message_age_ps = max(record.oldest_message_age_ps, duration - entry.first)
             entry_id = entry.next_id
         for count in ("published", "done", "failed", "rejected", "dropped", "lost"):
             setattr(record, count, getattr(record, count) + getattr(row, f"{count}_count"))
         record.depth_mean += sum(waits) / duration
         # The peak at any single broker task.
         record.depth_max = max(record.depth_max, row.peak_depth)
-        record.depth_end += row.depth
-        record.oldest_ps = max(record.oldest_ps, row.max_wait_ps)
+        record.depth_at_end_of_run += row.depth
+        record.oldest_message_age_ps = max(record.oldest_message_age_ps, row.max_wait_ps)
     for name, record in records.items():
         resource = memory.run.resources[memory.topology.resources.by_name[name].row_id]
         record.depth_mean += resource.busy_ps / duration
@@ -93,7 +93,9 @@ def collect_resource_table(memory: DataPlaneMemory) -> ResourceTable:
         [resource.kind for resource in resources],
         [resource.node for resource in resources],
         np.array([counts[name] for name in RESOURCE_COUNTERS], np.int64),
-        view_rows(memory.cells, run.busy_ps_by_slice, 0, count * run.slice_count)
+        view_table_rows_as_numpy(
+            memory.cells, run.busy_ps_by_slice, 0, count * run.timeline_slice_count
+        )
         .reshape(count, -1)
         .copy(),
         np.ones(count, np.bool_),
@@ -102,7 +104,7 @@ def collect_resource_table(memory: DataPlaneMemory) -> ResourceTable:
     )
 
 
-def _collect_wait_histograms(memory: DataPlaneMemory) -> Ints:
+def _collect_wait_histograms(memory: DataPlaneMemory) -> Int64Array:
     """Return the waiting-time histograms of all resources as one sparse array.
 
     Each row holds a resource ID, a bucket index and a count. Empty buckets are left out.
@@ -111,8 +113,8 @@ def _collect_wait_histograms(memory: DataPlaneMemory) -> Ints:
         memory.view_table("resources", tables.ResourceCounters)["wait_sum_ps"]
     )
     waits, histograms = [np.zeros((0, 3), np.int64)], memory.histograms.reshape(-1, BUCKET_COUNT)
-    for first in range(0, len(resource_ids), HISTOGRAM_BATCH_SIZE):
-        batch_ids = resource_ids[first : first + HISTOGRAM_BATCH_SIZE]
+    for first in range(0, len(resource_ids), HISTOGRAMS_PER_SCAN_BATCH):
+        batch_ids = resource_ids[first : first + HISTOGRAMS_PER_SCAN_BATCH]
         counts = histograms[batch_ids]
         rows, buckets = np.nonzero(counts)
         waits.append(
@@ -152,7 +154,7 @@ def _collect_workload_records(memory: DataPlaneMemory) -> dict[str, WorkloadReco
     Each record also contains separate statistics for the URL routes that the workload requests.
     """
     memory.flush_finished_requests()
-    _count_open_requests(memory)
+    _record_unfinished_requests(memory)
     rows = [memory.run.workloads[number] for number in range(len(memory.builder.workloads.rows))]
     records = memory.topology.request_stats.build_records(
         [row.completed_count for row in rows],
@@ -168,7 +170,7 @@ def _collect_workload_records(memory: DataPlaneMemory) -> dict[str, WorkloadReco
     return records
 
 
-def _count_open_requests(memory: DataPlaneMemory) -> None:
+def _record_unfinished_requests(memory: DataPlaneMemory) -> None:
     """Add the requests that are still unfinished to the statistics, marked as in flight.
 
     Only requests that started in the measured period are counted.
@@ -190,6 +192,10 @@ def _count_open_requests(memory: DataPlaneMemory) -> None:
     for rows, workload in ((open_rows, open_rows["workload_id"]), route_rows):
         memory.topology.request_stats.add(
             build_request_rows(
-                workload, rows["index_among_measured"], rows["start_ps"], IN_FLIGHT, IN_FLIGHT
+                workload,
+                rows["index_among_measured"],
+                rows["start_ps"],
+                IN_FLIGHT_SENTINEL,
+                IN_FLIGHT_SENTINEL,
             )
         )

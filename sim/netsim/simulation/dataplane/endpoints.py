@@ -15,7 +15,7 @@ from netsim.network.path.reachability import uses_node_address
 from netsim.simulation.dataplane import tables
 from netsim.simulation.dataplane.command_registry import register_handler
 from netsim.simulation.dataplane.commands import CommandKind, DataPlaneCommand
-from netsim.simulation.dataplane.handlers.changes import break_disconnected_connections
+from netsim.simulation.dataplane.handlers.changes import break_connections_of_detached_endpoints
 from netsim.simulation.dataplane.handlers.opcodes import DisconnectFlag
 from netsim.simulation.dataplane.setup.client import SimulatedClient
 
@@ -29,7 +29,7 @@ DISCONNECT_FLAG_BY_COMMAND = {
     CommandKind.FDB_ENTRY_ADD: DisconnectFlag.FDB_ENTRY,
     CommandKind.FDB_ENTRY_REMOVE: DisconnectFlag.FDB_ENTRY,
 }
-REMOVAL_COMMANDS = (CommandKind.DNS_RECORD_REMOVE, CommandKind.FDB_ENTRY_REMOVE)
+DNS_AND_FDB_REMOVAL_COMMANDS = (CommandKind.DNS_RECORD_REMOVE, CommandKind.FDB_ENTRY_REMOVE)
 
 
 def _get_client_row(plane: DataPlane, client: SimulatedClient, network: str) -> tables.ClientRow:
@@ -80,7 +80,7 @@ def _get_target_disconnect_flag(client: SimulatedClient, network: str) -> int:
 
 
 @register_handler(CommandKind.NETWORK_CONNECT, CommandKind.NETWORK_DISCONNECT)
-def _connect_or_disconnect(plane: DataPlane, command: DataPlaneCommand) -> None:
+def _apply_network_connect_or_disconnect(plane: DataPlane, command: DataPlaneCommand) -> None:
     """Apply a `docker network connect` or `docker network disconnect` command to a container.
 
     After a disconnect, the container's open connections on that network stall.
@@ -92,11 +92,11 @@ def _connect_or_disconnect(plane: DataPlane, command: DataPlaneCommand) -> None:
             else row.disconnect_flags & ~flag
         )
     if command.kind == CommandKind.NETWORK_DISCONNECT:
-        plane.memory.call(break_disconnected_connections)
+        plane.memory.call(break_connections_of_detached_endpoints)
 
 
 @register_handler(CommandKind.CHANGE_CLIENT_NETWORK)
-def _switch_network(plane: DataPlane, command: DataPlaneCommand) -> None:
+def _switch_client_network(plane: DataPlane, command: DataPlaneCommand) -> None:
     """Make a client open its new connections to a target over a different network.
 
     If the client finds the target through DNS, the switch takes effect at its next lookup.
@@ -106,7 +106,7 @@ def _switch_network(plane: DataPlane, command: DataPlaneCommand) -> None:
         if client.source != command.subject or client.settings.target not in command.groups[0]:
             continue
         row = _get_client_row(plane, client, client.networks[0])
-        _, old = builder.client_and_network_by_row[row.next_network_client_id]
+        _, old = builder.client_and_network_by_row[row.client_row_id_after_next_dns_lookup]
         port = (
             DisconnectFlag.PUBLISHED_PORT
             if _get_target_disconnect_flag(client, old) == DisconnectFlag.PUBLISHED_PORT
@@ -115,14 +115,14 @@ def _switch_network(plane: DataPlane, command: DataPlaneCommand) -> None:
         _get_client_row(plane, client, old).disconnect_flags |= port
         if new:
             _get_client_row(plane, client, new).disconnect_flags &= ~port
-            row.next_network_client_id = builder.client_ids_by_network[client, new]
+            row.client_row_id_after_next_dns_lookup = builder.client_ids_by_network[client, new]
             if not is_resolved_by_name(client.get_reachability(new)):
-                row.current_network_client_id = row.next_network_client_id
-    plane.memory.call(break_disconnected_connections)
+                row.client_row_id_for_current_network = row.client_row_id_after_next_dns_lookup
+    plane.memory.call(break_connections_of_detached_endpoints)
 
 
 @register_handler(*DISCONNECT_FLAG_BY_COMMAND)
-def _update_name_or_fdb(plane: DataPlane, command: DataPlaneCommand) -> None:
+def _update_dns_record_or_fdb_entry(plane: DataPlane, command: DataPlaneCommand) -> None:
     """Add or remove a container's DNS record or its VXLAN forwarding (FDB) entry.
 
     The change applies now on the nodes that have already learned of it, and later on the others.
@@ -133,6 +133,6 @@ def _update_name_or_fdb(plane: DataPlane, command: DataPlaneCommand) -> None:
         if endpoint_flag != DisconnectFlag.CLIENT_ENDPOINT and client.node in notified_nodes:
             row.disconnect_flags = (
                 row.disconnect_flags | flag
-                if command.kind in REMOVAL_COMMANDS
+                if command.kind in DNS_AND_FDB_REMOVAL_COMMANDS
                 else row.disconnect_flags & ~flag
             )

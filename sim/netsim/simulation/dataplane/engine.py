@@ -29,8 +29,8 @@ from netsim.simulation.dataplane.link_state import LinkConditions
 from netsim.simulation.dataplane.memory import DataPlaneMemory
 from netsim.simulation.dataplane.setup.topology import Topology
 
-MAX_DRAIN_PS = 30 * PS_PER_S  # The extra time that measured requests get to finish.
-DRAIN_STEP_PS = PS_PER_S // 10
+MAX_REQUEST_DRAIN_TIME_PS = 30 * PS_PER_S  # The extra time that measured requests get to finish.
+REQUEST_DRAIN_STEP_PS = PS_PER_S // 10
 
 #: Receives the simulation time in picoseconds, and returns True to stop the run.
 StopCallback = Callable[[int], bool]
@@ -67,7 +67,7 @@ class DataPlane:
         self._command_count = 0
         self.memory = DataPlaneMemory(topology, interpreter=interpreter)
         if topology.scenario.outside.has_packet_faults:
-            apply_commands.update_links(self)
+            apply_commands.sync_link_conditions_to_tables(self)
         self.memory.start_workloads()
 
     def advance(self, until_ps: int) -> int:
@@ -128,11 +128,13 @@ class DataPlane:
         return int(self.memory.run.now_ps)
 
     def get_link_ids(self, link_names: Sequence[str]) -> npt.NDArray[np.int64]:
-        """Return the IDs of the links with these names, for `sample_links`."""
+        """Return the IDs of the links with these names, for `sample_link_queues`."""
         index = self.memory.builder.link_ids
         return np.array([index[name] for name in link_names], np.int64)
 
-    def sample_links(self, links: npt.NDArray[np.int64], wire_bytes: int) -> npt.NDArray[np.int64]:
+    def sample_link_queues(
+        self, links: npt.NDArray[np.int64], wire_bytes: int
+    ) -> npt.NDArray[np.int64]:
         """Return what a packet of `wire_bytes` would experience now at each of the given links.
 
         Returns:
@@ -140,7 +142,7 @@ class DataPlane:
             be dropped, and the bytes sent so far in the measured period.
         """
         samples = np.zeros((len(self.memory.builder.link_ids), 3), np.int64)
-        self.memory.call(meters.sample_links, wire_bytes, samples)
+        self.memory.call(meters.write_link_queue_samples, wire_bytes, samples)
         return samples[links]
 
     def sample_cpu_usage(self) -> npt.NDArray[np.int64]:
@@ -152,7 +154,7 @@ class DataPlane:
         """
         machines = [len(cores) for cores in self.topology.resources.cores_by_machine.values()]
         samples = np.zeros((sum(machines), 4), np.int64)
-        self.memory.call(meters.sample_cores, samples)
+        self.memory.call(meters.write_core_usage_samples, samples)
         return np.add.reduceat(samples, np.cumsum([0, *machines[:-1]]))
 
     def count_open_requests(self) -> int:
@@ -164,7 +166,7 @@ class DataPlane:
         row = self.memory.run.resources[self.topology.servers[task].worker_pool.row_id]
         return row.arrival_count, row.busy_ps
 
-    def collect_record(self, *, complete: bool) -> RunRecord:
+    def collect_run_statistics(self, *, complete: bool) -> RunRecord:
         """Return all statistics up to now. `complete` is False for a run that was stopped early."""
         return collect_run_record(self.memory, complete=complete)
 
@@ -181,13 +183,15 @@ def drain_requests(plane: DataPlane) -> RunRecord:
     Resource counters cover only the measured period, so this time does not change them.
     """
     end = last = plane.topology.scenario.duration
-    while not plane.stopped and end < last + MAX_DRAIN_PS and plane.count_open_requests():
-        end += DRAIN_STEP_PS
+    while (
+        not plane.stopped and end < last + MAX_REQUEST_DRAIN_TIME_PS and plane.count_open_requests()
+    ):
+        end += REQUEST_DRAIN_STEP_PS
         plane.advance(end)
-    return plane.collect_record(complete=not plane.stopped)
+    return plane.collect_run_statistics(complete=not plane.stopped)
 
 
-def combine_callbacks(
+def combine_progress_and_stop_callbacks(
     on_progress: Callable[[int], None] | None, stop: Callable[[], bool] | None
 ) -> StopCallback:
     """Combine a progress callback and a stop check into the one callback of `DataPlane`."""
@@ -200,7 +204,9 @@ def combine_callbacks(
     return progress
 
 
-def create_interpreted_plane(topology: Topology, progress: StopCallback | None = None) -> DataPlane:
+def create_pure_python_data_plane(
+    topology: Topology, progress: StopCallback | None = None
+) -> DataPlane:
     """Create a data plane that runs as plain Python instead of machine code, for debugging."""
     return DataPlane(topology, progress, Interpreter())
 
@@ -226,10 +232,12 @@ def simulate(
         on_progress: Called periodically with the simulation time in picoseconds.
         stop: Ends the run early by returning True. The record is then marked as incomplete.
         keep_requests: Also record every individual request.
-        create_plane: `DataPlane`, or `create_interpreted_plane` for the reference engine.
+        create_plane: `DataPlane`, or `create_pure_python_data_plane` for the reference engine.
 
     Returns:
         The statistics of the run.
     """
     topology = Topology(scenario, model, seed, replication, keep_requests=keep_requests)
-    return run_to_completion(create_plane(topology, combine_callbacks(on_progress, stop)))
+    return run_to_completion(
+        create_plane(topology, combine_progress_and_stop_callbacks(on_progress, stop))
+    )

@@ -16,7 +16,7 @@ from netsim.core.jit.compiled import entry_point, wraps_at_64_bits
 from netsim.core.jit.splitmix import mix64
 
 
-class EventPhase:
+class SimultaneousEventPriority:
     """The priority classes that order events scheduled for the same picosecond.
 
     Lower values run first. Events of the same class are ordered by their hash keys.
@@ -25,7 +25,7 @@ class EventPhase:
     CONTROL, FINISH, TIMEOUT, ARRIVAL = range(4)
 
 
-class ChildKeyKind:
+class DerivedRandomKeyTag:
     """Tags for `derive_key` that say what a derived key identifies, such as a SYN or a retry.
 
     Changing these values changes the random draws, and therefore all simulation results.
@@ -52,7 +52,7 @@ class ChildKeyKind:
         CALL,
         SKB,
         ACK,
-        LATE_ACK,
+        ACK_REPLACING_LOST_ACK,
         DRAW,
         WORKER,
         EXTRA_THREAD,
@@ -80,7 +80,7 @@ def derive_key(key: int, tag: int, number: int) -> int:
 
     Args:
         key: The parent's key, such as the key of a request.
-        tag: The `ChildKeyKind` of the new object, such as a retry.
+        tag: The `DerivedRandomKeyTag` of the new object, such as a retry.
         number: Distinguishes children of the same kind. It must be below 2**40.
     """
     child = np.uint64(tag + (number << 8)) * np.uint64(0x9E3779B97F4A7C15)

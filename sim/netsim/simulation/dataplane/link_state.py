@@ -32,7 +32,7 @@ class LinkConditions:
             name: link.rate_bps for name, link in topology.resources.links.items()
         }
 
-    def set_link(self, node: str, state: LinkState) -> None:
+    def set_node_link_state(self, node: str, state: LinkState) -> None:
         """Set the state of one or both directions of a node's link.
 
         Raises:
@@ -68,7 +68,7 @@ class LinkConditions:
         rate = self.nominal_rates_bps[resource]
         background_bps = self.background_bps.get(resource, 0)
         if node in self.nodes:
-            override_bps = self.get_state(node, is_switch_port=port).rate_bps
+            override_bps = self.get_node_link_state(node, is_switch_port=port).rate_bps
             rate = self.nodes[node].nic.rate if override_bps is None else override_bps
         return (
             max(rate // 100, rate - background_bps, 1)
@@ -92,12 +92,16 @@ class LinkConditions:
         resources: tuple[str, ...] = (command.subject,)
         if not is_fabric_link:
             node = self.nodes[command.subject]
-            resources = node.switch_resources if direction == "receives" else node.tx_resources
+            resources = (
+                node.switch_port_names_per_link
+                if direction == "receives"
+                else node.tx_queue_names_per_link
+            )
         for resource in resources:  # The cables of a bond carry equal shares.
             self.background_bps[resource] = command.value // len(resources)
         return list(resources)
 
-    def get_state(self, node: str, *, is_switch_port: bool) -> LinkState:
+    def get_node_link_state(self, node: str, *, is_switch_port: bool) -> LinkState:
         """Return the state of a node's NIC (sending) or of its switch port (receiving)."""
         return self.states[node][is_switch_port] if node in self.states else _HEALTHY_LINK
 

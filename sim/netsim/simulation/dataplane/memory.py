@@ -8,10 +8,16 @@ from typing import Any, cast
 import numpy as np
 import numpy.typing as npt
 
-from netsim.core.arrays import Ints
+from netsim.core.arrays import Int64Array
 from netsim.core.jit.compiled import LazyUnit
 from netsim.core.jit.interpreted import Interpreter
-from netsim.core.jit.records import CELLS_PER_CACHE_LINE, NO_ROW, Row, list_table_fields, view_rows
+from netsim.core.jit.records import (
+    INT64_WORDS_PER_CACHE_LINE,
+    NULL_ROW_INDEX,
+    Row,
+    list_table_fields,
+    view_table_rows_as_numpy,
+)
 from netsim.network.linux.gro import load_napi_poll_budget
 from netsim.network.linux.qdisc import get_nic_ring_backlog_skbs
 from netsim.network.model.entities import OUTSIDE_ENDPOINT
@@ -30,17 +36,21 @@ from netsim.simulation.dataplane.handlers import (
 from netsim.simulation.dataplane.handlers.arrivals import schedule_arrival
 from netsim.simulation.dataplane.handlers.bulk import schedule_bulk_flow
 from netsim.simulation.dataplane.handlers.opcodes import ExternalLbPolicy, LoopStatus
-from netsim.simulation.dataplane.handlers.requests import schedule_user_request
-from netsim.simulation.dataplane.random_streams import PROBABILITY_SCALE, make_stream_key
+from netsim.simulation.dataplane.handlers.requests import schedule_closed_loop_user_request
+from netsim.simulation.dataplane.random_streams import (
+    PROBABILITY_FIXED_POINT_SCALE,
+    make_random_stream_key,
+)
 from netsim.simulation.dataplane.setup.builder import TableBuilder
 from netsim.simulation.dataplane.setup.packet_stream import PacketStream
-from netsim.simulation.dataplane.setup.row_buffer import RowCells, pack_cells
+from netsim.simulation.dataplane.setup.row_buffer import RowCells, pack_int64_row
 from netsim.simulation.dataplane.setup.topology import Topology
 
-EVENTS_PER_BATCH = 2_000_000  # Events between two progress reports and checks for Ctrl-C.
+# Events between two progress reports and checks for Ctrl-C.
+EVENTS_BETWEEN_PROGRESS_REPORTS = 2_000_000
 
 #: The tables whose rows are reused, and the offset of the field that links their free rows.
-FREE_LIST_FIELD_OFFSETS = {
+FREE_LIST_LINK_OFFSET_BY_TABLE = {
     **dict.fromkeys(("skbs", "attempts", "requests", "transfers", "connections"), 0),
     **dict.fromkeys(("pool_slots", "threads", "workers"), 0),
     "queue_entries": tables.QueueEntry.PLACES["next_id"],
@@ -52,13 +62,13 @@ OWNER_TABLE_BY_BREAKDOWN_TABLE = {
 }
 FINISHED_REQUEST_BUFFER_ROWS = 4096
 #: Queue messages that are delivered between two checks for free rows.
-MESSAGES_PER_BATCH = 16
+QUEUE_DELIVERIES_PER_FREE_ROW_CHECK = 16
 #: The initial capacity of each route table in cells: the minimum, and the amount per node.
-MIN_ROUTE_CELLS, ROUTE_CELLS_PER_NODE = 1 << 16, 1 << 12
+MIN_ROUTE_TABLE_CAPACITY_INTS, ROUTE_TABLE_CAPACITY_INTS_PER_NODE = 1 << 16, 1 << 12
 #: The initial number of route cache entries: the minimum, and the amount per node.
 MIN_ROUTE_CACHE_ENTRIES, ROUTE_CACHE_ENTRIES_PER_NODE = 1 << 12, 1 << 8
 #: Stands in the builder's tables for a row that compiled code has created.
-PLACEHOLDER_ROW = pack_cells(())
+PLACEHOLDER_ROW = pack_int64_row(())
 #: The contents of a table in the builder: whole rows, or single integers.
 TableContents = Sequence[RowCells] | Sequence[int]
 #: The row width of each table in cells, in memory order.
@@ -67,17 +77,17 @@ ROW_WIDTHS: dict[str, int] = {
 }
 
 
-def _flatten_rows(rows: TableContents) -> Ints:
+def _flatten_rows(rows: TableContents) -> Int64Array:
     """Concatenate rows or single integers into one flat array."""
     if isinstance(rows[0], int):
         return np.array(rows, np.int64)
     return np.frombuffer(b"".join(cast("Sequence[RowCells]", rows)), np.int64)
 
 
-def _allocate_aligned(size: int) -> Ints:
+def _allocate_cache_aligned_zeros(size: int) -> Int64Array:
     """Allocate an array of zeros that starts at a cache line boundary."""
-    zeros = np.zeros(size + CELLS_PER_CACHE_LINE, np.int64)
-    first = -(zeros.ctypes.data // zeros.itemsize) % CELLS_PER_CACHE_LINE
+    zeros = np.zeros(size + INT64_WORDS_PER_CACHE_LINE, np.int64)
+    first = -(zeros.ctypes.data // zeros.itemsize) % INT64_WORDS_PER_CACHE_LINE
     return zeros[first : first + size]
 
 
@@ -93,7 +103,7 @@ class DataPlaneMemory:
         cells: The array. It is replaced when a table outgrows its space.
         run: The root row at the start of the array.
         reserve_rows: The most rows of any table that one event can allocate.
-        pool_capacities: The capacity in rows of each table in `FREE_LIST_FIELD_OFFSETS`.
+        pool_capacities: The capacity in rows of each table in `FREE_LIST_LINK_OFFSET_BY_TABLE`.
     """
 
     def __init__(
@@ -107,7 +117,7 @@ class DataPlaneMemory:
         self.builder = builder = TableBuilder(topology, streams)
         self.reserve_rows = 256 + 4 * builder.max_calls_per_request
         first = max(1024, 4 * self.reserve_rows)
-        self.pool_capacities = dict.fromkeys(FREE_LIST_FIELD_OFFSETS, 2 * first)
+        self.pool_capacities = dict.fromkeys(FREE_LIST_LINK_OFFSET_BY_TABLE, 2 * first)
         self.max_finished = FINISHED_REQUEST_BUFFER_ROWS + self.reserve_rows
         self.stack_rows = 4 * first
         #: The tables that both the builder and compiled code append to during the run.
@@ -128,56 +138,62 @@ class DataPlaneMemory:
         topology.flow_tables.table.reserve_records(2 * self.reserve_rows)
         self.used_cells: dict[str, int] = {}  # By table.
         self.capacity_cells: dict[str, int] = {}  # By table.
-        self.cells = _allocate_aligned(tables.RunState.WIDTH)
+        self.cells = _allocate_cache_aligned_zeros(tables.RunState.WIDTH)
         self.run = tables.view_run_state(self.cells)
         self.floats = np.array(builder.floats, np.float64)
-        self._write_settings()
+        self._write_settings_to_run_state()
         self.sync_from_builder()
 
     def call(self, handler: Any, *args: Any) -> Any:
         """Call an event handler with the simulation state and `args`, and return its result."""
         return (handler if self.interpreter is None else self.interpreter(handler))(self.run, *args)
 
-    def call_until_done(self, handler: Any, *args: Any) -> None:
+    def call_handler_until_done(self, handler: Any, *args: Any) -> None:
         """Call a handler repeatedly until it returns True to report that it has finished.
 
         A handler returns False when it runs out of table space. More space is then made available
         before the next call.
         """
         while not self.call(handler, *args, self.reserve_rows, self.max_finished):
-            if loop.count_min_free_rows(self.run) < self.reserve_rows:
+            if loop.count_free_rows_in_fullest_table(self.run) < self.reserve_rows:
                 self.grow_tables()
             else:
                 self.flush_finished_requests()
 
-    def get_lazy_unit_address(self, unit: LazyUnit) -> int:
+    def compile_lazy_handler_and_get_address(self, unit: LazyUnit) -> int:
         """Return the memory address of an optional handler, compiling it first if needed."""
         return unit.address if self.interpreter is None else self.interpreter.address(unit)
 
     def view_table(self, name: str, row_class: type[Row]) -> Any:
         """Return a whole table as a structured NumPy array, whose columns are its fields."""
         table = getattr(self.run, name)
-        return view_rows(self.cells, table, 0, table.rows).ravel().view(row_class.DTYPE)
+        return (
+            view_table_rows_as_numpy(self.cells, table, 0, table.rows).ravel().view(row_class.DTYPE)
+        )
 
-    def _write_settings(self) -> None:
+    def _write_settings_to_run_state(self) -> None:
         run, topology, tcp, dns = self.run, self.topology, self.topology.tcp, load_dns_constants()
         duration = topology.scenario.duration
         run.now_ps = -topology.scenario.warmup_ps
         run.duration_ps, run.slice_ps = duration, topology.slice_ps
-        run.slice_count = -(-duration // topology.slice_ps)
-        run.slice_end_ps = (
+        run.timeline_slice_count = -(-duration // topology.slice_ps)
+        run.timeline_slice_end_ps = (
             run.tied_events_time_ps
         ) = -tables.NEVER  # The first event then finds its slice.
-        run.vip_holder_id = tables.NO_FLOATING_VIP
-        run.random_key = make_stream_key(topology.seed, topology.replication, "", "draws") >> 2
+        run.floating_vip_node_id = tables.NO_FLOATING_VIP
+        run.random_key = (
+            make_random_stream_key(topology.seed, topology.replication, "", "draws") >> 2
+        )
         run.external_lb_policy = getattr(
             ExternalLbPolicy,
             topology.model.outside.load_balancer.effective_algorithm.upper().replace("-", "_"),
         )
         run.external_lb_random_key = topology.make_stream_key(OUTSIDE_ENDPOINT, "entry")
-        run.external_loss_probability = round(topology.scenario.outside.loss * PROBABILITY_SCALE)
+        run.external_loss_probability = round(
+            topology.scenario.outside.loss * PROBABILITY_FIXED_POINT_SCALE
+        )
         run.external_reorder_probability = round(
-            topology.scenario.outside.reorder * PROBABILITY_SCALE
+            topology.scenario.outside.reorder * PROBABILITY_FIXED_POINT_SCALE
         )
         run.initial_cwnd_packets, run.max_skb_bytes = tcp.initial_window_packets, tcp.unit_bytes
         run.receive_window_bytes, run.send_buffer_bytes = (
@@ -199,20 +215,22 @@ class DataPlaneMemory:
             load_napi_poll_budget(),
             get_nic_ring_backlog_skbs(),
         )
-        run.sends_fins = any(
+        run.simulates_fin_packets = any(
             node.profile.cost("tcp.socket").has_cost for node in topology.model.nodes.values()
         )
         run.dns_ttl_ps, run.dns_retry_ps, run.max_dns_attempts = dns.ttl_ps, dns.retry_ps, dns.tries
         run.max_call_depth = compute_call_depth_limit(topology.scenario)
-        for field, unit in lazy_units.select_initial_lazy_units(topology.scenario).items():
-            setattr(run, field, self.get_lazy_unit_address(unit))
+        for field, unit in lazy_units.select_lazy_handlers_needed_at_start(
+            topology.scenario
+        ).items():
+            setattr(run, field, self.compile_lazy_handler_and_get_address(unit))
         run.prefetched_until_ps = (
             -tables.NEVER
             if run.prefetch_code_address and self.interpreter is None
             else tables.NEVER
         )
 
-    def _get_builder_contents(self) -> dict[str, TableContents]:
+    def _get_builder_rows_by_table(self) -> dict[str, TableContents]:
         """Return the rows that the `TableBuilder` has collected so far, by table name."""
         builder = self.builder
         return {
@@ -236,7 +254,7 @@ class DataPlaneMemory:
             "flow_departures_ps": builder.flow_departures_ps,
             "fq_departures_ps": builder.fq_departures_ps,
             "int_lists": builder.int_lists,
-            "timeout_queues": [pack_cells((NO_ROW, NO_ROW, tables.NEVER, 0))]
+            "timeout_queues": [pack_int64_row((NULL_ROW_INDEX, NULL_ROW_INDEX, tables.NEVER, 0))]
             * len(builder.timeout_queue_ids),
             **{name: table.rows for name, table in self.route_tables.items()},
         }
@@ -250,7 +268,7 @@ class DataPlaneMemory:
                 name: self.pool_capacities[owner]
                 for name, owner in OWNER_TABLE_BY_BREAKDOWN_TABLE.items()
             },
-            "busy_ps_by_slice": len(self.builder.resources.rows) * self.run.slice_count,
+            "busy_ps_by_slice": len(self.builder.resources.rows) * self.run.timeline_slice_count,
             "event_heap": self.pool_capacities["events"],
             "wheel_buckets": tables.WHEEL_BUCKET_COUNT,
             "bucket_bitmap": tables.WHEEL_BUCKET_COUNT >> 6,
@@ -267,28 +285,28 @@ class DataPlaneMemory:
         The tables move to a new array if one of them no longer fits, or if `move` is True.
         """
         self._pad_builder_route_tables()
-        used_cells, contents = self.used_cells, self._get_builder_contents()
+        used_cells, contents = self.used_cells, self._get_builder_rows_by_table()
         counts = self._count_required_rows(contents)
         self.used_cells = {name: counts[name] * width for name, width in ROW_WIDTHS.items()}
         if move or any(
             size > self.capacity_cells.get(name, 0) for name, size in self.used_cells.items()
         ):
-            self._reallocate(used_cells)
+            self._move_tables_to_new_array(used_cells)
         for name, width in ROW_WIDTHS.items():
             table = getattr(self.run, name)
             old_cells = used_cells.get(name, 0)
             size = self.used_cells[name]
             table.rows, table.width = counts[name], width
             if name in contents and size > old_cells:  # The builder has added rows.
-                view_rows(self.cells, table, old_cells // width, table.rows).ravel()[:] = (
-                    _flatten_rows(contents[name][old_cells // width :])
-                )
+                view_table_rows_as_numpy(self.cells, table, old_cells // width, table.rows).ravel()[
+                    :
+                ] = _flatten_rows(contents[name][old_cells // width :])
             if name in self.route_tables:
                 table.free, table.left = (
                     table.rows,
                     self.capacity_cells[name] // width - table.rows,
                 )
-        for name, link_offset in FREE_LIST_FIELD_OFFSETS.items():
+        for name, link_offset in FREE_LIST_LINK_OFFSET_BY_TABLE.items():
             self._extend_free_list(name, link_offset, used_cells.get(name, 0) // ROW_WIDTHS[name])
         self.update_external_array_addresses()
 
@@ -297,13 +315,15 @@ class DataPlaneMemory:
         size = self.used_cells[name]
         if name in self.route_tables:
             size = max(
-                MIN_ROUTE_CELLS, ROUTE_CELLS_PER_NODE * len(self.topology.model.nodes), 3 * size
+                MIN_ROUTE_TABLE_CAPACITY_INTS,
+                ROUTE_TABLE_CAPACITY_INTS_PER_NODE * len(self.topology.model.nodes),
+                3 * size,
             )
         elif name != "route_cache":  # The hash table is rebuilt when its size changes.
-            size *= 2 if name in self._get_builder_contents() else 4
-        return -(-size // CELLS_PER_CACHE_LINE) * CELLS_PER_CACHE_LINE
+            size *= 2 if name in self._get_builder_rows_by_table() else 4
+        return -(-size // INT64_WORDS_PER_CACHE_LINE) * INT64_WORDS_PER_CACHE_LINE
 
-    def _reallocate(self, used_cells: dict[str, int]) -> None:
+    def _move_tables_to_new_array(self, used_cells: dict[str, int]) -> None:
         """Allocate a new array with room for all tables to grow, and copy the tables into it.
 
         `used_cells` gives the number of integers that each table occupies in the old array.
@@ -311,19 +331,22 @@ class DataPlaneMemory:
         old = self.cells
         rows = {name: size // ROW_WIDTHS[name] for name, size in used_cells.items() if size}
         old_rows = {
-            name: view_rows(old, getattr(self.run, name), 0, count) for name, count in rows.items()
+            name: view_table_rows_as_numpy(old, getattr(self.run, name), 0, count)
+            for name, count in rows.items()
         }
         self.capacity_cells = {name: self._compute_capacity_cells(name) for name in ROW_WIDTHS}
-        self.cells = _allocate_aligned(tables.RunState.WIDTH + sum(self.capacity_cells.values()))
+        self.cells = _allocate_cache_aligned_zeros(
+            tables.RunState.WIDTH + sum(self.capacity_cells.values())
+        )
         self.cells[: tables.RunState.WIDTH] = old[: tables.RunState.WIDTH]
         run = tables.view_run_state(self.cells)
         first, route_cache_table = tables.RunState.WIDTH, run.route_cache
         for name, space in self.capacity_cells.items():
             getattr(run, name).first = first
             if name in old_rows and (name != "route_cache" or used_cells[name] == space):
-                view_rows(self.cells, getattr(run, name), 0, len(old_rows[name]))[:] = old_rows[
-                    name
-                ]
+                view_table_rows_as_numpy(self.cells, getattr(run, name), 0, len(old_rows[name]))[
+                    :
+                ] = old_rows[name]
             first += space
         # Refreshes the views now that the tables have their offsets.
         self.run = tables.view_run_state(self.cells)
@@ -349,17 +372,17 @@ class DataPlaneMemory:
         count = table.rows
         if count > first:
             following = np.arange(first + 1, count + 1)
-            following[-1] = table.free if first else NO_ROW
-            view_rows(self.cells, table, first, count)[:, link_offset] = following
+            following[-1] = table.free if first else NULL_ROW_INDEX
+            view_table_rows_as_numpy(self.cells, table, first, count)[:, link_offset] = following
             table.free = first
             table.left += count - first
 
     def deliver_queued_messages(self) -> None:
         """Deliver waiting queue messages after a consumer has started."""
         while self.run.queue_code_address and self.call(
-            message_queues.deliver_pending_messages, MESSAGES_PER_BATCH
+            message_queues.deliver_pending_messages, QUEUE_DELIVERIES_PER_FREE_ROW_CHECK
         ):
-            self.reserve_event_and_thread()
+            self.reserve_event_and_thread_rows()
 
     def sync_from_builder(self) -> None:
         """Copy the rows that `TableBuilder` has added or changed into the simulation's tables."""
@@ -396,9 +419,9 @@ class DataPlaneMemory:
                 self._resize_tables()
                 return
             if new:
-                view_rows(self.cells, rows, rows.free, rows.free + len(new)).ravel()[:] = (
-                    _flatten_rows(new)
-                )
+                view_table_rows_as_numpy(self.cells, rows, rows.free, rows.free + len(new)).ravel()[
+                    :
+                ] = _flatten_rows(new)
                 rows.free += len(new)
                 rows.left -= len(new)
                 self.used_cells[name] = rows.free * width
@@ -417,10 +440,10 @@ class DataPlaneMemory:
         name, holder = builder.address_holders.get(
             (entry or requester.node, reach.network, name), (name, AddressHolder.TASK)
         )
-        target = builder.encode_target(name)
+        target = builder.encode_destination_name_as_int(name)
         while (
             route_set_id := self.call(
-                route_cache.create_route_set, client_id, ingress_node_index, target
+                route_cache.create_connection_routes, client_id, ingress_node_index, target
             )
         ) < 0:
             self._pad_builder_route_tables()
@@ -434,17 +457,17 @@ class DataPlaneMemory:
                     client_id,
                     ingress_node_index,
                     target,
-                    route_cache.CACHE_KIND_NODE_TEMPLATE
+                    route_cache.CACHE_KIND_NODE_SPECIFIC_TEMPLATE
                     if is_node_specific
                     else route_cache.CACHE_KIND_SHARED_TEMPLATE,
                     template,
                 )
         if holder != AddressHolder.TASK:  # No task answers at the address.
             self._pad_builder_route_tables()
-            row = pack_cells(
-                view_rows(self.cells, self.run.route_sets, route_set_id, route_set_id + 1)[
-                    0
-                ].tolist()
+            row = pack_int64_row(
+                view_table_rows_as_numpy(
+                    self.cells, self.run.route_sets, route_set_id, route_set_id + 1
+                )[0].tolist()
             )
             route_set_id = builder.route_sets.add(
                 row, server_id=builder.placeholder_server_ids[holder]
@@ -458,7 +481,7 @@ class DataPlaneMemory:
         """Store the ID of the packet routes from a client to a backend in the route cache."""
         self._grow_route_tables()
         requester, network = self.builder.client_and_network_by_row[client_id]
-        target = self.builder.encode_target(
+        target = self.builder.encode_destination_name_as_int(
             requester.get_reachability(network).candidates[backend_index]
         )
         self.call(
@@ -484,11 +507,11 @@ class DataPlaneMemory:
 
     def grow_tables(self) -> None:
         """Double every table that has few free rows left."""
-        for name in FREE_LIST_FIELD_OFFSETS:
+        for name in FREE_LIST_LINK_OFFSET_BY_TABLE:
             left = (
                 getattr(self.run, name).left
                 if name != "events"
-                else loop.count_free_events(self.run)
+                else loop.count_free_event_rows(self.run)
             )
             if left < 2 * self.reserve_rows:
                 self.pool_capacities[name] *= 2
@@ -510,7 +533,7 @@ class DataPlaneMemory:
         """
         self.run.flow_tables_address = self.topology.flow_tables.table.memory.ctypes.data
         self.run.histograms_address = self.histograms.ctypes.data
-        self.run.floats_address = self.floats.ctypes.data
+        self.run.float_parameters_array_address = self.floats.ctypes.data
 
     def start_workloads(self) -> None:
         """Start the tasks' background threads, and schedule each workload's first requests."""
@@ -523,10 +546,10 @@ class DataPlaneMemory:
                 self.call(schedule_arrival, number, 0)
             else:
                 for user in range(load.users or 0):
-                    self.reserve_event_and_thread()
-                    self.call(schedule_user_request, number, user, 0, 0)
+                    self.reserve_event_and_thread_rows()
+                    self.call(schedule_closed_loop_user_request, number, user, 0, 0)
                 for flow in range(load.flows if load.bulk is not None else 0):
-                    self.reserve_event_and_thread()
+                    self.reserve_event_and_thread_rows()
                     self.call(schedule_bulk_flow, number, flow, load.start)
 
     def start_background_threads(self, task: str) -> None:
@@ -535,10 +558,10 @@ class DataPlaneMemory:
         for _ in range(
             server.work.background_threads if self.run.now_ps < self.run.duration_ps else 0
         ):
-            self.reserve_event_and_thread()
-            self.call(changes.start_background_thread, self.builder.server_ids[task])
+            self.reserve_event_and_thread_rows()
+            self.call(changes.start_background_cpu_load_thread, self.builder.server_ids[task])
 
-    def reserve_event_and_thread(self) -> None:
+    def reserve_event_and_thread_rows(self) -> None:
         """Grow the event and thread tables until they have room for one handler call."""
         while min(self.run.events.left, self.run.threads.left) < self.reserve_rows:
             self.grow_tables()
@@ -546,7 +569,9 @@ class DataPlaneMemory:
     def flush_finished_requests(self) -> None:
         """Add the buffered finished requests to the run's statistics, and empty the buffer."""
         self.topology.request_stats.add(
-            view_rows(self.cells, self.run.finished_requests, 0, self.run.finished_request_count)
+            view_table_rows_as_numpy(
+                self.cells, self.run.finished_requests, 0, self.run.finished_request_count
+            )
         )
         self.run.finished_request_count = 0
 
@@ -554,11 +579,15 @@ class DataPlaneMemory:
         """Run all events before `until_ps`. Return False if `progress` stops the run."""
         while True:
             status = self.call(
-                loop.advance, until_ps, self.reserve_rows, EVENTS_PER_BATCH, self.max_finished
+                loop.run_events_until,
+                until_ps,
+                self.reserve_rows,
+                EVENTS_BETWEEN_PROGRESS_REPORTS,
+                self.max_finished,
             )
             if status == LoopStatus.DONE:
                 return True
-            if status == LoopStatus.NEEDS_ROUTES:
+            if status == LoopStatus.NEEDS_PACKET_ROUTES_BUILT:
                 self.build_routes(
                     self.run.uncached_route_client_id,
                     self.run.uncached_route_ingress_index,

@@ -24,8 +24,8 @@ if TYPE_CHECKING:
     from netsim.scenario.schema.load import ArrivalRate
 
 #: The resolution of uniform draws. Probabilities in tables are integer multiples of its inverse.
-PROBABILITY_SCALE = 1 << 52
-PROBABILITY_RESOLUTION = 1.0 / PROBABILITY_SCALE
+PROBABILITY_FIXED_POINT_SCALE = 1 << 52
+PROBABILITY_RESOLUTION = 1.0 / PROBABILITY_FIXED_POINT_SCALE
 MAX_DRAWN_DURATION_PS = (
     100 * 86_400 * 10**12
 )  # A drawn duration of more than 100 days is treated as never.
@@ -40,7 +40,7 @@ class DistributionKind(IntEnum):
     UNIFORM = 3
 
 
-def make_stream_key(seed: int, replication: int, name: str, purpose: str) -> int:
+def make_random_stream_key(seed: int, replication: int, name: str, purpose: str) -> int:
     """Return the 64-bit key that selects an independent stream of random numbers.
 
     Args:
@@ -110,6 +110,6 @@ def make_interarrival_sampler(
     The function takes a request's index and returns the gap before that request. Gaps are
     normalized to a mean of 1, so the caller must scale them by the arrival rate.
     """
-    key = make_stream_key(seed, replication, workload, "arrivals")
+    key = make_random_stream_key(seed, replication, workload, "arrivals")
     kind = INTERARRIVAL_DISTRIBUTIONS[arrivals.kind]
     return lambda index: sample_distribution(int(kind), 1.0, arrivals.cv, 0.0, 0.0, key, index)

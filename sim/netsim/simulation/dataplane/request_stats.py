@@ -13,7 +13,7 @@ import numpy as np
 import numpy.typing as npt
 from numpy.typing import ArrayLike
 
-from netsim.core.arrays import Ints
+from netsim.core.arrays import Int64Array
 from netsim.core.jit.compiled import entry_point
 from netsim.core.time_units import PS_PER_S
 from netsim.results.records.histogram import BUCKET_COUNT, get_bucket_index
@@ -21,16 +21,16 @@ from netsim.results.records.latency_components import COMPONENT_COUNT
 from netsim.results.records.run_record import REQUEST_OUTCOMES, RequestLog, WorkloadRecord
 
 MAX_TIME_SLICES = 64
-MIN_OUTAGE_BUCKET_PS = PS_PER_S // 10
+MIN_OUTAGE_DETECTION_BUCKET_WIDTH_PS = PS_PER_S // 10
 MAX_OUTAGE_BUCKETS = 65_536
 
 #: The outcome and finish time of a request that is still in flight when the run ends.
-IN_FLIGHT = -1
+IN_FLIGHT_SENTINEL = -1
 #: The columns of a finished request.
-COLUMN_WORKLOAD, COLUMN_REQUEST_INDEX, COLUMN_START_PS, COLUMN_FINISH_PS = range(4)
-COLUMN_OUTCOME, COLUMN_ATTEMPTS, COLUMN_BYTES = range(4, 7)
-FIRST_BREAKDOWN_COLUMN = 7
-REQUEST_ROW_CELLS = FIRST_BREAKDOWN_COLUMN + COMPONENT_COUNT
+COLUMN_WORKLOAD_ID, COLUMN_REQUEST_INDEX, COLUMN_START_PS, COLUMN_FINISH_PS = range(4)
+COLUMN_OUTCOME, COLUMN_ATTEMPT_COUNT, COLUMN_BYTES = range(4, 7)
+FIRST_LATENCY_COMPONENT_COLUMN = 7
+REQUEST_ROW_COLUMN_COUNT = FIRST_LATENCY_COMPONENT_COLUMN + COMPONENT_COUNT
 
 
 def choose_time_slice_ps(duration_ps: int) -> int:
@@ -52,7 +52,7 @@ def choose_outage_bucket_ps(duration_ps: int) -> int:
 
     The width is 100 ms. For long runs it is doubled until there are at most 65,536 buckets.
     """
-    width = MIN_OUTAGE_BUCKET_PS
+    width = MIN_OUTAGE_DETECTION_BUCKET_WIDTH_PS
     while -(-duration_ps // width) > MAX_OUTAGE_BUCKETS:
         width *= 2
     return width
@@ -66,7 +66,7 @@ def build_request_rows(
     outcome: ArrayLike,
     attempts: ArrayLike = 0,
     size_bytes: ArrayLike = 0,
-) -> Ints:
+) -> Int64Array:
     """Build an array with one row per request, in the format that `RequestAggregator.add` takes.
 
     Each argument is an array with one value per request, or a single value for all requests. The
@@ -75,7 +75,7 @@ def build_request_rows(
     columns = np.broadcast_arrays(
         workload, index_among_measured, start_ps, finish_ps, outcome, attempts, size_bytes
     )
-    rows = np.zeros((len(columns[COLUMN_REQUEST_INDEX]), REQUEST_ROW_CELLS), np.int64)
+    rows = np.zeros((len(columns[COLUMN_REQUEST_INDEX]), REQUEST_ROW_COLUMN_COUNT), np.int64)
     for column, values in enumerate(columns):
         rows[:, column] = values
     return rows
@@ -106,10 +106,10 @@ class RequestAggregator:
         self.histogram = np.zeros((count, slices, BUCKET_COUNT), np.int32)
         self.breakdowns = np.zeros((count, BUCKET_COUNT, COMPONENT_COUNT), np.float64)
         self.outage = np.zeros((count, -(-duration_ps // self.outage_ps), 2), np.int64)
-        self.kept_rows: list[Ints] | None = [] if keep else None
+        self.kept_rows: list[Int64Array] | None = [] if keep else None
 
-    def add(self, rows: Ints) -> None:
-        """Count finished requests, given as an array of shape (requests, `REQUEST_ROW_CELLS`)."""
+    def add(self, rows: Int64Array) -> None:
+        """Count finished requests, given as rows of `REQUEST_ROW_COLUMN_COUNT` integers."""
         if not len(rows):
             return
         if self.kept_rows is not None:
@@ -173,44 +173,46 @@ class RequestAggregator:
     def _build_request_log(self, workload: int) -> RequestLog | None:
         if self.kept_rows is None:
             return None
-        rows = np.concatenate([np.zeros((0, REQUEST_ROW_CELLS), np.int64), *self.kept_rows])
-        rows = rows[rows[:, COLUMN_WORKLOAD] == workload]
+        rows = np.concatenate([np.zeros((0, REQUEST_ROW_COLUMN_COUNT), np.int64), *self.kept_rows])
+        rows = rows[rows[:, COLUMN_WORKLOAD_ID] == workload]
         rows = rows[np.argsort(rows[:, COLUMN_REQUEST_INDEX], kind="stable")]
         return RequestLog(
             rows[:, COLUMN_START_PS].copy(),
             rows[:, COLUMN_FINISH_PS].copy(),
             rows[:, COLUMN_OUTCOME].astype(np.int8),
             rows[:, COLUMN_BYTES].copy(),
-            rows[:, COLUMN_ATTEMPTS].astype(np.int32),
-            rows[:, FIRST_BREAKDOWN_COLUMN:],
+            rows[:, COLUMN_ATTEMPT_COUNT].astype(np.int32),
+            rows[:, FIRST_LATENCY_COMPONENT_COLUMN:],
         )
 
 
 @entry_point
 def aggregate_requests(
-    requests: Ints,
+    requests: Int64Array,
     duration_ps: int,
     slice_width_ps: int,
     outage_width_ps: int,
-    outcomes: Ints,
-    finished: Ints,
-    latency: Ints,
+    outcomes: Int64Array,
+    finished: Int64Array,
+    latency: Int64Array,
     histogram: npt.NDArray[np.int32],
     breakdowns: npt.NDArray[np.float64],
-    outage: Ints,
+    outage: Int64Array,
 ) -> None:
     """Add the requests that started in the measured period to a `RequestAggregator`'s arrays."""
     for i in range(requests.shape[0]):
-        workload, outcome = requests[i, COLUMN_WORKLOAD], requests[i, COLUMN_OUTCOME]
+        workload, outcome = requests[i, COLUMN_WORKLOAD_ID], requests[i, COLUMN_OUTCOME]
         start_ps, finish_ps = requests[i, COLUMN_START_PS], requests[i, COLUMN_FINISH_PS]
         if start_ps < 0 or start_ps >= duration_ps:
             continue
         start_slice = start_ps // slice_width_ps
-        outcomes[workload, start_slice, outcome] += 1  # `IN_FLIGHT` selects the last column.
+        outcomes[workload, start_slice, outcome] += (
+            1  # `IN_FLIGHT_SENTINEL` selects the last column.
+        )
         outage[workload, start_ps // outage_width_ps, 0] += 1
         if outcome > 0:
             outage[workload, start_ps // outage_width_ps, 1] += 1
-        if outcome != IN_FLIGHT and finish_ps < duration_ps:
+        if outcome != IN_FLIGHT_SENTINEL and finish_ps < duration_ps:
             finish_slice = finish_ps // slice_width_ps
             finished[workload, finish_slice, 0 if outcome == 0 else 1] += 1
             finished[workload, finish_slice, 2] += requests[i, COLUMN_BYTES]
@@ -226,5 +228,5 @@ def aggregate_requests(
         histogram[workload, start_slice, bucket] += 1
         for component in range(COMPONENT_COUNT):
             breakdowns[workload, bucket, component] += requests[
-                i, FIRST_BREAKDOWN_COLUMN + component
+                i, FIRST_LATENCY_COMPONENT_COLUMN + component
             ]

@@ -14,10 +14,10 @@ from pathlib import Path
 from typing import NamedTuple
 
 from netsim.core.errors import EngineError
-from netsim.core.formatting import format_bytes, format_list, format_percent
+from netsim.core.formatting import format_bytes, format_percent, join_with_conjunction
 from netsim.core.units import UnitError, parse_memory
 from netsim.network.model.entities import Model
-from netsim.simulation.runner.workload_size import WorkloadSize, load_unit_costs
+from netsim.simulation.runner.workload_size import CountsByCostItem, load_unit_costs
 
 #: The cost items of setting up a data plane.
 SETUP_COST_ITEM_NAMES = ("dataplane", "resource", "client", "backend_change")
@@ -48,7 +48,7 @@ CGROUP_MEMORY_LIMIT_FILES = (
 )
 
 
-class RunCost(NamedTuple):
+class RunTimeAndMemoryEstimate(NamedTuple):
     """The estimated wall-clock time and memory that simulating a scenario needs.
 
     Attributes:
@@ -90,7 +90,7 @@ class RunCost(NamedTuple):
         return self.setup_time_s / (self.setup_time_s + self.simulation_time_s or 1)
 
 
-def estimate_cost(size: WorkloadSize, engine: str) -> RunCost:
+def estimate_run_time_and_memory(size: CountsByCostItem, engine: str) -> RunTimeAndMemoryEstimate:
     """Estimate the wall-clock time and memory that an engine needs for a scenario.
 
     Args:
@@ -109,7 +109,7 @@ def estimate_cost(size: WorkloadSize, engine: str) -> RunCost:
         setup_s, simulation_s = 0.0, total(CONTROL_PLANE_COST_ITEM_NAMES, "s")
     elif engine == "reference":
         simulation_s = size["event"] * unit_costs["interpreted_event_s"]
-    return RunCost(
+    return RunTimeAndMemoryEstimate(
         unit_costs["startup_s"] + total(["task"], "s"),
         setup_s,
         simulation_s,
@@ -143,7 +143,9 @@ def get_memory_limit_bytes() -> float:
     return min(limit for limit in limits if limit > 0)
 
 
-def check_fits_in_memory(model: Model, cost: RunCost, replications: int, jobs: int) -> None:
+def check_fits_in_memory(
+    model: Model, cost: RunTimeAndMemoryEstimate, replications: int, jobs: int
+) -> None:
     """Check that a simulation fits in memory.
 
     Args:
@@ -178,7 +180,11 @@ def check_fits_in_memory(model: Model, cost: RunCost, replications: int, jobs: i
             f"a model of about {nodes:,} nodes with {tasks:,} tasks and "
             f"{format_percent(scale, 2)} of the load"
         )
-    advice = f"Use {format_list(suggestions, 'or')}." if suggestions else "No smaller run fits."
+    advice = (
+        f"Use {join_with_conjunction(suggestions, 'or')}."
+        if suggestions
+        else "No smaller run fits."
+    )
     raise EngineError(
         f"the simulation needs about {format_bytes(needed_bytes)} of memory, but the limit is "
         f"{format_bytes(limit_bytes)}\n  {advice}\n"

@@ -37,7 +37,7 @@ class WorkerDiedError(EngineError):
 
 
 @dataclass
-class WorkerChannel:
+class SharedWorkerStopAndProgress:
     """The stop flag and progress values that a worker pool shares with its local processes.
 
     Dask workers share no memory with the pool, so each of them has an unconnected copy.
@@ -58,10 +58,10 @@ class WorkerChannel:
 
 
 #: In a worker process, the channel to its pool.
-worker_channel = WorkerChannel()
+worker_channel = SharedWorkerStopAndProgress()
 
 
-def _init_worker_channel(channel: WorkerChannel) -> None:
+def _init_worker_channel(channel: SharedWorkerStopAndProgress) -> None:
     vars(worker_channel).update(vars(channel))
 
 
@@ -78,7 +78,7 @@ class WorkerPool:
 
     def __init__(self, workers: int | str) -> None:
         self.workers = workers
-        self.channel = WorkerChannel()
+        self.channel = SharedWorkerStopAndProgress()
         self._executor: Executor | None = None
         self._death_error: type[Exception] = BrokenProcessPool
         self._cleanup = ExitStack()
@@ -152,7 +152,9 @@ class WorkerPool:
     def _start_workers(self) -> Executor:
         if isinstance(self.workers, str):
             return self._connect_to_dask(self.workers)
-        self.channel = WorkerChannel(RawValue("b"), RawArray("d", MAX_TASKS_REPORTING_PROGRESS))
+        self.channel = SharedWorkerStopAndProgress(
+            RawValue("b"), RawArray("d", MAX_TASKS_REPORTING_PROGRESS)
+        )
         executor = create_process_pool(self.workers, _init_worker_channel, self.channel)
         self._cleanup.callback(executor.shutdown, cancel_futures=True)
         return executor

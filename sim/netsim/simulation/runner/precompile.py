@@ -11,10 +11,10 @@ from collections.abc import Callable
 from types import ModuleType
 
 from netsim.core.jit import types as jit_types
-from netsim.core.jit.compiled import CompiledFunction, CompileJob, compile_ahead
-from netsim.core.jit.python_binding import emit_python_entry
+from netsim.core.jit.compiled import CompiledFunction, CompileJob, precompile_uncached_functions
+from netsim.core.jit.python_binding import emit_wrapper_for_python_callers
 from netsim.network.build import build_model
-from netsim.network.drivers.validation import DriverFacts
+from netsim.network.drivers.validation import NetworkDriverValidator
 from netsim.network.linux.conntrack import table
 from netsim.scenario.loader import parse_scenario
 from netsim.scenario.schema.root import Scenario
@@ -46,19 +46,19 @@ faults: [{at: 1s, crash: node-3}]
 """
 
 #: The entry points that every simulation calls.
-ENTRY_POINTS_OF_EVERY_RUN = (
-    loop.advance,
+JIT_ENTRY_POINTS_USED_BY_EVERY_RUN = (
+    loop.run_events_until,
     aggregate_requests,
-    requests.schedule_user_request,
+    requests.schedule_closed_loop_user_request,
     arrivals.schedule_arrival,
     meters.finalize_counters,
 )
 #: The entry points that most scenarios call, including the simulated node failure.
-ENTRY_POINTS_OF_MOST_RUNS = (
+JIT_ENTRY_POINTS_USED_BY_MOST_RUNS = (
     table._schedule_destination_changes,
     table._rehash_records,
-    meters.sample_links,
-    meters.sample_cores,
+    meters.write_link_queue_samples,
+    meters.write_core_usage_samples,
     changes.power_off_node,
     cpu.kill_threads,
     changes.break_server_connections,
@@ -66,7 +66,7 @@ ENTRY_POINTS_OF_MOST_RUNS = (
     changes.stop_client,
     changes.drop_link_backlog,
     changes.start_dockerd_work,
-    route_cache.create_route_set,
+    route_cache.create_connection_routes,
     route_cache.store_in_route_cache,
 )
 #: The modules of the data plane that have entry points.
@@ -121,16 +121,16 @@ def precompile_engine(
         The elapsed time in seconds.
     """
     start_s = time.perf_counter()
-    functions, units = list(ENTRY_POINTS_OF_EVERY_RUN), []
+    functions, units = list(JIT_ENTRY_POINTS_USED_BY_EVERY_RUN), []
     if everything:
         functions += _list_entry_points(*ENTRY_POINT_MODULES)
-        units = list(lazy_units.ALL_LAZY_UNITS)
+        units = list(lazy_units.ALL_LAZILY_COMPILED_HANDLERS)
     elif scenario is not None:
-        functions += ENTRY_POINTS_OF_MOST_RUNS
+        functions += JIT_ENTRY_POINTS_USED_BY_MOST_RUNS
         functions += _list_entry_points(message_queues) if scenario.queues else []
-        units = lazy_units.list_needed_lazy_units(scenario)
+        units = lazy_units.list_lazy_handlers_to_precompile(scenario)
     jobs = [*map(_create_compile_job, dict.fromkeys(functions)), *(unit.job for unit in units)]
-    compile_ahead(jobs, on_progress)
+    precompile_uncached_functions(jobs, on_progress)
     if everything:
         _compile_control_plane()
     return time.perf_counter() - start_s
@@ -138,7 +138,7 @@ def precompile_engine(
 
 def _compile_control_plane() -> None:
     """Compile the control plane's loops by running them, which reveals their argument types."""
-    scenario = parse_scenario(NODE_CRASH_SCENARIO, driver_checks=DriverFacts)
+    scenario = parse_scenario(NODE_CRASH_SCENARIO, driver_checks=NetworkDriverValidator)
     simulate_control_plane(scenario, build_model(scenario), 1, 0)
 
 
@@ -157,5 +157,5 @@ def _create_compile_job(function: CompiledFunction) -> CompileJob:
     return CompileJob(
         function,
         tuple(JIT_TYPE_BY_PARAMETER_NAME.get(name, jit_types.INT) for name in names),
-        emit_python_entry,
+        emit_wrapper_for_python_callers,
     )

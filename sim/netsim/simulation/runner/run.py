@@ -18,12 +18,16 @@ from netsim.network.model.entities import Model
 from netsim.results.records.run_record import RunRecord
 from netsim.scenario.schema.root import Scenario
 from netsim.simulation.analytic.simulate import simulate as simulate_fluid
-from netsim.simulation.analytic.supported_keys import find_unsupported_key
+from netsim.simulation.analytic.supported_keys import find_unsupported_scenario_setting
 from netsim.simulation.controlplane.simulate import simulate_control_plane as simulate_control_plane
 from netsim.simulation.coupling.control_events import ControlPlaneCache
 from netsim.simulation.coupling.fixed_point import simulate_with_control_plane as simulate_coupled
-from netsim.simulation.dataplane.engine import DataPlane, create_interpreted_plane, simulate
-from netsim.simulation.runner.cost_model import RunCost, check_fits_in_memory, estimate_cost
+from netsim.simulation.dataplane.engine import DataPlane, create_pure_python_data_plane, simulate
+from netsim.simulation.runner.cost_model import (
+    RunTimeAndMemoryEstimate,
+    check_fits_in_memory,
+    estimate_run_time_and_memory,
+)
 from netsim.simulation.runner.executor import WorkerPool, worker_channel
 from netsim.simulation.runner.precompile import precompile_engine
 from netsim.simulation.runner.stopping import StoppingRule
@@ -33,7 +37,7 @@ from netsim.simulation.runner.workload_size import estimate_workload_size
 ProgressCallback = Callable[[float], None]
 ENGINE_NAMES = ("fast", "reference", "flow", "auto")
 #: `auto` prefers the exact engine unless its estimated run time exceeds this.
-MAX_FAST_ENGINE_TIME_S = 300
+MAX_RUN_TIME_TO_AUTO_PICK_FAST_ENGINE_S = 300
 #: Garbage collection between replications may take at most this fraction of the run time.
 MAX_GC_TIME_FRACTION = 0.02
 
@@ -97,7 +101,7 @@ def check_engine(engine: str, scenario: Scenario) -> str:
     """
     if not scenario.load and scenario.has_task_changes:
         return "swarm"
-    if engine == "flow" and (key := find_unsupported_key(scenario)) is not None:
+    if engine == "flow" and (key := find_unsupported_scenario_setting(scenario)) is not None:
         raise EngineError(
             f'the flow engine does not support "{key}": it simulates only bulk transfers, '
             "without faults or operations. Use --engine fast or --engine auto."
@@ -117,20 +121,20 @@ def get_simulator(engine: str, control_plane_cache: ControlPlaneCache | None = N
         return simulate_control_plane
     if engine == "flow":
         return simulate_fluid
-    create_plane = create_interpreted_plane if engine.startswith("reference") else DataPlane
+    create_plane = create_pure_python_data_plane if engine.startswith("reference") else DataPlane
     if engine.endswith("-swarm"):
         return partial(simulate_coupled, create_plane, cache=control_plane_cache)
     return partial(simulate, create_plane=create_plane)
 
 
-def prepare_runs(
+def select_and_compile_engine(
     model: Model,
     engine: str,
     seed: int,
     runs: int,
     local_jobs: int,
     on_compile: Callable[[float, float], None] | None,
-) -> tuple[SimulationJob, RunCost]:
+) -> tuple[SimulationJob, RunTimeAndMemoryEstimate]:
     """Choose the engine, check that the runs fit in memory, and compile the engine if needed.
 
     Args:
@@ -148,11 +152,14 @@ def prepare_runs(
         EngineError: The engine is unknown, cannot run the scenario or needs too much memory.
     """
     scenario, size = model.scenario, estimate_workload_size(model)
-    is_slow = estimate_cost(size, "fast").total_time_s(runs) > MAX_FAST_ENGINE_TIME_S
-    if engine == "auto" and is_slow and find_unsupported_key(scenario) is None:
+    is_slow = (
+        estimate_run_time_and_memory(size, "fast").total_time_s(runs)
+        > MAX_RUN_TIME_TO_AUTO_PICK_FAST_ENGINE_S
+    )
+    if engine == "auto" and is_slow and find_unsupported_scenario_setting(scenario) is None:
         engine = "flow"
     engine = check_engine(resolve_engine(engine), scenario)
-    cost = estimate_cost(size, engine)
+    cost = estimate_run_time_and_memory(size, engine)
     check_fits_in_memory(model, cost, runs, local_jobs)
     if engine == "fast":
         precompile_engine(on_compile, scenario)
@@ -170,7 +177,7 @@ def run_replications(
     """Simulate replications until the stopping rule is satisfied or the user presses Ctrl-C.
 
     Args:
-        job: The job returned by `prepare_runs`.
+        job: The job returned by `select_and_compile_engine`.
         rule: Decides how many replications are needed. Its clock is started here.
         workers: The number of local processes, or the address of a Dask scheduler.
         on_progress: Receives the fraction of the replications that is done, from 0 to 1.
@@ -194,7 +201,7 @@ def run_replications(
 
     with catch_first_ctrl_c() as interrupt, WorkerPool(workers) as pool:
         while True:
-            records += simulate_batch(
+            records += simulate_replication_batch(
                 job,
                 range(len(records), rule.planned_runs),
                 pool,
@@ -214,7 +221,7 @@ def run_replications(
     return records, interrupt.is_set()
 
 
-def simulate_batch(
+def simulate_replication_batch(
     job: SimulationJob,
     replications: range,
     pool: WorkerPool,
@@ -258,7 +265,7 @@ def simulate_batch(
 
 
 @lru_cache(maxsize=1)
-def _build_model_once(pickled_scenario: bytes) -> Model:
+def _build_cached_model_from_pickle(pickled_scenario: bytes) -> Model:
     """Build the model from a pickled scenario, and cache it for the worker's later runs."""
     return build_model(pickle.loads(pickled_scenario))
 
@@ -266,7 +273,9 @@ def _build_model_once(pickled_scenario: bytes) -> Model:
 def _simulate_in_worker(
     pickled_scenario: bytes, engine: str, seed: int, setup_fraction: float, index: int
 ) -> RunRecord:
-    job = SimulationJob(_build_model_once(pickled_scenario), engine, seed, setup_fraction)
+    job = SimulationJob(
+        _build_cached_model_from_pickle(pickled_scenario), engine, seed, setup_fraction
+    )
     report_progress = partial(worker_channel.progress_by_task.__setitem__, index)
     return _simulate_replication(job, index, report_progress, worker_channel.should_stop)
 

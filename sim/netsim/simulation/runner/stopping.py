@@ -13,7 +13,7 @@ from netsim.core.stats.sequential import (
     plan_next_replication_count,
 )
 from netsim.core.time_units import PS_PER_S
-from netsim.results.metrics.workloads import compute_workload_samples
+from netsim.results.metrics.workloads import compute_per_run_workload_metrics
 from netsim.results.records.run_record import RunRecord
 from netsim.results.schema.manifest import PrecisionReport
 from netsim.scenario.schema.root import Scenario
@@ -100,7 +100,7 @@ class StoppingRule:
         samples_by_path = {}
         for name, load in scenario.load.items():
             workloads = [record.workloads[name] for record in records]
-            samples = compute_workload_samples(workloads, records[0].duration_ps)
+            samples = compute_per_run_workload_metrics(workloads, records[0].duration_ps)
             for metric in (
                 REQUEST_PRECISION_METRICS if load.bulk is None else BULK_PRECISION_METRICS
             ):

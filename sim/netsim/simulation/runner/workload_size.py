@@ -19,9 +19,9 @@ from netsim.network.limits.connections import find_exhausted_connection_table
 from netsim.network.linux.sysctl import load_conntrack_timeouts_ps
 from netsim.network.linux.tcp import load_tcp_constants
 from netsim.network.model.entities import Model
-from netsim.network.model.fabric import resolve_fault_target
-from netsim.network.path.reachability import UnreachableError, resolve_target
-from netsim.network.path.routes import request_path
+from netsim.network.model.fabric import find_nodes_targeted_by_fault
+from netsim.network.path.reachability import UnreachableError, determine_how_target_is_reached
+from netsim.network.path.routes import build_request_packet_path
 from netsim.network.path.trace import trace
 from netsim.scenario.call_graph import RequestFanOut, resolve_target_to_endpoint
 from netsim.scenario.schema.load import ArrivalRate, WorkloadSpec
@@ -33,7 +33,7 @@ NS_PER_S = 1_000_000_000
 MSS_BYTES = 1448
 
 #: The count of each cost item in `data/run_costs.yaml`. Missing items read as 0.
-WorkloadSize = dict[str, float]
+CountsByCostItem = dict[str, float]
 
 
 def load_unit_costs() -> dict[str, float]:
@@ -52,22 +52,24 @@ class _EndpointPairTraffic(NamedTuple):
     is_datagram: bool = False
 
 
-def estimate_workload_size(model: Model) -> WorkloadSize:
+def estimate_workload_size(model: Model) -> CountsByCostItem:
     """Count the objects and events of one replication of the model's scenario."""
     scenario = model.scenario
     started = _count_started_tasks(model)
     clients = defaultdict[str, float](float)
     counts = defaultdict(
-        float, _count_control_plane_work(model, sum(started.values())), task=len(model.tasks)
+        float,
+        _estimate_control_plane_work_counts(model, sum(started.values())),
+        task=len(model.tasks),
     )
     if scenario.load:
-        counts["dataplane"], counts["simulated_second"] = 1, _simulated_time_s(scenario)
+        counts["dataplane"], counts["simulated_second"] = 1, _compute_simulated_time_s(scenario)
         counts["resource"] = len(model.tasks) + sum(
             node.cores + node.rx_queues + 2 for node in model.nodes.values()
         )
     for load in scenario.load.values():
         rate = _estimate_request_rate(model, load)
-        requests, events = rate * _simulated_time_s(scenario), 0.0
+        requests, events = rate * _compute_simulated_time_s(scenario), 0.0
         for calls in _list_endpoint_pair_traffic(scenario, load, requests):
             events += calls.request_count * _count_events_per_request(model, calls)
             _add_counts(counts, connections := _count_connections(model, calls))
@@ -94,12 +96,12 @@ def estimate_workload_size(model: Model) -> WorkloadSize:
     return counts
 
 
-def _add_counts(counts: WorkloadSize, extra: WorkloadSize) -> None:
+def _add_counts(counts: CountsByCostItem, extra: CountsByCostItem) -> None:
     for name, count in extra.items():
         counts[name] += count
 
 
-def _simulated_time_s(scenario: Scenario) -> float:
+def _compute_simulated_time_s(scenario: Scenario) -> float:
     return (scenario.duration + scenario.warmup_ps) / PS_PER_S
 
 
@@ -123,13 +125,13 @@ def _list_endpoint_pair_traffic(
         yield _EndpointPairTraffic(
             caused.caller,
             call.to,
-            caused.expected_count * requests,
+            caused.expected_calls_per_request * requests,
             (call.request_size, call.response_size),
             call.connection,
         )
 
 
-def _count_connections(model: Model, calls: _EndpointPairTraffic) -> WorkloadSize:
+def _count_connections(model: Model, calls: _EndpointPairTraffic) -> CountsByCostItem:
     """Estimate the connection state that the traffic between two endpoints creates.
 
     Returns the numbers of clients, of connections that conntrack holds at one time, and of distinct
@@ -157,7 +159,10 @@ def _count_connections(model: Model, calls: _EndpointPairTraffic) -> WorkloadSiz
     tracked = (
         opened
         * min(
-            1.0, load_conntrack_timeouts_ps()["time_wait"] / PS_PER_S / _simulated_time_s(scenario)
+            1.0,
+            load_conntrack_timeouts_ps()["time_wait"]
+            / PS_PER_S
+            / _compute_simulated_time_s(scenario),
         )
         if is_short_lived
         else opened
@@ -169,7 +174,7 @@ def _count_connections(model: Model, calls: _EndpointPairTraffic) -> WorkloadSiz
     }
 
 
-def _count_control_plane_work(model: Model, started: float) -> WorkloadSize:
+def _estimate_control_plane_work_counts(model: Model, started: float) -> CountsByCostItem:
     """Estimate the amount of control plane work in a run, such as gossip updates and task starts.
 
     `started` is the number of tasks that start during the run. The result is empty if no task ever
@@ -182,14 +187,14 @@ def _count_control_plane_work(model: Model, started: float) -> WorkloadSize:
     return {
         "control_plane": 1,
         "managed_task": len(model.tasks),
-        "node_second": nodes * _simulated_time_s(scenario),
+        "node_second": nodes * _compute_simulated_time_s(scenario),
         "gossip_update": nodes * changes,
         "started_task": started,
         "task_notification": nodes * started,
     }
 
 
-def _count_started_tasks(model: Model) -> WorkloadSize:
+def _count_started_tasks(model: Model) -> CountsByCostItem:
     """Estimate how many tasks start during the run, by service or container name.
 
     A fault that does not take a node down is assumed to restart one task. These restarts are
@@ -198,7 +203,7 @@ def _count_started_tasks(model: Model) -> WorkloadSize:
     scenario, started, emptied_nodes = model.scenario, defaultdict[str, float](float), 0
     for fault in scenario.faults:
         if target := fault.downed_nodes_target:
-            emptied_nodes += len(resolve_fault_target(model, target)) or 1
+            emptied_nodes += len(find_nodes_targeted_by_fault(model, target)) or 1
         else:
             started[""] += 1
     for operation in scenario.operations:
@@ -226,7 +231,7 @@ def _estimate_request_rate(model: Model, load: WorkloadSpec) -> float:
     if load.bulk is not None:
         all_nics_bytes_per_s = sum(node.nic.rate for node in model.nodes.values()) / 8
         return min(
-            load.bulk / _simulated_time_s(scenario), all_nics_bytes_per_s
+            load.bulk / _compute_simulated_time_s(scenario), all_nics_bytes_per_s
         ) / _estimate_skb_bytes(model, load)
     if load.rate is not None:
         return _compute_mean_rate(load.rate, -scenario.warmup_ps, scenario.duration)
@@ -260,9 +265,9 @@ def _estimate_skb_bytes(model: Model, load: WorkloadSpec) -> float:
     """Return the size of a bulk transfer's skbs. They are smaller if the receiver has no GRO."""
     source = model.services[load.from_][0].name if model.services.get(load.from_) else load.from_
     try:
-        reached = resolve_target(model, source, load.to)
+        reached = determine_how_target_is_reached(model, source, load.to)
         via = reached.entry_nodes[0] if reached.entry_nodes else None
-        path = request_path(model, reached, source, reached.candidates[0], via)
+        path = build_request_packet_path(model, reached, source, reached.candidates[0], via)
     except (UnreachableError, IndexError):
         return load_tcp_constants().unit_bytes
     return float(path.packets_per_rx_batch * path.mss_bytes or load_tcp_constants().unit_bytes)

@@ -36,7 +36,7 @@ def list_chosen_backends(
     balancer = stepper.add_balancer(
         1, "rr", 0, 1, dests, reuse_mode=0, drops_reused_syn=False, expire_nodest=True
     )
-    initially_free = stepper.tables.free_count
+    initially_free = stepper.tables.free_record_count
     for now, (action, number, weight) in enumerate(steps, 1):
         if action == "choose":
             for _ in range(number):
@@ -47,14 +47,18 @@ def list_chosen_backends(
                 )
         else:
             assert isinstance(action, int)
-            stepper.schedule_change(balancer, number % backend_count, action, weight, now)
+            stepper.schedule_backend_change(balancer, number % backend_count, action, weight, now)
     if is_lazy:  # Check that the records of applied changes return to the free list.
         stepper.expire_entries(len(steps) + 1, balancer)
         free_records, row = 0, stepper.tables.first_free_record_id
-        cells, next_offset = memoryview(stepper.memory), layout.TimedRecord.PLACES["next"]
+        cells, next_offset = memoryview(stepper.memory), layout.RecordWithDueTime.PLACES["next"]
         while row >= 0:
             free_records, row = free_records + 1, cells[row + next_offset]
-        assert stepper.tables.free_count == free_records <= initially_free + stepper.record_count
+        assert (
+            stepper.tables.free_record_count
+            == free_records
+            <= initially_free + stepper.record_count
+        )
     return backends
 
 

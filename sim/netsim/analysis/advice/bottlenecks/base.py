@@ -19,7 +19,7 @@ from netsim.scenario.problems import PathTuple
 from netsim.scenario.schema.root import Scenario
 
 # A relief multiplies a resource by this factor, which is more than any trial needs.
-BOTTLENECK_TEST_SCALE_FACTOR = 8
+SCALE_UP_FACTOR_TO_CONFIRM_BOTTLENECK = 8
 # Changes aim for this utilization at the current load, so that queues stay short.
 TARGET_UTILIZATION = 0.7
 
@@ -33,9 +33,11 @@ class BottleneckCandidate:
         owner_name: The service, node group or workload that it belongs to.
         description: Its name for the user, as a noun phrase.
         utilization: The fraction of it that is in use. 1 means saturated.
-        values_that_lift_limit: Scenario values, by key path, that remove this limit and no other.
+        overrides_that_remove_bottleneck: Scenario values, by key path, that remove this limit and
+            no other.
         proposed_changes: Realistic changes that raise the limit, the most promising first.
-        has_calculated_utilization: Whether it takes minutes to run out, so that its utilization is
+        is_utilization_analytical_estimate: Whether it takes minutes to run out, so that its
+            utilization is
             calculated instead of measured.
         is_on_load_generator: Whether it belongs to the clients of a workload, not to the swarm.
     """
@@ -44,9 +46,9 @@ class BottleneckCandidate:
     owner_name: str
     description: Message
     utilization: float
-    values_that_lift_limit: Mapping[PathTuple, Any]
+    overrides_that_remove_bottleneck: Mapping[PathTuple, Any]
     proposed_changes: Sequence[ScenarioChange] = ()
-    has_calculated_utilization: bool = False
+    is_utilization_analytical_estimate: bool = False
     is_on_load_generator: bool = False
 
     @property
@@ -67,7 +69,7 @@ class BottleneckCandidate:
         """Return whether both candidates have the same cause code (such as "cpu") and owner."""
         return (self.cause_code, self.owner_name) == (other.cause_code, other.owner_name)
 
-    def find_same_resource(
+    def find_candidate_for_same_resource(
         self, others: Sequence[BottleneckCandidate]
     ) -> BottleneckCandidate | None:
         """Find the same resource in a list of bottleneck candidates from another simulation.
@@ -91,7 +93,8 @@ class TrialMeasurements:
         scenario: The variant.
         model: Its model.
         records: One record for each run.
-        skip_resource_intervals: Whether to skip the confidence intervals of resources, which saves
+        skip_resource_confidence_intervals: Whether to skip the confidence intervals of resources,
+            which saves
             time.
         load_to_capacity_ratio: The load divided by the maximum load, if that is above 1. A
             saturated resource does not show how much more of it is needed, so changes are scaled
@@ -101,13 +104,15 @@ class TrialMeasurements:
     scenario: Scenario
     model: Model
     records: Sequence[RunRecord]
-    skip_resource_intervals: bool = True
+    skip_resource_confidence_intervals: bool = True
     load_to_capacity_ratio: float = 1.0
 
     @cached_property
     def metrics(self) -> RunMetrics:
         """The metrics of the workloads and resources."""
-        return compute_run_metrics(self.model, self.records, brief=self.skip_resource_intervals)
+        return compute_run_metrics(
+            self.model, self.records, brief=self.skip_resource_confidence_intervals
+        )
 
     @property
     def duration_s(self) -> float:
@@ -120,11 +125,13 @@ class TrialMeasurements:
 
     def get_task_rps(self, task: str) -> float:
         """Return the requests per second that reached a task, averaged over the runs."""
-        arrivals = sum(counts.get(f"{task}/workers", 0) for counts in self._arrivals_by_run)
+        arrivals = sum(
+            counts.get(f"{task}/workers", 0) for counts in self._resource_arrival_counts_by_run
+        )
         return arrivals / len(self.records) / self.duration_s
 
     @cached_property
-    def _arrivals_by_run(self) -> list[dict[str, int]]:
+    def _resource_arrival_counts_by_run(self) -> list[dict[str, int]]:
         tables = [ResourceTable.from_records(record.resources) for record in self.records]
         return [
             dict(zip(table.names, table.get_counter("waits").tolist(), strict=True))

@@ -7,7 +7,7 @@ import math
 from collections.abc import Iterator
 
 from netsim.analysis.advice.bottlenecks.base import (
-    BOTTLENECK_TEST_SCALE_FACTOR,
+    SCALE_UP_FACTOR_TO_CONFIRM_BOTTLENECK,
     TARGET_UTILIZATION,
     BottleneckCandidate,
     TrialMeasurements,
@@ -16,9 +16,13 @@ from netsim.analysis.advice.change import ScenarioChange
 from netsim.core.messages import Message, message
 from netsim.core.time_units import PS_PER_S
 from netsim.core.units import format_exact_duration
-from netsim.network.limits.connections import check_client_ports, check_conntrack, check_snat_ports
+from netsim.network.limits.connections import (
+    check_conntrack_table_capacity,
+    check_ephemeral_port_exhaustion,
+    check_snat_port_exhaustion,
+)
 from netsim.network.model.entities import Task
-from netsim.results.records.latency_components import COMPONENT_INDEX
+from netsim.results.records.latency_components import COLUMN_BY_LATENCY_COMPONENT
 from netsim.scenario.call_graph import (
     count_calls_per_request,
     iter_calls,
@@ -44,11 +48,17 @@ def find_client_pool_bottlenecks(trial: TrialMeasurements) -> Iterator[Bottlenec
         in_use_ps = 0.0
         for record in trial.records:
             workload = record.workloads[name]
-            latency_s, remainder_ps = (int(x) for x in workload.latency_totals[:, :2].sum(axis=0))
-            queued_ps = float(workload.components_ps[:, COMPONENT_INDEX["queue:connection"]].sum())
+            latency_s, remainder_ps = (
+                int(x) for x in workload.latency_sum_and_max_by_start_slice[:, :2].sum(axis=0)
+            )
+            queued_ps = float(
+                workload.components_ps[:, COLUMN_BY_LATENCY_COMPONENT["queue:connection"]].sum()
+            )
             in_use_ps += latency_s * PS_PER_S + remainder_ps - queued_ps
             # A failed request used a connection, or waited for one, until its timeout.
-            in_use_ps += int(workload.outcome_counts[:, 1:-1].sum()) * (load.timeout or 0)
+            in_use_ps += int(workload.outcome_counts_by_start_slice[:, 1:-1].sum()) * (
+                load.timeout or 0
+            )
         pool = load.connection
         demand = in_use_ps / len(trial.records) / trial.records[0].duration_ps / pool.pool
         description = message("bottleneck.workload_pool", workload=name, size=pool.pool)
@@ -95,7 +105,7 @@ def _build_pool_bottleneck_candidate(
     `demand` is the number of connections needed, divided by the size of the pool.
     """
     client = str(path[1])
-    relief_size = min(MAX_POOL_SIZE, max(1000, pool.pool * BOTTLENECK_TEST_SCALE_FACTOR))
+    relief_size = min(MAX_POOL_SIZE, max(1000, pool.pool * SCALE_UP_FACTOR_TO_CONFIRM_BOTTLENECK))
     size = math.ceil(pool.pool * max(demand / TARGET_UTILIZATION, 2.0))
     larger = dataclasses.replace(pool, pool=size)
     step = message("change.pool", client=client, callee=callee, old=pool.pool, new=size)
@@ -136,7 +146,11 @@ def find_port_and_conntrack_limits(trial: TrialMeasurements) -> Iterator[Bottlen
 
     Both can run out because a closed connection keeps its entry for a minute or two.
     """
-    for rule in (check_snat_ports, check_client_ports, check_conntrack):
+    for rule in (
+        check_snat_port_exhaustion,
+        check_ephemeral_port_exhaustion,
+        check_conntrack_table_capacity,
+    ):
         for limit in rule(trial.model):
             if not limit.max:
                 continue
@@ -148,12 +162,12 @@ def find_port_and_conntrack_limits(trial: TrialMeasurements) -> Iterator[Bottlen
             is_workload = limit.key_path[0] == "load"
             step = message("change.keep_alive", client=client, size=size, is_workload=is_workload)
             yield BottleneckCandidate(
-                "conntrack" if rule is check_conntrack else "ports",
+                "conntrack" if rule is check_conntrack_table_capacity else "ports",
                 client,
                 message("bottleneck.conntrack", node=limit.where)
-                if rule is check_conntrack
+                if rule is check_conntrack_table_capacity
                 else message(
-                    "bottleneck.ports", path=limit.where, is_snat=rule is check_snat_ports
+                    "bottleneck.ports", path=limit.where, is_snat=rule is check_snat_port_exhaustion
                 ),
                 limit.used / limit.max,
                 {path: pool},
@@ -162,5 +176,5 @@ def find_port_and_conntrack_limits(trial: TrialMeasurements) -> Iterator[Bottlen
                         [path], pool, step, _format_pool_as_yaml(pool)
                     )
                 ],
-                has_calculated_utilization=True,
+                is_utilization_analytical_estimate=True,
             )

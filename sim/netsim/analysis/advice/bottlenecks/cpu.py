@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from typing import Any
 
 from netsim.analysis.advice.bottlenecks.base import (
-    BOTTLENECK_TEST_SCALE_FACTOR,
+    SCALE_UP_FACTOR_TO_CONFIRM_BOTTLENECK,
     TARGET_UTILIZATION,
     BottleneckCandidate,
     TrialMeasurements,
@@ -31,19 +31,23 @@ def find_node_cpu_bottlenecks(trial: TrialMeasurements) -> Iterator[BottleneckCa
     """Yield CPU bottleneck candidates: each node group's busiest node, and each hypervisor."""
     busiest: dict[tuple[bool, str], tuple[float, SwarmNode]] = {}
     for node in trial.model.nodes.values():
-        busy = trial.metrics.resources.get_utilization(node.cpu_resource)
+        busy = trial.metrics.resources.get_utilization(node.cpu_resource_name)
         # With SMT, the second half of the hardware threads adds less than the first.
-        machine = (node.machine_cores, node.smt_speed or 1.0)
+        machine = (node.physical_machine_core_count, node.speed_with_busy_smt_sibling or 1.0)
         utilization = (
             compute_smt_throughput(busy, *machine) / compute_smt_throughput(1, *machine)
             if busy < 1
             else 1.0
         )
-        key = (True, node.machine) if node.is_guest else (False, node.group)
+        key = (True, node.machine) if node.is_virtual_machine else (False, node.group)
         if utilization > busiest.get(key, (0.0, node))[0]:
             busiest[key] = utilization, node
     for utilization, node in busiest.values():
-        describe = _build_hypervisor_cpu_bottleneck if node.is_guest else _build_node_cpu_bottleneck
+        describe = (
+            _build_hypervisor_cpu_bottleneck
+            if node.is_virtual_machine
+            else _build_node_cpu_bottleneck
+        )
         yield describe(trial, node, utilization)
 
 
@@ -61,7 +65,7 @@ def _build_hypervisor_cpu_bottleneck(
         name,
         message("bottleneck.hypervisor_cpu", hypervisor=name),
         utilization,
-        {path: min(MAX_HYPERVISOR_CORES, cores * BOTTLENECK_TEST_SCALE_FACTOR)},
+        {path: min(MAX_HYPERVISOR_CORES, cores * SCALE_UP_FACTOR_TO_CONFIRM_BOTTLENECK)},
         [ScenarioChange.from_keys_and_value([path], new, step)],
     )
 
@@ -72,7 +76,7 @@ def _build_node_cpu_bottleneck(
     spec = trial.scenario.nodes[node.group]
     relief: dict[PathTuple, Any] = {
         ("nodes", node.group, "cores"): min(
-            MAX_NODE_CORES, spec.cores * BOTTLENECK_TEST_SCALE_FACTOR
+            MAX_NODE_CORES, spec.cores * SCALE_UP_FACTOR_TO_CONFIRM_BOTTLENECK
         ),
         # By default, more CPUs would also bring more receive queues.
         ("nodes", node.group, "nic", "rx_queues"): spec.rx_queues(),
@@ -86,7 +90,7 @@ def _build_node_cpu_bottleneck(
     )
     changes = [
         *(
-            _propose_background_cpu_limit(trial, node, background_service)
+            _propose_cpu_limit_for_noisy_neighbor(trial, node, background_service)
             if background_service
             else ()
         ),
@@ -126,7 +130,7 @@ def _list_service_tasks_on_node(
     return [task for task in trial.model.services.get(service, ()) if task.node.name == node.name]
 
 
-def _propose_background_cpu_limit(
+def _propose_cpu_limit_for_noisy_neighbor(
     trial: TrialMeasurements, node: SwarmNode, service: str
 ) -> Iterator[ScenarioChange]:
     """Propose a CPU limit for a service whose background threads crowd out request handling."""

@@ -7,7 +7,7 @@ from collections.abc import Iterator, Sequence
 from typing import Any
 
 from netsim.analysis.advice.bottlenecks.base import (
-    BOTTLENECK_TEST_SCALE_FACTOR,
+    SCALE_UP_FACTOR_TO_CONFIRM_BOTTLENECK,
     BottleneckCandidate,
     TrialMeasurements,
 )
@@ -15,7 +15,7 @@ from netsim.analysis.advice.change import ScenarioChange
 from netsim.core.messages import Message, message
 from netsim.network.model.entities import SwarmNode, Task
 from netsim.network.model.resource_labels import resource_label
-from netsim.results.metrics.burst_credit import compute_burst_credit
+from netsim.results.metrics.burst_credit import compute_nic_burst_credit_metrics
 from netsim.scenario.problems import PathTuple
 
 BPS_PER_GBIT = 10**9
@@ -36,7 +36,7 @@ def find_node_link_bottlenecks(trial: TrialMeasurements) -> Iterator[BottleneckC
     """Yield a bottleneck candidate for the busiest node-to-switch link of each node group."""
     busiest: dict[str, tuple[float, str, SwarmNode]] = {}
     for node in trial.model.nodes.values():
-        for resource in (*node.tx_resources, *node.switch_resources):
+        for resource in (*node.tx_queue_names_per_link, *node.switch_port_names_per_link):
             utilization = trial.metrics.resources.get_utilization(resource)
             if utilization > busiest.get(node.group, (0.0, resource, node))[0]:
                 busiest[node.group] = utilization, resource, node
@@ -48,7 +48,7 @@ def find_node_link_bottlenecks(trial: TrialMeasurements) -> Iterator[BottleneckC
             (r for r in STANDARD_LINK_RATES_BPS if r >= needed_bps), STANDARD_LINK_RATES_BPS[-1]
         )
         step = message("change.nic_rate", group=group, old_bps=old_bps, new_bps=new_bps)
-        relief: dict[PathTuple, Any] = {path: old_bps * BOTTLENECK_TEST_SCALE_FACTOR}
+        relief: dict[PathTuple, Any] = {path: old_bps * SCALE_UP_FACTOR_TO_CONFIRM_BOTTLENECK}
         if node.nic.pps is not None:
             relief["nodes", group, "nic", "pps"] = None
         description = resource_label(resource)
@@ -59,7 +59,9 @@ def find_node_link_bottlenecks(trial: TrialMeasurements) -> Iterator[BottleneckC
 def find_fabric_link_bottlenecks(trial: TrialMeasurements) -> Iterator[BottleneckCandidate]:
     """Yield a bottleneck candidate for the busiest switch, inter-switch link or site link."""
     fabric, resources = trial.scenario.fabric, trial.metrics.resources
-    node_ports = {name for node in trial.model.nodes.values() for name in node.switch_resources}
+    node_ports = {
+        name for node in trial.model.nodes.values() for name in node.switch_port_names_per_link
+    }
     busiest = next(
         (name for name in resources.list_by_kind("switch") if name not in node_ports), None
     )
@@ -83,18 +85,18 @@ def find_fabric_link_bottlenecks(trial: TrialMeasurements) -> Iterator[Bottlenec
         "fabric",
         resource_label(busiest),
         resources[busiest].utilization.value or 0.0,
-        {path: bps * BOTTLENECK_TEST_SCALE_FACTOR for path, bps in rates_bps.items()},
+        {path: bps * SCALE_UP_FACTOR_TO_CONFIRM_BOTTLENECK for path, bps in rates_bps.items()},
         changes,
     )
 
 
-def find_baseline_bandwidth_bottlenecks(trial: TrialMeasurements) -> Iterator[BottleneckCandidate]:
+def find_cloud_baseline_rate_bottlenecks(trial: TrialMeasurements) -> Iterator[BottleneckCandidate]:
     """Yield bottleneck candidates for the baseline network bandwidth of cloud instances.
 
     An instance can exceed its baseline only until its burst credit runs out.
     """
     busiest: dict[str, tuple[float, str]] = {}
-    for credit in compute_burst_credit(trial.model, trial.records):
+    for credit in compute_nic_burst_credit_metrics(trial.model, trial.records):
         ratio, node = credit.baseline_ratio.value or 0.0, trial.model.nodes.get(credit.node)
         if node is not None and ratio > busiest.get(node.group, (0.0, ""))[0]:
             busiest[node.group] = ratio, node.name
@@ -111,7 +113,7 @@ def find_baseline_bandwidth_bottlenecks(trial: TrialMeasurements) -> Iterator[Bo
             ratio,
             {("nodes", group, "nic", "burst"): None},
             [_propose_link_rate(("nodes", group, "nic", "burst", "baseline"), new_bps, step)],
-            has_calculated_utilization=True,
+            is_utilization_analytical_estimate=True,
         )
 
 
@@ -158,7 +160,8 @@ def _measure_receive_cpu_utilization(
     if any(map(resources.count_drops, queues)):
         return 1.0
     busy = [
-        resources.get_utilization(f"{node.machine}/cpu{core}") for core in range(node.machine_cores)
+        resources.get_utilization(f"{node.machine}/cpu{core}")
+        for core in range(node.physical_machine_core_count)
     ]
     highest = max(busy[: node.rx_queues], default=0.0)
     if len(busy) < 2:

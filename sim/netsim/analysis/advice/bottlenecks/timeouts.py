@@ -6,15 +6,15 @@ from collections.abc import Iterator
 from typing import Any
 
 from netsim.analysis.advice.bottlenecks.base import (
-    BOTTLENECK_TEST_SCALE_FACTOR,
+    SCALE_UP_FACTOR_TO_CONFIRM_BOTTLENECK,
     BottleneckCandidate,
     TrialMeasurements,
 )
 from netsim.analysis.advice.change import ScenarioChange
 from netsim.core.messages import message
 from netsim.core.time_units import PS_PER_S
-from netsim.network.model.mtu_checks import largest_fitting_mtu, largest_packets
-from netsim.results.records.latency_components import COMPONENT_INDEX
+from netsim.network.model.mtu_checks import iter_largest_packet_per_network, largest_fitting_mtu
+from netsim.results.records.latency_components import COLUMN_BY_LATENCY_COMPONENT
 from netsim.scenario.call_graph import iter_calls
 from netsim.scenario.problems import PathTuple
 from netsim.scenario.schema.work import DnsSpec
@@ -38,7 +38,7 @@ def _has_errors(trial: TrialMeasurements, *errors: str) -> bool:
     return any(rate > MIN_ERROR_RATE_FOR_BOTTLENECK for rate in rates)
 
 
-def find_short_timeouts(trial: TrialMeasurements) -> Iterator[BottleneckCandidate]:
+def find_timeout_bottlenecks(trial: TrialMeasurements) -> Iterator[BottleneckCandidate]:
     """Yield workload and call timeouts as bottleneck candidates if they could explain errors."""
     for name, load in trial.scenario.load.items():
         if (
@@ -66,20 +66,20 @@ def _build_timeout_bottleneck_candidate(
             ScenarioChange.from_keys_and_value([path], factor * timeout_ps, step, f"{new_s:g}s")
         )
     description = message("bottleneck.timeout", client=client, callee=callee, timeout_s=old_s)
-    relief = {path: timeout_ps * BOTTLENECK_TEST_SCALE_FACTOR**2}
+    relief = {path: timeout_ps * SCALE_UP_FACTOR_TO_CONFIRM_BOTTLENECK**2}
     return BottleneckCandidate(
         "timeout", client, description, PLACEHOLDER_UTILIZATION_FOR_RANKING, relief, changes
     )
 
 
-def find_lost_dns_queries(trial: TrialMeasurements) -> Iterator[BottleneckCandidate]:
+def find_dns_query_loss_bottlenecks(trial: TrialMeasurements) -> Iterator[BottleneckCandidate]:
     """Yield calls without a DNS cache as bottleneck candidates if DNS queries can be lost.
 
     A lost query delays its call by seconds.
     """
     has_race = any(node.profile.kernel["insert_race"] for node in trial.model.nodes.values())
     has_retries = any(
-        workload.components_ps[:, COMPONENT_INDEX["dns.retry"]].any()
+        workload.components_ps[:, COLUMN_BY_LATENCY_COMPONENT["dns.retry"]].any()
         for record in trial.records
         for workload in record.workloads.values()
     )
@@ -108,10 +108,10 @@ def find_lost_dns_queries(trial: TrialMeasurements) -> Iterator[BottleneckCandid
         )
 
 
-def find_oversized_packets(trial: TrialMeasurements) -> Iterator[BottleneckCandidate]:
+def find_mtu_mismatch_bottlenecks(trial: TrialMeasurements) -> Iterator[BottleneckCandidate]:
     """Yield a bottleneck candidate for each network whose packets exceed a physical MTU."""
     scenario = trial.scenario
-    for packet in largest_packets(trial.model):
+    for packet in iter_largest_packet_per_network(trial.model):
         if not packet.is_oversize:
             continue
         network = packet.network.name

@@ -6,7 +6,7 @@ import math
 from collections.abc import Iterator
 
 from netsim.analysis.advice.bottlenecks.base import (
-    BOTTLENECK_TEST_SCALE_FACTOR,
+    SCALE_UP_FACTOR_TO_CONFIRM_BOTTLENECK,
     BottleneckCandidate,
     TrialMeasurements,
 )
@@ -41,7 +41,8 @@ def find_worker_pool_bottlenecks(trial: TrialMeasurements) -> Iterator[Bottlenec
                 utilization,
                 {
                     path: min(
-                        MAX_WORKERS_PER_TASK, max(1000, workers * BOTTLENECK_TEST_SCALE_FACTOR)
+                        MAX_WORKERS_PER_TASK,
+                        max(1000, workers * SCALE_UP_FACTOR_TO_CONFIRM_BOTTLENECK),
                     )
                 },
                 list(
@@ -80,7 +81,7 @@ def find_listen_backlog_bottlenecks(trial: TrialMeasurements) -> Iterator[Bottle
         return
     for name, service in trial.scenario.services.items():
         path, old = ("services", name, "work", "backlog"), service.work.backlog
-        new = min(MAX_LISTEN_BACKLOG, old * BOTTLENECK_TEST_SCALE_FACTOR)
+        new = min(MAX_LISTEN_BACKLOG, old * SCALE_UP_FACTOR_TO_CONFIRM_BOTTLENECK)
         step = message("change.backlog", service=name, old=old, new=new)
         yield BottleneckCandidate(
             "backlog",

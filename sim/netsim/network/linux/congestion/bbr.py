@@ -37,7 +37,7 @@ def reset_state(flow: CongestionState) -> None:
     reset_bbr_measurements(flow)
     flow.bbr.mode = MODE_STARTUP
     flow.bbr.min_rtt_ps = NEVER_PS
-    flow.bbr.min_rtt_at_ps = -NEVER_PS
+    flow.bbr.min_rtt_measured_at_ps = -NEVER_PS
     flow.bbr.probe_rtt_end_ps = NEVER_PS
     flow.bbr.is_probe_rtt_round_done = 0
     flow.bbr.gain_cycle_phase = 0
@@ -165,7 +165,7 @@ def update_cycle_phase(flow: CongestionState, now_ps: int, in_flight: int) -> No
     phase = flow.bbr.gain_cycle_phase
     if phase == 0:
         gain = GAIN_FIXED_POINT_SCALE * 5 // 4
-        lossy = flow.ca_state != CA_STATE_OPEN
+        lossy = flow.loss_recovery_state != CA_STATE_OPEN
         is_over = is_over and (
             lossy
             or predict_in_flight(flow, now_ps, in_flight)
@@ -231,11 +231,12 @@ def update_min_rtt(flow: CongestionState, now_ps: int, rtt_ps: int, in_flight: i
     If the minimum is more than ten seconds old, BBR enters PROBE_RTT mode to measure it again.
     """
     expired = (
-        flow.bbr.min_rtt_ps != NEVER_PS and now_ps > flow.bbr.min_rtt_at_ps + MIN_RTT_WINDOW_PS
+        flow.bbr.min_rtt_ps != NEVER_PS
+        and now_ps > flow.bbr.min_rtt_measured_at_ps + MIN_RTT_WINDOW_PS
     )
     if rtt_ps >= 0 and (rtt_ps < flow.bbr.min_rtt_ps or expired):
         flow.bbr.min_rtt_ps = max(rtt_ps, 1)
-        flow.bbr.min_rtt_at_ps = now_ps
+        flow.bbr.min_rtt_measured_at_ps = now_ps
     if expired and not flow.bbr.is_idle_restart and flow.bbr.mode != MODE_PROBE_RTT:
         save_cwnd(flow)
         flow.bbr.mode = MODE_PROBE_RTT
@@ -259,7 +260,7 @@ def leave_probe_rtt_if_done(flow: CongestionState, now_ps: int) -> None:
     """Leave PROBE_RTT if its time is up (bbr_check_probe_rtt_done)."""
     if flow.bbr.probe_rtt_end_ps == NEVER_PS or now_ps <= flow.bbr.probe_rtt_end_ps:
         return
-    flow.bbr.min_rtt_at_ps = now_ps
+    flow.bbr.min_rtt_measured_at_ps = now_ps
     flow.cwnd = max(flow.cwnd, flow.bbr.cwnd_to_restore)
     if flow.bbr.is_pipe_full:
         enter_probe_bw(flow, now_ps)
@@ -269,7 +270,7 @@ def leave_probe_rtt_if_done(flow: CongestionState, now_ps: int) -> None:
 
 def save_cwnd(flow: CongestionState) -> None:
     """Remember the window to restore after recovery or PROBE_RTT (bbr_save_cwnd)."""
-    if flow.ca_state == CA_STATE_OPEN and flow.bbr.mode != MODE_PROBE_RTT:
+    if flow.loss_recovery_state == CA_STATE_OPEN and flow.bbr.mode != MODE_PROBE_RTT:
         flow.bbr.cwnd_to_restore = flow.cwnd
     else:
         flow.bbr.cwnd_to_restore = max(flow.bbr.cwnd_to_restore, flow.cwnd)
@@ -337,7 +338,7 @@ def on_idle_restart(flow: CongestionState, now_ps: int) -> None:
     flow.bbr.is_idle_restart = 1
     flow.bbr.ack_epoch_start_ps = now_ps
     flow.bbr.ack_epoch_packet_count = 0
-    flow.bbr.delivered_at_ps = now_ps
+    flow.bbr.last_delivery_at_ps = now_ps
     if flow.bbr.mode == MODE_PROBE_BW:
         set_pacing_rate(flow, GAIN_FIXED_POINT_SCALE)
     elif flow.bbr.mode == MODE_PROBE_RTT:

@@ -20,7 +20,8 @@ PACKETS_PER_FULL_SKB = 45  # The packets in an skb of 64 KiB.
 # A packet every 4 ns, and 1.07 s. Their product fits in 64 bits.
 MAX_DELIVERY_RATE, MAX_ACK_EPOCH_NS = 1 << 32, 1 << 30
 
-#: The value of `CongestionState.prior_delivered` for an ACK that gives no rate sample.
+#: The value of `CongestionState.delivered_packets_at_skb_send` for an ACK that gives no rate
+#: sample.
 NO_RATE_SAMPLE = -1
 
 
@@ -61,23 +62,25 @@ def compute_tso_packets_per_skb(flow: CongestionState) -> int:
 def update_bandwidth(flow: CongestionState, now_ps: int, packets: int, sent_ps: int) -> None:
     """Take a delivery rate sample from an ACK (tcp_rate_gen, bbr_update_bw)."""
     flow.bbr.delivered_packets += packets
-    flow.bbr.delivered_at_ps = now_ps
+    flow.bbr.last_delivery_at_ps = now_ps
     flow.bbr.is_round_start = 0
     if (
         flow.bbr.app_limited_until_packet > 0
         and flow.bbr.delivered_packets > flow.bbr.app_limited_until_packet
     ):
         flow.bbr.app_limited_until_packet = 0
-    if flow.prior_delivered == NO_RATE_SAMPLE:
+    if flow.delivered_packets_at_skb_send == NO_RATE_SAMPLE:
         return
-    prior, limited = unpack_delivery_snapshot(flow.prior_delivered)
-    flow.bbr.first_sent_ps = sent_ps
-    interval = max(sent_ps - flow.prior_first_sent_ps, now_ps - flow.prior_delivered_at_ps)
+    prior, limited = unpack_delivery_snapshot(flow.delivered_packets_at_skb_send)
+    flow.bbr.last_acked_skb_sent_ps = sent_ps
+    interval = max(
+        sent_ps - flow.rate_sample_send_start_ps, now_ps - flow.last_delivery_at_skb_send_ps
+    )
     if interval < flow.min_rtt_ps:
         return  # Both ends of the interval were in one aggregated ACK.
     if prior >= flow.bbr.next_round_start_packet:
         flow.bbr.next_round_start_packet = flow.bbr.delivered_packets
-        flow.bbr.round_count += 1
+        flow.bbr.round_trip_count += 1
         flow.bbr.is_round_start = 1
     rate = min(
         (flow.bbr.delivered_packets - prior << RATE_FIXED_POINT_BITS) // max(interval // 1000, 1),
@@ -94,38 +97,38 @@ def update_max_bandwidth_filter(flow: CongestionState, rate: int) -> None:
     The algorithm is the kernel's windowed filter in lib/minmax.c.
     """
     bbr = flow.bbr
-    round_count = bbr.round_count
+    round_trip_count = bbr.round_trip_count
     first = bbr.max_rate_sample
     second = bbr.second_max_rate_sample
     third = bbr.third_max_rate_sample
     if (
         rate >= first.delivery_rate
-        or round_count - third.round_trip_number > BANDWIDTH_FILTER_ROUNDS
+        or round_trip_count - third.round_trip_number > BANDWIDTH_FILTER_ROUNDS
     ):
-        store_rate_sample(first, rate, round_count)
-        store_rate_sample(second, rate, round_count)
-        store_rate_sample(third, rate, round_count)
+        store_rate_sample(first, rate, round_trip_count)
+        store_rate_sample(second, rate, round_trip_count)
+        store_rate_sample(third, rate, round_trip_count)
         return
     if rate >= second.delivery_rate:
-        store_rate_sample(second, rate, round_count)
+        store_rate_sample(second, rate, round_trip_count)
     if rate >= third.delivery_rate:
-        store_rate_sample(third, rate, round_count)
-    since = round_count - first.round_trip_number
+        store_rate_sample(third, rate, round_trip_count)
+    since = round_trip_count - first.round_trip_number
     if since > BANDWIDTH_FILTER_ROUNDS:
         for _ in range(2):
-            if round_count - first.round_trip_number > BANDWIDTH_FILTER_ROUNDS:
+            if round_trip_count - first.round_trip_number > BANDWIDTH_FILTER_ROUNDS:
                 store_rate_sample(first, second.delivery_rate, second.round_trip_number)
                 store_rate_sample(second, third.delivery_rate, third.round_trip_number)
-                store_rate_sample(third, rate, round_count)
+                store_rate_sample(third, rate, round_trip_count)
     elif (
         second.round_trip_number == first.round_trip_number and since > BANDWIDTH_FILTER_ROUNDS // 4
     ):
-        store_rate_sample(second, rate, round_count)
-        store_rate_sample(third, rate, round_count)
+        store_rate_sample(second, rate, round_trip_count)
+        store_rate_sample(third, rate, round_trip_count)
     elif (
         third.round_trip_number == second.round_trip_number and since > BANDWIDTH_FILTER_ROUNDS // 2
     ):
-        store_rate_sample(third, rate, round_count)
+        store_rate_sample(third, rate, round_trip_count)
 
 
 def store_rate_sample(best: RateSample, rate: int, round: int) -> None:
@@ -140,9 +143,9 @@ def update_ack_aggregation(flow: CongestionState, now_ps: int, packets: int) -> 
     The excess shows that ACKs arrive in bursts (bbr_update_ack_aggregation).
     """
     if flow.bbr.is_round_start:
-        flow.bbr.rounds_in_excess_ack_period += 1
-        if flow.bbr.rounds_in_excess_ack_period >= ACK_AGGREGATION_WINDOW_ROUNDS:
-            flow.bbr.rounds_in_excess_ack_period = 0
+        flow.bbr.ack_aggregation_window_round_count += 1
+        if flow.bbr.ack_aggregation_window_round_count >= ACK_AGGREGATION_WINDOW_ROUNDS:
+            flow.bbr.ack_aggregation_window_round_count = 0
             flow.bbr.previous_max_excess_acked_packets = flow.bbr.max_excess_acked_packets
             flow.bbr.max_excess_acked_packets = 0
     passed = min((now_ps - flow.bbr.ack_epoch_start_ps) // 1000, MAX_ACK_EPOCH_NS)

@@ -39,18 +39,18 @@ HYSTART_MIN_RTT_INCREASE_PS, HYSTART_MAX_RTT_INCREASE_PS = (
 
 def reset_state(flow: CongestionState) -> None:
     """Forget all losses and RTT samples (bictcp_reset, bictcp_hystart_reset)."""
-    flow.cubic.last_max_cwnd = 0
+    flow.cubic.cwnd_before_last_loss = 0
     flow.cubic.cwnd_at_last_update = 0
     flow.cubic.last_update_jiffy = -NEVER_PS
-    flow.cubic.epoch_start_ps = -NEVER_PS
+    flow.cubic.growth_epoch_start_ps = -NEVER_PS
     flow.cubic.time_to_plateau = 0
     flow.cubic.plateau_cwnd = 0
-    flow.cubic.acked_packets = 0
+    flow.cubic.acks_toward_reno_cwnd_increment = 0
     flow.cubic.reno_cwnd = 0
-    flow.cubic.acks_per_increment = 0
+    flow.cubic.acks_per_cwnd_increment = 0
     flow.cubic.min_rtt_ps = 0
-    flow.cubic.round_start_ps = NEVER_PS
-    flow.cubic.last_train_ack_ps = -NEVER_PS
+    flow.cubic.hystart_round_start_ps = NEVER_PS
+    flow.cubic.hystart_last_ack_ps = -NEVER_PS
     flow.cubic.round_min_rtt_ps = NEVER_PS
     flow.cubic.round_rtt_sample_count = 0
 
@@ -68,8 +68,8 @@ def compute_cube_root(number: int) -> int:
 def on_rtt_sample(flow: CongestionState, now_ps: int, sent_ps: int, rtt_ps: int) -> None:
     """Record an RTT sample of a packet that was sent at `sent_ps` (bictcp_acked)."""
     if (
-        flow.cubic.epoch_start_ps != -NEVER_PS
-        and now_ps - flow.cubic.epoch_start_ps < 1000 * PS_PER_MS
+        flow.cubic.growth_epoch_start_ps != -NEVER_PS
+        and now_ps - flow.cubic.growth_epoch_start_ps < 1000 * PS_PER_MS
     ):
         return  # Samples right after a recovery are ignored.
     if flow.cubic.min_rtt_ps == 0 or rtt_ps < flow.cubic.min_rtt_ps:
@@ -84,16 +84,21 @@ def update_hystart(flow: CongestionState, now_ps: int, sent_ps: int, rtt_ps: int
     The signs are a long run of closely spaced ACKs or a rising round-trip time. Sources:
     hystart_update, and Ha and Rhee, Taming the Elephants: New TCP Slow Start, 2011.
     """
-    if flow.cubic.round_start_ps == NEVER_PS or sent_ps >= flow.cubic.round_start_ps:
-        flow.cubic.round_start_ps = now_ps
-        flow.cubic.last_train_ack_ps = now_ps
+    if (
+        flow.cubic.hystart_round_start_ps == NEVER_PS
+        or sent_ps >= flow.cubic.hystart_round_start_ps
+    ):
+        flow.cubic.hystart_round_start_ps = now_ps
+        flow.cubic.hystart_last_ack_ps = now_ps
         flow.cubic.round_min_rtt_ps = NEVER_PS
         flow.cubic.round_rtt_sample_count = 0
     should_exit = False
-    if now_ps - flow.cubic.last_train_ack_ps <= HYSTART_ACK_DELTA_PS:
-        flow.cubic.last_train_ack_ps = now_ps
+    if now_ps - flow.cubic.hystart_last_ack_ps <= HYSTART_ACK_DELTA_PS:
+        flow.cubic.hystart_last_ack_ps = now_ps
         spread = min(PS_PER_MS, HYSTART_ACK_DELAY_PACKETS * flow.srtt_ps // (2 * flow.cwnd))
-        should_exit = now_ps - flow.cubic.round_start_ps > (flow.cubic.min_rtt_ps + spread) // 2
+        should_exit = (
+            now_ps - flow.cubic.hystart_round_start_ps > (flow.cubic.min_rtt_ps + spread) // 2
+        )
     flow.cubic.round_min_rtt_ps = min(flow.cubic.round_min_rtt_ps, rtt_ps)
     if flow.cubic.round_rtt_sample_count < HYSTART_MIN_SAMPLES:
         flow.cubic.round_rtt_sample_count += 1
@@ -114,7 +119,7 @@ def on_ack(flow: CongestionState, now_ps: int, packets: int) -> None:
         if packets == 0:
             return
     update_growth_rate(flow, now_ps, packets)
-    grow_additively(flow, flow.cubic.acks_per_increment, packets)
+    grow_additively(flow, flow.cubic.acks_per_cwnd_increment, packets)
 
 
 def update_growth_rate(flow: CongestionState, now_ps: int, packets: int) -> None:
@@ -123,66 +128,66 @@ def update_growth_rate(flow: CongestionState, now_ps: int, packets: int) -> None
     The kernel's function is bictcp_update.
     """
     window, jiffy = flow.cwnd, now_ps // JIFFY_PS
-    flow.cubic.acked_packets += packets
+    flow.cubic.acks_toward_reno_cwnd_increment += packets
     if (
         flow.cubic.cwnd_at_last_update == window
         and jiffy - flow.cubic.last_update_jiffy <= 250 // 32
     ):
         return
-    if flow.cubic.epoch_start_ps == -NEVER_PS or jiffy != flow.cubic.last_update_jiffy:
+    if flow.cubic.growth_epoch_start_ps == -NEVER_PS or jiffy != flow.cubic.last_update_jiffy:
         flow.cubic.cwnd_at_last_update = window
         flow.cubic.last_update_jiffy = jiffy
-        if flow.cubic.epoch_start_ps == -NEVER_PS:
-            flow.cubic.epoch_start_ps = now_ps
-            flow.cubic.acked_packets = packets
+        if flow.cubic.growth_epoch_start_ps == -NEVER_PS:
+            flow.cubic.growth_epoch_start_ps = now_ps
+            flow.cubic.acks_toward_reno_cwnd_increment = packets
             flow.cubic.reno_cwnd = window
-            flow.cubic.plateau_cwnd = max(window, flow.cubic.last_max_cwnd)
+            flow.cubic.plateau_cwnd = max(window, flow.cubic.cwnd_before_last_loss)
             flow.cubic.time_to_plateau = compute_cube_root(
                 (1 << CUBIC_FIXED_POINT_BITS)
                 // (CUBIC_GROWTH_COEFFICIENT * 10)
                 * (flow.cubic.plateau_cwnd - window)
             )
         steps = (
-            now_ps - flow.cubic.epoch_start_ps + flow.cubic.min_rtt_ps
+            now_ps - flow.cubic.growth_epoch_start_ps + flow.cubic.min_rtt_ps
         ) // CUBIC_TIME_UNIT_PS - flow.cubic.time_to_plateau
         offset = min(abs(steps), MAX_CUBIC_TIME_OFFSET)
         delta = CUBIC_GROWTH_COEFFICIENT * 10 * offset * offset * offset >> CUBIC_FIXED_POINT_BITS
         target = flow.cubic.plateau_cwnd - delta if steps < 0 else flow.cubic.plateau_cwnd + delta
-        flow.cubic.acks_per_increment = (
+        flow.cubic.acks_per_cwnd_increment = (
             window // (target - window) if target > window else 100 * window
         )
-        if flow.cubic.last_max_cwnd == 0:
+        if flow.cubic.cwnd_before_last_loss == 0:
             # Before the first loss, grow by at least 5% per round trip.
-            flow.cubic.acks_per_increment = min(flow.cubic.acks_per_increment, 20)
-    acks_per_increment = window * RENO_FRIENDLY_SCALE >> 3
-    if flow.cubic.acked_packets > acks_per_increment:
-        more = (flow.cubic.acked_packets - 1) // acks_per_increment
-        flow.cubic.acked_packets -= more * acks_per_increment
+            flow.cubic.acks_per_cwnd_increment = min(flow.cubic.acks_per_cwnd_increment, 20)
+    acks_per_cwnd_increment = window * RENO_FRIENDLY_SCALE >> 3
+    if flow.cubic.acks_toward_reno_cwnd_increment > acks_per_cwnd_increment:
+        more = (flow.cubic.acks_toward_reno_cwnd_increment - 1) // acks_per_cwnd_increment
+        flow.cubic.acks_toward_reno_cwnd_increment -= more * acks_per_cwnd_increment
         flow.cubic.reno_cwnd += more
     if flow.cubic.reno_cwnd > window:
-        flow.cubic.acks_per_increment = min(
-            flow.cubic.acks_per_increment, window // (flow.cubic.reno_cwnd - window)
+        flow.cubic.acks_per_cwnd_increment = min(
+            flow.cubic.acks_per_cwnd_increment, window // (flow.cubic.reno_cwnd - window)
         )
-    flow.cubic.acks_per_increment = max(flow.cubic.acks_per_increment, 2)
+    flow.cubic.acks_per_cwnd_increment = max(flow.cubic.acks_per_cwnd_increment, 2)
 
 
 def on_loss(flow: CongestionState) -> int:
     """Record a loss and return the new slow start threshold (cubictcp_recalc_ssthresh)."""
     window = flow.cwnd
-    flow.cubic.epoch_start_ps = -NEVER_PS
-    if window < flow.cubic.last_max_cwnd:
-        flow.cubic.last_max_cwnd = (
+    flow.cubic.growth_epoch_start_ps = -NEVER_PS
+    if window < flow.cubic.cwnd_before_last_loss:
+        flow.cubic.cwnd_before_last_loss = (
             window
             * (LOSS_DECREASE_DENOMINATOR + LOSS_DECREASE_NUMERATOR)
             // (2 * LOSS_DECREASE_DENOMINATOR)
         )  # fast convergence
     else:
-        flow.cubic.last_max_cwnd = window
+        flow.cubic.cwnd_before_last_loss = window
     return max(window * LOSS_DECREASE_NUMERATOR // LOSS_DECREASE_DENOMINATOR, 2)
 
 
 def on_idle_restart(flow: CongestionState, now_ps: int) -> None:
     """Pause CUBIC's growth clock for the time that the sender was idle (CA_EVENT_TX_START)."""
     idle_ps = now_ps - flow.last_sent_ps
-    if flow.cubic.epoch_start_ps != -NEVER_PS and idle_ps > 0:
-        flow.cubic.epoch_start_ps = min(flow.cubic.epoch_start_ps + idle_ps, now_ps)
+    if flow.cubic.growth_epoch_start_ps != -NEVER_PS and idle_ps > 0:
+        flow.cubic.growth_epoch_start_ps = min(flow.cubic.growth_epoch_start_ps + idle_ps, now_ps)

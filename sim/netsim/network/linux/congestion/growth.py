@@ -17,15 +17,15 @@ def grow_in_slow_start(flow: CongestionState, packets: int) -> int:
     return left
 
 
-def grow_additively(flow: CongestionState, acks_per_increment: int, packets: int) -> None:
-    """Add one packet to the window for every `acks_per_increment` ACKed packets."""
+def grow_additively(flow: CongestionState, acks_per_cwnd_increment: int, packets: int) -> None:
+    """Add one packet to the window for every `acks_per_cwnd_increment` ACKed packets."""
     if (
-        flow.acks_toward_cwnd_increment >= acks_per_increment
+        flow.acks_toward_cwnd_increment >= acks_per_cwnd_increment
     ):  # Credit that accumulated while growth was slower.
         flow.acks_toward_cwnd_increment = 0
         flow.cwnd += 1
     flow.acks_toward_cwnd_increment += packets
-    if flow.acks_toward_cwnd_increment >= acks_per_increment:
-        more = flow.acks_toward_cwnd_increment // acks_per_increment
-        flow.acks_toward_cwnd_increment -= more * acks_per_increment
+    if flow.acks_toward_cwnd_increment >= acks_per_cwnd_increment:
+        more = flow.acks_toward_cwnd_increment // acks_per_cwnd_increment
+        flow.acks_toward_cwnd_increment -= more * acks_per_cwnd_increment
         flow.cwnd += more

@@ -34,12 +34,14 @@ MAX_SKB_PACKETS = 48
 MAX_SKBS_PER_WINDOW = 64
 #: Short paths get up to one full skb of extra packets. The bonus halves for each 512 us of minimum
 #: RTT (net.ipv4.tcp_tso_rtt_log is 9).
-SKB_BONUS_HALVING_RTT_PS = 512 * 10**6
+TSO_AUTOSIZE_HALVING_RTT_PS = 512 * 10**6
 #: Compiled code cannot shift a 64-bit integer by 64 bits or more, so shifts are capped.
-MAX_SHIFT_BITS = 60
+MAX_SAFE_INT64_SHIFT_BITS = 60
 
 
-def init_connection(flow: CongestionState, algorithm: int, packets: int, random_key: int) -> None:
+def init_congestion_state(
+    flow: CongestionState, algorithm: int, packets: int, random_key: int
+) -> None:
     """Initialize the state of a new connection.
 
     Args:
@@ -60,10 +62,10 @@ def init_connection(flow: CongestionState, algorithm: int, packets: int, random_
     flow.min_rtt_ps = 0
     flow.random_key = random_key
     flow.next_send_ps = -NEVER_PS
-    flow.prior_delivered = NO_RATE_SAMPLE
-    flow.rate_snapshots.head = -1
-    flow.ca_state = CA_STATE_OPEN
-    flow.unrepaired_packets = 0
+    flow.delivered_packets_at_skb_send = NO_RATE_SAMPLE
+    flow.in_flight_delivery_snapshots.head = -1
+    flow.loss_recovery_state = CA_STATE_OPEN
+    flow.unrecovered_lost_packet_count = 0
     flow.lost_packets_for_next_recovery = 0
     dispatch.reset_state(flow)
 
@@ -88,7 +90,7 @@ def compute_skb_packets(flow: CongestionState) -> int:
         else count_packets_per_ms(flow)
     )
     packets += PACKETS_PER_FULL_SKB >> min(
-        flow.min_rtt_ps // SKB_BONUS_HALVING_RTT_PS, MAX_SHIFT_BITS
+        flow.min_rtt_ps // TSO_AUTOSIZE_HALVING_RTT_PS, MAX_SAFE_INT64_SHIFT_BITS
     )
     return min(max(packets, 2, flow.cwnd // MAX_SKBS_PER_WINDOW), MAX_SKB_PACKETS)
 
@@ -120,11 +122,11 @@ def on_send(flow: CongestionState, now_ps: int, is_only_skb: int) -> int:
     flow.last_sent_ps = max(now_ps, flow.last_sent_ps + 2)
     if flow.algorithm == ALGORITHM_BBR:
         if is_only_skb:
-            flow.bbr.first_sent_ps = flow.last_sent_ps
-            flow.bbr.delivered_at_ps = flow.last_sent_ps
-        flow.prior_delivered = pack_delivery_snapshot(flow)
-        flow.prior_delivered_at_ps = flow.bbr.delivered_at_ps
-        flow.prior_first_sent_ps = flow.bbr.first_sent_ps
+            flow.bbr.last_acked_skb_sent_ps = flow.last_sent_ps
+            flow.bbr.last_delivery_at_ps = flow.last_sent_ps
+        flow.delivered_packets_at_skb_send = pack_delivery_snapshot(flow)
+        flow.last_delivery_at_skb_send_ps = flow.bbr.last_delivery_at_ps
+        flow.rate_sample_send_start_ps = flow.bbr.last_acked_skb_sent_ps
     return flow.last_sent_ps
 
 
@@ -133,7 +135,7 @@ def needs_rate_samples(flow: CongestionState) -> bool:
     return flow.algorithm == ALGORITHM_BBR
 
 
-def advance_pacing(flow: CongestionState, now_ps: int, packets: int) -> None:
+def update_next_paced_send_time(flow: CongestionState, now_ps: int, packets: int) -> None:
     """Set the earliest time for a flow's next send, after it has sent `packets` packets.
 
     This has an effect only with BBR, which spaces its packets according to its pacing rate.
@@ -176,12 +178,12 @@ def on_ack(
         if flow.min_rtt_ps == 0 or rtt_ps < flow.min_rtt_ps:
             flow.min_rtt_ps = max(rtt_ps, 1)
         dispatch.on_rtt_sample(flow, now_ps, sent_ps, rtt_ps)
-    if flow.ca_state != CA_STATE_OPEN:
-        _update_recovery(flow, packets if is_retransmission else 0, in_flight - packets)
+    if flow.loss_recovery_state != CA_STATE_OPEN:
+        _update_loss_recovery_state(flow, packets if is_retransmission else 0, in_flight - packets)
     if flow.algorithm == ALGORITHM_BBR:
         bbr.on_ack(flow, now_ps, packets, in_flight, sent_ps, rtt_ps)
         return
-    if flow.ca_state == CA_STATE_RECOVERY or sent_ps <= flow.recovery_point_ps:
+    if flow.loss_recovery_state == CA_STATE_RECOVERY or sent_ps <= flow.recovery_point_ps:
         return
     # Only a window that was fully used grows (tcp_is_cwnd_limited in include/net/tcp.h).
     slow_start = flow.cwnd < flow.ssthresh
@@ -189,21 +191,24 @@ def on_ack(
         dispatch.on_ack(flow, now_ps, packets)
 
 
-def _update_recovery(flow: CongestionState, packets: int, in_flight: int) -> None:
+def _update_loss_recovery_state(flow: CongestionState, packets: int, in_flight: int) -> None:
     """Count `packets` retransmissions as acknowledged, and end loss recovery if it is complete.
 
     If packets that were sent during the recovery were lost too, a new recovery starts at once
     (tcp_fastretrans_alert, when the cumulative ACK reaches high_seq).
     """
-    old = min(packets, flow.unrepaired_packets)
-    flow.unrepaired_packets -= old
+    old = min(packets, flow.unrecovered_lost_packet_count)
+    flow.unrecovered_lost_packet_count -= old
     flow.lost_packets_for_next_recovery -= min(packets - old, flow.lost_packets_for_next_recovery)
-    if flow.unrepaired_packets == 0 and flow.newest_acked_sent_ps > flow.recovery_point_ps:
-        flow.ca_state = CA_STATE_OPEN
+    if (
+        flow.unrecovered_lost_packet_count == 0
+        and flow.newest_acked_sent_ps > flow.recovery_point_ps
+    ):
+        flow.loss_recovery_state = CA_STATE_OPEN
         if flow.algorithm == ALGORITHM_BBR:
             bbr.on_recovery_end(flow)
         if flow.lost_packets_for_next_recovery > 0:
-            flow.unrepaired_packets = flow.lost_packets_for_next_recovery
+            flow.unrecovered_lost_packet_count = flow.lost_packets_for_next_recovery
             flow.lost_packets_for_next_recovery = 0
             _start_recovery(flow, in_flight)
 
@@ -219,17 +224,17 @@ def on_loss(
     if flow.algorithm == ALGORITHM_BBR:
         bbr.on_loss(flow, packets)
     if not is_retransmission:
-        if flow.ca_state != CA_STATE_OPEN and sent_ps > flow.recovery_point_ps:
+        if flow.loss_recovery_state != CA_STATE_OPEN and sent_ps > flow.recovery_point_ps:
             flow.lost_packets_for_next_recovery += packets
         else:
-            flow.unrepaired_packets += packets
-    if flow.ca_state != CA_STATE_OPEN:
+            flow.unrecovered_lost_packet_count += packets
+    if flow.loss_recovery_state != CA_STATE_OPEN:
         return
     if sent_ps > flow.recovery_point_ps or flow.algorithm == ALGORITHM_BBR:
         _start_recovery(flow, in_flight)
     else:
         # The ACK that ended a recovery revealed one more loss that belongs to it.
-        flow.ca_state = CA_STATE_RECOVERY
+        flow.loss_recovery_state = CA_STATE_RECOVERY
 
 
 def _start_recovery(flow: CongestionState, in_flight: int) -> None:
@@ -240,7 +245,7 @@ def _start_recovery(flow: CongestionState, in_flight: int) -> None:
     else:
         _reduce_ssthresh(flow)
         flow.cwnd = flow.ssthresh
-    flow.ca_state = CA_STATE_RECOVERY
+    flow.loss_recovery_state = CA_STATE_RECOVERY
 
 
 def _reduce_ssthresh(flow: CongestionState) -> None:
@@ -271,7 +276,7 @@ def compute_loss_probe_time(
         The time, or `NEVER_PS` during recovery and while the last probe is unanswered.
     """
     if (
-        flow.ca_state != CA_STATE_OPEN
+        flow.loss_recovery_state != CA_STATE_OPEN
         or last_probe_ps > flow.newest_acked_sent_ps
         or flow.srtt_ps == 0
     ):
@@ -288,7 +293,7 @@ def on_loss_probe_ack(flow: CongestionState, in_flight: int) -> None:
 
     The kernel's function is tcp_process_tlp_ack.
     """
-    if flow.ca_state == CA_STATE_OPEN:
+    if flow.loss_recovery_state == CA_STATE_OPEN:
         _start_recovery(flow, in_flight)
 
 
@@ -296,13 +301,13 @@ def on_timeout(flow: CongestionState) -> None:
     """Restart slow start from one packet after a retransmission timeout (tcp_enter_loss)."""
     if flow.algorithm == ALGORITHM_BBR:
         bbr.on_timeout(flow)
-    elif flow.ca_state == CA_STATE_OPEN:
+    elif flow.loss_recovery_state == CA_STATE_OPEN:
         _reduce_ssthresh(flow)
     flow.cwnd = 1
     flow.acks_toward_cwnd_increment = 0
     flow.recovery_point_ps = flow.last_sent_ps + 1
-    flow.ca_state = CA_STATE_LOSS
-    flow.unrepaired_packets += flow.lost_packets_for_next_recovery
+    flow.loss_recovery_state = CA_STATE_LOSS
+    flow.unrecovered_lost_packet_count += flow.lost_packets_for_next_recovery
     flow.lost_packets_for_next_recovery = 0
     dispatch.on_timeout(flow)
 
@@ -315,9 +320,9 @@ def on_idle_restart(
     CUBIC and Reno halve the window for each retransmission timeout (`rto_ps`) of idle time, down to
     `initial_cwnd`.
     """
-    if flow.ca_state != CA_STATE_OPEN:
-        flow.ca_state = CA_STATE_OPEN
-        flow.unrepaired_packets = 0
+    if flow.loss_recovery_state != CA_STATE_OPEN:
+        flow.loss_recovery_state = CA_STATE_OPEN
+        flow.unrecovered_lost_packet_count = 0
         flow.lost_packets_for_next_recovery = 0
         if flow.algorithm == ALGORITHM_BBR:
             bbr.on_recovery_end(flow)

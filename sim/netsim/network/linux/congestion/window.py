@@ -5,25 +5,26 @@ Windows and thresholds count packets of the path's MSS, like `snd_cwnd` and `snd
 
 from __future__ import annotations
 
-from netsim.core.jit.records import QueueEnds as QueueEnds
-from netsim.core.jit.records import Row, make_root_accessor
+from netsim.core.jit.records import LinkedQueueHeadAndTail as LinkedQueueHeadAndTail
+from netsim.core.jit.records import Row, make_root_struct_accessor
 
 
 class CubicState(Row, line=False):
     """The state of CUBIC (struct bictcp in net/ipv4/tcp_cubic.c)."""
 
-    last_max_cwnd: int  # The window before the last loss, or 0 if unknown.
+    cwnd_before_last_loss: int  # The window before the last loss, or 0 if unknown.
     cwnd_at_last_update: int  # The window when the slope was last updated.
     last_update_jiffy: int  # The jiffy of that update.
-    epoch_start_ps: int  # When growth after the last loss began, or -NEVER_PS.
+    growth_epoch_start_ps: int  # When growth after the last loss began, or -NEVER_PS.
     time_to_plateau: int  # K: the time until the window is back at its origin, in 1/1024 s.
     plateau_cwnd: int  # The plateau of the cubic function.
-    acked_packets: int  # Packets acknowledged toward the next increment of `reno_cwnd`.
+    # Packets acknowledged toward the next increment of `reno_cwnd`.
+    acks_toward_reno_cwnd_increment: int
     reno_cwnd: int  # The window that Reno would have.
-    acks_per_increment: int  # The packets to acknowledge for the window to grow by one.
+    acks_per_cwnd_increment: int  # The packets to acknowledge for the window to grow by one.
     min_rtt_ps: int  # 0 if there is no sample.
-    round_start_ps: int  # HyStart: when the current round began.
-    last_train_ack_ps: int  # HyStart: the last ACK of the round's ACK train.
+    hystart_round_start_ps: int  # HyStart: when the current round began.
+    hystart_last_ack_ps: int  # HyStart: the last ACK of the round's ACK train.
     round_min_rtt_ps: int  # HyStart: the lowest RTT of the round.
     round_rtt_sample_count: int  # HyStart: the number of RTT samples in the round.
 
@@ -39,12 +40,12 @@ class BbrState(Row, line=False):
     """The state of BBR (struct bbr in net/ipv4/tcp_bbr.c)."""
 
     delivered_packets: int  # The total number of packets delivered.
-    delivered_at_ps: int  # When the last of them was delivered.
-    first_sent_ps: int  # When the most recently acknowledged skb was sent.
+    last_delivery_at_ps: int  # When the last of them was delivered.
+    last_acked_skb_sent_ps: int  # When the most recently acknowledged skb was sent.
     #: Samples are application-limited up to this `delivered_packets`. 0: none are.
     app_limited_until_packet: int
     pacing_rate: int
-    round_count: int
+    round_trip_count: int
     next_round_start_packet: int  # The value of `delivered_packets` at which the next round starts.
     is_round_start: int  # 1 if the current ACK starts a round.
     max_rate_sample: RateSample  # The three slots of the maximum filter over ten rounds.
@@ -55,10 +56,10 @@ class BbrState(Row, line=False):
     #: The most packets acknowledged in excess of the rate, in this period.
     max_excess_acked_packets: int
     previous_max_excess_acked_packets: int  # The same for the previous period of five rounds.
-    rounds_in_excess_ack_period: int  # The rounds in the current period.
+    ack_aggregation_window_round_count: int  # The rounds in the current period.
     mode: int  # One of the MODE_* constants in `bbr`.
     min_rtt_ps: int  # The lowest RTT of the last ten seconds, or NEVER_PS.
-    min_rtt_at_ps: int  # When it was measured.
+    min_rtt_measured_at_ps: int  # When it was measured.
     probe_rtt_end_ps: int  # NEVER_PS if it is not known yet.
     is_probe_rtt_round_done: int
     gain_cycle_phase: int  # The phase within PROBE_BW.
@@ -81,8 +82,8 @@ class CongestionState(Row):
     #: Packets acknowledged toward the next increment (snd_cwnd_cnt).
     acks_toward_cwnd_increment: int
     recovery_point_ps: int  # Losses of skbs sent up to this time belong to the current recovery.
-    ca_state: int  # One of the CA_STATE_* constants.
-    unrepaired_packets: int  # Unrepaired lost packets of the current recovery.
+    loss_recovery_state: int  # One of the CA_STATE_* constants.
+    unrecovered_lost_packet_count: int  # Unrepaired lost packets of the current recovery.
     lost_packets_for_next_recovery: int  # Lost packets that were sent after the recovery began.
     cwnd_limited_at_ps: int  # When the window last limited the sender.
     srtt_ps: int  # The smoothed RTT, or 0 if unknown.
@@ -91,15 +92,16 @@ class CongestionState(Row):
     min_rtt_ps: int  # 0 if there is no sample.
     random_key: int  # The key for this connection's random numbers.
     next_send_ps: int  # With pacing, the earliest time for the next skb.
-    prior_delivered: int  # The delivery snapshot of the skb being acknowledged, or NO_RATE_SAMPLE.
-    prior_delivered_at_ps: int  # `bbr.delivered_at_ps` when that skb was sent.
-    prior_first_sent_ps: int  # `bbr.first_sent_ps` when that skb was sent.
-    rate_snapshots: QueueEnds  # The snapshots of the skbs in flight.
+    # The delivery snapshot of the skb being acknowledged, or NO_RATE_SAMPLE.
+    delivered_packets_at_skb_send: int
+    last_delivery_at_skb_send_ps: int  # `bbr.last_delivery_at_ps` when that skb was sent.
+    rate_sample_send_start_ps: int  # `bbr.last_acked_skb_sent_ps` when that skb was sent.
+    in_flight_delivery_snapshots: LinkedQueueHeadAndTail  # The snapshots of the skbs in flight.
     cubic: CubicState
     bbr: BbrState
 
 
-congestion_state_at = make_root_accessor(CongestionState)
+congestion_state_at = make_root_struct_accessor(CongestionState)
 
 #: The congestion states TCP_CA_Open, TCP_CA_Recovery and TCP_CA_Loss.
 CA_STATE_OPEN, CA_STATE_RECOVERY, CA_STATE_LOSS = range(3)

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from netsim.core.jit.records import NO_ROW
+from netsim.core.jit.records import NULL_ROW_INDEX
 from netsim.network.linux.conntrack.layout import (
     MAX_NAMESPACES_PER_FLOW,
     STATE_ESTABLISHED,
@@ -13,32 +13,32 @@ from netsim.network.linux.conntrack.layout import (
     STATE_UDP_ACTIVE,
     STATE_UDP_IPVS_ONLY,
     STATE_UNTRACKED,
-    TIMED_STATE_COUNT,
+    STATE_WITH_TIMEOUT_COUNT,
     UNASSURED_STATES,
     ConntrackState,
     TrackedFlow,
     balancer_at,
-    timer_list_at,
+    flow_expiry_queue_at,
     tracked_flow_at,
 )
 from netsim.network.linux.conntrack.namespaces import get_flow_namespace, remove_conntrack_entry
 from netsim.network.linux.conntrack.timers import (
-    forget_flow,
+    cancel_flow_timeout,
     free_nat_tuple,
+    remove_all_flow_entries,
     remove_ipvs_entry,
-    start_timer,
-    stop_timer,
+    set_flow_state_and_start_timeout,
 )
 
-FLOW_RECORD_WIDTH = TrackedFlow.WIDTH
+INTEGERS_PER_FLOW_RECORD = TrackedFlow.WIDTH
 
 
 def clear_node_flows_with_timers(tables: ConntrackState, node_id: int, now_ps: int) -> None:
     """Remove a rebooted node's conntrack and IPVS entries from flows that have a timer running."""
     tables.now_ps = now_ps
-    for state in range(TIMED_STATE_COUNT):
-        flow_id = timer_list_at(tables, state).flows.head
-        while flow_id != NO_ROW:
+    for state in range(STATE_WITH_TIMEOUT_COUNT):
+        flow_id = flow_expiry_queue_at(tables, state).flows.head
+        while flow_id != NULL_ROW_INDEX:
             after_id = tracked_flow_at(tables, flow_id).next
             _clear_flow_state_on_node(tables, flow_id, node_id, now_ps)
             flow_id = after_id
@@ -52,7 +52,7 @@ def clear_node_flows_without_timers(
     Such flows are in no list, so this scans `rows` consecutive records, starting at offset `first`.
     """
     for i in range(rows):
-        flow = tracked_flow_at(tables, first + i * FLOW_RECORD_WIDTH)
+        flow = tracked_flow_at(tables, first + i * INTEGERS_PER_FLOW_RECORD)
         if flow.port:
             if flow.state == STATE_ESTABLISHED_NO_TIMEOUT:
                 _remove_node_entries(tables, flow, node_id, 0)
@@ -70,7 +70,9 @@ def is_established_through_node(tables: ConntrackState, flow_id: int, node_id: i
 
 def _has_ipvs_entry_on_node(tables: ConntrackState, flow: TrackedFlow, node_id: int) -> bool:
     """Return whether a flow's IPVS entry is on a node."""
-    return flow.dest_id != NO_ROW and balancer_at(tables, flow.balancer_id).node_id == node_id
+    return (
+        flow.dest_id != NULL_ROW_INDEX and balancer_at(tables, flow.balancer_id).node_id == node_id
+    )
 
 
 def _remove_node_entries(
@@ -83,7 +85,7 @@ def _remove_node_entries(
     found = False
     for i in range(MAX_NAMESPACES_PER_FLOW):
         if (
-            flow.namespace_entry_bits >> i & 1
+            flow.namespaces_with_entry_bitmask >> i & 1
             and get_flow_namespace(tables, flow, i).node_id == node_id
         ):
             remove_conntrack_entry(tables, flow, i, unassured)
@@ -105,17 +107,17 @@ def _clear_flow_state_on_node(
         if found or _has_ipvs_entry_on_node(
             tables, flow, node_id
         ):  # The next datagram recreates all entries.
-            forget_flow(tables, flow_id)
+            remove_all_flow_entries(tables, flow_id)
     elif _has_ipvs_entry_on_node(tables, flow, node_id):
         remove_ipvs_entry(tables, flow)
         free_nat_tuple(tables, flow_id)
         if state == STATE_ESTABLISHED:
-            stop_timer(tables, flow_id)
+            cancel_flow_timeout(tables, flow_id)
             flow.state = STATE_UNTRACKED
-        elif flow.namespace_entry_bits == 0:
-            forget_flow(tables, flow_id)
+        elif flow.namespaces_with_entry_bitmask == 0:
+            remove_all_flow_entries(tables, flow_id)
         elif state == STATE_SYN_RECV:
-            stop_timer(tables, flow_id)
-            start_timer(tables, flow_id, STATE_SYN_CONNTRACK_ONLY, now_ps)
-    elif found and flow.namespace_entry_bits == 0 and flow.dest_id == NO_ROW:
-        forget_flow(tables, flow_id)
+            cancel_flow_timeout(tables, flow_id)
+            set_flow_state_and_start_timeout(tables, flow_id, STATE_SYN_CONNTRACK_ONLY, now_ps)
+    elif found and flow.namespaces_with_entry_bitmask == 0 and flow.dest_id == NULL_ROW_INDEX:
+        remove_all_flow_entries(tables, flow_id)

@@ -8,7 +8,7 @@ again. Since Linux 5.9, such entries expire one jiffy after the destination is r
 
 from __future__ import annotations
 
-from netsim.core.jit.records import NO_ROW
+from netsim.core.jit.records import NULL_ROW_INDEX
 from netsim.network.linux.conntrack.layout import (
     RESULT_ACCEPTED,
     RESULT_DESTINATION_REMOVED,
@@ -22,60 +22,60 @@ from netsim.network.linux.conntrack.layout import (
 )
 from netsim.network.linux.conntrack.steps import (
     apply_due_destination_changes,
+    create_conntrack_entries_for_syn,
     expire_entries,
-    track_connection,
 )
 from netsim.network.linux.conntrack.timers import (
-    forget_flow,
+    cancel_flow_timeout,
     move_flow_to_inactive_state,
-    start_timer,
-    stop_timer,
+    remove_all_flow_entries,
+    set_flow_state_and_start_timeout,
 )
 from netsim.network.linux.ipvs.layout import DEST_FLAG_AVAILABLE, dest_at
 
 
-def match_datagram(tables: ConntrackState, flow_id: int, now_ps: int) -> int:
+def look_up_and_refresh_udp_flow(tables: ConntrackState, flow_id: int, now_ps: int) -> int:
     """Look up the entries of a datagram and refresh their timeouts.
 
     Returns:
         `RESULT_ACCEPTED` if the datagram follows its entries, `RESULT_DESTINATION_REMOVED` if it is
         dropped, or `RESULT_NO_CONNTRACK_ENTRY` if the caller must schedule it and call
-        `track_datagram`.
+        `create_udp_flow_entries`.
     """
     expire_entries(tables, now_ps)
     flow = tracked_flow_at(tables, flow_id)
     if flow.state != STATE_UDP_ACTIVE and flow.state != STATE_UDP_IPVS_ONLY:
         return RESULT_NO_CONNTRACK_ENTRY
-    if flow.dest_id != NO_ROW:
+    if flow.dest_id != NULL_ROW_INDEX:
         apply_due_destination_changes(tables, flow.balancer_id, now_ps)
         if not dest_at(tables, flow.dest_id).flags & DEST_FLAG_AVAILABLE:
             balancer = balancer_at(tables, flow.balancer_id)
             if not balancer.expire_nodest_conn:
                 return RESULT_DESTINATION_REMOVED
-            forget_flow(tables, flow_id)
+            remove_all_flow_entries(tables, flow_id)
             return (
                 RESULT_DESTINATION_REMOVED
-                if balancer.keeps_orphaned_entries
+                if balancer.keeps_entries_of_removed_backends
                 else RESULT_NO_CONNTRACK_ENTRY
             )
-    stop_timer(tables, flow_id)
+    cancel_flow_timeout(tables, flow_id)
     if flow.state == STATE_UDP_IPVS_ONLY:  # IPVS still has an entry, but conntrack does not.
         flow.state = STATE_NEW
         flow.client_packet_count = 0
         return RESULT_NO_CONNTRACK_ENTRY
-    start_timer(tables, flow_id, STATE_UDP_ACTIVE, now_ps)
+    set_flow_state_and_start_timeout(tables, flow_id, STATE_UDP_ACTIVE, now_ps)
     flow.client_packet_count += 1
     return RESULT_ACCEPTED
 
 
-def track_datagram(
+def create_udp_flow_entries(
     tables: ConntrackState, flow_id: int, namespaces: int, nat_space: int, now_ps: int
 ) -> int:
     """Create the conntrack and IPVS entries for the first datagram of a UDP flow.
 
     The steps are those for a TCP SYN, except that IPVS counts the flow as an inactive connection.
     """
-    result = track_connection(tables, flow_id, namespaces, nat_space, now_ps)
+    result = create_conntrack_entries_for_syn(tables, flow_id, namespaces, nat_space, now_ps)
     if result == RESULT_ACCEPTED:
         move_flow_to_inactive_state(tables, flow_id, STATE_UDP_ACTIVE, now_ps)
         tracked_flow_at(tables, flow_id).client_packet_count = 1

@@ -9,7 +9,7 @@ def allocate_record(tables: ConntrackState) -> int:
     """Take a record from the pool and return its ID. The pool must not be empty."""
     row_id = tables.first_free_record_id
     tables.first_free_record_id = timed_record_at(tables, row_id).next
-    tables.free_count -= 1
+    tables.free_record_count -= 1
     return row_id
 
 
@@ -17,4 +17,4 @@ def free_record(tables: ConntrackState, row_id: int) -> None:
     """Return a record that is no longer referenced to the pool."""
     timed_record_at(tables, row_id).next = tables.first_free_record_id
     tables.first_free_record_id = row_id
-    tables.free_count += 1
+    tables.free_record_count += 1

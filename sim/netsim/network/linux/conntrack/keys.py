@@ -5,7 +5,7 @@ from __future__ import annotations
 import numpy as np
 
 from netsim.core.jit.compiled import wraps_at_64_bits
-from netsim.core.jit.records import NO_ROW, view_ints_at
+from netsim.core.jit.records import NULL_ROW_INDEX, view_ints_at
 from netsim.core.jit.splitmix import mix64
 from netsim.network.linux.conntrack.layout import (
     STATE_PERSISTENCE_TEMPLATE,
@@ -14,7 +14,7 @@ from netsim.network.linux.conntrack.layout import (
     tracked_flow_at,
 )
 
-KEY_KIND_CLIENT_PORT, KEY_KIND_NAT_TUPLE, KEY_KIND_TEMPLATE = 1, 2, 3
+KEY_KIND_CLIENT_PORT, KEY_KIND_NAT_TUPLE, KEY_KIND_PERSISTENCE_TEMPLATE = 1, 2, 3
 #: A slot holds a 31-bit fingerprint of its key, which gives its home position, and a record ID.
 RECORD_ID_BITS = 32
 RECORD_ID_MASK, FINGERPRINT_MASK = (1 << RECORD_ID_BITS) - 1, (1 << 31) - 1
@@ -45,9 +45,9 @@ def make_nat_tuple_key(nat_space: int, port: int) -> int:
     return hash_pair(nat_space, (port << 2) | KEY_KIND_NAT_TUPLE)
 
 
-def make_template_key(balancer_id: int, network: int) -> int:
+def make_persistence_template_key(balancer_id: int, network: int) -> int:
     """Return the hash table key under which IPVS remembers the backend for a client network."""
-    return hash_pair(hash_pair(balancer_id, network), KEY_KIND_TEMPLATE)
+    return hash_pair(hash_pair(balancer_id, network), KEY_KIND_PERSISTENCE_TEMPLATE)
 
 
 def _matches_key(
@@ -59,7 +59,7 @@ def _matches_key(
     if kind == KEY_KIND_NAT_TUPLE:
         return (
             tracked_flow_at(tables, entry_id).nat_space == first_part
-            and tracked_flow_at(tables, entry_id).nat_port == port
+            and tracked_flow_at(tables, entry_id).nat_source_port == port
         )
     entry = hashed_record_at(tables, entry_id)
     return (
@@ -87,7 +87,7 @@ def _find_record(
         ):
             return slots[i] & RECORD_ID_MASK
         i = (i + 1) & mask
-    return NO_ROW
+    return NULL_ROW_INDEX
 
 
 def find_flow_by_port(tables: ConntrackState, client: int, server: int, port: int) -> int:
@@ -121,11 +121,16 @@ def find_persistence_template(tables: ConntrackState, balancer_id: int, network:
     Returns `NO_ROW` if there is no such record.
     """
     return _find_record(
-        tables, make_template_key(balancer_id, network), KEY_KIND_TEMPLATE, network, balancer_id, 0
+        tables,
+        make_persistence_template_key(balancer_id, network),
+        KEY_KIND_PERSISTENCE_TEMPLATE,
+        network,
+        balancer_id,
+        0,
     )
 
 
-def insert_key(tables: ConntrackState, key: int, entry_id: int) -> None:
+def insert_into_hash_table(tables: ConntrackState, key: int, entry_id: int) -> None:
     """Insert a key that is not in the hash table yet."""
     slots = view_ints_at(tables, tables.hash_table_offset)
     mask = tables.hash_slot_mask
@@ -136,7 +141,7 @@ def insert_key(tables: ConntrackState, key: int, entry_id: int) -> None:
     slots[i] = fingerprint << RECORD_ID_BITS | entry_id
 
 
-def remove_key(tables: ConntrackState, key: int, entry_id: int) -> None:
+def remove_from_hash_table(tables: ConntrackState, key: int, entry_id: int) -> None:
     """Delete a key from the conntrack hash table.
 
     Colliding keys that follow it are moved back to close the gap, so that lookups still find them.

@@ -7,7 +7,12 @@ comment says otherwise.
 
 from __future__ import annotations
 
-from netsim.core.jit.records import QueueEnds, Row, make_root_accessor, make_row_accessor
+from netsim.core.jit.records import (
+    LinkedQueueHeadAndTail,
+    Row,
+    make_root_struct_accessor,
+    make_row_accessor,
+)
 from netsim.network.linux.linked_list import ListNode
 
 
@@ -17,13 +22,13 @@ class ConntrackState(Row, line=False):
     This record is the header of the array that holds all other conntrack and IPVS records.
     """
 
-    next_due_ps: int  # The earliest time at which a timeout or scan is due.
+    next_timeout_or_scan_ps: int  # The earliest time at which a timeout or scan is due.
     now_ps: int  # The time of the operation in progress.
     #: The next garbage collector scan that a full table waits for, or NEVER_PS.
     next_gc_scan_ps: int
-    next_random_drop_ps: int  # The next pass of IPVS's drop_entry, or NEVER_PS.
+    next_ipvs_drop_entry_scan_ps: int  # The next pass of IPVS's drop_entry, or NEVER_PS.
     first_free_record_id: int  # The first free record. The others are linked by `next`.
-    free_count: int  # The number of free records.
+    free_record_count: int  # The number of free records.
     hash_table_offset: int  # The offset of the hash table.
     hash_slot_mask: int  # The number of hash slots minus one.
     random_draw_count: int  # The number of random numbers drawn.
@@ -31,42 +36,43 @@ class ConntrackState(Row, line=False):
     port_cursors_offset: int  # The offset of the clients' ephemeral port cursors.
     port_cursor_index_mask: int  # The number of cursors minus one.
     #: The offset of each client's cached result of a failed port search.
-    failed_port_searches_offset: int
+    failed_port_search_cache_offset: int
     #: Incremented when a port becomes free, which invalidates those results.
-    freed_port_generation: int
+    port_search_cache_version: int
     last_node_id: int  # The most recently added node, or 0.
     random_drop_counters_offset: int  # The offset of the nine counters of drop_entry.
     client_time_wait_ps: int  # The duration of TIME_WAIT at a client.
     scan_interval_ps: int  # The time between garbage collector scans.
     idle_timeout_count: int  # IPVS entries that reached the idle timeout.
-    orphaned_packets: int  # Packets of open connections that had no IPVS entry.
+    packets_without_ipvs_entry_count: int  # Packets of open connections that had no IPVS entry.
     drop: int  # SYNs dropped because the table was full.
-    early_drop: int  # Entries evicted to make room.
-    insert_failed: int  # SYNs for which NAT found no source port.
-    port_exhaustions: int  # Connections for which the client had no ephemeral port.
-    port_reuses: int  # SYNs that matched the entry of an earlier connection.
-    dropped_reuse_syns: int  # Those of them that were dropped (conn_reuse_mode 1 before Linux 5.9).
-    random_drop: int  # IPVS entries removed by drop_entry.
-    nat_evictions: int  # NAT entries in TIME_WAIT that were evicted for a new connection.
+    early_drop_eviction_count: int  # Entries evicted to make room.
+    nat_port_exhaustion_count: int  # SYNs for which NAT found no source port.
+    ephemeral_port_exhaustion_count: int  # Connections for which the client had no ephemeral port.
+    port_reuse_count: int  # SYNs that matched the entry of an earlier connection.
+    # Those of them that were dropped (conn_reuse_mode 1 before Linux 5.9).
+    port_reuse_syn_drop_count: int
+    randomly_dropped_ipvs_entry_count: int  # IPVS entries removed by drop_entry.
+    nat_eviction_count: int  # NAT entries in TIME_WAIT that were evicted for a new connection.
 
 
-class TimerList(Row, line=False):
+class FlowExpiryQueue(Row, line=False):
     """The list of all tracked flows that are in one conntrack state, such as TIME_WAIT.
 
     All flows in a state have the same timeout, so appending keeps the list sorted by expiry time.
     """
 
     timeout_ps: int
-    flows: QueueEnds
+    flows: LinkedQueueHeadAndTail
 
 
-class TimedRecord(ListNode, line=False):
+class RecordWithDueTime(ListNode, line=False):
     """Base of the conntrack records that expire or take effect at a certain time."""
 
     due_ps: int
 
 
-class HashedRecord(TimedRecord, line=False):
+class HashIndexedRecord(RecordWithDueTime, line=False):
     """Base of the records that the conntrack hash table indexes: flows and persistence templates.
 
     The most frequently used fields are here, so that they share a CPU cache line.
@@ -77,26 +83,27 @@ class HashedRecord(TimedRecord, line=False):
     balancer_id: int
     client: int  # Identifies the client or, in a template, its network.
     port: int  # The client's source port, or 0.
-    nat_port: int  # The source port after NAT, or 0.
+    nat_source_port: int  # The source port after NAT, or 0.
 
 
-class TrackedFlow(HashedRecord, line=False):
+class TrackedFlow(HashIndexedRecord, line=False):
     """A TCP connection or UDP flow with its conntrack entries, IPVS entry and NAT tuple."""
 
     server: int  # Identifies the server. A port is unique for each client and server.
-    nat_space: int  # Identifies the tuples among which `nat_port` is unique. 0 without NAT.
-    close_state: int  # NOT_CLOSED, CLOSED_BY_CLIENT or CLOSED_BY_SERVER.
+    nat_space: int  # Identifies the tuples among which `nat_source_port` is unique. 0 without NAT.
+    closed_by: int  # NOT_CLOSED, CLOSED_BY_CLIENT or CLOSED_BY_SERVER.
     active: int  # 1 if IPVS counts it as active. RESULT_SYN_DELAYED if its SYN is dropped.
-    namespace_entry_bits: int  # One bit for each namespace of its set in which it has an entry.
+    # One bit for each namespace of its set in which it has an entry.
+    namespaces_with_entry_bitmask: int
     namespaces: int  # The offset of the IDs of the namespaces that it passes.
     template_id: int  # Its persistence template.
     source: int  # The client's address, 32 bits in host order.
     client_packet_count: int  # The packets from the client that IPVS has counted.
     #: The destination that still counts the entry that this flow replaced, or 0.
-    replaced_dest_id: int
+    replaced_entry_dest_id: int
 
 
-class PersistenceTemplate(HashedRecord, line=False):
+class PersistenceTemplate(HashIndexedRecord, line=False):
     """The backend that IPVS remembers for a client network, to keep its sessions sticky."""
 
     connection_count: int  # The number of connections that use it.
@@ -104,7 +111,7 @@ class PersistenceTemplate(HashedRecord, line=False):
     timeout_ps: int  # Its lifetime after the last new connection.
 
 
-class DestinationChange(TimedRecord, line=False):
+class DestinationChange(RecordWithDueTime, line=False):
     """A scheduled addition, removal or weight change of one backend of an IPVS virtual service."""
 
     kind: int  # One of the CHANGE_* constants.
@@ -119,7 +126,7 @@ class ConntrackNamespace(Row, line=False):
     peak: int
     max_entries: int  # nf_conntrack_max
     has_ipvs: int  # 1 if IPVS runs in this namespace.
-    unassured_count: int  # The entries that are not assured, which a full table can evict.
+    unassured_entry_count: int  # The entries that are not assured, which a full table can evict.
     node_id: int
     can_evict_nat: int  # 1 if NAT can evict a connection in TIME_WAIT to reuse its port.
 
@@ -129,7 +136,7 @@ class ConntrackNode(Row, line=False):
 
     count: int
     peak: int
-    previous_node_id: int  # The node that was added before this one, or 0.
+    previously_added_node_id: int  # The node that was added before this one, or 0.
     next_gc_scan_ps: int  # The next garbage collector scan, or NEVER_PS if no table is full.
 
 
@@ -137,7 +144,7 @@ class IpvsBalancer(Row, line=False):
     """One IPVS virtual service on one node, with its net.ipv4.vs settings."""
 
     random_key: int  # The key for its random numbers.
-    service_id: int
+    virtual_service_id: int
     first_dest_id: int  # The first of its consecutive destinations, or NO_ROW if they are lazy.
     vip: int  # 32 bits in host order.
     conn_reuse_mode: int
@@ -146,18 +153,20 @@ class IpvsBalancer(Row, line=False):
     expire_quiescent_template: int
     drop_entry: int  # 1 if the sysctl is 3, so that entries are always dropped at random.
     #: 1 if entries of a removed destination stay until a packet hits them.
-    keeps_orphaned_entries: int
+    keeps_entries_of_removed_backends: int
     timeout_ps: int  # How long a client keeps its destination. 0 without persistence.
     persistence_netmask: int  # The bits of the client address that persistence uses.
     node_id: int
-    changes: QueueEnds  # Sorted by due time.
-    templates: QueueEnds  # Sorted by due time.
+    changes: LinkedQueueHeadAndTail  # Sorted by due time.
+    templates: LinkedQueueHeadAndTail  # Sorted by due time.
 
 
-conntrack_state_at = make_root_accessor(ConntrackState)
-timer_list_at = make_row_accessor(TimerList, ConntrackState.WIDTH, TimerList.WIDTH)
-timed_record_at = make_row_accessor(TimedRecord)
-hashed_record_at = make_row_accessor(HashedRecord)
+conntrack_state_at = make_root_struct_accessor(ConntrackState)
+flow_expiry_queue_at = make_row_accessor(
+    FlowExpiryQueue, ConntrackState.WIDTH, FlowExpiryQueue.WIDTH
+)
+timed_record_at = make_row_accessor(RecordWithDueTime)
+hashed_record_at = make_row_accessor(HashIndexedRecord)
 tracked_flow_at = make_row_accessor(TrackedFlow)
 persistence_template_at = make_row_accessor(PersistenceTemplate)
 destination_change_at = make_row_accessor(DestinationChange)
@@ -183,7 +192,7 @@ STATE_CLOSE = 5
 STATE_UDP_ACTIVE = 6  # A UDP flow.
 #: A UDP flow whose conntrack entries have expired while its IPVS entry remains.
 STATE_UDP_IPVS_ONLY = 7
-TIMED_STATE_COUNT = 8
+STATE_WITH_TIMEOUT_COUNT = 8
 # The states without a timer list.
 #: Established without IPVS. Conntrack's timeout of five days is not modeled.
 STATE_ESTABLISHED_NO_TIMEOUT = 8

@@ -17,7 +17,7 @@ from netsim.network.linux.ipvs.layout import (
     virtual_service_at,
 )
 
-DESTINATION_RECORD_WIDTH = Destination.WIDTH
+INTEGERS_PER_DESTINATION_RECORD = Destination.WIDTH
 
 
 def has_dns_record(tables: ConntrackState, first: int, index: int) -> bool:
@@ -25,7 +25,7 @@ def has_dns_record(tables: ConntrackState, first: int, index: int) -> bool:
 
     `index` is the backend's position, and `first` is the record ID of the service's first backend.
     """
-    dest = dest_at(tables, first + index * DESTINATION_RECORD_WIDTH)
+    dest = dest_at(tables, first + index * INTEGERS_PER_DESTINATION_RECORD)
     return dest.flags & DEST_FLAG_AVAILABLE != 0 and dest.weight > 0
 
 
@@ -70,6 +70,7 @@ def has_vip_record(tables: ConntrackState, balancer_id: int, now_ps: int) -> int
     apply_due_destination_changes(tables, balancer_id, now_ps)
     return (
         1
-        if virtual_service_at(tables, balancer_at(tables, balancer_id).service_id).num_dests > 0
+        if virtual_service_at(tables, balancer_at(tables, balancer_id).virtual_service_id).num_dests
+        > 0
         else 0
     )

@@ -2,14 +2,14 @@
 
 Source: net/netfilter/nf_conntrack_core.c. The maximum is set for the host, but each namespace has
 its own count (`__nf_conntrack_alloc`). A full table looks for an unassured entry in 8 buckets
-(`early_drop`). If it finds none, the packet is dropped ("table full, dropping packet"), and the
-next garbage collector scan evicts unassured and closing entries from tables that are 95% full
-(`gc_worker`).
+(`early_drop_eviction_count`). If it finds none, the packet is dropped ("table full, dropping
+packet"), and the next garbage collector scan evicts unassured and closing entries from tables that
+are 95% full (`gc_worker`).
 """
 
 from __future__ import annotations
 
-from netsim.core.jit.records import NO_ROW, view_ints_at
+from netsim.core.jit.records import NULL_ROW_INDEX, view_ints_at
 from netsim.network.linux.conntrack.keys import draw_random
 from netsim.network.linux.conntrack.layout import (
     MAX_NAMESPACES_PER_FLOW,
@@ -22,12 +22,12 @@ from netsim.network.linux.conntrack.layout import (
     ConntrackState,
     TrackedFlow,
     conntrack_node_at,
+    flow_expiry_queue_at,
     namespace_at,
-    timer_list_at,
     tracked_flow_at,
 )
 
-#: The number of buckets that early_drop searches (NF_CT_EVICTION_RANGE).
+#: The number of buckets that early_drop_eviction_count searches (NF_CT_EVICTION_RANGE).
 EARLY_DROP_BUCKETS_SEARCHED = 8
 #: The fill level at which the garbage collector evicts entries (nf_conntrack_max95).
 GC_THRESHOLD_PERCENT = 95
@@ -47,7 +47,7 @@ def has_entry_in_namespace(tables: ConntrackState, flow: TrackedFlow, namespace_
     """Return whether a flow has a conntrack entry in a given network namespace."""
     held, ids = False, view_ints_at(tables, flow.namespaces)
     for i in range(MAX_NAMESPACES_PER_FLOW):
-        held |= flow.namespace_entry_bits >> i & 1 == 1 and ids[i] == namespace_id
+        held |= flow.namespaces_with_entry_bitmask >> i & 1 == 1 and ids[i] == namespace_id
     return held
 
 
@@ -59,21 +59,21 @@ def find_early_drop_victim(tables: ConntrackState, namespace_id: int) -> int:
     fraction) ** 8. It then returns `NO_ROW`.
     """
     namespace = namespace_at(tables, namespace_id)
-    if namespace.unassured_count <= 0:
-        return NO_ROW
-    others, none = namespace.count - namespace.unassured_count, 1.0
+    if namespace.unassured_entry_count <= 0:
+        return NULL_ROW_INDEX
+    others, none = namespace.count - namespace.unassured_entry_count, 1.0
     for _ in range(EARLY_DROP_BUCKETS_SEARCHED):
         none *= others / namespace.count
     if draw_random(tables, namespace.count) < none * (1 << 62):
-        return NO_ROW
+        return NULL_ROW_INDEX
     for state in (STATE_SYN_CONNTRACK_ONLY, STATE_SYN_RECV, STATE_SYN_SENT, STATE_UDP_ACTIVE):
-        flow_id = timer_list_at(tables, state).flows.head
-        while flow_id != NO_ROW:
+        flow_id = flow_expiry_queue_at(tables, state).flows.head
+        while flow_id != NULL_ROW_INDEX:
             flow = tracked_flow_at(tables, flow_id)
             if has_entry_in_namespace(tables, flow, namespace_id):
                 return flow_id
             flow_id = flow.next
-    return NO_ROW
+    return NULL_ROW_INDEX
 
 
 def schedule_gc_scan(tables: ConntrackState, namespace: ConntrackNamespace, now_ps: int) -> None:
@@ -85,7 +85,7 @@ def schedule_gc_scan(tables: ConntrackState, namespace: ConntrackNamespace, now_
     if node.next_gc_scan_ps == NEVER_PS:
         node.next_gc_scan_ps = (now_ps // tables.scan_interval_ps + 1) * tables.scan_interval_ps
         tables.next_gc_scan_ps = min(tables.next_gc_scan_ps, node.next_gc_scan_ps)
-        tables.next_due_ps = min(tables.next_due_ps, node.next_gc_scan_ps)
+        tables.next_timeout_or_scan_ps = min(tables.next_timeout_or_scan_ps, node.next_gc_scan_ps)
 
 
 def add_conntrack_entries(tables: ConntrackState, flow: TrackedFlow) -> None:
@@ -93,14 +93,14 @@ def add_conntrack_entries(tables: ConntrackState, flow: TrackedFlow) -> None:
 
     The entries start as unassured, which means that a full table may evict them.
     """
-    flow.namespace_entry_bits = 0
+    flow.namespaces_with_entry_bitmask = 0
     ids = view_ints_at(tables, flow.namespaces)
     for i in range(MAX_NAMESPACES_PER_FLOW):
         if ids[i]:
-            flow.namespace_entry_bits |= 1 << i
+            flow.namespaces_with_entry_bitmask |= 1 << i
             namespace = namespace_at(tables, ids[i])
             namespace.count += 1
-            namespace.unassured_count += 1
+            namespace.unassured_entry_count += 1
             namespace.peak = max(namespace.peak, namespace.count)
             node = conntrack_node_at(tables, namespace.node_id)
             node.count += 1
@@ -110,8 +110,8 @@ def add_conntrack_entries(tables: ConntrackState, flow: TrackedFlow) -> None:
 def mark_entries_assured(tables: ConntrackState, flow: TrackedFlow) -> None:
     """Mark a flow's conntrack entries as assured, which means that they cannot be evicted."""
     for i in range(MAX_NAMESPACES_PER_FLOW):
-        if flow.namespace_entry_bits >> i & 1:
-            get_flow_namespace(tables, flow, i).unassured_count -= 1
+        if flow.namespaces_with_entry_bitmask >> i & 1:
+            get_flow_namespace(tables, flow, i).unassured_entry_count -= 1
 
 
 def remove_conntrack_entry(
@@ -123,9 +123,9 @@ def remove_conntrack_entry(
     """
     namespace = get_flow_namespace(tables, flow, i)
     namespace.count -= 1
-    namespace.unassured_count -= unassured
+    namespace.unassured_entry_count -= unassured
     conntrack_node_at(tables, namespace.node_id).count -= 1
-    flow.namespace_entry_bits &= ~(1 << i)
+    flow.namespaces_with_entry_bitmask &= ~(1 << i)
 
 
 def remove_conntrack_entries(
@@ -136,7 +136,7 @@ def remove_conntrack_entries(
     `unassured` is 1 if the entries were still counted as evictable, and otherwise 0.
     """
     for i in range(MAX_NAMESPACES_PER_FLOW):
-        if flow.namespace_entry_bits >> i & 1 and (
+        if flow.namespaces_with_entry_bitmask >> i & 1 and (
             get_flow_namespace(tables, flow, i).has_ipvs or not only_ipvs_namespaces
         ):
             remove_conntrack_entry(tables, flow, i, unassured)

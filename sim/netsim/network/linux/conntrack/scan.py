@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from netsim.core.jit.records import NO_ROW, view_ints_at
+from netsim.core.jit.records import NULL_ROW_INDEX, view_ints_at
 from netsim.core.time_units import PS_PER_S
 from netsim.network.linux.conntrack.keys import draw_random
 from netsim.network.linux.conntrack.layout import (
@@ -19,7 +19,7 @@ from netsim.network.linux.conntrack.layout import (
     TrackedFlow,
     balancer_at,
     conntrack_node_at,
-    timer_list_at,
+    flow_expiry_queue_at,
     tracked_flow_at,
 )
 from netsim.network.linux.conntrack.namespaces import (
@@ -30,8 +30,8 @@ from netsim.network.linux.conntrack.namespaces import (
 from netsim.network.linux.conntrack.timers import (
     drop_established_entry,
     evict_flow,
-    forget_flow,
     free_nat_tuple,
+    remove_all_flow_entries,
 )
 
 #: IPVS scans 1/32 of its buckets each second, drawn with replacement (ip_vs_random_dropentry), so
@@ -52,7 +52,7 @@ def run_gc_scan(tables: ConntrackState) -> None:
                 _evict_entries_in_state(tables, node_id, state)
             node.next_gc_scan_ps = NEVER_PS
         tables.next_gc_scan_ps = min(tables.next_gc_scan_ps, node.next_gc_scan_ps)
-        node_id = node.previous_node_id
+        node_id = node.previously_added_node_id
 
 
 def _evict_entries_in_state(tables: ConntrackState, node_id: int, state: int) -> None:
@@ -60,27 +60,27 @@ def _evict_entries_in_state(tables: ConntrackState, node_id: int, state: int) ->
 
     Entries are evicted only from tables that are at least 95% full.
     """
-    flow_id = timer_list_at(tables, state).flows.head
-    while flow_id != NO_ROW:
+    flow_id = flow_expiry_queue_at(tables, state).flows.head
+    while flow_id != NULL_ROW_INDEX:
         flow = tracked_flow_at(tables, flow_id)
         after_id = flow.next
         for i in range(MAX_NAMESPACES_PER_FLOW):
-            if flow.namespace_entry_bits >> i & 1:
+            if flow.namespaces_with_entry_bitmask >> i & 1:
                 namespace = get_flow_namespace(tables, flow, i)
                 if namespace.node_id == node_id and is_almost_full(namespace):
-                    tables.early_drop += 1
+                    tables.early_drop_eviction_count += 1
                     if state != STATE_TIME_WAIT and state != STATE_CLOSE:
                         evict_flow(tables, flow_id)
                         break
                     remove_conntrack_entry(tables, flow, i, 0)
-                    if namespace.has_ipvs or flow.dest_id == NO_ROW:
+                    if namespace.has_ipvs or flow.dest_id == NULL_ROW_INDEX:
                         free_nat_tuple(tables, flow_id)
         if (
             state in (STATE_TIME_WAIT, STATE_CLOSE)
-            and flow.namespace_entry_bits == 0
-            and flow.dest_id == NO_ROW
+            and flow.namespaces_with_entry_bitmask == 0
+            and flow.dest_id == NULL_ROW_INDEX
         ):
-            forget_flow(tables, flow_id)
+            remove_all_flow_entries(tables, flow_id)
         flow_id = after_id
 
 
@@ -89,16 +89,16 @@ def drop_random_ipvs_entries(tables: ConntrackState) -> None:
 
     The kernel's function is ip_vs_random_dropentry in ip_vs_conn.c.
     """
-    now_ps = tables.next_random_drop_ps
-    tables.next_random_drop_ps += PS_PER_S
+    now_ps = tables.next_ipvs_drop_entry_scan_ps
+    tables.next_ipvs_drop_entry_scan_ps += PS_PER_S
     for state in (STATE_SYN_RECV, STATE_ESTABLISHED, STATE_UDP_IPVS_ONLY):
-        timeout_ps = timer_list_at(tables, state).timeout_ps + (
-            timer_list_at(tables, STATE_UDP_ACTIVE).timeout_ps
+        timeout_ps = flow_expiry_queue_at(tables, state).timeout_ps + (
+            flow_expiry_queue_at(tables, STATE_UDP_ACTIVE).timeout_ps
             if state == STATE_UDP_IPVS_ONLY
             else 0
         )
-        flow_id = timer_list_at(tables, state).flows.head
-        while flow_id != NO_ROW and (
+        flow_id = flow_expiry_queue_at(tables, state).flows.head
+        while flow_id != NULL_ROW_INDEX and (
             state == STATE_SYN_RECV
             or tracked_flow_at(tables, flow_id).due_ps - timeout_ps + RANDOM_DROP_MIN_IDLE_PS
             <= now_ps
@@ -108,11 +108,11 @@ def drop_random_ipvs_entries(tables: ConntrackState) -> None:
             if _is_visited_by_random_drop(tables, flow) and (
                 state == STATE_SYN_RECV or _should_drop_idle_entry(tables, flow.client_packet_count)
             ):
-                tables.random_drop += 1
+                tables.randomly_dropped_ipvs_entry_count += 1
                 if state == STATE_ESTABLISHED:
                     drop_established_entry(tables, flow_id)
                 else:
-                    forget_flow(tables, flow_id)
+                    remove_all_flow_entries(tables, flow_id)
             flow_id = after_id
 
 

@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-from netsim.core.jit.records import NO_ROW, view_ints_at
+from netsim.core.jit.records import NULL_ROW_INDEX, view_ints_at
 from netsim.network.linux.conntrack.free_rows import allocate_record, free_record
 from netsim.network.linux.conntrack.keys import (
     find_flow_by_port,
     hash_pair,
-    insert_key,
+    insert_into_hash_table,
     make_client_port_key,
     make_nat_tuple_key,
 )
@@ -36,9 +36,9 @@ from netsim.network.linux.conntrack.layout import (
     TrackedFlow,
     balancer_at,
     destination_change_at,
+    flow_expiry_queue_at,
     namespace_at,
     persistence_template_at,
-    timer_list_at,
     tracked_flow_at,
 )
 from netsim.network.linux.conntrack.namespaces import (
@@ -49,21 +49,21 @@ from netsim.network.linux.conntrack.namespaces import (
 )
 from netsim.network.linux.conntrack.scan import drop_random_ipvs_entries, run_gc_scan
 from netsim.network.linux.conntrack.templates import (
-    attach_to_template,
-    expire_templates,
-    find_valid_template,
-    init_template,
+    bind_flow_to_persistence_template,
+    expire_persistence_templates,
+    find_valid_persistence_template,
+    init_persistence_template,
     insert_by_due_time,
 )
 from netsim.network.linux.conntrack.timers import (
+    cancel_flow_timeout,
     drop_established_entry,
     evict_flow,
     expire_flows,
-    forget_flow,
     move_flow_to_inactive_state,
+    remove_all_flow_entries,
     remove_ipvs_entry,
-    start_timer,
-    stop_timer,
+    set_flow_state_and_start_timeout,
     update_next_due_time,
 )
 from netsim.network.linux.ipvs.dispatch import run_scheduler
@@ -93,15 +93,15 @@ RECORDS_PER_DESTINATION_CHANGE = 2
 def expire_entries(tables: ConntrackState, now_ps: int) -> None:
     """Process the conntrack and IPVS timeouts and cleanup scans that are due by `now_ps`."""
     tables.now_ps = now_ps
-    while tables.next_due_ps <= now_ps:
-        scan_ps = min(tables.next_gc_scan_ps, tables.next_random_drop_ps)
+    while tables.next_timeout_or_scan_ps <= now_ps:
+        scan_ps = min(tables.next_gc_scan_ps, tables.next_ipvs_drop_entry_scan_ps)
         if scan_ps > now_ps:
             expire_flows(tables, now_ps)
         else:
             expire_flows(tables, scan_ps)
             if tables.next_gc_scan_ps == scan_ps:
                 run_gc_scan(tables)
-            if tables.next_random_drop_ps == scan_ps:
+            if tables.next_ipvs_drop_entry_scan_ps == scan_ps:
                 drop_random_ipvs_entries(tables)
         update_next_due_time(tables)
     tables.now_ps = now_ps
@@ -112,9 +112,9 @@ def _is_port_reusable(tables: ConntrackState, flow: TrackedFlow, now_ps: int) ->
 
     It cannot while the earlier connection is open or in TIME_WAIT at the client.
     """
-    if flow.close_state == CLOSED_BY_SERVER:
+    if flow.closed_by == CLOSED_BY_SERVER:
         return True
-    time_wait = timer_list_at(tables, STATE_TIME_WAIT).timeout_ps
+    time_wait = flow_expiry_queue_at(tables, STATE_TIME_WAIT).timeout_ps
     return (
         flow.state == STATE_TIME_WAIT
         and flow.due_ps - now_ps <= time_wait - tables.client_time_wait_ps
@@ -134,10 +134,10 @@ def _find_ephemeral_port(
     """
     cursors = view_ints_at(tables, tables.port_cursors_offset)
     cursor = client & tables.port_cursor_index_mask
-    full = view_ints_at(tables, tables.failed_port_searches_offset)
-    pair = hash_pair(hash_pair(client, server), tables.freed_port_generation)
+    full = view_ints_at(tables, tables.failed_port_search_cache_offset)
+    pair = hash_pair(hash_pair(client, server), tables.port_search_cache_version)
     if full[cursor] == ~pair:  # Ports of both parities are exhausted.
-        return 0, NO_ROW
+        return 0, NULL_ROW_INDEX
     start = hash_pair(client, 0) % ports + cursors[cursor]
     for parity in range(1 if full[cursor] == pair else 0, 2):
         closing_ports = 0  # Ports that will become free by themselves.
@@ -146,7 +146,7 @@ def _find_ephemeral_port(
             if port >= first + ports:
                 continue
             old_id = find_flow_by_port(tables, client, server, port)
-            if old_id == NO_ROW or _is_port_reusable(
+            if old_id == NULL_ROW_INDEX or _is_port_reusable(
                 tables, tracked_flow_at(tables, old_id), now_ps
             ):
                 cursors[cursor] += i + 2
@@ -155,7 +155,7 @@ def _find_ephemeral_port(
                 closing_ports += 1
         if closing_ports == 0:
             full[cursor] = pair if parity == 0 else ~pair if full[cursor] == pair else 0
-    return 0, NO_ROW
+    return 0, NULL_ROW_INDEX
 
 
 def begin_connection(
@@ -186,28 +186,28 @@ def begin_connection(
     expire_entries(tables, now_ps)
     port, old_id = _find_ephemeral_port(tables, client, server, now_ps, first, ports)
     if port == 0:
-        tables.port_exhaustions += 1
+        tables.ephemeral_port_exhaustion_count += 1
         return RESULT_NO_EPHEMERAL_PORT
     flow_id = allocate_record(tables)
     flow = tracked_flow_at(tables, flow_id)
     flow.state = STATE_NEW
-    flow.close_state = NOT_CLOSED
+    flow.closed_by = NOT_CLOSED
     flow.client = client
     flow.server = server
     flow.source = source
     flow.balancer_id = balancer_id
-    flow.dest_id = NO_ROW
+    flow.dest_id = NULL_ROW_INDEX
     flow.active = 0
     flow.nat_space = 0
-    flow.nat_port = 0
-    flow.namespace_entry_bits = 0
-    flow.template_id = NO_ROW
+    flow.nat_source_port = 0
+    flow.namespaces_with_entry_bitmask = 0
+    flow.template_id = NULL_ROW_INDEX
     flow.client_packet_count = 0
-    flow.replaced_dest_id = 0
-    if old_id != NO_ROW:
+    flow.replaced_entry_dest_id = 0
+    if old_id != NULL_ROW_INDEX:
         _handle_port_reuse(tables, flow, old_id)
     flow.port = port
-    insert_key(tables, make_client_port_key(client, server, port), flow_id)
+    insert_into_hash_table(tables, make_client_port_key(client, server, port), flow_id)
     return flow_id
 
 
@@ -215,28 +215,34 @@ def apply_due_destination_changes(tables: ConntrackState, balancer_id: int, now_
     """Apply an IPVS balancer's backend additions, removals and weight changes due by `now_ps`."""
     balancer = balancer_at(tables, balancer_id)
     while (
-        balancer.changes.head != NO_ROW
+        balancer.changes.head != NULL_ROW_INDEX
         and destination_change_at(tables, balancer.changes.head).due_ps <= now_ps
     ):
         change_id = balancer.changes.head
         remove_from_list(tables, balancer.changes, change_id)
         change_record = destination_change_at(tables, change_id)
         dest_id = destination_change_at(tables, change_id).dest_id
-        service_id = balancer.service_id
-        if balancer.first_dest_id == NO_ROW:
-            tables.free_count += RECORDS_PER_DESTINATION_CHANGE
-            dest_id = find_destination(tables, virtual_service_at(tables, service_id), dest_id)
+        virtual_service_id = balancer.virtual_service_id
+        if balancer.first_dest_id == NULL_ROW_INDEX:
+            tables.free_record_count += RECORDS_PER_DESTINATION_CHANGE
+            dest_id = find_destination(
+                tables, virtual_service_at(tables, virtual_service_id), dest_id
+            )
         dest = dest_at(tables, dest_id)
         is_available = dest.flags & DEST_FLAG_AVAILABLE
         upper, lower = dest.u_threshold, dest.l_threshold
         if change_record.kind == CHANGE_ADD_DESTINATION:
             if not is_available:
-                add_destination(tables, service_id, dest_id, change_record.weight, upper, lower)
+                add_destination(
+                    tables, virtual_service_id, dest_id, change_record.weight, upper, lower
+                )
         elif is_available:
             if change_record.kind == CHANGE_SET_WEIGHT:
-                update_destination(tables, service_id, dest_id, change_record.weight, upper, lower)
+                update_destination(
+                    tables, virtual_service_id, dest_id, change_record.weight, upper, lower
+                )
             else:
-                remove_destination(tables, service_id, dest_id)
+                remove_destination(tables, virtual_service_id, dest_id)
         free_record(tables, change_id)
 
 
@@ -248,8 +254,8 @@ def _handle_port_reuse(tables: ConntrackState, flow: TrackedFlow, old_id: int) -
     net/netfilter/ipvs/ip_vs_core.c). The conntrack entry is replaced.
     """
     old = tracked_flow_at(tables, old_id)
-    tables.port_reuses += 1
-    if old.dest_id != NO_ROW and flow.balancer_id != NO_ROW:
+    tables.port_reuse_count += 1
+    if old.dest_id != NULL_ROW_INDEX and flow.balancer_id != NULL_ROW_INDEX:
         apply_due_destination_changes(tables, flow.balancer_id, tables.now_ps)
         balancer, dest = balancer_at(tables, flow.balancer_id), dest_at(tables, old.dest_id)
         if balancer.conn_reuse_mode:
@@ -259,13 +265,13 @@ def _handle_port_reuse(tables: ConntrackState, flow: TrackedFlow, old_id: int) -
         ):
             _bind_destination(tables, flow, old.dest_id)
             flow.template_id = old.template_id
-            if old.template_id != NO_ROW:
+            if old.template_id != NULL_ROW_INDEX:
                 persistence_template_at(tables, old.template_id).connection_count += 1
-        if flow.dest_id == NO_ROW:
+        if flow.dest_id == NULL_ROW_INDEX:
             # The old entry is counted until the next jiffy (ip_vs_conn_expire_now).
             dest.inactconns += 1
-            flow.replaced_dest_id = old.dest_id
-    forget_flow(tables, old_id)
+            flow.replaced_entry_dest_id = old.dest_id
+    remove_all_flow_entries(tables, old_id)
 
 
 def _bind_destination(tables: ConntrackState, flow: TrackedFlow, dest_id: int) -> None:
@@ -275,11 +281,11 @@ def _bind_destination(tables: ConntrackState, flow: TrackedFlow, dest_id: int) -
     bind_connection(dest_at(tables, dest_id), 1)
 
 
-def _release_replaced_entry(tables: ConntrackState, flow: TrackedFlow) -> None:
+def _unbind_replaced_ipvs_entry(tables: ConntrackState, flow: TrackedFlow) -> None:
     """Stop counting the old IPVS entry that a new connection replaced by reusing its port."""
-    if flow.replaced_dest_id:
-        unbind_connection(dest_at(tables, flow.replaced_dest_id), 0)
-        flow.replaced_dest_id = 0
+    if flow.replaced_entry_dest_id:
+        unbind_connection(dest_at(tables, flow.replaced_entry_dest_id), 0)
+        flow.replaced_entry_dest_id = 0
 
 
 def schedule_destination_change(
@@ -291,8 +297,8 @@ def schedule_destination_change(
     use, it is the backend's number instead.
     """
     change_id = allocate_record(tables)
-    if balancer_at(tables, balancer_id).first_dest_id == NO_ROW:
-        tables.free_count -= RECORDS_PER_DESTINATION_CHANGE
+    if balancer_at(tables, balancer_id).first_dest_id == NULL_ROW_INDEX:
+        tables.free_record_count -= RECORDS_PER_DESTINATION_CHANGE
     change_record = destination_change_at(tables, change_id)
     change_record.kind = kind
     change_record.dest_id = dest_id
@@ -310,17 +316,17 @@ def choose_destination(tables: ConntrackState, flow_id: int, now_ps: int) -> int
     expire_entries(tables, now_ps)
     flow = tracked_flow_at(tables, flow_id)
     apply_due_destination_changes(tables, flow.balancer_id, now_ps)
-    if flow.dest_id != NO_ROW:
+    if flow.dest_id != NULL_ROW_INDEX:
         dest = dest_at(tables, flow.dest_id)
         if dest.flags & DEST_FLAG_AVAILABLE:
             return dest.number
         if flow.state == STATE_SYN_RECV:
-            forget_flow(tables, flow_id)
+            remove_all_flow_entries(tables, flow_id)
         else:
             remove_ipvs_entry(tables, flow)
     if flow.active == RESULT_SYN_DELAYED:
         flow.active = 0
-        tables.dropped_reuse_syns += 1
+        tables.port_reuse_syn_drop_count += 1
         return RESULT_SYN_DELAYED
     balancer = balancer_at(tables, flow.balancer_id)
     packet = first_packet_at(tables, tables.packet_id)
@@ -334,8 +340,8 @@ def choose_destination(tables: ConntrackState, flow_id: int, now_ps: int) -> int
     if balancer.timeout_ps:
         dest_id = _choose_persistent_destination(tables, flow_id, now_ps)
     else:
-        dest_id = run_scheduler(tables, balancer.service_id, tables.packet_id)
-    _release_replaced_entry(tables, flow)
+        dest_id = run_scheduler(tables, balancer.virtual_service_id, tables.packet_id)
+    _unbind_replaced_ipvs_entry(tables, flow)
     if dest_id < 0:
         return RESULT_NO_DESTINATION
     _bind_destination(tables, flow, dest_id)
@@ -345,20 +351,22 @@ def choose_destination(tables: ConntrackState, flow_id: int, now_ps: int) -> int
 def _choose_persistent_destination(tables: ConntrackState, flow_id: int, now_ps: int) -> int:
     """Return the backend that IPVS persistence remembers for a client, choosing one if needed."""
     flow = tracked_flow_at(tables, flow_id)
-    expire_templates(tables, flow.balancer_id, now_ps)
-    template_id = find_valid_template(tables, flow.balancer_id, flow.source)
-    if template_id == NO_ROW:
-        service_id = balancer_at(tables, flow.balancer_id).service_id
-        dest_id = run_scheduler(tables, service_id, tables.packet_id)
+    expire_persistence_templates(tables, flow.balancer_id, now_ps)
+    template_id = find_valid_persistence_template(tables, flow.balancer_id, flow.source)
+    if template_id == NULL_ROW_INDEX:
+        virtual_service_id = balancer_at(tables, flow.balancer_id).virtual_service_id
+        dest_id = run_scheduler(tables, virtual_service_id, tables.packet_id)
         if dest_id < 0:
-            return NO_ROW
+            return NULL_ROW_INDEX
         template_id = allocate_record(tables)
-        init_template(tables, template_id, flow.balancer_id, flow.source, dest_id, now_ps)
-    attach_to_template(tables, template_id, flow_id, now_ps)
+        init_persistence_template(
+            tables, template_id, flow.balancer_id, flow.source, dest_id, now_ps
+        )
+    bind_flow_to_persistence_template(tables, template_id, flow_id, now_ps)
     return persistence_template_at(tables, template_id).dest_id
 
 
-def track_connection(
+def create_conntrack_entries_for_syn(
     tables: ConntrackState, flow_id: int, namespaces: int, nat_space: int, now_ps: int
 ) -> int:
     """Create the conntrack entries of a SYN and translate its source port.
@@ -377,11 +385,11 @@ def track_connection(
     expire_entries(tables, now_ps)
     flow = tracked_flow_at(tables, flow_id)
     if flow.state in (STATE_SYN_RECV, STATE_SYN_SENT):  # A retransmitted SYN refreshes its entries.
-        stop_timer(tables, flow_id)
-        start_timer(tables, flow_id, flow.state, now_ps)
+        cancel_flow_timeout(tables, flow_id)
+        set_flow_state_and_start_timeout(tables, flow_id, flow.state, now_ps)
         return RESULT_ACCEPTED
     if flow.state == STATE_SYN_CONNTRACK_ONLY:
-        stop_timer(tables, flow_id)
+        cancel_flow_timeout(tables, flow_id)
         remove_conntrack_entries(tables, flow, unassured=1)
         flow.state = STATE_UNTRACKED
     can_evict_nat, ids = 0, view_ints_at(tables, namespaces)
@@ -392,25 +400,28 @@ def track_connection(
         can_evict_nat |= namespace.can_evict_nat
         if namespace.count >= namespace.max_entries:
             victim_id = find_early_drop_victim(tables, ids[i])
-            if victim_id == NO_ROW:
+            if victim_id == NULL_ROW_INDEX:
                 tables.drop += 1
                 schedule_gc_scan(tables, namespace, now_ps)
                 return RESULT_TABLE_FULL
-            tables.early_drop += 1
+            tables.early_drop_eviction_count += 1
             evict_flow(tables, victim_id)
     if nat_space:
         flow.nat_space = flow.dest_id if nat_space == NAT_SPACE_PER_DESTINATION else nat_space
         port = choose_nat_port(tables, flow.nat_space, flow.port, can_evict_nat)
         if port == 0:
-            tables.insert_failed += 1
+            tables.nat_port_exhaustion_count += 1
             return RESULT_NO_NAT_PORT
-        flow.nat_port = port
-        insert_key(tables, make_nat_tuple_key(flow.nat_space, port), flow_id)
+        flow.nat_source_port = port
+        insert_into_hash_table(tables, make_nat_tuple_key(flow.nat_space, port), flow_id)
     flow.namespaces = namespaces
     flow.client_packet_count = HANDSHAKE_PACKETS
     add_conntrack_entries(tables, flow)
-    start_timer(
-        tables, flow_id, STATE_SYN_RECV if flow.dest_id != NO_ROW else STATE_SYN_SENT, now_ps
+    set_flow_state_and_start_timeout(
+        tables,
+        flow_id,
+        STATE_SYN_RECV if flow.dest_id != NULL_ROW_INDEX else STATE_SYN_SENT,
+        now_ps,
     )
     return RESULT_ACCEPTED
 
@@ -427,28 +438,28 @@ def send_request_on_connection(tables: ConntrackState, flow_id: int, now_ps: int
         apply_due_destination_changes(tables, flow.balancer_id, now_ps)
         if dest_at(tables, flow.dest_id).flags & DEST_FLAG_AVAILABLE:
             flow.client_packet_count += REQUEST_PACKETS
-            stop_timer(tables, flow_id)
-            start_timer(tables, flow_id, STATE_ESTABLISHED, now_ps)
+            cancel_flow_timeout(tables, flow_id)
+            set_flow_state_and_start_timeout(tables, flow_id, STATE_ESTABLISHED, now_ps)
         else:
             drop_established_entry(tables, flow_id)
     if flow.state == STATE_UNTRACKED:
-        tables.orphaned_packets += 1
+        tables.packets_without_ipvs_entry_count += 1
         return False
     return True
 
 
-def end_connection(tables: ConntrackState, flow_id: int, now_ps: int, close_state: int) -> None:
+def end_connection(tables: ConntrackState, flow_id: int, now_ps: int, closed_by: int) -> None:
     """Close a connection. Its entries remain until they time out.
 
-    `close_state` is `CLOSED_BY_CLIENT` or `CLOSED_BY_SERVER`.
+    `closed_by` is `CLOSED_BY_CLIENT` or `CLOSED_BY_SERVER`.
     """
     expire_entries(tables, now_ps)
     flow = tracked_flow_at(tables, flow_id)
-    flow.close_state = close_state
-    tables.freed_port_generation += 1
+    flow.closed_by = closed_by
+    tables.port_search_cache_version += 1
     if flow.state in (STATE_ESTABLISHED, STATE_ESTABLISHED_NO_TIMEOUT):
         move_flow_to_inactive_state(tables, flow_id, STATE_TIME_WAIT, now_ps)
     elif flow.state in (STATE_UNTRACKED, STATE_NEW):
         if flow.state == STATE_NEW:
-            _release_replaced_entry(tables, flow)
-        forget_flow(tables, flow_id)
+            _unbind_replaced_ipvs_entry(tables, flow)
+        remove_all_flow_entries(tables, flow_id)

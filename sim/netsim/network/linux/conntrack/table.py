@@ -7,18 +7,18 @@ from typing import Any, NamedTuple
 
 import numpy as np
 
-from netsim.core.arrays import Ints
+from netsim.core.arrays import Int64Array
 from netsim.core.jit.compiled import entry_point
 from netsim.core.time_units import PS_PER_S
 from netsim.network.linux.conntrack import boot, layout, steps
 from netsim.network.linux.conntrack.keys import (
-    insert_key,
+    insert_into_hash_table,
     make_client_port_key,
     make_nat_tuple_key,
-    make_template_key,
+    make_persistence_template_key,
 )
 from netsim.network.linux.conntrack.scan import RANDOM_DROP_MAX_PACKETS
-from netsim.network.linux.conntrack.templates import drop_all_templates
+from netsim.network.linux.conntrack.templates import drop_all_persistence_templates
 from netsim.network.linux.ipvs import service
 from netsim.network.linux.ipvs.dispatch import notify_scheduler
 from netsim.network.linux.ipvs.layout import (
@@ -36,27 +36,34 @@ from netsim.network.linux.ipvs.plugin_abi import (
 from netsim.network.linux.sysctl import load_conntrack_timeouts_ps
 
 MAX_EPHEMERAL_PORT_CURSORS = 1 << 16
-INITIAL_RECORD_COUNT = 4096
+INITIAL_FLOW_RECORD_COUNT = 4096
 #: Untouched pages use no memory, whereas growing the array copies all of it.
-INITIAL_ARRAY_LENGTH = 1 << 23
+INITIAL_TABLE_MEMORY_INTEGERS = 1 << 23
 FLOW_RECORD_WIDTH, DESTINATION_RECORD_WIDTH = layout.TrackedFlow.WIDTH, Destination.WIDTH
 
 
 @entry_point
-def _start_virtual_service(table: Ints, service_id: int, first: int, weights: Ints) -> None:
+def _start_virtual_service(
+    table: Int64Array, virtual_service_id: int, first: int, weights: Int64Array
+) -> None:
     """Start an IPVS virtual service's scheduler and add the service's initial backends."""
     tables = layout.conntrack_state_at(table)
-    notify_scheduler(tables, service_id, -1, EVENT_SERVICE_STARTED)
+    notify_scheduler(tables, virtual_service_id, -1, EVENT_SERVICE_STARTED)
     for index in range(len(weights) - 1, -1, -1):
         if weights[index] >= 0:
             service.add_destination(
-                tables, service_id, first + index * DESTINATION_RECORD_WIDTH, weights[index], 0, 0
+                tables,
+                virtual_service_id,
+                first + index * DESTINATION_RECORD_WIDTH,
+                weights[index],
+                0,
+                0,
             )
 
 
 @entry_point
 def _clear_node_connections(
-    table: Ints, chunks: Ints, balancers: Ints, node: int, now_ps: int
+    table: Int64Array, chunks: Int64Array, balancers: Int64Array, node: int, now_ps: int
 ) -> None:
     """Remove all conntrack entries, IPVS entries and sticky sessions of a rebooted node.
 
@@ -69,12 +76,12 @@ def _clear_node_connections(
     for i in range(0, len(chunks), 2):
         boot.clear_node_flows_without_timers(tables, chunks[i], chunks[i + 1], node)
     for i in range(len(balancers)):
-        drop_all_templates(tables, layout.balancer_at(tables, balancers[i]).templates)
+        drop_all_persistence_templates(tables, layout.balancer_at(tables, balancers[i]).templates)
 
 
 @entry_point
 def _schedule_destination_changes(
-    table: Ints, balancers: Ints, dues: Ints, index: int, kind: int, weight: int
+    table: Int64Array, balancers: Int64Array, dues: Int64Array, index: int, kind: int, weight: int
 ) -> None:
     tables = layout.conntrack_state_at(table)
     for i in range(len(balancers)):
@@ -85,18 +92,24 @@ def _schedule_destination_changes(
 
 
 @entry_point
-def _rehash_records(table: Ints, first: int, rows: int) -> None:
+def _rehash_records(table: Int64Array, first: int, rows: int) -> None:
     tables = layout.conntrack_state_at(table)
     for i in range(rows):
         flow_id = first + i * FLOW_RECORD_WIDTH
         flow = layout.tracked_flow_at(tables, flow_id)
         if flow.state == layout.STATE_PERSISTENCE_TEMPLATE:
-            insert_key(tables, make_template_key(flow.balancer_id, flow.client), flow_id)
+            insert_into_hash_table(
+                tables, make_persistence_template_key(flow.balancer_id, flow.client), flow_id
+            )
             continue
         if flow.port:
-            insert_key(tables, make_client_port_key(flow.client, flow.server, flow.port), flow_id)
-        if flow.nat_port:
-            insert_key(tables, make_nat_tuple_key(flow.nat_space, flow.nat_port), flow_id)
+            insert_into_hash_table(
+                tables, make_client_port_key(flow.client, flow.server, flow.port), flow_id
+            )
+        if flow.nat_source_port:
+            insert_into_hash_table(
+                tables, make_nat_tuple_key(flow.nat_space, flow.nat_source_port), flow_id
+            )
 
 
 class PersistenceSettings(NamedTuple):
@@ -135,20 +148,24 @@ class FlowTable:
         cursors = 1
         while cursors < min(clients, MAX_EPHEMERAL_PORT_CURSORS):
             cursors *= 2
-        self.memory: Ints = np.zeros(INITIAL_ARRAY_LENGTH, np.int64)
-        self._used = layout.ConntrackState.WIDTH + layout.TIMED_STATE_COUNT * layout.TimerList.WIDTH
+        self.memory: Int64Array = np.zeros(INITIAL_TABLE_MEMORY_INTEGERS, np.int64)
+        self._used = (
+            layout.ConntrackState.WIDTH
+            + layout.STATE_WITH_TIMEOUT_COUNT * layout.FlowExpiryQueue.WIDTH
+        )
         self._chunks: list[int] = []
         self._sets: dict[tuple[int, ...], int] = {}
         self.record_count = 0
         packet, rates, first_cursor, full = map(
-            self._reserve, (FirstPacket.WIDTH, RANDOM_DROP_MAX_PACKETS + 1, cursors, cursors)
+            self._allocate_zeroed_integers,
+            (FirstPacket.WIDTH, RANDOM_DROP_MAX_PACKETS + 1, cursors, cursors),
         )
         tables = self.tables
         (
             tables.first_free_record_id,
-            tables.next_due_ps,
+            tables.next_timeout_or_scan_ps,
             tables.next_gc_scan_ps,
-            tables.next_random_drop_ps,
+            tables.next_ipvs_drop_entry_scan_ps,
         ) = -1, layout.NEVER_PS, layout.NEVER_PS, layout.NEVER_PS
         (
             tables.packet_id,
@@ -161,7 +178,7 @@ class FlowTable:
             first_cursor,
             cursors - 1,
         )
-        tables.failed_port_searches_offset = full
+        tables.failed_port_search_cache_offset = full
         times = load_conntrack_timeouts_ps()
         tables.client_time_wait_ps, tables.scan_interval_ps = (
             times["client_time_wait"],
@@ -172,17 +189,17 @@ class FlowTable:
             layout.STATE_UDP_IPVS_ONLY: times["udp_ipvs"] - times["udp"],
         }
         for number, timeout_ps in timeouts_ps.items():
-            state = layout.timer_list_at(self.memory, number)
+            state = layout.flow_expiry_queue_at(self.memory, number)
             state.timeout_ps, state.flows.head, state.flows.tail = timeout_ps, -1, -1
-        self._rebuild_hash_table(4 * INITIAL_RECORD_COUNT)
-        self._add_records(INITIAL_RECORD_COUNT)
+        self._rebuild_hash_table(4 * INITIAL_FLOW_RECORD_COUNT)
+        self._add_free_flow_records(INITIAL_FLOW_RECORD_COUNT)
 
     @property
     def tables(self) -> layout.ConntrackState:
         """The header record of the conntrack state, with the global settings and counters."""
         return layout.conntrack_state_at(self.memory)
 
-    def _reserve(self, cells: int) -> int:
+    def _allocate_zeroed_integers(self, cells: int) -> int:
         """Reserve zeroed integers at the end of the array and return their offset."""
         first, self._used = self._used, self._used + cells
         if self._used > len(self.memory):
@@ -192,35 +209,35 @@ class FlowTable:
             self.memory = grown
         return first
 
-    def _add_records(self, rows: int, first: int | None = None) -> None:
+    def _add_free_flow_records(self, rows: int, first: int | None = None) -> None:
         """Add `rows` unused flow records to the pool of free records.
 
         If `first` is given, the records reuse the memory at that offset. Otherwise, new memory is
         reserved.
         """
         if first is None:
-            first = self._reserve(rows * FLOW_RECORD_WIDTH)
+            first = self._allocate_zeroed_integers(rows * FLOW_RECORD_WIDTH)
         else:
             self.memory[first : first + rows * FLOW_RECORD_WIDTH] = 0
         cells, tables = self.memory[first : first + rows * FLOW_RECORD_WIDTH], self.tables
         after = cells.view(layout.TrackedFlow.DTYPE)["next"]
         after[:] = first + np.arange(1, rows + 1) * FLOW_RECORD_WIDTH
         after[-1], tables.first_free_record_id = tables.first_free_record_id, first
-        tables.free_count += rows
+        tables.free_record_count += rows
         self.record_count += rows
         self._chunks += first, rows
 
     def _rebuild_hash_table(self, size: int) -> None:
-        slots = self._reserve(size)
+        slots = self._allocate_zeroed_integers(size)
         self.tables.hash_table_offset, self.tables.hash_slot_mask = slots, size - 1
         for first, rows in zip(self._chunks[::2], self._chunks[1::2], strict=True):
             _rehash_records(self.memory, first, rows)
 
     def add_node(self) -> int:
         """Add a node and return its ID."""
-        node_id = self._reserve(layout.ConntrackNode.WIDTH)
+        node_id = self._allocate_zeroed_integers(layout.ConntrackNode.WIDTH)
         node, tables = layout.conntrack_node_at(self.memory, node_id), self.tables
-        node.previous_node_id, node.next_gc_scan_ps, tables.last_node_id = (
+        node.previously_added_node_id, node.next_gc_scan_ps, tables.last_node_id = (
             tables.last_node_id,
             layout.NEVER_PS,
             node_id,
@@ -231,7 +248,7 @@ class FlowTable:
         self, node: int, max_entries: int, *, has_ipvs: bool, can_evict_nat: bool = False
     ) -> int:
         """Add a network namespace and return its ID. See `ConntrackNamespace` for the arguments."""
-        namespace_id = self._reserve(layout.ConntrackNamespace.WIDTH)
+        namespace_id = self._allocate_zeroed_integers(layout.ConntrackNamespace.WIDTH)
         namespace = layout.namespace_at(self.memory, namespace_id)
         namespace.max_entries, namespace.node_id, namespace.has_ipvs, namespace.can_evict_nat = (
             max_entries,
@@ -241,7 +258,7 @@ class FlowTable:
         )
         return namespace_id
 
-    def intern_namespace_set(self, namespaces: Sequence[int]) -> int:
+    def get_or_store_namespace_id_list(self, namespaces: Sequence[int]) -> int:
         """Store a list of up to four network namespace IDs and return its memory offset.
 
         Equal lists are stored once and shared by all flows that pass through those namespaces.
@@ -249,7 +266,9 @@ class FlowTable:
         set_id = self._sets.get(key := tuple(namespaces))
         if set_id is None:
             assert len(key) <= layout.MAX_NAMESPACES_PER_FLOW
-            set_id = self._sets[key] = self._reserve(layout.MAX_NAMESPACES_PER_FLOW)
+            set_id = self._sets[key] = self._allocate_zeroed_integers(
+                layout.MAX_NAMESPACES_PER_FLOW
+            )
             self.memory[set_id : set_id + len(key)] = key
         return set_id
 
@@ -259,15 +278,15 @@ class FlowTable:
         scheduler: str,
         flags: int,
         target: int,
-        dests: Sequence[tuple[int, int]] | Ints | int,
+        dests: Sequence[tuple[int, int]] | Int64Array | int,
         *,
         reuse_mode: int,
         drops_reused_syn: bool,
         expire_nodest: bool,
         persistence: PersistenceSettings | None = None,
-        random_drop: bool = False,
+        randomly_dropped_ipvs_entry_count: bool = False,
         node: int = 0,
-        keeps_orphaned_entries: bool = False,
+        keeps_entries_of_removed_backends: bool = False,
     ) -> int:
         """Add a virtual service on a node and return its balancer ID.
 
@@ -283,9 +302,10 @@ class FlowTable:
             drops_reused_syn: Whether the kernel drops a SYN that matches an old entry.
             expire_nodest: The expire_nodest_conn sysctl.
             persistence: The persistence settings, if the service is persistent.
-            random_drop: Whether the drop_entry sysctl is 3.
+            randomly_dropped_ipvs_entry_count: Whether the drop_entry sysctl is 3.
             node: The ID of the node.
-            keeps_orphaned_entries: Whether entries outlive their destination until a packet hits
+            keeps_entries_of_removed_backends: Whether entries outlive their destination until a
+                packet hits
                 them.
         """
         listed = (
@@ -294,22 +314,26 @@ class FlowTable:
             else np.array(dests, np.int64).reshape(-1, 2)
         )
         own = count_scheduler_state_integers(scheduler, len(listed))
-        balancer_id = self._reserve(layout.IpvsBalancer.WIDTH)
-        service_id = self._reserve(VirtualService.WIDTH)
-        sched_data = self._reserve(own)
-        first = self._reserve(len(listed) * DESTINATION_RECORD_WIDTH)
+        balancer_id = self._allocate_zeroed_integers(layout.IpvsBalancer.WIDTH)
+        virtual_service_id = self._allocate_zeroed_integers(VirtualService.WIDTH)
+        sched_data = self._allocate_zeroed_integers(own)
+        first = self._allocate_zeroed_integers(len(listed) * DESTINATION_RECORD_WIDTH)
         balancer = layout.balancer_at(self.memory, balancer_id)
-        balancer.random_key, balancer.service_id, balancer.first_dest_id, balancer.vip = (
+        balancer.random_key, balancer.virtual_service_id, balancer.first_dest_id, balancer.vip = (
             key,
-            service_id,
+            virtual_service_id,
             first,
             target,
         )
         balancer.conn_reuse_mode, balancer.drops_reused_syn = reuse_mode, drops_reused_syn
-        balancer.expire_nodest_conn, balancer.node_id, balancer.keeps_orphaned_entries = (
+        (
+            balancer.expire_nodest_conn,
+            balancer.node_id,
+            balancer.keeps_entries_of_removed_backends,
+        ) = (
             expire_nodest,
             node,
-            keeps_orphaned_entries,
+            keeps_entries_of_removed_backends,
         )
         for rows in (balancer.changes, balancer.templates):
             rows.head = rows.tail = -1
@@ -319,16 +343,21 @@ class FlowTable:
                 persistence.quiescent,
             )
             balancer.persistence_netmask = (1 << 32) - (1 << (32 - persistence.prefix))
-        if random_drop:
+        if randomly_dropped_ipvs_entry_count:
             balancer.drop_entry, tables = 1, self.tables
             if (
-                tables.next_random_drop_ps == layout.NEVER_PS
+                tables.next_ipvs_drop_entry_scan_ps == layout.NEVER_PS
             ):  # A pass that is already scheduled keeps its time.
-                tables.next_random_drop_ps = PS_PER_S
-            tables.next_due_ps = min(tables.next_due_ps, tables.next_random_drop_ps)
-        init_virtual_service(self.memory, service_id, scheduler, flags, sched_data, own)
+                tables.next_ipvs_drop_entry_scan_ps = PS_PER_S
+            tables.next_timeout_or_scan_ps = min(
+                tables.next_timeout_or_scan_ps, tables.next_ipvs_drop_entry_scan_ps
+            )
+        init_virtual_service(self.memory, virtual_service_id, scheduler, flags, sched_data, own)
         if isinstance(dests, int):
-            service, balancer.first_dest_id = virtual_service_at(self.memory, service_id), -1
+            service, balancer.first_dest_id = (
+                virtual_service_at(self.memory, virtual_service_id),
+                -1,
+            )
             service.has_lazy_destinations, service.unallocated_count, service.num_dests = (
                 1,
                 dests,
@@ -340,12 +369,14 @@ class FlowTable:
         )
         rows["number"], rows["addr"], rows["next"] = np.arange(len(listed)), listed[:, 0], -1
         if scheduler == "rr" and len(listed) and (listed[:, 1] >= 0).all():
-            self._link_all_destinations(service_id, first, rows, listed[:, 1])
+            self._build_destination_linked_list(virtual_service_id, first, rows, listed[:, 1])
         else:
-            _start_virtual_service(self.memory, service_id, first, listed[:, 1].copy())
+            _start_virtual_service(self.memory, virtual_service_id, first, listed[:, 1].copy())
         return balancer_id
 
-    def _link_all_destinations(self, service_id: int, first: int, rows: Any, weights: Ints) -> None:
+    def _build_destination_linked_list(
+        self, virtual_service_id: int, first: int, rows: Any, weights: Int64Array
+    ) -> None:
         """Build a virtual service's linked list of backends in one vectorized step.
 
         This is faster than adding the backends one by one, but does not notify the scheduler.
@@ -353,7 +384,7 @@ class FlowTable:
         dest_count = first + np.arange(len(rows)) * DESTINATION_RECORD_WIDTH
         rows["next"][:-1], rows["prev"][1:], rows["prev"][0] = dest_count[1:], dest_count[:-1], -1
         rows["flags"], rows["weight"], rows["last_weight"] = DEST_FLAG_AVAILABLE, weights, weights
-        service = virtual_service_at(self.memory, service_id)
+        service = virtual_service_at(self.memory, virtual_service_id)
         service.destinations.head, service.destinations.tail, service.num_dests = (
             int(dest_count[0]),
             int(dest_count[-1]),
@@ -362,19 +393,24 @@ class FlowTable:
 
     def grow(self) -> None:
         """Double the number of flow records, and enlarge the hash table if necessary."""
-        self._add_records(self.record_count)
+        self._add_free_flow_records(self.record_count)
         size, old = self.tables.hash_slot_mask + 1, self.tables.hash_table_offset
         if 4 * self.record_count > size:
             self._rebuild_hash_table(2 * size)
-            self._add_records(size // FLOW_RECORD_WIDTH, old)
+            self._add_free_flow_records(size // FLOW_RECORD_WIDTH, old)
 
     def reserve_records(self, rows: int) -> None:
         """Allocate more flow records until at least `rows` of them are free."""
-        while self.tables.free_count < rows:
+        while self.tables.free_record_count < rows:
             self.grow()
 
-    def schedule_change(
-        self, balancers: int | Ints, index: int, kind: int, weight: int, due_ps: int | Ints
+    def schedule_backend_change(
+        self,
+        balancers: int | Int64Array,
+        index: int,
+        kind: int,
+        weight: int,
+        due_ps: int | Int64Array,
     ) -> None:
         """Schedule a backend's addition, removal or weight change in one or more IPVS balancers.
 
@@ -385,7 +421,7 @@ class FlowTable:
         self.reserve_records(8 + (1 + steps.RECORDS_PER_DESTINATION_CHANGE) * len(lists))
         _schedule_destination_changes(self.memory, lists, dues, index, kind, weight)
 
-    def clear_node(self, node: int, balancers: Sequence[int], now_ps: int) -> None:
+    def remove_entries_of_node(self, node: int, balancers: Sequence[int], now_ps: int) -> None:
         """Remove all conntrack entries, IPVS entries and sticky sessions of a rebooted node."""
         _clear_node_connections(
             self.memory, np.array(self._chunks), np.array(balancers, np.int64), node, now_ps

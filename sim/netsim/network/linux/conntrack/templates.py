@@ -7,13 +7,13 @@ extension, a new connection also extends it by only one minute.
 
 from __future__ import annotations
 
-from netsim.core.jit.records import NO_ROW, QueueEnds
+from netsim.core.jit.records import NULL_ROW_INDEX, LinkedQueueHeadAndTail
 from netsim.network.linux.conntrack.free_rows import free_record
 from netsim.network.linux.conntrack.keys import (
     find_persistence_template,
-    insert_key,
-    make_template_key,
-    remove_key,
+    insert_into_hash_table,
+    make_persistence_template_key,
+    remove_from_hash_table,
 )
 from netsim.network.linux.conntrack.layout import (
     STATE_PERSISTENCE_TEMPLATE,
@@ -30,23 +30,25 @@ from netsim.network.linux.linked_list import insert_after, remove_from_list
 TEMPLATE_LIFETIME_EXTENSION_PS = 60_000_000_000_000
 
 
-def insert_by_due_time(tables: ConntrackState, queue: QueueEnds, row_id: int, due_ps: int) -> None:
+def insert_by_due_time(
+    tables: ConntrackState, queue: LinkedQueueHeadAndTail, row_id: int, due_ps: int
+) -> None:
     """Insert a record into a list that is sorted by due time."""
     timed_record_at(tables, row_id).due_ps = due_ps
     before_id = queue.tail
-    while before_id != NO_ROW and timed_record_at(tables, before_id).due_ps > due_ps:
+    while before_id != NULL_ROW_INDEX and timed_record_at(tables, before_id).due_ps > due_ps:
         before_id = timed_record_at(tables, before_id).prev
     insert_after(tables, queue, before_id, row_id)
 
 
-def expire_templates(tables: ConntrackState, balancer_id: int, now_ps: int) -> None:
+def expire_persistence_templates(tables: ConntrackState, balancer_id: int, now_ps: int) -> None:
     """Remove an IPVS balancer's expired persistence templates (sticky session records).
 
     A template that connections still use is extended instead.
     """
     templates = balancer_at(tables, balancer_id).templates
     while (
-        templates.head != NO_ROW
+        templates.head != NULL_ROW_INDEX
         and persistence_template_at(tables, templates.head).due_ps <= now_ps
     ):
         template_id = templates.head
@@ -63,9 +65,11 @@ def expire_templates(tables: ConntrackState, balancer_id: int, now_ps: int) -> N
             insert_by_due_time(tables, templates, template_id, due_ps)
 
 
-def drop_all_templates(tables: ConntrackState, templates: QueueEnds) -> None:
+def drop_all_persistence_templates(
+    tables: ConntrackState, templates: LinkedQueueHeadAndTail
+) -> None:
     """Remove all IPVS persistence templates (remembered client-to-backend mappings) in a list."""
-    while templates.head != NO_ROW:
+    while templates.head != NULL_ROW_INDEX:
         template_id = templates.head
         remove_from_list(tables, templates, template_id)
         _drop_template(tables, template_id)
@@ -81,11 +85,15 @@ def _mark_template_stale(tables: ConntrackState, template_id: int) -> None:
     """Remove a template from the hash table, so that lookups no longer find it."""
     template = persistence_template_at(tables, template_id)
     if template.state == STATE_PERSISTENCE_TEMPLATE:
-        remove_key(tables, make_template_key(template.balancer_id, template.client), template_id)
+        remove_from_hash_table(
+            tables,
+            make_persistence_template_key(template.balancer_id, template.client),
+            template_id,
+        )
         template.state = STATE_STALE_TEMPLATE
 
 
-def find_valid_template(tables: ConntrackState, balancer_id: int, source: int) -> int:
+def find_valid_persistence_template(tables: ConntrackState, balancer_id: int, source: int) -> int:
     """Return the ID of the record in which IPVS remembers a client's backend.
 
     Returns `NO_ROW` if there is none, or if the backend was removed. With
@@ -95,17 +103,17 @@ def find_valid_template(tables: ConntrackState, balancer_id: int, source: int) -
     template_id = find_persistence_template(
         tables, balancer_id, source & balancer.persistence_netmask
     )
-    if template_id != NO_ROW:
+    if template_id != NULL_ROW_INDEX:
         dest = dest_at(tables, persistence_template_at(tables, template_id).dest_id)
         if not dest.flags & DEST_FLAG_AVAILABLE or (
             balancer.expire_quiescent_template and dest.weight == 0
         ):
             _mark_template_stale(tables, template_id)
-            return NO_ROW
+            return NULL_ROW_INDEX
     return template_id
 
 
-def init_template(
+def init_persistence_template(
     tables: ConntrackState,
     template_id: int,
     balancer_id: int,
@@ -121,16 +129,20 @@ def init_template(
     template.balancer_id = balancer_id
     template.dest_id = dest_id
     template.port = 0
-    template.nat_port = 0
+    template.nat_source_port = 0
     template.connection_count = 0
     template.idle_since_ps = now_ps
     template.timeout_ps = balancer.timeout_ps
     dest_at(tables, dest_id).persistconns += 1
-    insert_key(tables, make_template_key(balancer_id, template.client), template_id)
+    insert_into_hash_table(
+        tables, make_persistence_template_key(balancer_id, template.client), template_id
+    )
     insert_by_due_time(tables, balancer.templates, template_id, now_ps + balancer.timeout_ps)
 
 
-def attach_to_template(tables: ConntrackState, template_id: int, flow_id: int, now_ps: int) -> None:
+def bind_flow_to_persistence_template(
+    tables: ConntrackState, template_id: int, flow_id: int, now_ps: int
+) -> None:
     """Link a connection to its IPVS persistence template (sticky session record).
 
     The template's timeout starts again.

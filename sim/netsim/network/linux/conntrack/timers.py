@@ -5,9 +5,13 @@ Each state has one timeout, so appending to its list keeps the list sorted by ex
 
 from __future__ import annotations
 
-from netsim.core.jit.records import NO_ROW
+from netsim.core.jit.records import NULL_ROW_INDEX
 from netsim.network.linux.conntrack.free_rows import free_record
-from netsim.network.linux.conntrack.keys import make_client_port_key, make_nat_tuple_key, remove_key
+from netsim.network.linux.conntrack.keys import (
+    make_client_port_key,
+    make_nat_tuple_key,
+    remove_from_hash_table,
+)
 from netsim.network.linux.conntrack.layout import (
     NOT_CLOSED,
     STATE_CLOSE,
@@ -20,12 +24,12 @@ from netsim.network.linux.conntrack.layout import (
     STATE_UDP_ACTIVE,
     STATE_UDP_IPVS_ONLY,
     STATE_UNTRACKED,
-    TIMED_STATE_COUNT,
+    STATE_WITH_TIMEOUT_COUNT,
     UNASSURED_STATES,
     ConntrackState,
     TrackedFlow,
+    flow_expiry_queue_at,
     persistence_template_at,
-    timer_list_at,
     tracked_flow_at,
 )
 from netsim.network.linux.conntrack.namespaces import mark_entries_assured, remove_conntrack_entries
@@ -34,30 +38,32 @@ from netsim.network.linux.ipvs.service import set_connection_active, unbind_conn
 from netsim.network.linux.linked_list import insert_after, remove_from_list
 
 
-def start_timer(tables: ConntrackState, flow_id: int, state: int, now_ps: int) -> None:
+def set_flow_state_and_start_timeout(
+    tables: ConntrackState, flow_id: int, state: int, now_ps: int
+) -> None:
     """Put a flow in a state and start that state's timeout."""
-    flow, timer_list = tracked_flow_at(tables, flow_id), timer_list_at(tables, state)
+    flow, timer_list = tracked_flow_at(tables, flow_id), flow_expiry_queue_at(tables, state)
     flow.state = state
     flow.due_ps = now_ps + timer_list.timeout_ps
     if state == STATE_TIME_WAIT:
-        tables.freed_port_generation += 1
-    if timer_list.flows.head == NO_ROW:
-        tables.next_due_ps = min(tables.next_due_ps, flow.due_ps)
+        tables.port_search_cache_version += 1
+    if timer_list.flows.head == NULL_ROW_INDEX:
+        tables.next_timeout_or_scan_ps = min(tables.next_timeout_or_scan_ps, flow.due_ps)
     insert_after(tables, timer_list.flows, timer_list.flows.tail, flow_id)
 
 
-def stop_timer(tables: ConntrackState, flow_id: int) -> None:
+def cancel_flow_timeout(tables: ConntrackState, flow_id: int) -> None:
     """Cancel the timeout of a flow's current conntrack state, if that state has one."""
     state = tracked_flow_at(tables, flow_id).state
-    if state < TIMED_STATE_COUNT:
-        remove_from_list(tables, timer_list_at(tables, state).flows, flow_id)
+    if state < STATE_WITH_TIMEOUT_COUNT:
+        remove_from_list(tables, flow_expiry_queue_at(tables, state).flows, flow_id)
 
 
 def expire_flows(tables: ConntrackState, now_ps: int) -> None:
     """Handle all flows whose timeout has passed."""
-    for state in range(TIMED_STATE_COUNT):
-        flows = timer_list_at(tables, state).flows
-        while flows.head != NO_ROW and tracked_flow_at(tables, flows.head).due_ps <= now_ps:
+    for state in range(STATE_WITH_TIMEOUT_COUNT):
+        flows = flow_expiry_queue_at(tables, state).flows
+        while flows.head != NULL_ROW_INDEX and tracked_flow_at(tables, flows.head).due_ps <= now_ps:
             flow_id = flows.head
             tables.now_ps = tracked_flow_at(tables, flow_id).due_ps
             if state == STATE_ESTABLISHED:
@@ -68,37 +74,43 @@ def expire_flows(tables: ConntrackState, now_ps: int) -> None:
             elif state == STATE_UDP_ACTIVE:
                 _expire_udp_conntrack(tables, flow_id)
             else:
-                forget_flow(tables, flow_id)
+                remove_all_flow_entries(tables, flow_id)
     tables.now_ps = now_ps
 
 
 def update_next_due_time(tables: ConntrackState) -> None:
     """Recompute the time of the next timeout or scan."""
-    tables.next_due_ps = min(tables.next_gc_scan_ps, tables.next_random_drop_ps)
-    for state in range(TIMED_STATE_COUNT):
-        flow_id = timer_list_at(tables, state).flows.head
-        if flow_id != NO_ROW:
-            tables.next_due_ps = min(tables.next_due_ps, tracked_flow_at(tables, flow_id).due_ps)
+    tables.next_timeout_or_scan_ps = min(
+        tables.next_gc_scan_ps, tables.next_ipvs_drop_entry_scan_ps
+    )
+    for state in range(STATE_WITH_TIMEOUT_COUNT):
+        flow_id = flow_expiry_queue_at(tables, state).flows.head
+        if flow_id != NULL_ROW_INDEX:
+            tables.next_timeout_or_scan_ps = min(
+                tables.next_timeout_or_scan_ps, tracked_flow_at(tables, flow_id).due_ps
+            )
 
 
 def remove_ipvs_entry(tables: ConntrackState, flow: TrackedFlow) -> None:
     """Remove a flow's IPVS entry."""
-    if flow.dest_id != NO_ROW:
+    if flow.dest_id != NULL_ROW_INDEX:
         unbind_connection(dest_at(tables, flow.dest_id), flow.active)
-        flow.dest_id = NO_ROW
-        if flow.template_id != NO_ROW:
+        flow.dest_id = NULL_ROW_INDEX
+        if flow.template_id != NULL_ROW_INDEX:
             template = persistence_template_at(tables, flow.template_id)
             template.connection_count -= 1
             template.idle_since_ps = tables.now_ps
-            flow.template_id = NO_ROW
+            flow.template_id = NULL_ROW_INDEX
 
 
 def free_nat_tuple(tables: ConntrackState, flow_id: int) -> None:
     """Free a flow's translated source port."""
     flow = tracked_flow_at(tables, flow_id)
-    if flow.nat_port:
-        remove_key(tables, make_nat_tuple_key(flow.nat_space, flow.nat_port), flow_id)
-        flow.nat_port = 0
+    if flow.nat_source_port:
+        remove_from_hash_table(
+            tables, make_nat_tuple_key(flow.nat_space, flow.nat_source_port), flow_id
+        )
+        flow.nat_source_port = 0
 
 
 def _expire_unanswered_syn(tables: ConntrackState, flow_id: int) -> None:
@@ -110,8 +122,11 @@ def _expire_unanswered_syn(tables: ConntrackState, flow_id: int) -> None:
     remove_ipvs_entry(tables, flow)
     free_nat_tuple(tables, flow_id)
     remove_conntrack_entries(tables, flow, unassured=1, only_ipvs_namespaces=True)
-    _change_state_or_forget_flow(
-        tables, flow_id, STATE_SYN_CONNTRACK_ONLY, has_entries=flow.namespace_entry_bits != 0
+    _change_state_or_untrack_flow(
+        tables,
+        flow_id,
+        STATE_SYN_CONNTRACK_ONLY,
+        has_entries=flow.namespaces_with_entry_bitmask != 0,
     )
 
 
@@ -120,24 +135,24 @@ def _expire_udp_conntrack(tables: ConntrackState, flow_id: int) -> None:
     flow = tracked_flow_at(tables, flow_id)
     free_nat_tuple(tables, flow_id)
     remove_conntrack_entries(tables, flow, unassured=1)
-    _change_state_or_forget_flow(
-        tables, flow_id, STATE_UDP_IPVS_ONLY, has_entries=flow.dest_id != NO_ROW
+    _change_state_or_untrack_flow(
+        tables, flow_id, STATE_UDP_IPVS_ONLY, has_entries=flow.dest_id != NULL_ROW_INDEX
     )
 
 
-def _change_state_or_forget_flow(
+def _change_state_or_untrack_flow(
     tables: ConntrackState, flow_id: int, state: int, *, has_entries: bool
 ) -> None:
     """Move a flow to `state` if it still has a conntrack or IPVS entry (`has_entries`).
 
     Otherwise, stop tracking the flow.
     """
-    stop_timer(tables, flow_id)
+    cancel_flow_timeout(tables, flow_id)
     if has_entries:
-        start_timer(tables, flow_id, state, tables.now_ps)
+        set_flow_state_and_start_timeout(tables, flow_id, state, tables.now_ps)
     else:
         tracked_flow_at(tables, flow_id).state = STATE_UNTRACKED
-        forget_flow(tables, flow_id)
+        remove_all_flow_entries(tables, flow_id)
 
 
 def evict_flow(tables: ConntrackState, flow_id: int) -> None:
@@ -148,7 +163,7 @@ def evict_flow(tables: ConntrackState, flow_id: int) -> None:
     if tracked_flow_at(tables, flow_id).state == STATE_UDP_ACTIVE:
         _expire_udp_conntrack(tables, flow_id)
     else:
-        forget_flow(tables, flow_id)
+        remove_all_flow_entries(tables, flow_id)
 
 
 def drop_established_entry(tables: ConntrackState, flow_id: int) -> None:
@@ -157,30 +172,32 @@ def drop_established_entry(tables: ConntrackState, flow_id: int) -> None:
     The conntrack entry and NAT tuple in the IPVS namespace go with it (ip_vs_conn_drop_conntrack).
     """
     flow = tracked_flow_at(tables, flow_id)
-    stop_timer(tables, flow_id)
+    cancel_flow_timeout(tables, flow_id)
     remove_ipvs_entry(tables, flow)
     free_nat_tuple(tables, flow_id)
     remove_conntrack_entries(tables, flow, unassured=0, only_ipvs_namespaces=True)
     flow.state = STATE_UNTRACKED
 
 
-def forget_flow(tables: ConntrackState, flow_id: int) -> None:
+def remove_all_flow_entries(tables: ConntrackState, flow_id: int) -> None:
     """Remove a flow's conntrack, NAT and IPVS entries.
 
     If the connection is closed, the flow's own record is freed too.
     """
     flow = tracked_flow_at(tables, flow_id)
-    stop_timer(tables, flow_id)
+    cancel_flow_timeout(tables, flow_id)
     remove_ipvs_entry(tables, flow)
     free_nat_tuple(tables, flow_id)
     remove_conntrack_entries(tables, flow, unassured=1 if flow.state in UNASSURED_STATES else 0)
     flow.state = STATE_UNTRACKED
     flow.client_packet_count = 0
-    flow.replaced_dest_id = 0
-    if flow.close_state != NOT_CLOSED:
-        tables.freed_port_generation += 1
+    flow.replaced_entry_dest_id = 0
+    if flow.closed_by != NOT_CLOSED:
+        tables.port_search_cache_version += 1
         if flow.port:
-            remove_key(tables, make_client_port_key(flow.client, flow.server, flow.port), flow_id)
+            remove_from_hash_table(
+                tables, make_client_port_key(flow.client, flow.server, flow.port), flow_id
+            )
             flow.port = 0
         free_record(tables, flow_id)
 
@@ -195,10 +212,10 @@ def establish_connection(tables: ConntrackState, flow_id: int, now_ps: int) -> N
     ):
         return
     tables.now_ps = now_ps
-    stop_timer(tables, flow_id)
+    cancel_flow_timeout(tables, flow_id)
     mark_entries_assured(tables, flow)
-    if flow.dest_id != NO_ROW:
-        start_timer(tables, flow_id, STATE_ESTABLISHED, now_ps)
+    if flow.dest_id != NULL_ROW_INDEX:
+        set_flow_state_and_start_timeout(tables, flow_id, STATE_ESTABLISHED, now_ps)
     else:
         flow.state = STATE_ESTABLISHED_NO_TIMEOUT
 
@@ -218,10 +235,10 @@ def refuse_connection(tables: ConntrackState, flow_id: int, now_ps: int) -> None
     tables.now_ps = now_ps
     free_nat_tuple(tables, flow_id)
     remove_conntrack_entries(tables, flow, unassured=1)
-    if flow.dest_id != NO_ROW:
+    if flow.dest_id != NULL_ROW_INDEX:
         move_flow_to_inactive_state(tables, flow_id, STATE_CLOSE, now_ps)
     else:
-        stop_timer(tables, flow_id)
+        cancel_flow_timeout(tables, flow_id)
         flow.state = STATE_UNTRACKED
 
 
@@ -238,8 +255,8 @@ def move_flow_to_inactive_state(
 ) -> None:
     """Move a flow to a state in which IPVS counts it as inactive."""
     flow = tracked_flow_at(tables, flow_id)
-    stop_timer(tables, flow_id)
-    if flow.dest_id != NO_ROW and flow.active == 1:
+    cancel_flow_timeout(tables, flow_id)
+    if flow.dest_id != NULL_ROW_INDEX and flow.active == 1:
         flow.active = 0
         set_connection_active(dest_at(tables, flow.dest_id), 0)
-    start_timer(tables, flow_id, state, now_ps)
+    set_flow_state_and_start_timeout(tables, flow_id, state, now_ps)

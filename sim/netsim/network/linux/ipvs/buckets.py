@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from netsim.core.jit.records import NO_ROW, RowMemory
+from netsim.core.jit.records import NULL_ROW_INDEX, MemoryBlockReference
 from netsim.network.linux.ipvs.hashing import MAGLEV_OFFSET_KEY, MASK_32, hash_32, hsiphash
 from netsim.network.linux.ipvs.layout import (
     SCHEDULER_FLAG_FALLBACK,
@@ -15,11 +15,13 @@ from netsim.network.linux.ipvs.layout import (
 from netsim.network.linux.ipvs.lists import accepts_new_connections
 
 #: The table size of dh and sh.
-BUCKET_BITS = 8
-BUCKET_COUNT = 1 << BUCKET_BITS
+HASH_BUCKET_INDEX_BITS = 8
+BUCKET_COUNT = 1 << HASH_BUCKET_INDEX_BITS
 
 
-def fill_buckets(tables: RowMemory, service: VirtualService, *, weighted: bool) -> None:
+def assign_destinations_to_hash_buckets(
+    tables: MemoryBlockReference, service: VirtualService, *, weighted: bool
+) -> None:
     """Fill a hashing scheduler's lookup table by assigning its buckets to backends round robin.
 
     Each backend gets one bucket at a time. If `weighted` is true, it gets as many as its weight.
@@ -27,12 +29,12 @@ def fill_buckets(tables: RowMemory, service: VirtualService, *, weighted: bool) 
     buckets, dest_id, filled = view_scheduler_state(tables, service), service.destinations.head, 0
     for bucket in range(BUCKET_COUNT):
         buckets[bucket] = dest_id
-        if dest_id != NO_ROW:
+        if dest_id != NULL_ROW_INDEX:
             dest = dest_at(tables, dest_id)
             filled += 1
             if not weighted or filled >= dest.weight:
                 filled = 0
-                dest_id = dest.next if dest.next != NO_ROW else service.destinations.head
+                dest_id = dest.next if dest.next != NULL_ROW_INDEX else service.destinations.head
 
 
 def hash_to_bucket(address: int, port: int, offset: int, count: int) -> int:
@@ -42,12 +44,12 @@ def hash_to_bucket(address: int, port: int, offset: int, count: int) -> int:
     that of the Maglev scheduler (mh).
     """
     if count == BUCKET_COUNT:
-        return (hash_32(address + port, BUCKET_BITS) + offset) % count
+        return (hash_32(address + port, HASH_BUCKET_INDEX_BITS) + offset) % count
     return hsiphash((offset + port + address) & MASK_32, MAGLEV_OFFSET_KEY) % count
 
 
 def choose_destination_by_source_hash(
-    tables: RowMemory, service: VirtualService, packet: FirstPacket
+    tables: MemoryBlockReference, service: VirtualService, packet: FirstPacket
 ) -> int:
     """Return the ID of the backend that the hash of a packet's source address selects.
 
@@ -60,14 +62,14 @@ def choose_destination_by_source_hash(
     port = packet.source_port if service.flags & SCHEDULER_FLAG_HASH_PORT else 0
     first = hash_to_bucket(address, port, 0, count)
     dest_id = buckets[first]
-    if dest_id == NO_ROW or accepts_new_connections(dest_at(tables, dest_id)):
+    if dest_id == NULL_ROW_INDEX or accepts_new_connections(dest_at(tables, dest_id)):
         return dest_id
     if service.flags & SCHEDULER_FLAG_FALLBACK:
         for offset in range(count):
             # As in the kernel, the first bucket is added to the offset.
             dest_id = buckets[hash_to_bucket(address, port, (offset + first) % count, count)]
-            if dest_id == NO_ROW:
-                return NO_ROW
+            if dest_id == NULL_ROW_INDEX:
+                return NULL_ROW_INDEX
             if accepts_new_connections(dest_at(tables, dest_id)):
                 return dest_id
-    return NO_ROW
+    return NULL_ROW_INDEX

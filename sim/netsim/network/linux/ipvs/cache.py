@@ -6,12 +6,18 @@ one is reused. This is rare, because the addresses are VIPs, of which there are 
 
 from __future__ import annotations
 
-from netsim.core.jit.records import NO_ROW, IntView, Row, RowMemory, make_row_accessor
+from netsim.core.jit.records import (
+    NULL_ROW_INDEX,
+    IntView,
+    MemoryBlockReference,
+    Row,
+    make_row_accessor,
+)
 from netsim.network.linux.ipvs.hashing import hash_32
 from netsim.network.linux.ipvs.layout import FirstPacket, VirtualService, view_scheduler_state
 
-BUCKET_BITS = 10
-BUCKET_COUNT = 1 << BUCKET_BITS
+CACHE_BUCKET_INDEX_BITS = 10
+BUCKET_COUNT = 1 << CACHE_BUCKET_INDEX_BITS
 CACHE_ENTRY_LIFETIME_PS = 86_400 * 10**12  # net.ipv4.vs.lblc_expiration and lblcr_expiration
 
 
@@ -28,19 +34,21 @@ class LocalityCacheEntry(Row, line=False):
 cache_entry_at = make_row_accessor(LocalityCacheEntry)
 
 
-def count_cache_integers(entry_count: int, servers: int) -> int:
+def compute_cache_size_in_integers(entry_count: int, servers: int) -> int:
     """Return the size, in integers, of a cache of `entry_count` addresses with `servers` each."""
     return BUCKET_COUNT + entry_count * (LocalityCacheEntry.WIDTH + servers)
 
 
-def init_locality_cache(tables: RowMemory, service: VirtualService, entry_count: int) -> None:
+def init_locality_cache(
+    tables: MemoryBlockReference, service: VirtualService, entry_count: int
+) -> None:
     """Initialize the empty address-to-backend cache of the lblc or lblcr scheduler.
 
     All unused entries are chained into hash bucket 0, from which they are taken when needed.
     """
     buckets = view_scheduler_state(tables, service)
     for bucket in range(BUCKET_COUNT):
-        buckets[bucket] = NO_ROW
+        buckets[bucket] = NULL_ROW_INDEX
     for row in range(entry_count):
         entry_id = (
             service.sched_data
@@ -54,18 +62,18 @@ def init_locality_cache(tables: RowMemory, service: VirtualService, entry_count:
 
 
 def get_or_create_cache_entry(
-    tables: RowMemory, service: VirtualService, packet: FirstPacket
+    tables: MemoryBlockReference, service: VirtualService, packet: FirstPacket
 ) -> LocalityCacheEntry:
     """Return the cache entry that lists the backends for a packet's target address.
 
     A missing entry is created by replacing the least recently used one.
     """
     buckets = view_scheduler_state(tables, service)
-    bucket = hash_32(packet.target, BUCKET_BITS)
+    bucket = hash_32(packet.target, CACHE_BUCKET_INDEX_BITS)
     entry_id = buckets[bucket]
-    while entry_id != NO_ROW and cache_entry_at(tables, entry_id).addr != packet.target:
+    while entry_id != NULL_ROW_INDEX and cache_entry_at(tables, entry_id).addr != packet.target:
         entry_id = cache_entry_at(tables, entry_id).next
-    if entry_id == NO_ROW:
+    if entry_id == NULL_ROW_INDEX:
         entry_id = _evict_oldest_entry(tables, buckets)
         entry = cache_entry_at(tables, entry_id)
         entry.addr, entry.server_count = packet.target, 0
@@ -78,21 +86,21 @@ def get_or_create_cache_entry(
     return entry
 
 
-def _evict_oldest_entry(tables: RowMemory, buckets: IntView) -> int:
+def _evict_oldest_entry(tables: MemoryBlockReference, buckets: IntView) -> int:
     """Remove the least recently used entry from its bucket and return its ID."""
-    oldest_id, before_id, oldest_bucket = NO_ROW, NO_ROW, 0
+    oldest_id, before_id, oldest_bucket = NULL_ROW_INDEX, NULL_ROW_INDEX, 0
     for bucket in range(BUCKET_COUNT):
-        last_id, entry_id = NO_ROW, buckets[bucket]
-        while entry_id != NO_ROW:
+        last_id, entry_id = NULL_ROW_INDEX, buckets[bucket]
+        while entry_id != NULL_ROW_INDEX:
             entry = cache_entry_at(tables, entry_id)
             if (
-                oldest_id == NO_ROW
+                oldest_id == NULL_ROW_INDEX
                 or entry.last_used_ps < cache_entry_at(tables, oldest_id).last_used_ps
             ):
                 oldest_id, before_id, oldest_bucket = entry_id, last_id, bucket
             last_id, entry_id = entry_id, entry.next
     after_id = cache_entry_at(tables, oldest_id).next
-    if before_id == NO_ROW:
+    if before_id == NULL_ROW_INDEX:
         buckets[oldest_bucket] = after_id
     else:
         cache_entry_at(tables, before_id).next = after_id

@@ -8,7 +8,7 @@ from types import FunctionType
 from typing import Any
 
 from netsim.core.jit.compiled import LazyUnit, call_at
-from netsim.core.jit.records import RowMemory, view_ints
+from netsim.core.jit.records import MemoryBlockReference, view_as_int64_array
 from netsim.network.linux.ipvs import (
     dh,
     fo,
@@ -34,19 +34,23 @@ BUILT_IN_SCHEDULERS = {
 SCHEDULER_NAMES = tuple(BUILT_IN_SCHEDULERS)
 
 
-def run_scheduler(tables: RowMemory, service_id: int, packet_id: int) -> int:
+def run_scheduler(tables: MemoryBlockReference, virtual_service_id: int, packet_id: int) -> int:
     """Return the destination for a new connection, or `NO_ROW` if none is available."""
-    service = virtual_service_at(tables, service_id)
+    service = virtual_service_at(tables, virtual_service_id)
     if service.schedule:
-        return call_at(service.schedule, view_ints(tables), service_id, packet_id, 0)
+        return call_at(
+            service.schedule, view_as_int64_array(tables), virtual_service_id, packet_id, 0
+        )
     return rr.schedule(tables, service, first_packet_at(tables, packet_id))
 
 
-def notify_scheduler(tables: RowMemory, service_id: int, dest_id: int, event: int) -> None:
+def notify_scheduler(
+    tables: MemoryBlockReference, virtual_service_id: int, dest_id: int, event: int
+) -> None:
     """Notify the scheduler that a service has started or that its destinations changed."""
-    service = virtual_service_at(tables, service_id)
+    service = virtual_service_at(tables, virtual_service_id)
     if service.changed:
-        call_at(service.changed, view_ints(tables), service_id, dest_id, event)
+        call_at(service.changed, view_as_int64_array(tables), virtual_service_id, dest_id, event)
     elif not service.schedule:
         rr.changed(tables, service, dest_id, event)
 
@@ -55,14 +59,18 @@ def notify_scheduler(tables: RowMemory, service_id: int, dest_id: int, event: in
 function: Callable[..., int] = rr.schedule
 
 
-def _schedule_adapter(memory: RowMemory, service_id: int, packet_id: int, _unused: int) -> int:
+def _schedule_adapter(
+    memory: MemoryBlockReference, virtual_service_id: int, packet_id: int, _unused: int
+) -> int:
     return function(
-        memory, virtual_service_at(memory, service_id), first_packet_at(memory, packet_id)
+        memory, virtual_service_at(memory, virtual_service_id), first_packet_at(memory, packet_id)
     )
 
 
-def _changed_adapter(memory: RowMemory, service_id: int, dest_id: int, event: int) -> int:
-    function(memory, virtual_service_at(memory, service_id), dest_id, event)
+def _changed_adapter(
+    memory: MemoryBlockReference, virtual_service_id: int, dest_id: int, event: int
+) -> int:
+    function(memory, virtual_service_at(memory, virtual_service_id), dest_id, event)
     return 0
 
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from netsim.core.jit.records import NO_ROW, RowMemory
+from netsim.core.jit.records import NULL_ROW_INDEX, MemoryBlockReference
 from netsim.network.linux.ipvs.layout import (
     DEST_FLAG_OVERLOADED,
     FirstPacket,
@@ -11,11 +11,11 @@ from netsim.network.linux.ipvs.layout import (
 )
 
 
-def schedule(tables: RowMemory, service: VirtualService, packet: FirstPacket) -> int:
+def schedule(tables: MemoryBlockReference, service: VirtualService, packet: FirstPacket) -> int:
     """Return the ID of the highest-weight backend, ignoring backends that are overloaded."""
-    best_id, weight = NO_ROW, 0
+    best_id, weight = NULL_ROW_INDEX, 0
     dest_id = service.destinations.head
-    while dest_id != NO_ROW:
+    while dest_id != NULL_ROW_INDEX:
         dest = dest_at(tables, dest_id)
         if dest.weight > weight and not dest.flags & DEST_FLAG_OVERLOADED:
             best_id, weight = dest_id, dest.weight

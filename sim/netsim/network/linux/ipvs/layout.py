@@ -9,9 +9,9 @@ from __future__ import annotations
 
 from netsim.core.jit.records import (
     IntView,
-    QueueEnds,
+    LinkedQueueHeadAndTail,
+    MemoryBlockReference,
     Row,
-    RowMemory,
     make_row_accessor,
     view_ints_at,
 )
@@ -22,7 +22,8 @@ class VirtualService(Row, line=False):
     """An IPVS virtual service (struct ip_vs_service)."""
 
     flags: int  # A combination of the SCHEDULER_FLAG_* constants.
-    destinations: QueueEnds  # The newest first (list_add_rcu in net/netfilter/ipvs/ip_vs_ctl.c).
+    # The newest first (list_add_rcu in net/netfilter/ipvs/ip_vs_ctl.c).
+    destinations: LinkedQueueHeadAndTail
     num_dests: int
     last_dest_id: int  # The destination that rr or wrr chose last, or NO_ROW for the list head.
     sched_data: int  # The offset of the scheduler's private integers.
@@ -79,7 +80,7 @@ dest_at = make_row_accessor(Destination)
 first_packet_at = make_row_accessor(FirstPacket)
 
 
-def view_scheduler_state(tables: RowMemory, service: VirtualService) -> IntView:
+def view_scheduler_state(tables: MemoryBlockReference, service: VirtualService) -> IntView:
     """Return the integer array in which a virtual service's scheduler keeps its own state."""
     return view_ints_at(tables, service.sched_data)
 

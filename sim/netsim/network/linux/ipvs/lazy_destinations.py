@@ -7,7 +7,7 @@ supports this, because the other schedulers look at every destination.
 
 from __future__ import annotations
 
-from netsim.core.jit.records import NO_ROW, RowMemory, clear_row
+from netsim.core.jit.records import NULL_ROW_INDEX, MemoryBlockReference, clear_row
 from netsim.network.linux.conntrack.free_rows import allocate_record
 from netsim.network.linux.conntrack.layout import conntrack_state_at
 from netsim.network.linux.ipvs.layout import (
@@ -20,7 +20,7 @@ from netsim.network.linux.linked_list import insert_after
 
 
 def allocate_destination(
-    tables: RowMemory, service: VirtualService, before_id: int, skipped: int
+    tables: MemoryBlockReference, service: VirtualService, before_id: int, skipped: int
 ) -> int:
     """Allocate the record of a destination and return its ID.
 
@@ -33,7 +33,7 @@ def allocate_destination(
     dest_id = allocate_record(conntrack_state_at(tables))
     dest = dest_at(tables, dest_id)
     clear_row(dest)
-    if before_id == NO_ROW:
+    if before_id == NULL_ROW_INDEX:
         dest.number = skipped
         dest.unallocated_count = service.unallocated_count - skipped - 1
         service.unallocated_count = skipped
@@ -49,43 +49,47 @@ def allocate_destination(
     return dest_id
 
 
-def find_destination(tables: RowMemory, service: VirtualService, number: int) -> int:
+def find_destination(tables: MemoryBlockReference, service: VirtualService, number: int) -> int:
     """Return the record ID of a service's backend, given the backend's number.
 
     Backend records are created on first use, so this call may allocate the record.
     """
     dest_id = service.last_removed_id
-    while dest_id != NO_ROW and dest_at(tables, dest_id).number != number:
+    while dest_id != NULL_ROW_INDEX and dest_at(tables, dest_id).number != number:
         dest_id = dest_at(tables, dest_id).next_removed
-    if dest_id != NO_ROW:
+    if dest_id != NULL_ROW_INDEX:
         return dest_id
     if number < service.unallocated_count:
-        return allocate_destination(tables, service, NO_ROW, number)
+        return allocate_destination(tables, service, NULL_ROW_INDEX, number)
     dest_id = service.destinations.head
-    while dest_id != NO_ROW:
+    while dest_id != NULL_ROW_INDEX:
         dest = dest_at(tables, dest_id)
         if dest.number == number:
             return dest_id
         if dest.number < number <= dest.number + dest.unallocated_count:
             return allocate_destination(tables, service, dest_id, number - dest.number - 1)
         dest_id = dest.next
-    return NO_ROW
+    return NULL_ROW_INDEX
 
 
-def allocate_next_destination(tables: RowMemory, service: VirtualService, dest_id: int) -> None:
+def allocate_next_destination(
+    tables: MemoryBlockReference, service: VirtualService, dest_id: int
+) -> None:
     """Allocate the record of the backend that follows `dest_id`, if it has none yet.
 
     Backend records are created on first use. The list can only be changed between two that exist.
     """
     if (
         service.unallocated_count
-        if dest_id == NO_ROW
+        if dest_id == NULL_ROW_INDEX
         else dest_at(tables, dest_id).unallocated_count
     ) > 0:
         allocate_destination(tables, service, dest_id, 0)
 
 
-def remember_removed_destination(tables: RowMemory, service: VirtualService, dest_id: int) -> None:
+def remember_removed_destination(
+    tables: MemoryBlockReference, service: VirtualService, dest_id: int
+) -> None:
     """Remember a removed destination, so that it can still be found by its number."""
     dest = dest_at(tables, dest_id)
     if service.has_lazy_destinations and not dest.flags & DEST_FLAG_IN_REMOVED_LIST:

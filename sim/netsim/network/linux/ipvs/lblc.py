@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from netsim.core.jit.records import NO_ROW, RowMemory, view_ints_after
+from netsim.core.jit.records import NULL_ROW_INDEX, MemoryBlockReference, view_int64s_after_row
 from netsim.network.linux.ipvs import cache
 from netsim.network.linux.ipvs.layout import (
     DEST_FLAG_AVAILABLE,
@@ -17,22 +17,24 @@ from netsim.network.linux.ipvs.lists import (
 )
 
 MAX_CACHE_ENTRIES = 256
-CELLS = cache.count_cache_integers(MAX_CACHE_ENTRIES, 1)
+CELLS = cache.compute_cache_size_in_integers(MAX_CACHE_ENTRIES, 1)
 
 
-def changed(tables: RowMemory, service: VirtualService, dest_id: int, event: int) -> None:
+def changed(
+    tables: MemoryBlockReference, service: VirtualService, dest_id: int, event: int
+) -> None:
     """Initialize the cache when the service starts."""
     if event == EVENT_SERVICE_STARTED:
         cache.init_locality_cache(tables, service, MAX_CACHE_ENTRIES)
 
 
-def schedule(tables: RowMemory, service: VirtualService, packet: FirstPacket) -> int:
+def schedule(tables: MemoryBlockReference, service: VirtualService, packet: FirstPacket) -> int:
     """Return the ID of the backend that is cached for the packet's target address.
 
     If that backend is missing or overloaded, the least loaded backend is cached and returned.
     """
     entry = cache.get_or_create_cache_entry(tables, service, packet)
-    server = view_ints_after(entry)
+    server = view_int64s_after_row(entry)
     if entry.server_count:
         dest = dest_at(tables, server[0])
         if (
@@ -42,7 +44,7 @@ def schedule(tables: RowMemory, service: VirtualService, packet: FirstPacket) ->
         ):
             return server[0]
     dest_id = find_least_loaded_destination(tables, service)
-    if dest_id != NO_ROW:
+    if dest_id != NULL_ROW_INDEX:
         server[0] = dest_id
         entry.server_count = 1
     return dest_id

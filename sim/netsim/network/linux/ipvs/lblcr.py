@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from functools import partial
 
-from netsim.core.jit.records import NO_ROW, RowMemory, view_ints_after
+from netsim.core.jit.records import NULL_ROW_INDEX, MemoryBlockReference, view_int64s_after_row
 from netsim.network.linux.ipvs import cache
 from netsim.network.linux.ipvs.cache import LocalityCacheEntry
 from netsim.network.linux.ipvs.layout import (
@@ -28,19 +28,21 @@ from netsim.network.linux.ipvs.lists import (
 
 MAX_CACHE_ENTRIES = 16
 CELLS = partial(
-    cache.count_cache_integers, MAX_CACHE_ENTRIES
+    cache.compute_cache_size_in_integers, MAX_CACHE_ENTRIES
 )  # Each set can hold all destinations.
 
 
-def changed(tables: RowMemory, service: VirtualService, dest_id: int, event: int) -> None:
+def changed(
+    tables: MemoryBlockReference, service: VirtualService, dest_id: int, event: int
+) -> None:
     """Initialize the cache when the service starts."""
     if event == EVENT_SERVICE_STARTED:
         cache.init_locality_cache(tables, service, MAX_CACHE_ENTRIES)
 
 
-def _find_least_loaded(tables: RowMemory, entry: LocalityCacheEntry) -> int:
+def _find_least_loaded(tables: MemoryBlockReference, entry: LocalityCacheEntry) -> int:
     """Return the least loaded available backend among those cached for an address, or `NO_ROW`."""
-    servers, best_id, lowest_load = view_ints_after(entry), NO_ROW, 0
+    servers, best_id, lowest_load = view_int64s_after_row(entry), NULL_ROW_INDEX, 0
     for index in range(entry.server_count - 1, -1, -1):
         dest = dest_at(tables, servers[index])
         available = accepts_new_connections(dest) and dest.flags & DEST_FLAG_AVAILABLE
@@ -51,9 +53,9 @@ def _find_least_loaded(tables: RowMemory, entry: LocalityCacheEntry) -> int:
     return best_id
 
 
-def _remove_most_loaded(tables: RowMemory, entry: LocalityCacheEntry) -> None:
+def _remove_most_loaded(tables: MemoryBlockReference, entry: LocalityCacheEntry) -> None:
     """Remove the most loaded backend with a positive weight from those cached for an address."""
-    servers, worst, highest_load, weight = view_ints_after(entry), -1, 0, 0
+    servers, worst, highest_load, weight = view_int64s_after_row(entry), -1, 0, 0
     for index in range(entry.server_count - 1, -1, -1):
         dest = dest_at(tables, servers[index])
         if dest.weight > 0 and (
@@ -68,7 +70,7 @@ def _remove_most_loaded(tables: RowMemory, entry: LocalityCacheEntry) -> None:
 
 
 def _add_server(entry: LocalityCacheEntry, dest_id: int) -> None:
-    servers = view_ints_after(entry)
+    servers = view_int64s_after_row(entry)
     for index in range(entry.server_count):
         if servers[index] == dest_id:
             return
@@ -77,7 +79,7 @@ def _add_server(entry: LocalityCacheEntry, dest_id: int) -> None:
     entry.last_modified_ps = entry.last_used_ps
 
 
-def schedule(tables: RowMemory, service: VirtualService, packet: FirstPacket) -> int:
+def schedule(tables: MemoryBlockReference, service: VirtualService, packet: FirstPacket) -> int:
     """Return the least loaded of the backends cached for the packet's target address.
 
     If that backend is overloaded, the service's least loaded backend is added to the cache and
@@ -90,11 +92,11 @@ def schedule(tables: RowMemory, service: VirtualService, packet: FirstPacket) ->
         and packet.now_ps - entry.last_modified_ps > cache.CACHE_ENTRY_LIFETIME_PS
     ):
         _remove_most_loaded(tables, entry)
-    if dest_id != NO_ROW and not should_rebalance_from_destination(
+    if dest_id != NULL_ROW_INDEX and not should_rebalance_from_destination(
         tables, service, dest_at(tables, dest_id)
     ):
         return dest_id
     dest_id = find_least_loaded_destination(tables, service)
-    if dest_id != NO_ROW:
+    if dest_id != NULL_ROW_INDEX:
         _add_server(entry, dest_id)
     return dest_id

@@ -5,7 +5,7 @@ Source: net/netfilter/ipvs/ip_vs_ctl.c, include/net/ip_vs.h.
 
 from __future__ import annotations
 
-from netsim.core.jit.records import NO_ROW, RowMemory
+from netsim.core.jit.records import NULL_ROW_INDEX, MemoryBlockReference
 from netsim.network.linux.ipvs.layout import (
     DEST_FLAG_OVERLOADED,
     Destination,
@@ -28,14 +28,16 @@ def compute_connection_overhead(dest: Destination) -> int:
     return (dest.activeconns << 8) + dest.inactconns
 
 
-def get_next_destination(tables: RowMemory, service: VirtualService, dest_id: int) -> int:
+def get_next_destination(
+    tables: MemoryBlockReference, service: VirtualService, dest_id: int
+) -> int:
     """Return the ID of the backend after `dest_id` in a service's list, or `NO_ROW` at the end.
 
     Passing `NO_ROW` as `dest_id` returns the first backend.
     """
-    if dest_id == NO_ROW:
+    if dest_id == NULL_ROW_INDEX:
         return (
-            allocate_destination(tables, service, NO_ROW, 0)
+            allocate_destination(tables, service, NULL_ROW_INDEX, 0)
             if service.unallocated_count
             else service.destinations.head
         )
@@ -46,7 +48,7 @@ def get_next_destination(tables: RowMemory, service: VirtualService, dest_id: in
 
 
 def compute_weight_gcd_and_max(
-    tables: RowMemory, service: VirtualService, *, use_last_weight: bool
+    tables: MemoryBlockReference, service: VirtualService, *, use_last_weight: bool
 ) -> tuple[int, int]:
     """Return the greatest common divisor and the maximum of a service's backend weights.
 
@@ -55,7 +57,7 @@ def compute_weight_gcd_and_max(
     """
     divisor, greatest = 0, 0
     dest_id = service.destinations.head
-    while dest_id != NO_ROW:
+    while dest_id != NULL_ROW_INDEX:
         dest = dest_at(tables, dest_id)
         weight = dest.last_weight if use_last_weight else dest.weight
         greatest = max(greatest, weight)
@@ -68,24 +70,27 @@ def compute_weight_gcd_and_max(
 
 
 def is_less_loaded(
-    tables: RowMemory, dest: Destination, load: int, best_id: int, lowest_load: int
+    tables: MemoryBlockReference, dest: Destination, load: int, best_id: int, lowest_load: int
 ) -> bool:
     """Return whether backend `dest` has less load per unit of weight than backend `best_id`.
 
     `load` and `lowest_load` are their respective loads. Returns True if `best_id` is `NO_ROW`.
     """
-    return best_id == NO_ROW or lowest_load * dest.weight > load * dest_at(tables, best_id).weight
+    return (
+        best_id == NULL_ROW_INDEX
+        or lowest_load * dest.weight > load * dest_at(tables, best_id).weight
+    )
 
 
-def find_least_loaded_destination(tables: RowMemory, service: VirtualService) -> int:
+def find_least_loaded_destination(tables: MemoryBlockReference, service: VirtualService) -> int:
     """Return the ID of the available backend with the fewest connections per unit of weight.
 
     An active connection counts as much as 256 inactive ones. Returns `NO_ROW` if no backend is
     available.
     """
-    best_id, lowest_load = NO_ROW, 0
+    best_id, lowest_load = NULL_ROW_INDEX, 0
     dest_id = service.destinations.head
-    while dest_id != NO_ROW:
+    while dest_id != NULL_ROW_INDEX:
         dest = dest_at(tables, dest_id)
         if accepts_new_connections(dest) and is_less_loaded(
             tables, dest, compute_connection_overhead(dest), best_id, lowest_load
@@ -96,7 +101,7 @@ def find_least_loaded_destination(tables: RowMemory, service: VirtualService) ->
 
 
 def should_rebalance_from_destination(
-    tables: RowMemory, service: VirtualService, dest: Destination
+    tables: MemoryBlockReference, service: VirtualService, dest: Destination
 ) -> bool:
     """Return whether a backend is overloaded while another backend is lightly loaded.
 
@@ -106,7 +111,7 @@ def should_rebalance_from_destination(
     if dest.activeconns <= dest.weight:
         return False
     other_id = service.destinations.head
-    while other_id != NO_ROW:
+    while other_id != NULL_ROW_INDEX:
         other = dest_at(tables, other_id)
         if 2 * other.activeconns < other.weight:
             return True

@@ -7,7 +7,7 @@ cells.
 
 from __future__ import annotations
 
-from netsim.core.jit.records import NO_ROW, RowMemory
+from netsim.core.jit.records import NULL_ROW_INDEX, MemoryBlockReference
 from netsim.network.linux.ipvs.buckets import choose_destination_by_source_hash, hash_to_bucket
 from netsim.network.linux.ipvs.hashing import MAGLEV_SKIP_KEY, MASK_32, hsiphash
 from netsim.network.linux.ipvs.layout import (
@@ -22,22 +22,24 @@ CELLS = 4093  # CONFIG_IP_VS_MH_TAB_INDEX=12, the default
 MAX_WEIGHT_BITS = 6  # Half of that index. Weights are scaled down to this many bits.
 
 
-def changed(tables: RowMemory, service: VirtualService, dest_id: int, event: int) -> None:
+def changed(
+    tables: MemoryBlockReference, service: VirtualService, dest_id: int, event: int
+) -> None:
     """Refill the lookup table after the list of destinations has changed."""
     cells = view_scheduler_state(tables, service)
     for cell in range(CELLS):
-        cells[cell] = NO_ROW
+        cells[cell] = NULL_ROW_INDEX
     divisor, greatest = compute_weight_gcd_and_max(tables, service, use_last_weight=True)
     if divisor < 1:
         return
-    _compute_permutations(tables, service, divisor, greatest)
+    _compute_maglev_permutations(tables, service, divisor, greatest)
     filled = 0
     while True:
         dest_id = service.destinations.head
-        while dest_id != NO_ROW:
+        while dest_id != NULL_ROW_INDEX:
             dest = dest_at(tables, dest_id)
             for _ in range(dest.turns):
-                while cells[dest.offset] != NO_ROW:
+                while cells[dest.offset] != NULL_ROW_INDEX:
                     dest.offset = (dest.offset + dest.skip) % CELLS
                 cells[dest.offset] = dest_id
                 filled += 1
@@ -46,8 +48,8 @@ def changed(tables: RowMemory, service: VirtualService, dest_id: int, event: int
             dest_id = dest.next
 
 
-def _compute_permutations(
-    tables: RowMemory, service: VirtualService, divisor: int, greatest: int
+def _compute_maglev_permutations(
+    tables: MemoryBlockReference, service: VirtualService, divisor: int, greatest: int
 ) -> None:
     """Compute the order in which each backend claims slots of the Maglev lookup table.
 
@@ -59,7 +61,7 @@ def _compute_permutations(
         bits += 1
     shift = max(0, bits - MAX_WEIGHT_BITS)
     dest_id = service.destinations.head
-    while dest_id != NO_ROW:
+    while dest_id != NULL_ROW_INDEX:
         dest = dest_at(tables, dest_id)
         dest.offset = hash_to_bucket(dest.addr, dest.port, 0, CELLS)
         dest.skip = hsiphash((dest.port + dest.addr) & MASK_32, MAGLEV_SKIP_KEY) % (CELLS - 1) + 1
@@ -67,7 +69,7 @@ def _compute_permutations(
         dest_id = dest.next
 
 
-def schedule(tables: RowMemory, service: VirtualService, packet: FirstPacket) -> int:
+def schedule(tables: MemoryBlockReference, service: VirtualService, packet: FirstPacket) -> int:
     """Return the backend that the Maglev lookup table assigns to the packet's source address.
 
     If that backend is unavailable and the fallback flag is set, other slots of the table are tried.

@@ -2,19 +2,19 @@
 
 from __future__ import annotations
 
-from netsim.core.jit.records import NO_ROW, RowMemory
+from netsim.core.jit.records import NULL_ROW_INDEX, MemoryBlockReference
 from netsim.network.linux.ipvs import sed
 from netsim.network.linux.ipvs.layout import FirstPacket, VirtualService, dest_at
 from netsim.network.linux.ipvs.lists import accepts_new_connections
 
 
-def schedule(tables: RowMemory, service: VirtualService, packet: FirstPacket) -> int:
+def schedule(tables: MemoryBlockReference, service: VirtualService, packet: FirstPacket) -> int:
     """Return the ID of the first available backend that has no active connections.
 
     If every backend is busy, the shortest expected delay scheduler (sed) chooses instead.
     """
     dest_id = service.destinations.head
-    while dest_id != NO_ROW:
+    while dest_id != NULL_ROW_INDEX:
         dest = dest_at(tables, dest_id)
         if accepts_new_connections(dest) and dest.activeconns == 0:
             return dest_id

@@ -2,19 +2,19 @@
 
 from __future__ import annotations
 
-from netsim.core.jit.records import NO_ROW, RowMemory
+from netsim.core.jit.records import NULL_ROW_INDEX, MemoryBlockReference
 from netsim.network.linux.ipvs.layout import FirstPacket, VirtualService, dest_at
 from netsim.network.linux.ipvs.lists import accepts_new_connections
 
 
-def schedule(tables: RowMemory, service: VirtualService, packet: FirstPacket) -> int:
+def schedule(tables: MemoryBlockReference, service: VirtualService, packet: FirstPacket) -> int:
     """Return the ID of the highest-weight backend that is not full.
 
     A backend is full if it has more active connections than its weight.
     """
-    best_id, weight = NO_ROW, 0
+    best_id, weight = NULL_ROW_INDEX, 0
     dest_id = service.destinations.head
-    while dest_id != NO_ROW:
+    while dest_id != NULL_ROW_INDEX:
         dest = dest_at(tables, dest_id)
         if (
             accepts_new_connections(dest)

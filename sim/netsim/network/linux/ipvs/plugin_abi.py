@@ -70,13 +70,13 @@ def count_scheduler_state_integers(scheduler: str, max_destinations: int) -> int
 
 
 def init_virtual_service(
-    memory: Any, service_id: int, scheduler: str, flags: int, sched_data: int, cells: int
+    memory: Any, virtual_service_id: int, scheduler: str, flags: int, sched_data: int, cells: int
 ) -> None:
     """Initialize the record of an IPVS virtual service that has no backends yet.
 
     The caller must then notify the scheduler with `EVENT_SERVICE_STARTED`.
     """
-    service = virtual_service_at(memory, service_id)
+    service = virtual_service_at(memory, virtual_service_id)
     service.flags = flags
     service.destinations.head = service.destinations.tail = service.last_dest_id = (
         service.last_removed_id

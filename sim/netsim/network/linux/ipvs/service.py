@@ -5,7 +5,7 @@ Source: net/netfilter/ipvs/ip_vs_ctl.c and ip_vs_conn.c.
 
 from __future__ import annotations
 
-from netsim.core.jit.records import NO_ROW, RowMemory
+from netsim.core.jit.records import NULL_ROW_INDEX, MemoryBlockReference
 from netsim.network.linux.ipvs.dispatch import notify_scheduler
 from netsim.network.linux.ipvs.layout import (
     DEST_FLAG_AVAILABLE,
@@ -25,8 +25,8 @@ from netsim.network.linux.linked_list import insert_after, remove_from_list
 
 
 def add_destination(
-    tables: RowMemory,
-    service_id: int,
+    tables: MemoryBlockReference,
+    virtual_service_id: int,
     dest_id: int,
     weight: int,
     upper_threshold: int,
@@ -40,16 +40,16 @@ def add_destination(
     _set_weight_and_thresholds(dest, weight, upper_threshold, lower_threshold)
     dest.last_weight = weight
     dest.flags |= DEST_FLAG_AVAILABLE
-    service = virtual_service_at(tables, service_id)
-    allocate_next_destination(tables, service, NO_ROW)
-    insert_after(tables, service.destinations, NO_ROW, dest_id)
+    service = virtual_service_at(tables, virtual_service_id)
+    allocate_next_destination(tables, service, NULL_ROW_INDEX)
+    insert_after(tables, service.destinations, NULL_ROW_INDEX, dest_id)
     service.num_dests += 1
-    notify_scheduler(tables, service_id, dest_id, EVENT_DESTINATION_ADDED)
+    notify_scheduler(tables, virtual_service_id, dest_id, EVENT_DESTINATION_ADDED)
 
 
 def update_destination(
-    tables: RowMemory,
-    service_id: int,
+    tables: MemoryBlockReference,
+    virtual_service_id: int,
     dest_id: int,
     weight: int,
     upper_threshold: int,
@@ -60,18 +60,18 @@ def update_destination(
     _set_weight_and_thresholds(dest, weight, upper_threshold, lower_threshold)
     if weight:
         dest.last_weight = weight
-    notify_scheduler(tables, service_id, dest_id, EVENT_DESTINATION_CHANGED)
+    notify_scheduler(tables, virtual_service_id, dest_id, EVENT_DESTINATION_CHANGED)
 
 
-def remove_destination(tables: RowMemory, service_id: int, dest_id: int) -> None:
+def remove_destination(tables: MemoryBlockReference, virtual_service_id: int, dest_id: int) -> None:
     """Remove a destination from the list. Its open connections are still counted."""
     dest_at(tables, dest_id).flags &= ~DEST_FLAG_AVAILABLE
-    service = virtual_service_at(tables, service_id)
+    service = virtual_service_at(tables, virtual_service_id)
     allocate_next_destination(tables, service, dest_id)
     remember_removed_destination(tables, service, dest_id)
     remove_from_list(tables, service.destinations, dest_id)
     service.num_dests -= 1
-    notify_scheduler(tables, service_id, dest_id, EVENT_DESTINATION_REMOVED)
+    notify_scheduler(tables, virtual_service_id, dest_id, EVENT_DESTINATION_REMOVED)
 
 
 def _set_weight_and_thresholds(

@@ -6,23 +6,25 @@ With the flag `SCHEDULER_FLAG_HASH_PORT`, the source port is hashed too. With
 
 from __future__ import annotations
 
-from netsim.core.jit.records import RowMemory
+from netsim.core.jit.records import MemoryBlockReference
 from netsim.network.linux.ipvs.buckets import (
     BUCKET_COUNT,
+    assign_destinations_to_hash_buckets,
     choose_destination_by_source_hash,
-    fill_buckets,
 )
 from netsim.network.linux.ipvs.layout import FirstPacket, VirtualService
 
 CELLS = BUCKET_COUNT
 
 
-def changed(tables: RowMemory, service: VirtualService, dest_id: int, event: int) -> None:
+def changed(
+    tables: MemoryBlockReference, service: VirtualService, dest_id: int, event: int
+) -> None:
     """Rebuild the hash table that maps addresses to backends after the backends have changed."""
-    fill_buckets(tables, service, weighted=True)
+    assign_destinations_to_hash_buckets(tables, service, weighted=True)
 
 
-def schedule(tables: RowMemory, service: VirtualService, packet: FirstPacket) -> int:
+def schedule(tables: MemoryBlockReference, service: VirtualService, packet: FirstPacket) -> int:
     """Return the backend that the hash of the packet's source address selects.
 
     If that backend is unavailable and the fallback flag is set, other hash buckets are tried.

@@ -6,38 +6,38 @@ destination.
 
 from __future__ import annotations
 
-from netsim.core.jit.records import NO_ROW, RowMemory
+from netsim.core.jit.records import NULL_ROW_INDEX, MemoryBlockReference
 from netsim.network.linux.ipvs.layout import FirstPacket, VirtualService, dest_at
 from netsim.network.linux.ipvs.lists import accepts_new_connections, compute_connection_overhead
 
 
-def _pick_by_weight(tables: RowMemory, service: VirtualService, weight: int) -> int:
+def _pick_by_weight(tables: MemoryBlockReference, service: VirtualService, weight: int) -> int:
     """Return the ID of the backend that the random number `weight` selects in a weighted draw.
 
     This is the first available backend at which the running sum of weights reaches that number.
     """
     dest_id = service.destinations.head
-    while dest_id != NO_ROW:
+    while dest_id != NULL_ROW_INDEX:
         dest = dest_at(tables, dest_id)
         if accepts_new_connections(dest):
             weight -= dest.weight
             if weight <= 0:
                 return dest_id
         dest_id = dest.next
-    return NO_ROW
+    return NULL_ROW_INDEX
 
 
-def schedule(tables: RowMemory, service: VirtualService, packet: FirstPacket) -> int:
+def schedule(tables: MemoryBlockReference, service: VirtualService, packet: FirstPacket) -> int:
     """Pick two backends at random, in proportion to weight, and return the less loaded one."""
     total = 0
     dest_id = service.destinations.head
-    while dest_id != NO_ROW:
+    while dest_id != NULL_ROW_INDEX:
         dest = dest_at(tables, dest_id)
         if accepts_new_connections(dest):
             total += dest.weight
         dest_id = dest.next
     if total == 0:
-        return NO_ROW
+        return NULL_ROW_INDEX
     first_id = _pick_by_weight(tables, service, packet.random % (total + 1))
     second_id = _pick_by_weight(tables, service, packet.random_2 % (total + 1))
     first, second = dest_at(tables, first_id), dest_at(tables, second_id)

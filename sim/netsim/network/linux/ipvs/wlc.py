@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
-from netsim.core.jit.records import RowMemory
+from netsim.core.jit.records import MemoryBlockReference
 from netsim.network.linux.ipvs.layout import FirstPacket, VirtualService
 from netsim.network.linux.ipvs.lists import find_least_loaded_destination
 
 
-def schedule(tables: RowMemory, service: VirtualService, packet: FirstPacket) -> int:
+def schedule(tables: MemoryBlockReference, service: VirtualService, packet: FirstPacket) -> int:
     """Return the ID of the available backend with the fewest connections per unit of weight."""
     return find_least_loaded_destination(tables, service)

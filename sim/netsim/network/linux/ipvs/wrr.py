@@ -6,7 +6,7 @@ decreases by one step.
 
 from __future__ import annotations
 
-from netsim.core.jit.records import NO_ROW, Row, RowMemory, make_row_accessor
+from netsim.core.jit.records import NULL_ROW_INDEX, MemoryBlockReference, Row, make_row_accessor
 from netsim.network.linux.ipvs.layout import (
     DEST_FLAG_OVERLOADED,
     FirstPacket,
@@ -30,11 +30,13 @@ cycle_position_at = make_row_accessor(WrrCyclePosition)
 _NO_STOP_DESTINATION = -2
 
 
-def changed(tables: RowMemory, service: VirtualService, dest_id: int, event: int) -> None:
+def changed(
+    tables: MemoryBlockReference, service: VirtualService, dest_id: int, event: int
+) -> None:
     """Restart the weighted round-robin cycle at the first backend after the backends change."""
     mark = cycle_position_at(tables, service.sched_data)
     divisor, greatest = compute_weight_gcd_and_max(tables, service, use_last_weight=False)
-    service.last_dest_id = NO_ROW
+    service.last_dest_id = NULL_ROW_INDEX
     mark.weight_step = max(1, divisor)
     mark.max_weight = greatest - (mark.weight_step - 1)
     if mark.current_weight > mark.max_weight or mark.current_weight == 0:
@@ -43,7 +45,7 @@ def changed(tables: RowMemory, service: VirtualService, dest_id: int, event: int
         mark.current_weight = mark.current_weight // mark.weight_step * mark.weight_step + 1
 
 
-def schedule(tables: RowMemory, service: VirtualService, packet: FirstPacket) -> int:
+def schedule(tables: MemoryBlockReference, service: VirtualService, packet: FirstPacket) -> int:
     """Return the next backend in weighted round-robin order, or `NO_ROW` if none is available.
 
     Each pass over the list skips the backends whose weight is below a threshold, which falls from
@@ -51,26 +53,26 @@ def schedule(tables: RowMemory, service: VirtualService, packet: FirstPacket) ->
     """
     mark, last = cycle_position_at(tables, service.sched_data), service.last_dest_id
     if mark.max_weight == 0:
-        return NO_ROW
+        return NULL_ROW_INDEX
     dest_id, stop, last_pass, has_wrapped = last, _NO_STOP_DESTINATION, False, False
     while True:
         dest_id = get_next_destination(tables, service, dest_id)
-        while dest_id != NO_ROW:
+        while dest_id != NULL_ROW_INDEX:
             dest = dest_at(tables, dest_id)
             if dest.weight >= mark.current_weight and not dest.flags & DEST_FLAG_OVERLOADED:
                 service.last_dest_id = dest_id
                 return dest_id
             if dest_id == stop:
                 service.last_dest_id = dest_id
-                return NO_ROW
+                return NULL_ROW_INDEX
             dest_id = dest.next
         mark.current_weight -= mark.weight_step
         if mark.current_weight <= 0:
             mark.current_weight = mark.max_weight
-            if last_pass or last == NO_ROW:
-                service.last_dest_id = NO_ROW
-                return NO_ROW
+            if last_pass or last == NULL_ROW_INDEX:
+                service.last_dest_id = NULL_ROW_INDEX
+                return NULL_ROW_INDEX
             has_wrapped = True
         last_pass = mark.current_weight <= mark.weight_step
-        if last_pass and has_wrapped and last != NO_ROW:
+        if last_pass and has_wrapped and last != NULL_ROW_INDEX:
             stop = last

@@ -15,7 +15,7 @@ from netsim.simulation.controlplane.agents.node_cpus import NodeCpus
 from netsim.simulation.controlplane.agents.pulls import ImagePulls
 from netsim.simulation.controlplane.agents.service_bindings import ServiceBindings
 from netsim.simulation.controlplane.context import SwarmComponent, SwarmContext
-from netsim.simulation.controlplane.environment import ProcessSteps
+from netsim.simulation.controlplane.environment import SimpyProcessGenerator
 from netsim.simulation.controlplane.gossip.networkdb import NetworkDB
 from netsim.simulation.controlplane.managers.store import StoredTask, TaskState
 from netsim.simulation.controlplane.managers.tasks import TaskLifecycle
@@ -64,7 +64,7 @@ class Agents(SwarmComponent):
                 container.is_unchanged_since_start
             ) = True
             self.images[container.node].add(task.spec.image.name)
-            self.health.adopt_initial_container(container)
+            self.health.monitor_initial_container(container)
             self._on_process_start(container)
 
     def get_container(self, task: StoredTask) -> TaskContainer | None:
@@ -78,10 +78,12 @@ class Agents(SwarmComponent):
         container already exists, its process is woken to react to the change.
         """
         if container := self.get_container(task):
-            self._wake_controller(container)
+            self._wake_container_controller(container)
         elif task.state < TaskState.RUNNING and task.is_runnable and task not in self.final_states:
             container = self._add_container(task)
-            container.controller_process = self.env.process(self._run_controller(container))
+            container.controller_process = self.env.process(
+                self._manage_container_lifecycle(container)
+            )
 
     def kill_task(self, task: StoredTask, state: TaskState = TaskState.FAILED) -> None:
         """Kill a task's process if it is running, and let the task end in the given state."""
@@ -90,8 +92,10 @@ class Agents(SwarmComponent):
             self._on_process_exit(container)
             container.exit_state = state
             if state == TaskState.COMPLETE and not task.spec.is_job:
-                self.blockers.report_failure(task, "exit_code", message("cause.exits_by_itself"))
-            self._wake_controller(container)
+                self.blockers.record_task_failure_cause(
+                    task, "exit_code", message("cause.exits_by_itself")
+                )
+            self._wake_container_controller(container)
 
     def on_power_loss(self, node: int) -> None:
         """Discard all containers of a node that has lost power."""
@@ -99,7 +103,7 @@ class Agents(SwarmComponent):
             self._release_resources(container)
             task.is_published_as_backend = False
             self._remove_sandbox(task)
-            self._stop_controller(container)
+            self._interrupt_container_controller(container)
         self.containers[node].clear()
 
     def shut_down_containers(self, node: int) -> list[simpy.Process]:
@@ -114,12 +118,12 @@ class Agents(SwarmComponent):
         """
         processes = []
         for container in list(self.containers[node].values()):
-            self._stop_controller(container)
+            self._interrupt_container_controller(container)
             self.health.stop_monitoring(container)
             processes.append(self.env.process(self._shut_down_container(container)))
         return processes
 
-    def _shut_down_container(self, container: TaskContainer) -> ProcessSteps:
+    def _shut_down_container(self, container: TaskContainer) -> SimpyProcessGenerator:
         task = container.task
         if container.is_alive:
             is_graceful = yield from self._terminate_process(container)
@@ -132,7 +136,7 @@ class Agents(SwarmComponent):
         """Stop managing the containers of a node whose dockerd was killed. They keep running."""
         for container in self.containers[node].values():
             self.health.stop_monitoring(container)
-            self._stop_controller(container)
+            self._interrupt_container_controller(container)
 
     def on_daemon_start(self, node: int, *, live_restore: bool) -> None:
         """Handle the containers that kept running while a node's dockerd was down.
@@ -142,7 +146,9 @@ class Agents(SwarmComponent):
         """
         for task, container in list(self.containers[node].items()):
             if live_restore:
-                container.controller_process = self.env.process(self._resume_controller(container))
+                container.controller_process = self.env.process(
+                    self._resume_lifecycle_after_live_restore(container)
+                )
                 continue
             self._on_process_exit(container)
             del self.containers[node][task]
@@ -157,14 +163,14 @@ class Agents(SwarmComponent):
         container = self.containers[task.node][task] = TaskContainer(task, task.node, self.env.now)
         return container
 
-    def _wake_controller(self, container: TaskContainer) -> None:
+    def _wake_container_controller(self, container: TaskContainer) -> None:
         if container.is_unchanged_since_start:
             container.is_unchanged_since_start = False
             container.controller_process = self.env.process(self._supervise_container(container))
         else:
             container.notify_change()
 
-    def _stop_controller(self, container: TaskContainer) -> None:
+    def _interrupt_container_controller(self, container: TaskContainer) -> None:
         if container.controller_process is not None and container.controller_process.is_alive:
             container.controller_process.interrupt()
         container.is_unchanged_since_start, container.controller_process = False, None
@@ -192,22 +198,22 @@ class Agents(SwarmComponent):
         if run_ps is not None and container.busy_threads_process is None:
             self.env.process(self._complete_task_after(task, run_ps))
 
-    def _complete_task_after(self, task: StoredTask, run_ps: int) -> ProcessSteps:
+    def _complete_task_after(self, task: StoredTask, run_ps: int) -> SimpyProcessGenerator:
         yield self.env.timeout(run_ps)
         self.kill_task(task, TaskState.COMPLETE)
 
     def _on_oom_kill(self, task: StoredTask, reason: Message) -> None:
         self.log("oom_kill", task.name, reason)
         self.tasks.failovers.on_oom_kill(task)
-        self.blockers.report_failure(task, "memory", reason)
+        self.blockers.record_task_failure_cause(task, "memory", reason)
         self.kill_task(task)
 
     def _on_unhealthy(self, container: TaskContainer, reason: Message) -> None:
         container.is_unhealthy = True
         location = message("swarm.on_node", node=self.underlay.names[container.node])
         self.log("unhealthy", container.task.name, location)
-        self.blockers.report_failure(container.task, "unhealthy", reason)
-        self._wake_controller(container)
+        self.blockers.record_task_failure_cause(container.task, "unhealthy", reason)
+        self._wake_container_controller(container)
 
     def _on_process_exit(self, container: TaskContainer) -> None:
         self._release_resources(container)
@@ -218,7 +224,7 @@ class Agents(SwarmComponent):
         self.oom_killer.remove_process(container.memory_accounting_entry)
         self.cpus.busy_threads[container.node].stop_threads(container.busy_threads_process)
 
-    def _run_controller(self, container: TaskContainer) -> ProcessSteps:
+    def _manage_container_lifecycle(self, container: TaskContainer) -> SimpyProcessGenerator:
         """Manage a container's whole life: pull the image, start, watch, stop and remove it."""
         task = container.task
         try:
@@ -245,10 +251,12 @@ class Agents(SwarmComponent):
         except simpy.Interrupt:
             return
 
-    def _resume_controller(self, container: TaskContainer) -> ProcessSteps:
+    def _resume_lifecycle_after_live_restore(
+        self, container: TaskContainer
+    ) -> SimpyProcessGenerator:
         """Continue managing a container after a live restore. Its health check history is lost."""
         if not container.is_alive and container.exit_state is None:
-            yield from self._run_controller(container)
+            yield from self._manage_container_lifecycle(container)
             return
         container.last_healthy_check_at_ps = self.env.now
         try:
@@ -285,7 +293,7 @@ class Agents(SwarmComponent):
             if not self.is_registry_up:
                 yield self.env.timeout(self.constants.redial_ps)
                 reason = message("cause.no_image", image=image.name)
-                self.blockers.report_failure(task, "no_image", reason)
+                self.blockers.record_task_failure_cause(task, "no_image", reason)
                 return TaskState.REJECTED
             yield from self.pulls.pull(node, image.name, image.size)
         self.images[node].add(image.name)
@@ -295,7 +303,7 @@ class Agents(SwarmComponent):
 
     def _supervise_container(
         self, container: TaskContainer, *, announce: bool = False
-    ) -> ProcessSteps:
+    ) -> SimpyProcessGenerator:
         """Wait until a started container exits, turns unhealthy or must stop, and then remove it.
 
         With `announce`, the task is first published as a backend and reported as running.
@@ -324,7 +332,7 @@ class Agents(SwarmComponent):
         except simpy.Interrupt:
             return
 
-    def _clean_up_after_exit(self, container: TaskContainer) -> ProcessSteps:
+    def _clean_up_after_exit(self, container: TaskContainer) -> SimpyProcessGenerator:
         """Run dockerd's cleanup of an exited container, and withdraw its task from NetworkDB."""
         work_ps = self.cpus.draw_cpu_time_ps(container.node, "stop", self.constants.stop_work_ps)
         if container.task.is_published_as_backend:
@@ -334,7 +342,7 @@ class Agents(SwarmComponent):
             work_ps -= unbind_ps
         yield from self.cpus.consume_dockerd_cpu(container.node, work_ps)
 
-    def _drain_and_stop_container(self, container: TaskContainer) -> ProcessSteps:
+    def _drain_and_stop_container(self, container: TaskContainer) -> SimpyProcessGenerator:
         """Take a container out of load balancing and DNS, wait for gossip, and terminate it."""
         self.networkdb.drain_task(container.task)
         if container.task.has_service_binding:
@@ -363,7 +371,7 @@ class Agents(SwarmComponent):
         self._on_process_exit(container)
         return shutdown_ps is not None and shutdown_ps <= grace_ps
 
-    def _remove_unused_networks(self, container: TaskContainer) -> ProcessSteps:
+    def _remove_unused_networks(self, container: TaskContainer) -> SimpyProcessGenerator:
         """Remove a stopped container's networks from its node if no other container uses them."""
         neighbors = self.containers[container.node].values()
         for network in container.task.spec.networks:
@@ -374,7 +382,7 @@ class Agents(SwarmComponent):
 
     def _remove_container_and_report(
         self, container: TaskContainer, state: TaskState
-    ) -> ProcessSteps:
+    ) -> SimpyProcessGenerator:
         """Remove a container and report its task's final state."""
         task = container.task
         self.containers[container.node].pop(task, None)

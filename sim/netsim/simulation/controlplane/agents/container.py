@@ -6,7 +6,7 @@ from dataclasses import dataclass, field
 
 import simpy
 
-from netsim.simulation.controlplane.agents.memory import ContainerProcess
+from netsim.simulation.controlplane.agents.memory import ContainerMemoryAccountingEntry
 from netsim.simulation.controlplane.managers.store import StoredTask, TaskState
 
 
@@ -43,7 +43,7 @@ class TaskContainer:
     controller_process: simpy.Process | None = None
     health_check_process: simpy.Process | None = None
     busy_threads_process: simpy.Process | None = None
-    memory_accounting_entry: ContainerProcess | None = None
+    memory_accounting_entry: ContainerMemoryAccountingEntry | None = None
     failing_check_durations_ps: list[int] = field(default_factory=list)
     _change_event: simpy.Event | None = None
 

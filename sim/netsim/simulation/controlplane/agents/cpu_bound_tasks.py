@@ -16,16 +16,16 @@ from collections.abc import Callable, Iterator
 import numpy as np
 import simpy
 
-from netsim.core.arrays import Floats
+from netsim.core.arrays import Float64Array
 from netsim.scenario.schema.services import ContainerSpec, ServiceSpec
 from netsim.simulation.controlplane.agents.dockerd_cpu import MachineCpu
 from netsim.simulation.controlplane.agents.fair_share import FairShareJob, compute_fair_share
 from netsim.simulation.controlplane.cpu_feedback import MIN_GRANTED_CPU_FRACTION
-from netsim.simulation.controlplane.environment import PicosecondEnvironment, ProcessSteps
+from netsim.simulation.controlplane.environment import PicosecondEnvironment, SimpyProcessGenerator
 from netsim.simulation.dataplane.commands import NEVER_PS
 
 
-class BusyThreadCpu(MachineCpu):
+class CpuBoundThreadScheduler(MachineCpu):
     """Shares a machine's CPU cores among the containers that run CPU-bound threads.
 
     Attributes:
@@ -79,7 +79,7 @@ class BusyThreadCpu(MachineCpu):
 
     def _run_threads(
         self, job: FairShareJob, on_done: Callable[[], None] | None, delay_ps: int
-    ) -> ProcessSteps:
+    ) -> SimpyProcessGenerator:
         period_ps = [self.env.now + delay_ps, NEVER_PS]
         if job.remaining_work < math.inf:
             self.run_periods_ps.append(period_ps)
@@ -104,7 +104,7 @@ class BusyThreadCpu(MachineCpu):
 
     def compute_cumulative_cpu_demand_ps(
         self, times_ps: list[int], *, granted_only: bool = False
-    ) -> Floats:
+    ) -> Float64Array:
         """Return the total CPU time that CPU-bound threads had asked for by each of `times_ps`.
 
         With `granted_only`, only the CPU time that the threads were actually given is counted.
@@ -118,7 +118,7 @@ class BusyThreadCpu(MachineCpu):
         return np.asarray(np.interp(times_ps, edges_ps, cumulative_ps), np.float64)
 
     def estimate_completion_delays(
-        self, edges_ps: list[int], measured_ps: Floats
+        self, edges_ps: list[int], measured_ps: Float64Array
     ) -> Iterator[tuple[int, float]]:
         """Estimate how much later CPU-bound tasks would finish with the measured CPU time.
 
@@ -168,4 +168,4 @@ class BusyThreadCpu(MachineCpu):
             if self.spare is None
             else self.spare.get_granted_job_cpu_fraction(self.env.now, total)
         )
-        self.scale_rates_for_contention(total, granted)
+        self.slow_jobs_for_cpu_contention(total, granted)

@@ -15,14 +15,14 @@ from netsim.simulation.controlplane.agents.fair_share import (
     FairShareResource,
     compute_fair_share,
 )
-from netsim.simulation.controlplane.cpu_feedback import SpareCpu
-from netsim.simulation.controlplane.environment import PicosecondEnvironment, ProcessSteps
+from netsim.simulation.controlplane.cpu_feedback import SpareCpuCapacityTimeline
+from netsim.simulation.controlplane.environment import PicosecondEnvironment, SimpyProcessGenerator
 
 #: How often the background threads are sampled per expected change of their number.
 SAMPLES_PER_THREAD_COUNT_CHANGE = 4
 
 
-class BackgroundThreads:
+class CompetingBackgroundThreads:
     """Unrelated threads that compete for a machine's cores, modeled as an M/M/infinity queue.
 
     Only their number is tracked, and it is drawn lazily, because most machines never start a
@@ -96,7 +96,7 @@ class MachineCpu(FairShareResource):
     def __init__(self, env: PicosecondEnvironment, cores: float) -> None:
         super().__init__(env)
         self.cores = self.total_cores = cores
-        self.spare: SpareCpu | None = None
+        self.spare: SpareCpuCapacityTimeline | None = None
         self.demand_history: list[tuple[int, float, float]] = [(env.now, 0.0, 1.0)]
 
     def set_cores(self, cores: float) -> None:
@@ -112,7 +112,7 @@ class MachineCpu(FairShareResource):
             else self.spare.get_time_to_next_interval_ps(self.env.now)
         )
 
-    def scale_rates_for_contention(self, demand_cores: float, granted_fraction: float) -> None:
+    def slow_jobs_for_cpu_contention(self, demand_cores: float, granted_fraction: float) -> None:
         """Slow down all CPU jobs on the machine because they compete with request processing.
 
         The jobs together ask for `demand_cores` cores and get `granted_fraction` of that. Both
@@ -147,18 +147,22 @@ class DockerdCpu(MachineCpu):
         self,
         env: PicosecondEnvironment,
         cores: float,
-        background: BackgroundThreads | None = None,
+        background: CompetingBackgroundThreads | None = None,
         on_slowdown: Callable[[dict[int, float]], None] = lambda slowdowns: None,
     ) -> None:
         super().__init__(env, cores)
         self.background = background
         self._on_slowdown = on_slowdown
 
-    def run_cpu_work(self, node: int, work_ps: int, max_cores: float = 1.0) -> ProcessSteps:
+    def run_cpu_work(
+        self, node: int, work_ps: int, max_cores: float = 1.0
+    ) -> SimpyProcessGenerator:
         """Wait until a node's dockerd has used `work_ps` of CPU time on at most `max_cores`."""
         yield from self.run_job(FairShareJob(node, float(work_ps), max_cores))
 
-    def estimate_contention_delays(self, spare: SpareCpu) -> Iterator[tuple[float, float]]:
+    def estimate_contention_delays(
+        self, spare: SpareCpuCapacityTimeline
+    ) -> Iterator[tuple[float, float]]:
         """Estimate how much longer dockerd's work takes on the CPU that requests leave unused.
 
         For each period in which dockerd was busy, yields the length of the period and the
@@ -168,7 +172,7 @@ class DockerdCpu(MachineCpu):
         history = [*self.demand_history, (self.env.now, 0.0, 1.0)]
         for (start_ps, demand, granted), (end_ps, _, _) in pairwise(history):
             if demand:
-                available = spare.get_satisfied_demand_fraction(start_ps, demand)
+                available = spare.get_granted_dockerd_cpu_fraction(start_ps, demand)
                 busy_ps += end_ps - start_ps
                 delay_ps += (end_ps - start_ps) * (granted / available - 1)
             elif busy_ps:
@@ -195,9 +199,9 @@ class DockerdCpu(MachineCpu):
         granted = (
             1.0
             if self.spare is None
-            else self.spare.get_satisfied_demand_fraction(self.env.now, total)
+            else self.spare.get_granted_dockerd_cpu_fraction(self.env.now, total)
         )
-        self.scale_rates_for_contention(total, granted)
+        self.slow_jobs_for_cpu_contention(total, granted)
         # A message competes with the other threads of its daemon.
         threads = Counter(job.node for job in self.jobs.values())
         self._on_slowdown(

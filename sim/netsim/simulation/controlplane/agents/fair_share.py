@@ -9,7 +9,7 @@ from dataclasses import dataclass
 
 import simpy
 
-from netsim.simulation.controlplane.environment import PicosecondEnvironment, ProcessSteps
+from netsim.simulation.controlplane.environment import PicosecondEnvironment, SimpyProcessGenerator
 
 
 def compute_fair_share(capacity: float, groups: Iterable[tuple[float, float]]) -> float:
@@ -70,7 +70,7 @@ class FairShareResource(ABC):
     def get_time_to_rate_change_ps(self) -> float:
         """Return how long each job's share of the resource stays valid if no job starts or ends."""
 
-    def run_job(self, job: FairShareJob) -> ProcessSteps:
+    def run_job(self, job: FairShareJob) -> SimpyProcessGenerator:
         """Add a job to the shared resource, and wait until its work is done."""
         if job.remaining_work <= 0:
             return
@@ -111,7 +111,7 @@ class FairShareResource(ABC):
                     self._finish_jobs_after(max(1, round(delay_ps)), self._allocation_count)
                 )
 
-    def _finish_jobs_after(self, delay_ps: int, allocation_count: int) -> ProcessSteps:
+    def _finish_jobs_after(self, delay_ps: int, allocation_count: int) -> SimpyProcessGenerator:
         yield self.env.timeout(delay_ps)
         if allocation_count != self._allocation_count:
             return

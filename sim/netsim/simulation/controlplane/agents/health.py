@@ -17,7 +17,7 @@ from netsim.scenario.schema.services import Healthcheck
 from netsim.simulation.controlplane.agents.container import TaskContainer
 from netsim.simulation.controlplane.agents.node_cpus import NodeCpus
 from netsim.simulation.controlplane.context import SwarmComponent, SwarmContext
-from netsim.simulation.controlplane.environment import ProcessSteps
+from netsim.simulation.controlplane.environment import SimpyProcessGenerator
 from netsim.simulation.controlplane.managers.store import TaskState
 
 
@@ -44,7 +44,7 @@ class HealthMonitor(SwarmComponent):
         self.cpus = cpus
         self._on_unhealthy = on_unhealthy
 
-    def adopt_initial_container(self, container: TaskContainer) -> None:
+    def monitor_initial_container(self, container: TaskContainer) -> None:
         """Set up the health checks of a container that is running when the simulation starts.
 
         The time of its last check is chosen at random, so that containers are not all checked at
@@ -54,7 +54,7 @@ class HealthMonitor(SwarmComponent):
             age_ps = self.rng.uniform(container.task.name, "health phase", 0, check.interval)
             container.last_healthy_check_at_ps = self.env.now - round(age_ps)
 
-    def wait_until_healthy(self, container: TaskContainer) -> ProcessSteps:
+    def wait_until_healthy(self, container: TaskContainer) -> SimpyProcessGenerator:
         """Wait until a new container is healthy, is unhealthy, exits or is being shut down.
 
         Checks fail until the process has started up. Failures in the start period do not count.
@@ -62,7 +62,9 @@ class HealthMonitor(SwarmComponent):
         task, check = container.task, get_healthcheck(container)
         if check is None:
             return
-        has_start_interval = self.context.engines[container.node].supports_start_interval
+        has_start_interval = self.context.engines[
+            container.node
+        ].supports_healthcheck_start_interval
         start_ps, failures = self.env.now, 0
         while failures < check.retries:
             is_starting = has_start_interval and self.env.now - start_ps < check.start_period
@@ -94,7 +96,9 @@ class HealthMonitor(SwarmComponent):
         container.failing_check_durations_ps.append(check_duration_ps)
         self.simulate_checks_if_failing(container)
 
-    def stop_failing_checks(self, container: TaskContainer, check_duration_ps: int) -> ProcessSteps:
+    def stop_failing_checks(
+        self, container: TaskContainer, check_duration_ps: int
+    ) -> SimpyProcessGenerator:
         """End a fault that made a container's health checks fail.
 
         `check_duration_ps` identifies the fault: it is the value passed to `start_failing_checks`.
@@ -121,7 +125,7 @@ class HealthMonitor(SwarmComponent):
             container.health_check_process.interrupt()
         container.health_check_process = None
 
-    def _run_failing_checks(self, container: TaskContainer) -> ProcessSteps:
+    def _run_failing_checks(self, container: TaskContainer) -> SimpyProcessGenerator:
         check = get_healthcheck(container)
         assert check is not None
         wait_ps = (

@@ -19,7 +19,7 @@ from netsim.core.time_units import PS_PER_S
 from netsim.network.model.entities import Model
 from netsim.scenario.schema.services import ContainerSpec, ServiceSpec
 from netsim.simulation.controlplane.context import SwarmComponent, SwarmContext
-from netsim.simulation.controlplane.environment import ProcessSteps
+from netsim.simulation.controlplane.environment import SimpyProcessGenerator
 from netsim.simulation.dataplane.commands import NEVER_PS
 from netsim.simulation.dataplane.engine import DataPlane
 
@@ -29,7 +29,7 @@ MAX_OOM_KILL_ROUNDS = 12
 
 
 @dataclass(eq=False, slots=True)
-class ContainerProcess:
+class ContainerMemoryAccountingEntry:
     """A container's process as the out-of-memory killer tracks it.
 
     `name` is the name that the process has in the data plane.
@@ -54,10 +54,13 @@ class OomKills(NamedTuple):
 
 
 def select_oom_victims(
-    model: Model, usage_bytes: Mapping[ContainerProcess, float], *, under_load: bool = False
-) -> Iterator[tuple[ContainerProcess, Message]]:
+    model: Model,
+    usage_bytes: Mapping[ContainerMemoryAccountingEntry, float],
+    *,
+    under_load: bool = False,
+) -> Iterator[tuple[ContainerMemoryAccountingEntry, Message]]:
     """Yield the processes that the kernel kills at the given memory usage, each with the reason."""
-    by_node: dict[int, list[ContainerProcess]] = defaultdict(list)
+    by_node: dict[int, list[ContainerMemoryAccountingEntry]] = defaultdict(list)
     for process, used_bytes in usage_bytes.items():
         limit_bytes = process.spec.resources.limits.memory or math.inf
         if used_bytes > limit_bytes:
@@ -99,8 +102,8 @@ class OomKiller(SwarmComponent):
 
     def __init__(self, context: SwarmContext) -> None:
         super().__init__(context)
-        self.processes: list[ContainerProcess] = []
-        self._running_by_node: dict[int, list[ContainerProcess]] = defaultdict(list)
+        self.processes: list[ContainerMemoryAccountingEntry] = []
+        self._running_by_node: dict[int, list[ContainerMemoryAccountingEntry]] = defaultdict(list)
 
     def add_process(
         self,
@@ -108,7 +111,7 @@ class OomKiller(SwarmComponent):
         node: int,
         spec: ServiceSpec | ContainerSpec,
         on_oom_kill: Callable[[Message], None],
-    ) -> ContainerProcess | None:
+    ) -> ContainerMemoryAccountingEntry | None:
         """Start tracking a process's memory, which may trigger an out-of-memory kill at once.
 
         Returns None if the process uses no memory.
@@ -118,7 +121,7 @@ class OomKiller(SwarmComponent):
         """
         if not (spec.memory.base or spec.memory.per_request):
             return None
-        process = ContainerProcess(name, node, spec, self.env.now, on_oom_kill)
+        process = ContainerMemoryAccountingEntry(name, node, spec, self.env.now, on_oom_kill)
         self.processes.append(process)
         self._running_by_node[node].append(process)
         if self.env.now > -self.scenario.warmup_ps:
@@ -127,7 +130,7 @@ class OomKiller(SwarmComponent):
             self.env.process(self._check_memory_after_warmup(node))
         return process
 
-    def remove_process(self, process: ContainerProcess | None) -> None:
+    def remove_process(self, process: ContainerMemoryAccountingEntry | None) -> None:
         """Free the memory of a process, unless it has already ended."""
         if process is not None and process.ended_at_ps == NEVER_PS:
             process.ended_at_ps = self.env.now
@@ -141,7 +144,7 @@ class OomKiller(SwarmComponent):
             ]:
                 self._kill(process, reason)
 
-    def _check_memory_after_warmup(self, node: int) -> ProcessSteps:
+    def _check_memory_after_warmup(self, node: int) -> SimpyProcessGenerator:
         yield self.env.timeout(max(0, -self.env.now))
         self._check_node_memory(node)
 
@@ -150,7 +153,7 @@ class OomKiller(SwarmComponent):
         for process, reason in list(select_oom_victims(self.model, usage_bytes)):
             self._kill(process, reason)
 
-    def _kill(self, process: ContainerProcess, reason: Message) -> None:
+    def _kill(self, process: ContainerMemoryAccountingEntry, reason: Message) -> None:
         self.remove_process(process)
         process.on_oom_kill(reason)
 
@@ -162,7 +165,10 @@ class MemoryUsageMonitor:
     """
 
     def __init__(
-        self, model: Model, processes: Sequence[ContainerProcess], known_kills: Sequence[OomKills]
+        self,
+        model: Model,
+        processes: Sequence[ContainerMemoryAccountingEntry],
+        known_kills: Sequence[OomKills],
     ) -> None:
         self.model = model
         self.processes = processes
@@ -175,7 +181,7 @@ class MemoryUsageMonitor:
         can_kill = len(self.known_kills) < MAX_OOM_KILL_ROUNDS
         return range(0, duration_ps if is_needed and can_kill else 0, MEMORY_SAMPLE_INTERVAL_PS)
 
-    def sample_new_oom_kills(self, plane: DataPlane, at_ps: int) -> OomKills | None:
+    def measure_memory_and_find_oom_kills(self, plane: DataPlane, at_ps: int) -> OomKills | None:
         """Measure memory usage at `at_ps`, and return the out-of-memory kills that it causes.
 
         Returns None if no process is killed. It also returns None if `at_ps` is not later than the

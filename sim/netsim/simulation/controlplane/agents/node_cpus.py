@@ -5,11 +5,11 @@ from __future__ import annotations
 from collections.abc import Callable
 from functools import partial
 
-from netsim.simulation.controlplane.agents.cpu_bound_tasks import BusyThreadCpu
-from netsim.simulation.controlplane.agents.dockerd_cpu import BackgroundThreads, DockerdCpu
+from netsim.simulation.controlplane.agents.cpu_bound_tasks import CpuBoundThreadScheduler
+from netsim.simulation.controlplane.agents.dockerd_cpu import CompetingBackgroundThreads, DockerdCpu
 from netsim.simulation.controlplane.context import SwarmComponent, SwarmContext
-from netsim.simulation.controlplane.cpu_feedback import CpuUsageTrace, SpareCpu
-from netsim.simulation.controlplane.environment import ProcessSteps
+from netsim.simulation.controlplane.cpu_feedback import CpuUsageTrace, SpareCpuCapacityTimeline
+from netsim.simulation.controlplane.environment import SimpyProcessGenerator
 from netsim.simulation.dataplane.commands import CommandKind
 
 
@@ -32,23 +32,27 @@ class NodeCpus(SwarmComponent):
         for node in nodes:
             guests.setdefault(node.machine, {})[node.index] = node.cores
         by_name = {}
-        for name, cores in {node.machine: node.machine_cores for node in nodes}.items():
-            background = BackgroundThreads(
+        for name, cores in {
+            node.machine: node.physical_machine_core_count for node in nodes
+        }.items():
+            background = CompetingBackgroundThreads(
                 partial(self.rng.create_generator, f"other work {name}"),
                 self.constants.background_threads,
                 self.constants.background_thread_lifetime_ps,
                 self.env.now,
             )
-            on_slowdown = partial(self._set_message_delays, list(guests[name]))
+            on_slowdown = partial(self._set_busy_dockerd_message_delays, list(guests[name]))
             by_name[name] = (
                 DockerdCpu(self.env, cores, background, on_slowdown),
-                BusyThreadCpu(self.env, cores, guests[name]),
+                CpuBoundThreadScheduler(self.env, cores, guests[name]),
             )
         self.machines = list(by_name.values())
         self.dockerd = [by_name[node.machine][0] for node in nodes]
         self.busy_threads = [by_name[node.machine][1] for node in nodes]
 
-    def _set_message_delays(self, nodes: list[int], slowdowns: dict[int, float]) -> None:
+    def _set_busy_dockerd_message_delays(
+        self, nodes: list[int], slowdowns: dict[int, float]
+    ) -> None:
         """Set how long control messages wait for a busy dockerd on each of `nodes`.
 
         `slowdowns` maps each busy node to the factor by which its dockerd is slowed down. Delays
@@ -60,14 +64,16 @@ class NodeCpus(SwarmComponent):
             delay_ps = handling_ps // step_ps * step_ps
             if delay_ps != underlay.daemon_delay_ps[node]:
                 was_delayed, underlay.daemon_delay_ps[node] = underlay.has_extra_delay, delay_ps
-                underlay.refresh_cached_flags()
+                underlay.recompute_delay_and_loss_flags()
                 if not was_delayed:
                     self._on_daemon_slow()
 
     def apply_measured_cpu_usage(self, usage: CpuUsageTrace) -> None:
         """Limit dockerd and CPU-bound tasks to the measured CPU that requests leave idle."""
         for machine, (dockerd, threads) in enumerate(self.machines):
-            dockerd.spare = threads.spare = SpareCpu(usage, machine, threads.total_cores)
+            dockerd.spare = threads.spare = SpareCpuCapacityTimeline(
+                usage, machine, threads.total_cores
+            )
 
     def draw_cpu_time_ps(self, node: int, purpose: str, mean_ps: int) -> int:
         """Draw the CPU time of a dockerd operation, scaled by the speed of the node's CPU."""
@@ -75,7 +81,9 @@ class NodeCpus(SwarmComponent):
         scaled_ps = mean_ps / self.model.nodes[name].profile.speed
         return round(self.rng.lognormal(name, purpose, scaled_ps, self.constants.work_cv))
 
-    def consume_dockerd_cpu(self, node: int, work_ps: int, max_cores: float = 1.0) -> ProcessSteps:
+    def consume_dockerd_cpu(
+        self, node: int, work_ps: int, max_cores: float = 1.0
+    ) -> SimpyProcessGenerator:
         """Wait until a node's dockerd has used `work_ps` of CPU time.
 
         The work is also recorded for the data plane, where it competes with requests.
@@ -85,7 +93,7 @@ class NodeCpus(SwarmComponent):
 
     def run_dockerd_operation(
         self, node: int, purpose: str, mean_ps: int, max_cores: float = 1.0
-    ) -> ProcessSteps:
+    ) -> SimpyProcessGenerator:
         """Wait for a dockerd operation whose CPU time is random with the mean `mean_ps`.
 
         `purpose` names the random stream from which the time is drawn.
@@ -94,7 +102,7 @@ class NodeCpus(SwarmComponent):
             node, self.draw_cpu_time_ps(node, purpose, mean_ps), max_cores
         )
 
-    def start_container(self, node: int, overlay_count: int) -> ProcessSteps:
+    def start_container(self, node: int, overlay_count: int) -> SimpyProcessGenerator:
         """Wait while a node's dockerd spends the CPU time needed to start a container.
 
         `overlay_count` is the number of overlay networks that the container joins. Each one adds to
@@ -102,5 +110,5 @@ class NodeCpus(SwarmComponent):
         """
         # The measured start time already includes one overlay network.
         attach_ps = (overlay_count - 1) * self.constants.attach_work_ps
-        mean_ps = self.context.engines[node].start_work_ps + attach_ps
+        mean_ps = self.context.engines[node].container_start_cpu_ps + attach_ps
         yield from self.run_dockerd_operation(node, "start", mean_ps, self.constants.start_cores)

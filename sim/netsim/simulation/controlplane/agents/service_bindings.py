@@ -15,11 +15,11 @@ from collections.abc import Iterator
 
 import numpy as np
 
-from netsim.core.arrays import Ints
+from netsim.core.arrays import Int64Array
 from netsim.simulation.controlplane.agents.node_cpus import NodeCpus
 from netsim.simulation.controlplane.context import SwarmComponent, SwarmContext
-from netsim.simulation.controlplane.environment import ProcessSteps
-from netsim.simulation.controlplane.gossip.backend_views import BackendViews
+from netsim.simulation.controlplane.environment import SimpyProcessGenerator
+from netsim.simulation.controlplane.gossip.backend_views import PerNodeLoadBalancerBackends
 from netsim.simulation.controlplane.gossip.traffic import GossipTraffic
 from netsim.simulation.controlplane.managers.store import StoredTask
 
@@ -31,7 +31,11 @@ class ServiceBindings(SwarmComponent):
     """
 
     def __init__(
-        self, context: SwarmContext, views: BackendViews, traffic: GossipTraffic, cpus: NodeCpus
+        self,
+        context: SwarmContext,
+        views: PerNodeLoadBalancerBackends,
+        traffic: GossipTraffic,
+        cpus: NodeCpus,
     ) -> None:
         super().__init__(context)
         self.views = views
@@ -45,31 +49,31 @@ class ServiceBindings(SwarmComponent):
 
     def has_unprogrammed_services(self) -> bool:
         """Return whether any live node is still setting up the VIP rules of a service."""
-        return any(self.underlay.is_live(node) for node, _ in self._held_tasks)
+        return any(self.underlay.is_daemon_active_in_swarm(node) for node, _ in self._held_tasks)
 
     def on_daemon_start(self, node: int) -> None:
         """Forget the backends that were waiting for VIP rules on a node whose dockerd restarted."""
         self._held_tasks = {key: tasks for key, tasks in self._held_tasks.items() if key[0] != node}
 
-    def join_networks(self, task: StoredTask, node: int) -> ProcessSteps:
+    def join_networks(self, task: StoredTask, node: int) -> SimpyProcessGenerator:
         """Create the networks of a task that its node does not have yet."""
         for network in self.traffic.join_networks(node, task.spec.networks):
             yield from self.cpus.run_dockerd_operation(
-                node, "network", self.context.engines[node].network_work_ps
+                node, "network", self.context.engines[node].overlay_setup_cpu_ps
             )
             for service, backends in self._find_new_services(network, node):
                 for backend in backends:
                     self.views.withhold_backend_from_node(node, backend)
                 self._enqueue_service_binding(node, service, backends, 1)
 
-    def leave_network(self, node: int, network: str) -> ProcessSteps:
+    def leave_network(self, node: int, network: str) -> SimpyProcessGenerator:
         """Remove a network from a node."""
         yield from self.cpus.run_dockerd_operation(
             node, "network", self.constants.network_removal_work_ps
         )
         self.traffic.leave_network(node, network)
 
-    def _select_nodes_with_service_vip(self, task: StoredTask, nodes: Ints) -> Ints:
+    def _select_nodes_with_service_vip(self, task: StoredTask, nodes: Int64Array) -> Int64Array:
         """Return those of `nodes` that can start using `task` as a backend immediately.
 
         A node that has no backend of the task's service yet must first set up the service's VIP.
@@ -88,7 +92,7 @@ class ServiceBindings(SwarmComponent):
                 self._enqueue_service_binding(node, task.service, [task], network_count)
             else:
                 must_wait[nodes == node] = False
-        ready: Ints = nodes[~must_wait]
+        ready: Int64Array = nodes[~must_wait]
         return ready
 
     def _count_shared_networks(self, task: StoredTask, node: int) -> int:
@@ -121,8 +125,8 @@ class ServiceBindings(SwarmComponent):
             self.env.process(self._program_queued_service_vips(node))
         self._queues[node].append((service, network_count))
 
-    def _program_queued_service_vips(self, node: int) -> ProcessSteps:
-        queue, work_ps = self._queues[node], self.context.engines[node].service_work_ps
+    def _program_queued_service_vips(self, node: int) -> SimpyProcessGenerator:
+        queue, work_ps = self._queues[node], self.context.engines[node].service_vip_setup_cpu_ps
         while queue:
             service, network_count = queue.popleft()
             yield from self.cpus.run_dockerd_operation(node, "service", network_count * work_ps)

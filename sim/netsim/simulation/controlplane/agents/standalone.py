@@ -14,15 +14,15 @@ import simpy
 from netsim.core.messages import Message
 from netsim.network.model.entities import DEFAULT_BRIDGE_NAME
 from netsim.scenario.schema.services import ContainerSpec
-from netsim.simulation.controlplane.agents.memory import ContainerProcess, OomKiller
+from netsim.simulation.controlplane.agents.memory import ContainerMemoryAccountingEntry, OomKiller
 from netsim.simulation.controlplane.agents.node_cpus import NodeCpus
 from netsim.simulation.controlplane.context import SwarmComponent, SwarmContext
-from netsim.simulation.controlplane.environment import ProcessSteps
+from netsim.simulation.controlplane.environment import SimpyProcessGenerator
 from netsim.simulation.dataplane.commands import CommandKind
 
 #: The policies that start a container with dockerd. They differ only after a manual stop, which a
 #: scenario cannot express.
-POLICIES_RESTARTED_WITH_DAEMON = ("always", "unless-stopped")
+RESTART_POLICIES_APPLIED_ON_DAEMON_START = ("always", "unless-stopped")
 
 
 class EndpointAnnouncer(Protocol):
@@ -59,7 +59,7 @@ class StandaloneContainer:
     restart_generation: int = 0
     networks_to_rejoin: list[str] = field(default_factory=list)
     busy_threads_process: simpy.Process | None = None
-    memory_accounting_entry: ContainerProcess | None = None
+    memory_accounting_entry: ContainerMemoryAccountingEntry | None = None
 
 
 class StandaloneContainers(SwarmComponent):
@@ -122,14 +122,14 @@ class StandaloneContainers(SwarmComponent):
         container.restart_count += 1
         self.env.process(self._start(container, container.restart_backoff_ps))
 
-    def shut_down(self, node: int) -> list[simpy.Process]:
+    def stop_all_on_node(self, node: int) -> list[simpy.Process]:
         """Start a graceful stop of all running standalone containers on a node.
 
         Returns one SimPy process for each container, which ends when the container has exited.
         """
         return [self.env.process(self._stop(c)) for c in self.list_on_node(node) if c.is_running]
 
-    def _stop(self, container: StandaloneContainer) -> ProcessSteps:
+    def _stop(self, container: StandaloneContainer) -> SimpyProcessGenerator:
         container.restart_generation += 1
         wait_ps, shutdown_ps = self.constants.stop_timeout_ps, container.spec.image.shutdown_time
         if shutdown_ps is not None:  # Otherwise the process ignores SIGTERM.
@@ -164,10 +164,10 @@ class StandaloneContainers(SwarmComponent):
         return [
             c
             for c in containers
-            if not c.is_running and c.spec.restart in POLICIES_RESTARTED_WITH_DAEMON
+            if not c.is_running and c.spec.restart in RESTART_POLICIES_APPLIED_ON_DAEMON_START
         ]
 
-    def restart_with_daemon(self, containers: list[StandaloneContainer]) -> None:
+    def restart_containers_on_daemon_start(self, containers: list[StandaloneContainer]) -> None:
         """Start containers without delay, as dockerd does when it starts."""
         for container in containers:
             self.env.process(self._start(container, 0))
@@ -205,7 +205,7 @@ class StandaloneContainers(SwarmComponent):
             for network in container.networks_to_rejoin:
                 self._announce_endpoint(container.name, network, attached=False)
 
-    def _start(self, container: StandaloneContainer, delay_ps: int) -> ProcessSteps:
+    def _start(self, container: StandaloneContainer, delay_ps: int) -> SimpyProcessGenerator:
         epoch = container.restart_generation
         yield self.env.timeout(max(1, delay_ps))
         if container.restart_generation != epoch:

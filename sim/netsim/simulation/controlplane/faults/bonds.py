@@ -10,7 +10,7 @@ from collections.abc import Callable
 
 from netsim.core.messages import message
 from netsim.simulation.controlplane.context import SwarmComponent, SwarmContext
-from netsim.simulation.controlplane.environment import ProcessSteps
+from netsim.simulation.controlplane.environment import SimpyProcessGenerator
 from netsim.simulation.dataplane.commands import CommandKind, LinkState
 
 
@@ -36,9 +36,9 @@ class BondDrivers(SwarmComponent):
         if len(down_links) == self.bonds[node].links - up:
             self.underlay.tx_up[node] = self.underlay.rx_up[node] = up
             self._on_topology_change()
-        self.env.process(self._poll_links(node))
+        self.env.process(self._switch_links_after_miimon_check(node))
 
-    def _poll_links(self, node: int) -> ProcessSteps:
+    def _switch_links_after_miimon_check(self, node: int) -> SimpyProcessGenerator:
         """Wait for the bonding driver's next link check, and then switch to the working links."""
         bond, name = self.bonds[node], self.underlay.names[node]
         yield self.env.timeout(round(self.rng.uniform(name, "miimon", 0, bond.miimon)))

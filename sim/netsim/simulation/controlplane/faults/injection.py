@@ -11,7 +11,7 @@ from netsim.network.model.fabric import nodes_by_rack
 from netsim.scenario.schema.fault_spec import FaultSpec
 from netsim.scenario.validation.targets import RANDOM_TARGET_PATTERN
 from netsim.simulation.controlplane.context import SwarmComponent
-from netsim.simulation.controlplane.environment import ProcessSteps
+from netsim.simulation.controlplane.environment import SimpyProcessGenerator
 from netsim.simulation.controlplane.failover_timeline import FailoverRecord
 from netsim.simulation.controlplane.faults.bonds import BondDrivers
 from netsim.simulation.controlplane.faults.power import NodePower
@@ -42,7 +42,7 @@ class FaultInjector(SwarmComponent):
         for fault in swarm.scenario.faults:
             self.env.process(self._inject(fault))
 
-    def _inject(self, fault: FaultSpec) -> ProcessSteps:
+    def _inject(self, fault: FaultSpec) -> SimpyProcessGenerator:
         yield self.env.timeout(max(0, fault.at - self.env.now))
         inject = getattr(self, fault.verb)
         if not fault.kind.targets_nodes:
@@ -52,7 +52,7 @@ class FaultInjector(SwarmComponent):
         else:
             self.log("no target", fault.label)
 
-    def crash(self, fault: FaultSpec, nodes: list[int]) -> ProcessSteps:
+    def crash(self, fault: FaultSpec, nodes: list[int]) -> SimpyProcessGenerator:
         """Cut the power of the nodes, and boot them when the fault ends."""
         yield from self._take_nodes_down_during_fault(
             fault,
@@ -61,20 +61,20 @@ class FaultInjector(SwarmComponent):
             lambda node: self.env.process(self.power.power_on(node)),
         )
 
-    def reboot(self, fault: FaultSpec, nodes: list[int]) -> ProcessSteps:
+    def reboot(self, fault: FaultSpec, nodes: list[int]) -> SimpyProcessGenerator:
         """Shut the nodes down gracefully, and boot them after the fault's duration, if any."""
         self._start_failover_record(fault.label, nodes)
         for node in nodes:
             self.env.process(self.power.reboot(node, fault.for_ or 0))
         yield self.env.timeout(0)
 
-    def kill_daemon(self, fault: FaultSpec, nodes: list[int]) -> ProcessSteps:
+    def kill_daemon(self, fault: FaultSpec, nodes: list[int]) -> SimpyProcessGenerator:
         """Kill dockerd on the nodes, and start it again when the fault ends."""
         yield from self._take_nodes_down_during_fault(
             fault, nodes, self.power.kill_daemon, self.power.start_daemon
         )
 
-    def link_down(self, fault: FaultSpec, nodes: list[int]) -> ProcessSteps:
+    def link_down(self, fault: FaultSpec, nodes: list[int]) -> SimpyProcessGenerator:
         """Take down the network links of the given nodes for the duration of the fault.
 
         If the fault names a `cable`, only that link of each node's bonded NIC goes down.
@@ -93,7 +93,7 @@ class FaultInjector(SwarmComponent):
         for node in bonded:
             self.bonds.set_link_state(node, fault.cable, up=True)
 
-    def flap(self, fault: FaultSpec, nodes: list[int]) -> ProcessSteps:
+    def flap(self, fault: FaultSpec, nodes: list[int]) -> SimpyProcessGenerator:
         """Take the network links of the given nodes down and up repeatedly.
 
         The links are down for the first half of each `fault.period` and up for the second half.
@@ -107,7 +107,7 @@ class FaultInjector(SwarmComponent):
             self._set_node_link_state(nodes, up=True, one_way=fault.one_way)
             yield self.env.timeout(max(1, period_ps - period_ps // 2))
 
-    def link(self, fault: FaultSpec, nodes: list[int]) -> ProcessSteps:
+    def link(self, fault: FaultSpec, nodes: list[int]) -> SimpyProcessGenerator:
         """Add loss or delay to the links of the nodes, or limit their bandwidth."""
         underlay = self.underlay
         self._start_failover_record(fault.label, nodes)
@@ -127,7 +127,7 @@ class FaultInjector(SwarmComponent):
         )
         self.swarm.on_topology_change()
 
-    def partition(self, fault: FaultSpec) -> ProcessSteps:
+    def partition(self, fault: FaultSpec) -> SimpyProcessGenerator:
         """Split the network. Nodes that the Raft quorum cannot reach count as failed."""
         underlay, raft = self.underlay, self.swarm.raft
         saved = underlay.partition_side.copy()
@@ -147,7 +147,7 @@ class FaultInjector(SwarmComponent):
         underlay.partition_side[:] = saved
         self.swarm.on_topology_change()
 
-    def switch_down(self, fault: FaultSpec) -> ProcessSteps:
+    def switch_down(self, fault: FaultSpec) -> SimpyProcessGenerator:
         """Take down the leaf switch of a rack, or all switches."""
         if rack := nodes_by_rack(self.model).get(str(fault.target)):
             yield from self.link_down(fault, [node.index for node in rack])
@@ -159,7 +159,7 @@ class FaultInjector(SwarmComponent):
         self.underlay.fabric.switch_up = True
         self.swarm.on_topology_change()
 
-    def kill_task(self, fault: FaultSpec) -> ProcessSteps:
+    def kill_task(self, fault: FaultSpec) -> SimpyProcessGenerator:
         """Kill the process of a task or of a standalone container."""
         swarm = self.swarm
         if fault.target in swarm.standalone.by_name:
@@ -173,7 +173,7 @@ class FaultInjector(SwarmComponent):
         else:
             self.log("no target", fault.label)
 
-    def unhealthy(self, fault: FaultSpec) -> ProcessSteps:
+    def unhealthy(self, fault: FaultSpec) -> SimpyProcessGenerator:
         """Make the health checks of a task fail while it keeps serving requests."""
         swarm, check_ps = self.swarm, fault.delay or 0
         task = resolve_task(swarm, fault.target)
@@ -191,7 +191,7 @@ class FaultInjector(SwarmComponent):
             failover.ended_tasks = failover.affected_services = ()
             self.log("healthy again", task.name)
 
-    def random(self, fault: FaultSpec) -> ProcessSteps:
+    def random(self, fault: FaultSpec) -> SimpyProcessGenerator:
         """Inject repeated failures at random times into the fault's target.
 
         If the target is a service, random tasks of it are killed. Otherwise the matching nodes
@@ -210,7 +210,7 @@ class FaultInjector(SwarmComponent):
                 )
         yield self.env.timeout(0)
 
-    def steal(self, fault: FaultSpec, nodes: list[int]) -> ProcessSteps:
+    def steal(self, fault: FaultSpec, nodes: list[int]) -> SimpyProcessGenerator:
         """Simulate CPU steal: the hypervisor takes a fraction of the nodes' CPU time.
 
         A fraction close to 100% freezes the nodes.
@@ -237,7 +237,7 @@ class FaultInjector(SwarmComponent):
             if freezes:
                 self.power.unfreeze(node)
 
-    def slow_disk(self, fault: FaultSpec, nodes: list[int]) -> ProcessSteps:
+    def slow_disk(self, fault: FaultSpec, nodes: list[int]) -> SimpyProcessGenerator:
         """Slow down the Raft log writes of the nodes."""
         raft = self.swarm.raft
         self._start_failover_record(fault.label)
@@ -247,7 +247,7 @@ class FaultInjector(SwarmComponent):
         for node in nodes:
             raft.disk_faults.pop(node, None)
 
-    def registry_down(self, fault: FaultSpec) -> ProcessSteps:
+    def registry_down(self, fault: FaultSpec) -> SimpyProcessGenerator:
         """Make all image pulls fail."""
         self._start_failover_record(fault.verb)
         self.swarm.agents.is_registry_up = False
@@ -262,7 +262,9 @@ class FaultInjector(SwarmComponent):
         `nodes` are the nodes that the fault takes down, and `tasks` are the tasks that it kills.
         """
         swarm, failed, killed = self.swarm, frozenset(nodes), tuple(tasks)
-        services = self.store.find_services_on(failed) | {task.service for task in killed}
+        services = self.store.find_services_running_on_nodes(failed) | {
+            task.service for task in killed
+        }
         hits_leader = swarm.raft.leader in failed
         self.log("fault", label)
         return swarm.failovers.add_record(
@@ -271,7 +273,7 @@ class FaultInjector(SwarmComponent):
             )
         )
 
-    def _wait_for_fault_end(self, fault: FaultSpec) -> ProcessSteps:
+    def _wait_for_fault_end(self, fault: FaultSpec) -> SimpyProcessGenerator:
         """Wait until the fault that has just started ends, or forever if it has no duration."""
         failover = self.swarm.failovers.records[-1]
         failover.is_fault_active = True
@@ -284,7 +286,7 @@ class FaultInjector(SwarmComponent):
         nodes: list[int],
         stop: Callable[[int], object],
         start: Callable[[int], object],
-    ) -> ProcessSteps:
+    ) -> SimpyProcessGenerator:
         self._start_failover_record(fault.label, nodes)
         for node in nodes:
             stop(node)
@@ -299,32 +301,36 @@ class FaultInjector(SwarmComponent):
             self.underlay.rx_up[nodes] = up
         self.swarm.on_topology_change()
 
-    def _run_until_fault_ends(self, fault: FaultSpec, steps: ProcessSteps) -> ProcessSteps:
+    def _run_until_fault_ends(
+        self, fault: FaultSpec, steps: SimpyProcessGenerator
+    ) -> SimpyProcessGenerator:
         """Run the SimPy generator `steps`, and abandon it when the fault's duration has passed."""
         for event in steps:
             if fault.for_ is not None and self.env.now >= fault.at + fault.for_:
                 return
             yield event
 
-    def _exponential_timeout(self, entity: str, purpose: str, mean_ps: float) -> simpy.Timeout:
+    def _create_exponential_timeout(
+        self, entity: str, purpose: str, mean_ps: float
+    ) -> simpy.Timeout:
         delay_ps = self.rng.exponential(entity, purpose, mean_ps)
         return self.env.timeout(max(1, round(delay_ps)))
 
-    def _crash_at_random(self, fault: FaultSpec, node: int) -> ProcessSteps:
+    def _crash_at_random(self, fault: FaultSpec, node: int) -> SimpyProcessGenerator:
         name = self.underlay.names[node]
         while True:
-            yield self._exponential_timeout(name, "mtbf", fault.mtbf or 0)
+            yield self._create_exponential_timeout(name, "mtbf", fault.mtbf or 0)
             if self.underlay.powered[node]:
                 self._start_failover_record(f"crash {name}", [node])
                 self.power.power_off(node)
-                yield self._exponential_timeout(name, "mttr", fault.mttr or 0)
+                yield self._create_exponential_timeout(name, "mttr", fault.mttr or 0)
                 yield from self.power.power_on(node)
 
-    def _kill_tasks_at_random(self, fault: FaultSpec, service: str) -> ProcessSteps:
+    def _kill_tasks_at_random(self, fault: FaultSpec, service: str) -> SimpyProcessGenerator:
         swarm = self.swarm
         mean_ps = (fault.mtbf or 0) / max(1, self.store.services[service].replicas)
         while True:
-            yield self._exponential_timeout(service, "mtbf", mean_ps)
+            yield self._create_exponential_timeout(service, "mtbf", mean_ps)
             if task := resolve_task(swarm, f"random({service})"):
                 self._start_failover_record(f"kill_task {task.name}", tasks=[task])
                 swarm.agents.kill_task(task)

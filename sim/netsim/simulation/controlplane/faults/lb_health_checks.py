@@ -10,7 +10,7 @@ from netsim.network.model.entities import Model
 from netsim.network.model.swarm_constants import load_swarm_constants
 from netsim.scenario.schema.ingress import LoadBalancerHealthcheck
 from netsim.simulation.dataplane.commands import NEVER_PS, CommandKind, DataPlaneCommand
-from netsim.simulation.dataplane.engine import MAX_DRAIN_PS
+from netsim.simulation.dataplane.engine import MAX_REQUEST_DRAIN_TIME_PS
 
 #: Periods of time, each as its start and end (ps).
 TimeIntervalsPs = list[tuple[int, int]]
@@ -79,7 +79,7 @@ def build_ingress_health_check_commands(
     check, start_ps = scenario.outside.load_balancer.healthcheck, -scenario.warmup_ps
     if check is None or scenario.outside.load_balancer.vrrp is not None:
         return
-    end_ps = scenario.duration + MAX_DRAIN_PS
+    end_ps = scenario.duration + MAX_REQUEST_DRAIN_TIME_PS
     for name, outages in find_ingress_outages(model, commands).items():
         node = HealthCheckTarget([(start_ps, NEVER_PS)], outages, is_initially_in_rotation=True)
         for at_ps, is_listed in run_health_checks(
@@ -100,10 +100,13 @@ def find_ingress_outages(
     for command in commands:
         if command.subject in by_node:
             by_node[command.subject].append(command)
-    return {name: list(_find_outages(node_commands)) for name, node_commands in by_node.items()}
+    return {
+        name: list(_find_node_outage_periods(node_commands))
+        for name, node_commands in by_node.items()
+    }
 
 
-def _find_outages(commands: list[DataPlaneCommand]) -> Iterator[tuple[int, int]]:
+def _find_node_outage_periods(commands: list[DataPlaneCommand]) -> Iterator[tuple[int, int]]:
     """Yield the periods in which a node is off, is frozen or has a link direction down."""
     is_broken: dict[str, bool] = {}
     start_ps = 0

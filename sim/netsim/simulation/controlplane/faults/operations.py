@@ -9,7 +9,7 @@ from netsim.core.messages import message
 from netsim.scenario.schema.events import OperationSpec
 from netsim.scenario.schema.services import ServiceSpec
 from netsim.simulation.controlplane.context import SwarmComponent
-from netsim.simulation.controlplane.environment import ProcessSteps
+from netsim.simulation.controlplane.environment import SimpyProcessGenerator
 from netsim.simulation.controlplane.failover_timeline import FailoverRecord
 from netsim.simulation.controlplane.faults.power import NodePower
 from netsim.simulation.controlplane.faults.targets import resolve_node
@@ -26,7 +26,7 @@ class OperationRunner(SwarmComponent):
         for operation in self.scenario.operations:
             self.env.process(self._run_operation(operation))
 
-    def _run_operation(self, operation: OperationSpec) -> ProcessSteps:
+    def _run_operation(self, operation: OperationSpec) -> SimpyProcessGenerator:
         yield self.env.timeout(max(0, operation.at - self.env.now))
         verb, argument = operation.verb, getattr(operation, operation.verb)
         match verb:
@@ -35,7 +35,7 @@ class OperationRunner(SwarmComponent):
                 return
             case "scale":
                 for name, replicas in argument.items():
-                    self._track_rollout(f"scale {name} to {replicas}", name)
+                    self._start_rollout_failover_record(f"scale {name} to {replicas}", name)
                     self._set_replicas(name, replicas)
             case "update":
                 for name, changes in argument.items():
@@ -48,7 +48,7 @@ class OperationRunner(SwarmComponent):
                     self.power.unlock_manager(node)
             case _:
                 if (node := self._resolve_node(verb, argument)) is not None:
-                    yield from self._update_node(verb, argument, node)
+                    yield from self._change_node_availability_or_role(verb, argument, node)
                 return
         yield self.env.timeout(0)
 
@@ -62,19 +62,21 @@ class OperationRunner(SwarmComponent):
         self.log("operation", record.label)
         return self.swarm.failovers.add_record(record)
 
-    def _track_rollout(self, label: str, service: str) -> FailoverRecord:
+    def _start_rollout_failover_record(self, label: str, service: str) -> FailoverRecord:
         return self._start_failover_record(
             FailoverRecord(
                 label, self.env.now, affected_services=(service,), waits_for_job_completion=True
             )
         )
 
-    def _update_node(self, verb: str, target: str, node: int) -> ProcessSteps:
+    def _change_node_availability_or_role(
+        self, verb: str, target: str, node: int
+    ) -> SimpyProcessGenerator:
         """Change a node's availability or role, like `docker node update`."""
         swarm, raft, name = self.swarm, self.swarm.raft, self.underlay.names[node]
         if verb == "drain":
             drained = frozenset([node])
-            services = tuple(sorted(self.store.find_services_on(drained)))
+            services = tuple(sorted(self.store.find_services_running_on_nodes(drained)))
             self._start_failover_record(
                 FailoverRecord(
                     f"drain {target}",
@@ -119,7 +121,8 @@ class OperationRunner(SwarmComponent):
 
         If only `replicas` changes, the service is scaled and its existing tasks are not replaced.
         """
-        record, service = self._track_rollout(f"update {name}", name), self.store.services[name]
+        record = self._start_rollout_failover_record(f"update {name}", name)
+        service = self.store.services[name]
         parsed = ServiceSpec.model_validate(dict(changes))
         spec = service.spec.model_copy(
             update={key: getattr(parsed, key) for key in parsed.model_fields_set}
@@ -130,17 +133,18 @@ class OperationRunner(SwarmComponent):
             record.ended_tasks = tuple(service.running_tasks)
             self.env.process(self.swarm.updater.update(name, spec))
 
-    def _roll_back_service(self, name: str) -> ProcessSteps:
-        record, service = self._track_rollout(f"rollback {name}", name), self.store.services[name]
+    def _roll_back_service(self, name: str) -> SimpyProcessGenerator:
+        record = self._start_rollout_failover_record(f"rollback {name}", name)
+        service = self.store.services[name]
         if service.previous_spec is not None:
             record.ended_tasks = tuple(service.running_tasks)
         yield from self.swarm.updater.rollback(name)
 
     def _connect_or_disconnect_network(
         self, verb: str, container: str, network: str
-    ) -> ProcessSteps:
+    ) -> SimpyProcessGenerator:
         node, attached = self.model.tasks[container].node, verb == "connect"
-        if self.underlay.is_live(node.index) or (
+        if self.underlay.is_daemon_active_in_swarm(node.index) or (
             not attached and self.swarm.can_force_disconnect()
         ):
             yield from self.swarm.set_network_attachment(container, network, attached=attached)

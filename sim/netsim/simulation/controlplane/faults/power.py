@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from netsim.core.messages import message
 from netsim.simulation.controlplane.context import SwarmComponent
-from netsim.simulation.controlplane.environment import ProcessSteps
+from netsim.simulation.controlplane.environment import SimpyProcessGenerator
 from netsim.simulation.controlplane.swarm import SwarmCluster
 from netsim.simulation.dataplane.commands import CommandKind
 
@@ -28,7 +28,7 @@ class NodePower(SwarmComponent):
             self.swarm.agents.on_power_loss(node)
             self._leave_swarm(node)
 
-    def power_on(self, node: int) -> ProcessSteps:
+    def power_on(self, node: int) -> SimpyProcessGenerator:
         """Boot a node and start its dockerd, unless it loses power again meanwhile."""
         if self.underlay.powered[node] or node in self._boot_started_ps:
             return
@@ -41,7 +41,7 @@ class NodePower(SwarmComponent):
             self._restore_standalone_containers(node, live_restore=True)  # Nothing is left to kill.
             self._rejoin_swarm(node)
 
-    def reboot(self, node: int, downtime_ps: int) -> ProcessSteps:
+    def reboot(self, node: int, downtime_ps: int) -> SimpyProcessGenerator:
         """Shut a node down gracefully, and boot it after `downtime_ps`.
 
         dockerd disconnects from the managers, stops its containers and leaves the gossip cluster,
@@ -54,9 +54,9 @@ class NodePower(SwarmComponent):
             swarm.sessions.on_daemon_stop(node)
             swarm.raft.on_daemon_stop(node)
             yield self.env.all_of(
-                swarm.agents.shut_down_containers(node) + swarm.standalone.shut_down(node)
+                swarm.agents.shut_down_containers(node) + swarm.standalone.stop_all_on_node(node)
             )
-            if self.underlay.is_live(node):
+            if self.underlay.is_daemon_active_in_swarm(node):
                 leave_ps = swarm.members.leave_cluster(node)
                 swarm.membership.resume_gossip()
                 yield self.env.timeout(leave_ps)
@@ -94,7 +94,7 @@ class NodePower(SwarmComponent):
     def unfreeze(self, node: int) -> None:
         """Let a frozen virtual machine continue where it stopped."""
         self.underlay.set_node_state(node, frozen=False)
-        if self.underlay.is_live(node):
+        if self.underlay.is_daemon_active_in_swarm(node):
             self.swarm.sessions.on_daemon_resume(node)
         self.swarm.on_connectivity_change()
 
@@ -109,7 +109,7 @@ class NodePower(SwarmComponent):
 
     def _restore_standalone_containers(self, node: int, *, live_restore: bool) -> None:
         stopped = self.swarm.standalone.on_daemon_start(node, live_restore=live_restore)
-        self.swarm.standalone.restart_with_daemon(
+        self.swarm.standalone.restart_containers_on_daemon_start(
             self.swarm.select_containers_to_restart(node, stopped)
         )
 

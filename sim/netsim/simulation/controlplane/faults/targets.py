@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from netsim.network.model.fabric import resolve_fault_target
+from netsim.network.model.fabric import find_nodes_targeted_by_fault
 from netsim.scenario.validation.targets import RANDOM_TARGET_PATTERN
 from netsim.simulation.controlplane.managers.store import StoredTask
 from netsim.simulation.controlplane.swarm import SwarmCluster
@@ -14,7 +14,7 @@ def resolve_nodes(swarm: SwarmCluster, target: str) -> list[int]:
     A hypervisor or a label selects all matching nodes. Any other target selects at most one.
     """
     if target in swarm.scenario.hypervisors or "=" in target:
-        return [node.index for node in resolve_fault_target(swarm.model, target)]
+        return [node.index for node in find_nodes_targeted_by_fault(swarm.model, target)]
     node = resolve_node(swarm, target)
     return [] if node is None else [node]
 
@@ -31,7 +31,7 @@ def resolve_node(swarm: SwarmCluster, target: str) -> int | None:
     if match := RANDOM_TARGET_PATTERN.fullmatch(target):
         group = [n.index for n in swarm.model.nodes.values() if match[1] in (n.group, n.role)]
         if group:
-            live = [node for node in group if swarm.underlay.is_live(node)]
+            live = [node for node in group if swarm.underlay.is_daemon_active_in_swarm(node)]
             return swarm.rng.choice(target, "target", live) if live else None
     task = resolve_task(swarm, target)
     return task.node if task is not None else None

@@ -16,7 +16,7 @@ from functools import cache
 from netsim.core.data_files import extract_data_table_values, load_data_table
 from netsim.scenario.schema.ingress import VRRP_OWNER_PRIORITY, TrackScript, VrrpSpec
 from netsim.simulation.controlplane.context import SwarmComponent, SwarmContext
-from netsim.simulation.controlplane.environment import ProcessSteps
+from netsim.simulation.controlplane.environment import SimpyProcessGenerator
 from netsim.simulation.controlplane.managers.raft import ROLE_LEADER, RaftGroup
 from netsim.simulation.controlplane.reachability import DIRECTION_TX
 
@@ -86,7 +86,7 @@ class TrackScriptState:
     config: TrackScript
     next_run_ps: int
     is_ok: bool = True
-    consecutive_contrary_results: int = 0
+    consecutive_results_toward_state_change: int = 0
 
 
 @dataclass(slots=True)
@@ -94,7 +94,8 @@ class VrrpInstance:
     """The VRRP state and timers of the keepalived process on one node.
 
     Attributes:
-        advert_or_takeover_at_ps: When a master sends its next advertisement, or a backup takes
+        advert_or_master_down_timer_expiry_ps: When a master sends its next advertisement, or a
+            backup takes
             over.
         repeat_gratuitous_arp_at_ps: When a new master repeats its gratuitous ARP.
         preempt_at_ps: When `preempt_delay` ends, if it has begun.
@@ -104,7 +105,7 @@ class VrrpInstance:
     base_priority: int
     track_scripts: list[TrackScriptState]
     state: VrrpState = VrrpState.BACKUP
-    advert_or_takeover_at_ps: int = NEVER_PS
+    advert_or_master_down_timer_expiry_ps: int = NEVER_PS
     repeat_gratuitous_arp_at_ps: int = NEVER_PS
     preempt_at_ps: int = NEVER_PS
 
@@ -121,7 +122,7 @@ class VrrpInstance:
         return max(limits.min_effective_priority, capped)
 
     @property
-    def election_rank(self) -> tuple[int, int]:
+    def master_election_sort_key(self) -> tuple[int, int]:
         """The key that decides which node becomes VRRP master: the highest one wins.
 
         It is the priority followed by the node index, which stands in for the IP address that
@@ -131,7 +132,7 @@ class VrrpInstance:
 
     def deactivate(self, state: VrrpState) -> None:
         """Enter the state OFF or FAULT, and cancel all timers."""
-        self.state, self.advert_or_takeover_at_ps, self.repeat_gratuitous_arp_at_ps = (
+        self.state, self.advert_or_master_down_timer_expiry_ps, self.repeat_gratuitous_arp_at_ps = (
             state,
             NEVER_PS,
             NEVER_PS,
@@ -167,15 +168,15 @@ class VrrpGroup(SwarmComponent):
                 for s in config.track_script
             ]
             instance = VrrpInstance(self.underlay.index[name], config.priority(name), scripts)
-            instance.advert_or_takeover_at_ps = self.env.now + compute_master_down_interval_ps(
-                config, instance.base_priority
+            instance.advert_or_master_down_timer_expiry_ps = (
+                self.env.now + compute_master_down_interval_ps(config, instance.base_priority)
             )
             self.instances.append(instance)
         self._stopped_nodes: set[int] = set()  # Nodes that are shutting down gracefully.
         self._wake_event = self.env.event()
         self._idle_since_ps: int | None = None
         master = self.instances[0]
-        master.state, master.advert_or_takeover_at_ps = (
+        master.state, master.advert_or_master_down_timer_expiry_ps = (
             VrrpState.MASTER,
             self._draw_first_timer_expiry_ps(config.advert_int),
         )
@@ -201,7 +202,7 @@ class VrrpGroup(SwarmComponent):
             if instance.state == VrrpState.OFF:
                 instance.state = VrrpState.FAULT
                 for script in instance.track_scripts:
-                    script.is_ok, script.consecutive_contrary_results = True, 0
+                    script.is_ok, script.consecutive_results_toward_state_change = True, 0
                     script.next_run_ps = self._draw_first_timer_expiry_ps(script.config.interval)
             self._update_fault_state(instance)
         if not self._wake_event.triggered:
@@ -216,14 +217,14 @@ class VrrpGroup(SwarmComponent):
         self._fast_forward_timers()
         for instance in self._list_masters():
             if instance.node == node:
-                self._advertise(instance, 0)
+                self._multicast_advertisement(instance, 0)
         self._stopped_nodes.add(node)
         self.reevaluate_instances()
 
     def _list_masters(self) -> list[VrrpInstance]:
         return [instance for instance in self.instances if instance.state == VrrpState.MASTER]
 
-    def _run_timers(self) -> ProcessSteps:
+    def _run_timers(self) -> SimpyProcessGenerator:
         while True:
             if self._is_in_steady_state():
                 self._idle_since_ps = self.env.now
@@ -231,7 +232,7 @@ class VrrpGroup(SwarmComponent):
             else:
                 next_ps = min(
                     min(
-                        i.advert_or_takeover_at_ps,
+                        i.advert_or_master_down_timer_expiry_ps,
                         i.repeat_gratuitous_arp_at_ps,
                         *(script.next_run_ps for script in i.track_scripts),
                     )
@@ -252,9 +253,12 @@ class VrrpGroup(SwarmComponent):
         return self.holder == masters[0].node and all(
             instance.state >= VrrpState.BACKUP
             and instance.repeat_gratuitous_arp_at_ps >= NEVER_PS
-            and (self.config.nopreempt or instance.election_rank <= masters[0].election_rank)
+            and (
+                self.config.nopreempt
+                or instance.master_election_sort_key <= masters[0].master_election_sort_key
+            )
             and all(
-                script.is_ok and not script.consecutive_contrary_results
+                script.is_ok and not script.consecutive_results_toward_state_change
                 for script in instance.track_scripts
             )
             for instance in self.instances
@@ -267,10 +271,10 @@ class VrrpGroup(SwarmComponent):
             return
         self._idle_since_ps = None
         master = self._list_masters()[0]
-        master.advert_or_takeover_at_ps = _compute_next_timer_expiry_ps(
-            now_ps, master.advert_or_takeover_at_ps, self.config.advert_int
+        master.advert_or_master_down_timer_expiry_ps = _compute_next_timer_expiry_ps(
+            now_ps, master.advert_or_master_down_timer_expiry_ps, self.config.advert_int
         )
-        last_advert_ps = master.advert_or_takeover_at_ps - self.config.advert_int
+        last_advert_ps = master.advert_or_master_down_timer_expiry_ps - self.config.advert_int
         for instance in self.instances:
             for script in instance.track_scripts:
                 script.next_run_ps = _compute_next_timer_expiry_ps(
@@ -282,7 +286,7 @@ class VrrpGroup(SwarmComponent):
                 )
 
     def _restart_master_down_timer(self, instance: VrrpInstance, start_ps: int) -> None:
-        instance.advert_or_takeover_at_ps = start_ps + compute_master_down_interval_ps(
+        instance.advert_or_master_down_timer_expiry_ps = start_ps + compute_master_down_interval_ps(
             self.config, instance.priority
         )
 
@@ -296,10 +300,10 @@ class VrrpGroup(SwarmComponent):
             instance.repeat_gratuitous_arp_at_ps = NEVER_PS
             if instance.state == VrrpState.MASTER:
                 self._send_gratuitous_arp(instance.node)
-        if instance.advert_or_takeover_at_ps <= now_ps:
+        if instance.advert_or_master_down_timer_expiry_ps <= now_ps:
             if instance.state == VrrpState.MASTER:
-                self._advertise(instance, instance.priority)
-                instance.advert_or_takeover_at_ps = now_ps + self.config.advert_int
+                self._multicast_advertisement(instance, instance.priority)
+                instance.advert_or_master_down_timer_expiry_ps = now_ps + self.config.advert_int
             elif instance.state == VrrpState.BACKUP:
                 self._become_master(instance)
 
@@ -314,7 +318,7 @@ class VrrpGroup(SwarmComponent):
         )
         if not is_ok and instance.state != VrrpState.FAULT:
             if instance.state == VrrpState.MASTER:
-                self._advertise(instance, 0)
+                self._multicast_advertisement(instance, 0)
             instance.deactivate(VrrpState.FAULT)
         elif is_ok and instance.state == VrrpState.FAULT:
             if instance.base_priority == VRRP_OWNER_PRIORITY:
@@ -330,8 +334,8 @@ class VrrpGroup(SwarmComponent):
 
     def _become_master(self, instance: VrrpInstance) -> None:
         instance.state = VrrpState.MASTER
-        self._advertise(instance, instance.priority)
-        instance.advert_or_takeover_at_ps = self.env.now + self.config.advert_int
+        self._multicast_advertisement(instance, instance.priority)
+        instance.advert_or_master_down_timer_expiry_ps = self.env.now + self.config.advert_int
         self._send_gratuitous_arp(instance.node)
         if self.config.garp_master_delay:
             instance.repeat_gratuitous_arp_at_ps = self.env.now + self.config.garp_master_delay
@@ -342,13 +346,13 @@ class VrrpGroup(SwarmComponent):
         is_ok = bool(self.underlay.daemon_running[instance.node]) and (
             script.config.script != "quorum" or self._can_reach_raft_leader(instance.node)
         )
-        script.consecutive_contrary_results = (
-            0 if is_ok == script.is_ok else script.consecutive_contrary_results + 1
+        script.consecutive_results_toward_state_change = (
+            0 if is_ok == script.is_ok else script.consecutive_results_toward_state_change + 1
         )
-        if script.consecutive_contrary_results >= (
+        if script.consecutive_results_toward_state_change >= (
             script.config.rise if is_ok else script.config.fall
         ):
-            script.is_ok, script.consecutive_contrary_results = is_ok, 0
+            script.is_ok, script.consecutive_results_toward_state_change = is_ok, 0
             self._update_fault_state(instance)
 
     def _can_reach_raft_leader(self, node: int) -> bool:
@@ -358,7 +362,7 @@ class VrrpGroup(SwarmComponent):
             return False
         return leader == node or self.underlay.can_connect(node, leader)
 
-    def _advertise(self, sender: VrrpInstance, priority: int) -> None:
+    def _multicast_advertisement(self, sender: VrrpInstance, priority: int) -> None:
         """Multicast an advertisement. Priority 0 announces that the master is stepping down."""
         for receiver in self.instances:
             is_listening = receiver is not sender and receiver.state >= VrrpState.BACKUP
@@ -371,15 +375,15 @@ class VrrpGroup(SwarmComponent):
         arrival_ps = self.env.now + self.underlay.get_delay_ps(sender, receiver.node)
         if receiver.state == VrrpState.MASTER:
             if priority == 0:
-                receiver.advert_or_takeover_at_ps = self.env.now  # Advertise at once.
-            elif (priority, sender) > receiver.election_rank:
+                receiver.advert_or_master_down_timer_expiry_ps = self.env.now  # Advertise at once.
+            elif (priority, sender) > receiver.master_election_sort_key:
                 self._become_backup(receiver, arrival_ps)
                 self._update_vip_holder()
             else:  # keepalived corrects the other master and the router (garp_lower_prio_repeat).
-                self._advertise(receiver, receiver.priority)
+                self._multicast_advertisement(receiver, receiver.priority)
                 self._send_gratuitous_arp(receiver.node)
         elif priority == 0:
-            receiver.advert_or_takeover_at_ps = arrival_ps + compute_skew_time_ps(
+            receiver.advert_or_master_down_timer_expiry_ps = arrival_ps + compute_skew_time_ps(
                 self.config, receiver.priority
             )
         elif priority >= receiver.priority:
@@ -409,10 +413,12 @@ class VrrpGroup(SwarmComponent):
             extra_ps = int(
                 underlay.link_delay_ps[DIRECTION_TX, node] + underlay.queue_delay_ps[node]
             )
-            self.env.process(self._deliver_arp(node, underlay.base_delay_ps + extra_ps))
+            self.env.process(
+                self._update_arp_entry_after_delay(node, underlay.base_delay_ps + extra_ps)
+            )
         self._update_vip_holder()
 
-    def _deliver_arp(self, node: int, delay_ps: int) -> ProcessSteps:
+    def _update_arp_entry_after_delay(self, node: int, delay_ps: int) -> SimpyProcessGenerator:
         yield self.env.timeout(delay_ps)
         self.arp_target = node
         self._update_vip_holder()
@@ -426,7 +432,7 @@ class VrrpGroup(SwarmComponent):
             if holder is None:
                 self.env.process(self._expire_arp_entry())
 
-    def _expire_arp_entry(self) -> ProcessSteps:
+    def _expire_arp_entry(self) -> SimpyProcessGenerator:
         """Let the upstream router find the new VRRP master after its ARP entry has expired.
 
         This matters if the master's gratuitous ARP did not arrive. The router's entry for the

@@ -14,7 +14,7 @@ from typing import Any
 
 import numpy as np
 
-from netsim.core.arrays import Ints
+from netsim.core.arrays import Int64Array
 from netsim.simulation.controlplane.gossip.memberlist import Memberlist
 from netsim.simulation.controlplane.reachability import Bools
 
@@ -30,24 +30,24 @@ class NetworkAttachments:
     def __init__(self, members: Memberlist) -> None:
         self.members = members
         self.keeps_entries = np.array(
-            [e.keeps_entries_of_failed_nodes for e in members.context.engines]
+            [e.keeps_networkdb_entries_of_failed_nodes for e in members.context.engines]
         )
         self.is_lossless = bool(self.keeps_entries.all())
 
-    def forget_member(self, observers: Ints, member: int) -> None:
+    def forget_member_attachments_and_entries(self, observers: Int64Array, member: int) -> None:
         """Make the observer nodes forget a dead member's network attachments and entries."""
         if not self.is_lossless:
-            self.members.get_beliefs(member)["has_forgotten_attachments"][
+            self.members.get_beliefs_about_members(member)["has_forgotten_attachments"][
                 observers[~self.keeps_entries[observers]]
             ] = 1
             self.mark_member_entries_lost(observers, member)
 
-    def mark_member_entries_lost(self, observers: Ints, member: int) -> None:
+    def mark_member_entries_lost(self, observers: Int64Array, member: int) -> None:
         """Record that the nodes in `observers` lack the NetworkDB entries of the node `member`.
 
         Observers whose Docker version keeps the entries of dead nodes are not affected.
         """
-        self.members.get_beliefs(member)["lacks_networkdb_entries"][
+        self.members.get_beliefs_about_members(member)["lacks_networkdb_entries"][
             observers[~self.keeps_entries[observers]]
         ] = 1
 
@@ -57,24 +57,27 @@ class NetworkAttachments:
         The other nodes also no longer count as having lost the restarted node's network attachments
         or entries.
         """
-        for beliefs in (self.members.get_beliefs(node), self.members.state.beliefs[:, node]):
+        for beliefs in (
+            self.members.get_beliefs_about_members(node),
+            self.members.state.beliefs[:, node],
+        ):
             beliefs["has_forgotten_attachments"] = beliefs["lacks_networkdb_entries"] = 0
 
     def find_members_with_recoverable_entries(self, receiver: int, sender: int) -> list[int]:
         """Return the nodes whose NetworkDB entries `receiver` lacks and can get from `sender`."""
-        members, beliefs = self._get_tracked_beliefs()
+        members, beliefs = self._get_tracked_members_and_beliefs()
         lacks = beliefs["lacks_networkdb_entries"]
         accepts = beliefs["has_forgotten_attachments"][:, receiver] == 0
         recoverable: list[int] = members[(lacks[:, receiver] > lacks[:, sender]) & accepts].tolist()
         return recoverable
 
-    def find_members_forgotten_by(self, node: int) -> Ints:
+    def find_members_with_forgotten_attachments(self, node: int) -> Int64Array:
         """Return the nodes for which `node` no longer knows which networks they are attached to."""
-        members, beliefs = self._get_tracked_beliefs()
-        forgotten: Ints = members[beliefs["has_forgotten_attachments"][:, node] != 0]
+        members, beliefs = self._get_tracked_members_and_beliefs()
+        forgotten: Int64Array = members[beliefs["has_forgotten_attachments"][:, node] != 0]
         return forgotten
 
-    def find_members_with_belief_flag(self, nodes: Bools, flag: str) -> list[int]:
+    def find_members_with_lost_networkdb_state(self, nodes: Bools, flag: str) -> list[int]:
         """Return the nodes whose NetworkDB state at least one other node has lost.
 
         `flag` selects the kind of loss. It is the `MemberBelief` field `has_forgotten_attachments`
@@ -83,7 +86,7 @@ class NetworkAttachments:
         """
         if self.is_lossless:
             return []
-        members, beliefs = self._get_tracked_beliefs()
+        members, beliefs = self._get_tracked_members_and_beliefs()
         flagged: list[int] = members[nodes[members] & beliefs[flag][:, nodes].any(axis=1)].tolist()
         return flagged
 
@@ -93,11 +96,11 @@ class NetworkAttachments:
         Only nodes in the boolean mask `nodes` are considered.
         """
         return any(
-            self.find_members_with_belief_flag(nodes, flag)
+            self.find_members_with_lost_networkdb_state(nodes, flag)
             for flag in ("has_forgotten_attachments", "lacks_networkdb_entries")
         )
 
-    def _get_tracked_beliefs(self) -> tuple[Ints, Any]:
+    def _get_tracked_members_and_beliefs(self) -> tuple[Int64Array, Any]:
         """Return the nodes that were ever suspected or restarted, and how all nodes view them.
 
         The second array has a `MemberBelief` record for each of these nodes and each observing
@@ -105,4 +108,4 @@ class NetworkAttachments:
         """
         state = self.members.state
         slots = slice(1, state.queues.counters.message_count)
-        return state.member_by_slot[slots], state.beliefs[slots]
+        return state.member_by_belief_row[slots], state.beliefs[slots]

@@ -12,7 +12,7 @@ from typing import NamedTuple
 
 import numpy as np
 
-from netsim.core.arrays import Ints
+from netsim.core.arrays import Int64Array
 from netsim.core.jit.compiled import entry_point
 from netsim.core.jit.records import view_ints_at
 from netsim.simulation.controlplane.context import SwarmComponent, SwarmContext
@@ -33,12 +33,14 @@ class BackendTable(NamedTuple):
     # By task and node. Stored inverted, so that the tasks that all nodes have touch no memory.
     is_missing_on_node: Bools
     # Whether some node's view differs from the latest entry that it has received.
-    needs_redelivery: Bools
-    latest_entry_adds_backend: Ints  # Whether the latest entry adds the backend.
-    owner_node: Ints  # The task's node.
-    delivery_times_pointer: Ints  # When each node receives the latest entry.
-    removal_times_pointer: Ints  # When each node drops the backend without an entry saying so.
-    backend_counts_pointer: Ints  # How many backends of the task's service each node has.
+    needs_networkdb_entry_redelivery: Bools
+    latest_entry_adds_backend: Int64Array  # Whether the latest entry adds the backend.
+    owner_node: Int64Array  # The task's node.
+    entry_delivery_times_array_address: Int64Array  # When each node receives the latest entry.
+    # When each node drops the backend without an entry saying so.
+    backend_removal_times_array_address: Int64Array
+    # How many backends of the task's service each node has.
+    backend_counts_array_address: Int64Array
 
 
 def create_backend_table(
@@ -71,14 +73,14 @@ def add_backends_to_node_views(table, members, task_ids, nodes, start, now_ps):
     for index in range(start, len(nodes)):
         task_id, node = task_ids[index], nodes[index]
         if (
-            not 0 <= task_id < len(table.needs_redelivery)
+            not 0 <= task_id < len(table.needs_networkdb_entry_redelivery)
             or not table.latest_entry_adds_backend[task_id]
         ):
             return index
-        counts = view_ints_at(table.backend_counts_pointer[task_id], 0)
+        counts = view_ints_at(table.backend_counts_array_address[task_id], 0)
         if not is_networkdb_peer(members, node, table.owner_node[task_id]) or counts[node] == 0:
             return index
-        times_ps = view_ints_at(table.delivery_times_pointer[task_id], 0)
+        times_ps = view_ints_at(table.entry_delivery_times_array_address[task_id], 0)
         times_ps[node] = min(times_ps[node], now_ps)
         if table.is_missing_on_node[task_id, node]:
             table.is_missing_on_node[task_id, node] = False
@@ -96,9 +98,9 @@ def remove_backends_from_node_views(table, task_ids, nodes, start, now_ps):
     """
     for index in range(start, len(task_ids)):
         task_id = task_ids[index]
-        address = table.removal_times_pointer[task_id]
+        address = table.backend_removal_times_array_address[task_id]
         times_ps = view_ints_at(address, 0)
-        counts = view_ints_at(table.backend_counts_pointer[task_id], 0)
+        counts = view_ints_at(table.backend_counts_array_address[task_id], 0)
         for position in range(len(nodes)):
             node = nodes[position]
             if not table.is_missing_on_node[task_id, node] and (
@@ -109,13 +111,13 @@ def remove_backends_from_node_views(table, task_ids, nodes, start, now_ps):
             node = nodes[position]
             if not table.is_missing_on_node[task_id, node]:
                 table.is_missing_on_node[task_id, node] = True
-                table.needs_redelivery[task_id] = True
+                table.needs_networkdb_entry_redelivery[task_id] = True
                 times_ps[node] = now_ps
                 counts[node] -= 1
     return len(task_ids)
 
 
-class BackendViews(SwarmComponent):
+class PerNodeLoadBalancerBackends(SwarmComponent):
     """Tracks which tasks each node's load balancers currently have as backends.
 
     Every change is recorded in the journal as a command for the data plane.
@@ -133,16 +135,18 @@ class BackendViews(SwarmComponent):
         self.attachments = NetworkAttachments(members)
         self._node_count = len(self.underlay.names)
         self._table = create_backend_table(2 * len(self.model.tasks), self._node_count)
-        self.backend_counts: dict[str, Ints] = {}
-        self.select_ready_nodes: Callable[[StoredTask, Ints], Ints] = lambda task, nodes: nodes
+        self.backend_counts: dict[str, Int64Array] = {}
+        self.select_ready_nodes: Callable[[StoredTask, Int64Array], Int64Array] = (
+            lambda task, nodes: nodes
+        )
         self.on_backend_removed: list[Callable[[int, StoredTask], None]] = []
         self._tasks: dict[int, StoredTask] = {}
         self._draining_tasks: set[StoredTask] = set()
         self._latest_entries: dict[
-            int, tuple[CommandKind, Ints]
+            int, tuple[CommandKind, Int64Array]
         ] = {}  # Kind and delivery times, by ID.
         self._event_delays_ps: dict[int, int] = {}
-        self._local_changes: dict[tuple[CommandKind, StoredTask], Ints] = {}
+        self._local_changes: dict[tuple[CommandKind, StoredTask], Int64Array] = {}
 
     def add_tasks(self, tasks: Sequence[StoredTask]) -> None:
         """Start tracking started tasks of one service as load balancer backends.
@@ -151,17 +155,17 @@ class BackendViews(SwarmComponent):
         """
         task_ids, service = [task.id for task in tasks], tasks[0].service
         self._tasks.update(zip(task_ids, tasks, strict=True))
-        if max(task_ids) >= len(self._table.needs_redelivery):
+        if max(task_ids) >= len(self._table.needs_networkdb_entry_redelivery):
             self._table = create_backend_table(2 * max(task_ids), self._node_count, self._table)
         counts = self.backend_counts.setdefault(service, np.zeros(self._node_count, np.int64))
         counts += sum(task.is_published_as_backend for task in tasks)
         self._table.owner_node[task_ids] = [task.node for task in tasks if task.node is not None]
-        self._table.backend_counts_pointer[task_ids] = counts.ctypes.data
+        self._table.backend_counts_array_address[task_ids] = counts.ctypes.data
         self._table.is_missing_on_node[
             [task.id for task in tasks if not task.is_published_as_backend]
         ] = True
 
-    def record_task_entry(self, kind: CommandKind, task: StoredTask) -> None:
+    def record_task_backend_change(self, kind: CommandKind, task: StoredTask) -> None:
         """Record that a task is added, drained or removed as a load balancer backend.
 
         The change applies to the task's own node at once. Other nodes get it through
@@ -173,7 +177,7 @@ class BackendViews(SwarmComponent):
         if kind == CommandKind.BACKEND_WEIGHT:
             self._draining_tasks.add(task)
         self._table.latest_entry_adds_backend[task.id] = kind == CommandKind.BACKEND_ADD
-        self._table.delivery_times_pointer[task.id] = times_ps.ctypes.data
+        self._table.entry_delivery_times_array_address[task.id] = times_ps.ctypes.data
         self.deliver_entry(task.id, [task.node])
 
     def record_endpoint_change(
@@ -184,7 +188,7 @@ class BackendViews(SwarmComponent):
         self.journal.commands.append(
             DataPlaneCommand(kind, container, self.env.now, network=network)
         )
-        self._add_undelivered_entry_command(
+        self._journal_undelivered_networkdb_entry(
             CommandKind.DNS_RECORD_ADD if attached else CommandKind.DNS_RECORD_REMOVE,
             container,
             network,
@@ -209,9 +213,11 @@ class BackendViews(SwarmComponent):
             )
         )
         self._event_delays_ps[entry_id] = event_delay_ps
-        self._add_undelivered_entry_command(CommandKind.FDB_ENTRY_ADD, container, network, entry_id)
+        self._journal_undelivered_networkdb_entry(
+            CommandKind.FDB_ENTRY_ADD, container, network, entry_id
+        )
 
-    def _add_undelivered_entry_command(
+    def _journal_undelivered_networkdb_entry(
         self, kind: CommandKind, container: str, network: str, entry_id: int
     ) -> None:
         times_ps = np.full(self._node_count, NEVER_PS, np.int64)
@@ -220,7 +226,7 @@ class BackendViews(SwarmComponent):
             DataPlaneCommand(kind, container, times_ps=times_ps, network=network)
         )
 
-    def deliver_entries(self, entry_ids: Ints, nodes: Ints) -> None:
+    def deliver_entries(self, entry_ids: Int64Array, nodes: Int64Array) -> None:
         """Deliver the NetworkDB entry `entry_ids[i]` to the node `nodes[i]`, for each i.
 
         All deliveries of the same entry must be next to each other in the arrays.
@@ -236,7 +242,7 @@ class BackendViews(SwarmComponent):
             start = end
 
     def deliver_entry(
-        self, entry_id: int, nodes: Sequence[int] | Ints, *, is_query_reply: bool = False
+        self, entry_id: int, nodes: Sequence[int] | Int64Array, *, is_query_reply: bool = False
     ) -> None:
         """Apply the latest version of a NetworkDB entry on the nodes that have just received it.
 
@@ -257,11 +263,11 @@ class BackendViews(SwarmComponent):
                 receivers = receivers[accepts]
             receivers = self.select_ready_nodes(task, receivers)
             if len(receivers) < len(nodes):
-                self._table.needs_redelivery[entry_id] = True
+                self._table.needs_networkdb_entry_redelivery[entry_id] = True
         delay_ps = 0 if is_query_reply else self._event_delays_ps.get(entry_id, 0)
         times_ps[receivers] = np.minimum(times_ps[receivers], self.env.now + delay_ps)
         if task is not None and kind != CommandKind.BACKEND_WEIGHT:
-            self._update_views(kind, task, receivers)
+            self._update_backend_presence_on_nodes(kind, task, receivers)
             if kind == CommandKind.BACKEND_REMOVE:
                 for node in receivers.tolist():
                     for callback in self.on_backend_removed:
@@ -276,21 +282,21 @@ class BackendViews(SwarmComponent):
         is_added = kind == CommandKind.BACKEND_ADD
         return all(times_ps[node] <= now_ps and is_missing[node] != is_added for node in nodes)
 
-    def find_entries_needing_redelivery(self, entry_ids: Ints) -> Bools:
+    def find_entries_needing_redelivery(self, entry_ids: Int64Array) -> Bools:
         """Return a boolean mask of the NetworkDB entries that a bulk sync should deliver again.
 
         These are entries that some node has received but does not apply, for example because it has
         declared the node that wrote them dead.
         """
         # Endpoint entries have negative IDs. They map to 0, which no task has.
-        irregular: Bools = self._table.needs_redelivery[entry_ids.clip(0)]
+        irregular: Bools = self._table.needs_networkdb_entry_redelivery[entry_ids.clip(0)]
         return irregular
 
     def has_backend(self, node: int, task: StoredTask) -> bool:
         """Return whether a node has a task as a backend."""
         return task.id in self._tasks and not self._table.is_missing_on_node[task.id, node]
 
-    def remove_node_tasks(self, observers: Ints, dead_node: int) -> None:
+    def remove_backends_of_dead_node(self, observers: Int64Array, dead_node: int) -> None:
         """Remove the tasks of `dead_node` from the load balancers of the nodes in `observers`."""
         tasks, start = self.journal.tasks_by_node.get(dead_node, []), 0
         task_ids = np.array([task.id for task in tasks], np.int64)
@@ -303,7 +309,7 @@ class BackendViews(SwarmComponent):
             self._change_backend_without_gossip(CommandKind.BACKEND_REMOVE, tasks[start], holders)
             start += 1
 
-    def restore_node_tasks(self, observer: int, owner: int) -> None:
+    def restore_backends_of_revived_node(self, observer: int, owner: int) -> None:
         """Restore the backends on node `owner` in the load balancers of node `observer`.
 
         The observer removed these backends when it declared the owner dead.
@@ -345,7 +351,7 @@ class BackendViews(SwarmComponent):
         kind, times_ps = self._latest_entries.get(task.id, (None, None))
         if kind == CommandKind.BACKEND_ADD and times_ps is not None and times_ps[node] == NEVER_PS:
             times_ps[node] = self.env.now
-            self._update_views(CommandKind.BACKEND_ADD, task, node)
+            self._update_backend_presence_on_nodes(CommandKind.BACKEND_ADD, task, node)
         else:
             self._change_backend_without_gossip(CommandKind.BACKEND_ADD, task, node)
 
@@ -356,10 +362,10 @@ class BackendViews(SwarmComponent):
     def _is_serving(self, task: StoredTask) -> bool:
         if task.node is None or not task.is_published_as_backend or task in self._draining_tasks:
             return False
-        return self.underlay.is_live(task.node)
+        return self.underlay.is_daemon_active_in_swarm(task.node)
 
     def _change_backend_without_gossip(
-        self, kind: CommandKind, task: StoredTask, nodes: int | Ints
+        self, kind: CommandKind, task: StoredTask, nodes: int | Int64Array
     ) -> None:
         """Add or remove a backend on the given nodes immediately, without waiting for gossip.
 
@@ -370,12 +376,12 @@ class BackendViews(SwarmComponent):
         if times_ps is None or (times_ps[nodes] != NEVER_PS).any():
             times_ps = self._local_changes[kind, task] = self._add_backend_command(kind, task)
             if kind == CommandKind.BACKEND_REMOVE:
-                self._table.removal_times_pointer[task.id] = times_ps.ctypes.data
+                self._table.backend_removal_times_array_address[task.id] = times_ps.ctypes.data
         times_ps[nodes] = self.env.now
-        self._table.needs_redelivery[task.id] = True
-        self._update_views(kind, task, nodes)
+        self._table.needs_networkdb_entry_redelivery[task.id] = True
+        self._update_backend_presence_on_nodes(kind, task, nodes)
 
-    def _add_backend_command(self, kind: CommandKind, task: StoredTask) -> Ints:
+    def _add_backend_command(self, kind: CommandKind, task: StoredTask) -> Int64Array:
         """Append a data plane command that adds, drains or removes a task as a backend.
 
         Returns the command's array of times at which each node applies the change. All times start
@@ -386,7 +392,9 @@ class BackendViews(SwarmComponent):
         self.journal.commands.append(DataPlaneCommand(kind, name, value=weight, times_ps=times_ps))
         return times_ps
 
-    def _update_views(self, kind: CommandKind, task: StoredTask, nodes: int | Ints) -> None:
+    def _update_backend_presence_on_nodes(
+        self, kind: CommandKind, task: StoredTask, nodes: int | Int64Array
+    ) -> None:
         is_missing = self._table.is_missing_on_node[task.id]
         is_added = kind == CommandKind.BACKEND_ADD
         indices = np.asarray(nodes, np.int64)

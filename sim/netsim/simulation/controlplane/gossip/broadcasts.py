@@ -14,7 +14,7 @@ from typing import Any, NamedTuple
 import numpy as np
 import numpy.typing as npt
 
-from netsim.core.arrays import Floats, Ints
+from netsim.core.arrays import Float64Array, Int64Array
 from netsim.core.jit.compiled import entry_point
 from netsim.core.jit.records import Row
 from netsim.network.model.gossip_load import BITS_PER_BYTE
@@ -51,18 +51,18 @@ class BroadcastQueues(NamedTuple):
 
     counters: QueueCounters
     rng: GossipRng
-    transmits_left: npt.NDArray[np.int8]  # By node and message.
+    remaining_transmit_counts: npt.NDArray[np.int8]  # By node and message.
     # By node and n: the number of messages with n transmissions left.
-    message_count_by_transmits_left: Ints
-    queue_length: Ints  # By node: the number of messages with any transmissions left.
-    last_packet_messages: Ints  # The messages in the packet that was filled last.
-    picked_tie_indices: Ints  # The result of `pick_distinct_random_indices`.
+    message_count_by_transmits_left: Int64Array
+    queue_length: Int64Array  # By node: the number of messages with any transmissions left.
+    message_indices_in_last_packet: Int64Array  # The messages in the packet that was filled last.
+    random_tie_break_indices: Int64Array  # The result of `pick_distinct_random_indices`.
     delayed_messages: Any  # An array of `DelayedMessage`.
-    sent_bits: Floats  # By node, followed by the total. `GossipTraffic` resets it.
+    sent_bits: Float64Array  # By node, followed by the total. `GossipTraffic` resets it.
 
 
-def create_queues(
-    rng_key: int, sent_bits: Floats, max_transmits: int, packet_bytes: int, message_bytes: int
+def create_broadcast_queues(
+    rng_key: int, sent_bits: Float64Array, max_transmits: int, packet_bytes: int, message_bytes: int
 ) -> BroadcastQueues:
     """Create an empty gossip broadcast queue for each node.
 
@@ -94,18 +94,20 @@ def pad_with_zeros(array: Any, length: int, axis: int = 0) -> Any:
     return padded
 
 
-def grow_queues(queues: BroadcastQueues, message_count: int, packet_count: int) -> BroadcastQueues:
+def grow_broadcast_queues(
+    queues: BroadcastQueues, message_count: int, packet_count: int
+) -> BroadcastQueues:
     """Return gossip queues whose arrays are enlarged as needed, with their contents kept.
 
     The result can hold `message_count` different messages. It also has room for `packet_count` more
     packets in flight than there are now.
     """
     delayed_count = queues.counters.delayed_message_count + packet_count * len(
-        queues.last_packet_messages
+        queues.message_indices_in_last_packet
     )
     columns = 1 << max(4, message_count.bit_length())
     return queues._replace(
-        transmits_left=pad_with_zeros(queues.transmits_left, columns, axis=1),
+        remaining_transmit_counts=pad_with_zeros(queues.remaining_transmit_counts, columns, axis=1),
         delayed_messages=pad_with_zeros(queues.delayed_messages, 1 << delayed_count.bit_length()),
     )
 
@@ -116,9 +118,9 @@ def has_room_for_messages(queues, message_count, packet_count):
     They must hold `message_count` different messages and `packet_count` more packets in flight.
     """
     delayed_count = queues.counters.delayed_message_count + packet_count * len(
-        queues.last_packet_messages
+        queues.message_indices_in_last_packet
     )
-    return message_count <= queues.transmits_left.shape[1] and delayed_count <= len(
+    return message_count <= queues.remaining_transmit_counts.shape[1] and delayed_count <= len(
         queues.delayed_messages
     )
 
@@ -129,8 +131,8 @@ def set_transmits_left(queues, node, message, count):
 
     A `count` of 0 removes the message from the node's queue.
     """
-    previous = queues.transmits_left[node, message]
-    queues.transmits_left[node, message] = count
+    previous = queues.remaining_transmit_counts[node, message]
+    queues.remaining_transmit_counts[node, message] = count
     queues.message_count_by_transmits_left[node, previous] -= 1
     queues.message_count_by_transmits_left[node, count] += 1
     queues.queue_length[node] += int(count > 0) - int(previous > 0)
@@ -139,11 +141,11 @@ def set_transmits_left(queues, node, message, count):
 def pick_distinct_random_indices(queues, count, population):
     """Draw `count` distinct random integers from 0 to `population - 1`.
 
-    They are written to `queues.picked_tie_indices` in ascending order.
+    They are written to `queues.random_tie_break_indices` in ascending order.
 
     This is Floyd's sampling algorithm (CACM 30:9, 1987).
     """
-    picks = queues.picked_tie_indices
+    picks = queues.random_tie_break_indices
     for size in range(count):
         highest = population - count + size
         pick = draw_integer_below(queues.rng, highest + 1)
@@ -157,14 +159,14 @@ def pick_distinct_random_indices(queues, count, population):
         picks[position] = pick
 
 
-def fill_packet(queues, node):
+def fill_packet_from_broadcast_queue(queues, node):
     """Select the queued messages for a node's next gossip packet, and return their number.
 
-    The messages are written to `queues.last_packet_messages`.
+    The messages are written to `queues.message_indices_in_last_packet`.
 
     If not all fit, those with the most transmissions left go first, and ties are broken at random.
     """
-    packet_size = min(queues.queue_length[node], len(queues.last_packet_messages))
+    packet_size = min(queues.queue_length[node], len(queues.message_indices_in_last_packet))
     cutoff = 0
     ties_needed = 0
     if queues.queue_length[node] > packet_size:
@@ -179,16 +181,16 @@ def fill_packet(queues, node):
         )
     size = ties_taken = ties_seen = message = 0
     while size < packet_size:
-        transmits_left = queues.transmits_left[node, message]
-        is_included = transmits_left > cutoff
-        if transmits_left == cutoff and ties_taken < ties_needed:
-            is_included = queues.picked_tie_indices[ties_taken] == ties_seen
+        remaining_transmit_counts = queues.remaining_transmit_counts[node, message]
+        is_included = remaining_transmit_counts > cutoff
+        if remaining_transmit_counts == cutoff and ties_taken < ties_needed:
+            is_included = queues.random_tie_break_indices[ties_taken] == ties_seen
             ties_taken += int(is_included)
             ties_seen += 1
         if is_included:
-            queues.last_packet_messages[size] = message
+            queues.message_indices_in_last_packet[size] = message
             size += 1
-            set_transmits_left(queues, node, message, transmits_left - 1)
+            set_transmits_left(queues, node, message, remaining_transmit_counts - 1)
         message += 1
     return size
 

@@ -26,7 +26,7 @@ def draw_integer_below(rng, stop):
     return min(int(draw_uniform(rng) * stop), stop - 1)
 
 
-def draw_is_datagram_delivered(links, rng, src, dst):
+def draw_datagram_delivery_success(links, rng, src, dst):
     """Draw whether a datagram from one daemon reaches another."""
     if not can_reach_daemon(links, src, dst):
         return False

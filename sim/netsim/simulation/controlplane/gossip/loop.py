@@ -9,9 +9,9 @@ from collections.abc import Callable
 
 import numpy as np
 
-from netsim.core.arrays import Ints
+from netsim.core.arrays import Int64Array
 from netsim.simulation.controlplane.context import SwarmComponent, SwarmContext
-from netsim.simulation.controlplane.environment import ProcessSteps
+from netsim.simulation.controlplane.environment import SimpyProcessGenerator
 from netsim.simulation.controlplane.gossip.memberlist import (
     STEP_HAS_STATE_CHANGES,
     STEP_HAS_SYNC_REQUESTS,
@@ -30,7 +30,7 @@ class MembershipLoop(SwarmComponent):
         self,
         context: SwarmContext,
         networkdb: NetworkDB,
-        on_member_dead: Callable[[Ints, int], None],
+        on_member_dead: Callable[[Int64Array, int], None],
     ) -> None:
         super().__init__(context)
         self.networkdb = networkdb
@@ -47,7 +47,7 @@ class MembershipLoop(SwarmComponent):
             self.members.fast_forward_timers(self.env.now - self._asleep_since_ps)
             self.env.process(self._run())
 
-    def _run(self) -> ProcessSteps:
+    def _run(self) -> SimpyProcessGenerator:
         while True:
             yield self.members.ticks.wait_for_next_step()
             due_nodes, is_first_step = self.members.ticks.get_current_step()
@@ -61,7 +61,7 @@ class MembershipLoop(SwarmComponent):
         self.members.drop_messages_and_connections()
         yield from self._run_periodic_syncs_while_idle(self._sleep_count)
 
-    def _run_periodic_syncs_while_idle(self, sleep_count: int) -> ProcessSteps:
+    def _run_periodic_syncs_while_idle(self, sleep_count: int) -> SimpyProcessGenerator:
         """Run the periodic state exchanges until every node has all NetworkDB entries again.
 
         Probes and gossip are not simulated meanwhile, because all nodes agree on who is alive.
@@ -78,7 +78,7 @@ class MembershipLoop(SwarmComponent):
                 self.resume_gossip()
                 return
 
-    def _run_step(self, due_nodes: Ints) -> None:
+    def _run_step(self, due_nodes: Int64Array) -> None:
         flags = self.members.run_step(due_nodes)
         self.networkdb.traffic.on_packets_sent()
         if flags & STEP_HAS_STATE_CHANGES:

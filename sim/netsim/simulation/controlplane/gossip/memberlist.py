@@ -9,14 +9,14 @@ from typing import Any
 
 import numpy as np
 
-from netsim.core.arrays import Floats, Ints
+from netsim.core.arrays import Float64Array, Int64Array
 from netsim.core.jit.compiled import entry_point
 from netsim.network.model.gossip_load import push_pull_interval_ps
 from netsim.network.model.swarm_constants import SwarmConstants
 from netsim.simulation.controlplane.context import SwarmComponent, SwarmContext
 from netsim.simulation.controlplane.gossip import broadcasts, probes, push_pull, suspicion, views
-from netsim.simulation.controlplane.gossip.draws import draw_is_datagram_delivered
-from netsim.simulation.controlplane.gossip.ticks import GossipTicks
+from netsim.simulation.controlplane.gossip.draws import draw_datagram_delivery_success
+from netsim.simulation.controlplane.gossip.ticks import GossipTimerSchedule
 from netsim.simulation.controlplane.gossip.views import (
     CHANGE_BECAME_ALIVE,
     CHANGE_BECAME_DEAD,
@@ -26,7 +26,7 @@ from netsim.simulation.controlplane.gossip.views import (
     NO_NODE,
     PICK_FROM_GOSSIP_TARGETS,
 )
-from netsim.simulation.controlplane.reachability import Bools, get_delay_ps
+from netsim.simulation.controlplane.reachability import Bools, get_one_way_delay_ps
 
 #: Result flags of `run_memberlist_step`. With the first, the step has done nothing.
 STEP_NEEDS_LARGER_ARRAYS, STEP_HAS_STATE_CHANGES, STEP_HAS_SYNC_REQUESTS = 1, 2, 4
@@ -35,7 +35,7 @@ PACKETS_PER_PROBE = 2
 
 
 @entry_point
-def count_belief_slots_needed(state):
+def count_member_belief_rows_needed(state):
     """Return how many rows the `state.beliefs` array may need after the next step.
 
     A row holds every node's view of one member that was ever suspected, left or restarted. The
@@ -55,10 +55,10 @@ def gossip_to_peers(state, node, now_ps):
             state, rng, node, PICK_FROM_GOSSIP_TARGETS, config.gossip_nodes, now_ps
         )
     ):
-        peer = state.picked_members[index]
+        peer = state.randomly_picked_members[index]
         delay_ps = (
-            get_delay_ps(links, node, peer)
-            if draw_is_datagram_delivered(links, rng, node, peer)
+            get_one_way_delay_ps(links, node, peer)
+            if draw_datagram_delivery_success(links, rng, node, peer)
             else NEVER_PS
         )
         suspicion.send_packet(state, node, peer, config.datagram_bytes, delay_ps, now_ps)
@@ -69,7 +69,7 @@ def deliver_delayed_messages(state, now_ps):
     for index in range(state.queues.counters.delayed_message_count):
         sent = state.queues.delayed_messages[index]
         if sent.arrival_ps <= now_ps and state.links.live[sent.receiver]:
-            suspicion.handle_message(
+            suspicion.handle_member_state_message(
                 state,
                 sent.receiver,
                 sent.message_index,
@@ -89,7 +89,9 @@ def run_memberlist_step(state, due_nodes, now_ps):
     """
     queues, nodes, live = state.queues, state.nodes, state.links.live
     max_packets = len(due_nodes) * (state.config.gossip_nodes + PACKETS_PER_PROBE)
-    if not broadcasts.has_room_for_messages(queues, count_belief_slots_needed(state), max_packets):
+    if not broadcasts.has_room_for_messages(
+        queues, count_member_belief_rows_needed(state), max_packets
+    ):
         return STEP_NEEDS_LARGER_ARRAYS
     deliver_delayed_messages(state, now_ps)
     for index in range(len(due_nodes)):
@@ -105,7 +107,7 @@ def run_memberlist_step(state, due_nodes, now_ps):
             probe = nodes[due_nodes[index]].probe
             if probe.next_start_ps <= now_ps and probe.target == NO_NODE:
                 probes.start_probe(state, due_nodes[index], now_ps)
-            push_pull.start_due_connections(state, due_nodes[index], now_ps)
+            push_pull.start_due_state_exchanges(state, due_nodes[index], now_ps)
     return run_due_timers(state, now_ps)
 
 
@@ -121,10 +123,10 @@ def run_due_timers(state, now_ps):
         if local.next_suspicion_expiry_ps <= now_ps and state.links.live[node]:
             suspicion.expire_suspicions(state, node, now_ps)
         if local.reconnect.next_stage_at_ps <= now_ps:
-            push_pull.advance_connection(state, node, local.reconnect, True, now_ps)  # noqa: FBT003
+            push_pull.run_next_state_exchange_stage(state, node, local.reconnect, True, now_ps)  # noqa: FBT003
             flags |= STEP_HAS_SYNC_REQUESTS if local.bulk_sync_peer != NO_NODE else 0
         if local.push_pull.next_stage_at_ps <= now_ps:
-            push_pull.advance_connection(state, node, local.push_pull, False, now_ps)  # noqa: FBT003
+            push_pull.run_next_state_exchange_stage(state, node, local.push_pull, False, now_ps)  # noqa: FBT003
     for slot in range(state.queues.counters.message_count):
         flags |= STEP_HAS_STATE_CHANGES if state.has_belief_changes[slot] else 0
     return flags
@@ -149,7 +151,7 @@ def is_quiescent(state):
 @cache
 def _build_config(
     constants: SwarmConstants, count: int
-) -> tuple[views.MemberlistConfig, Ints, Ints, Ints]:
+) -> tuple[views.MemberlistConfig, Int64Array, Int64Array, Int64Array]:
     """Return memberlist's constants and its lookup tables for a cluster of `count` nodes.
 
     The tables hold retransmit limits, confirmation limits and suspicion timeouts by cluster size.
@@ -162,7 +164,7 @@ def _build_config(
     )
     multiplier = constants.retransmit_multiplier
     limits = [broadcasts.compute_retransmit_limit(multiplier, size) for size in range(count + 1)]
-    return config, np.array(limits), *suspicion.build_timeout_tables(constants, count)
+    return config, np.array(limits), *suspicion.build_suspicion_timeout_tables(constants, count)
 
 
 class Memberlist(SwarmComponent):
@@ -175,15 +177,19 @@ class Memberlist(SwarmComponent):
         nodes: The `MemberlistNodeState` record of each node.
     """
 
-    def __init__(self, context: SwarmContext, sent_bits: Floats) -> None:
+    def __init__(self, context: SwarmContext, sent_bits: Float64Array) -> None:
         super().__init__(context)
         constants, count = self.constants, len(self.underlay.names)
-        self.ticks = GossipTicks(self.env, self.rng.create_generator("ticks"), count, constants)
-        config, retransmit_limits, max_confirmations, timeouts_ps = _build_config(constants, count)
-        queues = broadcasts.create_queues(
+        self.ticks = GossipTimerSchedule(
+            self.env, self.rng.create_generator("ticks"), count, constants
+        )
+        config, retransmit_limit_by_cluster_size, max_confirmations_by_cluster_size, timeouts_ps = (
+            _build_config(constants, count)
+        )
+        queues = broadcasts.create_broadcast_queues(
             self.rng.derive_stream_key("memberlist", "packets"),
             sent_bits,
-            int(retransmit_limits[-1]),
+            int(retransmit_limit_by_cluster_size[-1]),
             constants.member_packet_bytes,
             constants.member_message_bytes,
         )
@@ -194,15 +200,15 @@ class Memberlist(SwarmComponent):
             links=self.underlay.arrays,
             queues=queues,
             nodes=self.nodes,
-            slot_by_member=np.zeros(count, np.int64),
-            member_by_slot=np.zeros(count + 1, np.int64),
+            belief_row_by_member=np.zeros(count, np.int64),
+            member_by_belief_row=np.zeros(count + 1, np.int64),
             beliefs=views.MemberBelief.array(1, count),
             has_belief_changes=np.zeros(count + 1, np.bool_),
-            picked_members=np.zeros(
+            randomly_picked_members=np.zeros(
                 max(constants.gossip_nodes, constants.indirect_checks), np.int64
             ),
-            retransmit_limits=retransmit_limits,
-            max_confirmations=max_confirmations,
+            retransmit_limit_by_cluster_size=retransmit_limit_by_cluster_size,
+            max_confirmations_by_cluster_size=max_confirmations_by_cluster_size,
             suspicion_timeouts_ps=timeouts_ps,
         )
 
@@ -225,18 +231,18 @@ class Memberlist(SwarmComponent):
         nodes["bulk_sync_peer"] = nodes["probe"]["target"] = NO_NODE
         return nodes
 
-    def get_beliefs(self, members: int | Ints) -> Any:
+    def get_beliefs_about_members(self, members: int | Int64Array) -> Any:
         """Return how every node views the given cluster member: alive, suspect or dead.
 
         The result is an array of `MemberBelief` records, indexed by the observing node. If
         `members` is an array, the result has one such row for each member.
         """
-        return self.state.beliefs[self.state.slot_by_member[members]]
+        return self.state.beliefs[self.state.belief_row_by_member[members]]
 
-    def find_nodes_considering_dead(self, members: Ints) -> Bools:
+    def find_nodes_considering_dead(self, members: Int64Array) -> Bools:
         """Return a mask of the nodes that consider all the given members dead."""
         observers: Bools = (
-            self.state.beliefs["state"][self.state.slot_by_member[members]] == MEMBER_DEAD
+            self.state.beliefs["state"][self.state.belief_row_by_member[members]] == MEMBER_DEAD
         ).all(axis=0)
         return observers
 
@@ -276,7 +282,7 @@ class Memberlist(SwarmComponent):
         The node considers all members alive. It also raises its incarnation number, so that its own
         announcements override older reports of its death.
         """
-        slot, local = self.assign_belief_slot(node), self.nodes[node]
+        slot, local = self.allocate_belief_row_for_member(node), self.nodes[node]
         self.state.beliefs["state"][:, node] = MEMBER_ALIVE
         self.state.beliefs["incarnation"][slot, node] += 1
         self._clear_queues(node)
@@ -289,19 +295,19 @@ class Memberlist(SwarmComponent):
 
         Receivers declare the node dead without a suspicion period (memberlist.go, Leave).
         """
-        slot, local = self.assign_belief_slot(node), self.nodes[node]
+        slot, local = self.allocate_belief_row_for_member(node), self.nodes[node]
         local.is_leaving, self.state.beliefs["state"][slot, node] = 1, MEMBER_DEAD
-        transmits = int(self.state.retransmit_limits[local.cluster_size])
+        transmits = int(self.state.retransmit_limit_by_cluster_size[local.cluster_size])
         broadcasts.set_transmits_left(self.state.queues, node, slot, transmits)
         ticks = -(-transmits // self.constants.gossip_nodes)
         return min(self.constants.leave_timeout_ps, ticks * self.constants.gossip_interval_ps)
 
-    def assign_belief_slot(self, member: int) -> int:
+    def allocate_belief_row_for_member(self, member: int) -> int:
         """Allocate storage for each node's belief about a member, and return its array index."""
         self._grow_arrays(0)
-        return int(views.assign_belief_slot(self.state, member))
+        return int(views.allocate_belief_row_for_member(self.state, member))
 
-    def run_step(self, due_nodes: Ints) -> int:
+    def run_step(self, due_nodes: Int64Array) -> int:
         """Advance memberlist by one time step, in which the nodes in `due_nodes` gossip.
 
         Returns a combination of `STEP_*` bit flags, which tell the caller whether to call
@@ -313,7 +319,7 @@ class Memberlist(SwarmComponent):
             self._grow_arrays(len(due_nodes))
         return int(flags)
 
-    def pop_state_changes(self) -> Iterator[tuple[int, Ints, Ints]]:
+    def pop_state_changes(self) -> Iterator[tuple[int, Int64Array, Int64Array]]:
         """Yield and clear the changes in which nodes are considered dead or alive.
 
         Each item holds a member, the nodes that have newly declared it dead, and the nodes that now
@@ -325,7 +331,7 @@ class Memberlist(SwarmComponent):
             dead = (changes & CHANGE_BECAME_DEAD).nonzero()[0]
             alive = (changes & CHANGE_BECAME_ALIVE).nonzero()[0]
             changes[:] = state.has_belief_changes[slot] = 0
-            yield int(state.member_by_slot[slot]), dead, alive
+            yield int(state.member_by_belief_row[slot]), dead, alive
 
     def pop_sync_requests(self) -> list[tuple[int, int]]:
         """Return and clear the pending requests for a NetworkDB bulk sync.
@@ -339,14 +345,16 @@ class Memberlist(SwarmComponent):
 
     def _grow_arrays(self, due_node_count: int) -> None:
         packet_count = due_node_count * (self.constants.gossip_nodes + PACKETS_PER_PROBE)
-        queues = broadcasts.grow_queues(
-            self.state.queues, count_belief_slots_needed(self.state), packet_count
+        queues = broadcasts.grow_broadcast_queues(
+            self.state.queues, count_member_belief_rows_needed(self.state), packet_count
         )
-        beliefs = broadcasts.pad_with_zeros(self.state.beliefs, queues.transmits_left.shape[1])
+        beliefs = broadcasts.pad_with_zeros(
+            self.state.beliefs, queues.remaining_transmit_counts.shape[1]
+        )
         self.state = self.state._replace(queues=queues, beliefs=beliefs)
 
     def _clear_queues(self, nodes: int | slice) -> None:
         queues = self.state.queues
-        queues.transmits_left[nodes] = queues.message_count_by_transmits_left[
+        queues.remaining_transmit_counts[nodes] = queues.message_count_by_transmits_left[
             nodes
         ] = queues.queue_length[nodes] = 0

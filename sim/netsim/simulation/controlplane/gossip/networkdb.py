@@ -12,20 +12,20 @@ from typing import Any, NamedTuple
 
 import numpy as np
 
-from netsim.core.arrays import Ints
+from netsim.core.arrays import Int64Array
 from netsim.core.jit.compiled import entry_point
 from netsim.core.jit.records import Row
 from netsim.simulation.controlplane.context import SwarmComponent, SwarmContext
-from netsim.simulation.controlplane.environment import ProcessSteps
+from netsim.simulation.controlplane.environment import SimpyProcessGenerator
 from netsim.simulation.controlplane.gossip import broadcasts, views
-from netsim.simulation.controlplane.gossip.backend_views import BackendViews
+from netsim.simulation.controlplane.gossip.backend_views import PerNodeLoadBalancerBackends
 from netsim.simulation.controlplane.gossip.broadcasts import BroadcastQueues, pad_with_zeros
-from netsim.simulation.controlplane.gossip.draws import draw_is_datagram_delivered
+from netsim.simulation.controlplane.gossip.draws import draw_datagram_delivery_success
 from netsim.simulation.controlplane.gossip.memberlist import Memberlist
 from netsim.simulation.controlplane.gossip.traffic import GossipTraffic
 from netsim.simulation.controlplane.gossip.views import NO_NODE, PICK_FROM_NETWORKDB_PEERS
 from netsim.simulation.controlplane.managers.store import StoredTask
-from netsim.simulation.controlplane.reachability import Bools, get_delay_ps
+from netsim.simulation.controlplane.reachability import Bools, get_one_way_delay_ps
 from netsim.simulation.dataplane.commands import CommandKind
 
 #: Returned by `run_networkdb_step` if it has done nothing because its arrays are too small.
@@ -46,10 +46,11 @@ class NetworkDbTable(NamedTuple):
     queues: BroadcastQueues
     updates: Any  # An `EntryUpdate` for each message.
     is_received_by_node: Bools  # By node and message.
-    new_deliveries: Ints  # The first receptions in this step, each as message * node count + node.
+    # The first receptions in this step, each as message * node count + node.
+    new_deliveries: Int64Array
 
 
-def receive_update(table, members, node, message, delivery_count):
+def receive_gossiped_entry_update(table, members, node, message, delivery_count):
     """Let a node accept a gossiped NetworkDB update, and queue it to be passed on.
 
     The node ignores an update that it already has. It also ignores updates written by a node whose
@@ -59,14 +60,16 @@ def receive_update(table, members, node, message, delivery_count):
     """
     if (
         table.is_received_by_node[node, message]
-        or views.get_belief(
+        or views.get_belief_about_member(
             members, node, table.updates[message].owner_node
         ).has_forgotten_attachments
     ):
         return delivery_count
     table.is_received_by_node[node, message] = True
-    broadcasts.set_transmits_left(table.queues, node, message, members.retransmit_limits[-1])
-    table.new_deliveries[delivery_count] = message * len(members.slot_by_member) + node
+    broadcasts.set_transmits_left(
+        table.queues, node, message, members.retransmit_limit_by_cluster_size[-1]
+    )
+    table.new_deliveries[delivery_count] = message * len(members.belief_row_by_member) + node
     return delivery_count + 1
 
 
@@ -78,20 +81,22 @@ def gossip_updates(table, members, node, delivery_count, now_ps):
     Unlike in memberlist, this counts as a single transmission (Moby networkdb/cluster.go, gossip).
     """
     queues, config = table.queues, members.config
-    size = broadcasts.fill_packet(queues, node)
+    size = broadcasts.fill_packet_from_broadcast_queue(queues, node)
     peer_count = views.pick_random_members(
         members, queues.rng, node, PICK_FROM_NETWORKDB_PEERS, config.gossip_nodes, now_ps
     )
     for peer_index in range(peer_count):
-        peer = members.picked_members[peer_index]
+        peer = members.randomly_picked_members[peer_index]
         broadcasts.count_sent_packet(queues, node, config.datagram_bytes, size)
-        delay_ps = get_delay_ps(members.links, node, peer)
+        delay_ps = get_one_way_delay_ps(members.links, node, peer)
         for index in range(
-            size if draw_is_datagram_delivered(members.links, queues.rng, node, peer) else 0
+            size if draw_datagram_delivery_success(members.links, queues.rng, node, peer) else 0
         ):
-            message = queues.last_packet_messages[index]
+            message = queues.message_indices_in_last_packet[index]
             if delay_ps <= config.gossip_step_ps:
-                delivery_count = receive_update(table, members, peer, message, delivery_count)
+                delivery_count = receive_gossiped_entry_update(
+                    table, members, peer, message, delivery_count
+                )
             else:
                 version = table.updates[message].version
                 broadcasts.add_delayed_message(queues, now_ps + delay_ps, peer, message, version)
@@ -117,7 +122,7 @@ def run_networkdb_step(table, members, due_nodes, now_ps):
             and live[sent.receiver]
             and sent.version == table.updates[sent.message_index].version
         ):
-            delivery_count = receive_update(
+            delivery_count = receive_gossiped_entry_update(
                 table, members, sent.receiver, sent.message_index, delivery_count
             )
     broadcasts.remove_arrived_messages(queues, now_ps)
@@ -150,7 +155,12 @@ def has_undelivered_updates(table, members, nodes):
             is_missing = (
                 not table.is_received_by_node[node, message] and owner != NO_NODE and nodes[owner]
             )
-            if is_missing and not views.get_belief(members, node, owner).has_forgotten_attachments:
+            if (
+                is_missing
+                and not views.get_belief_about_member(
+                    members, node, owner
+                ).has_forgotten_attachments
+            ):
                 return True
     return False
 
@@ -177,7 +187,7 @@ class NetworkDB(SwarmComponent):
         self,
         context: SwarmContext,
         members: Memberlist,
-        backends: BackendViews,
+        backends: PerNodeLoadBalancerBackends,
         traffic: GossipTraffic,
     ) -> None:
         super().__init__(context)
@@ -185,8 +195,8 @@ class NetworkDB(SwarmComponent):
         self.views, self.attachments = backends, backends.attachments
         self.traffic = traffic
         constants, count = self.constants, len(self.underlay.names)
-        self._retransmit_limit = int(members.state.retransmit_limits[-1])
-        queues = broadcasts.create_queues(
+        self._retransmit_limit = int(members.state.retransmit_limit_by_cluster_size[-1])
+        queues = broadcasts.create_broadcast_queues(
             self.rng.derive_stream_key("networkdb", "packets"),
             traffic.sent_bits,
             self._retransmit_limit,
@@ -209,7 +219,7 @@ class NetworkDB(SwarmComponent):
     def publish_task(self, task: StoredTask) -> None:
         """Announce a task as a backend of its service, if it is on any network."""
         if task.has_service_binding:
-            self._write_task(CommandKind.BACKEND_ADD, task)
+            self._write_task_backend_entry(CommandKind.BACKEND_ADD, task)
             task.is_published_as_backend = True
 
     def drain_task(self, task: StoredTask) -> None:
@@ -217,19 +227,19 @@ class NetworkDB(SwarmComponent):
         if task.is_published_as_backend:
             assert task.node is not None
             cuts_connections = self.context.engines[task.node].closes_connections_at_stop
-            self._write_task(
+            self._write_task_backend_entry(
                 CommandKind.BACKEND_REMOVE if cuts_connections else CommandKind.BACKEND_WEIGHT, task
             )
 
     def unpublish_task(self, task: StoredTask) -> None:
         """Announce that a task is no longer a backend of its service, if it was published."""
         if task.is_published_as_backend:
-            self._write_task(CommandKind.BACKEND_REMOVE, task)
+            self._write_task_backend_entry(CommandKind.BACKEND_REMOVE, task)
             task.is_published_as_backend = False
 
-    def _write_task(self, kind: CommandKind, task: StoredTask) -> None:
+    def _write_task_backend_entry(self, kind: CommandKind, task: StoredTask) -> None:
         assert task.node is not None
-        self.views.record_task_entry(kind, task)
+        self.views.record_task_backend_change(kind, task)
         self.write_entry(task.id, task.node)
 
     def write_entry(self, entry_id: int, owner: int) -> None:
@@ -264,10 +274,10 @@ class NetworkDB(SwarmComponent):
         Room is also reserved for the packets that `due_node_count` nodes send in one step.
         """
         table, packet_count = self.table, due_node_count * self.constants.gossip_nodes
-        queues = broadcasts.grow_queues(
+        queues = broadcasts.grow_broadcast_queues(
             table.queues, table.queues.counters.message_count, packet_count
         )
-        capacity = queues.transmits_left.shape[1]
+        capacity = queues.remaining_transmit_counts.shape[1]
         self.table = NetworkDbTable(
             queues,
             pad_with_zeros(table.updates, capacity),
@@ -285,7 +295,9 @@ class NetworkDB(SwarmComponent):
         This happens after it has declared that node dead. Only nodes in the boolean mask `nodes`
         are considered.
         """
-        owners = self.attachments.find_members_with_belief_flag(nodes, "lacks_networkdb_entries")
+        owners = self.attachments.find_members_with_lost_networkdb_state(
+            nodes, "lacks_networkdb_entries"
+        )
         return any(self.views.has_serving_tasks(owner) for owner in owners)
 
     def on_member_alive(self, observer: int, member: int) -> None:
@@ -294,9 +306,9 @@ class NetworkDB(SwarmComponent):
         This applies only to Docker versions that keep the entries of dead nodes.
         """
         if self.attachments.keeps_entries[observer]:
-            self.views.restore_node_tasks(observer, member)
+            self.views.restore_backends_of_revived_node(observer, member)
 
-    def _run(self) -> ProcessSteps:
+    def _run(self) -> SimpyProcessGenerator:
         ticks, live = self.members.ticks, self.underlay.live
         while self.message_by_entry:
             yield ticks.wait_for_next_step()
@@ -313,7 +325,7 @@ class NetworkDB(SwarmComponent):
         self._free_messages.clear()
         self.table.queues.counters.message_count = 0
 
-    def _run_step(self, due_nodes: Ints) -> None:
+    def _run_step(self, due_nodes: Int64Array) -> None:
         while (
             count := run_networkdb_step(self.table, self.members.state, due_nodes, self.env.now)
         ) == STEP_NEEDS_LARGER_ARRAYS:
@@ -344,9 +356,9 @@ class NetworkDB(SwarmComponent):
             if peer != NO_NODE and self.underlay.can_connect(node, peer):
                 self.recover_lost_entries(node, peer)
                 if self.message_by_entry:
-                    self._exchange_updates(node, peer)
+                    self._sync_pending_updates_with_peer(node, peer)
 
-    def _exchange_updates(self, node: int, peer: int) -> None:
+    def _sync_pending_updates_with_peer(self, node: int, peer: int) -> None:
         """Synchronize two nodes, so that both have every pending update that either one had."""
         received, entry_ids = self.table.is_received_by_node, self.table.updates["entry_id"]
         union, differs = received[node] | received[peer], received[node] != received[peer]
@@ -364,7 +376,7 @@ class NetworkDB(SwarmComponent):
         """
         if (
             self.attachments.is_lossless
-            or self.members.get_beliefs(peer)["has_forgotten_attachments"][node]
+            or self.members.get_beliefs_about_members(peer)["has_forgotten_attachments"][node]
         ):
             return
         for receiver, sender in ((node, peer), (peer, node)):
@@ -380,16 +392,16 @@ class NetworkDB(SwarmComponent):
         In reality this takes a few gossip intervals. The model does it in one.
         """
         reachable = self.underlay.find_reachable_nodes(source)
-        reachable[self.attachments.find_members_forgotten_by(source)] = False
+        reachable[self.attachments.find_members_with_forgotten_attachments(source)] = False
         for owner in owners:
-            beliefs = self.members.get_beliefs(owner)
+            beliefs = self.members.get_beliefs_about_members(owner)
             accepts = beliefs["lacks_networkdb_entries"] > beliefs["has_forgotten_attachments"]
             for node in np.flatnonzero(reachable & accepts).tolist():
                 self._restore_entries(node, owner)
 
     def _restore_entries(self, node: int, owner: int) -> None:
-        self.members.get_beliefs(owner)["lacks_networkdb_entries"][node] = 0
-        self.views.restore_node_tasks(node, owner)
+        self.members.get_beliefs_about_members(owner)["lacks_networkdb_entries"][node] = 0
+        self.views.restore_backends_of_revived_node(node, owner)
         count = self.table.queues.counters.message_count
         self.table.is_received_by_node[node, :count] |= (
             self.table.updates["owner_node"][:count] == owner

@@ -11,24 +11,28 @@ import math
 
 from netsim.simulation.controlplane.gossip.broadcasts import count_sent_packet
 from netsim.simulation.controlplane.gossip.draws import (
+    draw_datagram_delivery_success,
     draw_integer_below,
-    draw_is_datagram_delivered,
     draw_uniform,
 )
-from netsim.simulation.controlplane.gossip.suspicion import send_belief, send_packet, suspect_member
+from netsim.simulation.controlplane.gossip.suspicion import (
+    send_member_state_message,
+    send_packet,
+    suspect_member,
+)
 from netsim.simulation.controlplane.gossip.views import (
     MEMBER_DEAD,
     MEMBER_SUSPECT,
     NEVER_PS,
     NO_NODE,
     PICK_FROM_ALIVE_MEMBERS,
-    get_belief,
+    get_belief_about_member,
     pick_random_members,
 )
 from netsim.simulation.controlplane.reachability import (
     can_connect,
-    get_delay_ps,
     get_delivery_probability,
+    get_one_way_delay_ps,
     get_round_trip_ps,
 )
 
@@ -54,17 +58,19 @@ def pick_probe_target(state, node):
     probe, length, rng = state.nodes[node].probe, state.config.probe_round_length, state.queues.rng
     for _ in range(2 * length if state.nodes[node].cluster_size > 1 else 0):
         if probe.positions_left_in_round == 0:
-            probe.round_offset = draw_integer_below(rng, length)
-            probe.round_stride, probe.positions_left_in_round = (
+            probe.probe_order_offset = draw_integer_below(rng, length)
+            probe.probe_order_stride, probe.positions_left_in_round = (
                 1 + draw_integer_below(rng, length - 1),
                 length,
             )
         probe.positions_left_in_round -= 1
-        member = (probe.round_offset + probe.positions_left_in_round * probe.round_stride) % length
+        member = (
+            probe.probe_order_offset + probe.positions_left_in_round * probe.probe_order_stride
+        ) % length
         if (
             member < len(state.nodes)
             and member != node
-            and get_belief(state, node, member).state != MEMBER_DEAD
+            and get_belief_about_member(state, node, member).state != MEMBER_DEAD
         ):
             return member
     return NO_NODE
@@ -109,18 +115,20 @@ def send_ping(state, node, target, now_ps):
     """
     links, rng = state.links, state.queues.rng
     ping_ps = (
-        get_delay_ps(links, node, target)
-        if draw_is_datagram_delivered(links, rng, node, target)
+        get_one_way_delay_ps(links, node, target)
+        if draw_datagram_delivery_success(links, rng, node, target)
         else NEVER_PS
     )
-    if get_belief(state, node, target).state != MEMBER_SUSPECT:
+    if get_belief_about_member(state, node, target).state != MEMBER_SUSPECT:
         send_packet(state, node, target, 0, ping_ps, now_ps)
     elif ping_ps < NEVER_PS:
-        send_belief(state, node, target, state.slot_by_member[target], ping_ps, now_ps)
+        send_member_state_message(
+            state, node, target, state.belief_row_by_member[target], ping_ps, now_ps
+        )
     if ping_ps == NEVER_PS:
         return NEVER_PS
-    is_acked = draw_is_datagram_delivered(links, rng, target, node)
-    rtt_ps = ping_ps + get_delay_ps(links, target, node) if is_acked else NEVER_PS
+    is_acked = draw_datagram_delivery_success(links, rng, target, node)
+    rtt_ps = ping_ps + get_one_way_delay_ps(links, target, node) if is_acked else NEVER_PS
     send_packet(state, target, node, 0, rtt_ps, now_ps)
     return rtt_ps
 
@@ -157,17 +165,17 @@ def continue_probe(state, node, now_ps):
         mark_probe_successful(local)
     else:
         local.local_health_score = min(
-            state.config.awareness_max - 1, local.local_health_score + probe.missing_nacks
+            state.config.awareness_max - 1, local.local_health_score + probe.missing_nack_count
         )
         probe.target = NO_NODE
-        incarnation = get_belief(state, node, target).incarnation
+        incarnation = get_belief_about_member(state, node, target).incarnation
         suspect_member(state, node, target, incarnation, node, probe.deadline_ps)
 
 
-def draw_is_round_trip_delivered(state, src, dst):
+def draw_round_trip_success(state, src, dst):
     """Draw whether a datagram and its reply both arrive."""
     links, rng = state.links, state.queues.rng
-    return draw_is_datagram_delivered(links, rng, src, dst) and draw_is_datagram_delivered(
+    return draw_datagram_delivery_success(links, rng, src, dst) and draw_datagram_delivery_success(
         links, rng, dst, src
     )
 
@@ -183,17 +191,17 @@ def send_indirect_pings(state, node, now_ps):
     count = pick_random_members(
         state, state.queues.rng, node, PICK_FROM_ALIVE_MEMBERS, config.indirect_checks, now_ps
     )
-    probe.missing_nacks = int(count == 0)
+    probe.missing_nack_count = int(count == 0)
     if count > 0:
         count_sent_packet(state.queues, node, config.ping_bytes, 0)
     for index in range(count):
-        relay = state.picked_members[index]
+        relay = state.randomly_picked_members[index]
         count_sent_packet(state.queues, relay, config.ping_bytes, 0)
-        relay_responds = draw_is_round_trip_delivered(state, node, relay)
+        relay_responds = draw_round_trip_success(state, node, relay)
         reply_ps = now_ps + get_round_trip_ps(links, node, relay)
         if not relay_responds or reply_ps + config.probe_timeout_ps > probe.deadline_ps:
-            probe.missing_nacks += 1
-        if relay_responds and draw_is_round_trip_delivered(state, relay, probe.target):
+            probe.missing_nack_count += 1
+        if relay_responds and draw_round_trip_success(state, relay, probe.target):
             probe.ack_arrival_ps = min(
                 probe.ack_arrival_ps, reply_ps + get_round_trip_ps(links, relay, probe.target)
             )

@@ -20,7 +20,7 @@ from netsim.simulation.controlplane.gossip.views import (
     NEVER_PS,
     NO_NODE,
     PICK_FROM_ALIVE_MEMBERS,
-    get_belief,
+    get_belief_about_member,
     pick_dead_member,
     pick_random_member,
 )
@@ -30,7 +30,7 @@ from netsim.simulation.controlplane.reachability import can_connect, get_round_t
 STAGE_DIALING, STAGE_STREAMING_STATE, STAGE_ANNOUNCING_JOIN = range(3)
 
 
-def start_due_connections(state, node, now_ps):
+def start_due_state_exchanges(state, node, now_ps):
     """Start a node's periodic TCP connections for exchanging membership state, if they are due.
 
     One timer makes the node try to reconnect to a member that it considers dead. Another makes it
@@ -58,7 +58,7 @@ def dial_peer(connection, peer, now_ps, deadline_ps):
         connection.next_stage_at_ps, connection.deadline_ps = now_ps, deadline_ps
 
 
-def advance_connection(state, node, connection, is_reconnect, now_ps):
+def run_next_state_exchange_stage(state, node, connection, is_reconnect, now_ps):
     """Advance a TCP state exchange by one stage: dialing, streaming state or announcing a join.
 
     The state is exchanged two round trips after the SYN.
@@ -76,7 +76,7 @@ def advance_connection(state, node, connection, is_reconnect, now_ps):
         merge_remote_state(state, node, peer, now_ps)
         merge_remote_state(state, peer, node, now_ps)
         if is_reconnect:
-            transmits = state.retransmit_limits[state.nodes[node].cluster_size]
+            transmits = state.retransmit_limit_by_cluster_size[state.nodes[node].cluster_size]
             ticks = transmits / config.gossip_nodes + draw_uniform(state.queues.rng)
             connection.stage = STAGE_ANNOUNCING_JOIN
             connection.next_stage_at_ps = now_ps + int(ticks * config.gossip_interval_ps)
@@ -89,7 +89,7 @@ def schedule_redial(state, node, connection, now_ps):
 
     SYNs back off exponentially. Once the peer's ARP entry has expired, ARP retries every second.
     """
-    suspected_ps = get_belief(state, node, connection.peer).suspected_since_ps
+    suspected_ps = get_belief_about_member(state, node, connection.peer).suspected_since_ps
     is_fixed_delay = (
         now_ps >= suspected_ps + state.config.arp_expiry_ps or connection.backoff_ps == 0
     )
@@ -105,7 +105,7 @@ def merge_remote_state(state, node, peer, now_ps):
     attachments of all members that it does not consider dead.
     """
     for slot in range(1, state.queues.counters.message_count):
-        member = state.member_by_slot[slot]
+        member = state.member_by_belief_row[slot]
         mine, theirs = state.beliefs[slot, node], state.beliefs[slot, peer]
         if member == node:
             if theirs.state != MEMBER_ALIVE:

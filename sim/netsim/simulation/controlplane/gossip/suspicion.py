@@ -12,12 +12,12 @@ import math
 
 import numpy as np
 
-from netsim.core.arrays import Ints
+from netsim.core.arrays import Int64Array
 from netsim.network.model.swarm_constants import SwarmConstants
 from netsim.simulation.controlplane.gossip.broadcasts import (
     add_delayed_message,
     count_sent_packet,
-    fill_packet,
+    fill_packet_from_broadcast_queue,
     set_transmits_left,
 )
 from netsim.simulation.controlplane.gossip.views import (
@@ -27,8 +27,8 @@ from netsim.simulation.controlplane.gossip.views import (
     MEMBER_DEAD,
     MEMBER_SUSPECT,
     NEVER_PS,
-    assign_belief_slot,
-    get_belief,
+    allocate_belief_row_for_member,
+    get_belief_about_member,
 )
 
 #: `MemberBelief.packed_accuser_ids` packs the last three accusers, with the latest in the lowest
@@ -38,7 +38,7 @@ LAST_ACCUSER_MASK = (1 << BITS_PER_ACCUSER_ID) - 1
 LAST_TWO_ACCUSERS_MASK = (1 << 2 * BITS_PER_ACCUSER_ID) - 1
 
 
-def compute_timeout_range_ps(
+def compute_suspicion_timeout_range_ps(
     multiplier: int, max_multiplier: int, member_count: int, probe_interval_ps: int
 ) -> tuple[int, int]:
     """Return the shortest and the longest suspicion timeout (util.go, suspicionTimeout)."""
@@ -46,19 +46,23 @@ def compute_timeout_range_ps(
     return min_ps, min_ps * max_multiplier
 
 
-def compute_timeout_ps(min_ps: int, max_ps: int, confirmations: int, max_confirmations: int) -> int:
+def compute_suspicion_timeout_ps(
+    min_ps: int, max_ps: int, confirmations: int, max_confirmations_by_cluster_size: int
+) -> int:
     """Return how long a node waits before it declares a suspected member dead (suspicion.go).
 
     The timeout falls from `max_ps` to `min_ps` as the number of other nodes that confirm the
-    suspicion rises from 0 to `max_confirmations`.
+    suspicion rises from 0 to `max_confirmations_by_cluster_size`.
     """
-    if max_confirmations < 1:
+    if max_confirmations_by_cluster_size < 1:
         return min_ps
-    progress = math.log(confirmations + 1.0) / math.log(max_confirmations + 1.0)
+    progress = math.log(confirmations + 1.0) / math.log(max_confirmations_by_cluster_size + 1.0)
     return max(min_ps, round(max_ps - progress * (max_ps - min_ps)))
 
 
-def build_timeout_tables(constants: SwarmConstants, member_count: int) -> tuple[Ints, Ints]:
+def build_suspicion_timeout_tables(
+    constants: SwarmConstants, member_count: int
+) -> tuple[Int64Array, Int64Array]:
     """Precompute memberlist's suspicion timeouts for every cluster size up to `member_count`.
 
     Returns two arrays. The first, indexed by cluster size, holds how many confirmations from other
@@ -67,20 +71,24 @@ def build_timeout_tables(constants: SwarmConstants, member_count: int) -> tuple[
     """
     multipliers = constants.suspicion_multiplier, constants.suspicion_max_multiplier
     expected = constants.suspicion_multiplier - 2
-    max_confirmations = [expected * (size - 2 >= expected) for size in range(member_count + 1)]
+    max_confirmations_by_cluster_size = [
+        expected * (size - 2 >= expected) for size in range(member_count + 1)
+    ]
     timeouts_ps = []
-    for size, limit in enumerate(max_confirmations):
-        range_ps = compute_timeout_range_ps(*multipliers, size, constants.probe_interval_ps)
-        timeouts_ps.append(
-            [compute_timeout_ps(*range_ps, n, limit) for n in range(max(1, expected + 1))]
+    for size, limit in enumerate(max_confirmations_by_cluster_size):
+        range_ps = compute_suspicion_timeout_range_ps(
+            *multipliers, size, constants.probe_interval_ps
         )
-    return np.array(max_confirmations), np.array(timeouts_ps)
+        timeouts_ps.append(
+            [compute_suspicion_timeout_ps(*range_ps, n, limit) for n in range(max(1, expected + 1))]
+        )
+    return np.array(max_confirmations_by_cluster_size), np.array(timeouts_ps)
 
 
-def broadcast_belief(state, node, member):
+def broadcast_member_state(state, node, member):
     """Queue a gossip message that says whether `node` considers `member` alive, suspect or dead."""
-    transmits = state.retransmit_limits[state.nodes[node].cluster_size]
-    set_transmits_left(state.queues, node, state.slot_by_member[member], transmits)
+    transmits = state.retransmit_limit_by_cluster_size[state.nodes[node].cluster_size]
+    set_transmits_left(state.queues, node, state.belief_row_by_member[member], transmits)
 
 
 def is_among_accusers(belief, accuser):
@@ -100,13 +108,14 @@ def suspect_member(state, node, member, incarnation, accuser, since_ps):
     If the node already suspects the member, a report from a new accuser shortens the time until the
     member is declared dead. Reports with an outdated incarnation number are ignored.
     """
-    belief, local = state.beliefs[assign_belief_slot(state, member), node], state.nodes[node]
+    belief = state.beliefs[allocate_belief_row_for_member(state, member), node]
+    local = state.nodes[node]
     if incarnation < belief.incarnation or belief.state == MEMBER_DEAD:
         return
     if belief.state == MEMBER_ALIVE:
         belief.state, belief.incarnation = MEMBER_SUSPECT, incarnation
         belief.suspected_since_ps, belief.suspicion_confirmations = since_ps, 0
-    elif belief.suspicion_confirmations < state.max_confirmations[
+    elif belief.suspicion_confirmations < state.max_confirmations_by_cluster_size[
         local.cluster_size
     ] and not is_among_accusers(belief, accuser):
         belief.suspicion_confirmations += 1
@@ -118,7 +127,7 @@ def suspect_member(state, node, member, incarnation, accuser, since_ps):
     timeout_ps = state.suspicion_timeouts_ps[local.cluster_size, belief.suspicion_confirmations]
     belief.dead_at_ps = belief.suspected_since_ps + timeout_ps
     local.next_suspicion_expiry_ps = min(local.next_suspicion_expiry_ps, belief.dead_at_ps)
-    broadcast_belief(state, node, member)
+    broadcast_member_state(state, node, member)
 
 
 def mark_dead(state, node, member, incarnation, now_ps):
@@ -127,14 +136,14 @@ def mark_dead(state, node, member, incarnation, now_ps):
     Nothing happens if the node knows a higher incarnation number of the member, because the report
     is then outdated.
     """
-    belief = get_belief(state, node, member)
+    belief = get_belief_about_member(state, node, member)
     if belief.state == MEMBER_DEAD or incarnation < belief.incarnation:
         return
     belief.state, belief.incarnation = MEMBER_DEAD, incarnation
     belief.dead_at_ps, belief.unprocessed_change_flags = now_ps, CHANGE_BECAME_DEAD
-    state.has_belief_changes[state.slot_by_member[member]] = True
+    state.has_belief_changes[state.belief_row_by_member[member]] = True
     state.nodes[node].cluster_size -= 1
-    broadcast_belief(state, node, member)
+    broadcast_member_state(state, node, member)
 
 
 def mark_alive(state, node, member, incarnation):
@@ -143,15 +152,15 @@ def mark_alive(state, node, member, incarnation):
     This takes effect only if `incarnation` is higher than the member's incarnation number that the
     node already knows.
     """
-    belief = get_belief(state, node, member)
+    belief = get_belief_about_member(state, node, member)
     if incarnation <= belief.incarnation or state.nodes[member].is_leaving:
         return
     if belief.state == MEMBER_DEAD:
         belief.unprocessed_change_flags |= CHANGE_BECAME_ALIVE
-        state.has_belief_changes[state.slot_by_member[member]] = True
+        state.has_belief_changes[state.belief_row_by_member[member]] = True
         state.nodes[node].cluster_size += 1
     belief.state, belief.incarnation = MEMBER_ALIVE, incarnation
-    broadcast_belief(state, node, member)
+    broadcast_member_state(state, node, member)
 
 
 def refute_own_failure(state, node, incarnation):
@@ -159,20 +168,20 @@ def refute_own_failure(state, node, incarnation):
 
     The announcement has a higher incarnation number than the report, so it overrides the report.
     """
-    belief, local = get_belief(state, node, node), state.nodes[node]
+    belief, local = get_belief_about_member(state, node, node), state.nodes[node]
     if incarnation >= belief.incarnation and not local.is_leaving:
         belief.incarnation = incarnation + 1
         local.local_health_score = min(state.config.awareness_max - 1, local.local_health_score + 1)
-        broadcast_belief(state, node, node)
+        broadcast_member_state(state, node, node)
 
 
-def handle_message(state, node, slot, member_state, incarnation, accuser, now_ps):
+def handle_member_state_message(state, node, slot, member_state, incarnation, accuser, now_ps):
     """Let a node process a gossip message that reports a member as alive, suspect or dead.
 
     `slot` is the member's index in `state.beliefs`, and `member_state` is the reported state.
     `accuser` is the node that raised a suspicion.
     """
-    member = state.member_by_slot[slot]
+    member = state.member_by_belief_row[slot]
     if member == node:
         if member_state != MEMBER_ALIVE:
             refute_own_failure(state, node, incarnation)
@@ -184,7 +193,7 @@ def handle_message(state, node, slot, member_state, incarnation, accuser, now_ps
         mark_dead(state, node, member, incarnation, now_ps)
 
 
-def send_belief(state, sender, receiver, slot, delay_ps, now_ps):
+def send_member_state_message(state, sender, receiver, slot, delay_ps, now_ps):
     """Send one node's view of a member (alive, suspect or dead) to another node.
 
     `slot` is the member's index in `state.beliefs`. The message is processed immediately if
@@ -193,7 +202,9 @@ def send_belief(state, sender, receiver, slot, delay_ps, now_ps):
     belief = state.beliefs[slot, sender]
     accuser = belief.packed_accuser_ids & LAST_ACCUSER_MASK
     if delay_ps <= state.config.gossip_step_ps:
-        handle_message(state, receiver, slot, belief.state, belief.incarnation, accuser, now_ps)
+        handle_member_state_message(
+            state, receiver, slot, belief.state, belief.incarnation, accuser, now_ps
+        )
     else:
         delayed = add_delayed_message(
             state.queues, now_ps + delay_ps, receiver, slot, belief.incarnation
@@ -203,12 +214,17 @@ def send_belief(state, sender, receiver, slot, delay_ps, now_ps):
 
 def send_packet(state, sender, receiver, header_bytes, delay_ps, now_ps):
     """Send a packet of queued messages. It is lost if `delay_ps` is `NEVER_PS`."""
-    size = fill_packet(state.queues, sender)
+    size = fill_packet_from_broadcast_queue(state.queues, sender)
     if size > 0:
         count_sent_packet(state.queues, sender, header_bytes, size)
     for index in range(size if delay_ps < NEVER_PS else 0):
-        send_belief(
-            state, sender, receiver, state.queues.last_packet_messages[index], delay_ps, now_ps
+        send_member_state_message(
+            state,
+            sender,
+            receiver,
+            state.queues.message_indices_in_last_packet[index],
+            delay_ps,
+            now_ps,
         )
 
 
@@ -219,6 +235,6 @@ def expire_suspicions(state, node, now_ps):
     for slot in range(1, state.queues.counters.message_count):
         belief = state.beliefs[slot, node]
         if belief.state == MEMBER_SUSPECT and belief.dead_at_ps <= now_ps:
-            mark_dead(state, node, state.member_by_slot[slot], belief.incarnation, now_ps)
+            mark_dead(state, node, state.member_by_belief_row[slot], belief.incarnation, now_ps)
         elif belief.state == MEMBER_SUSPECT:
             local.next_suspicion_expiry_ps = min(local.next_suspicion_expiry_ps, belief.dead_at_ps)

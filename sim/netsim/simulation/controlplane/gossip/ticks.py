@@ -15,12 +15,12 @@ from bisect import bisect_right
 import numpy as np
 import simpy
 
-from netsim.core.arrays import Ints
+from netsim.core.arrays import Int64Array
 from netsim.network.model.swarm_constants import SwarmConstants
 from netsim.simulation.controlplane.environment import PicosecondEnvironment
 
 
-class GossipTicks:
+class GossipTimerSchedule:
     """Schedules each node's gossip timer at a random offset within the gossip interval.
 
     The interval is divided into steps, and `node_steps` has the step of each node.
@@ -47,7 +47,7 @@ class GossipTicks:
             for step in range(step_count)
         ]
 
-    def get_current_step(self) -> tuple[Ints, bool]:
+    def get_current_step(self) -> tuple[Int64Array, bool]:
         """Return the nodes whose gossip timer fires now, and whether a new interval begins."""
         return self._steps[self.env.now % self.interval_ps // self.step_ps]
 

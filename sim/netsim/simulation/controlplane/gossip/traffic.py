@@ -11,23 +11,25 @@ from collections.abc import Iterable, Iterator
 
 import numpy as np
 
-from netsim.core.arrays import Floats
+from netsim.core.arrays import Float64Array
 from netsim.core.time_units import PS_PER_S
 from netsim.network.model.entities import Model
 from netsim.network.model.gossip_load import BITS_PER_BYTE, NetworkDbSizes, steady_gossip_bps
 from netsim.network.model.swarm_constants import SwarmConstants
 from netsim.simulation.controlplane.context import SwarmComponent, SwarmContext
-from netsim.simulation.controlplane.environment import ProcessSteps
-from netsim.simulation.controlplane.transmitters import TransmitterGroups
+from netsim.simulation.controlplane.environment import SimpyProcessGenerator
+from netsim.simulation.controlplane.transmitters import ParallelLinkGroups
 from netsim.simulation.dataplane.commands import DataPlaneCommand
 
 
 def build_idle_gossip_commands(
-    model: Model, transmitters: TransmitterGroups, constants: SwarmConstants, at_ps: int
+    model: Model, transmitters: ParallelLinkGroups, constants: SwarmConstants, at_ps: int
 ) -> Iterator[DataPlaneCommand]:
     """Yield the commands that set the gossip traffic of a swarm in which nothing changes."""
     node_bps = steady_gossip_bps(model, constants)
-    group_bps = np.rint(transmitters.compute_group_rates(node_bps, node_bps)).astype(np.int64)
+    group_bps = np.rint(transmitters.compute_traffic_bps_by_link_group(node_bps, node_bps)).astype(
+        np.int64
+    )
     for group, rate_bps in enumerate(group_bps.tolist()):
         if rate_bps:
             yield from transmitters.build_background_traffic_commands(group, rate_bps, at_ps)
@@ -52,7 +54,7 @@ class GossipTraffic(SwarmComponent):
         count, rates_bps = self._transmitters.node_count, self._transmitters.rates_bps
         self.tables = NetworkDbSizes(self.model, constants)
         node_bps = steady_gossip_bps(self.model, constants)
-        self._idle_bps = self._transmitters.compute_group_rates(node_bps, node_bps)
+        self._idle_bps = self._transmitters.compute_traffic_bps_by_link_group(node_bps, node_bps)
         self.sent_bits = np.zeros(count + 1)
         self._backlog_bits = np.zeros((2, count))  # To send and to receive, by node.
         max_bps = constants.pull_link_fraction * rates_bps[: 2 * count].reshape(2, -1)
@@ -106,7 +108,7 @@ class GossipTraffic(SwarmComponent):
             self._is_running = True
             self.env.process(self._run())
 
-    def _run(self) -> ProcessSteps:
+    def _run(self) -> SimpyProcessGenerator:
         interval_ps, backlog_bits = self.constants.gossip_interval_ps, self._backlog_bits
         while self.sent_bits[-1] or self._has_backlog:
             # No link carries more than the total, so a small total needs no further work.
@@ -120,7 +122,9 @@ class GossipTraffic(SwarmComponent):
                 backlog_bits -= bits
                 backlog_bits[backlog_bits < 1] = 0
                 self._has_backlog = bool(np.count_nonzero(backlog_bits))
-                extra_bps = self._transmitters.compute_group_rates(*(bits * PS_PER_S / interval_ps))
+                extra_bps = self._transmitters.compute_traffic_bps_by_link_group(
+                    *(bits * PS_PER_S / interval_ps)
+                )
                 self._record_changed_rates(self._idle_bps + extra_bps)
             self.sent_bits[:] = 0
             yield self.env.timeout(interval_ps)
@@ -128,7 +132,7 @@ class GossipTraffic(SwarmComponent):
             self._record_changed_rates(self._idle_bps)
         self._is_running = False
 
-    def _record_changed_rates(self, rates_bps: Floats) -> None:
+    def _record_changed_rates(self, rates_bps: Float64Array) -> None:
         """Send the data plane the new gossip traffic rate of each group of links.
 
         A rate is sent only if it has changed significantly or has returned to that of an idle

@@ -11,7 +11,7 @@ from __future__ import annotations
 
 from typing import Any, NamedTuple
 
-from netsim.core.arrays import Ints
+from netsim.core.arrays import Int64Array
 from netsim.core.jit.compiled import entry_point
 from netsim.core.jit.records import Row
 from netsim.simulation.controlplane.gossip.broadcasts import BroadcastQueues
@@ -49,8 +49,8 @@ class ProbeState(Row, line=False):
     """A node's failure detector state: whom to ping next, and the unanswered ping, if any."""
 
     next_start_ps: int
-    round_offset: int
-    round_stride: int
+    probe_order_offset: int
+    probe_order_stride: int
     positions_left_in_round: int
     target: int  # `NO_NODE` if no probe is open; the following fields are then unused.
     ack_arrival_ps: int  # When a direct or indirect ack arrives.
@@ -58,7 +58,7 @@ class ProbeState(Row, line=False):
     next_tcp_attempt_ps: int
     tcp_backoff_ps: int
     tcp_succeeded: int
-    missing_nacks: int
+    missing_nack_count: int
     deadline_ps: int
 
 
@@ -119,35 +119,36 @@ class MemberlistState(NamedTuple):
     links: UnderlayArrays
     queues: BroadcastQueues
     nodes: Any  # A `MemberlistNodeState` for each node.
-    slot_by_member: Ints
-    member_by_slot: Ints
+    belief_row_by_member: Int64Array
+    member_by_belief_row: Int64Array
     beliefs: Any  # A `MemberBelief` for each slot and observer.
     has_belief_changes: Bools  # By slot: whether any belief has `unprocessed_change_flags`.
-    picked_members: Ints  # The result of `pick_random_members`.
-    retransmit_limits: Ints  # By cluster size.
-    max_confirmations: Ints  # By cluster size: the confirmations that give the shortest timeout.
-    suspicion_timeouts_ps: Ints  # By cluster size and number of confirmations.
+    randomly_picked_members: Int64Array  # The result of `pick_random_members`.
+    retransmit_limit_by_cluster_size: Int64Array  # By cluster size.
+    # By cluster size: the confirmations that give the shortest timeout.
+    max_confirmations_by_cluster_size: Int64Array
+    suspicion_timeouts_ps: Int64Array  # By cluster size and number of confirmations.
 
 
-def get_belief(state, node, member):
+def get_belief_about_member(state, node, member):
     """Return the record of whether `node` considers `member` alive, suspect or dead."""
-    return state.beliefs[state.slot_by_member[member], node]
+    return state.beliefs[state.belief_row_by_member[member], node]
 
 
 @entry_point
-def assign_belief_slot(state, member):
+def allocate_belief_row_for_member(state, member):
     """Return the index at which beliefs about a member are stored, allocating one if needed."""
-    if state.slot_by_member[member] == 0:
+    if state.belief_row_by_member[member] == 0:
         slot = state.queues.counters.message_count
-        state.slot_by_member[member], state.member_by_slot[slot] = slot, member
+        state.belief_row_by_member[member], state.member_by_belief_row[slot] = slot, member
         state.queues.counters.message_count += 1
-    return state.slot_by_member[member]
+    return state.belief_row_by_member[member]
 
 
 @entry_point
 def is_networkdb_peer(state, node, member):
     """Return whether a node exchanges NetworkDB entries with a member."""
-    belief = get_belief(state, node, member)
+    belief = get_belief_about_member(state, node, member)
     return belief.state != MEMBER_DEAD and belief.has_forgotten_attachments == 0
 
 
@@ -157,13 +158,13 @@ def can_pick_member(state, node, member, member_set, picked_count, now_ps):
     The member must be in `member_set`, a `PICK_FROM_*` constant, and must not be picked already.
     """
     for index in range(picked_count):
-        if state.picked_members[index] == member:
+        if state.randomly_picked_members[index] == member:
             return False
     if member == node:
         return False
     if member_set == PICK_FROM_NETWORKDB_PEERS:
         return is_networkdb_peer(state, node, member)
-    belief = get_belief(state, node, member)
+    belief = get_belief_about_member(state, node, member)
     if member_set == PICK_FROM_ALIVE_MEMBERS:
         return belief.state == MEMBER_ALIVE and member != state.nodes[node].probe.target
     return (
@@ -175,8 +176,8 @@ def pick_random_member(state, rng, node, member_set, picked_count, now_ps):
     """Pick a random cluster member for a node to contact.
 
     `member_set` is a `PICK_FROM_*` constant that says which members are eligible. The first
-    `picked_count` members in `state.picked_members` are excluded. Returns `NO_NODE` if no member is
-    eligible.
+    `picked_count` members in `state.randomly_picked_members` are excluded. Returns `NO_NODE` if no
+    member is eligible.
     """
     member_count = len(state.nodes)
     for _ in range(MAX_RANDOM_PICKS_BEFORE_SCAN):
@@ -196,15 +197,15 @@ def pick_random_members(state, rng, node, member_set, max_count, now_ps):
     """Pick up to `max_count` different random members for a node to contact.
 
     `member_set` is a `PICK_FROM_*` constant that says which members are eligible. The members are
-    written to `state.picked_members`, and their number is returned.
+    written to `state.randomly_picked_members`, and their number is returned.
 
     Sources: kRandomNodes in memberlist's util.go, and mRandomNodes in Moby's networkdb/cluster.go.
     """
     for count in range(max_count):
-        state.picked_members[count] = pick_random_member(
+        state.randomly_picked_members[count] = pick_random_member(
             state, rng, node, member_set, count, now_ps
         )
-        if state.picked_members[count] == NO_NODE:
+        if state.randomly_picked_members[count] == NO_NODE:
             return count
     return max_count
 
@@ -216,9 +217,12 @@ def pick_dead_member(state, node):
         return NO_NODE
     to_skip = draw_integer_below(state.queues.rng, dead_count)
     for slot in range(1, state.queues.counters.message_count):
-        if state.beliefs[slot, node].state == MEMBER_DEAD and state.member_by_slot[slot] != node:
+        if (
+            state.beliefs[slot, node].state == MEMBER_DEAD
+            and state.member_by_belief_row[slot] != node
+        ):
             if to_skip == 0:
-                return state.member_by_slot[slot]
+                return state.member_by_belief_row[slot]
             to_skip -= 1
     return NO_NODE
 
@@ -227,7 +231,7 @@ def pick_dead_member(state, node):
 def has_consistent_membership(state, nodes):
     """Return whether the nodes in a mask consider each other alive and all others dead."""
     for member in range(len(nodes)):
-        slot = state.slot_by_member[member]
+        slot = state.belief_row_by_member[member]
         if slot == 0 and nodes[member]:
             continue
         expected = MEMBER_ALIVE if nodes[member] else MEMBER_DEAD

@@ -11,18 +11,18 @@ import math
 from collections import Counter
 from dataclasses import replace
 
-from netsim.core.arrays import Ints
+from netsim.core.arrays import Int64Array
 from netsim.core.cause import Cause
 from netsim.core.messages import message
 from netsim.network.model.entities import Model
 from netsim.network.model.swarm_constants import load_swarm_constants
 from netsim.simulation.controlplane.agents.standalone import StandaloneContainer
-from netsim.simulation.controlplane.environment import ProcessSteps
+from netsim.simulation.controlplane.environment import SimpyProcessGenerator
 from netsim.simulation.controlplane.failover_timeline import FailoverRecord
 from netsim.simulation.controlplane.kv.constants import load_kv_constants
 from netsim.simulation.controlplane.kv.discovery import KvDiscovery
-from netsim.simulation.controlplane.kv.stale_state import OverlayAddresses, StoreWatches
-from netsim.simulation.controlplane.pending_reasons import add_consequence
+from netsim.simulation.controlplane.kv.stale_state import KvStoreWatchConnections, OverlayAddresses
+from netsim.simulation.controlplane.pending_reasons import prepend_consequence_to_cause_message
 from netsim.simulation.controlplane.swarm import SwarmCluster
 
 
@@ -46,7 +46,9 @@ class KvCluster(SwarmCluster):
         )
         super().__init__(model, seed, replication, constants)
         self.addresses = OverlayAddresses(self.context)
-        self.watches = StoreWatches(self.context, self.sessions, self.store_spec.heartbeat)
+        self.watches = KvStoreWatchConnections(
+            self.context, self.sessions, self.store_spec.heartbeat
+        )
         self._undelivered_names: Counter[int] = Counter()  # By node.
         # After a power loss, no container can join an overlay on these nodes until dockerd is
         # restarted a second time.
@@ -98,7 +100,9 @@ class KvCluster(SwarmCluster):
                 self.log("stays exited", candidate.name, reason)
                 cause = Cause(code="stays_exited", where=candidate.name, message=reason)
                 consequence = message("cause.stays_exited", container=candidate.name)
-                self._attach_cause_to_latest_fault(node, add_consequence(cause, consequence))
+                self._attach_cause_to_latest_fault(
+                    node, prepend_consequence_to_cause_message(cause, consequence)
+                )
         return [c for c in containers if reason is None or c not in on_overlays]
 
     def _list_overlay_containers(self, node: int) -> list[StandaloneContainer]:
@@ -144,9 +148,9 @@ class KvCluster(SwarmCluster):
         updates.
         """
         super().on_connectivity_change()
-        self.watches.end_broken_watches()
+        self.watches.end_watches_of_disconnected_hosts()
 
-    def on_member_dead(self, observers: Ints, member: int) -> None:
+    def on_member_dead(self, observers: Int64Array, member: int) -> None:
         """Do nothing, because hosts keep the entries of a member that Serf declares dead."""
 
     def can_force_disconnect(self) -> bool:
@@ -156,14 +160,14 @@ class KvCluster(SwarmCluster):
 
     def set_network_attachment(
         self, container: str, network: str, *, attached: bool
-    ) -> ProcessSteps:
+    ) -> SimpyProcessGenerator:
         """Connect or disconnect a container. The operation fails if the store cannot commit it."""
         node, env, kv = self.model.tasks[container].node.index, self.env, self.kv_constants
         verb = "connect" if attached else "disconnect"
         record = self.failovers.add_record(
             FailoverRecord(f"{verb} {container}", env.now, is_waiting_for_kv_store=True)
         )
-        if not self.underlay.is_live(node):  # Another host forces the disconnect.
+        if not self.underlay.is_daemon_active_in_swarm(node):  # Another host forces the disconnect.
             node = next(filter(self.sessions.is_connected, range(len(self.underlay.names))))
         if attached and node in self._broken_sandbox_nodes:
             reason = message("cause.broken_sandbox")
@@ -199,7 +203,9 @@ class KvCluster(SwarmCluster):
     def _refuse_operation(self, record: FailoverRecord, cause: Cause) -> None:
         self.log("refused", record.label, cause.message)
         record.is_operation_refused = True
-        record.cause = add_consequence(cause, message("cause.refused", operation=record.label))
+        record.cause = prepend_consequence_to_cause_message(
+            cause, message("cause.refused", operation=record.label)
+        )
 
     def _get_store_timeout_ps(self, node: int, *, is_connect: bool) -> int:
         """Return how long `docker network connect` or `disconnect` takes to fail on a node.
@@ -213,7 +219,7 @@ class KvCluster(SwarmCluster):
             for member in self.context.kv_nodes
             if underlay.can_deliver(node, member) and underlay.can_deliver(member, node)
         ]
-        if any(underlay.is_live(member) for member in reachable):
+        if any(underlay.is_daemon_active_in_swarm(member) for member in reachable):
             return kv.connect_refused_ps if is_connect else kv.disconnect_refused_ps
         return kv.port_closed_timeout_ps if reachable else kv.unreachable_timeout_ps
 
@@ -236,7 +242,7 @@ class KvCluster(SwarmCluster):
             if not stale_nodes:
                 self.networkdb.write_entry(address_id, node)
         for other in range(len(self.underlay.names)):
-            if other != node and self.underlay.is_live(other):
+            if other != node and self.underlay.is_daemon_active_in_swarm(other):
                 can_query = attached and other not in stale_nodes
                 self.env.process(
                     self._deliver_container_name(other, name_id, address_id if can_query else None)
@@ -244,7 +250,7 @@ class KvCluster(SwarmCluster):
 
     def _deliver_container_name(
         self, node: int, name_id: int, address_id: int | None
-    ) -> ProcessSteps:
+    ) -> SimpyProcessGenerator:
         """Let a host learn a container's name from the key-value store, and then its address.
 
         The host asks for the address with a Serf query, which spreads by gossip and is answered

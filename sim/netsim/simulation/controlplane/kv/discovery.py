@@ -10,7 +10,7 @@ from collections.abc import Callable
 
 from netsim.scenario.schema.nodes import ClusterStore
 from netsim.simulation.controlplane.context import SwarmComponent, SwarmContext
-from netsim.simulation.controlplane.environment import ProcessSteps
+from netsim.simulation.controlplane.environment import SimpyProcessGenerator
 from netsim.simulation.controlplane.kv.constants import load_kv_constants
 from netsim.simulation.controlplane.managers.raft import RaftGroup
 
@@ -46,14 +46,18 @@ class KvDiscovery(SwarmComponent):
             name = self.underlay.names[node]
             age_ps = round(self.rng.uniform(name, "registration phase", 0, self.period_ps))
             self._expires_at_ps[node] = self.env.now + self.ttl_ps - age_ps
-            self.env.process(self._refresh_key(node, 0, self.period_ps - age_ps))
-            self.env.process(self._expire_key(node))
+            self.env.process(
+                self._renew_node_registration_periodically(node, 0, self.period_ps - age_ps)
+            )
+            self.env.process(self._expire_node_registration_after_ttl(node))
 
     def on_daemon_start(self, node: int) -> None:
         """Register a host at once when its dockerd starts."""
         if node in self._epochs:
             self._epochs[node] += 1
-            self.env.process(self._refresh_key(node, self._epochs[node], 0))
+            self.env.process(
+                self._renew_node_registration_periodically(node, self._epochs[node], 0)
+            )
 
     def on_daemon_stop(self, node: int) -> None:
         """Stop refreshing a host's key, which stays until it expires."""
@@ -77,18 +81,20 @@ class KvDiscovery(SwarmComponent):
         leader = self.raft.leader_with_quorum
         return leader is not None and self.underlay.can_connect(node, leader)
 
-    def _refresh_key(self, node: int, epoch: int, first_delay_ps: int) -> ProcessSteps:
+    def _renew_node_registration_periodically(
+        self, node: int, epoch: int, first_delay_ps: int
+    ) -> SimpyProcessGenerator:
         yield self.env.timeout(first_delay_ps)
-        while self._epochs[node] == epoch and self.underlay.is_live(node):
+        while self._epochs[node] == epoch and self.underlay.is_daemon_active_in_swarm(node):
             if self.is_connected(node):
                 yield from self.raft.commit()
                 self._expires_at_ps[node] = self.env.now + self.ttl_ps
                 if self.store.nodes[node].state == "down":
                     self._on_node_ready(node)
-                    self.env.process(self._expire_key(node))
+                    self.env.process(self._expire_node_registration_after_ttl(node))
             yield self.env.timeout(self.period_ps)
 
-    def _expire_key(self, node: int) -> ProcessSteps:
+    def _expire_node_registration_after_ttl(self, node: int) -> SimpyProcessGenerator:
         while True:
             while self.env.now < self._expires_at_ps[node]:
                 yield self.env.timeout(self._expires_at_ps[node] - self.env.now)

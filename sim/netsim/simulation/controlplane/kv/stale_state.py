@@ -13,7 +13,7 @@ import simpy
 
 from netsim.scenario.schema.attachments import get_static_address
 from netsim.simulation.controlplane.context import SwarmComponent, SwarmContext
-from netsim.simulation.controlplane.environment import ProcessSteps
+from netsim.simulation.controlplane.environment import SimpyProcessGenerator
 from netsim.simulation.controlplane.managers.dispatcher import SessionTracker
 
 
@@ -51,7 +51,7 @@ class OverlayAddresses(SwarmComponent):
         if offset is None:
             return
         del self._owners[network][offset]
-        if not self.underlay.is_live(self.model.tasks[container].node.index):
+        if not self.underlay.is_daemon_active_in_swarm(self.model.tasks[container].node.index):
             hosts = set(np.flatnonzero(self.underlay.live).tolist()) - self.context.kv_nodes
             self._stale_nodes.setdefault((network, offset), set()).update(hosts)
 
@@ -80,7 +80,7 @@ class OverlayAddresses(SwarmComponent):
         return endpoints
 
 
-class StoreWatches(SwarmComponent):
+class KvStoreWatchConnections(SwarmComponent):
     """Tracks each host's subscription (watch) to container names in the key-value store.
 
     A watch ends when the host reaches no member of the store, and is retried every `retry_ps`.
@@ -92,21 +92,23 @@ class StoreWatches(SwarmComponent):
         self.retry_ps = retry_ps
         self._resumed_events: dict[int, simpy.Event] = {}  # For the nodes whose watch has ended.
 
-    def end_broken_watches(self) -> None:
+    def end_watches_of_disconnected_hosts(self) -> None:
         """End the watch of each live host that reaches no member of the store."""
         underlay, members = self.underlay, self.context.kv_nodes
         for node in set(range(len(underlay.names))) - members - set(self._resumed_events):
-            if underlay.is_live(node) and not any(underlay.can_connect(node, m) for m in members):
+            if underlay.is_daemon_active_in_swarm(node) and not any(
+                underlay.can_connect(node, m) for m in members
+            ):
                 self._resumed_events[node] = self.env.event()
                 self.env.process(self._retry_watch(node))
 
-    def _retry_watch(self, node: int) -> ProcessSteps:
+    def _retry_watch(self, node: int) -> SimpyProcessGenerator:
         yield self.env.timeout(self.retry_ps)
         while not self.sessions.is_connected(node):
             yield self.env.timeout(self.retry_ps)
         self._resumed_events.pop(node).succeed()
 
-    def wait_until_watching(self, node: int) -> ProcessSteps:
+    def wait_until_watching(self, node: int) -> SimpyProcessGenerator:
         """Wait until a host's watch is running."""
         while node in self._resumed_events:
             yield self._resumed_events[node]

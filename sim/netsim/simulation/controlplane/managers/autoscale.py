@@ -17,7 +17,7 @@ from netsim.network.model.entities import Model
 from netsim.network.model.swarm_constants import load_swarm_constants
 from netsim.scenario.schema.services import Autoscale
 from netsim.simulation.controlplane.agents.memory import (
-    ContainerProcess,
+    ContainerMemoryAccountingEntry,
     MemoryUsageMonitor,
     OomKills,
 )
@@ -40,7 +40,7 @@ class ScalingDecision(NamedTuple):
 
 
 #: A control plane event that the load causes.
-LoadTriggeredEvent = ScalingDecision | OomKills
+ScalingDecisionOrOomKills = ScalingDecision | OomKills
 
 
 def compute_desired_replicas(rule: Autoscale, metric_total: float, replicas: int) -> int:
@@ -57,7 +57,7 @@ def compute_desired_replicas(rule: Autoscale, metric_total: float, replicas: int
     return min(max(replicas, rule.min), rule.max)
 
 
-class LoadTriggeredEventFinder:
+class AutoscaleAndOomKillDetector:
     """Samples a data plane until an autoscaling rule fires or a process runs out of memory.
 
     Args:
@@ -69,8 +69,8 @@ class LoadTriggeredEventFinder:
     def __init__(
         self,
         model: Model,
-        processes: Sequence[ContainerProcess],
-        reactions: Sequence[LoadTriggeredEvent],
+        processes: Sequence[ContainerMemoryAccountingEntry],
+        reactions: Sequence[ScalingDecisionOrOomKills],
     ) -> None:
         self.model, services = model, model.scenario.services
         kills = [reaction for reaction in reactions if isinstance(reaction, OomKills)]
@@ -89,9 +89,9 @@ class LoadTriggeredEventFinder:
             self.last_handled_sample = max(self.last_handled_sample, (reaction.at_ps, name))
         self._previous_counters: dict[str, tuple[int, int]] = {}
 
-    def run_until_next_event(
+    def run_until_scaling_or_oom_kill(
         self, plane: DataPlane, advance: Callable[[DataPlane, int], None]
-    ) -> LoadTriggeredEvent | None:
+    ) -> ScalingDecisionOrOomKills | None:
         """Run the data plane until the load triggers a new scaling decision or OOM kill.
 
         `advance` is the function that runs the data plane up to a given time. Returns the decision
@@ -111,7 +111,7 @@ class LoadTriggeredEventFinder:
             reaction = (
                 self._evaluate_autoscaling_rule(plane, at_ps, name)
                 if name
-                else self.memory.sample_new_oom_kills(plane, at_ps)
+                else self.memory.measure_memory_and_find_oom_kills(plane, at_ps)
             )
             if reaction is not None:
                 return reaction

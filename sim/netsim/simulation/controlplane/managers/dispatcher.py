@@ -9,11 +9,11 @@ from typing import Protocol
 import simpy
 
 from netsim.simulation.controlplane.context import SwarmComponent, SwarmContext
-from netsim.simulation.controlplane.environment import ProcessSteps
+from netsim.simulation.controlplane.environment import SimpyProcessGenerator
 from netsim.simulation.controlplane.managers.raft import RaftGroup
 
 #: The weight of one good or bad experience with a manager (SwarmKit remotes/remotes.go).
-MANAGER_PREFERENCE_WEIGHT = 10
+MANAGER_SELECTION_OBSERVATION_WEIGHT = 10
 
 
 @dataclass(eq=False, slots=True)
@@ -26,7 +26,7 @@ class AgentSession:
         reconnect_backoff_ps: The upper limit of the random wait before the next connection attempt.
         heartbeat_deadline_ps: When the node is marked Down unless a heartbeat arrives.
         connection_generation: Incremented to make the processes of an earlier connection exit.
-        is_deadline_watched: Whether a process is waiting for the deadline.
+        is_heartbeat_deadline_watched: Whether a process is waiting for the deadline.
         registration_times_ps: The recent registrations, for rate limiting.
         manager_preference_weights: The agent's preference for each manager.
     """
@@ -36,7 +36,7 @@ class AgentSession:
     reconnect_backoff_ps: int = 0
     heartbeat_deadline_ps: int = 0
     connection_generation: int = 0
-    is_deadline_watched: bool = False
+    is_heartbeat_deadline_watched: bool = False
     registration_times_ps: list[int] = field(default_factory=list)
     manager_preference_weights: dict[int, float] = field(default_factory=dict)
 
@@ -161,7 +161,7 @@ class Dispatcher(SwarmComponent):
                 return manager
         return managers[-1]
 
-    def _update_manager_preference(self, session: AgentSession, observation: int) -> None:
+    def _update_manager_selection_weight(self, session: AgentSession, observation: int) -> None:
         """Adjust how likely an agent is to choose its current manager when it next connects.
 
         `observation` is positive after a successful exchange and negative after a failed one. The
@@ -183,9 +183,11 @@ class Dispatcher(SwarmComponent):
 
         `epoch` is the session's `connection_generation` at the time when the caller started.
         """
-        return session.connection_generation == epoch and self.underlay.is_live(session.node)
+        return session.connection_generation == epoch and self.underlay.is_daemon_active_in_swarm(
+            session.node
+        )
 
-    def _send_heartbeats(self, session: AgentSession, wait_ps: int) -> ProcessSteps:
+    def _send_heartbeats(self, session: AgentSession, wait_ps: int) -> SimpyProcessGenerator:
         """Send heartbeats until one times out, and then reconnect."""
         epoch, unreachable_since_ps = session.connection_generation, None
         while True:
@@ -205,7 +207,7 @@ class Dispatcher(SwarmComponent):
                 unreachable_since_ps, wait_ps = self.env.now, self.constants.redial_ps
             elif self.env.now - unreachable_since_ps >= self.constants.rpc_timeout_ps:
                 break
-        self._update_manager_preference(session, -MANAGER_PREFERENCE_WEIGHT)
+        self._update_manager_selection_weight(session, -MANAGER_SELECTION_OBSERVATION_WEIGHT)
         self._reconnect(session, session.reconnect_backoff_ps)
 
     def _send_heartbeat(self, session: AgentSession) -> Generator[simpy.Event, object, int | None]:
@@ -216,14 +218,14 @@ class Dispatcher(SwarmComponent):
         if self.underlay.is_ideal:
             return self._renew_heartbeat_deadline(session)
         path, timeout_ps = self.get_path_to_leader(session.node), self.constants.rpc_timeout_ps
-        request_ps = self.context.tcp.draw_extra_delay_ps("beat", *path)
+        request_ps = self.context.tcp.draw_congestion_and_loss_delay_ps("beat", *path)
         if request_ps:
             yield self.env.timeout(min(request_ps, timeout_ps))
             is_dropped = self.store.nodes[session.node].state == "down"
             if request_ps > timeout_ps or is_dropped or not self.is_connected(session.node):
                 return None
         period_ps = self._renew_heartbeat_deadline(session)
-        response_ps = self.context.tcp.draw_extra_delay_ps("beat", *reversed(path))
+        response_ps = self.context.tcp.draw_congestion_and_loss_delay_ps("beat", *reversed(path))
         if response_ps:
             yield self.env.timeout(min(response_ps, timeout_ps - request_ps + 1))
         return None if request_ps + response_ps > timeout_ps else period_ps
@@ -240,9 +242,13 @@ class Dispatcher(SwarmComponent):
     def _reconnect(self, session: AgentSession, backoff_ps: int) -> None:
         session.manager, session.reconnect_backoff_ps = None, backoff_ps
         session.connection_generation += 1
-        self.env.process(self._connect(session, session.connection_generation))
+        self.env.process(
+            self._establish_session_with_backoff(session, session.connection_generation)
+        )
 
-    def _connect(self, session: AgentSession, epoch: int) -> ProcessSteps:
+    def _establish_session_with_backoff(
+        self, session: AgentSession, epoch: int
+    ) -> SimpyProcessGenerator:
         """Try to establish a session, with exponential backoff, until one attempt succeeds."""
         node, constants = session.node, self.constants
         while self._is_session_current(session, epoch):
@@ -283,10 +289,12 @@ class Dispatcher(SwarmComponent):
                 or not self.is_connected(node)
                 or self._is_registration_rate_limited(session)
             ):
-                self._update_manager_preference(session, -MANAGER_PREFERENCE_WEIGHT)
+                self._update_manager_selection_weight(
+                    session, -MANAGER_SELECTION_OBSERVATION_WEIGHT
+                )
                 session.manager = None
                 continue
-            self._update_manager_preference(session, MANAGER_PREFERENCE_WEIGHT)
+            self._update_manager_selection_weight(session, MANAGER_SELECTION_OBSERVATION_WEIGHT)
             yield self.env.timeout(handshake_ps)
             yield from self.raft.commit()
             if session.connection_generation != epoch or not self.is_connected(node):
@@ -307,20 +315,23 @@ class Dispatcher(SwarmComponent):
 
     def _set_heartbeat_deadline(self, session: AgentSession, grace_ps: int) -> None:
         session.heartbeat_deadline_ps = self.env.now + grace_ps
-        if not session.is_deadline_watched:
-            session.is_deadline_watched = True
+        if not session.is_heartbeat_deadline_watched:
+            session.is_heartbeat_deadline_watched = True
             self.env.process(self._watch_heartbeat_deadline(session))
 
-    def _watch_heartbeat_deadline(self, session: AgentSession) -> ProcessSteps:
+    def _watch_heartbeat_deadline(self, session: AgentSession) -> SimpyProcessGenerator:
         while self.env.now < session.heartbeat_deadline_ps:
             yield self.env.timeout(session.heartbeat_deadline_ps - self.env.now)
-        session.is_deadline_watched = False
+        session.is_heartbeat_deadline_watched = False
         if self.raft.leader is None:
             return  # The next leader sets new deadlines for all nodes.
         batch_ps = self.rng.uniform("dispatcher", "batch", 0, self.constants.status_batch_ps)
         yield self.env.timeout(max(1, round(batch_ps)))
         yield from self.raft.commit()
-        if self.env.now >= session.heartbeat_deadline_ps and not session.is_deadline_watched:
+        if (
+            self.env.now >= session.heartbeat_deadline_ps
+            and not session.is_heartbeat_deadline_watched
+        ):
             self._on_node_down(session.node)
 
     def _on_leader_change(self, leader: int | None) -> None:
@@ -340,5 +351,7 @@ class Dispatcher(SwarmComponent):
                 )
                 if node.state == "ready":
                     node.state = "unknown"
-            if session.manager is not None and self.underlay.is_live(session.node):
+            if session.manager is not None and self.underlay.is_daemon_active_in_swarm(
+                session.node
+            ):
                 self._reconnect(session, self.constants.session_backoff_initial_ps)

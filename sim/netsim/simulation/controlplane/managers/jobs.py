@@ -13,7 +13,7 @@ import heapq
 from netsim.core.messages import message
 from netsim.scenario.schema.services import ServiceSpec
 from netsim.simulation.controlplane.context import SwarmComponent, SwarmContext
-from netsim.simulation.controlplane.environment import ProcessSteps
+from netsim.simulation.controlplane.environment import SimpyProcessGenerator
 from netsim.simulation.controlplane.failover_timeline import FailoverTimeline
 from netsim.simulation.controlplane.managers.orchestrator import Orchestrator
 from netsim.simulation.controlplane.managers.store import (
@@ -61,7 +61,7 @@ class JobOrchestrator(SwarmComponent):
 
     def _reconcile_after_exit(
         self, service: StoredService, job: JobIteration, task: StoredTask
-    ) -> ProcessSteps:
+    ) -> SimpyProcessGenerator:
         yield from self.raft.commit()
         if task.desired_state > TaskState.RUNNING or job is not service.job:
             return
@@ -95,7 +95,7 @@ class JobOrchestrator(SwarmComponent):
             self.tasks.shut_down_task(task)
         self._reconcile_job(service)
 
-    def scale(self, name: str, replicas: int) -> ProcessSteps:
+    def scale(self, name: str, replicas: int) -> SimpyProcessGenerator:
         """Set how many tasks of the job `name` must complete successfully.
 
         If more tasks are running than the job now needs, they are not stopped.

@@ -6,11 +6,11 @@ from collections import Counter
 
 from netsim.core.messages import message
 from netsim.simulation.controlplane.context import SwarmComponent, SwarmContext
-from netsim.simulation.controlplane.environment import ProcessSteps
+from netsim.simulation.controlplane.environment import SimpyProcessGenerator
 from netsim.simulation.controlplane.managers.raft import RaftGroup
 from netsim.simulation.controlplane.managers.store import StoredService, StoredTask, TaskState
 from netsim.simulation.controlplane.managers.tasks import TaskLifecycle
-from netsim.simulation.controlplane.pending_reasons import RecoveryBlockers
+from netsim.simulation.controlplane.pending_reasons import RecoveryBlockerTracker
 
 
 class Orchestrator(SwarmComponent):
@@ -21,14 +21,14 @@ class Orchestrator(SwarmComponent):
         context: SwarmContext,
         raft: RaftGroup,
         tasks: TaskLifecycle,
-        blockers: RecoveryBlockers,
+        blockers: RecoveryBlockerTracker,
     ) -> None:
         super().__init__(context)
         self.raft = raft
         self.tasks = tasks
         self.blockers = blockers
 
-    def replace_task(self, task: StoredTask) -> ProcessSteps:
+    def replace_task(self, task: StoredTask) -> SimpyProcessGenerator:
         """Shut down a task that has exited or lost its node, and create a successor if needed."""
         yield from self.raft.commit()
         if task.desired_state > TaskState.RUNNING:
@@ -82,9 +82,9 @@ class Orchestrator(SwarmComponent):
         self.log("not restarted", task.name, setting)
         succeeded = task.state == TaskState.COMPLETE
         reason = message("cause.not_restarted", succeeded=succeeded, setting=setting)
-        self.blockers.report_failure(task, "exit_code", reason, is_final=True)
+        self.blockers.record_task_failure_cause(task, "exit_code", reason, is_final=True)
 
-    def reconcile_node(self, node: int) -> ProcessSteps:
+    def reconcile_node(self, node: int) -> SimpyProcessGenerator:
         """Start global services on a node that has become available, and retry pending tasks."""
         yield from self.raft.commit()
         for service in self.store.services.values():
@@ -96,7 +96,7 @@ class Orchestrator(SwarmComponent):
                 self.tasks.create_task(service, node)
         self.tasks.scheduler.request_scheduling_pass()
 
-    def scale(self, name: str, replicas: int) -> ProcessSteps:
+    def scale(self, name: str, replicas: int) -> SimpyProcessGenerator:
         """Set the number of replicas of a service.
 
         Scaling up fills the lowest free slots. Scaling down first removes tasks that are not

@@ -15,7 +15,7 @@ from __future__ import annotations
 from collections.abc import Callable
 
 from netsim.simulation.controlplane.context import SwarmComponent, SwarmContext
-from netsim.simulation.controlplane.environment import ProcessSteps
+from netsim.simulation.controlplane.environment import SimpyProcessGenerator
 
 #: A message, represented by the function that handles it at the receiver.
 MessageDeliveryCallback = Callable[[], None]
@@ -48,7 +48,7 @@ class RaftTransport(SwarmComponent):
 
     def is_running(self, node: int) -> bool:
         """Return whether a manager's Raft instance is running."""
-        return node not in self.stopped_nodes and self.underlay.is_live(node)
+        return node not in self.stopped_nodes and self.underlay.is_daemon_active_in_swarm(node)
 
     def reset_connections(self, node: int) -> None:
         """Reset the Raft connections of a manager that has restarted.
@@ -71,34 +71,34 @@ class RaftTransport(SwarmComponent):
             return
         retransmission_ps = self.context.tcp.draw_retransmission_delay_ps("raft", src, dst)
         if (src, dst) in self.backlogs or not self._can_deliver(src, dst):
-            self._enqueue(src, dst, deliver)
+            self._add_message_to_backlog(src, dst, deliver)
         elif retransmission_ps <= self.constants.raft_send_timeout_ps:
-            self._transmit(src, dst, retransmission_ps, deliver)
+            self._deliver_after_network_delay(src, dst, retransmission_ps, deliver)
 
-    def _transmit(
+    def _deliver_after_network_delay(
         self, src: int, dst: int, extra_delay_ps: int, deliver: MessageDeliveryCallback
     ) -> None:
         def arrive() -> None:
             if self._can_deliver(src, dst):
                 deliver()
             else:
-                self._enqueue(src, dst, deliver)
+                self._add_message_to_backlog(src, dst, deliver)
 
         self.env.call_later(self.underlay.get_delay_ps(src, dst) + extra_delay_ps, arrive)
 
     def _can_deliver(self, src: int, dst: int) -> bool:
         return self.is_running(dst) and self.underlay.can_deliver(src, dst)
 
-    def _enqueue(self, src: int, dst: int, deliver: MessageDeliveryCallback) -> None:
+    def _add_message_to_backlog(self, src: int, dst: int, deliver: MessageDeliveryCallback) -> None:
         if (src, dst) not in self.backlogs:
             self.backlogs[src, dst] = []
-            self.env.process(self._retry_until_flushed(src, dst, self.backlogs[src, dst]))
+            self.env.process(self._retry_until_backlog_is_sent(src, dst, self.backlogs[src, dst]))
         if len(self.backlogs[src, dst]) < MAX_QUEUED_MESSAGES:
             self.backlogs[src, dst].append(deliver)
 
-    def _retry_until_flushed(
+    def _retry_until_backlog_is_sent(
         self, src: int, dst: int, backlog: list[MessageDeliveryCallback]
-    ) -> ProcessSteps:
+    ) -> SimpyProcessGenerator:
         constants, backoff_ps = self.constants, self.constants.stream_rto_ps
         while True:
             has_carrier = self.underlay.has_carrier(src)
@@ -114,4 +114,4 @@ class RaftTransport(SwarmComponent):
                 )
         del self.backlogs[src, dst]
         for deliver in backlog:
-            self._transmit(src, dst, 0, deliver)
+            self._deliver_after_network_delay(src, dst, 0, deliver)

@@ -11,7 +11,7 @@ from collections.abc import Callable
 from functools import partial
 
 from netsim.simulation.controlplane.context import SwarmComponent, SwarmContext
-from netsim.simulation.controlplane.environment import ProcessSteps
+from netsim.simulation.controlplane.environment import SimpyProcessGenerator
 from netsim.simulation.controlplane.managers.peer_links import RaftTransport
 from netsim.simulation.controlplane.managers.snapshots import RaftSnapshots
 from netsim.simulation.controlplane.reachability import Bools
@@ -185,7 +185,7 @@ class RaftGroup(SwarmComponent):
 
     def find_best_connected_peer(self) -> int | None:
         """Return the live member that reaches the most members, or None if all are down."""
-        live = filter(self.underlay.is_live, self.peers)
+        live = filter(self.underlay.is_daemon_active_in_swarm, self.peers)
         return max(live, key=self.count_connected_peers, default=None)
 
     def find_reachable_nodes(self) -> Bools:
@@ -230,7 +230,7 @@ class RaftGroup(SwarmComponent):
             peer.leader = None
             peer.reset_election_timeout()
 
-    def commit(self) -> ProcessSteps:
+    def commit(self) -> SimpyProcessGenerator:
         """Wait until one Raft log entry has been written to disk by the leader and a quorum.
 
         Without a quorum this waits indefinitely, because SwarmKit's components retry. An isolated
@@ -269,13 +269,13 @@ class RaftGroup(SwarmComponent):
         slowdown, delay_ps = self.disk_faults.get(node, (1.0, 0))
         return round(fsync_ps * slowdown) + delay_ps
 
-    def _send(self, src: int, dst: int, handle: Callable[[RaftPeer], None]) -> None:
+    def _send_raft_message(self, src: int, dst: int, handle: Callable[[RaftPeer], None]) -> None:
         """Send a Raft message, which `handle` processes if the receiver is still a member."""
         self.transport.send(
             src, dst, lambda: handle(self.peers[dst]) if dst in self.peers else None
         )
 
-    def _broadcast(
+    def _broadcast_raft_message(
         self, sender: RaftPeer, handle: Callable[[int, int, LogPosition, RaftPeer], None]
     ) -> None:
         """Send a Raft message from `sender` to all other managers.
@@ -286,12 +286,12 @@ class RaftGroup(SwarmComponent):
         handle_at_receiver = partial(handle, sender.node, sender.term, sender.last_log)
         for node in self.peers:
             if node != sender.node:
-                self._send(sender.node, node, handle_at_receiver)
+                self._send_raft_message(sender.node, node, handle_at_receiver)
 
     def _has_quorum(self, nodes: set[int]) -> bool:
         return len(nodes & self.peers.keys()) >= self.quorum_size
 
-    def _run_ticker(self, peer: RaftPeer) -> ProcessSteps:
+    def _run_ticker(self, peer: RaftPeer) -> SimpyProcessGenerator:
         phase_ps = self.rng.uniform(peer.name, "raft phase", 0, self.constants.raft_tick_ps)
         yield self.env.timeout(max(1, round(phase_ps)))
         while self.peers.get(peer.node) is peer:
@@ -311,11 +311,11 @@ class RaftGroup(SwarmComponent):
                 peer.change_role(ROLE_FOLLOWER, peer.term, None)
                 return
             peer.recently_active = {peer.node}
-        self._broadcast(peer, self._handle_heartbeat)
+        self._broadcast_raft_message(peer, self._handle_heartbeat)
 
     def _handle_heartbeat(self, leader: int, term: int, log: LogPosition, peer: RaftPeer) -> None:
         if term < peer.term:  # With CheckQuorum, a stale leader is sent the newer term.
-            self._send(peer.node, leader, partial(self._adopt_newer_term, peer.term))
+            self._send_raft_message(peer.node, leader, partial(self._adopt_newer_term, peer.term))
             return
         if term > peer.term or peer.role != ROLE_FOLLOWER or peer.leader != leader:
             peer.change_role(ROLE_FOLLOWER, term, leader)
@@ -325,7 +325,7 @@ class RaftGroup(SwarmComponent):
             if receiver.role == ROLE_LEADER and receiver.term == term:
                 receiver.recently_active.add(peer.node)
 
-        self._send(peer.node, leader, acknowledge)
+        self._send_raft_message(peer.node, leader, acknowledge)
 
     def _adopt_newer_term(self, term: int, peer: RaftPeer) -> None:
         if term > peer.term:
@@ -337,7 +337,7 @@ class RaftGroup(SwarmComponent):
         if self.quorum_size == 1:
             peer.change_role(ROLE_LEADER, peer.term, peer.node)
         else:
-            self._broadcast(peer, self._handle_vote_request)
+            self._broadcast_raft_message(peer, self._handle_vote_request)
 
     def _handle_vote_request(
         self, candidate: int, term: int, log: LogPosition, peer: RaftPeer
@@ -353,7 +353,7 @@ class RaftGroup(SwarmComponent):
         granted = peer.voted_for in (None, candidate) and log >= peer.last_log
         if granted:
             peer.voted_for, peer.elapsed_ticks = candidate, 0
-        self._send(
+        self._send_raft_message(
             peer.node, candidate, partial(self._count_vote, peer.node, term, granted=granted)
         )
 

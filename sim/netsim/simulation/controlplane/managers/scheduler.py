@@ -7,7 +7,7 @@ from collections.abc import Callable, Sequence
 
 from netsim.network.model.entities import SwarmNode
 from netsim.simulation.controlplane.context import SwarmComponent, SwarmContext
-from netsim.simulation.controlplane.environment import ProcessSteps
+from netsim.simulation.controlplane.environment import SimpyProcessGenerator
 from netsim.simulation.controlplane.managers.allocator import AddressAllocator
 from netsim.simulation.controlplane.managers.raft import RaftGroup
 from netsim.simulation.controlplane.managers.store import StoredService, StoredTask, TaskState
@@ -88,9 +88,11 @@ class TaskScheduler(SwarmComponent):
             self._debounce_start_ps = self.env.now
         deadline_ps = self._debounce_start_ps + self.constants.scheduler_max_latency_ps
         delay_ps = min(self.constants.scheduler_debounce_ps, deadline_ps - self.env.now)
-        self.env.process(self._schedule_after(max(1, delay_ps), self._trigger_count))
+        self.env.process(self._schedule_batch_after_debounce(max(1, delay_ps), self._trigger_count))
 
-    def _schedule_after(self, delay_ps: int, trigger_count: int) -> ProcessSteps:
+    def _schedule_batch_after_debounce(
+        self, delay_ps: int, trigger_count: int
+    ) -> SimpyProcessGenerator:
         yield self.env.timeout(delay_ps)
         if trigger_count == self._trigger_count:
             self._debounce_start_ps = None
@@ -115,7 +117,7 @@ class TaskScheduler(SwarmComponent):
             if not best or ranked_for != (key, task.node) or task.spec.placement.preferences:
                 best, ranked_for = self._find_best_nodes(task, allowed[key]), (key, task.node)
             if best:
-                self._assign(task, best.pop(self._break_tie(range(len(best)))).index)
+                self._assign(task, best.pop(self._pick_random_tied_node(range(len(best)))).index)
             else:
                 self.pending_tasks.append(task)
         for task in {task.service: task for task in reversed(self.pending_tasks)}.values():
@@ -133,9 +135,11 @@ class TaskScheduler(SwarmComponent):
         fitting = self.ranking.nodes_with_capacity(available, task.spec, replicas)
         if not fitting:
             return []
-        faulty = self._find_faulty_nodes(self.store.services[task.service], task.spec_version)
-        return self.ranking.best_nodes(
-            fitting, allowed, task.spec, replicas, faulty, self._break_tie
+        faulty = self._find_nodes_with_repeated_task_failures(
+            self.store.services[task.service], task.spec_version
+        )
+        return self.ranking.find_best_nodes_for_next_task(
+            fitting, allowed, task.spec, replicas, faulty, self._pick_random_tied_node
         )
 
     def _assign(self, task: StoredTask, node: int) -> None:
@@ -145,10 +149,12 @@ class TaskScheduler(SwarmComponent):
         self.allocator.attach_node_to_task_networks(task)
         self._on_scheduled(task)
 
-    def _break_tie(self, tied: Sequence[int]) -> int:
+    def _pick_random_tied_node(self, tied: Sequence[int]) -> int:
         return self.rng.choice("scheduler", "alike", tied)
 
-    def _find_faulty_nodes(self, service: StoredService, version: int) -> dict[str, int]:
+    def _find_nodes_with_repeated_task_failures(
+        self, service: StoredService, version: int
+    ) -> dict[str, int]:
         """Return the nodes on which tasks of one version of a service have failed repeatedly.
 
         The result maps each node's name to its number of recent failures.

@@ -7,7 +7,7 @@ from dataclasses import dataclass, field
 from enum import IntEnum
 
 from netsim.network.model.entities import Model
-from netsim.network.model.ranking import NodeRanking
+from netsim.network.model.ranking import TaskPlacementRanker
 from netsim.scenario.schema.services import ServiceSpec
 
 
@@ -200,7 +200,7 @@ class SwarmStore:
     def __init__(self, model: Model) -> None:
         self.nodes = [StoredNode() for _ in model.nodes]
         self.services: dict[str, StoredService] = {}
-        self.ranking = NodeRanking(model.nodes.values())
+        self.ranking = TaskPlacementRanker(model.nodes.values())
         self.last_task_id = 0
 
     def add_task(self, service: StoredService, slot: int) -> StoredTask:
@@ -224,7 +224,7 @@ class SwarmStore:
         allowed = self.ranking.eligible_nodes(service.spec)
         return {node.index for node in allowed if self.nodes[node.index].accepts_tasks}
 
-    def find_services_on(self, nodes: frozenset[int]) -> set[str]:
+    def find_services_running_on_nodes(self, nodes: frozenset[int]) -> set[str]:
         """Return the names of the services that have running tasks on any of the nodes."""
         return {
             name

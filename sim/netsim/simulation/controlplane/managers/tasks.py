@@ -6,15 +6,15 @@ from collections.abc import Callable
 
 from netsim.core.messages import message
 from netsim.simulation.controlplane.context import SwarmComponent, SwarmContext
-from netsim.simulation.controlplane.environment import ProcessSteps
+from netsim.simulation.controlplane.environment import SimpyProcessGenerator
 from netsim.simulation.controlplane.failover_timeline import FailoverTimeline
 from netsim.simulation.controlplane.managers.dispatcher import SessionTracker
 from netsim.simulation.controlplane.managers.scheduler import TaskScheduler
 from netsim.simulation.controlplane.managers.store import StoredService, StoredTask, TaskState
-from netsim.simulation.controlplane.pending_reasons import RecoveryBlockers
+from netsim.simulation.controlplane.pending_reasons import RecoveryBlockerTracker
 
 #: How many tasks a service may have beyond twice its replicas before ended ones are pruned.
-EXTRA_TASKS_BEFORE_PRUNING = 64
+TASK_HISTORY_PRUNING_MARGIN = 64
 
 
 class TaskLifecycle(SwarmComponent):
@@ -29,7 +29,7 @@ class TaskLifecycle(SwarmComponent):
         context: SwarmContext,
         sessions: SessionTracker,
         scheduler: TaskScheduler,
-        blockers: RecoveryBlockers,
+        blockers: RecoveryBlockerTracker,
         failovers: FailoverTimeline,
         *,
         on_assignment: Callable[[StoredTask], None],
@@ -75,7 +75,7 @@ class TaskLifecycle(SwarmComponent):
 
     def _start_after_delay(
         self, task: StoredTask, delay_ps: int, predecessor: StoredTask | None
-    ) -> ProcessSteps:
+    ) -> SimpyProcessGenerator:
         start_at_ps = self.env.now + delay_ps
         deadline_ps = self.env.now + self.constants.old_task_wait_ps
         while predecessor and predecessor.state <= TaskState.RUNNING and self.env.now < deadline_ps:
@@ -116,12 +116,13 @@ class TaskLifecycle(SwarmComponent):
                 self._on_assignment(task)
 
         path = reversed(self.sessions.get_path_to_leader(node))
-        network_ps = self.underlay.base_delay_ps + self.context.tcp.draw_extra_delay_ps(
-            "assignment", *path
+        network_ps = (
+            self.underlay.base_delay_ps
+            + self.context.tcp.draw_congestion_and_loss_delay_ps("assignment", *path)
         )
         self.env.call_later(self.constants.assignment_batch_ps + network_ps, deliver)
 
-    def report_status(self, task: StoredTask, state: TaskState, node: int) -> ProcessSteps:
+    def report_status(self, task: StoredTask, state: TaskState, node: int) -> SimpyProcessGenerator:
         """Send an agent's status update to the dispatcher, and apply it once it is committed."""
         if task.state >= state:
             return
@@ -131,7 +132,7 @@ class TaskLifecycle(SwarmComponent):
                 return
         name, path = self.underlay.names[node], self.sessions.get_path_to_leader(node)
         batch_ps = self.rng.uniform(name, "status batch", 0, self.constants.status_batch_ps)
-        extra_ps = self.context.tcp.draw_extra_delay_ps("report", *path)
+        extra_ps = self.context.tcp.draw_congestion_and_loss_delay_ps("report", *path)
         yield self.env.timeout(max(1, round(batch_ps) + self.underlay.base_delay_ps + extra_ps))
         yield from self.raft.commit()
         self.set_observed_state(task, state)
@@ -165,7 +166,7 @@ class TaskLifecycle(SwarmComponent):
         self.failovers.on_task_exit(task)
         self._on_task_end(task)
         self.scheduler.request_scheduling_pass()
-        if len(service.tasks) > 2 * service.replicas + EXTRA_TASKS_BEFORE_PRUNING:
+        if len(service.tasks) > 2 * service.replicas + TASK_HISTORY_PRUNING_MARGIN:
             service.tasks = [t for t in service.tasks if t.desired_state <= TaskState.RUNNING]
 
     def _remove_from_running_tasks(self, task: StoredTask) -> None:

@@ -6,11 +6,14 @@ from netsim.core.messages import message
 from netsim.core.time_units import PS_PER_S
 from netsim.scenario.schema.services import ServiceSpec
 from netsim.simulation.controlplane.context import SwarmComponent, SwarmContext
-from netsim.simulation.controlplane.environment import ProcessSteps
+from netsim.simulation.controlplane.environment import SimpyProcessGenerator
 from netsim.simulation.controlplane.failover_timeline import FailoverTimeline
 from netsim.simulation.controlplane.managers.jobs import JobOrchestrator
 from netsim.simulation.controlplane.managers.store import StoredService, StoredTask, TaskState
-from netsim.simulation.controlplane.pending_reasons import RecoveryBlockers, add_consequence
+from netsim.simulation.controlplane.pending_reasons import (
+    RecoveryBlockerTracker,
+    prepend_consequence_to_cause_message,
+)
 
 #: How often an update checks its new task (20 ms). SwarmKit uses store events instead.
 TASK_POLL_INTERVAL_PS = 20_000_000_000
@@ -25,7 +28,7 @@ class ServiceUpdater(SwarmComponent):
         self,
         context: SwarmContext,
         jobs: JobOrchestrator,
-        blockers: RecoveryBlockers,
+        blockers: RecoveryBlockerTracker,
         failovers: FailoverTimeline,
     ) -> None:
         super().__init__(context)
@@ -34,7 +37,7 @@ class ServiceUpdater(SwarmComponent):
         self.blockers = blockers
         self.failovers = failovers
 
-    def update(self, name: str, spec: ServiceSpec) -> ProcessSteps:
+    def update(self, name: str, spec: ServiceSpec) -> SimpyProcessGenerator:
         """Perform a rolling update of the service `name` to a new spec.
 
         If the service is a job, it is instead run again with the new spec.
@@ -47,7 +50,7 @@ class ServiceUpdater(SwarmComponent):
             service.previous_spec, service.spec = service.spec, spec
             yield from self._roll_out(service, is_rollback=False)
 
-    def rollback(self, name: str) -> ProcessSteps:
+    def rollback(self, name: str) -> SimpyProcessGenerator:
         """Restore the previous spec of a service, if it has one."""
         yield from self.raft.commit()
         service = self.store.services[name]
@@ -59,7 +62,7 @@ class ServiceUpdater(SwarmComponent):
             service.spec, service.previous_spec = service.previous_spec, None
             yield from self._roll_out(service, is_rollback=True)
 
-    def _roll_out(self, service: StoredService, *, is_rollback: bool) -> ProcessSteps:
+    def _roll_out(self, service: StoredService, *, is_rollback: bool) -> SimpyProcessGenerator:
         """Replace a service's outdated tasks with tasks of its current spec, a few at a time.
 
         If too many new tasks fail, the configured `failure_action` decides whether to pause,
@@ -84,7 +87,7 @@ class ServiceUpdater(SwarmComponent):
                 has_failed |= failures / total > config.max_failure_ratio
             return has_failed or service.spec_version != version
 
-        def update_slots() -> ProcessSteps:
+        def update_slots() -> SimpyProcessGenerator:
             while dirty_slots and not should_stop():
                 old_tasks = [task for task in dirty_slots.pop(0) if task.is_runnable]
                 if not old_tasks:
@@ -140,7 +143,11 @@ class ServiceUpdater(SwarmComponent):
         for record in reversed(self.failovers.records):
             if record.label == f"update {service.name}":
                 consequence = message("cause.rolled_back", service=service.name)
-                record.cause = add_consequence(failure.cause, consequence) if failure else None
+                record.cause = (
+                    prepend_consequence_to_cause_message(failure.cause, consequence)
+                    if failure
+                    else None
+                )
                 record.ended_tasks = tuple(
                     task for task in record.ended_tasks if task.spec is not service.previous_spec
                 )

@@ -1,12 +1,12 @@
 """A 4-ary min-heap for the events that the timing wheel cannot hold, such as distant ones."""
 
-from netsim.core.jit.records import view_ints
+from netsim.core.jit.records import view_as_int64_array
 from netsim.simulation.dataplane.tables import HEAP_ENTRY_CELLS, RunState
 
 
-def heap_push(run: RunState, time_ps: int, sort_order: int, event_id: int) -> None:
+def heap_push(run: RunState, time_ps: int, tiebreak_order: int, event_id: int) -> None:
     """Add an event to the heap. Each entry holds the time, the sort order and the event ID."""
-    memory = view_ints(run)
+    memory = view_as_int64_array(run)
     heap = run.event_heap.first
     index = run.heap_size
     run.heap_size = index + 1
@@ -14,7 +14,7 @@ def heap_push(run: RunState, time_ps: int, sort_order: int, event_id: int) -> No
         parent_index = (index - 1) >> 2
         other_cell = heap + parent_index * HEAP_ENTRY_CELLS
         if memory[other_cell] < time_ps or (
-            memory[other_cell] == time_ps and memory[other_cell + 1] <= sort_order
+            memory[other_cell] == time_ps and memory[other_cell + 1] <= tiebreak_order
         ):
             break
         cell = heap + index * HEAP_ENTRY_CELLS
@@ -24,15 +24,15 @@ def heap_push(run: RunState, time_ps: int, sort_order: int, event_id: int) -> No
         index = parent_index
     cell = heap + index * HEAP_ENTRY_CELLS
     memory[cell] = time_ps
-    memory[cell + 1] = sort_order
+    memory[cell + 1] = tiebreak_order
     memory[cell + 2] = event_id
 
 
 def heap_replace_root(
-    run: RunState, size: int, time_ps: int, sort_order: int, event_id: int
+    run: RunState, size: int, time_ps: int, tiebreak_order: int, event_id: int
 ) -> None:
     """Replace the root of a heap of `size` entries with an event, and restore the heap order."""
-    memory = view_ints(run)
+    memory = view_as_int64_array(run)
     heap = run.event_heap.first
     index = 0
     while True:
@@ -47,7 +47,7 @@ def heap_replace_root(
                 memory[other_cell] == best_time_ps and memory[other_cell + 1] < best_order
             ):
                 best, best_time_ps, best_order = sibling, memory[other_cell], memory[other_cell + 1]
-        if best_time_ps > time_ps or (best_time_ps == time_ps and best_order >= sort_order):
+        if best_time_ps > time_ps or (best_time_ps == time_ps and best_order >= tiebreak_order):
             break
         cell = heap + index * HEAP_ENTRY_CELLS
         memory[cell] = best_time_ps
@@ -56,5 +56,5 @@ def heap_replace_root(
         index = best
     cell = heap + index * HEAP_ENTRY_CELLS
     memory[cell] = time_ps
-    memory[cell + 1] = sort_order
+    memory[cell + 1] = tiebreak_order
     memory[cell + 2] = event_id

@@ -12,11 +12,11 @@ A bucket is sorted by time only. `ties` orders simultaneous events when their ti
 import numpy as np
 
 from netsim.core.jit.compiled import always_inline, find_lowest_set_bit
-from netsim.core.jit.records import NO_ROW, view_ints
+from netsim.core.jit.records import NULL_ROW_INDEX, view_as_int64_array
 from netsim.simulation.dataplane.events.heap import heap_push, heap_replace_root
 from netsim.simulation.dataplane.events.ties import (
     collect_simultaneous_events,
-    drain_tied_events,
+    move_tied_events_to_linked_list,
     peek_tied_event,
     pop_tied_event,
     try_insert_tied_event,
@@ -32,12 +32,13 @@ from netsim.simulation.dataplane.tables import (
     RunState,
 )
 
-MAX_BUCKET_SCAN_EVENTS = 8  # An event that would be further down its bucket goes to the heap.
-TUNING_INTERVAL_EVENTS = 4096  # Events between two adjustments of the bucket width.
+# An event that would be further down its bucket goes to the heap.
+MAX_EVENTS_SCANNED_PER_BUCKET_INSERT = 8
+EVENTS_BETWEEN_BUCKET_WIDTH_TUNINGS = 4096  # Events between two adjustments of the bucket width.
 MAX_BUCKET_WIDTH_LOG2 = 50
 
 
-def make_sort_order(phase: int, key: int) -> int:
+def make_event_tiebreak_order(phase: int, key: int) -> int:
     """Return the integer that orders events which have the same time.
 
     Events are ordered by `phase`, an `EventPhase`, and then by the 62-bit tiebreaker `key`.
@@ -49,23 +50,23 @@ def make_sort_order(phase: int, key: int) -> int:
 def enqueue_event(
     run: RunState,
     time_ps: int,
-    sort_order: int,
+    tiebreak_order: int,
     op: int,
-    subject_row_id: int,
+    operated_on_row_id: int,
     first_operand: int,
     second_operand: int,
 ) -> None:
-    """Allocate an event and add it to the queue. `sort_order` comes from `make_sort_order`."""
+    """Allocate an event and add it to the queue; see also `make_event_tiebreak_order`."""
     event_id = run.events.free
     event = run.events[event_id]
     run.events.free = event.next_id
     run.events.left -= 1
     event.opcode = op
-    event.subject_row_id = subject_row_id
+    event.operated_on_row_id = operated_on_row_id
     event.first_operand = first_operand
     event.second_operand = second_operand
     event.time_ps = time_ps
-    event.sort_order = sort_order
+    event.tiebreak_order = tiebreak_order
     insert_event(run, event_id, event)
 
 
@@ -74,25 +75,25 @@ def insert_event(run: RunState, event_id: int, event: QueuedEvent) -> None:
 
     The event goes into the timing wheel if possible, and into the heap otherwise.
     """
-    time_ps, sort_order = event.time_ps, event.sort_order
+    time_ps, tiebreak_order = event.time_ps, event.tiebreak_order
     event.location = EVENT_IN_WHEEL
-    if not try_insert_in_wheel(run, event_id, event, time_ps, sort_order):
+    if not try_insert_in_wheel(run, event_id, event, time_ps, tiebreak_order):
         event.location = EVENT_IN_HEAP
-        heap_push(run, time_ps, sort_order, event_id)
+        heap_push(run, time_ps, tiebreak_order, event_id)
 
 
 def try_insert_in_wheel(
-    run: RunState, event_id: int, event: QueuedEvent, time_ps: int, sort_order: int
+    run: RunState, event_id: int, event: QueuedEvent, time_ps: int, tiebreak_order: int
 ) -> bool:
     """Try to insert an event into the timing wheel, and return whether that succeeded.
 
     It fails if the event is too far in the future, or if too many other events are due at about the
     same time.
     """
-    memory = view_ints(run)
+    memory = view_as_int64_array(run)
     if time_ps <= run.tied_events_time_ps:
         return time_ps == run.tied_events_time_ps and try_insert_tied_event(
-            run, event_id, event, sort_order
+            run, event_id, event, tiebreak_order
         )
     bucket = time_ps >> run.bucket_width_log2
     if np.uint64(bucket - (run.now_ps >> run.bucket_width_log2)) >= np.uint64(WHEEL_BUCKET_COUNT):
@@ -104,7 +105,7 @@ def try_insert_in_wheel(
         memory[word_cell] = word | bit
         run.nonempty_bitmap_words_mask |= np.int64(1 << (slot >> 6))  # type: ignore[assignment]
         memory[head] = event_id
-        event.next_id = NO_ROW
+        event.next_id = NULL_ROW_INDEX
         return True
     next_id = memory[head]
     previous = run.events[next_id]
@@ -112,10 +113,10 @@ def try_insert_in_wheel(
         event.next_id = next_id
         memory[head] = event_id
         return True
-    for _ in range(MAX_BUCKET_SCAN_EVENTS):
+    for _ in range(MAX_EVENTS_SCANNED_PER_BUCKET_INSERT):
         next_id = previous.next_id
         following = run.events[next_id]
-        if next_id == NO_ROW or time_ps <= following.time_ps:
+        if next_id == NULL_ROW_INDEX or time_ps <= following.time_ps:
             event.next_id = next_id
             previous.next_id = event_id
             return True
@@ -125,10 +126,10 @@ def try_insert_in_wheel(
 
 def peek_wheel(run: RunState) -> int:
     """Return the ID of the earliest event in the wheel, or `NO_ROW` if the wheel is empty."""
-    memory = view_ints(run)
+    memory = view_as_int64_array(run)
     bits = run.nonempty_bitmap_words_mask
     if bits == 0:
-        return NO_ROW
+        return NULL_ROW_INDEX
     slot = (run.now_ps >> run.bucket_width_log2) & (WHEEL_BUCKET_COUNT - 1)
     word = slot >> 6
     rest = np.uint64(memory[run.bucket_bitmap.first + word]) >> np.uint64(slot & 63)
@@ -154,10 +155,10 @@ def sort_simultaneous_head_events(run: RunState, event_id: int) -> int:
 
 def set_bucket_head(run: RunState, event: QueuedEvent, head_id: int) -> None:
     """Make `head_id` the first event of the bucket that holds `event`. `NO_ROW` empties it."""
-    memory = view_ints(run)
+    memory = view_as_int64_array(run)
     slot = (event.time_ps >> run.bucket_width_log2) & (WHEEL_BUCKET_COUNT - 1)
     memory[run.wheel_buckets.first + slot] = head_id
-    if head_id == NO_ROW:
+    if head_id == NULL_ROW_INDEX:
         word_cell = run.bucket_bitmap.first + (slot >> 6)
         memory[word_cell] &= ~(np.int64(1 << (slot & 63)))
         if memory[word_cell] == 0:
@@ -166,22 +167,25 @@ def set_bucket_head(run: RunState, event: QueuedEvent, head_id: int) -> None:
 
 def peek_next_event(run: RunState) -> int:
     """Return the ID of the earliest event without removing it, or `NO_ROW` if there is none."""
-    memory = view_ints(run)
+    memory = view_as_int64_array(run)
     event_id = peek_tied_event(run)
-    if event_id == NO_ROW:
+    if event_id == NULL_ROW_INDEX:
         event_id = peek_wheel(run)
-        if event_id != NO_ROW:
+        if event_id != NULL_ROW_INDEX:
             next_id = run.events[event_id].next_id
-            if next_id != NO_ROW and run.events[next_id].time_ps == run.events[event_id].time_ps:
+            if (
+                next_id != NULL_ROW_INDEX
+                and run.events[next_id].time_ps == run.events[event_id].time_ps
+            ):
                 event_id = sort_simultaneous_head_events(run, event_id)
     if run.heap_size == 0:
         return event_id
     heap_cell = run.event_heap.first
-    if event_id == NO_ROW:
+    if event_id == NULL_ROW_INDEX:
         return memory[heap_cell + 2]
     event = run.events[event_id]
     if memory[heap_cell] < event.time_ps or (
-        memory[heap_cell] == event.time_ps and memory[heap_cell + 1] < event.sort_order
+        memory[heap_cell] == event.time_ps and memory[heap_cell + 1] < event.tiebreak_order
     ):
         return memory[heap_cell + 2]
     return event_id
@@ -194,7 +198,7 @@ def pop_event(run: RunState, event_id: int) -> QueuedEvent:
     `event_id` must come from `peek_next_event`. The returned record stays valid only until another
     event is queued.
     """
-    memory = view_ints(run)
+    memory = view_as_int64_array(run)
     event = run.events[event_id]
     if event.location == EVENT_IN_WHEEL:
         set_bucket_head(run, event, event.next_id)
@@ -217,21 +221,21 @@ def pop_event(run: RunState, event_id: int) -> QueuedEvent:
 
 def tune_bucket_width(run: RunState) -> None:
     """Resize the wheel's buckets to about the mean time between the most recent events."""
-    memory = view_ints(run)
-    gap = (run.now_ps - run.wheel_tuned_at_ps) // TUNING_INTERVAL_EVENTS
+    memory = view_as_int64_array(run)
+    gap = (run.now_ps - run.wheel_tuned_at_ps) // EVENTS_BETWEEN_BUCKET_WIDTH_TUNINGS
     run.wheel_tuned_at_ps = run.now_ps
-    run.events_until_wheel_tuning = TUNING_INTERVAL_EVENTS
+    run.events_until_wheel_tuning = EVENTS_BETWEEN_BUCKET_WIDTH_TUNINGS
     shift = min(max(gap, 0).bit_length(), MAX_BUCKET_WIDTH_LOG2)
     if abs(shift - run.bucket_width_log2) < 2:
         return
-    chain = drain_tied_events(run, NO_ROW)
+    chain = move_tied_events_to_linked_list(run, NULL_ROW_INDEX)
     for word in range(WHEEL_BUCKET_COUNT >> 6):
         word_cell = run.bucket_bitmap.first + word
         while memory[word_cell] != 0:
             slot = find_lowest_set_bit(memory[word_cell])
             memory[word_cell] &= np.int64(memory[word_cell] - 1)
             event_id = memory[run.wheel_buckets.first + (word << 6) + slot]
-            while event_id != NO_ROW:
+            while event_id != NULL_ROW_INDEX:
                 event = run.events[event_id]
                 following = event.next_id
                 event.next_id = chain

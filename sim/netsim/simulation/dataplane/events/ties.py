@@ -7,7 +7,7 @@ times faster than a heap. The heap takes any beyond `MAX_SIMULTANEOUS_EVENTS`.
 """
 
 from netsim.core.jit.compiled import vector_range
-from netsim.core.jit.records import NO_ROW, view_ints
+from netsim.core.jit.records import NULL_ROW_INDEX, view_as_int64_array
 from netsim.simulation.dataplane.events.heap import heap_push
 from netsim.simulation.dataplane.tables import (
     EVENT_IN_HEAP,
@@ -22,26 +22,28 @@ from netsim.simulation.dataplane.tables import (
 MAX_SORT_ORDER = (1 << 63) - 1  # Sorts after every event.
 # The sections of `RunState.tied_events_buffer`: sort orders and event IDs, unsorted and then
 # sorted.
-UNSORTED_ORDERS_OFFSET = 0
-UNSORTED_EVENTS_OFFSET = MAX_SIMULTANEOUS_EVENTS + SIMD_WIDTH
-SORTED_ORDERS_OFFSET = 2 * MAX_SIMULTANEOUS_EVENTS + SIMD_WIDTH
-SORTED_EVENTS_OFFSET = 3 * MAX_SIMULTANEOUS_EVENTS + 2 * SIMD_WIDTH
+TIE_BUFFER_UNSORTED_SORT_KEYS_OFFSET = 0
+TIE_BUFFER_UNSORTED_EVENT_IDS_OFFSET = MAX_SIMULTANEOUS_EVENTS + SIMD_WIDTH
+TIE_BUFFER_SORTED_SORT_KEYS_OFFSET = 2 * MAX_SIMULTANEOUS_EVENTS + SIMD_WIDTH
+TIE_BUFFER_SORTED_EVENT_IDS_OFFSET = 3 * MAX_SIMULTANEOUS_EVENTS + 2 * SIMD_WIDTH
 
 
-def count_smaller_sort_orders(run: RunState, first_cell: int, length: int, sort_order: int) -> int:
-    """Count the values in an array that are below `sort_order`, using SIMD comparisons."""
-    memory = view_ints(run)
+def count_smaller_sort_orders(
+    run: RunState, first_cell: int, length: int, tiebreak_order: int
+) -> int:
+    """Count the values in an array that are below `tiebreak_order`, using SIMD comparisons."""
+    memory = view_as_int64_array(run)
     count = 0
     for j in vector_range(
         first_cell, first_cell + (length + SIMD_WIDTH - 1) // SIMD_WIDTH * SIMD_WIDTH
     ):
-        count += memory[j] < sort_order
+        count += memory[j] < tiebreak_order
     return count
 
 
-def pad_sort_orders(run: RunState, first_cell: int, length: int) -> None:
+def pad_sort_orders_for_simd(run: RunState, first_cell: int, length: int) -> None:
     """Pad an array with maximal values, so that SIMD code can safely read past its end."""
-    memory = view_ints(run)
+    memory = view_as_int64_array(run)
     for j in range(first_cell + length, first_cell + length + SIMD_WIDTH):
         memory[j] = MAX_SORT_ORDER
 
@@ -53,21 +55,23 @@ def collect_simultaneous_events(run: RunState, event_id: int) -> int:
     buffer go to the heap. Return the ID of the list's first event with a later time, or `NO_ROW` if
     there is none.
     """
-    memory = view_ints(run)
+    memory = view_as_int64_array(run)
     buffer_cell, count = run.tied_events_buffer.first, 0
     time_ps = run.events[event_id].time_ps
-    while event_id != NO_ROW:
+    while event_id != NULL_ROW_INDEX:
         event = run.events[event_id]
         if event.time_ps != time_ps:
             break
         if count < MAX_SIMULTANEOUS_EVENTS:
-            memory[buffer_cell + UNSORTED_ORDERS_OFFSET + count] = event.sort_order
-            memory[buffer_cell + UNSORTED_EVENTS_OFFSET + count] = event_id
+            memory[buffer_cell + TIE_BUFFER_UNSORTED_SORT_KEYS_OFFSET + count] = (
+                event.tiebreak_order
+            )
+            memory[buffer_cell + TIE_BUFFER_UNSORTED_EVENT_IDS_OFFSET + count] = event_id
             event.location = EVENT_IN_TIE_BATCH
             count += 1
         else:
             event.location = EVENT_IN_HEAP
-            heap_push(run, time_ps, event.sort_order, event_id)
+            heap_push(run, time_ps, event.tiebreak_order, event_id)
         event_id = event.next_id
     run.tied_events_time_ps = time_ps
     run.next_tied_event_index = 0
@@ -78,63 +82,66 @@ def collect_simultaneous_events(run: RunState, event_id: int) -> int:
 
 def rank_sort_tied_events(run: RunState, buffer_cell: int, count: int) -> None:
     """Sort simultaneous events by counting, for each one, how many others must run earlier."""
-    memory = view_ints(run)
-    pad_sort_orders(run, buffer_cell + UNSORTED_ORDERS_OFFSET, count)
+    memory = view_as_int64_array(run)
+    pad_sort_orders_for_simd(run, buffer_cell + TIE_BUFFER_UNSORTED_SORT_KEYS_OFFSET, count)
     rank_sum = 0
     for i in range(count):
-        sort_order = memory[buffer_cell + UNSORTED_ORDERS_OFFSET + i]
+        tiebreak_order = memory[buffer_cell + TIE_BUFFER_UNSORTED_SORT_KEYS_OFFSET + i]
         rank = count_smaller_sort_orders(
-            run, buffer_cell + UNSORTED_ORDERS_OFFSET, count, sort_order
+            run, buffer_cell + TIE_BUFFER_UNSORTED_SORT_KEYS_OFFSET, count, tiebreak_order
         )
         rank_sum += rank
-        memory[buffer_cell + SORTED_ORDERS_OFFSET + rank] = sort_order
-        memory[buffer_cell + SORTED_EVENTS_OFFSET + rank] = memory[
-            buffer_cell + UNSORTED_EVENTS_OFFSET + i
+        memory[buffer_cell + TIE_BUFFER_SORTED_SORT_KEYS_OFFSET + rank] = tiebreak_order
+        memory[buffer_cell + TIE_BUFFER_SORTED_EVENT_IDS_OFFSET + rank] = memory[
+            buffer_cell + TIE_BUFFER_UNSORTED_EVENT_IDS_OFFSET + i
         ]
     if rank_sum != count * (count - 1) // 2:
         insertion_sort_tied_events(run, buffer_cell, count)
-    pad_sort_orders(run, buffer_cell + SORTED_ORDERS_OFFSET, count)
+    pad_sort_orders_for_simd(run, buffer_cell + TIE_BUFFER_SORTED_SORT_KEYS_OFFSET, count)
 
 
 def insertion_sort_tied_events(run: RunState, buffer_cell: int, count: int) -> None:
     """Sort simultaneous events by insertion, which also works if two have equal sort orders."""
-    memory = view_ints(run)
+    memory = view_as_int64_array(run)
     for i in range(count):
-        sort_order, j = memory[buffer_cell + UNSORTED_ORDERS_OFFSET + i], i
-        while j > 0 and memory[buffer_cell + SORTED_ORDERS_OFFSET + j - 1] > sort_order:
-            memory[buffer_cell + SORTED_ORDERS_OFFSET + j] = memory[
-                buffer_cell + SORTED_ORDERS_OFFSET + j - 1
+        tiebreak_order, j = memory[buffer_cell + TIE_BUFFER_UNSORTED_SORT_KEYS_OFFSET + i], i
+        while (
+            j > 0
+            and memory[buffer_cell + TIE_BUFFER_SORTED_SORT_KEYS_OFFSET + j - 1] > tiebreak_order
+        ):
+            memory[buffer_cell + TIE_BUFFER_SORTED_SORT_KEYS_OFFSET + j] = memory[
+                buffer_cell + TIE_BUFFER_SORTED_SORT_KEYS_OFFSET + j - 1
             ]
-            memory[buffer_cell + SORTED_EVENTS_OFFSET + j] = memory[
-                buffer_cell + SORTED_EVENTS_OFFSET + j - 1
+            memory[buffer_cell + TIE_BUFFER_SORTED_EVENT_IDS_OFFSET + j] = memory[
+                buffer_cell + TIE_BUFFER_SORTED_EVENT_IDS_OFFSET + j - 1
             ]
             j -= 1
-        memory[buffer_cell + SORTED_ORDERS_OFFSET + j] = sort_order
-        memory[buffer_cell + SORTED_EVENTS_OFFSET + j] = memory[
-            buffer_cell + UNSORTED_EVENTS_OFFSET + i
+        memory[buffer_cell + TIE_BUFFER_SORTED_SORT_KEYS_OFFSET + j] = tiebreak_order
+        memory[buffer_cell + TIE_BUFFER_SORTED_EVENT_IDS_OFFSET + j] = memory[
+            buffer_cell + TIE_BUFFER_UNSORTED_EVENT_IDS_OFFSET + i
         ]
 
 
 def try_insert_tied_event(
-    run: RunState, event_id: int, event: QueuedEvent, sort_order: int
+    run: RunState, event_id: int, event: QueuedEvent, tiebreak_order: int
 ) -> bool:
     """Insert a new event among the already sorted events of the current picosecond.
 
     Returns:
         False if the buffer has no free space, in which case the event must go to the heap.
     """
-    memory = view_ints(run)
+    memory = view_as_int64_array(run)
     head = run.next_tied_event_index
     if head == 0:
         return False
-    orders_cell = run.tied_events_buffer.first + SORTED_ORDERS_OFFSET + head
-    events_cell = run.tied_events_buffer.first + SORTED_EVENTS_OFFSET + head
-    count = count_smaller_sort_orders(run, orders_cell, run.tied_event_count - head, sort_order)
+    orders_cell = run.tied_events_buffer.first + TIE_BUFFER_SORTED_SORT_KEYS_OFFSET + head
+    events_cell = run.tied_events_buffer.first + TIE_BUFFER_SORTED_EVENT_IDS_OFFSET + head
+    count = count_smaller_sort_orders(run, orders_cell, run.tied_event_count - head, tiebreak_order)
     for j in range(count):
         memory[orders_cell + j - 1] = memory[orders_cell + j]
     for j in range(count):
         memory[events_cell + j - 1] = memory[events_cell + j]
-    memory[orders_cell + count - 1] = sort_order
+    memory[orders_cell + count - 1] = tiebreak_order
     memory[events_cell + count - 1] = event_id
     run.next_tied_event_index = head - 1
     event.location = EVENT_IN_TIE_BATCH
@@ -146,10 +153,14 @@ def peek_tied_event(run: RunState) -> int:
 
     Return `NO_ROW` if the buffer is empty.
     """
-    memory = view_ints(run)
+    memory = view_as_int64_array(run)
     if run.next_tied_event_index == run.tied_event_count:
-        return NO_ROW
-    return memory[run.tied_events_buffer.first + SORTED_EVENTS_OFFSET + run.next_tied_event_index]
+        return NULL_ROW_INDEX
+    return memory[
+        run.tied_events_buffer.first
+        + TIE_BUFFER_SORTED_EVENT_IDS_OFFSET
+        + run.next_tied_event_index
+    ]
 
 
 def pop_tied_event(run: RunState) -> None:
@@ -159,7 +170,7 @@ def pop_tied_event(run: RunState) -> None:
         run.tied_events_time_ps = -NEVER
 
 
-def drain_tied_events(run: RunState, head_id: int) -> int:
+def move_tied_events_to_linked_list(run: RunState, head_id: int) -> int:
     """Empty the buffer of simultaneous events into the linked list that starts at `head_id`.
 
     Return the ID of the list's new first event.

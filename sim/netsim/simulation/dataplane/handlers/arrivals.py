@@ -3,17 +3,21 @@
 import numpy as np
 
 from netsim.core.jit.compiled import call_at, entry_point
-from netsim.core.jit.records import NO_ROW, float64_view_at
+from netsim.core.jit.records import NULL_ROW_INDEX, float64_view_at
 from netsim.simulation.dataplane.arrival_process import invert_rate_integral
 from netsim.simulation.dataplane.handlers.opcodes import Opcode
 from netsim.simulation.dataplane.handlers.primitives import schedule_event
 from netsim.simulation.dataplane.handlers.requests import select_workload_client, start_request
-from netsim.simulation.dataplane.keys import ChildKeyKind, EventPhase, derive_key
+from netsim.simulation.dataplane.keys import (
+    DerivedRandomKeyTag,
+    SimultaneousEventPriority,
+    derive_key,
+)
 from netsim.simulation.dataplane.random_streams import sample_distribution
 from netsim.simulation.dataplane.tables import NEVER, RunState
 
 
-def mark_if_measured(run: RunState, request_id: int) -> None:
+def mark_request_if_in_measured_period(run: RunState, request_id: int) -> None:
     """Include a request in the statistics if it starts during the measured period.
 
     The simulation then keeps running until that request has finished.
@@ -32,7 +36,8 @@ def draw_arrival_time_ps(run: RunState, workload_id: int, index: int) -> int:
     Return `NEVER` if the workload ends before then.
     """
     workload = run.workloads[workload_id]
-    floats, profile_index = float64_view_at(run.floats_address), workload.rate_profile_offset
+    floats = float64_view_at(run.float_parameters_array_address)
+    profile_index = workload.rate_profile_offset
     gap = sample_distribution(
         workload.interarrival_distribution,
         1.0,
@@ -59,9 +64,15 @@ def schedule_arrival(run: RunState, workload_id: int, index: int) -> None:
     """Schedule the start of request `index`, unless the workload has ended by then."""
     time_ps = draw_arrival_time_ps(run, workload_id, index)
     if time_ps < NEVER:
-        key = derive_key(run.workloads[workload_id].entity_key, ChildKeyKind.ARRIVAL, index)
+        key = derive_key(run.workloads[workload_id].entity_key, DerivedRandomKeyTag.ARRIVAL, index)
         schedule_event(
-            run, time_ps, EventPhase.ARRIVAL, key, Opcode.REQUEST_ARRIVAL, workload_id, index
+            run,
+            time_ps,
+            SimultaneousEventPriority.ARRIVAL,
+            key,
+            Opcode.REQUEST_ARRIVAL,
+            workload_id,
+            index,
         )
 
 
@@ -71,10 +82,12 @@ def handle_arrival(run: RunState, workload_id: int, index: int) -> None:
     schedule_arrival(run, workload_id, index + 1)
     if workload.socket_list_offset >= 0:
         request_id = call_at(run.udp_code_address, run, Opcode.REQUEST_ARRIVAL, workload_id, index)
-        if request_id != NO_ROW:
-            mark_if_measured(run, request_id)
+        if request_id != NULL_ROW_INDEX:
+            mark_request_if_in_measured_period(run, request_id)
         return
-    key = derive_key(workload.entity_key, ChildKeyKind.ARRIVAL, index)
+    key = derive_key(workload.entity_key, DerivedRandomKeyTag.ARRIVAL, index)
     client_id = select_workload_client(run, workload, index)
-    if client_id != NO_ROW:
-        mark_if_measured(run, start_request(run, client_id, key, workload_id, index))
+    if client_id != NULL_ROW_INDEX:
+        mark_request_if_in_measured_period(
+            run, start_request(run, client_id, key, workload_id, index)
+        )

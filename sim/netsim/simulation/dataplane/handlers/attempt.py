@@ -2,9 +2,9 @@
 
 import numpy as np
 
-from netsim.core.jit.records import NO_ROW, clear_row, float64_view_at
-from netsim.simulation.dataplane.handlers.primitives import allocate_row, clear_breakdown
-from netsim.simulation.dataplane.keys import ChildKeyKind, derive_key
+from netsim.core.jit.records import NULL_ROW_INDEX, clear_row, float64_view_at
+from netsim.simulation.dataplane.handlers.primitives import allocate_row, clear_latency_breakdown
+from netsim.simulation.dataplane.keys import DerivedRandomKeyTag, derive_key
 from netsim.simulation.dataplane.random_streams import (
     MAX_DRAWN_DURATION_PS,
     DistributionKind,
@@ -21,7 +21,9 @@ def draw_uniform(run: RunState, key: int, purpose_key: int, index: int = 0) -> f
     is for. `index` distinguishes repeated draws. Within a run, the same arguments always give the
     same number.
     """
-    return uniform(derive_key(key ^ run.random_key ^ purpose_key, ChildKeyKind.DRAW, index), 0)
+    return uniform(
+        derive_key(key ^ run.random_key ^ purpose_key, DerivedRandomKeyTag.DRAW, index), 0
+    )
 
 
 def draw_duration_ps(
@@ -32,10 +34,10 @@ def draw_duration_ps(
     The mean, coefficient of variation, minimum and maximum start at `parameters_offset` in the
     float array.
     """
-    floats = float64_view_at(run.floats_address)
+    floats = float64_view_at(run.float_parameters_array_address)
     if kind == DistributionKind.CONSTANT:
         return int(floats[parameters_offset])
-    stream = derive_key(key ^ run.random_key ^ purpose_key, ChildKeyKind.DRAW, index)
+    stream = derive_key(key ^ run.random_key ^ purpose_key, DerivedRandomKeyTag.DRAW, index)
     value = sample_distribution(
         kind,
         floats[parameters_offset],
@@ -53,18 +55,18 @@ def create_attempt(run: RunState, request_id: int, client_id: int, key: int) -> 
     attempt_id = allocate_row(run, run.attempts)
     attempt = run.attempts[attempt_id]
     clear_row(attempt)
-    clear_breakdown(run.attempt_breakdowns[attempt_id])
+    clear_latency_breakdown(run.attempt_breakdowns[attempt_id])
     attempt.request_id = request_id
     attempt.entity_key = key
     attempt.accounted_until_ps = run.now_ps
-    attempt.slot_id = NO_ROW
-    attempt.connection_id = NO_ROW
-    attempt.worker_id = NO_ROW
-    attempt.abandoned_pool_slot_id = NO_ROW
+    attempt.slot_id = NULL_ROW_INDEX
+    attempt.connection_id = NULL_ROW_INDEX
+    attempt.worker_id = NULL_ROW_INDEX
+    attempt.abandoned_pool_slot_id = NULL_ROW_INDEX
     attempt.client_id = client_id
     attempt.reference_count = 1  # The waiting client holds the first reference.
     attempt.deferred_outcome = UNSET
-    if request_id != NO_ROW:
+    if request_id != NULL_ROW_INDEX:
         attempt.app_route_index = run.requests[request_id].app_route_index
         attempt.call_depth = run.requests[request_id].call_depth
     return attempt_id
@@ -85,7 +87,7 @@ def get_client_thread_id(run: RunState, attempt_id: int) -> int:
     caller_thread_id = get_blocked_caller_thread_id(run, attempt_id)
     return (
         run.pool_slots[run.attempts[attempt_id].slot_id].thread_id
-        if caller_thread_id == NO_ROW
+        if caller_thread_id == NULL_ROW_INDEX
         else caller_thread_id
     )
 
@@ -98,12 +100,15 @@ def get_blocked_caller_thread_id(run: RunState, attempt_id: int) -> int:
     attempt = run.attempts[attempt_id]
     # A finished attempt's request row may have been reused.
     if attempt.kind != AttemptKind.REQUEST or attempt.is_finished:
-        return NO_ROW
+        return NULL_ROW_INDEX
     request = run.requests[attempt.request_id]
-    if request.parent_attempt_id == NO_ROW or run.clients[request.client_id].is_parallel:
-        return NO_ROW
+    if (
+        request.parent_attempt_id == NULL_ROW_INDEX
+        or run.clients[request.client_id].is_parallel_call
+    ):
+        return NULL_ROW_INDEX
     worker_id = run.attempts[request.parent_attempt_id].worker_id
-    return NO_ROW if worker_id == NO_ROW else run.workers[worker_id].thread_id
+    return NULL_ROW_INDEX if worker_id == NULL_ROW_INDEX else run.workers[worker_id].thread_id
 
 
 def get_server_id(run: RunState, attempt_id: int) -> int:

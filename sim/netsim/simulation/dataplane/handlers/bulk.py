@@ -1,7 +1,7 @@
 """Starts and finishes the TCP flows of bulk transfers, and runs the thread that reads them."""
 
 from netsim.core.jit.compiled import entry_point
-from netsim.core.jit.records import NO_ROW
+from netsim.core.jit.records import NULL_ROW_INDEX
 from netsim.results.records.latency_components import COMPONENT_COUNT, LatencyComponent
 from netsim.results.records.run_record import RequestOutcome
 from netsim.simulation.dataplane.handlers import primitives
@@ -11,16 +11,19 @@ from netsim.simulation.dataplane.handlers.attempt import (
     is_connection_open,
 )
 from netsim.simulation.dataplane.handlers.connection_pool import (
-    abandon_slot,
-    create_extra_thread,
+    close_and_retire_pool_slot,
+    create_non_worker_thread,
     create_slot,
 )
 from netsim.simulation.dataplane.handlers.cpu import start_cpu_work
 from netsim.simulation.dataplane.handlers.latency_breakdown import merge_attempt_breakdown
-from netsim.simulation.dataplane.handlers.messages import begin_transfer, try_deliver_segment
+from netsim.simulation.dataplane.handlers.messages import (
+    create_and_start_message_transfer,
+    try_deliver_segment,
+)
 from netsim.simulation.dataplane.handlers.opcodes import MessageKind, Opcode, PacketKind
 from netsim.simulation.dataplane.handlers.requests import (
-    create_unretried_request,
+    create_bulk_or_datagram_attempt,
     record_finished_request,
     select_workload_client,
 )
@@ -28,20 +31,30 @@ from netsim.simulation.dataplane.handlers.skb import free_skb
 from netsim.simulation.dataplane.handlers.tcp_send import (
     accept_connection,
     acknowledge_segment,
-    compute_thread_cost_ps,
-    get_batch_packets,
-    get_route_set,
+    compute_skb_thread_cpu_time_ps,
+    get_connection_routes,
+    get_packets_per_bulk_io_step,
 )
-from netsim.simulation.dataplane.keys import ChildKeyKind, EventPhase, derive_key
-from netsim.simulation.dataplane.tables import UNREAD_SIZE_BITS, AttemptKind, RunState
+from netsim.simulation.dataplane.keys import (
+    DerivedRandomKeyTag,
+    SimultaneousEventPriority,
+    derive_key,
+)
+from netsim.simulation.dataplane.tables import UNREAD_SKB_SIZE_BIT_WIDTH, AttemptKind, RunState
 
 
 @entry_point
 def schedule_bulk_flow(run: RunState, workload_id: int, flow_index: int, time_ps: int) -> None:
     """Schedule the start of one flow of a bulk workload."""
-    key = derive_key(run.workloads[workload_id].entity_key, ChildKeyKind.FLOW, flow_index)
+    key = derive_key(run.workloads[workload_id].entity_key, DerivedRandomKeyTag.FLOW, flow_index)
     primitives.schedule_event(
-        run, time_ps, EventPhase.ARRIVAL, key, Opcode.START_BULK_FLOW, workload_id, flow_index
+        run,
+        time_ps,
+        SimultaneousEventPriority.ARRIVAL,
+        key,
+        Opcode.START_BULK_FLOW,
+        workload_id,
+        flow_index,
     )
 
 
@@ -49,10 +62,10 @@ def start_bulk_flow(run: RunState, workload_id: int, flow_index: int) -> int:
     """Start a bulk flow. Return its request ID, or `NO_ROW` if its client is not running."""
     workload = run.workloads[workload_id]
     client_id = select_workload_client(run, workload, flow_index)
-    if client_id == NO_ROW:
-        return NO_ROW
-    key = derive_key(workload.entity_key, ChildKeyKind.FLOW, flow_index)
-    attempt_id = create_unretried_request(
+    if client_id == NULL_ROW_INDEX:
+        return NULL_ROW_INDEX
+    key = derive_key(workload.entity_key, DerivedRandomKeyTag.FLOW, flow_index)
+    attempt_id = create_bulk_or_datagram_attempt(
         run, client_id, key, workload_id, flow_index, AttemptKind.BULK
     )
     attempt = run.attempts[attempt_id]
@@ -61,7 +74,10 @@ def start_bulk_flow(run: RunState, workload_id: int, flow_index: int) -> int:
         flow_index < workload.bulk_bytes % workload.flow_count
     )
     primitives.push_operation(
-        run, Opcode.USE_POOL_SLOT, attempt_id, create_slot(run, client_id, flow_index + 1)
+        run,
+        Opcode.SEND_OR_CONNECT_ON_POOL_SLOT,
+        attempt_id,
+        create_slot(run, client_id, flow_index + 1),
     )
     return attempt.request_id
 
@@ -77,19 +93,19 @@ def send_bulk_data(run: RunState, attempt_id: int) -> None:
         return
     attempt = run.attempts[attempt_id]
     conn, server_id = run.connections[attempt.connection_id], get_server_id(run, attempt_id)
-    transfer_id = begin_transfer(
-        run, attempt_id, attempt.bulk_bytes, ChildKeyKind.REQUEST, MessageKind.BULK
+    transfer_id = create_and_start_message_transfer(
+        run, attempt_id, attempt.bulk_bytes, DerivedRandomKeyTag.REQUEST, MessageKind.BULK
     )
     transfer = run.transfers[transfer_id]
     transfer.writer_thread_id = get_client_thread_id(run, attempt_id)
-    if transfer.writer_thread_id != NO_ROW:
+    if transfer.writer_thread_id != NULL_ROW_INDEX:
         transfer.write_bytes = run.workloads[attempt.workload_id].write_bytes
-    if server_id != NO_ROW:
+    if server_id != NULL_ROW_INDEX:
         accept_connection(run, conn)
-        transfer.reader_thread_id = create_extra_thread(run, server_id)
+        transfer.reader_thread_id = create_non_worker_thread(run, server_id)
 
 
-def is_bulk_skb(run: RunState, skb_id: int) -> bool:
+def is_bulk_flow_data_skb(run: RunState, skb_id: int) -> bool:
     """Return whether an skb carries data of a bulk flow."""
     skb = run.skbs[skb_id]
     return skb.kind == PacketKind.DATA and run.transfers[skb.owner_id].kind == MessageKind.BULK
@@ -105,7 +121,7 @@ def receive_bulk_skb(run: RunState, skb_id: int) -> None:
     if try_deliver_segment(run, transfer_id, size_bytes, transmission_id, sent_at_ps):
         transfer = run.transfers[transfer_id]
         attempt = run.attempts[transfer.attempt_id]
-        if primitives.is_measuring(run):
+        if primitives.is_in_measured_period(run):
             run.workloads[attempt.workload_id].goodput_bytes += size_bytes
         if transfer.arrived_bytes >= transfer.size_bytes and not attempt.is_finished:
             # The latency breakdown of the last skb stands for the whole flow.
@@ -114,13 +130,13 @@ def receive_bulk_skb(run: RunState, skb_id: int) -> None:
                 run.skb_breakdowns[skb_id],
                 COMPONENT_COUNT,
             )
-        if transfer.reader_thread_id == NO_ROW:
+        if transfer.reader_thread_id == NULL_ROW_INDEX:
             acknowledge_bulk_data(run, transfer_id, size_bytes, transmission_id, sent_at_ps)
         else:
-            primitives.append_entry(
+            primitives.append_queue_entry(
                 run,
                 transfer.unread_skbs,
-                size_bytes + (skb.gro_skb_count << UNREAD_SIZE_BITS),
+                size_bytes + (skb.skb_count_after_gro << UNREAD_SKB_SIZE_BIT_WIDTH),
                 transmission_id,
                 sent_at_ps,
             )
@@ -137,11 +153,11 @@ def start_skb_read(run: RunState, transfer_id: int, *, is_awake: bool) -> None:
     """
     transfer = run.transfers[transfer_id]
     size_and_count = run.queue_entries[transfer.unread_skbs.head].first
-    size_bytes = size_and_count & ((1 << UNREAD_SIZE_BITS) - 1)
-    gro_skb_count = size_and_count >> UNREAD_SIZE_BITS
-    route = run.routes[get_route_set(run, transfer.connection_id).request_route_id]
-    continues_syscall = is_awake and get_batch_packets(run, transfer_id) > 0
-    cost_ps = compute_thread_cost_ps(
+    size_bytes = size_and_count & ((1 << UNREAD_SKB_SIZE_BIT_WIDTH) - 1)
+    skb_count_after_gro = size_and_count >> UNREAD_SKB_SIZE_BIT_WIDTH
+    route = run.routes[get_connection_routes(run, transfer.connection_id).request_route_id]
+    continues_syscall = is_awake and get_packets_per_bulk_io_step(run, transfer_id) > 0
+    cost_ps = compute_skb_thread_cpu_time_ps(
         run,
         route,
         route.first_receive_stage_id,
@@ -149,11 +165,11 @@ def start_skb_read(run: RunState, transfer_id: int, *, is_awake: bool) -> None:
         size_bytes,
         continues_syscall=continues_syscall,
     )
-    if gro_skb_count > 1 and not is_awake:
+    if skb_count_after_gro > 1 and not is_awake:
         for stage_id in range(
             route.first_receive_stage_id, route.first_receive_stage_id + route.receive_stage_count
         ):
-            cost_ps += (gro_skb_count - 1) * run.stages[stage_id].fixed_ps
+            cost_ps += (skb_count_after_gro - 1) * run.stages[stage_id].fixed_ps
     start_cpu_work(run, transfer.reader_thread_id, cost_ps, Opcode.SKB_READ_DONE, transfer_id)
 
 
@@ -164,11 +180,11 @@ def finish_skb_read(run: RunState, transfer_id: int) -> None:
     acknowledge_bulk_data(
         run,
         transfer_id,
-        size_and_count & ((1 << UNREAD_SIZE_BITS) - 1),
+        size_and_count & ((1 << UNREAD_SKB_SIZE_BIT_WIDTH) - 1),
         transmission_id,
         sent_at_ps,
     )
-    if unread.head != NO_ROW:
+    if unread.head != NULL_ROW_INDEX:
         start_skb_read(run, transfer_id, is_awake=True)
 
 
@@ -196,7 +212,7 @@ def finish_bulk_flow(run: RunState, attempt_id: int, outcome: int) -> None:
         return
     attempt.is_finished = 1
     request_id, workload = attempt.request_id, run.workloads[attempt.workload_id]
-    if outcome == RequestOutcome.COMPLETED and primitives.is_measuring(run):
+    if outcome == RequestOutcome.COMPLETED and primitives.is_in_measured_period(run):
         workload.completed_count += 1
     if run.requests[request_id].is_measured:
         primitives.copy_ints(
@@ -204,6 +220,6 @@ def finish_bulk_flow(run: RunState, attempt_id: int, outcome: int) -> None:
         )
         record_finished_request(run, request_id, outcome, attempt.workload_id, attempt.bulk_bytes)
     primitives.free_row(run, run.requests, request_id)
-    if attempt.slot_id != NO_ROW:
-        abandon_slot(run, attempt)
+    if attempt.slot_id != NULL_ROW_INDEX:
+        close_and_retire_pool_slot(run, attempt)
     primitives.release_attempt(run, attempt_id)

@@ -5,7 +5,7 @@ requests returns False when memory runs short, and is then called again.
 """
 
 from netsim.core.jit.compiled import entry_point
-from netsim.core.jit.records import NO_ROW
+from netsim.core.jit.records import NULL_ROW_INDEX
 from netsim.network.linux.conntrack.boot import is_established_through_node
 from netsim.network.linux.conntrack.layout import conntrack_state_at
 from netsim.results.records.run_record import RequestOutcome
@@ -13,21 +13,24 @@ from netsim.simulation.dataplane.handlers import primitives
 from netsim.simulation.dataplane.handlers.attempt import get_server_id
 from netsim.simulation.dataplane.handlers.bulk import finish_bulk_flow, is_bulk_flow
 from netsim.simulation.dataplane.handlers.connection_pool import (
-    abandon_slot,
     clear_slot_connection,
-    create_extra_thread,
+    close_and_retire_pool_slot,
+    create_non_worker_thread,
 )
 from netsim.simulation.dataplane.handlers.cpu import create_thread, start_cpu_work
-from netsim.simulation.dataplane.handlers.link_faults import is_inside_node
+from netsim.simulation.dataplane.handlers.link_faults import is_skb_inside_node
 from netsim.simulation.dataplane.handlers.loop import is_out_of_rows
-from netsim.simulation.dataplane.handlers.messages import send_reset, track_server_reset
+from netsim.simulation.dataplane.handlers.messages import (
+    send_reset,
+    update_conntrack_on_server_reset,
+)
 from netsim.simulation.dataplane.handlers.nic_rx import dequeue_processed_skbs
-from netsim.simulation.dataplane.handlers.nic_tx import dequeue_departed
+from netsim.simulation.dataplane.handlers.nic_tx import dequeue_transmitted_skbs
 from netsim.simulation.dataplane.handlers.opcodes import (
     DisconnectFlag,
     Opcode,
-    PeerState,
-    ServerPhase,
+    ServerRequestPhase,
+    ServerSocketState,
 )
 from netsim.simulation.dataplane.handlers.requests import (
     attribute_retry_time,
@@ -46,9 +49,9 @@ from netsim.simulation.dataplane.tables import (
 
 
 @entry_point
-def start_background_thread(run: RunState, server_id: int) -> None:
+def start_background_cpu_load_thread(run: RunState, server_id: int) -> None:
     """Start a CPU-bound thread that runs until its task exits or the measured period ends."""
-    thread_id = create_extra_thread(run, server_id)
+    thread_id = create_non_worker_thread(run, server_id)
     start_cpu_work(
         run, thread_id, run.duration_ps - run.now_ps, Opcode.BACKGROUND_WORK_DONE, thread_id
     )
@@ -66,15 +69,15 @@ def stop_workers(run: RunState, server_id: int) -> None:
     """Drop the requests that an exited task was serving or had queued, and retire its workers."""
     server, now_ps = run.servers[server_id], run.now_ps
     worker_id = server.newest_worker_id
-    while worker_id != NO_ROW:
+    while worker_id != NULL_ROW_INDEX:
         worker = run.workers[worker_id]
         if worker.busy_since_ps != NEVER:
             primitives.record_busy_time(run, server.counters_id, worker.busy_since_ps, now_ps)
             primitives.record_drop(run, server.counters_id)
             worker.busy_since_ps = NEVER
-        worker_id = worker.older_worker_id
-    server.free_worker_id = NO_ROW
-    while server.waiting_attempts.head != NO_ROW:
+        worker_id = worker.previously_created_worker_id
+    server.first_idle_worker_id = NULL_ROW_INDEX
+    while server.waiting_attempts.head != NULL_ROW_INDEX:
         _, attempt_id, _ = primitives.pop_front(run, server.waiting_attempts)
         primitives.record_drop(run, server.counters_id)
         primitives.release_attempt(run, attempt_id)
@@ -85,14 +88,14 @@ def restart_workers(run: RunState, server_id: int) -> None:
     """Mark a restarted task as running, and make all its workers idle, oldest first."""
     server = run.servers[server_id]
     server.process_epoch += 1
-    if server.task_limits_id != NO_ROW:
+    if server.task_limits_id != NULL_ROW_INDEX:
         run.task_limits[server.task_limits_id].open_connections = 0
     worker_id = server.newest_worker_id
-    while worker_id != NO_ROW:
+    while worker_id != NULL_ROW_INDEX:
         worker = run.workers[worker_id]
-        worker.next_free_id = server.free_worker_id
-        server.free_worker_id = worker_id
-        worker_id = worker.older_worker_id
+        worker.next_free_id = server.first_idle_worker_id
+        server.first_idle_worker_id = worker_id
+        worker_id = worker.previously_created_worker_id
 
 
 @entry_point
@@ -106,9 +109,9 @@ def stop_client(run: RunState, client_id: int, reserve_rows: int, max_finished: 
     if not has_exited(client.process_epoch):
         client.process_epoch += 1
     slot_id = client.first_free_slot_id
-    while slot_id != NO_ROW:
+    while slot_id != NULL_ROW_INDEX:
         slot = run.pool_slots[slot_id]
-        if slot.connection_id != NO_ROW:
+        if slot.connection_id != NULL_ROW_INDEX:
             close_connection(run, slot.connection_id)
         slot_id = slot.next_free_id
     if not close_udp_sockets(run, client_id, reserve_rows, max_finished):
@@ -137,9 +140,9 @@ def abandon_attempt(run: RunState, attempt_id: int) -> None:
     attempt.is_finished = 1
     if attempt.has_deadline:
         cancel_timeout(run, client.timeout_queue_id, attempt_id)
-    if attempt.slot_id != NO_ROW:
-        client.slot_count -= 1
-        abandon_slot(run, attempt)
+    if attempt.slot_id != NULL_ROW_INDEX:
+        client.pool_slot_count -= 1
+        close_and_retire_pool_slot(run, attempt)
     attribute_retry_time(run, attempt.request_id)
     finish_request(run, attempt.request_id, RequestOutcome.RESET)
     primitives.release_attempt(run, attempt_id)
@@ -153,18 +156,18 @@ def close_udp_sockets(run: RunState, client_id: int, reserve_rows: int, max_fini
     """
     for socket_id in range(run.udp_sockets.rows):
         socket = run.udp_sockets[socket_id]
-        if socket.client_id != client_id or socket.slot_id == NO_ROW:
+        if socket.client_id != client_id or socket.slot_id == NULL_ROW_INDEX:
             continue
-        while socket.unsent_datagrams.head != NO_ROW:
+        while socket.unsent_datagrams.head != NULL_ROW_INDEX:
             if is_out_of_rows(run, reserve_rows, max_finished):
                 return False
             attempt_id, _, _ = primitives.pop_front(run, socket.unsent_datagrams)
             abandon_attempt(run, attempt_id)
         slot = run.pool_slots[socket.slot_id]
-        if slot.connection_id != NO_ROW:
+        if slot.connection_id != NULL_ROW_INDEX:
             clear_slot_connection(run, slot)
         primitives.free_row(run, run.pool_slots, socket.slot_id)
-        socket.slot_id = NO_ROW
+        socket.slot_id = NULL_ROW_INDEX
         socket.last_latency_ps = UNSET
     return True
 
@@ -195,12 +198,12 @@ def drop_buffered_datagrams(
 
 @entry_point
 def break_server_connections(
-    run: RunState, server_id: int, peer_state: int, reserve_rows: int, max_finished: int
+    run: RunState, server_id: int, server_socket_state: int, reserve_rows: int, max_finished: int
 ) -> bool:
     """Break all open connections to a task that has exited or become unreachable.
 
-    `peer_state` is `PeerState.RESET` if the process has exited, so that its kernel sends RST. It is
-    `PeerState.SILENT` if the task's address no longer responds.
+    `server_socket_state` is `PeerState.RESET` if the process has exited, so that its kernel sends
+    RST. It is `PeerState.SILENT` if the task's address no longer responds.
 
     Return False if the simulator's tables are nearly full. The caller must then make room and call
     again.
@@ -211,20 +214,20 @@ def break_server_connections(
             continue
         if is_out_of_rows(run, reserve_rows, max_finished):
             return False
-        if peer_state == PeerState.SILENT:
-            conn.peer_state = PeerState.SILENT
-        elif conn.server_phase == ServerPhase.RESPONSE_WRITTEN:
-            conn.peer_state = PeerState.CLOSING
-        elif conn.peer_state < PeerState.RESET:
-            conn.peer_state = PeerState.RESET
-            if conn.server_phase != ServerPhase.IDLE:
-                track_server_reset(run, conn_id)
+        if server_socket_state == ServerSocketState.SILENT:
+            conn.server_socket_state = ServerSocketState.SILENT
+        elif conn.server_request_phase == ServerRequestPhase.RESPONSE_WRITTEN:
+            conn.server_socket_state = ServerSocketState.CLOSING
+        elif conn.server_socket_state < ServerSocketState.RESET:
+            conn.server_socket_state = ServerSocketState.RESET
+            if conn.server_request_phase != ServerRequestPhase.IDLE:
+                update_conntrack_on_server_reset(run, conn_id)
             send_reset(run, conn_id, conn.entity_key)
     return True
 
 
 @entry_point
-def break_disconnected_connections(run: RunState) -> None:
+def break_connections_of_detached_endpoints(run: RunState) -> None:
     """Break the connections whose client or server has been disconnected from the network.
 
     They get no more replies. If only a published port has moved, the node replies with RST.
@@ -234,16 +237,19 @@ def break_disconnected_connections(run: RunState) -> None:
         if conn.reference_count <= 0 or conn.is_closed:
             continue
         disconnect_flags = run.clients[conn.client_id].disconnect_flags
-        if disconnect_flags & DisconnectFlag.BLOCKS_PACKETS:
-            conn.peer_state = PeerState.SILENT
+        if disconnect_flags & DisconnectFlag.PACKET_BLOCKING_MASK:
+            conn.server_socket_state = ServerSocketState.SILENT
         elif (
-            disconnect_flags & DisconnectFlag.PUBLISHED_PORT and conn.peer_state == PeerState.ALIVE
+            disconnect_flags & DisconnectFlag.PUBLISHED_PORT
+            and conn.server_socket_state == ServerSocketState.ALIVE
         ):
-            if conn.server_phase == ServerPhase.PROCESSING:
-                conn.peer_state = PeerState.SILENT
+            if conn.server_request_phase == ServerRequestPhase.PROCESSING:
+                conn.server_socket_state = ServerSocketState.SILENT
             else:
-                conn.peer_state = (
-                    PeerState.RESET if conn.server_phase == ServerPhase.IDLE else PeerState.CLOSING
+                conn.server_socket_state = (
+                    ServerSocketState.RESET
+                    if conn.server_request_phase == ServerRequestPhase.IDLE
+                    else ServerSocketState.CLOSING
                 )
 
 
@@ -259,15 +265,17 @@ def break_connections_through_node(run: RunState, conntrack_node_id: int) -> Non
         if (
             conn.reference_count <= 0
             or conn.is_closed
-            or conn.attempt_id == NO_ROW
+            or conn.attempt_id == NULL_ROW_INDEX
             or conn.flow_id < 0
         ):
             continue
-        if conn.peer_state < PeerState.RESET and is_established_through_node(
+        if conn.server_socket_state < ServerSocketState.RESET and is_established_through_node(
             conntrack_state_at(run.flow_tables_address), conn.flow_id, conntrack_node_id
         ):
-            conn.peer_state = (
-                PeerState.RESET if conn.server_phase == ServerPhase.IDLE else PeerState.SILENT
+            conn.server_socket_state = (
+                ServerSocketState.RESET
+                if conn.server_request_phase == ServerRequestPhase.IDLE
+                else ServerSocketState.SILENT
             )
 
 
@@ -285,14 +293,14 @@ def power_off_node(run: RunState, node_id: int) -> None:
             Opcode.LINK_ARRIVAL,
             Opcode.RX_RING_ARRIVAL,
             Opcode.SKB_DELIVERED,
-        ) and is_inside_node(run, event.subject_row_id, node_id):
+        ) and is_skb_inside_node(run, event.operated_on_row_id, node_id):
             event.opcode = Opcode.SKB_LOST
     node = run.nodes[node_id]
     node.is_down = 1
     for ring_id in range(node.first_ring_id, node.first_ring_id + node.ring_count):
         ring = run.rings[ring_id]
         dequeue_processed_skbs(run, ring)
-        while ring.waiting_skbs.head != NO_ROW:
+        while ring.waiting_skbs.head != NULL_ROW_INDEX:
             primitives.pop_front(run, ring.waiting_skbs)
             primitives.record_drop(run, ring.counters_id)
         ring.backlog_packets = 0
@@ -302,15 +310,15 @@ def power_off_node(run: RunState, node_id: int) -> None:
 def drop_link_backlog(run: RunState, link_id: int) -> None:
     """Drop all skbs that are queued at a link whose node has lost power."""
     link = run.links[link_id]
-    dequeue_departed(run, link_id)
-    while link.older_skbs.head != NO_ROW:
-        primitives.pop_front(run, link.older_skbs)
+    dequeue_transmitted_skbs(run, link_id)
+    while link.queued_skbs_before_newest.head != NULL_ROW_INDEX:
+        primitives.pop_front(run, link.queued_skbs_before_newest)
         primitives.record_drop(run, link.counters_id)
-    if link.newest_packets:
+    if link.newest_skb_packet_count:
         primitives.record_drop(run, link.counters_id)
-        link.newest_packets = 0
-    if link.switch_buffer_id != NO_ROW:
+        link.newest_skb_packet_count = 0
+    if link.switch_buffer_id != NULL_ROW_INDEX:
         run.switch_buffers[link.switch_buffer_id].used_bytes -= link.backlog_bytes
     link.backlog_bytes = 0
     link.backlog_packets = 0
-    link.free_at_ps = -NEVER
+    link.busy_until_ps = -NEVER

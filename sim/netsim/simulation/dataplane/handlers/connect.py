@@ -1,6 +1,6 @@
 """Reuses or opens the connection for an attempt, and chooses its ingress node and routes."""
 
-from netsim.core.jit.records import NO_ROW
+from netsim.core.jit.records import NULL_ROW_INDEX
 from netsim.network.linux.conntrack import steps
 from netsim.network.linux.conntrack.layout import conntrack_state_at
 from netsim.network.linux.conntrack.names import count_dns_records, find_nth_dns_record
@@ -19,10 +19,17 @@ from netsim.simulation.dataplane.handlers.latency_breakdown import (
 )
 from netsim.simulation.dataplane.handlers.opcodes import DisconnectFlag, ExternalLbPolicy, Opcode
 from netsim.simulation.dataplane.handlers.primitives import push_operation, schedule_event
-from netsim.simulation.dataplane.handlers.requests import end_attempt, refuse_attempt
-from netsim.simulation.dataplane.handlers.route_cache import find_route_set
+from netsim.simulation.dataplane.handlers.requests import (
+    end_attempt,
+    fail_attempt_that_cannot_connect,
+)
+from netsim.simulation.dataplane.handlers.route_cache import find_or_create_connection_routes
 from netsim.simulation.dataplane.handlers.tcp_send import close_gracefully, create_connection
-from netsim.simulation.dataplane.keys import ChildKeyKind, EventPhase, derive_key
+from netsim.simulation.dataplane.keys import (
+    DerivedRandomKeyTag,
+    SimultaneousEventPriority,
+    derive_key,
+)
 from netsim.simulation.dataplane.random_streams import uniform
 from netsim.simulation.dataplane.tables import DNS_MODE_NONE, AttemptKind, ClientRow, RunState
 
@@ -32,7 +39,7 @@ def choose_ingress_node(
     nodes_offset: int,
     count: int,
     machine_index: int,
-    dns_address_list_id: int = NO_ROW,
+    dns_address_list_id: int = NULL_ROW_INDEX,
 ) -> int:
     """Return the index of the node that the external load balancer would choose.
 
@@ -48,47 +55,47 @@ def choose_ingress_node(
     Returns:
         An index into the list, or `NO_ROW` if no node is in rotation.
     """
-    if dns_address_list_id == NO_ROW and run.out_of_rotation_count == 0:
-        return apply_external_lb_policy(run, count, machine_index)
+    if dns_address_list_id == NULL_ROW_INDEX and run.nodes_out_of_lb_rotation_count == 0:
+        return pick_node_index_by_lb_policy(run, count, machine_index)
     tables = conntrack_state_at(run.flow_tables_address)
     available_count = 0
     listed_count = (
         count
-        if dns_address_list_id == NO_ROW
+        if dns_address_list_id == NULL_ROW_INDEX
         else count_dns_records(tables, dns_address_list_id, count, run.now_ps)
     )
     for i in range(listed_count):
-        available_count += is_in_rotation(
+        available_count += is_node_in_external_lb_rotation(
             run,
             nodes_offset,
             i
-            if dns_address_list_id == NO_ROW
+            if dns_address_list_id == NULL_ROW_INDEX
             else find_nth_dns_record(tables, dns_address_list_id, count, i),
         )
     remaining = (
-        apply_external_lb_policy(run, available_count, machine_index) if available_count else 0
+        pick_node_index_by_lb_policy(run, available_count, machine_index) if available_count else 0
     )
     for i in range(listed_count):
         index = (
             i
-            if dns_address_list_id == NO_ROW
+            if dns_address_list_id == NULL_ROW_INDEX
             else find_nth_dns_record(tables, dns_address_list_id, count, i)
         )
-        remaining -= is_in_rotation(run, nodes_offset, index)
+        remaining -= is_node_in_external_lb_rotation(run, nodes_offset, index)
         if remaining < 0:
             return index
-    return NO_ROW
+    return NULL_ROW_INDEX
 
 
-def is_in_rotation(run: RunState, nodes_offset: int, index: int) -> bool:
+def is_node_in_external_lb_rotation(run: RunState, nodes_offset: int, index: int) -> bool:
     """Return whether the external load balancer currently sends new connections to a node.
 
     The node is item `index` of the node list that starts at `nodes_offset` in `run.int_lists`.
     """
-    return run.nodes[run.int_lists[nodes_offset + index]].is_out_of_rotation == 0
+    return run.nodes[run.int_lists[nodes_offset + index]].is_out_of_external_lb_rotation == 0
 
 
-def apply_external_lb_policy(run: RunState, count: int, machine_index: int) -> int:
+def pick_node_index_by_lb_policy(run: RunState, count: int, machine_index: int) -> int:
     """Pick one of `count` nodes with the external load balancer's algorithm, and return its index.
 
     `machine_index` identifies the connecting machine. Only source hashing uses it.
@@ -105,7 +112,7 @@ def apply_external_lb_policy(run: RunState, count: int, machine_index: int) -> i
     return int(uniform(run.external_lb_random_key, index) * count)
 
 
-def use_pool_slot(run: RunState, attempt_id: int, slot_id: int) -> bool:
+def send_or_connect_on_pool_slot(run: RunState, attempt_id: int, slot_id: int) -> bool:
     """Send an attempt over its pool slot's open connection, or start to open a new one.
 
     Returns:
@@ -118,14 +125,14 @@ def use_pool_slot(run: RunState, attempt_id: int, slot_id: int) -> bool:
     attribute_elapsed_time(run, attempt_id, LatencyComponent.QUEUE_CONNECTION)
     conn_id = slot.connection_id
     if (
-        conn_id != NO_ROW
+        conn_id != NULL_ROW_INDEX
         and client.idle_timeout_ps >= 0
         and now_ps - run.connections[conn_id].last_used_ps > client.idle_timeout_ps
     ):
         close_gracefully(run, conn_id)
-    if conn_id != NO_ROW and run.connections[conn_id].is_closed:
+    if conn_id != NULL_ROW_INDEX and run.connections[conn_id].is_closed:
         clear_slot_connection(run, slot)
-    elif conn_id != NO_ROW:
+    elif conn_id != NULL_ROW_INDEX:
         attempt.connection_id = conn_id
         conn = run.connections[conn_id]
         conn.attempt_id = attempt_id
@@ -135,11 +142,11 @@ def use_pool_slot(run: RunState, attempt_id: int, slot_id: int) -> bool:
         ):
             push_operation(run, Opcode.SEND_REQUEST, attempt_id)
         else:
-            key = derive_key(attempt.entity_key, ChildKeyKind.RESET, 0)
+            key = derive_key(attempt.entity_key, DerivedRandomKeyTag.RESET, 0)
             schedule_event(
                 run,
                 now_ps + max(1, conn.handshake_rtt_ps),
-                EventPhase.TIMEOUT,
+                SimultaneousEventPriority.TIMEOUT,
                 key,
                 Opcode.END_ATTEMPT,
                 attempt_id,
@@ -171,14 +178,14 @@ def handle_dns_answer(run: RunState, attempt_id: int) -> bool:
     attempt, client = run.attempts[attempt_id], get_client(run, attempt_id)
     if attempt.is_query_forwarded:
         attempt.is_query_forwarded = 0
-        run.task_limits[run.servers[client.server_id].task_limits_id].forwarded_queries -= 1
+        run.task_limits[run.servers[client.server_id].task_limits_id].forwarded_dns_query_count -= 1
     if attempt.is_finished:
         return True
     attempt.is_resolving = 0
-    disconnect_flags = run.clients[client.next_network_client_id].disconnect_flags
+    disconnect_flags = run.clients[client.client_row_id_after_next_dns_lookup].disconnect_flags
     if (
         attempt.is_query_refused
-        or disconnect_flags & DisconnectFlag.BLOCKS_DNS
+        or disconnect_flags & DisconnectFlag.DNS_BLOCKING_MASK
         or draw_lost_dns_queries(run, attempt_id) == run.max_dns_attempts
         or not pick_dns_address(run, attempt_id)
     ):
@@ -196,8 +203,8 @@ def open_connection(run: RunState, attempt_id: int) -> bool:
     """
     attempt = run.attempts[attempt_id]
     client, slot = run.clients[attempt.client_id], run.pool_slots[attempt.slot_id]
-    machine_index = (slot.number - 1) % client.machine_count
-    network_row = run.clients[client.current_network_client_id]
+    machine_index = (slot.number - 1) % client.external_machine_count
+    network_row = run.clients[client.client_row_id_for_current_network]
     ingress_node_index = (
         choose_ingress_node(
             run, network_row.ingress_node_list_offset, network_row.ingress_node_count, machine_index
@@ -205,7 +212,7 @@ def open_connection(run: RunState, attempt_id: int) -> bool:
         if network_row.ingress_node_count > 0
         else 0
     )
-    backend_index, route_set_id = client.resolved_backend_index, NO_ROW
+    backend_index, route_set_id = client.resolved_backend_index, NULL_ROW_INDEX
     if network_row.uses_host_port and network_row.backend_count > 0:
         backend_index = choose_ingress_node(
             run,
@@ -216,22 +223,24 @@ def open_connection(run: RunState, attempt_id: int) -> bool:
         )
     can_connect = network_row.backend_count > 0 and ingress_node_index >= 0 and backend_index >= 0
     if can_connect:
-        route_set_id = find_route_set(
-            run, client.current_network_client_id, ingress_node_index, backend_index
+        route_set_id = find_or_create_connection_routes(
+            run, client.client_row_id_for_current_network, ingress_node_index, backend_index
         )
-        if route_set_id == NO_ROW:
+        if route_set_id == NULL_ROW_INDEX:
             return False
     client.opened_connection_count += 1
     if network_row.ingress_node_count > 0 and ingress_node_index >= 0:
         run.external_lb_choice_count += 1
     if not can_connect:
-        refuse_attempt(run, attempt_id, RequestOutcome.NO_BACKEND)
+        fail_attempt_that_cannot_connect(run, attempt_id, RequestOutcome.NO_BACKEND)
         return True
     if network_row.uses_host_port:
         run.external_lb_choice_count += 1
-    flow_id = allocate_flow(run, network_row, ingress_node_index, machine_index, route_set_id)
+    flow_id = allocate_source_port_and_flow(
+        run, network_row, ingress_node_index, machine_index, route_set_id
+    )
     if flow_id < 0:
-        refuse_attempt(run, attempt_id, RequestOutcome.PORTS_EXHAUSTED)
+        fail_attempt_that_cannot_connect(run, attempt_id, RequestOutcome.PORTS_EXHAUSTED)
         return True
     flow_hash = int(uniform(client.flow_hash_key, client.opened_connection_count) * (1 << 31))
     slot.connection_id = create_connection(
@@ -241,10 +250,10 @@ def open_connection(run: RunState, attempt_id: int) -> bool:
     conn.reference_count += 1  # The pool slot holds a reference too.
     conn.ingress_node_index = ingress_node_index
     conn.backend_index = backend_index
-    conn.client_id = client.current_network_client_id
+    conn.client_id = client.client_row_id_for_current_network
     conn.flow_id = flow_id
     conn.entity_key = derive_key(
-        client.flow_hash_key, ChildKeyKind.RESET, client.opened_connection_count
+        client.flow_hash_key, DerivedRandomKeyTag.RESET, client.opened_connection_count
     )
     attempt.syn_sent_at_ps = run.now_ps
     if attempt.kind != AttemptKind.DATAGRAM:
@@ -260,33 +269,35 @@ def reselect_ingress_node(run: RunState, attempt_id: int, conn_id: int, client: 
         Python build it and repeats the operation.
     """
     conn, ingress_node_count = run.connections[conn_id], client.ingress_node_count
-    if ingress_node_count == 0 or is_in_rotation(
+    if ingress_node_count == 0 or is_node_in_external_lb_rotation(
         run, client.ingress_node_list_offset, conn.ingress_node_index
     ):
         return True
     machine_index = (
         run.pool_slots[run.attempts[attempt_id].slot_id].number - 1
-    ) % client.machine_count
+    ) % client.external_machine_count
     ingress_node_index = choose_ingress_node(
         run, client.ingress_node_list_offset, ingress_node_count, machine_index
     )
     if ingress_node_index < 0:
         return True
-    route_set_id = find_route_set(
+    route_set_id = find_or_create_connection_routes(
         run, conn.client_id, ingress_node_index, client.resolved_backend_index
     )
-    if route_set_id == NO_ROW:
+    if route_set_id == NULL_ROW_INDEX:
         return False
     run.external_lb_choice_count += 1
     steps.end_connection(conntrack_state_at(run.flow_tables_address), conn.flow_id, run.now_ps, 0)
     conn.route_set_id = route_set_id
     conn.ingress_node_index = ingress_node_index
     conn.last_conntrack_verdict = 0
-    conn.flow_id = allocate_flow(run, client, ingress_node_index, machine_index, route_set_id)
+    conn.flow_id = allocate_source_port_and_flow(
+        run, client, ingress_node_index, machine_index, route_set_id
+    )
     return True
 
 
-def allocate_flow(
+def allocate_source_port_and_flow(
     run: RunState, client: ClientRow, ingress_node_index: int, machine_index: int, route_set_id: int
 ) -> int:
     """Reserve an ephemeral source port for a new connection.
@@ -295,21 +306,21 @@ def allocate_flow(
         The ID of the connection's record in the conntrack and IPVS tables, or
         `RESULT_NO_EPHEMERAL_PORT` if all ports are in use.
     """
-    owner_key = client.ephemeral_port_owner_key
-    balancer_id = NO_ROW
-    destination_key = run.route_sets[route_set_id].destination_key
+    owner_key = client.ephemeral_port_range_key
+    balancer_id = NULL_ROW_INDEX
+    destination_hash = run.route_sets[route_set_id].destination_hash
     source_address = client.source_address
     if owner_key < 0:
         owner_key = machine_index
         source_address += machine_index
     if client.ipvs_mode:
         balancer_id = run.int_lists[client.ipvs_service_list_offset + ingress_node_index]
-        destination_key = run.int_lists[client.destination_key_list_offset + ingress_node_index]
+        destination_hash = run.int_lists[client.destination_key_list_offset + ingress_node_index]
     tables = conntrack_state_at(run.flow_tables_address)
     return steps.begin_connection(
         tables,
         owner_key,
-        destination_key,
+        destination_hash,
         source_address,
         balancer_id,
         client.first_ephemeral_port,

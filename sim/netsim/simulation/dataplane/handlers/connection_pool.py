@@ -1,19 +1,23 @@
 """A client's connection pool. Each slot holds at most one connection and the thread using it."""
 
-from netsim.core.jit.records import NO_ROW
+from netsim.core.jit.records import NULL_ROW_INDEX
 from netsim.simulation.dataplane.handlers.cpu import create_thread
-from netsim.simulation.dataplane.handlers.opcodes import Opcode, PeerState, ServerPhase
+from netsim.simulation.dataplane.handlers.opcodes import (
+    Opcode,
+    ServerRequestPhase,
+    ServerSocketState,
+)
 from netsim.simulation.dataplane.handlers.primitives import (
     allocate_row,
-    append_entry,
+    append_queue_entry,
     pop_front,
     push_operation,
-    push_retained_operation,
+    push_operation_without_retaining,
     release_attempt,
     release_connection,
 )
 from netsim.simulation.dataplane.handlers.tcp_send import close_connection, close_gracefully
-from netsim.simulation.dataplane.keys import ChildKeyKind, derive_key
+from netsim.simulation.dataplane.keys import DerivedRandomKeyTag, derive_key
 from netsim.simulation.dataplane.tables import POOL_ROUND_ROBIN, PoolSlot, RequestAttempt, RunState
 
 
@@ -23,19 +27,24 @@ def acquire_slot(run: RunState, client_id: int, attempt_id: int) -> None:
     If the pool is full and all its connections are busy, the attempt waits in a queue.
     """
     client = run.clients[client_id]
-    pool_mode, is_pool_full = client.pool_mode, client.slot_count >= client.max_connections
-    if pool_mode and is_pool_full and client.first_free_slot_id == NO_ROW:
+    pool_mode, is_pool_full = client.pool_mode, client.pool_slot_count >= client.max_connections
+    if pool_mode and is_pool_full and client.first_free_slot_id == NULL_ROW_INDEX:
         run.attempts[attempt_id].reference_count += 1
-        append_entry(run, client.waiting_attempts, attempt_id)
+        append_queue_entry(run, client.waiting_attempts, attempt_id)
         return
-    if client.first_free_slot_id != NO_ROW and (is_pool_full or pool_mode != POOL_ROUND_ROBIN):
+    if client.first_free_slot_id != NULL_ROW_INDEX and (
+        is_pool_full or pool_mode != POOL_ROUND_ROBIN
+    ):
         slot_id = client.first_free_slot_id
         client.first_free_slot_id = run.pool_slots[slot_id].next_free_id
-        push_operation(run, Opcode.USE_POOL_SLOT, attempt_id, slot_id)
+        push_operation(run, Opcode.SEND_OR_CONNECT_ON_POOL_SLOT, attempt_id, slot_id)
         return
-    client.slot_count += 1
+    client.pool_slot_count += 1
     push_operation(
-        run, Opcode.USE_POOL_SLOT, attempt_id, create_slot(run, client_id, client.slot_count)
+        run,
+        Opcode.SEND_OR_CONNECT_ON_POOL_SLOT,
+        attempt_id,
+        create_slot(run, client_id, client.pool_slot_count),
     )
 
 
@@ -45,24 +54,28 @@ def create_client_thread(run: RunState, client_id: int) -> int:
     Return `NO_ROW` for an external client, whose threads are not simulated.
     """
     client = run.clients[client_id]
-    if not client.has_thread:
-        return NO_ROW
-    if client.server_id != NO_ROW:
-        return create_extra_thread(run, client.server_id)
+    if not client.is_cpu_time_modeled:
+        return NULL_ROW_INDEX
+    if client.server_id != NULL_ROW_INDEX:
+        return create_non_worker_thread(run, client.server_id)
     node = run.nodes[client.node_id]
-    node.host_thread_count += 1
+    node.non_container_thread_count += 1
     return create_thread(
         run,
-        derive_key(node.entity_key, ChildKeyKind.EXTRA_THREAD, node.host_thread_count),
+        derive_key(
+            node.entity_key, DerivedRandomKeyTag.EXTRA_THREAD, node.non_container_thread_count
+        ),
         client.node_id,
     )
 
 
-def create_extra_thread(run: RunState, server_id: int) -> int:
+def create_non_worker_thread(run: RunState, server_id: int) -> int:
     """Create a thread of a task outside its worker pool, such as for TLS, and return its ID."""
     server = run.servers[server_id]
-    server.extra_thread_count += 1
-    key = derive_key(server.entity_key, ChildKeyKind.EXTRA_THREAD, server.extra_thread_count)
+    server.non_worker_thread_count += 1
+    key = derive_key(
+        server.entity_key, DerivedRandomKeyTag.EXTRA_THREAD, server.non_worker_thread_count
+    )
     return create_thread(run, key, server.node_id, server.quota_id, server_id)
 
 
@@ -71,13 +84,13 @@ def create_slot(run: RunState, client_id: int, number: int) -> int:
     slot_id = allocate_row(run, run.pool_slots)
     slot = run.pool_slots[slot_id]
     slot.number = number
-    slot.connection_id = NO_ROW
+    slot.connection_id = NULL_ROW_INDEX
     slot.thread_id = create_client_thread(run, client_id)
-    slot.next_free_id = NO_ROW
+    slot.next_free_id = NULL_ROW_INDEX
     return slot_id
 
 
-def return_slot(run: RunState, attempt_id: int, *, has_response: bool) -> None:
+def return_attempt_slot_to_pool(run: RunState, attempt_id: int, *, has_response: bool) -> None:
     """Give back the place in the connection pool that a finished request attempt was using.
 
     The connection stays open only if a complete response has arrived (`has_response`). Otherwise
@@ -87,24 +100,26 @@ def return_slot(run: RunState, attempt_id: int, *, has_response: bool) -> None:
     attempt = run.attempts[attempt_id]
     slot_id, slot = attempt.slot_id, run.pool_slots[attempt.slot_id]
     conn_id = slot.connection_id
-    keep_alive = has_response and conn_id != NO_ROW and not run.connections[conn_id].is_closed
+    keep_alive = (
+        has_response and conn_id != NULL_ROW_INDEX and not run.connections[conn_id].is_closed
+    )
     if keep_alive:
-        run.connections[conn_id].attempt_id = NO_ROW
-    elif conn_id != NO_ROW or attempt.is_resolving:
-        abandon_slot(run, attempt)
+        run.connections[conn_id].attempt_id = NULL_ROW_INDEX
+    elif conn_id != NULL_ROW_INDEX or attempt.is_resolving:
+        close_and_retire_pool_slot(run, attempt)
         slot_id = create_slot(run, attempt.client_id, slot.number)
     push_operation(run, Opcode.RELEASE_POOL_SLOT, attempt.client_id, slot_id, keep_alive)
 
 
-def abandon_slot(run: RunState, attempt: RequestAttempt) -> None:
+def close_and_retire_pool_slot(run: RunState, attempt: RequestAttempt) -> None:
     """Close the pooled connection of a request attempt that no longer needs it.
 
     Its slot in the pool is not reused. The slot is freed together with the attempt.
     """
     attempt.abandoned_pool_slot_id = attempt.slot_id
     conn_id = run.pool_slots[attempt.slot_id].connection_id
-    if conn_id != NO_ROW:
-        run.connections[conn_id].attempt_id = NO_ROW
+    if conn_id != NULL_ROW_INDEX:
+        run.connections[conn_id].attempt_id = NULL_ROW_INDEX
         close_connection(run, conn_id)
 
 
@@ -112,10 +127,12 @@ def clear_slot_connection(run: RunState, slot: PoolSlot) -> None:
     """Close the connection in a connection pool slot, and leave the slot empty."""
     close_connection(run, slot.connection_id)
     release_connection(run, slot.connection_id)
-    slot.connection_id = NO_ROW
+    slot.connection_id = NULL_ROW_INDEX
 
 
-def release_slot(run: RunState, client_id: int, slot_id: int, *, keep_alive: bool) -> None:
+def hand_over_or_free_pool_slot(
+    run: RunState, client_id: int, slot_id: int, *, keep_alive: bool
+) -> None:
     """Pass a slot of a client's connection pool to the next waiting request.
 
     If no request is waiting, the slot becomes free. The slot's connection is closed first if
@@ -123,10 +140,10 @@ def release_slot(run: RunState, client_id: int, slot_id: int, *, keep_alive: boo
     """
     client, slot = run.clients[client_id], run.pool_slots[slot_id]
     conn_id = slot.connection_id
-    if conn_id != NO_ROW:
+    if conn_id != NULL_ROW_INDEX:
         conn = run.connections[conn_id]
         conn.request_count += 1
-        conn.server_phase = ServerPhase.IDLE
+        conn.server_request_phase = ServerRequestPhase.IDLE
         is_exhausted = (
             client.max_requests_per_connection >= 0
             and conn.request_count >= client.max_requests_per_connection
@@ -135,19 +152,21 @@ def release_slot(run: RunState, client_id: int, slot_id: int, *, keep_alive: boo
             is_exhausted
             or not keep_alive
             or not client.pool_mode
-            or conn.peer_state != PeerState.ALIVE
+            or conn.server_socket_state != ServerSocketState.ALIVE
         ):
             close_gracefully(run, conn_id)
             clear_slot_connection(run, slot)
-    while client.waiting_attempts.head != NO_ROW:
+    while client.waiting_attempts.head != NULL_ROW_INDEX:
         attempt_id, _, _ = pop_front(run, client.waiting_attempts)
         if not run.attempts[attempt_id].is_finished:
             # The operation takes over the queue's reference to the attempt.
-            push_retained_operation(run, Opcode.USE_POOL_SLOT, attempt_id, slot_id, 0)
+            push_operation_without_retaining(
+                run, Opcode.SEND_OR_CONNECT_ON_POOL_SLOT, attempt_id, slot_id, 0
+            )
             return
         release_attempt(run, attempt_id)
-    slot.next_free_id = NO_ROW
-    if client.first_free_slot_id == NO_ROW:
+    slot.next_free_id = NULL_ROW_INDEX
+    if client.first_free_slot_id == NULL_ROW_INDEX:
         client.first_free_slot_id = slot_id
     else:
         run.pool_slots[client.last_free_slot_id].next_free_id = slot_id

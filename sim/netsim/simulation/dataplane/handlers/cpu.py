@@ -6,12 +6,12 @@ A thread that has the core to itself runs until it is done. A thread that gets n
 instant its work ends has not slept, so it keeps the rest of its turn.
 
 An end-of-turn event is never removed from the queue. If softirq has delayed the thread, the event
-is scheduled again. If the thread has lost the core, `CpuCore.turn_generation` marks the event as
-stale.
+is scheduled again. If the thread has lost the core, `CpuCore.thread_stop_event_generation` marks
+the event as stale.
 """
 
 from netsim.core.jit.compiled import always_inline, entry_point
-from netsim.core.jit.records import NO_ROW
+from netsim.core.jit.records import NULL_ROW_INDEX
 from netsim.network.linux.cpu_speed import (
     CPU_QUOTA_PERIOD_PS,
     CPU_QUOTA_SLICE_PS,
@@ -20,8 +20,12 @@ from netsim.network.linux.cpu_speed import (
 )
 from netsim.simulation.dataplane.handlers import eevdf, primitives, run_queue
 from netsim.simulation.dataplane.handlers.attempt import get_blocked_caller_thread_id
-from netsim.simulation.dataplane.handlers.opcodes import FIRST_ATTEMPT_OP, Opcode
-from netsim.simulation.dataplane.keys import ChildKeyKind, EventPhase, derive_key
+from netsim.simulation.dataplane.handlers.opcodes import FIRST_REQUEST_ATTEMPT_OPCODE, Opcode
+from netsim.simulation.dataplane.keys import (
+    DerivedRandomKeyTag,
+    SimultaneousEventPriority,
+    derive_key,
+)
 from netsim.simulation.dataplane.tables import (
     NEVER,
     UNSET,
@@ -45,13 +49,13 @@ def add_softirq_work(run: RunState, node_id: int, core_index: int, cost_ps: int)
     run.nodes[node_id].softirq_until_ps = max(
         run.nodes[node_id].softirq_until_ps, start_ps + cost_ps
     )
-    if core.running_thread_id != NO_ROW:
-        core.turn_end_ps += cost_ps
+    if core.running_thread_id != NULL_ROW_INDEX:
+        core.running_thread_stop_at_ps += cost_ps
     primitives.record_busy_time(run, core.counters_id, start_ps, start_ps + cost_ps)
     return start_ps
 
 
-def apply_slowdown_ps(cost_ps: int, slowdown_ppm: int) -> int:
+def compute_slowed_duration_ps(cost_ps: int, slowdown_ppm: int) -> int:
     """Return how long work takes on a core that is slower by `slowdown_ppm`."""
     speed_ppm = MILLION - slowdown_ppm
     return cost_ps // speed_ppm * MILLION + cost_ps % speed_ppm * MILLION // speed_ppm
@@ -62,15 +66,15 @@ def count_busy_cores(run: RunState, node_id: int) -> int:
     count = 0
     for core_index in range(run.nodes[node_id].core_count):
         core = run_queue.get_core(run, node_id, core_index)
-        count += core.running_thread_id != NO_ROW or core.softirq_until_ps > run.now_ps
+        count += core.running_thread_id != NULL_ROW_INDEX or core.softirq_until_ps > run.now_ps
     return count
 
 
-def apply_steal_and_smt_ps(run: RunState, node_id: int, cost_ps: int) -> int:
+def compute_duration_with_steal_and_smt_ps(run: RunState, node_id: int, cost_ps: int) -> int:
     """Return how long `cost_ps` of CPU work takes on a node, given CPU steal and SMT slowdown."""
     node = run.nodes[node_id]
     if node.smt_speed_ppm > 0:
-        cost_ps = apply_slowdown_ps(
+        cost_ps = compute_slowed_duration_ps(
             cost_ps,
             compute_smt_slowdown_ppm(
                 min(count_busy_cores(run, node_id) + 1, node.core_count),
@@ -78,18 +82,26 @@ def apply_steal_and_smt_ps(run: RunState, node_id: int, cost_ps: int) -> int:
                 node.smt_speed_ppm,
             ),
         )
-    return cost_ps if node.cpu_steal_ppm == 0 else apply_slowdown_ps(cost_ps, node.cpu_steal_ppm)
+    return (
+        cost_ps
+        if node.cpu_steal_ppm == 0
+        else compute_slowed_duration_ps(cost_ps, node.cpu_steal_ppm)
+    )
 
 
 def create_thread(
-    run: RunState, key: int, node_id: int, quota_id: int = NO_ROW, server_id: int = NO_ROW
+    run: RunState,
+    key: int,
+    node_id: int,
+    quota_id: int = NULL_ROW_INDEX,
+    server_id: int = NULL_ROW_INDEX,
 ) -> int:
     """Allocate an idle thread of a task or of the node itself, and return its ID."""
     thread_id = primitives.allocate_row(run, run.threads)
     thread = run.threads[thread_id]
     thread.entity_key = key
     thread.quota_id = quota_id
-    thread.core_index = NO_ROW
+    thread.core_index = NULL_ROW_INDEX
     thread.lag_ps = 0
     thread.remaining_ps = 0
     thread.node_id = node_id
@@ -99,33 +111,35 @@ def create_thread(
 
 
 def start_cpu_work(
-    run: RunState, thread_id: int, cost_ps: int, op: int, subject_row_id: int, operand: int = 0
+    run: RunState, thread_id: int, cost_ps: int, op: int, operated_on_row_id: int, operand: int = 0
 ) -> None:
     """Run a thread for `cost_ps` of CPU time, then run the given operation.
 
     Work that costs nothing skips the scheduler, and the operation runs next.
     """
     if cost_ps == 0:
-        primitives.push_operation(run, op, subject_row_id, operand)
+        primitives.push_operation(run, op, operated_on_row_id, operand)
         return
-    primitives.retain_subject_row(run, op, subject_row_id)
+    primitives.retain_operation_attempt_or_transfer(run, op, operated_on_row_id)
     thread = run.threads[thread_id]
-    cost_ps = apply_steal_and_smt_ps(run, thread.node_id, cost_ps)
+    cost_ps = compute_duration_with_steal_and_smt_ps(run, thread.node_id, cost_ps)
     thread.remaining_ps = cost_ps
     thread.work_ps = cost_ps
     thread.work_started_ps = run.now_ps
     thread.completion_opcode = op
-    thread.completion_subject_row_id = subject_row_id
+    thread.completion_operated_on_row_id = operated_on_row_id
     thread.completion_operand = operand
     if try_keep_thread_on_core(run, thread_id):
         return
     if thread.core_index >= 0:
         previous_core = run_queue.get_core(run, thread.node_id, thread.core_index)
         eevdf.decay_negative_lag(
-            previous_core, thread, eevdf.compute_turn_elapsed_ps(run, previous_core)
+            previous_core, thread, eevdf.compute_cpu_time_since_dispatch_ps(run, previous_core)
         )
     if op == Opcode.BACKGROUND_WORK_DONE:
-        wake_thread_on_core(run, thread_id, run_queue.choose_background_core(run, thread.node_id))
+        wake_thread_on_core(
+            run, thread_id, run_queue.choose_core_for_background_thread(run, thread.node_id)
+        )
     else:
         wake_thread_on_core(
             run, thread_id, run_queue.choose_core(run, thread.node_id, thread.core_index)
@@ -142,9 +156,9 @@ def wake_thread_on_core(run: RunState, thread_id: int, core_index: int) -> None:
     enqueue_thread(run, core_id, thread_id)
 
 
-def refund_quota(run: RunState, thread: CpuThread, unused_ps: int) -> None:
+def refund_unused_cpu_quota(run: RunState, thread: CpuThread, unused_ps: int) -> None:
     """Return unused CPU time to the quota of a thread's task."""
-    if thread.quota_id != NO_ROW:
+    if thread.quota_id != NULL_ROW_INDEX:
         run.cpu_quotas[thread.quota_id].remaining_ps += unused_ps
 
 
@@ -159,13 +173,15 @@ def try_keep_thread_on_core(run: RunState, thread_id: int) -> bool:
         return False
     core_id = run_queue.get_core_id(run, thread.node_id, thread.core_index)
     core = run.cores[core_id]
-    if core.last_thread_id != thread_id or core.last_finished_at_ps != run.now_ps:
+    if core.last_finished_thread_id != thread_id or core.last_thread_finished_at_ps != run.now_ps:
         return False
-    if core.running_thread_id != NO_ROW:
-        refund_quota(run, run.threads[core.running_thread_id], core.turn_length_ps)
+    if core.running_thread_id != NULL_ROW_INDEX:
+        refund_unused_cpu_quota(
+            run, run.threads[core.running_thread_id], core.running_thread_allotted_cpu_ps
+        )
         eevdf.enqueue_before_equal_deadlines(run, core, core.running_thread_id)
     primitives.record_arrival(run, core.counters_id)
-    eevdf.add_runnable(core, thread)
+    eevdf.add_thread_to_mean_vruntime(core, thread)
     eevdf.enqueue_after_equal_deadlines(run, core, thread_id)
     run_next_thread(run, core_id, thread_id)
     return True
@@ -174,13 +190,13 @@ def try_keep_thread_on_core(run: RunState, thread_id: int) -> bool:
 def unthrottle_thread(run: RunState, core_id: int, thread_id: int) -> None:
     """Requeue a throttled thread at the start of a quota period, unless its task has exited."""
     server_id = run.threads[thread_id].server_id
-    if server_id != NO_ROW and has_exited(run.servers[server_id].process_epoch):
+    if server_id != NULL_ROW_INDEX and has_exited(run.servers[server_id].process_epoch):
         primitives.record_drop(run, run.cores[core_id].counters_id)
         discard_cpu_work(run, thread_id)
     else:
         core = run.cores[core_id]
         eevdf.decay_negative_lag(
-            core, run.threads[thread_id], eevdf.compute_turn_elapsed_ps(run, core)
+            core, run.threads[thread_id], eevdf.compute_cpu_time_since_dispatch_ps(run, core)
         )
         enqueue_thread(run, core_id, thread_id)
 
@@ -189,7 +205,7 @@ def discard_cpu_work(run: RunState, thread_id: int) -> None:
     """Discard a thread's unfinished CPU work, and release the object that the work was for."""
     thread = run.threads[thread_id]
     thread.remaining_ps = 0
-    op, subject_row_id = thread.completion_opcode, thread.completion_subject_row_id
+    op, operated_on_row_id = thread.completion_opcode, thread.completion_operated_on_row_id
     if op in (
         Opcode.SERVER_TLS_DONE,
         Opcode.DNS_ANSWER_DONE,
@@ -197,13 +213,13 @@ def discard_cpu_work(run: RunState, thread_id: int) -> None:
         Opcode.DOCKERD_WORK_DONE,
     ):
         primitives.free_row(run, run.threads, thread_id)
-    primitives.release_subject_row(run, op, subject_row_id)
+    primitives.release_operation_attempt_or_transfer(run, op, operated_on_row_id)
 
 
 def remove_killed_thread(run: RunState, core_id: int, thread_id: int) -> None:
     """Remove a killed thread from a core's scheduler and discard its work."""
     core = run.cores[core_id]
-    eevdf.remove_runnable(core, run.threads[thread_id])
+    eevdf.remove_thread_from_mean_vruntime(core, run.threads[thread_id])
     primitives.record_drop(run, core.counters_id)
     discard_cpu_work(run, thread_id)
 
@@ -215,7 +231,9 @@ def belongs_to_killed_process(run: RunState, thread_id: int, node_id: int, serve
     matches.
     """
     thread = run.threads[thread_id]
-    return thread.node_id == node_id if server_id == NO_ROW else thread.server_id == server_id
+    return (
+        thread.node_id == node_id if server_id == NULL_ROW_INDEX else thread.server_id == server_id
+    )
 
 
 @entry_point
@@ -229,50 +247,55 @@ def kill_threads(run: RunState, node_id: int, server_id: int) -> None:
         core_id = run_queue.get_core_id(run, node_id, core_index)
         core = run.cores[core_id]
         thread_id = core.running_thread_id
-        if thread_id != NO_ROW and belongs_to_killed_process(run, thread_id, node_id, server_id):
+        if thread_id != NULL_ROW_INDEX and belongs_to_killed_process(
+            run, thread_id, node_id, server_id
+        ):
             primitives.record_busy_time(
-                run, core.counters_id, now_ps - eevdf.compute_turn_elapsed_ps(run, core), now_ps
+                run,
+                core.counters_id,
+                now_ps - eevdf.compute_cpu_time_since_dispatch_ps(run, core),
+                now_ps,
             )
             run_queue.record_background_or_dockerd_cpu(
-                run, core, thread_id, eevdf.compute_turn_elapsed_ps(run, core)
+                run, core, thread_id, eevdf.compute_cpu_time_since_dispatch_ps(run, core)
             )
             remove_killed_thread(run, core_id, thread_id)
-            core.running_thread_id = NO_ROW
-            core.turn_generation += 1
-        waiting = core.waiting_count
-        following = core.first_waiting_id
-        core.waiting_count = 0
+            core.running_thread_id = NULL_ROW_INDEX
+            core.thread_stop_event_generation += 1
+        waiting = core.waiting_thread_count
+        following = core.first_waiting_thread_id
+        core.waiting_thread_count = 0
         for _ in range(waiting):
             thread_id = following
-            following = run.threads[thread_id].next_waiting_id
+            following = run.threads[thread_id].next_waiting_thread_id
             if belongs_to_killed_process(run, thread_id, node_id, server_id):
                 remove_killed_thread(run, core_id, thread_id)
             else:
                 eevdf.enqueue_after_equal_deadlines(run, core, thread_id)
-        if server_id == NO_ROW and not run.nodes[node_id].shares_cores:
+        if server_id == NULL_ROW_INDEX and not run.nodes[node_id].shares_cores_with_other_vms:
             core.softirq_until_ps = -NEVER
-        elif core.running_thread_id == NO_ROW:
+        elif core.running_thread_id == NULL_ROW_INDEX:
             run_next_thread(run, core_id)
 
 
 def enqueue_thread(run: RunState, core_id: int, thread_id: int) -> None:
     """Add a waking thread to a core's run queue, and let it preempt if EEVDF allows it."""
     core, thread = run.cores[core_id], run.threads[thread_id]
-    ran_ps = eevdf.compute_turn_elapsed_ps(run, core)
-    eevdf.place_waking_thread(core, thread, ran_ps)
+    ran_ps = eevdf.compute_cpu_time_since_dispatch_ps(run, core)
+    eevdf.set_waking_thread_vruntime_and_deadline(core, thread, ran_ps)
     eevdf.enqueue_after_equal_deadlines(run, core, thread_id)
-    if core.running_thread_id == NO_ROW:
+    if core.running_thread_id == NULL_ROW_INDEX:
         run_next_thread(run, core_id)
     elif should_preempt(run, core, thread_id, ran_ps):
         preempt_running_thread(run, core, ran_ps)
         run_next_thread(run, core_id, thread_id)
     else:
-        shorten_turn(run, core_id, ran_ps)
+        stop_running_thread_at_slice_end(run, core_id, ran_ps)
 
 
 def should_preempt(run: RunState, core: CpuCore, thread_id: int, ran_ps: int) -> bool:
     """Return whether a waking thread takes the core from the running thread at once."""
-    if ran_ps >= core.turn_length_ps:  # The running thread's turn ends now anyway.
+    if ran_ps >= core.running_thread_allotted_cpu_ps:  # The running thread's turn ends now anyway.
         return False
     thread, waking_thread = run.threads[core.running_thread_id], run.threads[thread_id]
     vruntime_ps = thread.vruntime_ps + ran_ps
@@ -288,30 +311,32 @@ def preempt_running_thread(run: RunState, core: CpuCore, ran_ps: int) -> None:
     """Interrupt a core's running thread after `ran_ps` of CPU time, and put it in the run queue."""
     thread_id, now_ps = core.running_thread_id, run.now_ps
     primitives.record_busy_time(run, core.counters_id, now_ps - ran_ps, now_ps)
-    refund_quota(run, run.threads[thread_id], core.turn_length_ps - ran_ps)
-    core.turn_length_ps = ran_ps
+    refund_unused_cpu_quota(
+        run, run.threads[thread_id], core.running_thread_allotted_cpu_ps - ran_ps
+    )
+    core.running_thread_allotted_cpu_ps = ran_ps
     run_queue.record_background_or_dockerd_cpu(run, core, thread_id, ran_ps)
-    eevdf.charge_turn(core, run.threads[thread_id])
+    eevdf.charge_cpu_time_to_vruntime(core, run.threads[thread_id])
     eevdf.enqueue_after_equal_deadlines(run, core, thread_id)
-    core.turn_generation += 1
+    core.thread_stop_event_generation += 1
 
 
-def schedule_turn_end(run: RunState, core_id: int) -> None:
+def schedule_running_thread_stop(run: RunState, core_id: int) -> None:
     """Schedule the event at which the thread that is running on a core must stop."""
     core = run.cores[core_id]
-    key = derive_key(core.entity_key, ChildKeyKind.CORE, core.turn_generation)
+    key = derive_key(core.entity_key, DerivedRandomKeyTag.CORE, core.thread_stop_event_generation)
     primitives.schedule_event(
         run,
-        core.turn_end_ps,
-        EventPhase.FINISH,
+        core.running_thread_stop_at_ps,
+        SimultaneousEventPriority.FINISH,
         key,
-        Opcode.CPU_TURN_END,
+        Opcode.RUNNING_THREAD_STOP,
         core_id,
-        core.turn_generation,
+        core.thread_stop_event_generation,
     )
 
 
-def shorten_turn(run: RunState, core_id: int, ran_ps: int) -> None:
+def stop_running_thread_at_slice_end(run: RunState, core_id: int, ran_ps: int) -> None:
     """Make a core's running thread stop when its time slice ends, because another now waits.
 
     `ran_ps` is the CPU time that the running thread has used since it got the core.
@@ -320,17 +345,17 @@ def shorten_turn(run: RunState, core_id: int, ran_ps: int) -> None:
     thread = run.threads[core.running_thread_id]
     thread.deadline_ps = eevdf.compute_deadline_ps(thread, thread.vruntime_ps + ran_ps)
     turn_ps = thread.deadline_ps - thread.vruntime_ps
-    if turn_ps >= core.turn_length_ps:
+    if turn_ps >= core.running_thread_allotted_cpu_ps:
         return
-    cut_ps = core.turn_length_ps - turn_ps
-    core.turn_length_ps = turn_ps
-    core.turn_end_ps -= cut_ps
-    refund_quota(run, thread, cut_ps)
-    core.turn_generation += 1
-    schedule_turn_end(run, core_id)
+    cut_ps = core.running_thread_allotted_cpu_ps - turn_ps
+    core.running_thread_allotted_cpu_ps = turn_ps
+    core.running_thread_stop_at_ps -= cut_ps
+    refund_unused_cpu_quota(run, thread, cut_ps)
+    core.thread_stop_event_generation += 1
+    schedule_running_thread_stop(run, core_id)
 
 
-def run_next_thread(run: RunState, core_id: int, thread_id: int = NO_ROW) -> None:
+def run_next_thread(run: RunState, core_id: int, thread_id: int = NULL_ROW_INDEX) -> None:
     """Start running a waiting thread on a core.
 
     The scheduler picks the thread if `thread_id` is `NO_ROW`. A thread whose task has used up its
@@ -338,42 +363,48 @@ def run_next_thread(run: RunState, core_id: int, thread_id: int = NO_ROW) -> Non
     """
     core = run.cores[core_id]
     now_ps = run.now_ps
-    core.running_thread_id = NO_ROW
-    while core.waiting_count > 0:
-        if thread_id == NO_ROW:
+    core.running_thread_id = NULL_ROW_INDEX
+    while core.waiting_thread_count > 0:
+        if thread_id == NULL_ROW_INDEX:
             thread_id = eevdf.pick_next_thread(run, core, 0)
         thread = run.threads[thread_id]
         eevdf.dequeue_thread(run, core, thread_id)
-        turn_length_ps = thread.remaining_ps
+        running_thread_allotted_cpu_ps = thread.remaining_ps
         if core.runnable_count > 1:
-            turn_length_ps = min(turn_length_ps, thread.deadline_ps - thread.vruntime_ps)
-        if thread.quota_id != NO_ROW:
+            running_thread_allotted_cpu_ps = min(
+                running_thread_allotted_cpu_ps, thread.deadline_ps - thread.vruntime_ps
+            )
+        if thread.quota_id != NULL_ROW_INDEX:
             quota, period = run.cpu_quotas[thread.quota_id], now_ps // CPU_QUOTA_PERIOD_PS
             if period != quota.period_index:
                 quota.period_index = period
                 quota.remaining_ps = quota.budget_ps
-            turn_length_ps = min(turn_length_ps, quota.remaining_ps, CPU_QUOTA_SLICE_PS)
-            if turn_length_ps <= 0:
+            running_thread_allotted_cpu_ps = min(
+                running_thread_allotted_cpu_ps, quota.remaining_ps, CPU_QUOTA_SLICE_PS
+            )
+            if running_thread_allotted_cpu_ps <= 0:
                 eevdf.put_to_sleep(core, thread)
-                key = derive_key(thread.entity_key, ChildKeyKind.THROTTLE, thread.core_index)
+                key = derive_key(thread.entity_key, DerivedRandomKeyTag.THROTTLE, thread.core_index)
                 primitives.schedule_event(
                     run,
                     (period + 1) * CPU_QUOTA_PERIOD_PS,
-                    EventPhase.FINISH,
+                    SimultaneousEventPriority.FINISH,
                     key,
                     Opcode.UNTHROTTLE_THREAD,
                     core_id,
                     thread_id,
                 )
-                thread_id = NO_ROW
+                thread_id = NULL_ROW_INDEX
                 continue
-            quota.remaining_ps -= turn_length_ps
+            quota.remaining_ps -= running_thread_allotted_cpu_ps
         core.running_thread_id = thread_id
         core.no_preempt_until_vruntime_ps = thread.deadline_ps
-        core.turn_length_ps = turn_length_ps
-        core.turn_end_ps = max(now_ps, core.softirq_until_ps) + turn_length_ps
-        core.turn_generation += 1
-        schedule_turn_end(run, core_id)
+        core.running_thread_allotted_cpu_ps = running_thread_allotted_cpu_ps
+        core.running_thread_stop_at_ps = (
+            max(now_ps, core.softirq_until_ps) + running_thread_allotted_cpu_ps
+        )
+        core.thread_stop_event_generation += 1
+        schedule_running_thread_stop(run, core_id)
         return
 
 
@@ -392,10 +423,10 @@ def try_migrate_starved_thread(run: RunState, core_id: int) -> bool:
     )
     if not is_starved or thread.completion_opcode == Opcode.BACKGROUND_WORK_DONE:
         return False
-    core_index = run_queue.choose_core(run, thread.node_id, NO_ROW)
+    core_index = run_queue.choose_core(run, thread.node_id, NULL_ROW_INDEX)
     if run_queue.compute_load_score(run, run_queue.get_core(run, thread.node_id, core_index)) > 0:
         return False
-    preempt_running_thread(run, core, eevdf.compute_turn_elapsed_ps(run, core))
+    preempt_running_thread(run, core, eevdf.compute_cpu_time_since_dispatch_ps(run, core))
     run.resources[core.counters_id].served_count += 1
     eevdf.dequeue_thread(run, core, thread_id)
     eevdf.put_to_sleep(core, thread)
@@ -404,55 +435,67 @@ def try_migrate_starved_thread(run: RunState, core_id: int) -> bool:
     return True
 
 
-def end_turn(run: RunState, core_id: int, turn_generation: int) -> None:
+def handle_running_thread_stop(
+    run: RunState, core_id: int, thread_stop_event_generation: int
+) -> None:
     """Stop a core's running thread because its work is done or its allotted CPU time is used up.
 
     If the work is done, the operation that was waiting for it runs next. Otherwise the thread
-    returns to the run queue. An outdated event, whose `turn_generation` differs from the core's, is
-    ignored.
+    returns to the run queue. An outdated event, whose `thread_stop_event_generation` differs from
+    the core's, is ignored.
     """
     core = run.cores[core_id]
-    if turn_generation != core.turn_generation or core.running_thread_id == NO_ROW:
+    if (
+        thread_stop_event_generation != core.thread_stop_event_generation
+        or core.running_thread_id == NULL_ROW_INDEX
+    ):
         return
     now_ps = run.now_ps
-    if now_ps < core.turn_end_ps:  # Softirq has delayed the thread.
+    if now_ps < core.running_thread_stop_at_ps:  # Softirq has delayed the thread.
         if not try_migrate_starved_thread(run, core_id):
-            schedule_turn_end(run, core_id)
+            schedule_running_thread_stop(run, core_id)
         return
     thread_id = core.running_thread_id
     thread = run.threads[thread_id]
-    primitives.record_busy_time(run, core.counters_id, now_ps - core.turn_length_ps, now_ps)
-    is_slice_used = thread.vruntime_ps + core.turn_length_ps >= thread.deadline_ps
-    run_queue.record_background_or_dockerd_cpu(run, core, thread_id, core.turn_length_ps)
-    eevdf.charge_turn(core, thread)
+    primitives.record_busy_time(
+        run, core.counters_id, now_ps - core.running_thread_allotted_cpu_ps, now_ps
+    )
+    is_slice_used = thread.vruntime_ps + core.running_thread_allotted_cpu_ps >= thread.deadline_ps
+    run_queue.record_background_or_dockerd_cpu(
+        run, core, thread_id, core.running_thread_allotted_cpu_ps
+    )
+    eevdf.charge_cpu_time_to_vruntime(core, thread)
     if thread.remaining_ps > 0:
         eevdf.enqueue_after_equal_deadlines(run, core, thread_id)
         run_next_thread(run, core_id)
         return
     eevdf.put_to_sleep(core, thread)
-    core.last_thread_id, core.last_finished_at_ps = NO_ROW if is_slice_used else thread_id, now_ps
+    core.last_finished_thread_id, core.last_thread_finished_at_ps = (
+        NULL_ROW_INDEX if is_slice_used else thread_id,
+        now_ps,
+    )
     run_next_thread(run, core_id)
     cost_ps, started_ps, counters_id = thread.work_ps, thread.work_started_ps, core.counters_id
     wait_ps = now_ps - started_ps - cost_ps
-    primitives.record_wait(run, counters_id, started_ps, wait_ps)
+    primitives.record_queueing_delay(run, counters_id, started_ps, wait_ps)
     run.resources[counters_id].served_count += 1
-    run.event_count += 1
-    if thread.completion_opcode >= FIRST_ATTEMPT_OP:
-        apply_deferred_outcome(run, thread.completion_subject_row_id, thread_id)
+    run.handled_resource_event_count += 1
+    if thread.completion_opcode >= FIRST_REQUEST_ATTEMPT_OPCODE:
+        end_attempt_with_deferred_outcome(run, thread.completion_operated_on_row_id, thread_id)
     elif thread.completion_opcode == Opcode.SKB_WRITE_DONE:
-        apply_deferred_outcome(
-            run, run.transfers[thread.completion_subject_row_id].attempt_id, thread_id
+        end_attempt_with_deferred_outcome(
+            run, run.transfers[thread.completion_operated_on_row_id].attempt_id, thread_id
         )
-    primitives.push_retained_operation(
+    primitives.push_operation_without_retaining(
         run,
         thread.completion_opcode,
-        thread.completion_subject_row_id,
+        thread.completion_operated_on_row_id,
         thread.completion_operand,
         wait_ps,
     )
 
 
-def apply_deferred_outcome(run: RunState, attempt_id: int, thread_id: int) -> None:
+def end_attempt_with_deferred_outcome(run: RunState, attempt_id: int, thread_id: int) -> None:
     """End a call whose result arrived while the calling thread was still running."""
     attempt = run.attempts[attempt_id]
     if (

@@ -1,7 +1,7 @@
 """Simulates the DNS lookup before a connection: on the client, in dockerd and upstream."""
 
 from netsim.core.jit.compiled import call_at
-from netsim.core.jit.records import NO_ROW
+from netsim.core.jit.records import NULL_ROW_INDEX
 from netsim.network.linux.conntrack.layout import conntrack_state_at
 from netsim.network.linux.conntrack.names import (
     count_dns_records,
@@ -16,12 +16,17 @@ from netsim.simulation.dataplane.handlers.attempt import (
 )
 from netsim.simulation.dataplane.handlers.cpu import create_thread, start_cpu_work
 from netsim.simulation.dataplane.handlers.latency_breakdown import (
-    attribute_cpu_cost,
+    add_cpu_cost_to_breakdown,
     attribute_cpu_wait,
 )
 from netsim.simulation.dataplane.handlers.opcodes import Opcode, RequestDecision
 from netsim.simulation.dataplane.handlers.primitives import free_row, schedule_after
-from netsim.simulation.dataplane.keys import ChildKeyKind, EventPhase, derive_key, hash_name
+from netsim.simulation.dataplane.keys import (
+    DerivedRandomKeyTag,
+    SimultaneousEventPriority,
+    derive_key,
+    hash_name,
+)
 from netsim.simulation.dataplane.tables import (
     DNS_CACHE_FOREVER,
     DNS_MODE_ROUND_ROBIN,
@@ -32,15 +37,15 @@ from netsim.simulation.dataplane.tables import (
     RunState,
 )
 
-DNS_RECORD_RANDOM_KEY = hash_name("dns")
-DNS_RACE_RANDOM_KEY = hash_name("dns race")
+DNS_RECORD_CHOICE_RANDOM_KEY = hash_name("dns")
+DNS_QUERY_LOSS_RANDOM_KEY = hash_name("dns race")
 PARTS_PER_BILLION = 10**9
 
 
-def count_addresses(run: RunState, requester: ClientRow) -> int:
+def count_dns_answer_addresses(run: RunState, requester: ClientRow) -> int:
     """Count the IP addresses that a DNS lookup by this client would return right now."""
-    client = run.clients[requester.next_network_client_id]
-    if client.dns_address_list_id == NO_ROW:
+    client = run.clients[requester.client_row_id_after_next_dns_lookup]
+    if client.dns_address_list_id == NULL_ROW_INDEX:
         return (
             client.backend_count
             if client.dns_mode != DNS_MODE_VIP
@@ -61,15 +66,15 @@ def count_addresses(run: RunState, requester: ClientRow) -> int:
 def start_dns_lookup(run: RunState, attempt_id: int) -> None:
     """Start the client thread's CPU work for a DNS query, with a TCP retry for large answers."""
     client = get_client(run, attempt_id)
-    count = count_addresses(run, client)
+    count = count_dns_answer_addresses(run, client)
     run.attempts[attempt_id].is_resolving = 1
     run.attempts[attempt_id].dns_record_count = count
     dns_cost = run.dns_costs[client.dns_cost_id]
     needs_tcp = count > dns_cost.max_udp_records
-    cost_ps = attribute_cpu_cost(
+    cost_ps = add_cpu_cost_to_breakdown(
         run, attempt_id, LatencyComponent.DNS_QUERY, dns_cost.query_cpu_ps * (1 + needs_tcp)
     )
-    cost_ps += attribute_cpu_cost(
+    cost_ps += add_cpu_cost_to_breakdown(
         run, attempt_id, LatencyComponent.DNS_TCP, dns_cost.tcp_fallback_cpu_ps * needs_tcp
     )
     start_cpu_work(
@@ -82,35 +87,37 @@ def draw_lost_dns_queries(run: RunState, attempt_id: int) -> int:
 
     A result of `run.max_dns_attempts` means that every query was lost, so the lookup fails.
     """
-    race_loss_ppb = run.dns_costs[get_client(run, attempt_id).dns_cost_id].race_loss_ppb
+    resolver_race_loss_probability_ppb = run.dns_costs[
+        get_client(run, attempt_id).dns_cost_id
+    ].resolver_race_loss_probability_ppb
     key, lost_count = run.attempts[attempt_id].entity_key, 0
     while (
-        race_loss_ppb
+        resolver_race_loss_probability_ppb
         and lost_count < run.max_dns_attempts
-        and draw_uniform(run, key, DNS_RACE_RANDOM_KEY, lost_count) * PARTS_PER_BILLION
-        < race_loss_ppb
+        and draw_uniform(run, key, DNS_QUERY_LOSS_RANDOM_KEY, lost_count) * PARTS_PER_BILLION
+        < resolver_race_loss_probability_ppb
     ):
         lost_count += 1
     return lost_count
 
 
-def start_dns_answer(run: RunState, attempt_id: int) -> None:
+def start_dns_server_cpu_work(run: RunState, attempt_id: int) -> None:
     """Start the CPU work of dockerd's embedded DNS server for a query."""
     attribute_cpu_wait(run, attempt_id)
     attempt, client = run.attempts[attempt_id], get_client(run, attempt_id)
     dns_cost = run.dns_costs[client.dns_cost_id]
     thread_id = create_thread(
-        run, derive_key(attempt.entity_key, ChildKeyKind.DNS_LOOKUP, 1), client.node_id
+        run, derive_key(attempt.entity_key, DerivedRandomKeyTag.DNS_LOOKUP, 1), client.node_id
     )
     count = attempt.dns_record_count
     cost_ps = (dns_cost.answer_cpu_ps + dns_cost.per_record_cpu_ps * count) * (
         1 + (count > dns_cost.max_udp_records)
     )
-    attribute_cpu_cost(run, attempt_id, LatencyComponent.DNS_ANSWER, cost_ps)
+    add_cpu_cost_to_breakdown(run, attempt_id, LatencyComponent.DNS_ANSWER, cost_ps)
     start_cpu_work(run, thread_id, cost_ps, Opcode.DNS_ANSWER_DONE, attempt_id, thread_id)
 
 
-def finish_dns_answer(run: RunState, attempt_id: int, thread_id: int) -> None:
+def schedule_dns_answer_arrival(run: RunState, attempt_id: int, thread_id: int) -> None:
     """Schedule the arrival of a DNS answer at the client, once dockerd has done its CPU work.
 
     The delay consists of thread wakeups, the wait for an upstream DNS server, and retries of lost
@@ -121,14 +128,14 @@ def finish_dns_answer(run: RunState, attempt_id: int, thread_id: int) -> None:
     dns_cost = run.dns_costs[get_client(run, attempt_id).dns_cost_id]
     count = run.attempts[attempt_id].dns_record_count
     upstream_ps = dns_cost.upstream_delay_ps if count else dns_cost.nxdomain_delay_ps
-    wait_ps = attribute_cpu_cost(
+    wait_ps = add_cpu_cost_to_breakdown(
         run,
         attempt_id,
         LatencyComponent.CORE_WAKE,
         dns_cost.wakeup_ps * (1 + (count > dns_cost.max_udp_records)),
     )
-    wait_ps += attribute_cpu_cost(run, attempt_id, LatencyComponent.OUTSIDE, upstream_ps)
-    wait_ps += attribute_cpu_cost(
+    wait_ps += add_cpu_cost_to_breakdown(run, attempt_id, LatencyComponent.OUTSIDE, upstream_ps)
+    wait_ps += add_cpu_cost_to_breakdown(
         run,
         attempt_id,
         LatencyComponent.DNS_RETRY,
@@ -139,8 +146,8 @@ def finish_dns_answer(run: RunState, attempt_id: int, thread_id: int) -> None:
     schedule_after(
         run,
         wait_ps,
-        EventPhase.FINISH,
-        derive_key(run.attempts[attempt_id].entity_key, ChildKeyKind.DNS_LOOKUP, 0),
+        SimultaneousEventPriority.FINISH,
+        derive_key(run.attempts[attempt_id].entity_key, DerivedRandomKeyTag.DNS_LOOKUP, 0),
         Opcode.DNS_RESOLVED,
         attempt_id,
     )
@@ -155,19 +162,19 @@ def reserve_dns_forwarding_slot(
     long (`forwardExtDNS` in daemon/libnetwork/resolver.go).
     """
     server = run.servers[get_client(run, attempt_id).server_id]
-    if server.task_limits_id == NO_ROW:
+    if server.task_limits_id == NULL_ROW_INDEX:
         return 0
     limits = run.task_limits[server.task_limits_id]
-    queries_ahead = max(0, limits.forwarded_queries + 1 - dns_cost.max_forwarded_queries)
+    queries_ahead = max(0, limits.forwarded_dns_query_count + 1 - dns_cost.max_forwarded_queries)
     wait_ps = queries_ahead * upstream_ps // dns_cost.max_forwarded_queries
-    if wait_ps > dns_cost.forward_wait_limit_ps:
+    if wait_ps > dns_cost.max_wait_for_forwarding_slot_ps:
         run.attempts[attempt_id].is_query_refused = 1
-        return attribute_cpu_cost(
-            run, attempt_id, LatencyComponent.DNS_RETRY, dns_cost.forward_wait_limit_ps
+        return add_cpu_cost_to_breakdown(
+            run, attempt_id, LatencyComponent.DNS_RETRY, dns_cost.max_wait_for_forwarding_slot_ps
         )
-    limits.forwarded_queries += 1
+    limits.forwarded_dns_query_count += 1
     run.attempts[attempt_id].is_query_forwarded = 1
-    return attribute_cpu_cost(run, attempt_id, LatencyComponent.DNS_RETRY, wait_ps)
+    return add_cpu_cost_to_breakdown(run, attempt_id, LatencyComponent.DNS_RETRY, wait_ps)
 
 
 def pick_dns_address(run: RunState, attempt_id: int) -> bool:
@@ -176,18 +183,18 @@ def pick_dns_address(run: RunState, attempt_id: int) -> bool:
     Return False if the answer contains no addresses.
     """
     attempt, client = run.attempts[attempt_id], get_client(run, attempt_id)
-    client.current_network_client_id = client.next_network_client_id
-    network_row = run.clients[client.current_network_client_id]
-    count = count_addresses(run, client)
+    client.client_row_id_for_current_network = client.client_row_id_after_next_dns_lookup
+    network_row = run.clients[client.client_row_id_for_current_network]
+    count = count_dns_answer_addresses(run, client)
     client.resolved_backend_index = 0
     if network_row.dns_mode == DNS_MODE_ROUND_ROBIN:
-        index = int(draw_uniform(run, attempt.entity_key, DNS_RECORD_RANDOM_KEY) * count)
-        if network_row.dns_address_list_id != NO_ROW:
-            if client.backend_policy_id != NO_ROW:
+        index = int(draw_uniform(run, attempt.entity_key, DNS_RECORD_CHOICE_RANDOM_KEY) * count)
+        if network_row.dns_address_list_id != NULL_ROW_INDEX:
+            if client.backend_policy_id != NULL_ROW_INDEX:
                 index = call_at(
                     run.request_choice_code_address,
                     run,
-                    RequestDecision.NEAREST_ADDRESS,
+                    RequestDecision.SELECT_NEAREST_ADDRESS,
                     attempt_id,
                     index,
                 )

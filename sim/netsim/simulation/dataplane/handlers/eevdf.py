@@ -8,11 +8,11 @@ lag decays as the other threads catch up (delayed dequeue, Linux 6.12).
 The parameter `ran_ps` is the CPU time of the running thread that its vruntime does not include yet.
 """
 
-from netsim.core.jit.records import NO_ROW
+from netsim.core.jit.records import NULL_ROW_INDEX
 from netsim.simulation.dataplane.tables import CpuCore, CpuThread, RunState
 
 #: The largest lag, in time slices (`entity_lag` in fair.c).
-MAX_LAG_SLICES = 2
+MAX_LAG_IN_TIME_SLICES = 2
 
 
 def compute_deadline_ps(thread: CpuThread, vruntime_ps: int) -> int:
@@ -41,21 +41,21 @@ def is_eligible(core: CpuCore, vruntime_ps: int, ran_ps: int) -> bool:
     ) * core.runnable_count <= core.vruntime_sum_ps + ran_ps
 
 
-def add_runnable(core: CpuCore, thread: CpuThread) -> None:
+def add_thread_to_mean_vruntime(core: CpuCore, thread: CpuThread) -> None:
     """Include a thread in the core's mean vruntime."""
     core.runnable_count += 1
     core.vruntime_sum_ps += thread.vruntime_ps - core.base_vruntime_ps
 
 
-def remove_runnable(core: CpuCore, thread: CpuThread) -> None:
+def remove_thread_from_mean_vruntime(core: CpuCore, thread: CpuThread) -> None:
     """Exclude a thread from the core's mean vruntime."""
     core.runnable_count -= 1
     core.vruntime_sum_ps -= thread.vruntime_ps - core.base_vruntime_ps
     if core.runnable_count == 0:
-        core.base_vruntime_ps = thread.vruntime_ps + MAX_LAG_SLICES * thread.time_slice_ps
+        core.base_vruntime_ps = thread.vruntime_ps + MAX_LAG_IN_TIME_SLICES * thread.time_slice_ps
 
 
-def place_waking_thread(core: CpuCore, thread: CpuThread, ran_ps: int) -> None:
+def set_waking_thread_vruntime_and_deadline(core: CpuCore, thread: CpuThread, ran_ps: int) -> None:
     """Set the virtual runtime and deadline of a thread that wakes up on a core.
 
     The thread keeps its lag, which is how far it was behind the other threads when it went to
@@ -69,7 +69,7 @@ def place_waking_thread(core: CpuCore, thread: CpuThread, ran_ps: int) -> None:
             - thread.lag_ps * (other_count + 1) // other_count
         )
     thread.deadline_ps = thread.vruntime_ps + thread.time_slice_ps
-    add_runnable(core, thread)
+    add_thread_to_mean_vruntime(core, thread)
 
 
 def put_to_sleep(core: CpuCore, thread: CpuThread) -> None:
@@ -77,11 +77,11 @@ def put_to_sleep(core: CpuCore, thread: CpuThread) -> None:
 
     The lag is how far the thread's virtual runtime is behind the core's mean.
     """
-    max_lag_ps = MAX_LAG_SLICES * thread.time_slice_ps
+    max_lag_ps = MAX_LAG_IN_TIME_SLICES * thread.time_slice_ps
     thread.lag_ps = min(
         max_lag_ps, max(-max_lag_ps, compute_mean_vruntime_ps(core, 0) - thread.vruntime_ps)
     )
-    remove_runnable(core, thread)
+    remove_thread_from_mean_vruntime(core, thread)
 
 
 def decay_negative_lag(core: CpuCore, thread: CpuThread, ran_ps: int) -> None:
@@ -100,31 +100,32 @@ def decay_negative_lag(core: CpuCore, thread: CpuThread, ran_ps: int) -> None:
 
 def pick_next_thread(run: RunState, core: CpuCore, ran_ps: int) -> int:
     """Return the eligible waiting thread with the earliest deadline, or `NO_ROW`."""
-    thread_id = core.first_waiting_id
-    for _ in range(core.waiting_count):
+    thread_id = core.first_waiting_thread_id
+    for _ in range(core.waiting_thread_count):
         thread = run.threads[thread_id]
         if is_eligible(core, thread.vruntime_ps, ran_ps):
             return thread_id
-        thread_id = thread.next_waiting_id
-    return NO_ROW
+        thread_id = thread.next_waiting_thread_id
+    return NULL_ROW_INDEX
 
 
-def compute_turn_elapsed_ps(run: RunState, core: CpuCore) -> int:
+def compute_cpu_time_since_dispatch_ps(run: RunState, core: CpuCore) -> int:
     """Return the CPU time that the running thread has used since it last got the core."""
-    if core.running_thread_id == NO_ROW:
+    if core.running_thread_id == NULL_ROW_INDEX:
         return 0
     now_ps = run.now_ps
-    return core.turn_length_ps - min(
-        core.turn_length_ps, max(0, core.turn_end_ps - max(now_ps, core.softirq_until_ps))
+    return core.running_thread_allotted_cpu_ps - min(
+        core.running_thread_allotted_cpu_ps,
+        max(0, core.running_thread_stop_at_ps - max(now_ps, core.softirq_until_ps)),
     )
 
 
-def charge_turn(core: CpuCore, thread: CpuThread) -> None:
+def charge_cpu_time_to_vruntime(core: CpuCore, thread: CpuThread) -> None:
     """Add the CPU time that a thread has just used to its vruntime, and update its deadline."""
-    thread.remaining_ps -= core.turn_length_ps
-    thread.vruntime_ps += core.turn_length_ps
+    thread.remaining_ps -= core.running_thread_allotted_cpu_ps
+    thread.vruntime_ps += core.running_thread_allotted_cpu_ps
     thread.deadline_ps = compute_deadline_ps(thread, thread.vruntime_ps)
-    core.vruntime_sum_ps += core.turn_length_ps
+    core.vruntime_sum_ps += core.running_thread_allotted_cpu_ps
 
 
 def enqueue_after_equal_deadlines(run: RunState, core: CpuCore, thread_id: int) -> None:
@@ -142,36 +143,36 @@ def insert_by_deadline(run: RunState, core: CpuCore, thread_id: int, deadline_ps
 
     The tail is checked first: a new thread usually belongs there, and thousands may be waiting.
     """
-    previous_id, next_id = NO_ROW, NO_ROW
-    if core.waiting_count > 0:
-        if run.threads[core.last_waiting_id].deadline_ps < deadline_ps:
-            previous_id = core.last_waiting_id
+    previous_id, next_id = NULL_ROW_INDEX, NULL_ROW_INDEX
+    if core.waiting_thread_count > 0:
+        if run.threads[core.last_waiting_thread_id].deadline_ps < deadline_ps:
+            previous_id = core.last_waiting_thread_id
         else:
-            next_id = core.first_waiting_id
+            next_id = core.first_waiting_thread_id
             while run.threads[next_id].deadline_ps < deadline_ps:
-                previous_id, next_id = next_id, run.threads[next_id].next_waiting_id
-    run.threads[thread_id].next_waiting_id = next_id
-    if previous_id == NO_ROW:
-        core.first_waiting_id = thread_id
+                previous_id, next_id = next_id, run.threads[next_id].next_waiting_thread_id
+    run.threads[thread_id].next_waiting_thread_id = next_id
+    if previous_id == NULL_ROW_INDEX:
+        core.first_waiting_thread_id = thread_id
     else:
-        run.threads[previous_id].next_waiting_id = thread_id
-    if next_id == NO_ROW:
-        core.last_waiting_id = thread_id
-    core.waiting_count += 1
+        run.threads[previous_id].next_waiting_thread_id = thread_id
+    if next_id == NULL_ROW_INDEX:
+        core.last_waiting_thread_id = thread_id
+    core.waiting_thread_count += 1
 
 
 def dequeue_thread(run: RunState, core: CpuCore, thread_id: int) -> None:
     """Remove a thread from a core's run queue because it is about to run."""
-    previous_id, current_id = NO_ROW, core.first_waiting_id
+    previous_id, current_id = NULL_ROW_INDEX, core.first_waiting_thread_id
     while current_id != thread_id:
-        previous_id, current_id = current_id, run.threads[current_id].next_waiting_id
+        previous_id, current_id = current_id, run.threads[current_id].next_waiting_thread_id
     thread = run.threads[thread_id]
-    if previous_id == NO_ROW:
-        core.first_waiting_id = thread.next_waiting_id
+    if previous_id == NULL_ROW_INDEX:
+        core.first_waiting_thread_id = thread.next_waiting_thread_id
     else:
-        run.threads[previous_id].next_waiting_id = thread.next_waiting_id
-    if core.last_waiting_id == thread_id:
-        core.last_waiting_id = previous_id
-    core.waiting_count -= 1
+        run.threads[previous_id].next_waiting_thread_id = thread.next_waiting_thread_id
+    if core.last_waiting_thread_id == thread_id:
+        core.last_waiting_thread_id = previous_id
+    core.waiting_thread_count -= 1
     core.vruntime_sum_ps -= core.runnable_count * (thread.vruntime_ps - core.base_vruntime_ps)
     core.base_vruntime_ps = thread.vruntime_ps

@@ -3,7 +3,7 @@
 from netsim.core.jit.compiled import always_inline
 from netsim.core.jit.records import IntView
 from netsim.results.records.latency_components import COMPONENT_COUNT, LatencyComponent
-from netsim.simulation.dataplane.handlers.skb import compute_stage_ps
+from netsim.simulation.dataplane.handlers.skb import compute_stage_processing_time_ps
 from netsim.simulation.dataplane.tables import RequestAttempt, RequestRow, RouteRow, RunState
 
 
@@ -50,20 +50,20 @@ def attribute_cpu_wait(run: RunState, attempt_id: int) -> None:
     """Add the time that an attempt's thread waited for a CPU core to its latency breakdown."""
     attempt, now_ps = run.attempts[attempt_id], run.now_ps
     run.attempt_breakdowns[attempt_id][LatencyComponent.QUEUE_CPU] += (
-        now_ps - attempt.accounted_until_ps - attempt.pending_cpu_ps
+        now_ps - attempt.accounted_until_ps - attempt.recorded_but_unspent_cpu_ps
     )
-    attempt.pending_cpu_ps = 0
+    attempt.recorded_but_unspent_cpu_ps = 0
     attempt.accounted_until_ps = now_ps
 
 
-def attribute_cpu_cost(run: RunState, attempt_id: int, component: int, time_ps: int) -> int:
+def add_cpu_cost_to_breakdown(run: RunState, attempt_id: int, component: int, time_ps: int) -> int:
     """Add `time_ps` of upcoming work to an attempt's latency breakdown, and return `time_ps`."""
     run.attempt_breakdowns[attempt_id][component] += time_ps
-    run.attempts[attempt_id].pending_cpu_ps += time_ps
+    run.attempts[attempt_id].recorded_but_unspent_cpu_ps += time_ps
     return time_ps
 
 
-def attribute_stage_costs(
+def compute_and_record_stage_costs_ps(
     run: RunState,
     attempt_id: int,
     route: RouteRow,
@@ -74,16 +74,16 @@ def attribute_stage_costs(
     """Return a thread's CPU time for one skb, and add it to the attempt's latency breakdown."""
     packets, total_ps = max(1, -(-size_bytes // route.mss_bytes)), 0
     for stage_id in range(first_stage_id, first_stage_id + stage_count):
-        total_ps += attribute_cpu_cost(
+        total_ps += add_cpu_cost_to_breakdown(
             run,
             attempt_id,
             run.stages[stage_id].component,
-            compute_stage_ps(run, stage_id, size_bytes, packets),
+            compute_stage_processing_time_ps(run, stage_id, size_bytes, packets),
         )
     return total_ps
 
 
-def attribute_message_cost(
+def compute_and_record_message_cpu_ps(
     run: RunState, attempt_id: int, route_id: int, size_bytes: int, *, is_sender: bool
 ) -> int:
     """Return the CPU time to send or receive a message, and add it to the latency breakdown."""
@@ -97,15 +97,17 @@ def attribute_message_cost(
         time_ps = 0
         if full_skb_count:
             time_ps += (
-                compute_stage_ps(run, stage_id, skb_bytes, max(1, -(-skb_bytes // mss_bytes)))
+                compute_stage_processing_time_ps(
+                    run, stage_id, skb_bytes, max(1, -(-skb_bytes // mss_bytes))
+                )
                 * full_skb_count
             )
         if last_skb_bytes or not full_skb_count:
-            time_ps += compute_stage_ps(
+            time_ps += compute_stage_processing_time_ps(
                 run, stage_id, last_skb_bytes, max(1, -(-last_skb_bytes // mss_bytes))
             )
         stage = run.stages[stage_id]
-        total_ps += attribute_cpu_cost(
+        total_ps += add_cpu_cost_to_breakdown(
             run, attempt_id, stage.component, time_ps + stage.cold_start_ps
         )
     return total_ps

@@ -6,7 +6,7 @@ All units have the signature that `LazyUnit` requires: the memory and three inte
 from __future__ import annotations
 
 from netsim.core.jit.compiled import LazyUnit
-from netsim.core.jit.records import RowMemory
+from netsim.core.jit.records import MemoryBlockReference
 from netsim.network.linux.ipvs import dispatch
 from netsim.scenario.call_graph import has_conditional_calls
 from netsim.scenario.schema.root import Scenario
@@ -19,7 +19,7 @@ from netsim.simulation.dataplane.handlers.bulk import (
     start_bulk_flow,
 )
 from netsim.simulation.dataplane.handlers.link_faults import (
-    has_missed_vip_holder,
+    is_entering_node_without_floating_vip,
     reset_or_drop_misdirected_skb,
     transmit_with_faults,
 )
@@ -29,121 +29,145 @@ from netsim.simulation.dataplane.tables import NO_FLOATING_VIP, view_run_state
 
 
 @LazyUnit
-def run_bulk_op(memory: RowMemory, op: int, subject_row_id: int, operand: int) -> int:
+def dispatch_bulk_flow_operation(
+    memory: MemoryBlockReference, op: int, operated_on_row_id: int, operand: int
+) -> int:
     """Call the handler for one operation of a bulk TCP transfer.
 
     `Opcode.START_BULK_FLOW` returns the new flow's request ID. All other operations return 0.
     """
     run = view_run_state(memory)
     if op == Opcode.SKB_DELIVERED:
-        receive_bulk_skb(run, skb_id=subject_row_id)
+        receive_bulk_skb(run, skb_id=operated_on_row_id)
     elif op == Opcode.SEND_REQUEST:
-        send_bulk_data(run, attempt_id=subject_row_id)
+        send_bulk_data(run, attempt_id=operated_on_row_id)
     elif op == Opcode.END_ATTEMPT:
-        finish_bulk_flow(run, attempt_id=subject_row_id, outcome=operand)
+        finish_bulk_flow(run, attempt_id=operated_on_row_id, outcome=operand)
     elif op == Opcode.SKB_READ_DONE:
-        finish_skb_read(run, transfer_id=subject_row_id)
+        finish_skb_read(run, transfer_id=operated_on_row_id)
     else:
-        return start_bulk_flow(run, workload_id=subject_row_id, flow_index=operand)
+        return start_bulk_flow(run, workload_id=operated_on_row_id, flow_index=operand)
     return 0
 
 
 @LazyUnit
-def run_faulty_link(memory: RowMemory, skb_id: int, hop_id: int, _unused: int) -> int:
+def run_transmit_with_link_faults(
+    memory: MemoryBlockReference, skb_id: int, hop_id: int, _unused: int
+) -> int:
     """Transmit an skb while link faults or a floating VIP are active. Return a `DropCause`."""
     run = view_run_state(memory)
-    if run.vip_holder_id != NO_FLOATING_VIP and has_missed_vip_holder(run, skb_id):
+    if run.floating_vip_node_id != NO_FLOATING_VIP and is_entering_node_without_floating_vip(
+        run, skb_id
+    ):
         return reset_or_drop_misdirected_skb(run, skb_id)
     return transmit_with_faults(run, skb_id, hop_id)
 
 
 @LazyUnit
-def run_udp_op(memory: RowMemory, op: int, subject_row_id: int, operand: int) -> int:
+def run_udp_op(memory: MemoryBlockReference, op: int, operated_on_row_id: int, operand: int) -> int:
     """Call the handler for one operation of a UDP workload, and return its result."""
     run = view_run_state(memory)
     if op == Opcode.REQUEST_ARRIVAL:
-        return udp.create_datagram(run, workload_id=subject_row_id, index=operand)
+        return udp.create_datagram(run, workload_id=operated_on_row_id, index=operand)
     if op == Opcode.SEND_DATAGRAM:
-        return udp.start_datagram_send(run, attempt_id=subject_row_id)
+        return udp.start_datagram_send(run, attempt_id=operated_on_row_id)
     if op == Opcode.RX_RING_ARRIVAL:
-        return udp.choose_datagram_backend(run, skb_id=subject_row_id)
+        return udp.choose_datagram_backend(run, skb_id=operated_on_row_id)
     if op == Opcode.DATAGRAM_SEND_DONE:
-        udp.emit_datagram(run, attempt_id=subject_row_id, route_id=operand)
+        udp.send_datagram_into_network(run, attempt_id=operated_on_row_id, route_id=operand)
     elif op == Opcode.SKB_DELIVERED:
-        udp.receive_datagram(run, skb_id=subject_row_id)
+        udp.receive_datagram(run, skb_id=operated_on_row_id)
     else:
-        udp.fail_dropped_datagram(run, skb_id=subject_row_id, cause=operand)
+        udp.fail_dropped_datagram(run, skb_id=operated_on_row_id, cause=operand)
     return 1
 
 
 @LazyUnit
-def make_request_decision(memory: RowMemory, choice: int, subject_row_id: int, operand: int) -> int:
+def dispatch_per_request_decision(
+    memory: MemoryBlockReference, choice: int, operated_on_row_id: int, operand: int
+) -> int:
     """Make one per-request decision, such as which backend to use; see `route_choice`."""
     run = view_run_state(memory)
     if choice == RequestDecision.COMPUTE_RETRY_LIMIT:
-        return route_choice.evaluate_retry_policy(run, attempt_id=subject_row_id, outcome=operand)
-    if choice == RequestDecision.NEAREST_ADDRESS:
-        return route_choice.select_nearest_address(
-            run, attempt_id=subject_row_id, default_index=operand
+        return route_choice.update_health_and_get_retry_limit(
+            run, attempt_id=operated_on_row_id, outcome=operand
         )
-    if choice == RequestDecision.APP_ROUTE:
-        return route_choice.draw_app_route(run, client_id=subject_row_id, key=operand)
-    if choice == RequestDecision.DISCOVERED_BACKEND:
-        return route_choice.select_discovered_backend(run, request_id=subject_row_id)
-    return route_choice.decide_conditional_call(run, attempt_id=subject_row_id, call_index=operand)
+    if choice == RequestDecision.SELECT_NEAREST_ADDRESS:
+        return route_choice.select_nearest_address(
+            run, attempt_id=operated_on_row_id, default_index=operand
+        )
+    if choice == RequestDecision.DRAW_URL_ROUTE:
+        return route_choice.draw_url_route_index(run, client_id=operated_on_row_id, key=operand)
+    if choice == RequestDecision.SELECT_DISCOVERED_BACKEND:
+        return route_choice.select_discovered_backend(run, request_id=operated_on_row_id)
+    return route_choice.decide_conditional_call(
+        run, attempt_id=operated_on_row_id, call_index=operand
+    )
 
 
 @LazyUnit
-def run_message_queue_op(memory: RowMemory, op: int, subject_row_id: int, operand: int) -> int:
+def run_message_queue_op(
+    memory: MemoryBlockReference, op: int, operated_on_row_id: int, operand: int
+) -> int:
     """Publish a message to a message queue, or finish delivering one, depending on `op`.
 
     Publishing returns 1 if the publisher can continue, and 0 if it must wait for space in the
     queue. Finishing a delivery always returns 0.
     """
-    if op == Opcode.START_NEXT_CALLS:
+    if op == Opcode.START_NEXT_DOWNSTREAM_CALLS:
         return message_queues.publish_message(
-            view_run_state(memory), attempt_id=subject_row_id, queue_id=operand
+            view_run_state(memory), attempt_id=operated_on_row_id, queue_id=operand
         )
     message_queues.finish_delivery(
-        view_run_state(memory), request_id=subject_row_id, outcome=operand
+        view_run_state(memory), request_id=operated_on_row_id, outcome=operand
     )
     return 0
 
 
 @LazyUnit
-def run_prefetch(memory: RowMemory, _unused_1: int, _unused_2: int, _unused_3: int) -> None:
+def run_prefetch(
+    memory: MemoryBlockReference, _unused_1: int, _unused_2: int, _unused_3: int
+) -> None:
     """Load the data that the next events will need into the CPU cache, for speed."""
     prefetch_upcoming_events(view_run_state(memory))
 
 
 #: Up to this many nodes, all rows stay in the CPU cache and prefetching only costs time.
 MAX_NODES_WITHOUT_PREFETCH = 32
-IPVS_SCHEDULER_UNITS = tuple(
+LAZILY_COMPILED_IPVS_SCHEDULERS = tuple(
     unit
     for name in dispatch.SCHEDULER_NAMES
     for unit in dispatch.get_compiled_scheduler_functions(name).values()
 )
-ALL_LAZY_UNITS = (
+ALL_LAZILY_COMPILED_HANDLERS = (
     run_message_queue_op,
-    run_bulk_op,
+    dispatch_bulk_flow_operation,
     run_udp_op,
-    run_faulty_link,
-    make_request_decision,
+    run_transmit_with_link_faults,
+    dispatch_per_request_decision,
     run_prefetch,
-    *IPVS_SCHEDULER_UNITS,
+    *LAZILY_COMPILED_IPVS_SCHEDULERS,
 )
 
 
-def select_initial_lazy_units(scenario: Scenario) -> dict[str, LazyUnit]:
+def select_lazy_handlers_needed_at_start(scenario: Scenario) -> dict[str, LazyUnit]:
     """Return the optional handlers that a scenario needs from the start.
 
     The keys are the `RunState` fields in which their addresses must be stored.
     """
     loads = scenario.load.values()
     units = (
-        ("bulk_code_address", run_bulk_op, any(load.bulk is not None for load in loads)),
+        (
+            "bulk_code_address",
+            dispatch_bulk_flow_operation,
+            any(load.bulk is not None for load in loads),
+        ),
         ("udp_code_address", run_udp_op, any(load.datagram is not None for load in loads)),
-        ("request_choice_code_address", make_request_decision, has_conditional_calls(scenario)),
+        (
+            "request_choice_code_address",
+            dispatch_per_request_decision,
+            has_conditional_calls(scenario),
+        ),
         ("queue_code_address", run_message_queue_op, bool(scenario.queues)),
         (
             "prefetch_code_address",
@@ -154,19 +178,19 @@ def select_initial_lazy_units(scenario: Scenario) -> dict[str, LazyUnit]:
     return {field: unit for field, unit, used in units if used}
 
 
-def list_needed_lazy_units(scenario: Scenario) -> list[LazyUnit]:
+def list_lazy_handlers_to_precompile(scenario: Scenario) -> list[LazyUnit]:
     """Return the optional event handlers that should be compiled before a scenario runs.
 
     Handlers that are not listed are compiled when they are first used.
     """
-    units = list(select_initial_lazy_units(scenario).values())
+    units = list(select_lazy_handlers_needed_at_start(scenario).values())
     # The analysis simulates a node failure if there is more than one node.
     if (
         scenario.has_task_changes
         or scenario.outside.has_packet_faults
         or len(scenario.node_names()) > 1
     ) and scenario.load:
-        units.append(run_faulty_link)
+        units.append(run_transmit_with_link_faults)
     for scheduler in {service.ipvs.scheduler for service in scenario.services.values()} & set(
         dispatch.SCHEDULER_NAMES
     ):

@@ -1,10 +1,14 @@
 """Applies link faults, partitions, lossy external clients and VIP failover to skbs in transit."""
 
-from netsim.core.jit.records import NO_ROW
+from netsim.core.jit.records import NULL_ROW_INDEX
 from netsim.network.linux.conntrack.layout import conntrack_state_at, tracked_flow_at
-from netsim.network.path.stage import StageContext
+from netsim.network.path.stage import StageExecutionContext
 from netsim.results.records.run_record import RequestOutcome
-from netsim.simulation.dataplane.handlers.nic_tx import dequeue_departed, select_link_id, transmit
+from netsim.simulation.dataplane.handlers.nic_tx import (
+    dequeue_transmitted_skbs,
+    select_link_id,
+    transmit_skb_over_link,
+)
 from netsim.simulation.dataplane.handlers.opcodes import DropCause, Opcode, PacketKind
 from netsim.simulation.dataplane.handlers.primitives import (
     record_arrival,
@@ -12,8 +16,13 @@ from netsim.simulation.dataplane.handlers.primitives import (
     schedule_event,
 )
 from netsim.simulation.dataplane.handlers.skb import free_skb, get_hop, get_next_hop
-from netsim.simulation.dataplane.keys import ChildKeyKind, EventPhase, derive_key, hash_name
-from netsim.simulation.dataplane.random_streams import PROBABILITY_SCALE, uniform
+from netsim.simulation.dataplane.keys import (
+    DerivedRandomKeyTag,
+    SimultaneousEventPriority,
+    derive_key,
+    hash_name,
+)
+from netsim.simulation.dataplane.random_streams import PROBABILITY_FIXED_POINT_SCALE, uniform
 from netsim.simulation.dataplane.tables import VIP_UNASSIGNED, RunState
 
 REORDER_RANDOM_KEY = hash_name("late")
@@ -29,16 +38,16 @@ def find_origin_node(run: RunState, skb_id: int) -> int:
     skb = run.skbs[skb_id]
     for hop_index in range(skb.next_hop_index - 1, -1, -1):
         hop = get_hop(run, run.routes[skb.route_id], hop_index)
-        if hop.context == StageContext.SOFTIRQ:
-            return NO_ROW
-        if hop.context == StageContext.LINK:
+        if hop.context == StageExecutionContext.SOFTIRQ:
+            return NULL_ROW_INDEX
+        if hop.context == StageExecutionContext.LINK:
             link = run.links[select_link_id(run, skb_id, hop)]
-            if not link.is_switch_port and link.node_id != NO_ROW:
+            if not link.is_switch_port and link.node_id != NULL_ROW_INDEX:
                 return link.node_id
-    return NO_ROW
+    return NULL_ROW_INDEX
 
 
-def has_missed_vip_holder(run: RunState, skb_id: int) -> bool:
+def is_entering_node_without_floating_vip(run: RunState, skb_id: int) -> bool:
     """Return whether an external client's skb is entering a node that lacks the floating VIP."""
     skb = run.skbs[skb_id]
     if skb.kind in (PacketKind.DATA, PacketKind.ACK):
@@ -48,20 +57,20 @@ def has_missed_vip_holder(run: RunState, skb_id: int) -> bool:
         return False
     return run.links[
         get_next_link_id(run, skb_id)
-    ].node_id != run.vip_holder_id and is_entering_from_outside(run, skb_id)
+    ].node_id != run.floating_vip_node_id and is_external_skb_entering_first_node(run, skb_id)
 
 
-def is_entering_from_outside(run: RunState, skb_id: int) -> bool:
+def is_external_skb_entering_first_node(run: RunState, skb_id: int) -> bool:
     """Return whether an skb comes from an external client and is entering its first node."""
     skb, link = run.skbs[skb_id], run.links[get_next_link_id(run, skb_id)]
-    if not link.is_switch_port or link.node_id == NO_ROW:
+    if not link.is_switch_port or link.node_id == NULL_ROW_INDEX:
         return False
     for hop_index in range(skb.next_hop_index):
         hop = get_hop(run, run.routes[skb.route_id], hop_index)
-        if hop.context == StageContext.SOFTIRQ:
+        if hop.context == StageExecutionContext.SOFTIRQ:
             return False
         if (
-            hop.context == StageContext.LINK
+            hop.context == StageExecutionContext.LINK
             and not run.links[select_link_id(run, skb_id, hop)].is_switch_port
         ):
             return False
@@ -75,15 +84,15 @@ def reset_or_drop_misdirected_skb(run: RunState, skb_id: int) -> int:
     client half a round trip later. SYNs and datagrams are dropped silently.
     """
     skb = run.skbs[skb_id]
-    if skb.kind in (PacketKind.SYN, PacketKind.UDP) or run.vip_holder_id == VIP_UNASSIGNED:
+    if skb.kind in (PacketKind.SYN, PacketKind.UDP) or run.floating_vip_node_id == VIP_UNASSIGNED:
         return DropCause.SILENT
     transfer = run.transfers[skb.owner_id]
     time_ps = run.now_ps + run.connections[transfer.connection_id].handshake_rtt_ps // 2 + 1
-    key = derive_key(transfer.entity_key, ChildKeyKind.RESET, skb.transmission_id)
+    key = derive_key(transfer.entity_key, DerivedRandomKeyTag.RESET, skb.transmission_id)
     schedule_event(
         run,
         time_ps,
-        EventPhase.TIMEOUT,
+        SimultaneousEventPriority.TIMEOUT,
         key,
         Opcode.END_ATTEMPT,
         transfer.attempt_id,
@@ -96,7 +105,7 @@ def reset_or_drop_misdirected_skb(run: RunState, skb_id: int) -> int:
 def can_cross_link(run: RunState, skb_id: int) -> bool:
     """Return whether an skb's next link is up and on the sender's side of any partition."""
     link = run.links[get_next_link_id(run, skb_id)]
-    origin = find_origin_node(run, skb_id) if link.drops_across_partition else NO_ROW
+    origin = find_origin_node(run, skb_id) if link.drops_across_partition else NULL_ROW_INDEX
     if link.is_down or origin < 0:
         return not link.is_down
     own_side = run.nodes[link.node_id].partition_index
@@ -108,22 +117,22 @@ def transmit_with_faults(run: RunState, skb_id: int, hop_id: int) -> int:
     """Transmit an skb over a link that may be down, partitioned or lossy. Return a `DropCause`."""
     link_id = get_next_link_id(run, skb_id)
     if not can_cross_link(run, skb_id):
-        run.event_count += 1
+        run.handled_resource_event_count += 1
         record_arrival(run, run.links[link_id].counters_id)
-        dequeue_departed(run, link_id)
+        dequeue_transmitted_skbs(run, link_id)
         record_drop(run, run.links[link_id].counters_id)
         return DropCause.SILENT
     loss_probability = run.links[link_id].loss_probability
     if (
         run.external_loss_probability | run.external_reorder_probability
-        and is_entering_from_outside(run, skb_id)
+        and is_external_skb_entering_first_node(run, skb_id)
     ):
-        reset_on_late_duplicate(run, skb_id, run.links[link_id].node_id)
+        maybe_reset_on_late_duplicate_packet(run, skb_id, run.links[link_id].node_id)
         loss_probability = max(loss_probability, run.external_loss_probability)
-    return transmit(run, skb_id, hop_id, loss_probability)
+    return transmit_skb_over_link(run, skb_id, hop_id, loss_probability)
 
 
-def reset_on_late_duplicate(run: RunState, skb_id: int, node_id: int) -> None:
+def maybe_reset_on_late_duplicate_packet(run: RunState, skb_id: int, node_id: int) -> None:
     """Randomly decide whether a late duplicate of a packet arrives, and if so reset the connection.
 
     Before Linux 6.1 (commit 6e250dcbff1d), conntrack marks a packet that arrives long after its
@@ -134,7 +143,7 @@ def reset_on_late_duplicate(run: RunState, skb_id: int, node_id: int) -> None:
     if (
         skb.kind != PacketKind.DATA
         or not run.external_reorder_probability
-        or not run.nodes[node_id].rejects_late_packets
+        or not run.nodes[node_id].marks_late_duplicates_invalid
     ):
         return
     transfer = run.transfers[skb.owner_id]
@@ -146,16 +155,20 @@ def reset_on_late_duplicate(run: RunState, skb_id: int, node_id: int) -> None:
     ):
         return
     key = derive_key(
-        skb.entity_key ^ run.random_key ^ REORDER_RANDOM_KEY, ChildKeyKind.LOSS, skb.next_hop_index
+        skb.entity_key ^ run.random_key ^ REORDER_RANDOM_KEY,
+        DerivedRandomKeyTag.LOSS,
+        skb.next_hop_index,
     )
     for packet in range(skb.packet_count):
-        if uniform(key, packet) * PROBABILITY_SCALE < run.external_reorder_probability:
+        if uniform(key, packet) * PROBABILITY_FIXED_POINT_SCALE < run.external_reorder_probability:
             time_ps = run.now_ps + conn.handshake_rtt_ps + 1
-            reset_key = derive_key(transfer.entity_key, ChildKeyKind.RESET, skb.transmission_id)
+            reset_key = derive_key(
+                transfer.entity_key, DerivedRandomKeyTag.RESET, skb.transmission_id
+            )
             schedule_event(
                 run,
                 time_ps,
-                EventPhase.TIMEOUT,
+                SimultaneousEventPriority.TIMEOUT,
                 reset_key,
                 Opcode.END_ATTEMPT,
                 transfer.attempt_id,
@@ -164,7 +177,7 @@ def reset_on_late_duplicate(run: RunState, skb_id: int, node_id: int) -> None:
             return
 
 
-def is_inside_node(run: RunState, skb_id: int, node_id: int) -> bool:
+def is_skb_inside_node(run: RunState, skb_id: int, node_id: int) -> bool:
     """Return whether an skb in transit is inside a node or its NIC.
 
     That is the case if its next hop belongs to the node. At the end of its route or in front of a
@@ -175,7 +188,7 @@ def is_inside_node(run: RunState, skb_id: int, node_id: int) -> bool:
     has_arrived = hop_index == route.hop_count
     if not has_arrived:
         hop = get_hop(run, route, hop_index)
-        if hop.context == StageContext.SOFTIRQ:
+        if hop.context == StageExecutionContext.SOFTIRQ:
             return hop.link_or_node_id == node_id
         link = run.links[select_link_id(run, skb_id, hop)]
         if not link.is_switch_port:
@@ -183,6 +196,6 @@ def is_inside_node(run: RunState, skb_id: int, node_id: int) -> bool:
     if hop_index == 0:
         return False
     hop = get_hop(run, route, hop_index - 1)
-    if hop.context == StageContext.LINK:
+    if hop.context == StageExecutionContext.LINK:
         return run.links[select_link_id(run, skb_id, hop)].node_id == node_id
     return has_arrived and hop.link_or_node_id == node_id

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from netsim.core.jit.compiled import call_at, entry_point
-from netsim.core.jit.records import NO_ROW
+from netsim.core.jit.records import NULL_ROW_INDEX
 from netsim.network.linux.conntrack.layout import (
     RESULT_ACCEPTED,
     RESULT_NO_DESTINATION,
@@ -13,23 +13,32 @@ from netsim.results.records.latency_components import LatencyComponent
 from netsim.results.records.run_record import RequestOutcome
 from netsim.simulation.dataplane.events.queue import peek_next_event, pop_event, tune_bucket_width
 from netsim.simulation.dataplane.handlers import messages, requests, server
-from netsim.simulation.dataplane.handlers.arrivals import handle_arrival, mark_if_measured
+from netsim.simulation.dataplane.handlers.arrivals import (
+    handle_arrival,
+    mark_request_if_in_measured_period,
+)
 from netsim.simulation.dataplane.handlers.attempt import get_client, is_connection_open
-from netsim.simulation.dataplane.handlers.bulk import is_bulk_flow, is_bulk_skb
-from netsim.simulation.dataplane.handlers.connect import handle_dns_answer, use_pool_slot
-from netsim.simulation.dataplane.handlers.connection_pool import release_slot
-from netsim.simulation.dataplane.handlers.cpu import end_turn, unthrottle_thread
-from netsim.simulation.dataplane.handlers.dns import finish_dns_answer, start_dns_answer
+from netsim.simulation.dataplane.handlers.bulk import is_bulk_flow, is_bulk_flow_data_skb
+from netsim.simulation.dataplane.handlers.connect import (
+    handle_dns_answer,
+    send_or_connect_on_pool_slot,
+)
+from netsim.simulation.dataplane.handlers.connection_pool import hand_over_or_free_pool_slot
+from netsim.simulation.dataplane.handlers.cpu import handle_running_thread_stop, unthrottle_thread
+from netsim.simulation.dataplane.handlers.dns import (
+    schedule_dns_answer_arrival,
+    start_dns_server_cpu_work,
+)
 from netsim.simulation.dataplane.handlers.latency_breakdown import (
     attribute_cpu_wait,
     attribute_elapsed_time,
 )
 from netsim.simulation.dataplane.handlers.nic_rx import receive_skb
-from netsim.simulation.dataplane.handlers.nic_tx import transmit
+from netsim.simulation.dataplane.handlers.nic_tx import transmit_skb_over_link
 from netsim.simulation.dataplane.handlers.opcodes import (
-    FIRST_ATTEMPT_OP,
-    FIRST_TRANSFER_OP,
-    LAST_RESOURCE_OP,
+    FIRST_REQUEST_ATTEMPT_OPCODE,
+    FIRST_TCP_TRANSFER_OPCODE,
+    LAST_FAST_PATH_OPCODE,
     DropCause,
     LoopStatus,
     MessageKind,
@@ -37,23 +46,23 @@ from netsim.simulation.dataplane.handlers.opcodes import (
     PacketKind,
 )
 from netsim.simulation.dataplane.handlers.primitives import (
-    advance_time_slice,
+    advance_utilization_time_slice,
     free_row,
     push_operation,
-    push_retained_operation,
-    release_subject_row,
+    push_operation_without_retaining,
+    release_operation_attempt_or_transfer,
 )
 from netsim.simulation.dataplane.handlers.skb import (
-    attribute_skb_time,
+    add_skb_time_to_breakdown,
     get_next_hop,
     send_stream_packet,
 )
 from netsim.simulation.dataplane.handlers.tcp_handshake import (
     VERDICT_ROUTES_NOT_CACHED,
-    choose_syn_backend,
-    get_connect_failure,
+    choose_backend_and_reroute_syn,
+    get_connect_failure_outcome,
     send_syn,
-    start_syn,
+    start_syn_send_cpu_work,
 )
 from netsim.simulation.dataplane.handlers.tcp_loss import handle_ack, handle_retransmit_timer
 from netsim.simulation.dataplane.handlers.tcp_send import (
@@ -61,7 +70,7 @@ from netsim.simulation.dataplane.handlers.tcp_send import (
     send_pending_data,
     start_transfer,
 )
-from netsim.simulation.dataplane.keys import ChildKeyKind, derive_key
+from netsim.simulation.dataplane.keys import DerivedRandomKeyTag, derive_key
 from netsim.simulation.dataplane.tables import NEVER, UNSET, RunState
 
 #: How long a closed-loop user waits before trying again while its client is not running.
@@ -71,14 +80,16 @@ CLIENT_DOWN_RETRY_PS = 10**12
 def handle_link_arrival(run: RunState, skb_id: int, hop_id: int) -> None:
     """Transmit an skb that has reached a link, and handle its loss if the link drops it."""
     if run.link_fault_count:
-        cause = call_at(run.link_fault_code_address, run, skb_id, hop_id, 0)
+        cause = call_at(run.link_fault_handler_address, run, skb_id, hop_id, 0)
     else:
-        cause = transmit(run, skb_id, hop_id, 0)
+        cause = transmit_skb_over_link(run, skb_id, hop_id, 0)
     if cause != DropCause.NONE:
         messages.handle_dropped_skb(run, skb_id, cause)
 
 
-def dispatch_resource_event(run: RunState, op: int, subject_row_id: int, operand: int) -> bool:
+def dispatch_ring_stream_or_core_event(
+    run: RunState, op: int, operated_on_row_id: int, operand: int
+) -> bool:
     """Run an event of a NIC receive ring, a packet stream or a CPU core.
 
     Returns:
@@ -86,16 +97,18 @@ def dispatch_resource_event(run: RunState, op: int, subject_row_id: int, operand
         Python build it and repeats the operation.
     """
     if op == Opcode.RX_RING_ARRIVAL:
-        return handle_ring_arrival(run, skb_id=subject_row_id, hop_id=operand)
+        return handle_rx_ring_arrival(run, skb_id=operated_on_row_id, hop_id=operand)
     if op == Opcode.SEND_STREAM_PACKET:
-        send_stream_packet(run, stream_id=subject_row_id, number=operand)
+        send_stream_packet(run, stream_id=operated_on_row_id, number=operand)
     else:
-        end_turn(run, core_id=subject_row_id, turn_generation=operand)
+        handle_running_thread_stop(
+            run, core_id=operated_on_row_id, thread_stop_event_generation=operand
+        )
     return True
 
 
-def dispatch(
-    run: RunState, op: int, subject_row_id: int, first_operand: int, second_operand: int
+def dispatch_non_resource_operation(
+    run: RunState, op: int, operated_on_row_id: int, first_operand: int, second_operand: int
 ) -> bool:
     """Call the handler of any operation that is not an event of a link, ring or core.
 
@@ -103,28 +116,30 @@ def dispatch(
         False if the packet route to the backend has not been built yet. The event loop then has
         Python build it and repeats the operation.
     """
-    if op >= FIRST_ATTEMPT_OP:
-        return dispatch_request_op(run, op, subject_row_id, first_operand, second_operand)
+    if op >= FIRST_REQUEST_ATTEMPT_OPCODE:
+        return dispatch_request_op(run, op, operated_on_row_id, first_operand, second_operand)
     if op == Opcode.SKB_DELIVERED:
-        deliver_skb(run, skb_id=subject_row_id)
+        deliver_skb(run, skb_id=operated_on_row_id)
     elif op == Opcode.START_TRANSFER:
-        start_transfer(run, transfer_id=subject_row_id)
+        start_transfer(run, transfer_id=operated_on_row_id)
     elif op == Opcode.START_ATTEMPT:
-        requests.start_attempt(run, request_id=subject_row_id)
+        requests.start_attempt(run, request_id=operated_on_row_id)
     elif op == Opcode.RELEASE_WORKER:
-        server.release_worker(run, server_id=subject_row_id, worker_id=first_operand)
+        server.release_worker(run, server_id=operated_on_row_id, worker_id=first_operand)
     elif op == Opcode.RELEASE_POOL_SLOT:
-        release_slot(run, subject_row_id, slot_id=first_operand, keep_alive=second_operand != 0)
+        hand_over_or_free_pool_slot(
+            run, operated_on_row_id, slot_id=first_operand, keep_alive=second_operand != 0
+        )
     elif op == Opcode.REQUEST_ARRIVAL:
-        handle_arrival(run, workload_id=subject_row_id, index=first_operand)
+        handle_arrival(run, workload_id=operated_on_row_id, index=first_operand)
     elif op == Opcode.TIMEOUT:
         handle_timeout_timer(
-            run, queue_id=subject_row_id, deadline_ps=first_operand, key=second_operand
+            run, queue_id=operated_on_row_id, deadline_ps=first_operand, key=second_operand
         )
-    elif op >= FIRST_TRANSFER_OP:
-        dispatch_transfer_op(run, op, subject_row_id, first_operand, second_operand)
+    elif op >= FIRST_TCP_TRANSFER_OPCODE:
+        dispatch_transfer_op(run, op, operated_on_row_id, first_operand, second_operand)
     else:
-        dispatch_rare_op(run, op, subject_row_id, first_operand, second_operand)
+        dispatch_rare_op(run, op, operated_on_row_id, first_operand, second_operand)
     return True
 
 
@@ -137,29 +152,38 @@ def dispatch_request_op(
         False if the packet route to the backend has not been built yet. The event loop then has
         Python build it and repeats the operation.
     """
-    if op == Opcode.USE_POOL_SLOT:
-        return use_pool_slot(run, attempt_id, slot_id=first_operand)
+    if op == Opcode.SEND_OR_CONNECT_ON_POOL_SLOT:
+        return send_or_connect_on_pool_slot(run, attempt_id, slot_id=first_operand)
     if op in (Opcode.SEND_REQUEST, Opcode.END_ATTEMPT) and is_bulk_flow(run, attempt_id):
         call_at(run.bulk_code_address, run, op, attempt_id, first_operand)
     elif op == Opcode.SEND_REQUEST:
         messages.send_request(run, attempt_id)
     elif op == Opcode.ACQUIRE_WORKER:
-        server.acquire_worker(run, attempt_id, Opcode.START_SERVICE)
-    elif op == Opcode.START_SERVICE:
-        server.start_service(run, attempt_id, worker_id=first_operand)
+        server.acquire_worker(run, attempt_id, Opcode.START_REQUEST_PROCESSING)
+    elif op == Opcode.START_REQUEST_PROCESSING:
+        server.start_request_processing(run, attempt_id, worker_id=first_operand)
     elif op == Opcode.APP_WORK_DONE:
         attribute_cpu_wait(run, attempt_id)
-        server.start_app_wait(run, attempt_id)
+        server.start_app_non_cpu_wait(run, attempt_id)
     elif op == Opcode.APP_WAIT_END:
-        server.finish_app_wait(run, attempt_id)
-    elif op == Opcode.START_NEXT_CALLS:
-        server.start_next_calls(run, attempt_id)
-    elif op == Opcode.START_CALL:
-        call_index, repeat_index = first_operand, second_operand
-        client_id = server.get_route_work(run, attempt_id).first_client_id + call_index
-        requests.start_call(run, attempt_id, client_id, call_index, repeat_index, is_blocking=True)
-    elif op == Opcode.CALLS_FINISHED:
-        if run.attempts[attempt_id].worker_id == NO_ROW:
+        server.finish_app_non_cpu_wait(run, attempt_id)
+    elif op == Opcode.START_NEXT_DOWNSTREAM_CALLS:
+        server.start_next_downstream_calls(run, attempt_id)
+    elif op == Opcode.START_DOWNSTREAM_CALL:
+        call_index, call_repetition_index = first_operand, second_operand
+        client_id = (
+            server.get_url_route_work(run, attempt_id).first_downstream_call_client_id + call_index
+        )
+        requests.start_downstream_call(
+            run,
+            attempt_id,
+            client_id,
+            call_index,
+            call_repetition_index,
+            holds_worker_during_calls=True,
+        )
+    elif op == Opcode.DOWNSTREAM_CALLS_FINISHED:
+        if run.attempts[attempt_id].worker_id == NULL_ROW_INDEX:
             server.acquire_worker(run, attempt_id, Opcode.SEND_RESPONSE)
         else:
             server.send_response(run, attempt_id)
@@ -178,8 +202,8 @@ def dispatch_request_op(
         attribute_cpu_wait(run, attempt_id)
         if is_connection_open(run, attempt_id):
             size_bytes = get_client(run, attempt_id).request_bytes
-            messages.begin_transfer(
-                run, attempt_id, size_bytes, ChildKeyKind.REQUEST, MessageKind.REQUEST
+            messages.create_and_start_message_transfer(
+                run, attempt_id, size_bytes, DerivedRandomKeyTag.REQUEST, MessageKind.REQUEST
             )
     elif op in (Opcode.END_ATTEMPT, Opcode.CONNECT_REFUSED):
         requests.end_attempt(
@@ -202,15 +226,15 @@ def dispatch_connect_op(
         Python build it and repeats the operation.
     """
     if op == Opcode.SEND_SYN:
-        return start_syn(run, attempt_id, retry_count=first_operand)
+        return start_syn_send_cpu_work(run, attempt_id, retry_count=first_operand)
     if op == Opcode.DNS_RESOLVED:
         return handle_dns_answer(run, attempt_id)
     if op == Opcode.SYN_SEND_DONE:
         send_syn(run, attempt_id, retry_count=first_operand, cpu_wait_ps=second_operand)
     elif op == Opcode.DNS_QUERY_DONE:
-        start_dns_answer(run, attempt_id)
+        start_dns_server_cpu_work(run, attempt_id)
     elif op == Opcode.DNS_ANSWER_DONE:
-        finish_dns_answer(run, attempt_id, thread_id=first_operand)
+        schedule_dns_answer_arrival(run, attempt_id, thread_id=first_operand)
     elif op == Opcode.SYN_RETRY:
         if is_connection_open(run, attempt_id):
             attribute_elapsed_time(run, attempt_id, LatencyComponent.SYN_RETRY)
@@ -222,8 +246,8 @@ def dispatch_connect_op(
         attribute_cpu_wait(run, attempt_id)
         free_row(run, run.threads, row_id=first_operand)
         size_bytes = run.tls_server_hello_bytes
-        messages.begin_transfer(
-            run, attempt_id, size_bytes, ChildKeyKind.SERVER_HELLO, MessageKind.SERVER_HELLO
+        messages.create_and_start_message_transfer(
+            run, attempt_id, size_bytes, DerivedRandomKeyTag.SERVER_HELLO, MessageKind.SERVER_HELLO
         )
     elif op == Opcode.CLIENT_TLS_DONE:
         attribute_cpu_wait(run, attempt_id)
@@ -239,72 +263,78 @@ def dispatch_transfer_op(
 ) -> None:
     """Run a timer of a TCP transfer, or continue after its thread has written or read an skb."""
     if op == Opcode.RETRANSMIT_TIMER:
-        handle_retransmit_timer(run, transfer_id, timer_generation=first_operand)
+        handle_retransmit_timer(run, transfer_id, retransmit_timer_generation=first_operand)
     elif op == Opcode.RESUME_TRANSFER:
         run.transfers[transfer_id].is_paused = 0
         send_pending_data(run, transfer_id, is_new_write=False)
-    elif op in (Opcode.LATE_ACK, Opcode.LATE_RETRANSMIT_ACK):
+    elif op in (Opcode.ACK_REPLACING_LOST_ACK, Opcode.ACK_REPLACING_LOST_RETRANSMIT_ACK):
         size_bytes = first_operand
         sent_at_ps = second_operand
-        was_retransmitted = op == Opcode.LATE_RETRANSMIT_ACK
+        was_retransmitted = op == Opcode.ACK_REPLACING_LOST_RETRANSMIT_ACK
         handle_ack(
             run, transfer_id, size_bytes, sent_at_ps, UNSET, was_retransmitted=was_retransmitted
         )
     elif op == Opcode.SKB_WRITE_DONE:
         if not finish_skb_write(run, transfer_id, size_bytes=first_operand):
-            messages.release_writing_worker(run, transfer_id)
+            messages.release_worker_blocked_on_write(run, transfer_id)
     elif op == Opcode.SKB_READ_DONE:
         call_at(run.bulk_code_address, run, op, transfer_id, 0)
     elif op == Opcode.ABORT_TRANSFER and not run.transfers[transfer_id].is_writing:
-        messages.release_writing_worker(run, transfer_id)
+        messages.release_worker_blocked_on_write(run, transfer_id)
 
 
 def dispatch_rare_op(
-    run: RunState, op: int, subject_row_id: int, first_operand: int, second_operand: int
+    run: RunState, op: int, operated_on_row_id: int, first_operand: int, second_operand: int
 ) -> None:
     """Call the handler of an infrequent operation, such as a retry or a bulk flow's start."""
     if op == Opcode.RETRY_REQUEST:
-        requests.retry_request(run, request_id=subject_row_id)
+        requests.retry_request(run, request_id=operated_on_row_id)
     elif op == Opcode.START_BULK_FLOW:
-        request_id = call_at(run.bulk_code_address, run, op, subject_row_id, first_operand)
-        if request_id != NO_ROW:
-            mark_if_measured(run, request_id)
+        request_id = call_at(run.bulk_code_address, run, op, operated_on_row_id, first_operand)
+        if request_id != NULL_ROW_INDEX:
+            mark_request_if_in_measured_period(run, request_id)
             # The run does not wait for bulk flows to finish.
             run.open_request_count -= run.requests[request_id].is_measured
     elif op == Opcode.SKB_LOST:
-        messages.handle_dropped_skb(run, skb_id=subject_row_id, cause=DropCause.SILENT)
+        messages.handle_dropped_skb(run, skb_id=operated_on_row_id, cause=DropCause.SILENT)
     elif op in (Opcode.BACKGROUND_WORK_DONE, Opcode.DOCKERD_WORK_DONE):
-        free_row(run, run.threads, subject_row_id)
+        free_row(run, run.threads, operated_on_row_id)
     elif op == Opcode.UNTHROTTLE_THREAD:
-        unthrottle_thread(run, core_id=subject_row_id, thread_id=first_operand)
-    elif op == Opcode.USER_REQUEST:
-        start_user_request(run, subject_row_id, user_index=first_operand, index=second_operand)
+        unthrottle_thread(run, core_id=operated_on_row_id, thread_id=first_operand)
+    elif op == Opcode.START_CLOSED_LOOP_REQUEST:
+        start_closed_loop_user_request(
+            run, operated_on_row_id, user_index=first_operand, index=second_operand
+        )
 
 
 def deliver_skb(run: RunState, skb_id: int) -> None:
     """Deliver an skb that has reached the end of its route."""
-    attribute_skb_time(run, skb_id, LatencyComponent.WIRE, run.skbs[skb_id].last_packet_at_ps)
-    if is_bulk_skb(run, skb_id):
+    add_skb_time_to_breakdown(
+        run, skb_id, LatencyComponent.WIRE, run.skbs[skb_id].last_packet_arrival_ps
+    )
+    if is_bulk_flow_data_skb(run, skb_id):
         call_at(run.bulk_code_address, run, Opcode.SKB_DELIVERED, skb_id, 0)
     else:
         messages.handle_arrived_skb(run, skb_id)
 
 
-def start_user_request(run: RunState, workload_id: int, user_index: int, index: int) -> None:
+def start_closed_loop_user_request(
+    run: RunState, workload_id: int, user_index: int, index: int
+) -> None:
     """Start a closed-loop user's next request, or skip it while the user's client is down."""
     workload = run.workloads[workload_id]
     client_id = requests.select_workload_client(run, workload, user_index)
-    if client_id == NO_ROW:
-        requests.schedule_user_request(
+    if client_id == NULL_ROW_INDEX:
+        requests.schedule_closed_loop_user_request(
             run, workload_id, user_index, index + 1, CLIENT_DOWN_RETRY_PS
         )
     else:
         key = derive_key(
-            derive_key(workload.entity_key, ChildKeyKind.USER, user_index),
-            ChildKeyKind.ARRIVAL,
+            derive_key(workload.entity_key, DerivedRandomKeyTag.USER, user_index),
+            DerivedRandomKeyTag.ARRIVAL,
             index,
         )
-        mark_if_measured(
+        mark_request_if_in_measured_period(
             run, requests.start_request(run, client_id, key, workload_id, index, user_index)
         )
 
@@ -320,7 +350,7 @@ def handle_timeout_timer(run: RunState, queue_id: int, deadline_ps: int, key: in
     attempt_id = timeouts.first_attempt_id
     timeouts.timer_at_ps = NEVER
     if (
-        attempt_id != NO_ROW
+        attempt_id != NULL_ROW_INDEX
         and run.attempts[attempt_id].deadline_ps == deadline_ps
         and run.attempts[attempt_id].timeout_tiebreak_key == key
     ):
@@ -332,18 +362,18 @@ def time_out_attempt(run: RunState, attempt_id: int) -> None:
     """Fail an attempt whose timeout has expired, with the most specific outcome known."""
     attempt = run.attempts[attempt_id]
     outcome = RequestOutcome.TIMEOUT
-    if attempt.slot_id != NO_ROW:
+    if attempt.slot_id != NULL_ROW_INDEX:
         conn_id = run.pool_slots[attempt.slot_id].connection_id
-        if conn_id != NO_ROW:
+        if conn_id != NULL_ROW_INDEX:
             conn = run.connections[conn_id]
-            if conn.server_id == NO_ROW:
-                outcome = get_connect_failure(conn)
+            if conn.server_id == NULL_ROW_INDEX:
+                outcome = get_connect_failure_outcome(conn)
             if outcome == RequestOutcome.TIMEOUT and conn.exceeded_mtu:
                 outcome = RequestOutcome.MTU
     requests.end_attempt(run, attempt_id, outcome)
 
 
-def handle_ring_arrival(run: RunState, skb_id: int, hop_id: int) -> bool:
+def handle_rx_ring_arrival(run: RunState, skb_id: int, hop_id: int) -> bool:
     """Receive an skb on a node. If it opens a connection, IPVS may pick its backend here.
 
     Returns:
@@ -356,15 +386,19 @@ def handle_ring_arrival(run: RunState, skb_id: int, hop_id: int) -> bool:
         return True
     if hop.selects_backend and skb.kind in (PacketKind.SYN, PacketKind.UDP):
         if skb.kind == PacketKind.SYN:
-            verdict = choose_syn_backend(run, skb)
+            verdict = choose_backend_and_reroute_syn(run, skb)
         else:
             verdict = call_at(run.udp_code_address, run, Opcode.RX_RING_ARRIVAL, skb_id, 0)
         if verdict == VERDICT_ROUTES_NOT_CACHED:
             return False
         hop = get_next_hop(run, skb)
-    run.event_count += 1
+    run.handled_resource_event_count += 1
     if verdict < 0:
-        cause = DropCause.NO_BACKEND if verdict == RESULT_NO_DESTINATION else DropCause.FLOW_TABLES
+        cause = (
+            DropCause.NO_BACKEND
+            if verdict == RESULT_NO_DESTINATION
+            else DropCause.CONNTRACK_OR_IPVS
+        )
         messages.handle_dropped_skb(run, skb_id, cause)
     elif not receive_skb(run, skb_id, hop):
         messages.handle_dropped_skb(run, skb_id, DropCause.RESOURCE)
@@ -372,7 +406,7 @@ def handle_ring_arrival(run: RunState, skb_id: int, hop_id: int) -> bool:
 
 
 @entry_point
-def advance(
+def run_events_until(
     run: RunState, until_ps: int, reserve_rows: int, max_events: int, max_finished: int
 ) -> int:
     """Run the events that are due before `until_ps`.
@@ -390,20 +424,20 @@ def advance(
     run.advance_until_ps = until_ps
     unchecked_events = 0  # Events that can run before the free rows must be checked again.
     while True:
-        if run.stack_depth > 0:
-            run.stack_depth -= 1
-            top = run.operation_stack[run.stack_depth]
-            op, subject_row_id = top.opcode, top.subject_row_id
+        if run.operation_stack_depth > 0:
+            run.operation_stack_depth -= 1
+            top = run.operation_stack[run.operation_stack_depth]
+            op, operated_on_row_id = top.opcode, top.operated_on_row_id
             first_operand, second_operand = top.first_operand, top.second_operand
         else:
             event_id = peek_next_event(run)
-            if event_id == NO_ROW or run.events[event_id].time_ps >= until_ps:
+            if event_id == NULL_ROW_INDEX or run.events[event_id].time_ps >= until_ps:
                 run.now_ps = max(run.now_ps, until_ps)
                 return LoopStatus.DONE
             if max_events == 0:
-                return LoopStatus.BATCH_FINISHED
+                return LoopStatus.EVENT_BATCH_FINISHED
             if unchecked_events == 0:
-                unchecked_events = count_min_free_rows(run) // reserve_rows
+                unchecked_events = count_free_rows_in_fullest_table(run) // reserve_rows
                 if unchecked_events <= 0:
                     return LoopStatus.NEEDS_LARGER_TABLES
                 unchecked_events = min(
@@ -421,24 +455,30 @@ def advance(
             unchecked_events -= 1
             event = pop_event(run, event_id)
             run.now_ps = event.time_ps
-            if run.now_ps >= run.slice_end_ps:
-                advance_time_slice(run)
-            op, subject_row_id = event.opcode, event.subject_row_id
+            if run.now_ps >= run.timeline_slice_end_ps:
+                advance_utilization_time_slice(run)
+            op, operated_on_row_id = event.opcode, event.operated_on_row_id
             first_operand, second_operand = event.first_operand, event.second_operand
         if op == Opcode.LINK_ARRIVAL:
-            handle_link_arrival(run, skb_id=subject_row_id, hop_id=first_operand)
-        elif op <= LAST_RESOURCE_OP:
-            if not dispatch_resource_event(run, op, subject_row_id, first_operand):
-                push_retained_operation(run, op, subject_row_id, first_operand, second_operand)
-                return LoopStatus.NEEDS_ROUTES
-        elif dispatch(run, op, subject_row_id, first_operand, second_operand):
-            release_subject_row(run, op, subject_row_id)
+            handle_link_arrival(run, skb_id=operated_on_row_id, hop_id=first_operand)
+        elif op <= LAST_FAST_PATH_OPCODE:
+            if not dispatch_ring_stream_or_core_event(run, op, operated_on_row_id, first_operand):
+                push_operation_without_retaining(
+                    run, op, operated_on_row_id, first_operand, second_operand
+                )
+                return LoopStatus.NEEDS_PACKET_ROUTES_BUILT
+        elif dispatch_non_resource_operation(
+            run, op, operated_on_row_id, first_operand, second_operand
+        ):
+            release_operation_attempt_or_transfer(run, op, operated_on_row_id)
         else:
-            push_retained_operation(run, op, subject_row_id, first_operand, second_operand)
-            return LoopStatus.NEEDS_ROUTES
+            push_operation_without_retaining(
+                run, op, operated_on_row_id, first_operand, second_operand
+            )
+            return LoopStatus.NEEDS_PACKET_ROUTES_BUILT
 
 
-def count_free_events(run: RunState) -> int:
+def count_free_event_rows(run: RunState) -> int:
     """Return how many more events fit in the event table.
 
     If any task has a CPU limit, one place is reserved for each thread, because throttling a thread
@@ -448,10 +488,10 @@ def count_free_events(run: RunState) -> int:
     return run.events.left - throttled_count
 
 
-def count_min_free_rows(run: RunState) -> int:
+def count_free_rows_in_fullest_table(run: RunState) -> int:
     """Return the number of free rows in whichever growable simulation table has the fewest."""
     packet_rows = min(
-        run.skbs.left, run.queue_entries.left, count_free_events(run), run.transfers.left
+        run.skbs.left, run.queue_entries.left, count_free_event_rows(run), run.transfers.left
     )
     request_rows = min(
         run.attempts.left, run.requests.left, run.connections.left, run.pool_slots.left
@@ -461,7 +501,7 @@ def count_min_free_rows(run: RunState) -> int:
         request_rows,
         run.threads.left,
         run.workers.left,
-        conntrack_state_at(run.flow_tables_address).free_count,
+        conntrack_state_at(run.flow_tables_address).free_record_count,
     )
 
 
@@ -472,6 +512,6 @@ def is_out_of_rows(run: RunState, reserve_rows: int, max_finished: int) -> bool:
     finished requests.
     """
     return (
-        count_min_free_rows(run) < reserve_rows
+        count_free_rows_in_fullest_table(run) < reserve_rows
         or run.finished_request_count + reserve_rows > max_finished
     )

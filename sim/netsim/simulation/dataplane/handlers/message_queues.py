@@ -7,12 +7,12 @@ first, the message returns to the front of the queue. The queue therefore behave
 """
 
 from netsim.core.jit.compiled import entry_point
-from netsim.core.jit.records import NO_ROW
+from netsim.core.jit.records import NULL_ROW_INDEX
 from netsim.results.records.run_record import RequestOutcome
 from netsim.simulation.dataplane.handlers import primitives
 from netsim.simulation.dataplane.handlers.opcodes import Opcode
 from netsim.simulation.dataplane.handlers.requests import start_request
-from netsim.simulation.dataplane.keys import ChildKeyKind, derive_key
+from netsim.simulation.dataplane.keys import DerivedRandomKeyTag, derive_key
 from netsim.simulation.dataplane.tables import (
     OVERFLOW_BLOCK,
     OVERFLOW_REJECT,
@@ -28,33 +28,33 @@ def publish_message(run: RunState, attempt_id: int, queue_id: int) -> bool:
     if queue.depth >= queue.max_depth:
         if queue.overflow_policy == OVERFLOW_BLOCK:
             run.attempts[attempt_id].reference_count += 1
-            primitives.append_entry(run, queue.blocked_publishers, attempt_id)
+            primitives.append_queue_entry(run, queue.blocked_publishers, attempt_id)
             return False
         if queue.overflow_policy == OVERFLOW_REJECT:
-            queue.rejected_count += primitives.is_measuring(run)
-            run.attempts[attempt_id].server_outcome = RequestOutcome.REJECTED
+            queue.rejected_count += primitives.is_in_measured_period(run)
+            run.attempts[attempt_id].downstream_calls_outcome = RequestOutcome.REJECTED
             return True
         drop_oldest_message(run, queue)
-        queue.dropped_count += primitives.is_measuring(run)
+        queue.dropped_count += primitives.is_in_measured_period(run)
     append_message(run, queue)
-    while try_advance_queue(run, queue_id):
+    while try_unblock_publisher_or_deliver(run, queue_id):
         pass
     return True
 
 
 def append_message(run: RunState, queue: MessageQueue) -> None:
     """Append a new message to a queue."""
-    primitives.append_entry(run, queue.messages, run.now_ps, queue.next_message_number)
+    primitives.append_queue_entry(run, queue.messages, run.now_ps, queue.next_message_number)
     queue.next_message_number += 1
-    queue.published_count += primitives.is_measuring(run)
-    increment_depth(run, queue)
+    queue.published_count += primitives.is_in_measured_period(run)
+    increment_queue_depth(run, queue)
 
 
-def increment_depth(run: RunState, queue: MessageQueue) -> None:
+def increment_queue_depth(run: RunState, queue: MessageQueue) -> None:
     """Add one to a message queue's length, and update its arrival count and peak length."""
     primitives.record_arrival(run, queue.counters_id)
     queue.depth += 1
-    queue.peak_depth = max(queue.peak_depth, queue.depth * primitives.is_measuring(run))
+    queue.peak_depth = max(queue.peak_depth, queue.depth * primitives.is_in_measured_period(run))
 
 
 def drop_oldest_message(run: RunState, queue: MessageQueue) -> None:
@@ -65,20 +65,20 @@ def drop_oldest_message(run: RunState, queue: MessageQueue) -> None:
     primitives.record_drop(run, queue.counters_id)
 
 
-def try_advance_queue(run: RunState, queue_id: int) -> bool:
+def try_unblock_publisher_or_deliver(run: RunState, queue_id: int) -> bool:
     """Accept a message from a blocked publisher, or else deliver one message to a consumer.
 
     Return False if the queue can do neither.
     """
     queue = run.message_queues[queue_id]
-    if queue.blocked_publishers.head != NO_ROW and queue.depth < queue.max_depth:
+    if queue.blocked_publishers.head != NULL_ROW_INDEX and queue.depth < queue.max_depth:
         attempt_id, _, _ = primitives.pop_front(run, queue.blocked_publishers)
         append_message(run, queue)
-        primitives.push_operation(run, Opcode.CALLS_FINISHED, attempt_id)
+        primitives.push_operation(run, Opcode.DOWNSTREAM_CALLS_FINISHED, attempt_id)
         primitives.release_attempt(run, attempt_id)
         return True
-    client_id = pick_free_consumer(run, queue) if queue.depth else NO_ROW
-    if client_id == NO_ROW:
+    client_id = pick_free_consumer(run, queue) if queue.depth else NULL_ROW_INDEX
+    if client_id == NULL_ROW_INDEX:
         return False
     deliver_message(run, queue_id, client_id)
     return True
@@ -101,7 +101,7 @@ def pick_free_consumer(run: RunState, queue: MessageQueue) -> int:
         ):
             queue.next_consumer_index = index + 1
             return client_id
-    return NO_ROW
+    return NULL_ROW_INDEX
 
 
 def deliver_message(run: RunState, queue_id: int, client_id: int) -> None:
@@ -110,14 +110,16 @@ def deliver_message(run: RunState, queue_id: int, client_id: int) -> None:
     published_at_ps, message_number, redelivery_count = primitives.pop_front(run, queue.messages)
     queue.depth -= 1
     client.free_consumer_workers -= 1
-    if primitives.is_measuring(run):
+    if primitives.is_in_measured_period(run):
         queue.max_wait_ps = max(queue.max_wait_ps, run.now_ps - published_at_ps)
     run.resources[queue.counters_id].served_count += 1
     primitives.record_busy_time(run, queue.counters_id, published_at_ps, run.now_ps)
-    primitives.record_wait(run, queue.counters_id, published_at_ps, run.now_ps - published_at_ps)
+    primitives.record_queueing_delay(
+        run, queue.counters_id, published_at_ps, run.now_ps - published_at_ps
+    )
     key = derive_key(
-        derive_key(queue.entity_key, ChildKeyKind.MESSAGE, message_number),
-        ChildKeyKind.MESSAGE,
+        derive_key(queue.entity_key, DerivedRandomKeyTag.MESSAGE, message_number),
+        DerivedRandomKeyTag.MESSAGE,
         redelivery_count,
     )
     request = run.requests[start_request(run, client_id, key, -1, message_number)]
@@ -134,17 +136,17 @@ def finish_delivery(run: RunState, request_id: int, outcome: int) -> None:
     client = run.clients[request.client_id]
     queue = run.message_queues[client.message_queue_id]
     if has_exited(client.process_epoch):  # The broker has exited, and the message is gone with it.
-        queue.lost_count += primitives.is_measuring(run)
+        queue.lost_count += primitives.is_in_measured_period(run)
         return
     client.free_consumer_workers += 1
     if outcome == RequestOutcome.COMPLETED:
-        queue.done_count += primitives.is_measuring(run)
+        queue.done_count += primitives.is_in_measured_period(run)
     elif run.servers[client.consumer_server_id].process_epoch != request.consumer_process_epoch:
         redeliveries = request.redelivery_count + 1
         requeue_message(run, queue, request.published_at_ps, request.sequence_number, redeliveries)
     else:
-        queue.failed_count += primitives.is_measuring(run)
-    while try_advance_queue(run, client.message_queue_id):
+        queue.failed_count += primitives.is_in_measured_period(run)
+    while try_unblock_publisher_or_deliver(run, client.message_queue_id):
         pass
 
 
@@ -157,13 +159,15 @@ def requeue_message(
 ) -> None:
     """Put an unacknowledged message back at the front of its queue."""
     old_head_id = queue.messages.head
-    queue.messages.head = NO_ROW
+    queue.messages.head = NULL_ROW_INDEX
     old_tail_id = queue.messages.tail
-    primitives.append_entry(run, queue.messages, published_at_ps, message_number, redelivery_count)
-    if old_head_id != NO_ROW:
+    primitives.append_queue_entry(
+        run, queue.messages, published_at_ps, message_number, redelivery_count
+    )
+    if old_head_id != NULL_ROW_INDEX:
         run.queue_entries[queue.messages.head].next_id = old_head_id
         queue.messages.tail = old_tail_id
-    increment_depth(run, queue)
+    increment_queue_depth(run, queue)
 
 
 @entry_point
@@ -175,8 +179,8 @@ def discard_broker_queues(run: RunState, server_id: int) -> None:
             continue
         while queue.depth:
             drop_oldest_message(run, queue)
-            queue.lost_count += primitives.is_measuring(run)
-        while queue.blocked_publishers.head != NO_ROW:
+            queue.lost_count += primitives.is_in_measured_period(run)
+        while queue.blocked_publishers.head != NULL_ROW_INDEX:
             attempt_id, _, _ = primitives.pop_front(run, queue.blocked_publishers)
             primitives.release_attempt(run, attempt_id)
 
@@ -187,7 +191,7 @@ def deliver_pending_messages(run: RunState, max_messages: int) -> int:
     has_more = 0
     for queue_id in range(run.message_queues.rows):
         count = 0
-        while count < max_messages and try_advance_queue(run, queue_id):
+        while count < max_messages and try_unblock_publisher_or_deliver(run, queue_id):
             count += 1
         has_more |= count == max_messages
     return has_more

@@ -1,7 +1,7 @@
 """Handles skbs that arrive or are dropped, and continues a request once a message is complete."""
 
 from netsim.core.jit.compiled import call_at
-from netsim.core.jit.records import NO_ROW
+from netsim.core.jit.records import NULL_ROW_INDEX
 from netsim.network.linux.conntrack.layout import conntrack_state_at
 from netsim.network.linux.conntrack.steps import send_request_on_connection
 from netsim.network.linux.conntrack.timers import reset_connection
@@ -14,13 +14,13 @@ from netsim.simulation.dataplane.handlers.attempt import (
     has_server_exited,
     is_connection_open,
 )
-from netsim.simulation.dataplane.handlers.connection_pool import create_extra_thread
+from netsim.simulation.dataplane.handlers.connection_pool import create_non_worker_thread
 from netsim.simulation.dataplane.handlers.cpu import start_cpu_work
 from netsim.simulation.dataplane.handlers.latency_breakdown import (
-    attribute_cpu_cost,
+    add_cpu_cost_to_breakdown,
     attribute_cpu_wait,
-    attribute_message_cost,
-    attribute_stage_costs,
+    compute_and_record_message_cpu_ps,
+    compute_and_record_stage_costs_ps,
     merge_attempt_breakdown,
 )
 from netsim.simulation.dataplane.handlers.opcodes import (
@@ -30,15 +30,15 @@ from netsim.simulation.dataplane.handlers.opcodes import (
     MessageKind,
     Opcode,
     PacketKind,
-    PeerState,
-    ServerPhase,
+    ServerRequestPhase,
+    ServerSocketState,
 )
 from netsim.simulation.dataplane.handlers.primitives import push_operation, release_transfer
 from netsim.simulation.dataplane.handlers.skb import (
     create_skb,
     forward_skb,
     free_skb,
-    get_loss_count,
+    get_loss_count_from_transmission_id,
 )
 from netsim.simulation.dataplane.handlers.tcp_handshake import (
     handle_syn,
@@ -54,16 +54,18 @@ from netsim.simulation.dataplane.handlers.tcp_send import (
     acknowledge_segment,
     close_connection,
     create_transfer,
-    detach_from_server,
-    get_route_set,
+    get_connection_routes,
+    remove_connection_from_server_counts,
     send_fin,
 )
-from netsim.simulation.dataplane.handlers.tsq import release_dropped_bytes
-from netsim.simulation.dataplane.keys import ChildKeyKind, derive_key
+from netsim.simulation.dataplane.handlers.tsq import uncharge_dropped_skb_from_tsq
+from netsim.simulation.dataplane.keys import DerivedRandomKeyTag, derive_key
 from netsim.simulation.dataplane.tables import SKB_TRACKS_LATENCY_AND_TSQ, RunState
 
 
-def begin_transfer(run: RunState, attempt_id: int, size_bytes: int, tag: int, kind: int) -> int:
+def create_and_start_message_transfer(
+    run: RunState, attempt_id: int, size_bytes: int, tag: int, kind: int
+) -> int:
     """Start to send a message over an attempt's TCP connection, and return the transfer's ID.
 
     `kind` is a `MessageKind`, such as a request or a response. `tag` is the `ChildKeyKind` from
@@ -81,14 +83,14 @@ def send_client_hello(run: RunState, attempt_id: int, thread_id: int) -> None:
     `thread_id` is the client thread that prepared the message. It is `NO_ROW` for an external
     client.
     """
-    if thread_id != NO_ROW:
+    if thread_id != NULL_ROW_INDEX:
         attribute_cpu_wait(run, attempt_id)
-    if thread_id == NO_ROW or is_connection_open(run, attempt_id):
-        begin_transfer(
+    if thread_id == NULL_ROW_INDEX or is_connection_open(run, attempt_id):
+        create_and_start_message_transfer(
             run,
             attempt_id,
             run.tls_client_hello_bytes,
-            ChildKeyKind.CLIENT_HELLO,
+            DerivedRandomKeyTag.CLIENT_HELLO,
             MessageKind.CLIENT_HELLO,
         )
 
@@ -98,12 +100,14 @@ def finish_response_write(run: RunState, attempt_id: int, size_bytes: int) -> No
     attribute_cpu_wait(run, attempt_id)
     run.connections[
         run.attempts[attempt_id].connection_id
-    ].server_phase = ServerPhase.RESPONSE_WRITTEN
-    begin_transfer(run, attempt_id, size_bytes, ChildKeyKind.RESPONSE, MessageKind.RESPONSE)
-    push_worker_release(run, attempt_id)
+    ].server_request_phase = ServerRequestPhase.RESPONSE_WRITTEN
+    create_and_start_message_transfer(
+        run, attempt_id, size_bytes, DerivedRandomKeyTag.RESPONSE, MessageKind.RESPONSE
+    )
+    push_release_worker_operation(run, attempt_id)
 
 
-def push_worker_release(run: RunState, attempt_id: int) -> None:
+def push_release_worker_operation(run: RunState, attempt_id: int) -> None:
     """Release the server worker that handles an attempt, right after the current operation."""
     push_operation(
         run,
@@ -113,16 +117,16 @@ def push_worker_release(run: RunState, attempt_id: int) -> None:
     )
 
 
-def release_writing_worker(run: RunState, transfer_id: int) -> None:
+def release_worker_blocked_on_write(run: RunState, transfer_id: int) -> None:
     """Release the worker that was blocked while writing a large response, if there is one."""
     transfer = run.transfers[transfer_id]
     if not transfer.blocks_server_worker:
         return
     transfer.blocks_server_worker = 0
-    run.connections[transfer.connection_id].blocking_transfer_id = NO_ROW
+    run.connections[transfer.connection_id].worker_blocking_transfer_id = NULL_ROW_INDEX
     attempt_id = transfer.attempt_id
     if not has_server_exited(run, attempt_id):
-        push_worker_release(run, attempt_id)
+        push_release_worker_operation(run, attempt_id)
     release_transfer(run, transfer_id)
 
 
@@ -134,27 +138,29 @@ def send_request(run: RunState, attempt_id: int) -> None:
     """
     client = get_client(run, attempt_id)
     thread_id = get_client_thread_id(run, attempt_id)
-    if thread_id == NO_ROW or client.request_bytes > run.send_buffer_bytes:
-        transfer_id = begin_transfer(
-            run, attempt_id, client.request_bytes, ChildKeyKind.REQUEST, MessageKind.REQUEST
+    if thread_id == NULL_ROW_INDEX or client.request_bytes > run.send_buffer_bytes:
+        transfer_id = create_and_start_message_transfer(
+            run, attempt_id, client.request_bytes, DerivedRandomKeyTag.REQUEST, MessageKind.REQUEST
         )
         run.transfers[transfer_id].writer_thread_id = thread_id
         return
     conn_id = run.attempts[attempt_id].connection_id
-    cost_ps = attribute_message_cost(
+    cost_ps = compute_and_record_message_cpu_ps(
         run,
         attempt_id,
-        get_route_set(run, conn_id).request_route_id,
+        get_connection_routes(run, conn_id).request_route_id,
         client.request_bytes,
         is_sender=True,
     )
     start_cpu_work(run, thread_id, cost_ps, Opcode.REQUEST_WRITE_DONE, attempt_id)
 
 
-def attribute_tls_record_cost(run: RunState, attempt_id: int, node_id: int, size_bytes: int) -> int:
+def compute_and_record_tls_cpu_ps(
+    run: RunState, attempt_id: int, node_id: int, size_bytes: int
+) -> int:
     """Return the CPU time for TLS encryption, and add it to the attempt's latency breakdown."""
     node = run.nodes[node_id]
-    return attribute_cpu_cost(
+    return add_cpu_cost_to_breakdown(
         run,
         attempt_id,
         LatencyComponent.TLS_RECORD,
@@ -174,12 +180,16 @@ def handle_complete_message(run: RunState, transfer_id: int, skb_id: int) -> Non
         run, attempt_id, run.skb_breakdowns[skb_id], LatencyComponent.QUEUE_TCP_WINDOW
     )
     if kind == MessageKind.REQUEST:
-        if conn.server_id != NO_ROW:
-            conn.server_phase = ServerPhase.PROCESSING
+        if conn.server_id != NULL_ROW_INDEX:
+            conn.server_request_phase = ServerRequestPhase.PROCESSING
             push_operation(run, Opcode.ACQUIRE_WORKER, attempt_id)
         else:
-            begin_transfer(
-                run, attempt_id, client.response_bytes, ChildKeyKind.RESPONSE, MessageKind.RESPONSE
+            create_and_start_message_transfer(
+                run,
+                attempt_id,
+                client.response_bytes,
+                DerivedRandomKeyTag.RESPONSE,
+                MessageKind.RESPONSE,
             )
     elif kind == MessageKind.RESPONSE:
         conn.last_used_ps = run.now_ps
@@ -188,54 +198,54 @@ def handle_complete_message(run: RunState, transfer_id: int, skb_id: int) -> Non
                 conntrack_state_at(run.flow_tables_address), conn.flow_id, run.now_ps
             )
         thread_id = get_client_thread_id(run, attempt_id)
-        if thread_id == NO_ROW:
+        if thread_id == NULL_ROW_INDEX:
             push_operation(run, Opcode.END_ATTEMPT, attempt_id, attempt.response_outcome, 1)
             return
         size_bytes = (
             client.response_bytes if attempt.response_outcome == RequestOutcome.COMPLETED else 0
         )
-        cost_ps = attribute_message_cost(
+        cost_ps = compute_and_record_message_cpu_ps(
             run,
             attempt_id,
-            get_route_set(run, conn_id).response_route_id,
+            get_connection_routes(run, conn_id).response_route_id,
             size_bytes,
             is_sender=False,
         )
         if client.uses_tls:
-            cost_ps += attribute_tls_record_cost(
+            cost_ps += compute_and_record_tls_cpu_ps(
                 run, attempt_id, client.node_id, client.request_bytes + size_bytes
             )
         start_cpu_work(run, thread_id, cost_ps, Opcode.RESPONSE_READ_DONE, attempt_id)
     elif kind == MessageKind.CLIENT_HELLO:
         server_id = conn.server_id
-        if server_id == NO_ROW:
-            begin_transfer(
+        if server_id == NULL_ROW_INDEX:
+            create_and_start_message_transfer(
                 run,
                 attempt_id,
                 run.tls_server_hello_bytes,
-                ChildKeyKind.SERVER_HELLO,
+                DerivedRandomKeyTag.SERVER_HELLO,
                 MessageKind.SERVER_HELLO,
             )
             return
         node_id = run.servers[server_id].node_id
-        cost_ps = attribute_cpu_cost(
+        cost_ps = add_cpu_cost_to_breakdown(
             run, attempt_id, LatencyComponent.TLS_HANDSHAKE, run.nodes[node_id].tls_handshake_ps
         )
-        thread_id = create_extra_thread(run, server_id)
+        thread_id = create_non_worker_thread(run, server_id)
         start_cpu_work(run, thread_id, cost_ps, Opcode.SERVER_TLS_DONE, attempt_id, thread_id)
     else:
         thread_id = get_client_thread_id(run, attempt_id)
-        if thread_id == NO_ROW:
+        if thread_id == NULL_ROW_INDEX:
             push_operation(run, Opcode.SEND_REQUEST, attempt_id)
             return
-        cost_ps = attribute_cpu_cost(
+        cost_ps = add_cpu_cost_to_breakdown(
             run,
             attempt_id,
             LatencyComponent.TLS_HANDSHAKE,
             run.nodes[client.node_id].tls_handshake_ps,
         )
-        route = run.routes[get_route_set(run, conn_id).response_route_id]
-        cost_ps += attribute_stage_costs(
+        route = run.routes[get_connection_routes(run, conn_id).response_route_id]
+        cost_ps += compute_and_record_stage_costs_ps(
             run,
             attempt_id,
             route,
@@ -246,7 +256,7 @@ def handle_complete_message(run: RunState, transfer_id: int, skb_id: int) -> Non
         start_cpu_work(run, thread_id, cost_ps, Opcode.CLIENT_TLS_DONE, attempt_id)
 
 
-def track_server_reset(run: RunState, conn_id: int) -> None:
+def update_conntrack_on_server_reset(run: RunState, conn_id: int) -> None:
     """Update conntrack and IPVS for an RST from the server."""
     flow_id = run.connections[conn_id].flow_id
     if flow_id >= 0 and not run.connections[conn_id].is_closed:
@@ -255,7 +265,7 @@ def track_server_reset(run: RunState, conn_id: int) -> None:
 
 def send_reset(run: RunState, conn_id: int, key: int) -> None:
     """Send an RST from the server's kernel to the client."""
-    route_id = get_route_set(run, conn_id).request_ack_route_id
+    route_id = get_connection_routes(run, conn_id).request_ack_route_id
     flow_hash = run.connections[conn_id].flow_hash
     skb_id = create_skb(run, route_id, key, flow_hash, PacketKind.RESET, conn_id)
     forward_skb(run, skb_id, run.now_ps)
@@ -267,7 +277,7 @@ def handle_reset(run: RunState, conn_id: int) -> None:
     if conn.is_closed:
         return
     close_connection(run, conn_id)
-    if conn.attempt_id != NO_ROW:
+    if conn.attempt_id != NULL_ROW_INDEX:
         push_operation(run, Opcode.END_ATTEMPT, conn.attempt_id, RequestOutcome.RESET)
 
 
@@ -280,14 +290,16 @@ def try_deliver_segment(
     """
     transfer = run.transfers[transfer_id]
     conn_id = transfer.connection_id
-    peer = run.connections[conn_id].peer_state
-    if transfer.is_to_client or peer < PeerState.RESET:
+    peer = run.connections[conn_id].server_socket_state
+    if transfer.is_to_client or peer < ServerSocketState.RESET:
         transfer.arrived_bytes += size_bytes
         return True
-    if peer == PeerState.RESET:
-        track_server_reset(run, conn_id)
+    if peer == ServerSocketState.RESET:
+        update_conntrack_on_server_reset(run, conn_id)
         send_reset(
-            run, conn_id, derive_key(transfer.entity_key, ChildKeyKind.RESET, transmission_id)
+            run,
+            conn_id,
+            derive_key(transfer.entity_key, DerivedRandomKeyTag.RESET, transmission_id),
         )
     else:
         record_lost_segment(run, transfer_id, size_bytes, transmission_id, sent_at_ps)
@@ -308,12 +320,12 @@ def handle_dropped_skb(run: RunState, skb_id: int, cause: int) -> None:
     elif kind == PacketKind.SYN_ACK:
         conn = run.connections[run.attempts[owner_id].connection_id]
         if not conn.is_closed:
-            detach_from_server(run, conn)
-            conn.server_id = NO_ROW
+            remove_connection_from_server_counts(run, conn)
+            conn.server_id = NULL_ROW_INDEX
         schedule_syn_retry(run, owner_id, retry_count=transmission_id)
     elif kind == PacketKind.DATA:
         if skb.accounting == SKB_TRACKS_LATENCY_AND_TSQ:
-            release_dropped_bytes(run, skb_id)
+            uncharge_dropped_skb_from_tsq(run, skb_id)
         record_lost_segment(run, owner_id, size_bytes, transmission_id, skb.sent_at_ps)
     elif kind == PacketKind.STREAM:
         run.packet_streams[owner_id].lost_count += 1
@@ -336,10 +348,10 @@ def handle_arrived_skb(run: RunState, skb_id: int) -> None:
             run, owner_id, size_bytes, transmission_id, skb.sent_at_ps
         ) and acknowledge_segment(run, owner_id, size_bytes, transmission_id, skb.sent_at_ps):
             # Pushed first, so that it runs after the arrival's follow-up operations.
-            release_writing_worker(run, owner_id)
+            release_worker_blocked_on_write(run, owner_id)
             handle_complete_message(run, owner_id, skb_id)
     elif kind == PacketKind.ACK:
-        again = get_loss_count(transmission_id) > 0
+        again = get_loss_count_from_transmission_id(transmission_id) > 0
         handle_ack(
             run,
             owner_id,

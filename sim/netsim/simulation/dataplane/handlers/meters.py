@@ -1,40 +1,46 @@
 """Reads the current state of links and cores for Python, and finalizes the statistics."""
 
-from netsim.core.arrays import Ints
+from netsim.core.arrays import Int64Array
 from netsim.core.jit.compiled import entry_point
-from netsim.core.jit.records import NO_ROW
-from netsim.simulation.dataplane.handlers.eevdf import compute_turn_elapsed_ps
+from netsim.core.jit.records import NULL_ROW_INDEX
+from netsim.simulation.dataplane.handlers.eevdf import compute_cpu_time_since_dispatch_ps
 from netsim.simulation.dataplane.handlers.nic_rx import dequeue_processed_skbs
 from netsim.simulation.dataplane.handlers.nic_tx import (
     compute_sparse_flow_start_ps,
-    dequeue_departed,
+    dequeue_transmitted_skbs,
     is_buffer_full,
     is_ring_full,
 )
 from netsim.simulation.dataplane.handlers.opcodes import Opcode
-from netsim.simulation.dataplane.handlers.primitives import flush_time_slice, record_busy_time
-from netsim.simulation.dataplane.handlers.run_queue import compute_load_score, count_threads
+from netsim.simulation.dataplane.handlers.primitives import (
+    flush_busy_time_to_time_series,
+    record_busy_time,
+)
+from netsim.simulation.dataplane.handlers.run_queue import (
+    compute_load_score,
+    count_core_threads_with_opcode,
+)
 from netsim.simulation.dataplane.tables import RunState
 
 
-def get_link_free_time_ps(run: RunState, link_id: int) -> int:
+def get_earliest_new_flow_send_time_ps(run: RunState, link_id: int) -> int:
     """Return the earliest time at which a link could start to send a new flow's first packet."""
-    dequeue_departed(run, link_id)
+    dequeue_transmitted_skbs(run, link_id)
     return compute_sparse_flow_start_ps(run, run.links[link_id])
 
 
 @entry_point
-def sample_links(run: RunState, wire_bytes: int, samples: Ints) -> None:
+def write_link_queue_samples(run: RunState, wire_bytes: int, samples: Int64Array) -> None:
     """Write each link's queueing delay, overflow flag and sent bytes to a row of `samples`."""
     for link_id in range(run.links.rows):
         link = run.links[link_id]
-        samples[link_id, 0] = max(0, get_link_free_time_ps(run, link_id) - run.now_ps)
+        samples[link_id, 0] = max(0, get_earliest_new_flow_send_time_ps(run, link_id) - run.now_ps)
         samples[link_id, 1] = is_buffer_full(run, link, wire_bytes) or is_ring_full(link, 1)
         samples[link_id, 2] = run.resources[link.counters_id].sent_bytes - link.backlog_bytes
 
 
 @entry_point
-def sample_cores(run: RunState, samples: Ints) -> None:
+def write_core_usage_samples(run: RunState, samples: Int64Array) -> None:
     """Write one row of `samples` for each core.
 
     The columns are the busy time, the background threads' time, dockerd's time, and the number of
@@ -42,10 +48,11 @@ def sample_cores(run: RunState, samples: Ints) -> None:
     """
     for core_id in range(run.cores.rows):
         core = run.cores[core_id]
-        resource, ran_ps = run.resources[core.counters_id], compute_turn_elapsed_ps(run, core)
+        resource = run.resources[core.counters_id]
+        ran_ps = compute_cpu_time_since_dispatch_ps(run, core)
         completion_opcode = (
             run.threads[core.running_thread_id].completion_opcode
-            if core.running_thread_id != NO_ROW
+            if core.running_thread_id != NULL_ROW_INDEX
             else Opcode.NO_OP
         )
         samples[core_id, 0] = resource.busy_ps + min(ran_ps, max(0, run.now_ps))
@@ -55,9 +62,9 @@ def sample_cores(run: RunState, samples: Ints) -> None:
         samples[core_id, 2] = resource.dockerd_cpu_ps + (
             ran_ps if completion_opcode == Opcode.DOCKERD_WORK_DONE else 0
         )
-        special_count = count_threads(run, core, Opcode.BACKGROUND_WORK_DONE) + count_threads(
-            run, core, Opcode.DOCKERD_WORK_DONE
-        )
+        special_count = count_core_threads_with_opcode(
+            run, core, Opcode.BACKGROUND_WORK_DONE
+        ) + count_core_threads_with_opcode(run, core, Opcode.DOCKERD_WORK_DONE)
         samples[core_id, 3] = compute_load_score(run, core) // 2 - special_count
 
 
@@ -65,20 +72,23 @@ def sample_cores(run: RunState, samples: Ints) -> None:
 def finalize_counters(run: RunState) -> None:
     """Bring the counters of all links, rings, cores and workers up to the current time."""
     for link_id in range(run.links.rows):
-        dequeue_departed(run, link_id)
+        dequeue_transmitted_skbs(run, link_id)
     for ring_id in range(run.rings.rows):
         dequeue_processed_skbs(run, run.rings[ring_id])
     for core_id in range(run.cores.rows):
         core = run.cores[core_id]
         record_busy_time(
-            run, core.counters_id, run.now_ps - compute_turn_elapsed_ps(run, core), run.now_ps
+            run,
+            core.counters_id,
+            run.now_ps - compute_cpu_time_since_dispatch_ps(run, core),
+            run.now_ps,
         )
     for server_id in range(run.servers.rows):
         server = run.servers[server_id]
         worker_id = server.newest_worker_id
-        while worker_id != NO_ROW:
+        while worker_id != NULL_ROW_INDEX:
             record_busy_time(
                 run, server.counters_id, run.workers[worker_id].busy_since_ps, run.now_ps
             )
-            worker_id = run.workers[worker_id].older_worker_id
-    flush_time_slice(run)
+            worker_id = run.workers[worker_id].previously_created_worker_id
+    flush_busy_time_to_time_series(run)

@@ -1,29 +1,32 @@
 """The receive path: skbs wait in a NIC ring or an RPS backlog until softirq processes them."""
 
-from netsim.core.jit.records import NO_ROW
-from netsim.network.linux.gro import count_merged_packets, hash_flow_to_interleave_slot
+from netsim.core.jit.records import NULL_ROW_INDEX
+from netsim.network.linux.gro import count_merged_packets, hash_to_concurrent_flow_bucket
 from netsim.network.path.stage import select_rps_core
 from netsim.results.records.latency_components import LatencyComponent
-from netsim.simulation.dataplane.handlers.cpu import add_softirq_work, apply_steal_and_smt_ps
+from netsim.simulation.dataplane.handlers.cpu import (
+    add_softirq_work,
+    compute_duration_with_steal_and_smt_ps,
+)
 from netsim.simulation.dataplane.handlers.opcodes import MessageKind, PacketKind
 from netsim.simulation.dataplane.handlers.primitives import (
-    append_entry,
+    append_queue_entry,
     pop_front,
     record_arrival,
     record_busy_time,
     record_drop,
-    record_wait,
+    record_queueing_delay,
 )
 from netsim.simulation.dataplane.handlers.run_queue import get_core
 from netsim.simulation.dataplane.handlers.skb import (
-    attribute_hop_stages,
-    attribute_skb_time,
+    add_hop_stage_times_to_breakdown,
+    add_skb_time_to_breakdown,
     compute_contended_hop_ps,
-    compute_hop_ps,
+    compute_hop_processing_time_ps,
     forward_skb,
 )
 from netsim.simulation.dataplane.tables import (
-    INTERLEAVE_FLOW_BITS,
+    PACKED_FLOW_COUNT_BIT_WIDTH,
     CpuCore,
     HopRow,
     ReceiveRing,
@@ -36,7 +39,11 @@ def count_other_softirq_cores(run: RunState, node_id: int, core_index: int) -> i
     """Count the other cores of a node that are doing softirq work now."""
     node, count = run.nodes[node_id], 0
     first = node.first_ring_id
-    rings = node.ring_count if node.shares_cores or node.softirq_until_ps > run.now_ps else 0
+    rings = (
+        node.ring_count
+        if node.shares_cores_with_other_vms or node.softirq_until_ps > run.now_ps
+        else 0
+    )
     if rings > node.rx_queue_count:  # With RPS, every core has a backlog.
         first += node.rx_queue_count
     for ring_id in range(first, first + min(rings, node.core_count)):
@@ -52,7 +59,7 @@ def dequeue_processed_skbs(run: RunState, ring: ReceiveRing) -> None:
     """Remove already processed packets from a NIC receive ring, which frees their space."""
     resource = run.resources[ring.counters_id]
     while (
-        ring.waiting_skbs.head != NO_ROW
+        ring.waiting_skbs.head != NULL_ROW_INDEX
         and run.queue_entries[ring.waiting_skbs.head].first <= run.now_ps
     ):
         _, packets, _ = pop_front(run, ring.waiting_skbs)
@@ -69,14 +76,14 @@ def select_rfs_core(run: RunState, skb: Skb, node_id: int, core_index: int) -> i
     if PacketKind.DATA <= skb.kind <= PacketKind.ACK:
         transfer = run.transfers[skb.owner_id]
         for thread_id in (transfer.reader_thread_id, transfer.writer_thread_id):
-            if thread_id != NO_ROW and transfer.kind == MessageKind.BULK:
+            if thread_id != NULL_ROW_INDEX and transfer.kind == MessageKind.BULK:
                 thread = run.threads[thread_id]
                 if thread.node_id == node_id and thread.core_index >= 0:
                     return thread.core_index
     return core_index
 
 
-def raise_interrupt(
+def raise_interrupt_and_get_cost_ps(
     run: RunState, ring: ReceiveRing, node_id: int, core_index: int, interrupt_ps: int
 ) -> int:
     """Return the CPU time of the interrupt that a received skb causes.
@@ -98,10 +105,10 @@ def count_flows_in_next_poll(run: RunState, ring: ReceiveRing, flow_hash: int) -
 
     The flow with `flow_hash` is always counted.
     """
-    flow_mask = 1 << hash_flow_to_interleave_slot(flow_hash)
+    flow_mask = 1 << hash_to_concurrent_flow_bucket(flow_hash)
     remaining_budget = run.napi_budget_packets
     entry_id = ring.waiting_skbs.head
-    while entry_id != NO_ROW and remaining_budget > 0:
+    while entry_id != NULL_ROW_INDEX and remaining_budget > 0:
         entry = run.queue_entries[entry_id]
         flow_mask |= 1 << entry.third
         remaining_budget -= entry.second
@@ -113,7 +120,7 @@ def count_flows_in_next_poll(run: RunState, ring: ReceiveRing, flow_hash: int) -
     return count
 
 
-def compute_gro_miss_cost_ps(
+def compute_unmerged_gro_extra_cost_ps(
     run: RunState, skb: Skb, hop: HopRow, ring: ReceiveRing, core: CpuCore
 ) -> int:
     """Return the extra CPU time of an skb whose packets GRO cannot merge into one.
@@ -122,15 +129,15 @@ def compute_gro_miss_cost_ps(
     and raises an interrupt if the ring is idle. Packets without payload are never merged.
     """
     if skb.payload_bytes == 0:
-        return (skb.packet_count - 1) * compute_hop_ps(run, hop, 0, 1)
+        return (skb.packet_count - 1) * compute_hop_processing_time_ps(run, hop, 0, 1)
     per_skb_ps = hop.cost_per_extra_skb_ps
     if not hop.rps_mode:
-        skb.gro_skb_count = 1
+        skb.skb_count_after_gro = 1
         if per_skb_ps > 0 and hop.interrupt_ps > 0 and skb.interleaving > 0:
             backlog_ps = max(0, core.softirq_until_ps - run.now_ps)
             flows = 1
             if backlog_ps > 0:
-                flows = skb.interleaving & ((1 << INTERLEAVE_FLOW_BITS) - 1)
+                flows = skb.interleaving & ((1 << PACKED_FLOW_COUNT_BIT_WIDTH) - 1)
                 if flows > 1:
                     flows = min(flows, count_flows_in_next_poll(run, ring, skb.flow_hash))
             else:
@@ -138,12 +145,12 @@ def compute_gro_miss_cost_ps(
             merge_window_ps = max(ring.moderation_ps, backlog_ps)
             packets_per_skb = count_merged_packets(
                 run.napi_budget_packets,
-                skb.interleaving >> INTERLEAVE_FLOW_BITS,
+                skb.interleaving >> PACKED_FLOW_COUNT_BIT_WIDTH,
                 merge_window_ps,
                 flows,
             )
-            skb.gro_skb_count = -(-skb.packet_count // packets_per_skb)
-    return (skb.gro_skb_count - 1) * per_skb_ps
+            skb.skb_count_after_gro = -(-skb.packet_count // packets_per_skb)
+    return (skb.skb_count_after_gro - 1) * per_skb_ps
 
 
 def receive_skb(run: RunState, skb_id: int, hop: HopRow) -> bool:
@@ -155,7 +162,7 @@ def receive_skb(run: RunState, skb_id: int, hop: HopRow) -> bool:
     skb = run.skbs[skb_id]
     now_ps, packets, payload_bytes = run.now_ps, skb.packet_count, skb.payload_bytes
     ring_slots = packets
-    attribute_skb_time(run, skb_id, LatencyComponent.WIRE, now_ps)
+    add_skb_time_to_breakdown(run, skb_id, LatencyComponent.WIRE, now_ps)
     node_id = hop.link_or_node_id
     node = run.nodes[node_id]
     ring = run.rings[node.first_ring_id + skb.flow_hash % node.rx_queue_count]
@@ -180,13 +187,17 @@ def receive_skb(run: RunState, skb_id: int, hop: HopRow) -> bool:
     merged_packets = (
         packets if payload_bytes else 1
     )  # Each packet without payload is a separate skb.
-    cost_ps = compute_hop_ps(run, hop, payload_bytes, merged_packets)
+    cost_ps = compute_hop_processing_time_ps(run, hop, payload_bytes, merged_packets)
     extra_ps, core_index = 1 if cost_ps == 0 else 0, ring.core_index
     if node.uses_rfs:
         core_index = select_rfs_core(run, skb, node_id, core_index)
-    extra_ps += compute_gro_miss_cost_ps(run, skb, hop, ring, get_core(run, node_id, core_index))
+    extra_ps += compute_unmerged_gro_extra_cost_ps(
+        run, skb, hop, ring, get_core(run, node_id, core_index)
+    )
     if hop.interrupt_ps > 0:
-        extra_ps += raise_interrupt(run, ring, node_id, core_index, hop.interrupt_ps)
+        extra_ps += raise_interrupt_and_get_cost_ps(
+            run, ring, node_id, core_index, hop.interrupt_ps
+        )
     other_cores = 0
     if hop.has_contention_cost:
         other_cores = count_other_softirq_cores(run, node_id, core_index)
@@ -195,24 +206,24 @@ def receive_skb(run: RunState, skb_id: int, hop: HopRow) -> bool:
         )
     else:
         cost_ps += extra_ps
-    cost_ps = apply_steal_and_smt_ps(run, node_id, cost_ps)
+    cost_ps = compute_duration_with_steal_and_smt_ps(run, node_id, cost_ps)
     start_ps = add_softirq_work(run, node_id, core_index, cost_ps)
-    append_entry(
+    append_queue_entry(
         run,
         ring.waiting_skbs,
         start_ps + cost_ps,
         ring_slots,
-        hash_flow_to_interleave_slot(skb.flow_hash),
+        hash_to_concurrent_flow_bucket(skb.flow_hash),
     )
     ring.backlog_packets += ring_slots
     record_busy_time(run, counters_id, start_ps, start_ps + cost_ps)
-    record_wait(run, counters_id, now_ps, start_ps - now_ps)
+    record_queueing_delay(run, counters_id, now_ps, start_ps - now_ps)
     if skb.accounting:
-        attribute_skb_time(run, skb_id, LatencyComponent.QUEUE_NIC_RX, start_ps)
-        attribute_hop_stages(run, skb_id, hop, start_ps, extra_ps, other_cores)
+        add_skb_time_to_breakdown(run, skb_id, LatencyComponent.QUEUE_NIC_RX, start_ps)
+        add_hop_stage_times_to_breakdown(run, skb_id, hop, start_ps, extra_ps, other_cores)
         # The remainder is the slowdown from CPU steal and SMT.
-        attribute_skb_time(run, skb_id, LatencyComponent.QUEUE_CPU, start_ps + cost_ps)
-    skb.last_packet_at_ps = start_ps + cost_ps
+        add_skb_time_to_breakdown(run, skb_id, LatencyComponent.QUEUE_CPU, start_ps + cost_ps)
+    skb.last_packet_arrival_ps = start_ps + cost_ps
     skb.next_hop_index += 1
     forward_skb(run, skb_id, start_ps + cost_ps)
     return True

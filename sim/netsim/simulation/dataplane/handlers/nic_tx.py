@@ -6,29 +6,32 @@ packet has arrived. All packets but the last are full.
 """
 
 from netsim.core.jit.compiled import always_inline
-from netsim.core.jit.records import NO_ROW, view_ints
+from netsim.core.jit.records import NULL_ROW_INDEX, view_as_int64_array
 from netsim.network.linux import shaping
-from netsim.network.linux.gro import INTERLEAVED_FLOW_HASH_SLOTS, hash_flow_to_interleave_slot
+from netsim.network.linux.gro import (
+    CONCURRENT_FLOW_HASH_BUCKET_COUNT,
+    hash_to_concurrent_flow_bucket,
+)
 from netsim.network.linux.qdisc import select_flow_queue
-from netsim.network.path.stage import select_link
+from netsim.network.path.stage import select_parallel_link_for_flow
 from netsim.results.records.latency_components import LatencyComponent
 from netsim.simulation.dataplane import tables
 from netsim.simulation.dataplane.handlers.opcodes import DropCause, PacketKind
 from netsim.simulation.dataplane.handlers.primitives import (
-    append_entry,
+    append_queue_entry,
     pop_front,
     record_arrival,
     record_busy_time,
     record_drop,
-    record_wait,
+    record_queueing_delay,
 )
-from netsim.simulation.dataplane.handlers.skb import attribute_skb_time, forward_skb
+from netsim.simulation.dataplane.handlers.skb import add_skb_time_to_breakdown, forward_skb
 from netsim.simulation.dataplane.handlers.tcp_loss import record_partial_loss
 from netsim.simulation.dataplane.handlers.tsq import record_nic_departure
-from netsim.simulation.dataplane.keys import ChildKeyKind, derive_key
+from netsim.simulation.dataplane.keys import DerivedRandomKeyTag, derive_key
 from netsim.simulation.dataplane.random_streams import PROBABILITY_RESOLUTION, uniform
 from netsim.simulation.dataplane.setup.route import (
-    BYTE_PS_AT_1_BPS,
+    BYTE_TRANSMIT_TIME_AT_1_BPS_PS,
     FRAGMENT_OVERHEAD_BYTES,
     MIN_FRAME_BYTES,
 )
@@ -40,27 +43,30 @@ def select_link_id(run: RunState, skb_id: int, hop: HopRow) -> int:
     first = hop.link_or_node_id
     if hop.parallel_link_count == 1:
         return first
-    index = select_link(run.skbs[skb_id].flow_hash, run.links[first].active_parallel_link_count)
-    return first + run.links[first + index].substitute_link_offset
+    index = select_parallel_link_for_flow(
+        run.skbs[skb_id].flow_hash, run.links[first].active_parallel_link_count
+    )
+    return first + run.links[first + index].failover_parallel_link_offset
 
 
-def dequeue_departed(run: RunState, link_id: int) -> None:
+def dequeue_transmitted_skbs(run: RunState, link_id: int) -> None:
     """Remove already transmitted packets from a link's queue, which frees their buffer space."""
     link, now_ps = run.links[link_id], run.now_ps
-    if link.newest_packets == 0:
+    if link.newest_skb_packet_count == 0:
         return
     served, previous_bytes = 0, link.backlog_bytes
     while (
-        link.older_skbs.head != NO_ROW and run.queue_entries[link.older_skbs.head].first <= now_ps
+        link.queued_skbs_before_newest.head != NULL_ROW_INDEX
+        and run.queue_entries[link.queued_skbs_before_newest.head].first <= now_ps
     ):
-        _, size_bytes, packets = pop_front(run, link.older_skbs)
+        _, size_bytes, packets = pop_front(run, link.queued_skbs_before_newest)
         link.backlog_bytes -= size_bytes
         link.backlog_packets -= packets
         served += 1
-    if link.free_at_ps <= now_ps:  # The newest skb leaves last.
+    if link.busy_until_ps <= now_ps:  # The newest skb leaves last.
         link.backlog_bytes = 0
         link.backlog_packets = 0
-        link.newest_packets = 0
+        link.newest_skb_packet_count = 0
         served += 1
     run.resources[link.counters_id].served_count += served
     if link.feature_flags & tables.HAS_SHARED_BUFFER:
@@ -75,7 +81,7 @@ def can_switch_buffer_admit(run: RunState, link: Transmitter, wire_bytes: int) -
     ):
         return True
     for index in range(buffer.link_list_offset, buffer.link_list_offset + buffer.link_count):
-        dequeue_departed(run, run.int_lists[index])
+        dequeue_transmitted_skbs(run, run.int_lists[index])
     return shaping.can_shared_buffer_admit(
         backlog_bytes, wire_bytes, buffer.used_bytes, buffer.size_bytes, buffer.alpha_permille
     )
@@ -124,9 +130,9 @@ def count_fragments_per_packet(skb: Skb, hop: HopRow) -> int:
     return hop.fragment_count if skb.payload_bytes > hop.max_payload_bytes else 1
 
 
-def draw_lost_packets(run: RunState, skb: Skb, loss_probability: int, fragments: int) -> int:
+def draw_lost_packet_count(run: RunState, skb: Skb, loss_probability: int, fragments: int) -> int:
     """Draw the number of an skb's packets that the wire loses. One lost fragment loses a packet."""
-    key = derive_key(skb.entity_key ^ run.random_key, ChildKeyKind.LOSS, skb.next_hop_index)
+    key = derive_key(skb.entity_key ^ run.random_key, DerivedRandomKeyTag.LOSS, skb.next_hop_index)
     lost = 0
     probability = loss_probability * PROBABILITY_RESOLUTION
     for packet in range(skb.packet_count):
@@ -148,34 +154,34 @@ def drop_tail_packets(run: RunState, skb: Skb, link: Transmitter, overhead_bytes
         free_bytes,
         mss_bytes + overhead_bytes,
         packets,
-        skb.last_packet_at_ps - run.now_ps,
+        skb.last_packet_arrival_ps - run.now_ps,
         link.rate_bps,
     )
     if 0 < fitting_packets < packets:
-        remove_packets(skb, packets - fitting_packets, mss_bytes)
+        shrink_skb_by_packets(skb, packets - fitting_packets, mss_bytes)
         record_arrival(run, link.counters_id)
         record_drop(run, link.counters_id)
     return packets - fitting_packets
 
 
-def remove_packets(skb: Skb, packets: int, mss_bytes: int) -> None:
+def shrink_skb_by_packets(skb: Skb, packets: int, mss_bytes: int) -> None:
     """Shrink an skb by a number of full packets."""
     skb.packet_count -= packets
     skb.payload_bytes -= packets * mss_bytes
     skb.carried_or_acked_bytes -= packets * mss_bytes
 
 
-def record_flow_interleaving(
+def record_flows_sharing_link_in_skb(
     run: RunState, skb: Skb, link: Transmitter, until_ps: int, first_packet_ps: int
 ) -> None:
     """Note in an skb how many flows share the link with it, which limits GRO at the receiver."""
     departures_ps, flows = run.flow_departures_ps[link.flow_departure_times_id], 0
-    departures_ps[hash_flow_to_interleave_slot(skb.flow_hash)] = until_ps
-    for slot in range(INTERLEAVED_FLOW_HASH_SLOTS):
+    departures_ps[hash_to_concurrent_flow_bucket(skb.flow_hash)] = until_ps
+    for slot in range(CONCURRENT_FLOW_HASH_BUCKET_COUNT):
         flows += departures_ps[slot] > run.now_ps
     flows = min(flows, link.max_interleaved_flows)
     skb.interleaving = max(
-        skb.interleaving, ((first_packet_ps * flows) << tables.INTERLEAVE_FLOW_BITS) + flows
+        skb.interleaving, ((first_packet_ps * flows) << tables.PACKED_FLOW_COUNT_BIT_WIDTH) + flows
     )
 
 
@@ -184,27 +190,31 @@ def compute_sparse_flow_start_ps(run: RunState, link: Transmitter) -> int:
 
     fq_codel sends such an skb before the backlog of other flows.
     """
-    if not link.feature_flags & tables.HAS_FAIR_QUEUEING or link.newest_packets == 0:
-        return link.free_at_ps
-    entry_id, remaining_skbs = link.older_skbs.head, run.nic_ring_skbs - 1
-    while entry_id != NO_ROW and remaining_skbs > 0:
+    if not link.feature_flags & tables.HAS_FAIR_QUEUEING or link.newest_skb_packet_count == 0:
+        return link.busy_until_ps
+    entry_id, remaining_skbs = link.queued_skbs_before_newest.head, run.nic_ring_skbs - 1
+    while entry_id != NULL_ROW_INDEX and remaining_skbs > 0:
         entry_id = run.queue_entries[entry_id].next_id
         remaining_skbs -= 1
-    ring_free_at_ps = run.queue_entries[entry_id].first if entry_id != NO_ROW else link.free_at_ps
-    return min(link.free_at_ps, max(ring_free_at_ps, link.sparse_flows_done_at_ps))
+    ring_free_at_ps = (
+        run.queue_entries[entry_id].first if entry_id != NULL_ROW_INDEX else link.busy_until_ps
+    )
+    return min(link.busy_until_ps, max(ring_free_at_ps, link.sparse_flows_done_at_ps))
 
 
-def serve_sparse_flow(run: RunState, link: Transmitter, start_ps: int, transmit_ps: int) -> None:
+def send_sparse_flow_skb_ahead_of_backlog(
+    run: RunState, link: Transmitter, start_ps: int, transmit_ps: int
+) -> None:
     """Send an skb ahead of a link's backlog, as fq_codel does for a flow with no queue."""
     counters_id = link.counters_id
-    record_busy_time(run, counters_id, link.free_at_ps, link.free_at_ps + transmit_ps)
-    record_wait(run, counters_id, run.now_ps, start_ps - run.now_ps)
+    record_busy_time(run, counters_id, link.busy_until_ps, link.busy_until_ps + transmit_ps)
+    record_queueing_delay(run, counters_id, run.now_ps, start_ps - run.now_ps)
     link.sparse_flows_done_at_ps = start_ps + transmit_ps
-    link.free_at_ps += transmit_ps
+    link.busy_until_ps += transmit_ps
     run.resources[counters_id].served_count += 1
 
 
-def transmit(run: RunState, skb_id: int, hop_id: int, loss_probability: int) -> int:
+def transmit_skb_over_link(run: RunState, skb_id: int, hop_id: int, loss_probability: int) -> int:
     """Send an skb over the link of a hop, and start the recovery of any packets that are lost.
 
     Return `DropCause.NONE` if at least one packet is forwarded. `loss_probability` applies to each
@@ -228,16 +238,16 @@ def enqueue_at_link(
         A `DropCause`, the number of the skb's packets that did not fit in the link's buffer, and
         the number lost on the wire. The cause is `NONE` if at least one packet is forwarded.
     """
-    memory = view_ints(run)
+    memory = view_as_int64_array(run)
     tail_dropped = wire_lost = 0
-    run.event_count += 1
+    run.handled_resource_event_count += 1
     skb, hop = run.skbs[skb_id], run.hops[hop_id]
     now_ps, packets = run.now_ps, skb.packet_count
     link_id = select_link_id(run, skb_id, hop)
     link = run.links[link_id]
     counters_id = link.counters_id
     record_arrival(run, counters_id)
-    dequeue_departed(run, link_id)
+    dequeue_transmitted_skbs(run, link_id)
     fragments = count_fragments_per_packet(skb, hop)
     overhead_bytes = hop.overhead_bytes + (fragments - 1) * FRAGMENT_OVERHEAD_BYTES
     wire_bytes = max(skb.payload_bytes + packets * overhead_bytes, MIN_FRAME_BYTES * packets)
@@ -262,15 +272,17 @@ def enqueue_at_link(
     if wire_bytes != link.cached_wire_bytes:
         link.cached_wire_bytes = wire_bytes
         link.cached_transmit_ps = (
-            max(1, wire_bytes * BYTE_PS_AT_1_BPS // link.rate_bps) if link.rate_bps > 0 else 1
+            max(1, wire_bytes * BYTE_TRANSMIT_TIME_AT_1_BPS_PS // link.rate_bps)
+            if link.rate_bps > 0
+            else 1
         )
     transmit_ps, credit_wait_ps = link.cached_transmit_ps, 0
     if features:
         transmit_ps = max(transmit_ps, packets * fragments * link.min_packet_interval_ps)
-    start_ps, flow_queue_cell = max(now_ps, link.free_at_ps), 0
+    start_ps, flow_queue_cell = max(now_ps, link.busy_until_ps), 0
     first_packet_ps = transmit_ps
     if packets > 1:
-        first_packet_ps = shaping.compute_first_packet_ps(
+        first_packet_ps = shaping.compute_first_packet_transmit_ps(
             transmit_ps,
             wire_bytes,
             run.routes[skb.route_id].mss_bytes + overhead_bytes
@@ -286,32 +298,36 @@ def enqueue_at_link(
         sparse_start_ps = compute_sparse_flow_start_ps(run, link)
     if (
         flow_queue_cell > 0
-        and memory[flow_queue_cell] <= now_ps < sparse_start_ps < link.free_at_ps
+        and memory[flow_queue_cell] <= now_ps < sparse_start_ps < link.busy_until_ps
     ):
         start_ps = sparse_start_ps
         finish_ps = max(
             start_ps + transmit_ps,
-            skb.last_packet_at_ps
-            + shaping.compute_last_packet_ps(transmit_ps, first_packet_ps, packets),
+            skb.last_packet_arrival_ps
+            + shaping.compute_last_packet_transmit_ps(transmit_ps, first_packet_ps, packets),
         )
-        serve_sparse_flow(run, link, start_ps, transmit_ps)
+        send_sparse_flow_skb_ahead_of_backlog(run, link, start_ps, transmit_ps)
     else:
         if features & tables.HAS_BURST_CREDIT:
             credit_wait_ps = spend_burst_credit(link, start_ps, wire_bytes)
         finish_ps = max(
             start_ps + credit_wait_ps + transmit_ps,
-            skb.last_packet_at_ps
-            + shaping.compute_last_packet_ps(transmit_ps, first_packet_ps, packets),
+            skb.last_packet_arrival_ps
+            + shaping.compute_last_packet_transmit_ps(transmit_ps, first_packet_ps, packets),
         )
         record_busy_time(run, counters_id, start_ps, start_ps + credit_wait_ps + transmit_ps)
-        record_wait(run, counters_id, now_ps, start_ps - now_ps)
-        if link.newest_packets:
-            append_entry(
-                run, link.older_skbs, link.free_at_ps, link.newest_bytes, link.newest_packets
+        record_queueing_delay(run, counters_id, now_ps, start_ps - now_ps)
+        if link.newest_skb_packet_count:
+            append_queue_entry(
+                run,
+                link.queued_skbs_before_newest,
+                link.busy_until_ps,
+                link.newest_skb_bytes,
+                link.newest_skb_packet_count,
             )
-        link.free_at_ps = finish_ps
-        link.newest_packets = packets
-        link.newest_bytes = wire_bytes
+        link.busy_until_ps = finish_ps
+        link.newest_skb_packet_count = packets
+        link.newest_skb_bytes = wire_bytes
         link.backlog_bytes += wire_bytes
         link.backlog_packets += packets
         if features & tables.HAS_SHARED_BUFFER:
@@ -324,21 +340,25 @@ def enqueue_at_link(
     if skb.accounting == tables.SKB_TRACKS_LATENCY_AND_TSQ:
         record_nic_departure(run, skb_id, finish_ps)
     if loss_probability > 0:
-        wire_lost = draw_lost_packets(run, skb, loss_probability, fragments)
+        wire_lost = draw_lost_packet_count(run, skb, loss_probability, fragments)
         if wire_lost > 0:
             if wire_lost == packets or skb.kind != PacketKind.DATA:
                 return DropCause.SILENT, tail_dropped, 0
-            remove_packets(skb, wire_lost, run.routes[skb.route_id].mss_bytes)
+            shrink_skb_by_packets(skb, wire_lost, run.routes[skb.route_id].mss_bytes)
     if features & tables.LINK_TRACKS_FLOW_INTERLEAVING and skb.packet_count > 1:
-        record_flow_interleaving(run, skb, link, finish_ps, credit_wait_ps + first_packet_ps)
-    attribute_skb_time(run, skb_id, resource.wait_latency_component, start_ps)
+        record_flows_sharing_link_in_skb(
+            run, skb, link, finish_ps, credit_wait_ps + first_packet_ps
+        )
+    add_skb_time_to_breakdown(run, skb_id, resource.wait_latency_component, start_ps)
     first_packet_out_ps = start_ps + credit_wait_ps + first_packet_ps
-    attribute_skb_time(run, skb_id, run.stages[hop.first_stage_id].component, first_packet_out_ps)
+    add_skb_time_to_breakdown(
+        run, skb_id, run.stages[hop.first_stage_id].component, first_packet_out_ps
+    )
     if run.link_fault_count:
         finish_ps += link.fault_delay_ps
         first_packet_out_ps += link.fault_delay_ps
-        attribute_skb_time(run, skb_id, LatencyComponent.WIRE, first_packet_out_ps)
-    skb.last_packet_at_ps = finish_ps
+        add_skb_time_to_breakdown(run, skb_id, LatencyComponent.WIRE, first_packet_out_ps)
+    skb.last_packet_arrival_ps = finish_ps
     skb.next_hop_index += 1
     forward_skb(run, skb_id, first_packet_out_ps)
     return DropCause.NONE, tail_dropped, wire_lost

@@ -15,11 +15,11 @@ class Opcode:
         LINK_ARRIVAL,  # skb; hop ID
         RX_RING_ARRIVAL,  # skb; hop ID
         SEND_STREAM_PACKET,  # packet stream; packet number
-        CPU_TURN_END,  # core; turn number
+        RUNNING_THREAD_STOP,  # core; turn number
         SKB_DELIVERED,  # skb
         UNTHROTTLE_THREAD,  # core; thread ID
         REQUEST_ARRIVAL,  # workload; request index
-        USER_REQUEST,  # workload; user index, request index
+        START_CLOSED_LOOP_REQUEST,  # workload; user index, request index
         TIMEOUT,  # timeout queue; deadline, key
         RETRY_REQUEST,  # request
         START_ATTEMPT,  # request
@@ -34,8 +34,8 @@ class Opcode:
         START_TRANSFER,
         RETRANSMIT_TIMER,  # timer number
         RESUME_TRANSFER,
-        LATE_ACK,  # bytes, send time
-        LATE_RETRANSMIT_ACK,  # bytes, send time
+        ACK_REPLACING_LOST_ACK,  # bytes, send time
+        ACK_REPLACING_LOST_RETRANSMIT_ACK,  # bytes, send time
         ABORT_TRANSFER,
         SKB_WRITE_DONE,  # bytes
         SKB_READ_DONE,
@@ -43,15 +43,15 @@ class Opcode:
         CONNECT_REFUSED,  # outcome
         SYN_RETRY,  # retry count
         APP_WAIT_END,
-        USE_POOL_SLOT,  # slot ID
+        SEND_OR_CONNECT_ON_POOL_SLOT,  # slot ID
         SEND_REQUEST,
         ACQUIRE_WORKER,
-        START_SERVICE,  # worker ID
+        START_REQUEST_PROCESSING,  # worker ID
         END_ATTEMPT,  # outcome, whether a response has arrived
         RETRY_OR_FINISH_REQUEST,  # outcome
-        START_NEXT_CALLS,
-        START_CALL,  # call index, repeat index
-        CALLS_FINISHED,
+        START_NEXT_DOWNSTREAM_CALLS,
+        START_DOWNSTREAM_CALL,  # call index, repeat index
+        DOWNSTREAM_CALLS_FINISHED,
         SEND_RESPONSE,
         SEND_SYN,  # retry count
         SYN_SEND_DONE,  # retry count
@@ -71,9 +71,10 @@ class Opcode:
 
 
 #: The loop handles the opcodes up to this one directly, because they are the most frequent.
-LAST_RESOURCE_OP = Opcode.CPU_TURN_END
+LAST_FAST_PATH_OPCODE = Opcode.RUNNING_THREAD_STOP
 #: From these opcodes on, a pending operation holds a reference to its transfer or attempt.
-FIRST_TRANSFER_OP, FIRST_ATTEMPT_OP = Opcode.START_TRANSFER, Opcode.CONNECT_REFUSED
+FIRST_TCP_TRANSFER_OPCODE = Opcode.START_TRANSFER
+FIRST_REQUEST_ATTEMPT_OPCODE = Opcode.CONNECT_REFUSED
 
 
 class PacketKind:
@@ -92,7 +93,7 @@ CLIENT_FIN, SERVER_FIN = range(2)
 class DropCause:
     """Why an skb was dropped. `RESOURCE` is a full queue or ring, and `SILENT` is a fault."""
 
-    NONE, RESOURCE, SILENT, FLOW_TABLES, NO_BACKEND = range(5)
+    NONE, RESOURCE, SILENT, CONNTRACK_OR_IPVS, NO_BACKEND = range(5)
 
 
 class MessageKind:
@@ -101,13 +102,13 @@ class MessageKind:
     CLIENT_HELLO, SERVER_HELLO, REQUEST, RESPONSE, BULK = range(5)
 
 
-class PeerState:
+class ServerSocketState:
     """The server's end of a connection: open, closing after its response, resetting or silent."""
 
     ALIVE, CLOSING, RESET, SILENT = range(4)
 
 
-class ServerPhase:
+class ServerRequestPhase:
     """The server's progress with the current request on a connection."""
 
     IDLE, PROCESSING, RESPONSE_WRITTEN = range(3)
@@ -122,7 +123,13 @@ class ExternalLbPolicy:
 class RequestDecision:
     """The per-request decisions that `lazy_units.make_request_decision` can make."""
 
-    APP_ROUTE, DISCOVERED_BACKEND, NEAREST_ADDRESS, COMPUTE_RETRY_LIMIT, DECIDE_CALL = range(5)
+    (
+        DRAW_URL_ROUTE,
+        SELECT_DISCOVERED_BACKEND,
+        SELECT_NEAREST_ADDRESS,
+        COMPUTE_RETRY_LIMIT,
+        DECIDE_CONDITIONAL_CALL,
+    ) = range(5)
 
 
 class DisconnectFlag:
@@ -131,11 +138,17 @@ class DisconnectFlag:
     CLIENT_ENDPOINT, TARGET_ENDPOINT = 1, 2  # The endpoint of the client or of the target.
     DNS_RECORD, FDB_ENTRY = 4, 8  # The target's DNS record or FDB entry on the client's node.
     PUBLISHED_PORT = 16  # The published port. Its node then replies to all packets with RST.
-    BLOCKS_PACKETS = CLIENT_ENDPOINT | TARGET_ENDPOINT | FDB_ENTRY
-    BLOCKS_DNS = CLIENT_ENDPOINT | DNS_RECORD
+    PACKET_BLOCKING_MASK = CLIENT_ENDPOINT | TARGET_ENDPOINT | FDB_ENTRY
+    DNS_BLOCKING_MASK = CLIENT_ENDPOINT | DNS_RECORD
 
 
 class LoopStatus:
     """The reasons why the compiled event loop returns to Python."""
 
-    DONE, NEEDS_LARGER_TABLES, NEEDS_ROUTES, BATCH_FINISHED, NEEDS_STATISTICS_FLUSH = range(5)
+    (
+        DONE,
+        NEEDS_LARGER_TABLES,
+        NEEDS_PACKET_ROUTES_BUILT,
+        EVENT_BATCH_FINISHED,
+        NEEDS_STATISTICS_FLUSH,
+    ) = range(5)

@@ -7,10 +7,20 @@ Gibbons and Mowry, ICDE 2004). Nothing here affects the simulation's results.
 """
 
 from netsim.core.jit.compiled import always_inline, find_lowest_set_bit, prefetch
-from netsim.core.jit.records import CELLS_PER_CACHE_LINE, NO_ROW, Row, view_ints, view_ints_after
+from netsim.core.jit.records import (
+    INT64_WORDS_PER_CACHE_LINE,
+    NULL_ROW_INDEX,
+    Row,
+    view_as_int64_array,
+    view_int64s_after_row,
+)
 from netsim.network.linux.conntrack.layout import balancer_at, conntrack_state_at, tracked_flow_at
 from netsim.network.linux.ipvs.layout import dest_at
-from netsim.simulation.dataplane.handlers.opcodes import FIRST_ATTEMPT_OP, Opcode, PacketKind
+from netsim.simulation.dataplane.handlers.opcodes import (
+    FIRST_REQUEST_ATTEMPT_OPCODE,
+    Opcode,
+    PacketKind,
+)
 from netsim.simulation.dataplane.handlers.run_queue import get_core_id
 from netsim.simulation.dataplane.tables import (
     EVENT_IN_WHEEL,
@@ -21,8 +31,8 @@ from netsim.simulation.dataplane.tables import (
     RunState,
 )
 
-PREFETCHED_HEAP_ENTRIES = 5  # The first two levels of the heap.
-BREAKDOWN_CACHE_LINES = LATENCY_BREAKDOWN_CELLS // CELLS_PER_CACHE_LINE
+HEAP_ENTRY_PREFETCH_COUNT = 5  # The first two levels of the heap.
+CACHE_LINES_PER_LATENCY_BREAKDOWN = LATENCY_BREAKDOWN_CELLS // INT64_WORDS_PER_CACHE_LINE
 
 
 class PrefetchRowKind:
@@ -41,11 +51,11 @@ def prefetch_row(
 
     `step` is the row's `PrefetchRowKind`, and `op` is the operation that will use the row.
     """
-    if row_id != NO_ROW and run.prefetch_count < MAX_PREFETCH_ITEMS:
+    if row_id != NULL_ROW_INDEX and run.prefetch_queue_length < MAX_PREFETCH_ITEMS:
         prefetch(row, cache_lines)
-        item = run.prefetch_queue[run.prefetch_count]
+        item = run.prefetch_queue[run.prefetch_queue_length]
         item.step, item.row_id, item.opcode = step, row_id, op
-        run.prefetch_count += 1
+        run.prefetch_queue_length += 1
 
 
 def prefetch_upcoming_events(run: RunState) -> None:
@@ -53,8 +63,12 @@ def prefetch_upcoming_events(run: RunState) -> None:
 
     This covers the events in the current group of 64 buckets of the timing wheel.
     """
-    memory, word = view_ints(run), run.now_ps >> run.bucket_width_log2 >> 6
-    run.prefetched_until_ps, run.prefetch_count, done = word + 1 << 6 << run.bucket_width_log2, 0, 0
+    memory, word = view_as_int64_array(run), run.now_ps >> run.bucket_width_log2 >> 6
+    run.prefetched_until_ps, run.prefetch_queue_length, done = (
+        word + 1 << 6 << run.bucket_width_log2,
+        0,
+        0,
+    )
     bits = memory[run.bucket_bitmap.first + (word & (WHEEL_BUCKET_COUNT >> 6) - 1)]
     while bits != 0:
         event_id = memory[
@@ -66,7 +80,7 @@ def prefetch_upcoming_events(run: RunState) -> None:
         prefetch_row(run, run.events[event_id], 1, PrefetchRowKind.EVENT, event_id)
     for heap_cell in range(
         run.event_heap.first,
-        run.event_heap.first + HEAP_ENTRY_CELLS * min(run.heap_size, PREFETCHED_HEAP_ENTRIES),
+        run.event_heap.first + HEAP_ENTRY_CELLS * min(run.heap_size, HEAP_ENTRY_PREFETCH_COUNT),
         HEAP_ENTRY_CELLS,
     ):
         if memory[heap_cell] < run.prefetched_until_ps:
@@ -77,52 +91,52 @@ def prefetch_upcoming_events(run: RunState) -> None:
                 PrefetchRowKind.EVENT,
                 memory[heap_cell + 2],
             )
-    while done < run.prefetch_count:
+    while done < run.prefetch_queue_length:
         item, done = run.prefetch_queue[done], done + 1
         if item.step <= PrefetchRowKind.CORE:
-            prefetch_along_route(run, item.step, item.row_id)
+            prefetch_packet_route_rows(run, item.step, item.row_id)
         elif item.step <= PrefetchRowKind.CALLER:
             prefetch_attempt_rows(run, item.step, item.row_id, item.opcode)
         else:
             prefetch_connection_rows(run, item.step, item.row_id, item.opcode)
 
 
-def prefetch_along_route(run: RunState, step: int, row_id: int) -> None:
+def prefetch_packet_route_rows(run: RunState, step: int, row_id: int) -> None:
     """Prefetch the link, ring or core rows that an upcoming packet event will use."""
     if step == PrefetchRowKind.EVENT:
         event = run.events[row_id]
-        op, subject_row_id = event.opcode, event.subject_row_id
+        op, operated_on_row_id = event.opcode, event.operated_on_row_id
         prefetch_row(
             run,
             run.events[event.next_id],
             1,
             PrefetchRowKind.EVENT,
-            event.next_id if event.location == EVENT_IN_WHEEL else NO_ROW,
+            event.next_id if event.location == EVENT_IN_WHEEL else NULL_ROW_INDEX,
         )
         if op <= Opcode.RX_RING_ARRIVAL or op == Opcode.SKB_DELIVERED:
             prefetch_row(
                 run,
-                run.skbs[subject_row_id],
+                run.skbs[operated_on_row_id],
                 2,
                 PrefetchRowKind.ARRIVED_SKB
                 if op == Opcode.SKB_DELIVERED
                 else PrefetchRowKind.NEXT_HOP,
-                subject_row_id if op == Opcode.SKB_DELIVERED else row_id,
+                operated_on_row_id if op == Opcode.SKB_DELIVERED else row_id,
             )
-            prefetch(run.skb_breakdowns[subject_row_id], BREAKDOWN_CACHE_LINES)
+            prefetch(run.skb_breakdowns[operated_on_row_id], CACHE_LINES_PER_LATENCY_BREAKDOWN)
             prefetch(run.hops[event.first_operand], 2)
-        elif op == Opcode.CPU_TURN_END:
+        elif op == Opcode.RUNNING_THREAD_STOP:
             prefetch_row(
-                run, run.cores[subject_row_id], 2, PrefetchRowKind.BUSY_CORE, subject_row_id
+                run, run.cores[operated_on_row_id], 2, PrefetchRowKind.BUSY_CORE, operated_on_row_id
             )
-        elif op == Opcode.REQUEST_ARRIVAL and run.workloads[subject_row_id].client_count > 0:
+        elif op == Opcode.REQUEST_ARRIVAL and run.workloads[operated_on_row_id].client_count > 0:
             client_id = run.int_lists[
-                run.workloads[subject_row_id].client_list_offset
-                + event.first_operand % run.workloads[subject_row_id].client_count
+                run.workloads[operated_on_row_id].client_list_offset
+                + event.first_operand % run.workloads[operated_on_row_id].client_count
             ]
             prefetch_row(run, run.clients[client_id], 3, PrefetchRowKind.CLIENT, client_id)
     elif step == PrefetchRowKind.NEXT_HOP:
-        skb_id = run.events[row_id].subject_row_id
+        skb_id = run.events[row_id].operated_on_row_id
         link_or_node_id = run.hops[run.events[row_id].first_operand].link_or_node_id
         prefetch_row(run, run.routes[run.skbs[skb_id].route_id], 3, PrefetchRowKind.ROUTE, skb_id)
         if run.events[row_id].opcode == Opcode.LINK_ARRIVAL:
@@ -135,10 +149,10 @@ def prefetch_along_route(run: RunState, step: int, row_id: int) -> None:
             run.skbs[row_id].next_hop_index + 1,
             min(run.skbs[row_id].next_hop_index + 4, route.hop_count),
         ):
-            prefetch(run.hops[view_ints_after(route)[hop_index]], 2)
+            prefetch(run.hops[view_int64s_after_row(route)[hop_index]], 2)
     elif step == PrefetchRowKind.NODE:
         node = run.nodes[run.hops[run.events[row_id].first_operand].link_or_node_id]
-        queue = run.skbs[run.events[row_id].subject_row_id].flow_hash % node.rx_queue_count
+        queue = run.skbs[run.events[row_id].operated_on_row_id].flow_hash % node.rx_queue_count
         prefetch_row(
             run,
             run.rings[node.first_ring_id + queue],
@@ -175,14 +189,14 @@ def prefetch_attempt_rows(run: RunState, step: int, row_id: int, op: int) -> Non
         prefetch(run.resources[run.cores[row_id].counters_id], 2)
     elif (
         step == PrefetchRowKind.BUSY_THREAD
-        and run.threads[row_id].completion_opcode >= FIRST_ATTEMPT_OP
+        and run.threads[row_id].completion_opcode >= FIRST_REQUEST_ATTEMPT_OPCODE
     ):
         prefetch_row(
             run,
-            run.attempts[run.threads[row_id].completion_subject_row_id],
+            run.attempts[run.threads[row_id].completion_operated_on_row_id],
             3,
             PrefetchRowKind.ATTEMPT,
-            run.threads[row_id].completion_subject_row_id,
+            run.threads[row_id].completion_operated_on_row_id,
             run.threads[row_id].completion_opcode,
         )
     elif step == PrefetchRowKind.ARRIVED_SKB and run.skbs[row_id].kind == PacketKind.DATA:
@@ -199,9 +213,9 @@ def prefetch_attempt_rows(run: RunState, step: int, row_id: int, op: int) -> Non
         prefetch_row(run, run.attempts[attempt_id], 3, PrefetchRowKind.ATTEMPT, attempt_id, op)
     elif step == PrefetchRowKind.ATTEMPT:
         attempt = run.attempts[row_id]
-        prefetch(run.attempt_breakdowns[row_id], BREAKDOWN_CACHE_LINES)
+        prefetch(run.attempt_breakdowns[row_id], CACHE_LINES_PER_LATENCY_BREAKDOWN)
         prefetch(run.clients[attempt.client_id], 3)
-        prefetch_connection(run, attempt.connection_id, op)
+        prefetch_connection_and_cwnd(run, attempt.connection_id, op)
         if op in (Opcode.END_ATTEMPT, Opcode.RESPONSE_READ_DONE) and not attempt.is_finished:
             prefetch_row(
                 run,
@@ -220,10 +234,10 @@ def prefetch_attempt_rows(run: RunState, step: int, row_id: int, op: int) -> Non
             3,
             PrefetchRowKind.CALLER if op == Opcode.END_ATTEMPT else PrefetchRowKind.ATTEMPT,
             parent,
-            Opcode.CALLS_FINISHED,
+            Opcode.DOWNSTREAM_CALLS_FINISHED,
         )
         if parent < 0 or op == Opcode.RESPONSE_READ_DONE:
-            prefetch(run.request_breakdowns[row_id], BREAKDOWN_CACHE_LINES)
+            prefetch(run.request_breakdowns[row_id], CACHE_LINES_PER_LATENCY_BREAKDOWN)
     elif step == PrefetchRowKind.CALLER:
         prefetch_row(
             run,
@@ -234,15 +248,19 @@ def prefetch_attempt_rows(run: RunState, step: int, row_id: int, op: int) -> Non
         )
 
 
-def prefetch_connection(run: RunState, conn_id: int, op: int) -> None:
+def prefetch_connection_and_cwnd(run: RunState, conn_id: int, op: int) -> None:
     """Prefetch a connection and the congestion window that the operation will use."""
     conn = run.connections[conn_id]
     prefetch_row(run, conn, 3, PrefetchRowKind.CONNECTION, conn_id, op)
-    if op not in (Opcode.APP_WORK_DONE, Opcode.RESPONSE_READ_DONE, Opcode.CALLS_FINISHED):
+    if op not in (
+        Opcode.APP_WORK_DONE,
+        Opcode.RESPONSE_READ_DONE,
+        Opcode.DOWNSTREAM_CALLS_FINISHED,
+    ):
         prefetch(
-            conn.server_window
+            conn.server_congestion_state
             if op in (Opcode.END_ATTEMPT, Opcode.RESPONSE_WRITE_DONE)
-            else conn.client_window,
+            else conn.client_congestion_state,
             4,
         )
 
@@ -259,7 +277,7 @@ def prefetch_connection_rows(run: RunState, step: int, row_id: int, op: int) -> 
             run.clients[row_id].first_free_slot_id,
         )
     elif step == PrefetchRowKind.SLOT:
-        prefetch_connection(run, run.pool_slots[row_id].connection_id, Opcode.SEND_REQUEST)
+        prefetch_connection_and_cwnd(run, run.pool_slots[row_id].connection_id, Opcode.SEND_REQUEST)
     elif step == PrefetchRowKind.CONNECTION:
         conn = run.connections[row_id]
         is_client_side = op in (Opcode.SEND_REQUEST, Opcode.END_ATTEMPT)
@@ -276,14 +294,14 @@ def prefetch_connection_rows(run: RunState, step: int, row_id: int, op: int) -> 
             tracked_flow_at(tables, conn.flow_id),
             2,
             PrefetchRowKind.FLOW,
-            conn.flow_id if is_client_side and not conn.is_closed else NO_ROW,
+            conn.flow_id if is_client_side and not conn.is_closed else NULL_ROW_INDEX,
         )
         prefetch_row(
             run,
             run.servers[conn.server_id],
             3,
             PrefetchRowKind.SERVER,
-            NO_ROW if is_client_side else conn.server_id,
+            NULL_ROW_INDEX if is_client_side else conn.server_id,
             op,
         )
     elif step == PrefetchRowKind.FLOW:
@@ -304,22 +322,23 @@ def prefetch_connection_rows(run: RunState, step: int, row_id: int, op: int) -> 
             2,
         )
     elif step == PrefetchRowKind.SERVER:
-        server, work = run.servers[row_id], run.route_works[run.servers[row_id].first_route_work_id]
+        server = run.servers[row_id]
+        work = run.route_works[run.servers[row_id].first_url_route_work_id]
         prefetch(run.resources[server.counters_id], 1)
         prefetch_row(
             run,
-            run.workers[server.free_worker_id],
+            run.workers[server.first_idle_worker_id],
             1,
             PrefetchRowKind.WORKER,
-            server.free_worker_id if op == Opcode.ACQUIRE_WORKER else NO_ROW,
+            server.first_idle_worker_id if op == Opcode.ACQUIRE_WORKER else NULL_ROW_INDEX,
         )
-        if op == Opcode.APP_WORK_DONE and work.call_count:
+        if op == Opcode.APP_WORK_DONE and work.downstream_call_count:
             prefetch_row(
                 run,
-                run.clients[work.first_client_id],
+                run.clients[work.first_downstream_call_client_id],
                 3,
                 PrefetchRowKind.CLIENT,
-                work.first_client_id,
+                work.first_downstream_call_client_id,
             )
     elif step == PrefetchRowKind.WORKER:
         prefetch_row(

@@ -3,25 +3,35 @@
 from typing import Any
 
 from netsim.core.jit.compiled import always_inline
-from netsim.core.jit.records import NO_ROW, IntView, QueueEnds, Table, int32_view_at, view_ints
+from netsim.core.jit.records import (
+    NULL_ROW_INDEX,
+    IntView,
+    LinkedQueueHeadAndTail,
+    Table,
+    int32_view_at,
+    view_as_int64_array,
+)
 from netsim.results.records.histogram import BUCKET_COUNT, get_bucket_index
 from netsim.results.records.latency_components import COMPONENT_COUNT
-from netsim.simulation.dataplane.events.queue import enqueue_event, make_sort_order
-from netsim.simulation.dataplane.handlers.opcodes import FIRST_ATTEMPT_OP, FIRST_TRANSFER_OP
+from netsim.simulation.dataplane.events.queue import enqueue_event, make_event_tiebreak_order
+from netsim.simulation.dataplane.handlers.opcodes import (
+    FIRST_REQUEST_ATTEMPT_OPCODE,
+    FIRST_TCP_TRANSFER_OPCODE,
+)
 from netsim.simulation.dataplane.tables import NEVER, RunState
 
 
 def allocate_row(run: RunState, table: Table[Any]) -> int:
     """Take an unused row from a table's free list, and return the row's ID."""
     row_id = table.free
-    table.free = view_ints(run)[table.first + row_id * table.width]
+    table.free = view_as_int64_array(run)[table.first + row_id * table.width]
     table.left -= 1
     return row_id
 
 
 def free_row(run: RunState, table: Table[Any], row_id: int) -> None:
     """Return a row to its table's free list. This overwrites the row's first field."""
-    view_ints(run)[table.first + row_id * table.width] = table.free
+    view_as_int64_array(run)[table.first + row_id * table.width] = table.free
     table.free = row_id
     table.left += 1
 
@@ -34,29 +44,29 @@ def copy_ints(target: IntView, source: IntView, count: int) -> None:
 
 
 @always_inline
-def clear_breakdown(breakdown: IntView) -> None:
+def clear_latency_breakdown(breakdown: IntView) -> None:
     """Set all components of a latency breakdown to 0."""
     for component in range(COMPONENT_COUNT):
         breakdown[component] = 0
 
 
-def retain_subject_row(run: RunState, op: int, subject_row_id: int) -> None:
+def retain_operation_attempt_or_transfer(run: RunState, op: int, operated_on_row_id: int) -> None:
     """Keep the attempt or transfer of a pending operation from being freed before it runs."""
-    if op >= FIRST_ATTEMPT_OP:
-        run.attempts[subject_row_id].reference_count += 1
-    elif op >= FIRST_TRANSFER_OP:
-        run.transfers[subject_row_id].reference_count += 1
+    if op >= FIRST_REQUEST_ATTEMPT_OPCODE:
+        run.attempts[operated_on_row_id].reference_count += 1
+    elif op >= FIRST_TCP_TRANSFER_OPCODE:
+        run.transfers[operated_on_row_id].reference_count += 1
 
 
-def release_subject_row(run: RunState, op: int, subject_row_id: int) -> None:
+def release_operation_attempt_or_transfer(run: RunState, op: int, operated_on_row_id: int) -> None:
     """Drop the reference that a finished operation held to its request attempt or TCP transfer.
 
-    This undoes `retain_subject_row`.
+    This undoes `retain_operation_attempt_or_transfer`.
     """
-    if op >= FIRST_ATTEMPT_OP:
-        release_attempt(run, subject_row_id)
-    elif op >= FIRST_TRANSFER_OP:
-        release_transfer(run, subject_row_id)
+    if op >= FIRST_REQUEST_ATTEMPT_OPCODE:
+        release_attempt(run, operated_on_row_id)
+    elif op >= FIRST_TCP_TRANSFER_OPCODE:
+        release_transfer(run, operated_on_row_id)
 
 
 def release_attempt(run: RunState, attempt_id: int) -> None:
@@ -66,14 +76,14 @@ def release_attempt(run: RunState, attempt_id: int) -> None:
     if attempt.reference_count > 0:
         return
     slot_id = attempt.abandoned_pool_slot_id
-    if slot_id != NO_ROW:
+    if slot_id != NULL_ROW_INDEX:
         slot = run.pool_slots[slot_id]
-        if slot.connection_id != NO_ROW:
+        if slot.connection_id != NULL_ROW_INDEX:
             release_connection(run, slot.connection_id)
-        if slot.thread_id != NO_ROW:
+        if slot.thread_id != NULL_ROW_INDEX:
             free_row(run, run.threads, slot.thread_id)
         free_row(run, run.pool_slots, slot_id)
-    if attempt.connection_id != NO_ROW:
+    if attempt.connection_id != NULL_ROW_INDEX:
         release_connection(run, attempt.connection_id)
     free_row(run, run.attempts, attempt_id)
 
@@ -87,8 +97,8 @@ def release_transfer(run: RunState, transfer_id: int) -> None:
         clear_queue(run, transfer.unread_skbs)
         clear_queue(run, transfer.undetected_losses)
         clear_queue(run, transfer.retransmit_queue)
-        clear_queue(run, transfer.tsq_departures)
-        if transfer.reader_thread_id != NO_ROW:
+        clear_queue(run, transfer.tsq_pending_skb_departures)
+        if transfer.reader_thread_id != NULL_ROW_INDEX:
             free_row(run, run.threads, transfer.reader_thread_id)
         free_row(run, run.transfers, transfer_id)
 
@@ -98,32 +108,32 @@ def release_connection(run: RunState, conn_id: int) -> None:
     conn = run.connections[conn_id]
     conn.reference_count -= 1
     if conn.reference_count == 0:
-        clear_queue(run, conn.client_window.rate_snapshots)
-        clear_queue(run, conn.server_window.rate_snapshots)
+        clear_queue(run, conn.client_congestion_state.in_flight_delivery_snapshots)
+        clear_queue(run, conn.server_congestion_state.in_flight_delivery_snapshots)
         free_row(run, run.connections, conn_id)
 
 
 def push_operation(
-    run: RunState, op: int, subject_row_id: int, first_operand: int = 0, second_operand: int = 0
+    run: RunState, op: int, operated_on_row_id: int, first_operand: int = 0, second_operand: int = 0
 ) -> None:
     """Push an operation on the stack of work that runs now, before the next scheduled event.
 
     The operation that is pushed last runs first.
     """
-    retain_subject_row(run, op, subject_row_id)
-    push_retained_operation(run, op, subject_row_id, first_operand, second_operand)
+    retain_operation_attempt_or_transfer(run, op, operated_on_row_id)
+    push_operation_without_retaining(run, op, operated_on_row_id, first_operand, second_operand)
 
 
-def push_retained_operation(
-    run: RunState, op: int, subject_row_id: int, first_operand: int, second_operand: int
+def push_operation_without_retaining(
+    run: RunState, op: int, operated_on_row_id: int, first_operand: int, second_operand: int
 ) -> None:
     """Push an operation like `push_operation`, but without incrementing a reference count."""
-    top = run.operation_stack[run.stack_depth]
+    top = run.operation_stack[run.operation_stack_depth]
     top.opcode = op
-    top.subject_row_id = subject_row_id
+    top.operated_on_row_id = operated_on_row_id
     top.first_operand = first_operand
     top.second_operand = second_operand
-    run.stack_depth += 1
+    run.operation_stack_depth += 1
 
 
 @always_inline
@@ -133,7 +143,7 @@ def schedule_event(
     phase: int,
     key: int,
     op: int,
-    subject_row_id: int,
+    operated_on_row_id: int,
     first_operand: int = 0,
     second_operand: int = 0,
 ) -> None:
@@ -142,14 +152,20 @@ def schedule_event(
     Events with the same time are ordered by `phase`, an `EventPhase`, and then by the tiebreaker
     `key`.
     """
-    retain_subject_row(run, op, subject_row_id)
+    retain_operation_attempt_or_transfer(run, op, operated_on_row_id)
     enqueue_event(
-        run, time_ps, make_sort_order(phase, key), op, subject_row_id, first_operand, second_operand
+        run,
+        time_ps,
+        make_event_tiebreak_order(phase, key),
+        op,
+        operated_on_row_id,
+        first_operand,
+        second_operand,
     )
 
 
 def schedule_after(
-    run: RunState, wait_ps: int, phase: int, key: int, op: int, subject_row_id: int
+    run: RunState, wait_ps: int, phase: int, key: int, op: int, operated_on_row_id: int
 ) -> None:
     """Schedule the operation `op` to run `wait_ps` from now.
 
@@ -157,13 +173,13 @@ def schedule_after(
     event.
     """
     if wait_ps <= 0:
-        push_operation(run, op, subject_row_id)
+        push_operation(run, op, operated_on_row_id)
     else:
-        schedule_event(run, run.now_ps + wait_ps, phase, key, op, subject_row_id)
+        schedule_event(run, run.now_ps + wait_ps, phase, key, op, operated_on_row_id)
 
 
-def append_entry(
-    run: RunState, queue: QueueEnds, first: int, second: int = 0, third: int = 0
+def append_queue_entry(
+    run: RunState, queue: LinkedQueueHeadAndTail, first: int, second: int = 0, third: int = 0
 ) -> None:
     """Append an entry of up to three integers to a linked queue."""
     entry_id = run.queue_entries.free
@@ -173,15 +189,15 @@ def append_entry(
     entry.first = first
     entry.second = second
     entry.third = third
-    entry.next_id = NO_ROW
-    if queue.head == NO_ROW:
+    entry.next_id = NULL_ROW_INDEX
+    if queue.head == NULL_ROW_INDEX:
         queue.head = entry_id
     else:
         run.queue_entries[queue.tail].next_id = entry_id
     queue.tail = entry_id
 
 
-def pop_front(run: RunState, queue: QueueEnds) -> tuple[int, int, int]:
+def pop_front(run: RunState, queue: LinkedQueueHeadAndTail) -> tuple[int, int, int]:
     """Remove the first entry of a nonempty queue, and return its three values."""
     entry_id = queue.head
     entry = run.queue_entries[entry_id]
@@ -192,13 +208,13 @@ def pop_front(run: RunState, queue: QueueEnds) -> tuple[int, int, int]:
     return entry.first, entry.second, entry.third
 
 
-def clear_queue(run: RunState, queue: QueueEnds) -> None:
+def clear_queue(run: RunState, queue: LinkedQueueHeadAndTail) -> None:
     """Remove all entries of a linked queue."""
-    while queue.head != NO_ROW:
+    while queue.head != NULL_ROW_INDEX:
         pop_front(run, queue)
 
 
-def is_measuring(run: RunState) -> bool:
+def is_in_measured_period(run: RunState) -> bool:
     """Return whether the clock is in the measured period."""
     return 0 <= run.now_ps < run.duration_ps
 
@@ -210,11 +226,11 @@ def record_busy_time(run: RunState, counters_id: int, start_ps: int, end_ps: int
     if end_ps <= start_ps:
         return
     run.resources[counters_id].busy_ps += end_ps - start_ps
-    if start_ps < run.slice_start_ps or end_ps > run.slice_end_ps:
-        spread_busy_time(run, counters_id, start_ps, end_ps, 1)
+    if start_ps < run.timeline_slice_start_ps or end_ps > run.timeline_slice_end_ps:
+        spread_busy_time_over_time_slices(run, counters_id, start_ps, end_ps, 1)
 
 
-def spread_busy_time(
+def spread_busy_time_over_time_slices(
     run: RunState, counters_id: int, start_ps: int, end_ps: int, sign: int
 ) -> None:
     """Add an interval in which a resource was busy to its utilization time series.
@@ -222,8 +238,8 @@ def spread_busy_time(
     The interval is split among the time slices that it overlaps. If `sign` is -1, it is subtracted
     instead.
     """
-    run.resources[counters_id].busy_ps_in_time_slices += sign * (end_ps - start_ps)
-    slice_ps, busy_ps = run.slice_ps, run.busy_ps_by_slice[counters_id * run.slice_count]
+    run.resources[counters_id].busy_ps_flushed_to_timeline += sign * (end_ps - start_ps)
+    slice_ps, busy_ps = run.slice_ps, run.busy_ps_by_slice[counters_id * run.timeline_slice_count]
     for slice_index in range(start_ps // slice_ps, (end_ps - 1) // slice_ps + 1):
         busy_ps[slice_index] += sign * (
             min(end_ps, (slice_index + 1) * slice_ps) - max(start_ps, slice_index * slice_ps)
@@ -236,34 +252,38 @@ def cancel_busy_time(run: RunState, counters_id: int, start_ps: int, end_ps: int
     if end_ps <= start_ps:
         return
     run.resources[counters_id].busy_ps -= end_ps - start_ps
-    if end_ps > run.slice_end_ps:
-        spread_busy_time(run, counters_id, start_ps, end_ps, -1)
+    if end_ps > run.timeline_slice_end_ps:
+        spread_busy_time_over_time_slices(run, counters_id, start_ps, end_ps, -1)
 
 
-def flush_time_slice(run: RunState) -> None:
+def flush_busy_time_to_time_series(run: RunState) -> None:
     """Add each resource's busy time since the last call to its utilization time series."""
     for counters_id in range(run.resources.rows):
         resource = run.resources[counters_id]
-        if resource.busy_ps != resource.busy_ps_in_time_slices:
-            run.busy_ps_by_slice[counters_id * run.slice_count + run.current_slice][0] += (
-                resource.busy_ps - resource.busy_ps_in_time_slices
-            )
-            resource.busy_ps_in_time_slices = resource.busy_ps
+        if resource.busy_ps != resource.busy_ps_flushed_to_timeline:
+            run.busy_ps_by_slice[
+                counters_id * run.timeline_slice_count + run.current_timeline_slice_index
+            ][0] += resource.busy_ps - resource.busy_ps_flushed_to_timeline
+            resource.busy_ps_flushed_to_timeline = resource.busy_ps
 
 
-def advance_time_slice(run: RunState) -> None:
+def advance_utilization_time_slice(run: RunState) -> None:
     """Move the utilization time series on to the interval that contains the current time."""
-    flush_time_slice(run)
+    flush_busy_time_to_time_series(run)
     slice_index = max(run.now_ps, 0) // run.slice_ps
-    run.current_slice = min(slice_index, run.slice_count - 1)
-    run.slice_start_ps = run.current_slice * run.slice_ps
+    run.current_timeline_slice_index = min(slice_index, run.timeline_slice_count - 1)
+    run.timeline_slice_start_ps = run.current_timeline_slice_index * run.slice_ps
     is_last_slice = (
-        run.current_slice == run.slice_count - 1
+        run.current_timeline_slice_index == run.timeline_slice_count - 1
     )  # Nothing after the measured period is counted.
-    run.slice_end_ps = NEVER if is_last_slice else run.slice_start_ps + run.slice_ps
+    run.timeline_slice_end_ps = (
+        NEVER if is_last_slice else run.timeline_slice_start_ps + run.slice_ps
+    )
 
 
-def record_wait(run: RunState, counters_id: int, arrived_at_ps: int, wait_ps: int) -> None:
+def record_queueing_delay(
+    run: RunState, counters_id: int, arrived_at_ps: int, wait_ps: int
+) -> None:
     """Record a queueing delay at a resource if the arrival was in the measured period."""
     if 0 <= arrived_at_ps < run.duration_ps:
         resource = run.resources[counters_id]
@@ -281,7 +301,7 @@ def record_drop(run: RunState, counters_id: int) -> None:
     """Count a drop at a resource."""
     resource = run.resources[counters_id]
     resource.total_drop_count += 1
-    if is_measuring(run):
+    if is_in_measured_period(run):
         resource.measured_drop_count += 1
 
 

@@ -5,22 +5,26 @@ is multiplied by `time_factor`, which is the old speed divided by the new one.
 """
 
 from netsim.core.jit.compiled import entry_point
-from netsim.core.jit.records import NO_ROW, QueueEnds
-from netsim.network.path.stage import StageContext
+from netsim.core.jit.records import NULL_ROW_INDEX, LinkedQueueHeadAndTail
+from netsim.network.path.stage import StageExecutionContext
 from netsim.results.records.latency_components import COMPONENT_COUNT, LatencyComponent
 from netsim.simulation.dataplane.events.queue import enqueue_event
 from netsim.simulation.dataplane.handlers.cpu import preempt_running_thread, run_next_thread
-from netsim.simulation.dataplane.handlers.eevdf import compute_turn_elapsed_ps
+from netsim.simulation.dataplane.handlers.eevdf import compute_cpu_time_since_dispatch_ps
 from netsim.simulation.dataplane.handlers.nic_tx import select_link_id
 from netsim.simulation.dataplane.handlers.opcodes import Opcode
 from netsim.simulation.dataplane.handlers.primitives import cancel_busy_time, schedule_event
 from netsim.simulation.dataplane.handlers.run_queue import get_core_id
-from netsim.simulation.dataplane.handlers.skb import compute_hop_ps, get_hop
+from netsim.simulation.dataplane.handlers.skb import compute_hop_processing_time_ps, get_hop
 from netsim.simulation.dataplane.handlers.tcp_send import get_data_route
-from netsim.simulation.dataplane.keys import ChildKeyKind, EventPhase, derive_key
+from netsim.simulation.dataplane.keys import (
+    DerivedRandomKeyTag,
+    SimultaneousEventPriority,
+    derive_key,
+)
 from netsim.simulation.dataplane.tables import EVENT_NOT_QUEUED, UNSET, RunState
 
-MAX_REMAINING_PS = 4.0e18  # Later than the end of any run.
+MAX_RESCALED_REMAINING_TIME_PS = 4.0e18  # Later than the end of any run.
 
 
 def rescale_time_ps(run: RunState, time_ps: int, time_factor: float) -> int:
@@ -30,7 +34,9 @@ def rescale_time_ps(run: RunState, time_ps: int, time_factor: float) -> int:
     """
     if time_ps <= run.now_ps:
         return time_ps
-    return run.now_ps + max(1, int(min((time_ps - run.now_ps) * time_factor, MAX_REMAINING_PS)))
+    return run.now_ps + max(
+        1, int(min((time_ps - run.now_ps) * time_factor, MAX_RESCALED_REMAINING_TIME_PS))
+    )
 
 
 @entry_point
@@ -44,47 +50,51 @@ def change_cpu_speed(run: RunState, node_id: int, time_factor: float) -> None:
     for index in range(node.core_count):
         core_id = get_core_id(run, node_id, index)
         core = run.cores[core_id]
-        if not node.shares_cores:
+        if not node.shares_cores_with_other_vms:
             previous_ps = core.softirq_until_ps
             core.softirq_until_ps = rescale_time_ps(run, previous_ps, time_factor)
             node.softirq_until_ps = max(node.softirq_until_ps, core.softirq_until_ps)
             cancel_busy_time(run, core.counters_id, core.softirq_until_ps, previous_ps)
-        if core.running_thread_id != NO_ROW:
-            preempt_running_thread(run, core, compute_turn_elapsed_ps(run, core))
-            core.running_thread_id = NO_ROW
-        thread_id = core.first_waiting_id
-        for _ in range(core.waiting_count):
+        if core.running_thread_id != NULL_ROW_INDEX:
+            preempt_running_thread(run, core, compute_cpu_time_since_dispatch_ps(run, core))
+            core.running_thread_id = NULL_ROW_INDEX
+        thread_id = core.first_waiting_thread_id
+        for _ in range(core.waiting_thread_count):
             rescale_thread_work(run, thread_id, node_id, time_factor)
-            thread_id = run.threads[thread_id].next_waiting_id
+            thread_id = run.threads[thread_id].next_waiting_thread_id
         run_next_thread(run, core_id)
-    if not node.shares_cores:
+    if not node.shares_cores_with_other_vms:
         for ring_id in range(node.first_ring_id, node.first_ring_id + node.ring_count):
             ring = run.rings[ring_id]
-            if ring.waiting_skbs.head != NO_ROW:
+            if ring.waiting_skbs.head != NULL_ROW_INDEX:
                 previous_ps = run.queue_entries[ring.waiting_skbs.tail].first
-                rescale_departures(run, ring.waiting_skbs, time_factor)
+                rescale_skb_departure_times(run, ring.waiting_skbs, time_factor)
                 cancel_busy_time(
                     run,
                     ring.counters_id,
                     run.queue_entries[ring.waiting_skbs.tail].first,
                     previous_ps,
                 )
-    reschedule_skbs(run, node_id, NO_ROW, time_factor)
+    reschedule_skbs(run, node_id, NULL_ROW_INDEX, time_factor)
 
 
 def rescale_thread_work(run: RunState, thread_id: int, node_id: int, time_factor: float) -> None:
     """Rescale a thread's remaining work if the thread belongs to this node."""
     thread = run.threads[thread_id]
     if thread.node_id == node_id and thread.remaining_ps > 0:
-        remaining_ps = max(1, int(min(thread.remaining_ps * time_factor, MAX_REMAINING_PS)))
+        remaining_ps = max(
+            1, int(min(thread.remaining_ps * time_factor, MAX_RESCALED_REMAINING_TIME_PS))
+        )
         thread.work_ps += remaining_ps - thread.remaining_ps
         thread.remaining_ps = remaining_ps
 
 
-def rescale_departures(run: RunState, entries: QueueEnds, time_factor: float) -> None:
+def rescale_skb_departure_times(
+    run: RunState, entries: LinkedQueueHeadAndTail, time_factor: float
+) -> None:
     """Multiply the remaining time of each skb in a queue by `time_factor`."""
     entry_id = entries.head
-    while entry_id != NO_ROW:
+    while entry_id != NULL_ROW_INDEX:
         entry = run.queue_entries[entry_id]
         entry.first = rescale_time_ps(run, entry.first, time_factor)
         entry_id = entry.next_id
@@ -94,38 +104,40 @@ def rescale_departures(run: RunState, entries: QueueEnds, time_factor: float) ->
 def change_link_rate(run: RunState, link_id: int, time_factor: float) -> None:
     """Rescale the departure times of all skbs that are queued at a link."""
     link = run.links[link_id]
-    if link.newest_packets == 0 or link.free_at_ps <= run.now_ps:
+    if link.newest_skb_packet_count == 0 or link.busy_until_ps <= run.now_ps:
         return
-    previous_ps = link.free_at_ps
-    link.free_at_ps = rescale_time_ps(run, previous_ps, time_factor)
-    cancel_busy_time(run, link.counters_id, link.free_at_ps, previous_ps)
-    rescale_departures(run, link.older_skbs, time_factor)
-    reschedule_skbs(run, NO_ROW, link_id, time_factor)
+    previous_ps = link.busy_until_ps
+    link.busy_until_ps = rescale_time_ps(run, previous_ps, time_factor)
+    cancel_busy_time(run, link.counters_id, link.busy_until_ps, previous_ps)
+    rescale_skb_departure_times(run, link.queued_skbs_before_newest, time_factor)
+    reschedule_skbs(run, NULL_ROW_INDEX, link_id, time_factor)
     for transfer_id in range(run.transfers.rows):
         transfer = run.transfers[transfer_id]
         if (
             transfer.reference_count > 0
-            and transfer.tsq_departures.head != NO_ROW
-            and is_first_link(run, transfer_id, link_id)
+            and transfer.tsq_pending_skb_departures.head != NULL_ROW_INDEX
+            and is_first_link_of_transfer(run, transfer_id, link_id)
         ):
-            rescale_departures(run, transfer.tsq_departures, time_factor)
+            rescale_skb_departure_times(run, transfer.tsq_pending_skb_departures, time_factor)
             if transfer.is_paused:
-                key = derive_key(transfer.entity_key, ChildKeyKind.PACE, -transfer.pause_count)
+                key = derive_key(
+                    transfer.entity_key, DerivedRandomKeyTag.PACE, -transfer.pause_count
+                )
                 schedule_event(
                     run,
                     run.now_ps + 1,
-                    EventPhase.TIMEOUT,
+                    SimultaneousEventPriority.TIMEOUT,
                     key,
                     Opcode.RESUME_TRANSFER,
                     transfer_id,
                 )
 
 
-def is_first_link(run: RunState, transfer_id: int, link_id: int) -> bool:
+def is_first_link_of_transfer(run: RunState, transfer_id: int, link_id: int) -> bool:
     """Return whether a link is the first hop of a transfer."""
     hop = get_hop(run, get_data_route(run, transfer_id), 0)
     return (
-        hop.context == StageContext.LINK
+        hop.context == StageExecutionContext.LINK
         and hop.link_or_node_id <= link_id < hop.link_or_node_id + hop.parallel_link_count
     )
 
@@ -143,36 +155,40 @@ def reschedule_skbs(run: RunState, node_id: int, link_id: int, time_factor: floa
         if event.location == EVENT_NOT_QUEUED or event.second_operand == run.rate_change_count:
             continue
         if event.opcode in (Opcode.LINK_ARRIVAL, Opcode.RX_RING_ARRIVAL, Opcode.SKB_DELIVERED):
-            wire_delay_ps = compute_delay_since_resource_ps(
-                run, event.subject_row_id, node_id, link_id
+            wire_delay_ps = compute_wire_delay_after_node_or_link_ps(
+                run, event.operated_on_row_id, node_id, link_id
             )
             if wire_delay_ps >= 0 and event.time_ps - wire_delay_ps > run.now_ps:
-                skb = run.skbs[event.subject_row_id]
+                skb = run.skbs[event.operated_on_row_id]
                 time_ps = (
                     rescale_time_ps(run, event.time_ps - wire_delay_ps, time_factor) + wire_delay_ps
                 )
-                skb.last_packet_at_ps = (
-                    rescale_time_ps(run, skb.last_packet_at_ps - wire_delay_ps, time_factor)
+                skb.last_packet_arrival_ps = (
+                    rescale_time_ps(run, skb.last_packet_arrival_ps - wire_delay_ps, time_factor)
                     + wire_delay_ps
                 )
                 if skb.accounting:
-                    shorten_breakdown(run, event.subject_row_id, event.time_ps - time_ps)
+                    subtract_from_skb_latency_breakdown(
+                        run, event.operated_on_row_id, event.time_ps - time_ps
+                    )
                 enqueue_event(
                     run,
                     time_ps,
-                    event.sort_order,
+                    event.tiebreak_order,
                     event.opcode,
-                    event.subject_row_id,
+                    event.operated_on_row_id,
                     event.first_operand,
                     run.rate_change_count,
                 )
                 event.opcode = Opcode.NO_OP
         # The thread is throttled by its quota.
-        elif event.opcode == Opcode.UNTHROTTLE_THREAD and node_id != NO_ROW:
+        elif event.opcode == Opcode.UNTHROTTLE_THREAD and node_id != NULL_ROW_INDEX:
             rescale_thread_work(run, event.first_operand, node_id, time_factor)
 
 
-def compute_delay_since_resource_ps(run: RunState, skb_id: int, node_id: int, link_id: int) -> int:
+def compute_wire_delay_after_node_or_link_ps(
+    run: RunState, skb_id: int, node_id: int, link_id: int
+) -> int:
     """Return the wire delay between the given node or link and an skb's next event.
 
     The result is `UNSET` if that node or link is not the last one that the skb passed.
@@ -181,17 +197,19 @@ def compute_delay_since_resource_ps(run: RunState, skb_id: int, node_id: int, li
     route = run.routes[skb.route_id]
     for hop_index in range(skb.next_hop_index - 1, -1, -1):
         hop = get_hop(run, route, hop_index)
-        if hop.context == StageContext.SOFTIRQ:
+        if hop.context == StageExecutionContext.SOFTIRQ:
             return delay_ps if hop.link_or_node_id == node_id else UNSET
-        if hop.context == StageContext.LINK:
-            if link_id == NO_ROW or select_link_id(run, skb_id, hop) != link_id:
+        if hop.context == StageExecutionContext.LINK:
+            if link_id == NULL_ROW_INDEX or select_link_id(run, skb_id, hop) != link_id:
                 return UNSET
             return delay_ps + run.links[link_id].fault_delay_ps
-        delay_ps += max(1, compute_hop_ps(run, hop, skb.payload_bytes, skb.packet_count))
+        delay_ps += max(
+            1, compute_hop_processing_time_ps(run, hop, skb.payload_bytes, skb.packet_count)
+        )
     return UNSET
 
 
-def shorten_breakdown(run: RunState, skb_id: int, time_ps: int) -> None:
+def subtract_from_skb_latency_breakdown(run: RunState, skb_id: int, time_ps: int) -> None:
     """Correct an skb's latency breakdown after the skb was rescheduled to arrive earlier.
 
     Time is removed from the CPU wait first. A negative `time_ps` means a later arrival.

@@ -3,7 +3,7 @@
 import numpy as np
 
 from netsim.core.jit.compiled import call_at, entry_point
-from netsim.core.jit.records import NO_ROW, clear_row, float64_view_at
+from netsim.core.jit.records import NULL_ROW_INDEX, clear_row, float64_view_at
 from netsim.results.records.latency_components import COMPONENT_COUNT, LatencyComponent
 from netsim.results.records.run_record import RequestOutcome
 from netsim.simulation.dataplane.handlers import primitives
@@ -15,22 +15,30 @@ from netsim.simulation.dataplane.handlers.attempt import (
     get_client,
     has_server_exited,
 )
-from netsim.simulation.dataplane.handlers.connection_pool import acquire_slot, return_slot
+from netsim.simulation.dataplane.handlers.connection_pool import (
+    acquire_slot,
+    return_attempt_slot_to_pool,
+)
 from netsim.simulation.dataplane.handlers.latency_breakdown import (
     merge_attempt_breakdown,
     merge_breakdown,
 )
 from netsim.simulation.dataplane.handlers.opcodes import Opcode, RequestDecision
-from netsim.simulation.dataplane.keys import ChildKeyKind, EventPhase, derive_key, hash_name
+from netsim.simulation.dataplane.keys import (
+    DerivedRandomKeyTag,
+    SimultaneousEventPriority,
+    derive_key,
+    hash_name,
+)
 from netsim.simulation.dataplane.request_stats import (
-    COLUMN_ATTEMPTS,
+    COLUMN_ATTEMPT_COUNT,
     COLUMN_BYTES,
     COLUMN_FINISH_PS,
     COLUMN_OUTCOME,
     COLUMN_REQUEST_INDEX,
     COLUMN_START_PS,
-    COLUMN_WORKLOAD,
-    FIRST_BREAKDOWN_COLUMN,
+    COLUMN_WORKLOAD_ID,
+    FIRST_LATENCY_COMPONENT_COLUMN,
 )
 from netsim.simulation.dataplane.tables import (
     DNS_MODE_API_DISCOVERY,
@@ -41,7 +49,7 @@ from netsim.simulation.dataplane.tables import (
     has_exited,
 )
 
-REFUSAL_DELAY_PS = 50_000_000  # An idle node needs about 50 us to refuse a connection.
+CONNECTION_REFUSAL_DELAY_PS = 50_000_000  # An idle node needs about 50 us to refuse a connection.
 BACKOFF_RANDOM_KEY = hash_name("backoff")
 THINK_TIME_RANDOM_KEY = hash_name("think")
 
@@ -52,9 +60,9 @@ def select_workload_client(run: RunState, workload: WorkloadRow, number: int) ->
     Return `NO_ROW` if that client is not running or the workload has no clients.
     """
     if workload.client_count == 0:
-        return NO_ROW
+        return NULL_ROW_INDEX
     client_id = run.int_lists[workload.client_list_offset + number % workload.client_count]
-    return NO_ROW if has_exited(run.clients[client_id].process_epoch) else client_id
+    return NULL_ROW_INDEX if has_exited(run.clients[client_id].process_epoch) else client_id
 
 
 def create_request(
@@ -66,12 +74,12 @@ def create_request(
     between services has `NO_ROW` as its `workload_id`.
     """
     request_id = primitives.allocate_row(run, run.requests)
-    primitives.clear_breakdown(run.request_breakdowns[request_id])
+    primitives.clear_latency_breakdown(run.request_breakdowns[request_id])
     request, client = run.requests[request_id], run.clients[client_id]
     clear_row(request)
     request.client_id = client_id
     request.entity_key = key
-    request.parent_attempt_id = request.backend_client_id = NO_ROW
+    request.parent_attempt_id = request.last_tried_backend_client_id = NULL_ROW_INDEX
     request.workload_id = workload_id
     request.user_index = user_index
     request.sequence_number = index
@@ -80,7 +88,7 @@ def create_request(
     request.app_route_index = client.app_route_index
     if client.app_route_count:
         request.app_route_index = call_at(
-            run.request_choice_code_address, run, RequestDecision.APP_ROUTE, client_id, key
+            run.request_choice_code_address, run, RequestDecision.DRAW_URL_ROUTE, client_id, key
         )
     return request_id
 
@@ -94,29 +102,31 @@ def start_request(
     return request_id
 
 
-def start_call(
+def start_downstream_call(
     run: RunState,
     attempt_id: int,
     client_id: int,
     call_index: int,
-    repeat_index: int,
-    is_blocking: int,
+    call_repetition_index: int,
+    holds_worker_during_calls: int,
 ) -> None:
     """Start a downstream call that a server makes while it handles an attempt."""
     attempt = run.attempts[attempt_id]
-    key = derive_key(attempt.entity_key, ChildKeyKind.CALL, call_index * 1024 + repeat_index)
+    key = derive_key(
+        attempt.entity_key, DerivedRandomKeyTag.CALL, call_index * 1024 + call_repetition_index
+    )
     request = run.requests[start_request(run, client_id, key, -1, 0)]
-    request.call_index, request.repeat_index, request.call_depth = (
+    request.call_index, request.call_repetition_index, request.call_depth = (
         call_index,
-        repeat_index,
+        call_repetition_index,
         attempt.call_depth + 1,
     )
-    if is_blocking:
+    if holds_worker_during_calls:
         request.parent_attempt_id = attempt_id
         attempt.reference_count += 1
 
 
-def create_unretried_request(
+def create_bulk_or_datagram_attempt(
     run: RunState, client_id: int, key: int, workload_id: int, index: int, kind: int
 ) -> int:
     """Create a request for a bulk flow or a UDP datagram, neither of which is ever retried.
@@ -136,23 +146,27 @@ def start_attempt(run: RunState, request_id: int) -> None:
     request = run.requests[request_id]
     request.attempt_count += 1
     client_id, client = request.client_id, run.clients[request.client_id]
-    key = derive_key(request.entity_key, ChildKeyKind.ATTEMPT, request.attempt_count)
+    key = derive_key(request.entity_key, DerivedRandomKeyTag.ATTEMPT, request.attempt_count)
     if client.dns_mode == DNS_MODE_API_DISCOVERY:
         client_id = call_at(
-            run.request_choice_code_address, run, RequestDecision.DISCOVERED_BACKEND, request_id, 0
+            run.request_choice_code_address,
+            run,
+            RequestDecision.SELECT_DISCOVERED_BACKEND,
+            request_id,
+            0,
         )
     attempt_id = create_attempt(run, request_id, max(client_id, 0), key)
     if client.timeout_ps >= 0:
         attempt = run.attempts[attempt_id]
         attempt.has_deadline = 1
         attempt.deadline_ps = run.now_ps + client.timeout_ps
-        attempt.timeout_tiebreak_key = derive_key(key, ChildKeyKind.TIMEOUT, 0)
+        attempt.timeout_tiebreak_key = derive_key(key, DerivedRandomKeyTag.TIMEOUT, 0)
         add_timeout(run, client.timeout_queue_id, attempt_id)
-    if client_id != NO_ROW:
+    if client_id != NULL_ROW_INDEX:
         acquire_slot(run, client_id, attempt_id)
     else:  # The list of discovered backends is empty.
         run.attempts[attempt_id].client_id = request.client_id
-        refuse_attempt(run, attempt_id, RequestOutcome.NO_BACKEND)
+        fail_attempt_that_cannot_connect(run, attempt_id, RequestOutcome.NO_BACKEND)
 
 
 def retry_request(run: RunState, request_id: int) -> None:
@@ -166,7 +180,7 @@ def retry_request(run: RunState, request_id: int) -> None:
         start_attempt(run, request_id)
 
 
-def refuse_attempt(run: RunState, attempt_id: int, outcome: int) -> None:
+def fail_attempt_that_cannot_connect(run: RunState, attempt_id: int, outcome: int) -> None:
     """Fail a request attempt that cannot connect, with the error `outcome`.
 
     A normal request fails after the short time that a refusal takes. Bulk flows and datagrams fail
@@ -176,11 +190,11 @@ def refuse_attempt(run: RunState, attempt_id: int, outcome: int) -> None:
     if attempt.kind != AttemptKind.REQUEST:
         primitives.push_operation(run, Opcode.END_ATTEMPT, attempt_id, outcome)
         return
-    key = derive_key(attempt.entity_key, ChildKeyKind.REFUSAL, 0)
+    key = derive_key(attempt.entity_key, DerivedRandomKeyTag.REFUSAL, 0)
     primitives.schedule_event(
         run,
-        run.now_ps + REFUSAL_DELAY_PS,
-        EventPhase.TIMEOUT,
+        run.now_ps + CONNECTION_REFUSAL_DELAY_PS,
+        SimultaneousEventPriority.TIMEOUT,
         key,
         Opcode.CONNECT_REFUSED,
         attempt_id,
@@ -192,20 +206,20 @@ def add_timeout(run: RunState, queue_id: int, attempt_id: int) -> None:
     """Add a request attempt to a queue of pending timeouts, which is sorted by deadline."""
     timeouts, attempt = run.timeout_queues[queue_id], run.attempts[attempt_id]
     deadline_ps, key = attempt.deadline_ps, attempt.timeout_tiebreak_key
-    previous_id, next_id = timeouts.last_attempt_id, NO_ROW
-    while previous_id != NO_ROW:
+    previous_id, next_id = timeouts.last_attempt_id, NULL_ROW_INDEX
+    while previous_id != NULL_ROW_INDEX:
         other = run.attempts[previous_id]
         if other.deadline_ps < deadline_ps or other.timeout_tiebreak_key <= key:
             break
-        previous_id, next_id = other.previous_timeout_id, previous_id
-    attempt.previous_timeout_id = previous_id
-    attempt.next_timeout_id = next_id
-    if next_id != NO_ROW:
-        run.attempts[next_id].previous_timeout_id = attempt_id
+        previous_id, next_id = other.previous_attempt_in_timeout_queue_id, previous_id
+    attempt.previous_attempt_in_timeout_queue_id = previous_id
+    attempt.next_attempt_in_timeout_queue_id = next_id
+    if next_id != NULL_ROW_INDEX:
+        run.attempts[next_id].previous_attempt_in_timeout_queue_id = attempt_id
     else:
         timeouts.last_attempt_id = attempt_id
-    if previous_id != NO_ROW:
-        run.attempts[previous_id].next_timeout_id = attempt_id
+    if previous_id != NULL_ROW_INDEX:
+        run.attempts[previous_id].next_attempt_in_timeout_queue_id = attempt_id
         return
     timeouts.first_attempt_id = attempt_id
     arm_timeout_timer(run, queue_id)
@@ -215,7 +229,7 @@ def arm_timeout_timer(run: RunState, queue_id: int) -> None:
     """Make sure that a timer event fires no later than the queue's first deadline."""
     timeouts = run.timeout_queues[queue_id]
     attempt_id = timeouts.first_attempt_id
-    if attempt_id == NO_ROW:
+    if attempt_id == NULL_ROW_INDEX:
         return
     deadline_ps = run.attempts[attempt_id].deadline_ps
     key = run.attempts[attempt_id].timeout_tiebreak_key
@@ -225,20 +239,28 @@ def arm_timeout_timer(run: RunState, queue_id: int) -> None:
         timeouts.timer_at_ps = deadline_ps
         timeouts.timer_tiebreak_key = key
         primitives.schedule_event(
-            run, deadline_ps, EventPhase.TIMEOUT, key, Opcode.TIMEOUT, queue_id, deadline_ps, key
+            run,
+            deadline_ps,
+            SimultaneousEventPriority.TIMEOUT,
+            key,
+            Opcode.TIMEOUT,
+            queue_id,
+            deadline_ps,
+            key,
         )
 
 
 def cancel_timeout(run: RunState, queue_id: int, attempt_id: int) -> None:
     """Remove an attempt from its timeout queue."""
     timeouts, attempt = run.timeout_queues[queue_id], run.attempts[attempt_id]
-    previous_id, next_id = attempt.previous_timeout_id, attempt.next_timeout_id
-    if previous_id != NO_ROW:
-        run.attempts[previous_id].next_timeout_id = next_id
+    previous_id = attempt.previous_attempt_in_timeout_queue_id
+    next_id = attempt.next_attempt_in_timeout_queue_id
+    if previous_id != NULL_ROW_INDEX:
+        run.attempts[previous_id].next_attempt_in_timeout_queue_id = next_id
     else:
         timeouts.first_attempt_id = next_id
-    if next_id != NO_ROW:
-        run.attempts[next_id].previous_timeout_id = previous_id
+    if next_id != NULL_ROW_INDEX:
+        run.attempts[next_id].previous_attempt_in_timeout_queue_id = previous_id
     else:
         timeouts.last_attempt_id = previous_id
 
@@ -257,13 +279,13 @@ def end_attempt(
         attempt.has_deadline = 0
         cancel_timeout(run, get_client(run, attempt_id).timeout_queue_id, attempt_id)
     caller_thread_id = get_blocked_caller_thread_id(run, attempt_id)
-    if caller_thread_id != NO_ROW and run.threads[caller_thread_id].remaining_ps > 0:
+    if caller_thread_id != NULL_ROW_INDEX and run.threads[caller_thread_id].remaining_ps > 0:
         attempt.deferred_outcome = outcome  # The thread notices only after its current work.
         return
     attempt.is_finished = 1
     primitives.push_operation(run, Opcode.RETRY_OR_FINISH_REQUEST, attempt_id, outcome)
-    if attempt.slot_id != NO_ROW:
-        return_slot(run, attempt_id, has_response=has_response)
+    if attempt.slot_id != NULL_ROW_INDEX:
+        return_attempt_slot_to_pool(run, attempt_id, has_response=has_response)
     primitives.release_attempt(run, attempt_id)
 
 
@@ -289,7 +311,7 @@ def finish_or_retry_request(run: RunState, attempt_id: int, outcome: int) -> Non
     request = run.requests[request_id]
     client = run.clients[request.client_id]
     retries = client.max_retries
-    if client.backend_policy_id != NO_ROW:
+    if client.backend_policy_id != NULL_ROW_INDEX:
         retries = call_at(
             run.request_choice_code_address,
             run,
@@ -316,7 +338,9 @@ def finish_or_retry_request(run: RunState, attempt_id: int, outcome: int) -> Non
         if client.backoff_ps >= 0
         else -client.backoff_ps - spent_ps
     )
-    jitter = float64_view_at(run.floats_address)[client.jitter_parameter_offset]
+    jitter = float64_view_at(run.float_parameters_array_address)[
+        client.retry_jitter_parameter_offset
+    ]
     if jitter != 0.0 and wait_ps:
         wait_ps = int(
             np.rint(
@@ -333,8 +357,8 @@ def finish_or_retry_request(run: RunState, attempt_id: int, outcome: int) -> Non
     primitives.schedule_after(
         run,
         wait_ps,
-        EventPhase.TIMEOUT,
-        derive_key(request.entity_key, ChildKeyKind.RETRY, request.attempt_count),
+        SimultaneousEventPriority.TIMEOUT,
+        derive_key(request.entity_key, DerivedRandomKeyTag.RETRY, request.attempt_count),
         Opcode.RETRY_REQUEST,
         request_id,
     )
@@ -343,30 +367,32 @@ def finish_or_retry_request(run: RunState, attempt_id: int, outcome: int) -> Non
 def finish_request(run: RunState, request_id: int, outcome: int) -> None:
     """Report a request's final outcome to its caller, workload or message queue, and free it."""
     request = run.requests[request_id]
-    if request.parent_attempt_id != NO_ROW:
+    if request.parent_attempt_id != NULL_ROW_INDEX:
         resume_calling_attempt(run, request_id, outcome)
         primitives.release_attempt(run, request.parent_attempt_id)
-    elif request.workload_id != NO_ROW:
+    elif request.workload_id != NULL_ROW_INDEX:
         run.open_request_count -= request.is_measured
-        count_finished_request(run, request_id, outcome, request.workload_id)
+        add_request_to_workload_totals(run, request_id, outcome, request.workload_id)
         first_app_route_totals_id = run.workloads[request.workload_id].first_app_route_totals_id
-        if first_app_route_totals_id != NO_ROW:
-            count_finished_request(
+        if first_app_route_totals_id != NULL_ROW_INDEX:
+            add_request_to_workload_totals(
                 run, request_id, outcome, first_app_route_totals_id + request.app_route_index
             )
         if request.user_index >= 0:
-            schedule_user_request(
+            schedule_closed_loop_user_request(
                 run, request.workload_id, request.user_index, request.sequence_number + 1, 0
             )
-    elif run.clients[request.client_id].message_queue_id != NO_ROW:
+    elif run.clients[request.client_id].message_queue_id != NULL_ROW_INDEX:
         call_at(run.queue_code_address, run, Opcode.RETRY_OR_FINISH_REQUEST, request_id, outcome)
     primitives.free_row(run, run.requests, request_id)
 
 
-def count_finished_request(run: RunState, request_id: int, outcome: int, workload_id: int) -> None:
+def add_request_to_workload_totals(
+    run: RunState, request_id: int, outcome: int, workload_id: int
+) -> None:
     """Add a finished request to the totals of its workload, or of one of its URL routes."""
     workload = run.workloads[workload_id]
-    if outcome == RequestOutcome.COMPLETED and primitives.is_measuring(run):
+    if outcome == RequestOutcome.COMPLETED and primitives.is_in_measured_period(run):
         workload.completed_count += 1
         workload.goodput_bytes += workload.response_bytes
     if run.requests[request_id].is_measured:
@@ -379,16 +405,16 @@ def record_finished_request(
     """Write a finished request's times and outcome to the buffer for the statistics."""
     request, row = run.requests[request_id], run.finished_requests[run.finished_request_count]
     run.finished_request_count += 1
-    row[COLUMN_WORKLOAD] = workload_id
+    row[COLUMN_WORKLOAD_ID] = workload_id
     row[COLUMN_REQUEST_INDEX] = request.index_among_measured
     row[COLUMN_START_PS] = request.start_ps
     row[COLUMN_FINISH_PS] = run.now_ps
     row[COLUMN_OUTCOME] = outcome
-    row[COLUMN_ATTEMPTS] = request.attempt_count
+    row[COLUMN_ATTEMPT_COUNT] = request.attempt_count
     row[COLUMN_BYTES] = size_bytes if outcome == RequestOutcome.COMPLETED else 0
     breakdown = run.request_breakdowns[request_id]
     for component in range(COMPONENT_COUNT):
-        row[FIRST_BREAKDOWN_COLUMN + component] = breakdown[component]
+        row[FIRST_LATENCY_COMPONENT_COLUMN + component] = breakdown[component]
 
 
 def resume_calling_attempt(run: RunState, request_id: int, outcome: int) -> None:
@@ -398,35 +424,41 @@ def resume_calling_attempt(run: RunState, request_id: int, outcome: int) -> None
     if has_server_exited(run, attempt_id):
         return
     if outcome != RequestOutcome.COMPLETED:
-        attempt.server_outcome = outcome
+        attempt.downstream_calls_outcome = outcome
     client = run.clients[request.client_id]
-    if client.is_parallel:
+    if client.is_parallel_call:
         attempt.pending_call_count -= 1
         if attempt.pending_call_count != 0:
             return
     merge_attempt_breakdown(
         run, attempt_id, run.request_breakdowns[request_id], LatencyComponent.QUEUE_OTHER
     )
-    if not client.is_parallel and outcome != RequestOutcome.COMPLETED:
-        primitives.push_operation(run, Opcode.CALLS_FINISHED, attempt_id)
-    elif not client.is_parallel and request.repeat_index + 1 < client.repeat_count:
+    if not client.is_parallel_call and outcome != RequestOutcome.COMPLETED:
+        primitives.push_operation(run, Opcode.DOWNSTREAM_CALLS_FINISHED, attempt_id)
+    elif (
+        not client.is_parallel_call and request.call_repetition_index + 1 < client.calls_per_request
+    ):
         primitives.push_operation(
-            run, Opcode.START_CALL, attempt_id, request.call_index, request.repeat_index + 1
+            run,
+            Opcode.START_DOWNSTREAM_CALL,
+            attempt_id,
+            request.call_index,
+            request.call_repetition_index + 1,
         )
     else:
-        primitives.push_operation(run, Opcode.START_NEXT_CALLS, attempt_id)
+        primitives.push_operation(run, Opcode.START_NEXT_DOWNSTREAM_CALLS, attempt_id)
 
 
 @entry_point
-def schedule_user_request(
+def schedule_closed_loop_user_request(
     run: RunState, workload_id: int, user_index: int, index: int, extra_delay_ps: int
 ) -> None:
     """Schedule a closed-loop user's request `index` after a think time and an extra delay."""
     workload = run.workloads[workload_id]
-    key = derive_key(workload.entity_key, ChildKeyKind.USER, user_index)
+    key = derive_key(workload.entity_key, DerivedRandomKeyTag.USER, user_index)
     think_ps = draw_duration_ps(
         run,
-        workload.think_distribution,
+        workload.think_time_distribution,
         workload.think_parameters_offset,
         key,
         THINK_TIME_RANDOM_KEY,
@@ -434,13 +466,13 @@ def schedule_user_request(
     )
     time_ps = max(run.now_ps, workload.start_ps) + think_ps + extra_delay_ps
     if time_ps < workload.end_ps:
-        key = derive_key(key, ChildKeyKind.ARRIVAL, index)
+        key = derive_key(key, DerivedRandomKeyTag.ARRIVAL, index)
         primitives.schedule_event(
             run,
             time_ps,
-            EventPhase.ARRIVAL,
+            SimultaneousEventPriority.ARRIVAL,
             key,
-            Opcode.USER_REQUEST,
+            Opcode.START_CLOSED_LOOP_REQUEST,
             workload_id,
             user_index,
             index,

@@ -10,9 +10,15 @@ from __future__ import annotations
 
 from typing import Any
 
-from netsim.core.arrays import Ints
+from netsim.core.arrays import Int64Array
 from netsim.core.jit.compiled import entry_point
-from netsim.core.jit.records import NO_ROW, Table, clear_row, view_ints, view_ints_at
+from netsim.core.jit.records import (
+    NULL_ROW_INDEX,
+    Table,
+    clear_row,
+    view_as_int64_array,
+    view_ints_at,
+)
 from netsim.network.linux.conntrack.free_rows import allocate_record
 from netsim.network.linux.conntrack.keys import hash_pair
 from netsim.network.linux.conntrack.layout import (
@@ -22,11 +28,11 @@ from netsim.network.linux.conntrack.layout import (
 )
 from netsim.simulation.dataplane.handlers.primitives import copy_ints
 from netsim.simulation.dataplane.tables import (
-    NAT_SPACE_OF_FIRST_NODE_ROLE,
+    SNAT_PORT_POOL_PER_NODE_BASE_CODE,
     ClientRow,
     HopRow,
     NodeRow,
-    RouteIds,
+    RouteIdsByPacketKind,
     RouteRow,
     RouteTemplate,
     RunState,
@@ -37,7 +43,7 @@ from netsim.simulation.dataplane.tables import (
 CACHE_KIND_ROUTES_TO_TARGET = 1
 CACHE_KIND_ROUTES_BETWEEN_NODES = 2
 CACHE_KIND_SHARED_TEMPLATE = 3
-CACHE_KIND_NODE_TEMPLATE = 4
+CACHE_KIND_NODE_SPECIFIC_TEMPLATE = 4
 CACHE_KIND_HOP = 5
 CACHE_KIND_NAMESPACE = 6
 # The bit positions of the entry's kind and the client's equivalence class in the high key word.
@@ -45,17 +51,17 @@ CACHE_KEY_KIND_SHIFT, CACHE_KEY_CLIENT_GROUP_SHIFT = 60, 40
 #: A cached value that sends every lookup to Python; see `dataplane.address_holders`.
 CACHE_ENTRY_INVALIDATED = -2
 #: The free rows that one new route set may need in each table.
-MIN_FREE_ROUTES, MIN_FREE_HOPS, MIN_FREE_CACHE_ENTRIES = 256, 256, 512
+MIN_FREE_ROUTE_TABLE_ROWS, MIN_FREE_HOP_TABLE_ROWS, MIN_FREE_CACHE_ENTRIES = 256, 256, 512
 #: The kinds of namespace that a SYN passes. Higher values are the load balancer sandboxes.
 HOST_NAMESPACE, TASK_NAMESPACE = 1, 2
 #: Where a template's hop is. `HOP_LOCATION_FIRST_LINK + i` is the node's link field i, counted from
 #: `nic_link_id`.
 HOP_LOCATION_FIXED, HOP_LOCATION_NODE, HOP_LOCATION_FIRST_LINK = range(3)
 # Source, entry and target. `NODE_ROLE_COUNT + node_id` stands for a specific node.
-NODE_ROLE_COUNT = 3
-HOP_CODE_LOCATION_BITS, HOP_CODE_ROLE_BITS = 6, 2
-FIRST_LINK_FIELD_OFFSET = NodeRow.PLACES["nic_link_id"]
-NAMESPACE_PAIRS_FIELD_OFFSET = RouteTemplate.PLACES["first_namespace_kind"]
+TEMPLATE_NODE_PLACEHOLDER_COUNT = 3
+ENCODED_HOP_LOCATION_BIT_WIDTH, ENCODED_HOP_NODE_ROLE_BIT_WIDTH = 6, 2
+NODE_ROW_LINK_IDS_OFFSET = NodeRow.PLACES["nic_link_id"]
+ROUTE_TEMPLATE_NAMESPACES_OFFSET = RouteTemplate.PLACES["first_namespace_kind"]
 ESP_HASH_MASK = (1 << 30) - 1
 
 
@@ -77,7 +83,7 @@ def find_cache_index(run: RunState, key_high: int, key_low: int) -> int:
 def cache_get(run: RunState, key_high: int, key_low: int) -> int:
     """Return the cached value for a key, or `NO_ROW`."""
     entry = run.route_cache[find_cache_index(run, key_high, key_low)]
-    return entry.value if entry.key_high else NO_ROW
+    return entry.value if entry.key_high else NULL_ROW_INDEX
 
 
 def cache_put(run: RunState, key_high: int, key_low: int, value: int) -> None:
@@ -115,7 +121,7 @@ def make_target_cache_key(client: ClientRow, target: int) -> int:
     )
 
 
-def make_node_cache_key(entry_kind: int, client: ClientRow, target_node_id: int) -> int:
+def make_target_node_cache_key(entry_kind: int, client: ClientRow, target_node_id: int) -> int:
     """Return the first half of a route cache key that identifies a target only by its node."""
     return (
         entry_kind << CACHE_KEY_KIND_SHIFT
@@ -137,11 +143,11 @@ def get_ingress_node(run: RunState, client: ClientRow, ingress_node_index: int) 
     return (
         run.int_lists[client.ingress_node_list_offset + ingress_node_index]
         if client.ingress_node_count
-        else NO_ROW
+        else NULL_ROW_INDEX
     )
 
 
-def find_route_set(
+def find_or_create_connection_routes(
     run: RunState, client_id: int, ingress_node_index: int, backend_index: int
 ) -> int:
     """Return the ID of the packet routes between a client and one of its backends.
@@ -155,8 +161,8 @@ def find_route_set(
     route_set_id = cache_get(
         run, make_target_cache_key(client, target), make_source_cache_key(client, entry_node_id)
     )
-    if route_set_id == NO_ROW:
-        route_set_id = instantiate_route_set(run, client, entry_node_id, target)
+    if route_set_id == NULL_ROW_INDEX:
+        route_set_id = instantiate_connection_routes(run, client, entry_node_id, target)
         if route_set_id >= 0:
             cache_put(
                 run,
@@ -168,7 +174,7 @@ def find_route_set(
         run.uncached_route_client_id = client_id
         run.uncached_route_ingress_index = ingress_node_index
         run.uncached_route_backend_index = backend_index
-        return NO_ROW
+        return NULL_ROW_INDEX
     return route_set_id
 
 
@@ -177,15 +183,15 @@ def are_route_tables_full(run: RunState) -> bool:
     return (
         run.route_sets.left < 2
         or run.route_templates.left < 2
-        or run.routes.left < MIN_FREE_ROUTES
-        or run.hops.left < MIN_FREE_HOPS
+        or run.routes.left < MIN_FREE_ROUTE_TABLE_ROWS
+        or run.hops.left < MIN_FREE_HOP_TABLE_ROWS
         or run.route_cache.left < MIN_FREE_CACHE_ENTRIES
     )
 
 
-def compute_colocation_bits(run: RunState, first_node_id: int, second_node_id: int) -> int:
+def compute_node_colocation_bitmask(run: RunState, first_node_id: int, second_node_id: int) -> int:
     """Return a bit mask of what two nodes share: identity (1), rack (2) and hypervisor (4)."""
-    if first_node_id == NO_ROW or second_node_id == NO_ROW:
+    if first_node_id == NULL_ROW_INDEX or second_node_id == NULL_ROW_INDEX:
         return 0
     first_node, second_node = run.nodes[first_node_id], run.nodes[second_node_id]
     return (
@@ -203,15 +209,17 @@ def make_template_cache_key(
     Nodes with equal hardware and settings share templates, so the key uses their equivalence
     classes.
     """
-    entry_class = 0 if entry_node_id == NO_ROW else run.nodes[entry_node_id].node_equivalence_class
+    entry_class = (
+        0 if entry_node_id == NULL_ROW_INDEX else run.nodes[entry_node_id].node_equivalence_class
+    )
     target_class = (
-        0 if target_node_id == NO_ROW else run.nodes[target_node_id].node_equivalence_class
+        0 if target_node_id == NULL_ROW_INDEX else run.nodes[target_node_id].node_equivalence_class
     )
     source_node_id = client.node_id
     colocation_bits = (
-        compute_colocation_bits(run, source_node_id, entry_node_id)
-        + 8 * compute_colocation_bits(run, source_node_id, target_node_id)
-        + 64 * compute_colocation_bits(run, entry_node_id, target_node_id)
+        compute_node_colocation_bitmask(run, source_node_id, entry_node_id)
+        + 8 * compute_node_colocation_bitmask(run, source_node_id, target_node_id)
+        + 64 * compute_node_colocation_bitmask(run, entry_node_id, target_node_id)
     )
     return (
         CACHE_KIND_SHARED_TEMPLATE << CACHE_KEY_KIND_SHIFT
@@ -222,91 +230,105 @@ def make_template_cache_key(
     )
 
 
-def instantiate_route_set(run: RunState, client: ClientRow, entry_node_id: int, target: int) -> int:
+def instantiate_connection_routes(
+    run: RunState, client: ClientRow, entry_node_id: int, target: int
+) -> int:
     """Create a connection's packet routes by filling specific nodes into a template.
 
     Returns:
         The ID of the new routes, or `NO_ROW` if there is no template yet or the tables are full.
     """
     if are_route_tables_full(run):
-        return NO_ROW
+        return NULL_ROW_INDEX
     target_node_id = get_target_node(run, target)
     source_key = make_source_cache_key(client, entry_node_id)
     existing_id = cache_get(
         run,
-        make_node_cache_key(CACHE_KIND_ROUTES_BETWEEN_NODES, client, target_node_id),
+        make_target_node_cache_key(CACHE_KIND_ROUTES_BETWEEN_NODES, client, target_node_id),
         source_key,
     )
-    template_id = NO_ROW
-    if existing_id == NO_ROW:
+    template_id = NULL_ROW_INDEX
+    if existing_id == NULL_ROW_INDEX:
         key_high, key_low = make_template_cache_key(run, client, entry_node_id, target_node_id)
         template_id = cache_get(run, key_high, key_low)
-        if template_id == NO_ROW:
+        if template_id == NULL_ROW_INDEX:
             template_id = cache_get(
                 run,
-                make_node_cache_key(CACHE_KIND_NODE_TEMPLATE, client, target_node_id),
+                make_target_node_cache_key(
+                    CACHE_KIND_NODE_SPECIFIC_TEMPLATE, client, target_node_id
+                ),
                 source_key,
             )
-        if template_id == NO_ROW:
-            return NO_ROW
+        if template_id == NULL_ROW_INDEX:
+            return NULL_ROW_INDEX
     else:
         template_id = run.route_sets[existing_id].template_id
     route_set_id = append_rows(run.route_sets, 1)
     route_set, template = run.route_sets[route_set_id], run.route_templates[template_id]
-    if existing_id == NO_ROW:
-        for index in range(RouteIds.WIDTH):
-            view_ints(route_set)[index] = instantiate_route(
-                run, view_ints(template)[index], client.node_id, entry_node_id, target_node_id
+    if existing_id == NULL_ROW_INDEX:
+        for index in range(RouteIdsByPacketKind.WIDTH):
+            view_as_int64_array(route_set)[index] = instantiate_route(
+                run,
+                view_as_int64_array(template)[index],
+                client.node_id,
+                entry_node_id,
+                target_node_id,
             )
         cache_put(
             run,
-            make_node_cache_key(CACHE_KIND_ROUTES_BETWEEN_NODES, client, target_node_id),
+            make_target_node_cache_key(CACHE_KIND_ROUTES_BETWEEN_NODES, client, target_node_id),
             source_key,
             route_set_id,
         )
     else:
-        copy_ints(view_ints(route_set), view_ints(run.route_sets[existing_id]), RouteIds.WIDTH)
+        copy_ints(
+            view_as_int64_array(route_set),
+            view_as_int64_array(run.route_sets[existing_id]),
+            RouteIdsByPacketKind.WIDTH,
+        )
     route_set.template_id = template_id
-    route_set.server_id = max(target, NO_ROW)
+    route_set.server_id = max(target, NULL_ROW_INDEX)
     route_set.crosses_nic = 1 if client.node_id != target_node_id else 0
     route_set.esp_flow_hash = 0
-    if template.hides_ports and route_set.crosses_nic:
+    if template.are_ports_hidden_by_ipsec and route_set.crosses_nic:
         route_set.esp_flow_hash = 1 + (
             hash_pair(client.node_id + 1, target_node_id + 1) >> 1 & ESP_HASH_MASK
         )
     if target >= 0:
-        route_set.destination_key = run.servers[target].entity_key
+        route_set.destination_hash = run.servers[target].entity_key
     else:
-        route_set.destination_key = (
-            run.nodes[target_node_id].entity_key if target_node_id != NO_ROW else NO_ROW
+        route_set.destination_hash = (
+            run.nodes[target_node_id].entity_key
+            if target_node_id != NULL_ROW_INDEX
+            else NULL_ROW_INDEX
         )
-    route_set.namespace_set_id = create_namespace_set(
+    route_set.conntrack_namespace_set_id = store_syn_conntrack_namespaces(
         run, template, client.node_id, entry_node_id, target
     )
     route_set.nat_space = template.nat_space
-    if template.nat_space >= NAT_SPACE_OF_FIRST_NODE_ROLE:
+    if template.nat_space >= SNAT_PORT_POOL_PER_NODE_BASE_CODE:
         route_set.nat_space = hash_pair(
-            get_node_for_role(
-                template.nat_space - NAT_SPACE_OF_FIRST_NODE_ROLE,
+            resolve_template_node_placeholder(
+                template.nat_space - SNAT_PORT_POOL_PER_NODE_BASE_CODE,
                 client.node_id,
                 entry_node_id,
                 target_node_id,
             ),
-            route_set.destination_key,
+            route_set.destination_hash,
         )
     return route_set_id
 
 
-def get_node_for_role(
+def resolve_template_node_placeholder(
     role: int, source_node_id: int, entry_node_id: int, target_node_id: int
 ) -> int:
     """Return the ID of the node that a placeholder in a route template stands for.
 
     `role` is 0 for the source node, 1 for the ingress node and 2 for the target node. A higher
-    value is a specific node's ID plus `NODE_ROLE_COUNT`.
+    value is a specific node's ID plus `TEMPLATE_NODE_PLACEHOLDER_COUNT`.
     """
-    if role >= NODE_ROLE_COUNT:
-        return role - NODE_ROLE_COUNT
+    if role >= TEMPLATE_NODE_PLACEHOLDER_COUNT:
+        return role - TEMPLATE_NODE_PLACEHOLDER_COUNT
     if role == 0:
         return source_node_id
     return entry_node_id if role == 1 else target_node_id
@@ -318,14 +340,17 @@ def instantiate_route(
     """Copy one route of a template with specific nodes filled in, and return the copy's ID."""
     hop_count = run.routes[route_id].hop_count
     new_route_id = append_rows(run.routes, 1 + (hop_count + RouteRow.WIDTH - 1) // RouteRow.WIDTH)
-    old, new = view_ints(run.routes[route_id]), view_ints(run.routes[new_route_id])
+    old = view_as_int64_array(run.routes[route_id])
+    new = view_as_int64_array(run.routes[new_route_id])
     copy_ints(new, old, RouteRow.WIDTH)
     for index in range(RouteRow.WIDTH, RouteRow.WIDTH + hop_count):
-        new[index] = resolve_hop(run, old[index], source_node_id, entry_node_id, target_node_id)
+        new[index] = instantiate_template_hop(
+            run, old[index], source_node_id, entry_node_id, target_node_id
+        )
     return new_route_id
 
 
-def resolve_hop(
+def instantiate_template_hop(
     run: RunState, hop_code: int, source_node_id: int, entry_node_id: int, target_node_id: int
 ) -> int:
     """Return the ID of the hop that a template's hop becomes on specific nodes.
@@ -333,23 +358,30 @@ def resolve_hop(
     From its high bits to its low bits, `hop_code` holds the ID of the template's hop, the kind of
     device (a node or one of its links), and which node it belongs to (source, ingress or target).
     """
-    hop_id, role = hop_code >> HOP_CODE_LOCATION_BITS, hop_code & ((1 << HOP_CODE_ROLE_BITS) - 1)
-    location_kind = hop_code >> HOP_CODE_ROLE_BITS & (
-        (1 << (HOP_CODE_LOCATION_BITS - HOP_CODE_ROLE_BITS)) - 1
+    hop_id = hop_code >> ENCODED_HOP_LOCATION_BIT_WIDTH
+    role = hop_code & ((1 << ENCODED_HOP_NODE_ROLE_BIT_WIDTH) - 1)
+    location_kind = hop_code >> ENCODED_HOP_NODE_ROLE_BIT_WIDTH & (
+        (1 << (ENCODED_HOP_LOCATION_BIT_WIDTH - ENCODED_HOP_NODE_ROLE_BIT_WIDTH)) - 1
     )
     if location_kind == HOP_LOCATION_FIXED:
         return hop_id
-    link_or_node_id = get_node_for_role(role, source_node_id, entry_node_id, target_node_id)
+    link_or_node_id = resolve_template_node_placeholder(
+        role, source_node_id, entry_node_id, target_node_id
+    )
     if location_kind >= HOP_LOCATION_FIRST_LINK:
-        link_or_node_id = view_ints(run.nodes[link_or_node_id])[
-            FIRST_LINK_FIELD_OFFSET + location_kind - HOP_LOCATION_FIRST_LINK
+        link_or_node_id = view_as_int64_array(run.nodes[link_or_node_id])[
+            NODE_ROW_LINK_IDS_OFFSET + location_kind - HOP_LOCATION_FIRST_LINK
         ]
     located_hop_id = cache_get(
         run, CACHE_KIND_HOP << CACHE_KEY_KIND_SHIFT | hop_id, link_or_node_id
     )
-    if located_hop_id == NO_ROW:
+    if located_hop_id == NULL_ROW_INDEX:
         located_hop_id = append_rows(run.hops, 1)
-        copy_ints(view_ints(run.hops[located_hop_id]), view_ints(run.hops[hop_id]), HopRow.WIDTH)
+        copy_ints(
+            view_as_int64_array(run.hops[located_hop_id]),
+            view_as_int64_array(run.hops[hop_id]),
+            HopRow.WIDTH,
+        )
         run.hops[located_hop_id].link_or_node_id = link_or_node_id
         cache_put(
             run, CACHE_KIND_HOP << CACHE_KEY_KIND_SHIFT | hop_id, link_or_node_id, located_hop_id
@@ -357,33 +389,35 @@ def resolve_hop(
     return located_hop_id
 
 
-def create_namespace_set(
+def store_syn_conntrack_namespaces(
     run: RunState, template: RouteTemplate, source_node_id: int, entry_node_id: int, target: int
 ) -> int:
     """Store the network namespaces whose conntrack tables a SYN passes, and return the ID."""
     tables = conntrack_state_at(run.flow_tables_address)
-    set_id, template_cells = allocate_record(tables), view_ints(template)
+    set_id, template_cells = allocate_record(tables), view_as_int64_array(template)
     ids = view_ints_at(tables, set_id)
     for i in range(MAX_NAMESPACES_PER_FLOW):
-        kind = template_cells[NAMESPACE_PAIRS_FIELD_OFFSET + 2 * i]
+        kind = template_cells[ROUTE_TEMPLATE_NAMESPACES_OFFSET + 2 * i]
         ids[i] = 0
         if kind:
-            node = get_node_for_role(
-                template_cells[NAMESPACE_PAIRS_FIELD_OFFSET + 2 * i + 1],
+            node = resolve_template_node_placeholder(
+                template_cells[ROUTE_TEMPLATE_NAMESPACES_OFFSET + 2 * i + 1],
                 source_node_id,
                 entry_node_id,
                 get_target_node(run, target),
             )
-            ids[i] = get_namespace_id(run, kind, node, target)
+            ids[i] = get_or_create_conntrack_namespace_id(run, kind, node, target)
     return set_id
 
 
-def get_namespace_id(run: RunState, kind: int, node_id: int, target: int) -> int:
+def get_or_create_conntrack_namespace_id(
+    run: RunState, kind: int, node_id: int, target: int
+) -> int:
     """Return the ID of a conntrack namespace, creating it on first use."""
     key_high = CACHE_KIND_NAMESPACE << CACHE_KEY_KIND_SHIFT | kind
     key_low = target if kind == TASK_NAMESPACE else node_id
     namespace_id = cache_get(run, key_high, key_low)
-    if namespace_id == NO_ROW:
+    if namespace_id == NULL_ROW_INDEX:
         tables, node = conntrack_state_at(run.flow_tables_address), run.nodes[node_id]
         namespace_id = allocate_record(tables)
         row = namespace_at(tables, namespace_id)
@@ -397,14 +431,16 @@ def get_namespace_id(run: RunState, kind: int, node_id: int, target: int) -> int
 
 
 @entry_point
-def create_route_set(run: RunState, client_id: int, ingress_node_index: int, target: int) -> int:
+def create_connection_routes(
+    run: RunState, client_id: int, ingress_node_index: int, target: int
+) -> int:
     """Create the packet routes from a client to a target, and return their ID.
 
-    This is the entry point through which Python calls `instantiate_route_set`. It returns `NO_ROW`
-    if there is no route template yet or the route tables are full.
+    This is the entry point through which Python calls `instantiate_connection_routes`. It returns
+    `NO_ROW` if there is no route template yet or the route tables are full.
     """
     client = run.clients[client_id]
-    return instantiate_route_set(
+    return instantiate_connection_routes(
         run, client, get_ingress_node(run, client, ingress_node_index), target
     )
 
@@ -432,10 +468,10 @@ def store_in_route_cache(
             make_source_cache_key(client, entry_node_id),
             row_id,
         )
-    elif entry_kind == CACHE_KIND_NODE_TEMPLATE:
+    elif entry_kind == CACHE_KIND_NODE_SPECIFIC_TEMPLATE:
         cache_put(
             run,
-            make_node_cache_key(CACHE_KIND_NODE_TEMPLATE, client, target_node_id),
+            make_target_node_cache_key(CACHE_KIND_NODE_SPECIFIC_TEMPLATE, client, target_node_id),
             make_source_cache_key(client, entry_node_id),
             row_id,
         )
@@ -445,7 +481,7 @@ def store_in_route_cache(
 
 
 @entry_point
-def rehash_cache(run: RunState, old_entries: Ints) -> None:
+def rehash_cache(run: RunState, old_entries: Int64Array) -> None:
     """Insert all entries of the old route cache into the new, larger hash table."""
     for i in range(0, len(old_entries), 3):
         if old_entries[i]:

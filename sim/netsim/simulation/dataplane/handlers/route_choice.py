@@ -4,10 +4,10 @@ Each draw depends only on the request's key, so variants of a scenario see the s
 module is compiled only for scenarios that need it; see `lazy_units`.
 """
 
-from netsim.core.jit.records import NO_ROW
+from netsim.core.jit.records import NULL_ROW_INDEX
 from netsim.network.linux.conntrack.layout import balancer_at, conntrack_state_at
 from netsim.network.linux.conntrack.names import (
-    DESTINATION_RECORD_WIDTH,
+    INTEGERS_PER_DESTINATION_RECORD,
     count_dns_records,
     find_nth_dns_record,
     has_dns_record,
@@ -15,10 +15,10 @@ from netsim.network.linux.conntrack.names import (
 from netsim.network.linux.ipvs.layout import dest_at
 from netsim.results.records.run_record import RequestOutcome
 from netsim.simulation.dataplane.handlers.attempt import draw_uniform
-from netsim.simulation.dataplane.handlers.requests import start_call
-from netsim.simulation.dataplane.handlers.server import get_route_work
+from netsim.simulation.dataplane.handlers.requests import start_downstream_call
+from netsim.simulation.dataplane.handlers.server import get_url_route_work
 from netsim.simulation.dataplane.keys import hash_name
-from netsim.simulation.dataplane.random_streams import PROBABILITY_SCALE
+from netsim.simulation.dataplane.random_streams import PROBABILITY_FIXED_POINT_SCALE
 from netsim.simulation.dataplane.tables import (
     DNS_MODE_API_DISCOVERY,
     NEVER,
@@ -37,16 +37,16 @@ INVERSE_GOLDEN_RATIO = 0.6180339887498949
 
 def draw_uniform_int(run: RunState, key: int, purpose_key: int, index: int = 0) -> int:
     """Draw a uniform integer below `PROBABILITY_SCALE`."""
-    return int(draw_uniform(run, key, purpose_key, index) * PROBABILITY_SCALE)
+    return int(draw_uniform(run, key, purpose_key, index) * PROBABILITY_FIXED_POINT_SCALE)
 
 
 def get_quasi_random_int(index: int) -> int:
     """Return a quasi-random integer below `PROBABILITY_SCALE`, from the golden ratio sequence."""
     steps = index * INVERSE_GOLDEN_RATIO
-    return int((steps - int(steps)) * PROBABILITY_SCALE)
+    return int((steps - int(steps)) * PROBABILITY_FIXED_POINT_SCALE)
 
 
-def draw_app_route(run: RunState, client_id: int, key: int) -> int:
+def draw_url_route_index(run: RunState, client_id: int, key: int) -> int:
     """Draw the URL route that a request calls, weighted by share, and return its index."""
     client, steps = run.clients[client_id], draw_uniform_int(run, key, APP_ROUTE_RANDOM_KEY)
     if run.uses_quasi_random_draws:
@@ -67,11 +67,11 @@ def select_discovered_backend(run: RunState, request_id: int) -> int:
     request = run.requests[request_id]
     client, tables = run.clients[request.client_id], conntrack_state_at(run.flow_tables_address)
     if (
-        client.backend_policy_id != NO_ROW
+        client.backend_policy_id != NULL_ROW_INDEX
         and request.attempt_count > 1
         and get_backend_policy(run, client).retries_same_backend
     ):
-        return request.backend_client_id
+        return request.last_tried_backend_client_id
     listed_count = count_dns_records(
         tables, client.dns_address_list_id, client.backend_count, run.now_ps
     )
@@ -83,15 +83,17 @@ def select_discovered_backend(run: RunState, request_id: int) -> int:
             client.backend_count,
             client.round_robin_counter % listed_count,
         )
-        backend_client_id = run.int_lists[client.backend_client_list_offset + index]
+        last_tried_backend_client_id = run.int_lists[client.backend_client_list_offset + index]
         if (
             listed_count == 1
-            or client.backend_policy_id == NO_ROW
-            or is_backend_available(run, get_backend_policy(run, client), backend_client_id)
+            or client.backend_policy_id == NULL_ROW_INDEX
+            or is_backend_available(
+                run, get_backend_policy(run, client), last_tried_backend_client_id
+            )
         ):
-            request.backend_client_id = backend_client_id
-            return backend_client_id
-    return NO_ROW
+            request.last_tried_backend_client_id = last_tried_backend_client_id
+            return last_tried_backend_client_id
+    return NULL_ROW_INDEX
 
 
 def get_backend_policy(run: RunState, client: ClientRow) -> BackendPolicy:
@@ -99,19 +101,21 @@ def get_backend_policy(run: RunState, client: ClientRow) -> BackendPolicy:
     return run.backend_policies[client.backend_policy_id]
 
 
-def is_backend_available(run: RunState, policy: BackendPolicy, backend_client_id: int) -> bool:
+def is_backend_available(
+    run: RunState, policy: BackendPolicy, last_tried_backend_client_id: int
+) -> bool:
     """Return whether a caller's passive health check lets it use a backend now."""
     if policy.max_fails == 0:
         return True
-    health = get_backend_policy(run, run.clients[backend_client_id])
+    health = get_backend_policy(run, run.clients[last_tried_backend_client_id])
     if health.failure_count >= policy.max_fails:
-        if run.now_ps - health.checked_at_ps <= policy.fail_timeout_ps:
+        if run.now_ps - health.last_health_check_at_ps <= policy.fail_timeout_ps:
             return False
-        health.checked_at_ps = run.now_ps
+        health.last_health_check_at_ps = run.now_ps
     return True
 
 
-def evaluate_retry_policy(run: RunState, attempt_id: int, outcome: int) -> int:
+def update_health_and_get_retry_limit(run: RunState, attempt_id: int, outcome: int) -> int:
     """Return how many retries a request may have, given how its last attempt ended.
 
     The result of the attempt also counts toward the passive health check of its backend.
@@ -120,13 +124,13 @@ def evaluate_retry_policy(run: RunState, attempt_id: int, outcome: int) -> int:
     client = run.clients[run.requests[attempt.request_id].client_id]
     policy, backend_client = get_backend_policy(run, client), run.clients[attempt.client_id]
     has_response = outcome == RequestOutcome.COMPLETED or outcome == attempt.response_outcome
-    if policy.max_fails and backend_client.backend_policy_id != NO_ROW:
+    if policy.max_fails and backend_client.backend_policy_id != NULL_ROW_INDEX:
         health = get_backend_policy(run, backend_client)
         if not has_response:
             health.failure_count += 1
             health.failed_at_ps = run.now_ps
-            health.checked_at_ps = run.now_ps
-        elif health.checked_at_ps > health.failed_at_ps:
+            health.last_health_check_at_ps = run.now_ps
+        elif health.last_health_check_at_ps > health.failed_at_ps:
             health.failure_count = 0
     never_connected = attempt.is_connecting or outcome == RequestOutcome.NO_BACKEND
     if (policy.retry_condition == RETRY_ON_NO_RESPONSE and has_response) or (
@@ -156,7 +160,7 @@ def select_nearest_address(run: RunState, attempt_id: int, default_index: int) -
     """
     attempt = run.attempts[attempt_id]
     client = run.clients[attempt.client_id]
-    network_row = run.clients[client.current_network_client_id]
+    network_row = run.clients[client.client_row_id_for_current_network]
     tables = conntrack_state_at(run.flow_tables_address)
     if (
         not get_backend_policy(run, client).prefers_nearest_address
@@ -172,13 +176,15 @@ def select_nearest_address(run: RunState, attempt_id: int, default_index: int) -
             chosen = (
                 draw_uniform_int(run, attempt.entity_key, NEAREST_ADDRESS_RANDOM_KEY)
                 * tied_event_count
-                // PROBABILITY_SCALE
+                // PROBABILITY_FIXED_POINT_SCALE
             )
         for backend_index in range(network_row.backend_count):
             if not has_dns_record(tables, first_dest_id, backend_index):
                 continue
             bits = (
-                dest_at(tables, first_dest_id + backend_index * DESTINATION_RECORD_WIDTH).addr
+                dest_at(
+                    tables, first_dest_id + backend_index * INTEGERS_PER_DESTINATION_RECORD
+                ).addr
                 ^ network_row.source_address
             ).bit_length()
             if scan == 0:
@@ -200,9 +206,9 @@ def decide_conditional_call(run: RunState, attempt_id: int, call_index: int) -> 
         True if the call is made and the request must wait for its response.
     """
     attempt = run.attempts[attempt_id]
-    client_id = get_route_work(run, attempt_id).first_client_id + call_index
+    client_id = get_url_route_work(run, attempt_id).first_downstream_call_client_id + call_index
     client = run.clients[client_id]
-    if client.call_probability < PROBABILITY_SCALE:
+    if client.call_probability < PROBABILITY_FIXED_POINT_SCALE:
         steps = draw_uniform_int(run, attempt.entity_key, OPTIONAL_CALL_RANDOM_KEY, call_index)
         if run.uses_quasi_random_draws:
             client.quasi_random_call_counter += 1
@@ -213,8 +219,15 @@ def decide_conditional_call(run: RunState, attempt_id: int, call_index: int) -> 
         return True
     if run.max_call_depth and attempt.call_depth + 1 >= run.max_call_depth:
         return False
-    for repeat_index in range(
-        client.repeat_count - 1, -1, -1
+    for call_repetition_index in range(
+        client.calls_per_request - 1, -1, -1
     ):  # Operations run in reverse order of pushing.
-        start_call(run, attempt_id, client_id, call_index, repeat_index, is_blocking=False)
+        start_downstream_call(
+            run,
+            attempt_id,
+            client_id,
+            call_index,
+            call_repetition_index,
+            holds_worker_during_calls=False,
+        )
     return False

@@ -1,6 +1,6 @@
 """Locates cores, measures their load, and chooses the core for a waking thread."""
 
-from netsim.core.jit.records import NO_ROW
+from netsim.core.jit.records import NULL_ROW_INDEX
 from netsim.simulation.dataplane.handlers.opcodes import Opcode
 from netsim.simulation.dataplane.tables import NEVER, CpuCore, RunState
 
@@ -11,7 +11,7 @@ def get_core_id(run: RunState, node_id: int, core_index: int) -> int:
     A VM uses consecutive cores of its hypervisor, continuing with the first core after the last.
     """
     node = run.nodes[node_id]
-    offset = node.core_offset + core_index
+    offset = node.first_core_index_in_machine + core_index
     if offset >= node.machine_core_count:
         offset -= node.machine_core_count
     return node.first_core_id + offset
@@ -24,23 +24,23 @@ def get_core(run: RunState, node_id: int, core_index: int) -> CpuCore:
 
 def compute_load_score(run: RunState, core: CpuCore) -> int:
     """Return a core's load score: 2 for each runnable thread, plus 1 during softirq."""
-    return (0 if core.running_thread_id == NO_ROW else 2 * (1 + core.waiting_count)) + (
-        core.softirq_until_ps > run.now_ps
-    )
+    return (
+        0 if core.running_thread_id == NULL_ROW_INDEX else 2 * (1 + core.waiting_thread_count)
+    ) + (core.softirq_until_ps > run.now_ps)
 
 
-def count_threads(run: RunState, core: CpuCore, completion_opcode: int) -> int:
+def count_core_threads_with_opcode(run: RunState, core: CpuCore, completion_opcode: int) -> int:
     """Count the running and waiting threads on a core that do one kind of work.
 
     The kind is identified by `completion_opcode`, the operation that runs when the work is done.
     """
     thread_id, count = core.running_thread_id, 0
-    if thread_id != NO_ROW:
+    if thread_id != NULL_ROW_INDEX:
         count += run.threads[thread_id].completion_opcode == completion_opcode
-    thread_id = core.first_waiting_id
-    for _ in range(core.waiting_count):
+    thread_id = core.first_waiting_thread_id
+    for _ in range(core.waiting_thread_count):
         count += run.threads[thread_id].completion_opcode == completion_opcode
-        thread_id = run.threads[thread_id].next_waiting_id
+        thread_id = run.threads[thread_id].next_waiting_thread_id
     return count
 
 
@@ -53,7 +53,7 @@ def choose_core(run: RunState, node_id: int, previous_index: int) -> int:
     now_ps = run.now_ps
     if previous_index >= 0:
         core = get_core(run, node_id, previous_index)
-        if core.running_thread_id == NO_ROW and (
+        if core.running_thread_id == NULL_ROW_INDEX and (
             core.softirq_until_ps <= now_ps or run.nodes[node_id].uses_rfs
         ):
             return previous_index
@@ -67,7 +67,7 @@ def choose_core(run: RunState, node_id: int, previous_index: int) -> int:
     return best
 
 
-def choose_background_core(run: RunState, node_id: int) -> int:
+def choose_core_for_background_thread(run: RunState, node_id: int) -> int:
     """Choose the core of a node for a new background thread, and return the core's index.
 
     The core with the fewest background threads is chosen. Ties go to the least loaded core.
@@ -75,7 +75,7 @@ def choose_background_core(run: RunState, node_id: int) -> int:
     best, fewest, shortest = 0, NEVER, NEVER
     for core_index in range(run.nodes[node_id].core_count):
         core = get_core(run, node_id, core_index)
-        count = count_threads(run, core, Opcode.BACKGROUND_WORK_DONE)
+        count = count_core_threads_with_opcode(run, core, Opcode.BACKGROUND_WORK_DONE)
         length = compute_load_score(run, core)
         if count < fewest or (count == fewest and length < shortest):
             best, fewest, shortest = core_index, count, length

@@ -1,7 +1,7 @@
 """Serves a request in a task: get a worker, use CPU time, wait, call other services, respond."""
 
 from netsim.core.jit.compiled import call_at
-from netsim.core.jit.records import NO_ROW
+from netsim.core.jit.records import NULL_ROW_INDEX
 from netsim.results.records.latency_components import LatencyComponent
 from netsim.results.records.run_record import RequestOutcome
 from netsim.simulation.dataplane.handlers import primitives
@@ -13,24 +13,28 @@ from netsim.simulation.dataplane.handlers.attempt import (
 )
 from netsim.simulation.dataplane.handlers.cpu import create_thread, start_cpu_work
 from netsim.simulation.dataplane.handlers.latency_breakdown import (
-    attribute_cpu_cost,
+    add_cpu_cost_to_breakdown,
     attribute_elapsed_time,
-    attribute_message_cost,
+    compute_and_record_message_cpu_ps,
 )
 from netsim.simulation.dataplane.handlers.messages import (
-    attribute_tls_record_cost,
-    begin_transfer,
-    push_worker_release,
+    compute_and_record_tls_cpu_ps,
+    create_and_start_message_transfer,
+    push_release_worker_operation,
 )
 from netsim.simulation.dataplane.handlers.opcodes import MessageKind, Opcode, RequestDecision
 from netsim.simulation.dataplane.handlers.requests import end_attempt
-from netsim.simulation.dataplane.handlers.tcp_send import accept_connection, get_route_set
-from netsim.simulation.dataplane.keys import ChildKeyKind, EventPhase, derive_key
+from netsim.simulation.dataplane.handlers.tcp_send import accept_connection, get_connection_routes
+from netsim.simulation.dataplane.keys import (
+    DerivedRandomKeyTag,
+    SimultaneousEventPriority,
+    derive_key,
+)
 from netsim.simulation.dataplane.tables import (
     NEVER,
-    AppRouteWork,
     AttemptKind,
     RunState,
+    UrlRouteHandlerWork,
     has_exited,
 )
 
@@ -44,11 +48,11 @@ def acquire_worker(run: RunState, attempt_id: int, op: int) -> None:
     server = run.servers[server_id]
     primitives.record_arrival(run, server.counters_id)
     worker_id = take_idle_worker(run, server_id)
-    if worker_id != NO_ROW:
+    if worker_id != NULL_ROW_INDEX:
         assign_worker(run, worker_id, run.now_ps, attempt_id, op)
     else:
         run.attempts[attempt_id].reference_count += 1
-        primitives.append_entry(run, server.waiting_attempts, run.now_ps, attempt_id, op)
+        primitives.append_queue_entry(run, server.waiting_attempts, run.now_ps, attempt_id, op)
 
 
 def take_idle_worker(run: RunState, server_id: int) -> int:
@@ -58,40 +62,40 @@ def take_idle_worker(run: RunState, server_id: int) -> int:
     `NO_ROW` if the server has reached its worker limit or has exited.
     """
     server = run.servers[server_id]
-    worker_id = server.free_worker_id
-    if worker_id != NO_ROW:
-        server.free_worker_id = run.workers[worker_id].next_free_id
+    worker_id = server.first_idle_worker_id
+    if worker_id != NULL_ROW_INDEX:
+        server.first_idle_worker_id = run.workers[worker_id].next_free_id
         return worker_id
     if server.worker_count >= server.max_workers or has_exited(server.process_epoch):
-        return NO_ROW
+        return NULL_ROW_INDEX
     worker_id = primitives.allocate_row(run, run.workers)
     worker = run.workers[worker_id]
-    key = derive_key(server.entity_key, ChildKeyKind.WORKER, server.worker_count)
+    key = derive_key(server.entity_key, DerivedRandomKeyTag.WORKER, server.worker_count)
     worker.thread_id = create_thread(run, key, server.node_id, server.quota_id, server_id)
-    worker.older_worker_id = server.newest_worker_id
+    worker.previously_created_worker_id = server.newest_worker_id
     server.newest_worker_id = worker_id
     server.worker_count += 1
     return worker_id
 
 
 def assign_worker(
-    run: RunState, worker_id: int, queued_at_ps: int, attempt_id: int, op: int
+    run: RunState, worker_id: int, worker_wait_started_at_ps: int, attempt_id: int, op: int
 ) -> None:
     """Mark a server worker as busy with an attempt, and run the operation `op` next."""
     run.workers[worker_id].busy_since_ps = run.now_ps
-    run.attempts[attempt_id].queued_at_ps = queued_at_ps
+    run.attempts[attempt_id].worker_wait_started_at_ps = worker_wait_started_at_ps
     run.attempts[attempt_id].worker_id = worker_id
     primitives.push_operation(run, op, attempt_id, worker_id)
 
 
 def record_worker_wait(run: RunState, attempt_id: int) -> None:
     """Record the time that an attempt has waited for a worker."""
-    queued_at_ps = run.attempts[attempt_id].queued_at_ps
-    primitives.record_wait(
+    worker_wait_started_at_ps = run.attempts[attempt_id].worker_wait_started_at_ps
+    primitives.record_queueing_delay(
         run,
         run.servers[get_server_id(run, attempt_id)].counters_id,
-        queued_at_ps,
-        run.now_ps - queued_at_ps,
+        worker_wait_started_at_ps,
+        run.now_ps - worker_wait_started_at_ps,
     )
     attribute_elapsed_time(run, attempt_id, LatencyComponent.QUEUE_WORKERS)
 
@@ -107,35 +111,37 @@ def release_worker(run: RunState, server_id: int, worker_id: int) -> None:
     run.resources[counters_id].served_count += 1
     worker = run.workers[worker_id]
     primitives.record_busy_time(run, counters_id, worker.busy_since_ps, run.now_ps)
-    if server.waiting_attempts.head != NO_ROW:
-        queued_at_ps, attempt_id, op = primitives.pop_front(run, server.waiting_attempts)
-        assign_worker(run, worker_id, queued_at_ps, attempt_id, op)
+    if server.waiting_attempts.head != NULL_ROW_INDEX:
+        worker_wait_started_at_ps, attempt_id, op = primitives.pop_front(
+            run, server.waiting_attempts
+        )
+        assign_worker(run, worker_id, worker_wait_started_at_ps, attempt_id, op)
         primitives.release_attempt(run, attempt_id)
     else:
         worker.busy_since_ps = NEVER
-        worker.next_free_id = server.free_worker_id
-        server.free_worker_id = worker_id
+        worker.next_free_id = server.first_idle_worker_id
+        server.first_idle_worker_id = worker_id
 
 
-def start_service(run: RunState, attempt_id: int, worker_id: int) -> None:
+def start_request_processing(run: RunState, attempt_id: int, worker_id: int) -> None:
     """Start a worker's CPU work: accept the connection, read the request and process it."""
     attempt = run.attempts[attempt_id]
     server = run.servers[get_server_id(run, attempt_id)]
     conn = run.connections[attempt.connection_id]
     client = get_client(run, attempt_id)
-    work = run.route_works[server.first_route_work_id + attempt.app_route_index]
+    work = run.route_works[server.first_url_route_work_id + attempt.app_route_index]
     record_worker_wait(run, attempt_id)
     if attempt.kind == AttemptKind.DATAGRAM:
         server.udp_buffered_bytes -= attempt.truesize_bytes
     cost_ps = 0
     if accept_connection(run, conn):
-        cost_ps = attribute_cpu_cost(
+        cost_ps = add_cpu_cost_to_breakdown(
             run, attempt_id, LatencyComponent.TCP_SOCKET, run.nodes[server.node_id].accept_cpu_ps
         )
     route_set = run.route_sets[
         attempt.route_set_id if attempt.kind == AttemptKind.DATAGRAM else conn.route_set_id
     ]
-    cost_ps += attribute_message_cost(
+    cost_ps += compute_and_record_message_cpu_ps(
         run, attempt_id, route_set.request_route_id, client.request_bytes, is_sender=False
     )
     work_ps = draw_duration_ps(
@@ -145,19 +151,19 @@ def start_service(run: RunState, attempt_id: int, worker_id: int) -> None:
         attempt.entity_key,
         server.cpu_time_random_key,
     )
-    cost_ps += attribute_cpu_cost(run, attempt_id, LatencyComponent.APP_WORK, work_ps)
+    cost_ps += add_cpu_cost_to_breakdown(run, attempt_id, LatencyComponent.APP_WORK, work_ps)
     if client.uses_tls:
-        cost_ps += attribute_tls_record_cost(
+        cost_ps += compute_and_record_tls_cpu_ps(
             run, attempt_id, server.node_id, client.request_bytes + client.response_bytes
         )
     start_cpu_work(run, run.workers[worker_id].thread_id, cost_ps, Opcode.APP_WORK_DONE, attempt_id)
 
 
-def start_app_wait(run: RunState, attempt_id: int) -> None:
+def start_app_non_cpu_wait(run: RunState, attempt_id: int) -> None:
     """Draw the application's wait time, which uses no CPU, and schedule its end."""
     attempt = run.attempts[attempt_id]
     server = run.servers[get_server_id(run, attempt_id)]
-    work = run.route_works[server.first_route_work_id + attempt.app_route_index]
+    work = run.route_works[server.first_url_route_work_id + attempt.app_route_index]
     wait_ps = draw_duration_ps(
         run,
         work.wait_distribution,
@@ -168,14 +174,14 @@ def start_app_wait(run: RunState, attempt_id: int) -> None:
     primitives.schedule_after(
         run,
         wait_ps,
-        EventPhase.FINISH,
-        derive_key(attempt.entity_key, ChildKeyKind.WAIT, 0),
+        SimultaneousEventPriority.FINISH,
+        derive_key(attempt.entity_key, DerivedRandomKeyTag.WAIT, 0),
         Opcode.APP_WAIT_END,
         attempt_id,
     )
 
 
-def finish_app_wait(run: RunState, attempt_id: int) -> None:
+def finish_app_non_cpu_wait(run: RunState, attempt_id: int) -> None:
     """Continue a request after the application's wait time, by starting its downstream calls.
 
     A non-blocking server releases the request's worker while those calls are in progress.
@@ -183,19 +189,21 @@ def finish_app_wait(run: RunState, attempt_id: int) -> None:
     if has_server_exited(run, attempt_id):
         return
     attribute_elapsed_time(run, attempt_id, LatencyComponent.APP_WAIT)
-    primitives.push_operation(run, Opcode.START_NEXT_CALLS, attempt_id)
+    primitives.push_operation(run, Opcode.START_NEXT_DOWNSTREAM_CALLS, attempt_id)
     if (
-        get_route_work(run, attempt_id).call_count
-        and not run.servers[get_server_id(run, attempt_id)].is_blocking
+        get_url_route_work(run, attempt_id).downstream_call_count
+        and not run.servers[get_server_id(run, attempt_id)].holds_worker_during_calls
     ):
-        push_worker_release(run, attempt_id)
-        run.attempts[attempt_id].worker_id = NO_ROW
+        push_release_worker_operation(run, attempt_id)
+        run.attempts[attempt_id].worker_id = NULL_ROW_INDEX
 
 
-def get_route_work(run: RunState, attempt_id: int) -> AppRouteWork:
+def get_url_route_work(run: RunState, attempt_id: int) -> UrlRouteHandlerWork:
     """Return the CPU time, wait time and calls for the URL route that an attempt requests."""
     server = run.servers[get_server_id(run, attempt_id)]
-    return run.route_works[server.first_route_work_id + run.attempts[attempt_id].app_route_index]
+    return run.route_works[
+        server.first_url_route_work_id + run.attempts[attempt_id].app_route_index
+    ]
 
 
 def is_blocking_call(run: RunState, attempt_id: int, call_index: int) -> bool:
@@ -204,7 +212,7 @@ def is_blocking_call(run: RunState, attempt_id: int, call_index: int) -> bool:
         call_at(
             run.request_choice_code_address,
             run,
-            RequestDecision.DECIDE_CALL,
+            RequestDecision.DECIDE_CONDITIONAL_CALL,
             attempt_id,
             call_index,
         )
@@ -212,42 +220,53 @@ def is_blocking_call(run: RunState, attempt_id: int, call_index: int) -> bool:
     )
 
 
-def start_next_calls(run: RunState, attempt_id: int) -> None:
+def start_next_downstream_calls(run: RunState, attempt_id: int) -> None:
     """Start a request's next downstream call, or its next group of parallel calls.
 
     If no calls are left or one has failed, the server goes on to send its response.
     """
-    attempt, work = run.attempts[attempt_id], get_route_work(run, attempt_id)
-    first, count = attempt.next_call_index, work.call_count
-    if work.publish_queue_id != NO_ROW and not call_at(
-        run.queue_code_address, run, Opcode.START_NEXT_CALLS, attempt_id, work.publish_queue_id
+    attempt, work = run.attempts[attempt_id], get_url_route_work(run, attempt_id)
+    first, count = attempt.next_call_index, work.downstream_call_count
+    if work.publish_queue_id != NULL_ROW_INDEX and not call_at(
+        run.queue_code_address,
+        run,
+        Opcode.START_NEXT_DOWNSTREAM_CALLS,
+        attempt_id,
+        work.publish_queue_id,
     ):
         return  # The publisher is blocked until the queue has space.
     if work.has_conditional_calls:
         while first < count and not is_blocking_call(run, attempt_id, first):
             first += 1
-    if first >= count or attempt.server_outcome != RequestOutcome.COMPLETED:
-        primitives.push_operation(run, Opcode.CALLS_FINISHED, attempt_id)
+    if first >= count or attempt.downstream_calls_outcome != RequestOutcome.COMPLETED:
+        primitives.push_operation(run, Opcode.DOWNSTREAM_CALLS_FINISHED, attempt_id)
         return
-    first_client_id = work.first_client_id
-    if not run.clients[first_client_id + first].is_parallel:
+    first_downstream_call_client_id = work.first_downstream_call_client_id
+    if not run.clients[first_downstream_call_client_id + first].is_parallel_call:
         attempt.next_call_index = first + 1
-        primitives.push_operation(run, Opcode.START_CALL, attempt_id, first)
+        primitives.push_operation(run, Opcode.START_DOWNSTREAM_CALL, attempt_id, first)
         return
     last, pending_count = first, 0
-    while last + 1 < count and run.clients[first_client_id + last + 1].is_parallel:
+    while (
+        last + 1 < count
+        and run.clients[first_downstream_call_client_id + last + 1].is_parallel_call
+    ):
         last += 1
     for call_index in range(last, first - 1, -1):  # Operations run in reverse order of pushing.
-        repeat_count = run.clients[first_client_id + call_index].repeat_count
+        calls_per_request = run.clients[
+            first_downstream_call_client_id + call_index
+        ].calls_per_request
         if (
             call_index > first
             and work.has_conditional_calls
             and not is_blocking_call(run, attempt_id, call_index)
         ):
             continue
-        for repeat_index in range(repeat_count - 1, -1, -1):
-            primitives.push_operation(run, Opcode.START_CALL, attempt_id, call_index, repeat_index)
-        pending_count += repeat_count
+        for call_repetition_index in range(calls_per_request - 1, -1, -1):
+            primitives.push_operation(
+                run, Opcode.START_DOWNSTREAM_CALL, attempt_id, call_index, call_repetition_index
+            )
+        pending_count += calls_per_request
     attempt.next_call_index = last + 1
     attempt.pending_call_count = pending_count
 
@@ -270,29 +289,35 @@ def send_response(run: RunState, attempt_id: int) -> None:
     """Write the response to the socket. A failed request gets an empty error response."""
     attempt = run.attempts[attempt_id]
     conn_id = attempt.connection_id
-    attempt.response_outcome = attempt.server_outcome
+    attempt.response_outcome = attempt.downstream_calls_outcome
     if attempt.kind == AttemptKind.DATAGRAM:
-        push_worker_release(run, attempt_id)
-        finish_datagram(run, attempt_id, attempt.server_outcome)
+        push_release_worker_operation(run, attempt_id)
+        finish_datagram(run, attempt_id, attempt.downstream_calls_outcome)
         return
     if run.connections[conn_id].is_closed:
-        push_worker_release(run, attempt_id)
+        push_release_worker_operation(run, attempt_id)
         return
     client = get_client(run, attempt_id)
-    size_bytes = client.response_bytes if attempt.server_outcome == RequestOutcome.COMPLETED else 0
+    size_bytes = (
+        client.response_bytes if attempt.downstream_calls_outcome == RequestOutcome.COMPLETED else 0
+    )
     # The response exceeds the send buffer, so the worker writes it as the window opens.
     if size_bytes > run.send_buffer_bytes:
-        transfer_id = begin_transfer(
-            run, attempt_id, size_bytes, ChildKeyKind.RESPONSE, MessageKind.RESPONSE
+        transfer_id = create_and_start_message_transfer(
+            run, attempt_id, size_bytes, DerivedRandomKeyTag.RESPONSE, MessageKind.RESPONSE
         )
         transfer = run.transfers[transfer_id]
         transfer.writer_thread_id = run.workers[attempt.worker_id].thread_id
         transfer.blocks_server_worker = 1
         transfer.reference_count += 1  # Held by the connection, even while no skb is in flight.
-        run.connections[conn_id].blocking_transfer_id = transfer_id
+        run.connections[conn_id].worker_blocking_transfer_id = transfer_id
         return
-    cost_ps = attribute_message_cost(
-        run, attempt_id, get_route_set(run, conn_id).response_route_id, size_bytes, is_sender=True
+    cost_ps = compute_and_record_message_cpu_ps(
+        run,
+        attempt_id,
+        get_connection_routes(run, conn_id).response_route_id,
+        size_bytes,
+        is_sender=True,
     )
     start_cpu_work(
         run,

@@ -1,20 +1,24 @@
 """Creates skbs, moves them from hop to hop, and records where their time goes."""
 
 from netsim.core.jit.compiled import entry_point
-from netsim.core.jit.records import view_ints_after
+from netsim.core.jit.records import view_int64s_after_row
 from netsim.network.linux.conntrack.layout import conntrack_node_at as tracked_at
 from netsim.network.linux.conntrack.layout import conntrack_state_at
-from netsim.network.linux.contention import add_contention_ps
-from netsim.network.path.stage import StageContext
+from netsim.network.linux.contention import compute_cpu_time_with_contention_ps
+from netsim.network.path.stage import StageExecutionContext
 from netsim.simulation.dataplane.handlers.opcodes import Opcode, PacketKind
 from netsim.simulation.dataplane.handlers.primitives import (
-    clear_breakdown,
+    clear_latency_breakdown,
     release_attempt,
     release_connection,
     release_transfer,
     schedule_event,
 )
-from netsim.simulation.dataplane.keys import ChildKeyKind, EventPhase, derive_key
+from netsim.simulation.dataplane.keys import (
+    DerivedRandomKeyTag,
+    SimultaneousEventPriority,
+    derive_key,
+)
 from netsim.simulation.dataplane.tables import (
     SKB_TRACKS_LATENCY,
     SKB_TRACKS_NOTHING,
@@ -33,12 +37,12 @@ def make_transmission_id(skb_number: int, loss_count: int) -> int:
     return skb_number * TRANSMISSION_IDS_PER_SKB + loss_count
 
 
-def get_skb_number(transmission_id: int) -> int:
+def get_skb_number_from_transmission_id(transmission_id: int) -> int:
     """Extract the skb's sequence number within its message from a transmission ID."""
     return transmission_id // TRANSMISSION_IDS_PER_SKB
 
 
-def get_loss_count(transmission_id: int) -> int:
+def get_loss_count_from_transmission_id(transmission_id: int) -> int:
     """Return how often the data with this transmission ID was lost before."""
     return transmission_id % TRANSMISSION_IDS_PER_SKB
 
@@ -69,7 +73,7 @@ def create_skb(
     skb.packet_count = 1 if payload_bytes <= mss_bytes else -(-payload_bytes // mss_bytes)
     skb.entity_key = key
     skb.flow_hash = flow_hash
-    skb.last_packet_at_ps = run.now_ps
+    skb.last_packet_arrival_ps = run.now_ps
     skb.accounted_until_ps = run.now_ps
     skb.kind = kind
     skb.owner_id = owner_id
@@ -79,7 +83,7 @@ def create_skb(
     tracks_latency = kind in (PacketKind.SYN, PacketKind.SYN_ACK, PacketKind.UDP, PacketKind.DATA)
     skb.accounting = SKB_TRACKS_LATENCY if tracks_latency else SKB_TRACKS_NOTHING
     skb.interleaving = 0
-    skb.gro_skb_count = 1
+    skb.skb_count_after_gro = 1
     if kind <= PacketKind.SYN_RESET:
         run.attempts[owner_id].reference_count += 1
     elif kind <= PacketKind.ACK:
@@ -87,7 +91,7 @@ def create_skb(
     elif kind >= PacketKind.RESET:
         run.connections[owner_id].reference_count += 1
     if tracks_latency:
-        clear_breakdown(run.skb_breakdowns[skb_id])
+        clear_latency_breakdown(run.skb_breakdowns[skb_id])
     return skb_id
 
 
@@ -95,13 +99,13 @@ def create_skb(
 def send_stream_packet(run: RunState, stream_id: int, number: int) -> None:
     """Send one packet of a constant-rate stream, and schedule the next."""
     stream = run.packet_streams[stream_id]
-    key = derive_key(stream.entity_key, ChildKeyKind.DATAGRAM, number)
+    key = derive_key(stream.entity_key, DerivedRandomKeyTag.DATAGRAM, number)
     next_packet_ps = run.now_ps + stream.gap_ps
     if next_packet_ps < stream.end_ps:
         schedule_event(
             run,
             next_packet_ps,
-            EventPhase.ARRIVAL,
+            SimultaneousEventPriority.ARRIVAL,
             key,
             Opcode.SEND_STREAM_PACKET,
             stream_id,
@@ -134,7 +138,7 @@ def free_skb(run: RunState, skb_id: int) -> None:
     run.skbs.left += 1
 
 
-def attribute_skb_time(run: RunState, skb_id: int, component: int, until_ps: int) -> None:
+def add_skb_time_to_breakdown(run: RunState, skb_id: int, component: int, until_ps: int) -> None:
     """Add an skb's time up to `until_ps` to one component of its latency breakdown."""
     skb = run.skbs[skb_id]
     if skb.accounting and until_ps > skb.accounted_until_ps:
@@ -142,7 +146,9 @@ def attribute_skb_time(run: RunState, skb_id: int, component: int, until_ps: int
         skb.accounted_until_ps = until_ps
 
 
-def compute_stage_ps(run: RunState, stage_id: int, payload_bytes: int, packets: int) -> int:
+def compute_stage_processing_time_ps(
+    run: RunState, stage_id: int, payload_bytes: int, packets: int
+) -> int:
     """Return how long one packet processing step takes for an skb, ignoring contention."""
     stage = run.stages[stage_id]
     if payload_bytes <= stage.free_up_to_bytes:
@@ -154,7 +160,7 @@ def compute_stage_ps(run: RunState, stage_id: int, payload_bytes: int, packets: 
 
 def get_hop(run: RunState, route: RouteRow, hop_index: int) -> HopRow:
     """Return the hop at this index of a route."""
-    return run.hops[view_ints_after(route)[hop_index]]
+    return run.hops[view_int64s_after_row(route)[hop_index]]
 
 
 def get_next_hop(run: RunState, skb: Skb) -> HopRow:
@@ -162,14 +168,16 @@ def get_next_hop(run: RunState, skb: Skb) -> HopRow:
     return get_hop(run, run.routes[skb.route_id], skb.next_hop_index)
 
 
-def compute_hop_ps(run: RunState, hop: HopRow, payload_bytes: int, packets: int) -> int:
+def compute_hop_processing_time_ps(
+    run: RunState, hop: HopRow, payload_bytes: int, packets: int
+) -> int:
     """Return the processing time of an skb at one hop, summed over the hop's stages."""
     if hop.cached_payload_bytes == payload_bytes and hop.cached_packet_count == packets:
         return hop.cached_cost_ps
     total_ps = 0
     first = hop.first_stage_id
     for stage_id in range(first, first + hop.stage_count):
-        total_ps += compute_stage_ps(run, stage_id, payload_bytes, packets)
+        total_ps += compute_stage_processing_time_ps(run, stage_id, payload_bytes, packets)
     hop.cached_payload_bytes = payload_bytes
     hop.cached_packet_count = packets
     hop.cached_cost_ps = total_ps
@@ -186,7 +194,7 @@ def compute_contended_stage_ps(
     """
     node, stage = run.nodes[node_id], run.stages[stage_id]
     entries = tracked_at(conntrack_state_at(run.flow_tables_address), node.conntrack_node_id).count
-    return add_contention_ps(
+    return compute_cpu_time_with_contention_ps(
         cost_ps,
         stage.per_core_slowdown_per_mille,
         other_cores,
@@ -202,7 +210,7 @@ def compute_contended_hop_ps(
     """Return an skb's processing time at a hop while other cores compete for shared locks."""
     total_ps, first = 0, hop.first_stage_id
     for stage_id in range(first, first + hop.stage_count):
-        cost_ps = compute_stage_ps(run, stage_id, payload_bytes, packets) + extra_ps
+        cost_ps = compute_stage_processing_time_ps(run, stage_id, payload_bytes, packets) + extra_ps
         total_ps += compute_contended_stage_ps(
             run, hop.link_or_node_id, stage_id, cost_ps, other_cores
         )
@@ -210,7 +218,7 @@ def compute_contended_hop_ps(
     return total_ps
 
 
-def attribute_hop_stages(
+def add_hop_stage_times_to_breakdown(
     run: RunState, skb_id: int, hop: HopRow, time_ps: int, extra_ps: int, other_cores: int
 ) -> None:
     """Add the time of each processing stage at a hop to the skb's latency breakdown."""
@@ -221,7 +229,7 @@ def attribute_hop_stages(
     breakdown = run.skb_breakdowns[skb_id]
     for stage_id in range(hop.first_stage_id, hop.first_stage_id + hop.stage_count):
         stage = run.stages[stage_id]
-        cost_ps = extra_ps + compute_stage_ps(run, stage_id, payload_bytes, packets)
+        cost_ps = extra_ps + compute_stage_processing_time_ps(run, stage_id, payload_bytes, packets)
         extra_ps = 0
         if hop.has_contention_cost:
             cost_ps = compute_contended_stage_ps(
@@ -240,16 +248,16 @@ def forward_skb(run: RunState, skb_id: int, first_packet_at_ps: int) -> None:
     route = run.routes[skb.route_id]
     payload_bytes, packets = skb.payload_bytes, skb.packet_count
     while skb.next_hop_index < route.hop_count:
-        hop_id = view_ints_after(route)[skb.next_hop_index]
+        hop_id = view_int64s_after_row(route)[skb.next_hop_index]
         hop = run.hops[hop_id]
         context = hop.context
-        if context != StageContext.DELAY:
-            key = derive_key(skb.entity_key, ChildKeyKind.HOP, skb.next_hop_index)
-            if context == StageContext.LINK:
+        if context != StageExecutionContext.DELAY:
+            key = derive_key(skb.entity_key, DerivedRandomKeyTag.HOP, skb.next_hop_index)
+            if context == StageExecutionContext.LINK:
                 schedule_event(
                     run,
                     first_packet_at_ps,
-                    EventPhase.ARRIVAL,
+                    SimultaneousEventPriority.ARRIVAL,
                     key,
                     Opcode.LINK_ARRIVAL,
                     skb_id,
@@ -258,28 +266,35 @@ def forward_skb(run: RunState, skb_id: int, first_packet_at_ps: int) -> None:
             else:
                 schedule_event(
                     run,
-                    skb.last_packet_at_ps,
-                    EventPhase.ARRIVAL,
+                    skb.last_packet_arrival_ps,
+                    SimultaneousEventPriority.ARRIVAL,
                     key,
                     Opcode.RX_RING_ARRIVAL,
                     skb_id,
                     hop_id,
                 )
             return
-        cost_ps = compute_hop_ps(run, hop, payload_bytes, packets)
+        cost_ps = compute_hop_processing_time_ps(run, hop, payload_bytes, packets)
         extra_ps = 1 if cost_ps == 0 else 0
         if skb.accounting:
-            attribute_hop_stages(run, skb_id, hop, first_packet_at_ps, extra_ps, other_cores=0)
+            add_hop_stage_times_to_breakdown(
+                run, skb_id, hop, first_packet_at_ps, extra_ps, other_cores=0
+            )
         first_packet_at_ps += cost_ps + extra_ps
-        skb.last_packet_at_ps += cost_ps + extra_ps
+        skb.last_packet_arrival_ps += cost_ps + extra_ps
         skb.next_hop_index += 1
-    if skb.kind == PacketKind.STREAM and skb.last_packet_at_ps < run.advance_until_ps:
+    if skb.kind == PacketKind.STREAM and skb.last_packet_arrival_ps < run.advance_until_ps:
         run.packet_streams[
             skb.owner_id
         ].arrived_count += 1  # Nothing waits for it, so it needs no event.
         free_skb(run, skb_id)
         return
-    key = derive_key(skb.entity_key, ChildKeyKind.HOP, skb.next_hop_index)
+    key = derive_key(skb.entity_key, DerivedRandomKeyTag.HOP, skb.next_hop_index)
     schedule_event(
-        run, skb.last_packet_at_ps, EventPhase.ARRIVAL, key, Opcode.SKB_DELIVERED, skb_id
+        run,
+        skb.last_packet_arrival_ps,
+        SimultaneousEventPriority.ARRIVAL,
+        key,
+        Opcode.SKB_DELIVERED,
+        skb_id,
     )

@@ -1,6 +1,6 @@
 """The TCP handshake: IPVS picks a backend, conntrack adds entries, and the server replies."""
 
-from netsim.core.jit.records import NO_ROW
+from netsim.core.jit.records import NULL_ROW_INDEX
 from netsim.network.linux.conntrack import steps, timers
 from netsim.network.linux.conntrack.layout import (
     RESULT_ACCEPTED,
@@ -16,24 +16,35 @@ from netsim.simulation.dataplane.handlers.attempt import get_client, get_client_
 from netsim.simulation.dataplane.handlers.connect import reselect_ingress_node
 from netsim.simulation.dataplane.handlers.cpu import start_cpu_work
 from netsim.simulation.dataplane.handlers.latency_breakdown import (
-    attribute_message_cost,
+    compute_and_record_message_cpu_ps,
     merge_attempt_breakdown,
 )
 from netsim.simulation.dataplane.handlers.opcodes import (
     DisconnectFlag,
     Opcode,
     PacketKind,
-    PeerState,
+    ServerSocketState,
 )
 from netsim.simulation.dataplane.handlers.primitives import (
     copy_ints,
     push_operation,
     schedule_event,
 )
-from netsim.simulation.dataplane.handlers.route_cache import find_route_set
-from netsim.simulation.dataplane.handlers.skb import compute_stage_ps, create_skb, forward_skb
-from netsim.simulation.dataplane.handlers.tcp_send import get_route_set, record_handshake_rtt
-from netsim.simulation.dataplane.keys import ChildKeyKind, EventPhase, derive_key
+from netsim.simulation.dataplane.handlers.route_cache import find_or_create_connection_routes
+from netsim.simulation.dataplane.handlers.skb import (
+    compute_stage_processing_time_ps,
+    create_skb,
+    forward_skb,
+)
+from netsim.simulation.dataplane.handlers.tcp_send import (
+    get_connection_routes,
+    record_handshake_rtt,
+)
+from netsim.simulation.dataplane.keys import (
+    DerivedRandomKeyTag,
+    SimultaneousEventPriority,
+    derive_key,
+)
 from netsim.simulation.dataplane.tables import (
     NO_FLOATING_VIP,
     ConnectionRow,
@@ -47,18 +58,18 @@ VERDICT_ROUTES_NOT_CACHED = (
 )  # An extra verdict: Python must first build the routes to the chosen backend.
 
 
-def track_syn(run: RunState, conn_id: int) -> int:
+def pass_syn_through_ipvs_and_conntrack(run: RunState, conn_id: int) -> int:
     """Pass a SYN through IPVS and conntrack. Return `RESULT_ACCEPTED` or a drop reason."""
     if run.connections[conn_id].is_closed:
         return RESULT_ACCEPTED
     verdict = select_backend(run, conn_id)
     if verdict != RESULT_ACCEPTED:
         return verdict
-    conn, route_set = run.connections[conn_id], get_route_set(run, conn_id)
-    conn.last_conntrack_verdict = steps.track_connection(
+    conn, route_set = run.connections[conn_id], get_connection_routes(run, conn_id)
+    conn.last_conntrack_verdict = steps.create_conntrack_entries_for_syn(
         conntrack_state_at(run.flow_tables_address),
         conn.flow_id,
-        route_set.namespace_set_id,
+        route_set.conntrack_namespace_set_id,
         route_set.nat_space,
         run.now_ps,
     )
@@ -76,8 +87,10 @@ def select_backend(run: RunState, conn_id: int) -> int:
         if backend_index < 0:
             conn.last_conntrack_verdict = backend_index
             return backend_index
-        route_set_id = find_route_set(run, conn.client_id, conn.ingress_node_index, backend_index)
-        if route_set_id == NO_ROW:
+        route_set_id = find_or_create_connection_routes(
+            run, conn.client_id, conn.ingress_node_index, backend_index
+        )
+        if route_set_id == NULL_ROW_INDEX:
             return VERDICT_ROUTES_NOT_CACHED
         conn.route_set_id = route_set_id
         # With IPsec, NICs can hash only the node addresses.
@@ -85,7 +98,7 @@ def select_backend(run: RunState, conn_id: int) -> int:
     return RESULT_ACCEPTED
 
 
-def choose_syn_backend(run: RunState, skb: Skb) -> int:
+def choose_backend_and_reroute_syn(run: RunState, skb: Skb) -> int:
     """Let IPVS on the ingress node choose a SYN's backend, and send the SYN there.
 
     Returns:
@@ -94,13 +107,13 @@ def choose_syn_backend(run: RunState, skb: Skb) -> int:
     conn_id = run.attempts[skb.owner_id].connection_id
     if run.clients[run.connections[conn_id].client_id].is_backend_chosen_by_sender:
         return RESULT_ACCEPTED
-    verdict = track_syn(run, conn_id)
+    verdict = pass_syn_through_ipvs_and_conntrack(run, conn_id)
     if verdict >= 0:
-        skb.route_id = get_route_set(run, conn_id).syn_route_id
+        skb.route_id = get_connection_routes(run, conn_id).syn_route_id
     return verdict
 
 
-def get_connect_failure(conn: ConnectionRow) -> int:
+def get_connect_failure_outcome(conn: ConnectionRow) -> int:
     """Return the `RequestOutcome` that explains why a connection could not be opened."""
     verdict = conn.last_conntrack_verdict
     if verdict in (RESULT_NO_DESTINATION, RESULT_DESTINATION_REMOVED):
@@ -109,10 +122,10 @@ def get_connect_failure(conn: ConnectionRow) -> int:
         return RequestOutcome.CONNTRACK_FULL
     if verdict == RESULT_NO_NAT_PORT:
         return RequestOutcome.SNAT_EXHAUSTED
-    return RequestOutcome.BACKLOG_FULL if conn.hit_full_backlog else RequestOutcome.TIMEOUT
+    return RequestOutcome.BACKLOG_FULL if conn.found_listen_backlog_full else RequestOutcome.TIMEOUT
 
 
-def start_syn(run: RunState, attempt_id: int, retry_count: int) -> bool:
+def start_syn_send_cpu_work(run: RunState, attempt_id: int, retry_count: int) -> bool:
     """Start the client thread's CPU work to send or retransmit a SYN.
 
     Returns:
@@ -125,14 +138,14 @@ def start_syn(run: RunState, attempt_id: int, retry_count: int) -> bool:
     if conn.is_closed:
         return True
     client = run.clients[conn.client_id]
-    if retry_count > 0 and run.vip_holder_id != NO_FLOATING_VIP and conn.flow_id >= 0:
+    if retry_count > 0 and run.floating_vip_node_id != NO_FLOATING_VIP and conn.flow_id >= 0:
         if not reselect_ingress_node(run, attempt_id, conn_id, client):
             return False
         if conn.flow_id < 0:
             push_operation(run, Opcode.END_ATTEMPT, attempt_id, RequestOutcome.PORTS_EXHAUSTED)
             return True
     if client.is_backend_chosen_by_sender:
-        verdict = track_syn(run, conn_id)
+        verdict = pass_syn_through_ipvs_and_conntrack(run, conn_id)
         if verdict == VERDICT_ROUTES_NOT_CACHED:
             return False
         if verdict == RESULT_NO_DESTINATION:
@@ -142,15 +155,18 @@ def start_syn(run: RunState, attempt_id: int, retry_count: int) -> bool:
             schedule_syn_retry(run, attempt_id, retry_count)
             return True
     thread_id = get_client_thread_id(run, attempt_id)
-    if thread_id == NO_ROW:
+    if thread_id == NULL_ROW_INDEX:
         send_syn(run, attempt_id, retry_count, 0)
         return True
-    route = run.routes[get_route_set(run, conn_id).syn_route_id]
+    route = run.routes[get_connection_routes(run, conn_id).syn_route_id]
     cost_ps = 0
     for stage_id in range(
         route.first_send_stage_id, route.first_send_stage_id + route.send_stage_count
     ):
-        cost_ps += compute_stage_ps(run, stage_id, 0, 1) + run.stages[stage_id].cold_start_ps
+        cost_ps += (
+            compute_stage_processing_time_ps(run, stage_id, 0, 1)
+            + run.stages[stage_id].cold_start_ps
+        )
     start_cpu_work(run, thread_id, cost_ps, Opcode.SYN_SEND_DONE, attempt_id, retry_count)
     return True
 
@@ -159,9 +175,9 @@ def send_syn(run: RunState, attempt_id: int, retry_count: int, cpu_wait_ps: int)
     """Create a SYN packet and start it on its way, after its thread has done the CPU work."""
     attempt = run.attempts[attempt_id]
     conn_id = attempt.connection_id
-    route_id = get_route_set(run, conn_id).syn_route_id
+    route_id = get_connection_routes(run, conn_id).syn_route_id
     flow_hash = run.connections[conn_id].flow_hash
-    key = derive_key(attempt.entity_key, ChildKeyKind.SYN, retry_count)
+    key = derive_key(attempt.entity_key, DerivedRandomKeyTag.SYN, retry_count)
     skb_id = create_skb(
         run, route_id, key, flow_hash, PacketKind.SYN, attempt_id, transmission_id=retry_count
     )
@@ -172,7 +188,7 @@ def send_syn(run: RunState, attempt_id: int, retry_count: int, cpu_wait_ps: int)
         ):
             stage = run.stages[stage_id]
             breakdown[stage.component] += (
-                compute_stage_ps(run, stage_id, 0, 1) + stage.cold_start_ps
+                compute_stage_processing_time_ps(run, stage_id, 0, 1) + stage.cold_start_ps
             )
         breakdown[LatencyComponent.QUEUE_CPU] += cpu_wait_ps
     forward_skb(run, skb_id, run.now_ps)
@@ -189,9 +205,9 @@ def schedule_syn_retry(run: RunState, attempt_id: int, retry_count: int) -> None
     if conn.is_closed:
         return
     if retry_count >= run.max_syn_retries:
-        push_operation(run, Opcode.END_ATTEMPT, attempt_id, get_connect_failure(conn))
+        push_operation(run, Opcode.END_ATTEMPT, attempt_id, get_connect_failure_outcome(conn))
         return
-    key = derive_key(attempt.entity_key, ChildKeyKind.RETRY, retry_count)
+    key = derive_key(attempt.entity_key, DerivedRandomKeyTag.RETRY, retry_count)
     time_ps = max(
         run.now_ps + 1, attempt.syn_sent_at_ps + (run.syn_timeout_ps << min(retry_count, 7))
     )
@@ -202,21 +218,27 @@ def schedule_syn_retry(run: RunState, attempt_id: int, retry_count: int) -> None
         schedule_event(
             run,
             time_ps,
-            EventPhase.TIMEOUT,
+            SimultaneousEventPriority.TIMEOUT,
             key,
             Opcode.END_ATTEMPT,
             attempt_id,
-            get_connect_failure(conn),
+            get_connect_failure_outcome(conn),
         )
         return
     schedule_event(
-        run, time_ps, EventPhase.TIMEOUT, key, Opcode.SYN_RETRY, attempt_id, retry_count + 1
+        run,
+        time_ps,
+        SimultaneousEventPriority.TIMEOUT,
+        key,
+        Opcode.SYN_RETRY,
+        attempt_id,
+        retry_count + 1,
     )
 
 
 def is_at_connection_limit(run: RunState, server: ServerRow) -> bool:
     """Return whether a task has reached its limit of open connections."""
-    if server.task_limits_id == NO_ROW:
+    if server.task_limits_id == NULL_ROW_INDEX:
         return False
     limits = run.task_limits[server.task_limits_id]
     return (
@@ -224,11 +246,11 @@ def is_at_connection_limit(run: RunState, server: ServerRow) -> bool:
     )
 
 
-def is_peer_silent(run: RunState, conn: ConnectionRow, server_id: int) -> bool:
+def is_destination_unreachable(run: RunState, conn: ConnectionRow, server_id: int) -> bool:
     """Return whether the destination is unreachable, so that it does not even send an RST."""
     client = run.clients[conn.client_id]
-    return client.disconnect_flags & DisconnectFlag.BLOCKS_PACKETS != 0 or (
-        server_id != NO_ROW
+    return client.disconnect_flags & DisconnectFlag.PACKET_BLOCKING_MASK != 0 or (
+        server_id != NULL_ROW_INDEX
         and run.servers[server_id].is_unreachable != 0
         and not client.connects_to_node_address
     )
@@ -241,7 +263,7 @@ def is_port_closed(run: RunState, attempt_id: int, conn: ConnectionRow, server: 
     """
     has_port_moved = (
         run.clients[conn.client_id].disconnect_flags & DisconnectFlag.PUBLISHED_PORT != 0
-        and get_client(run, attempt_id).current_network_client_id == conn.client_id
+        and get_client(run, attempt_id).client_row_id_for_current_network == conn.client_id
     )
     return not server.is_listening or has_port_moved
 
@@ -253,13 +275,13 @@ def handle_syn(run: RunState, attempt_id: int, retry_count: int, skb_id: int) ->
     conn = run.connections[conn_id]
     if conn.is_closed:
         return
-    route_set = get_route_set(run, conn_id)
+    route_set = get_connection_routes(run, conn_id)
     server_id = route_set.server_id
-    key = derive_key(attempt.entity_key, ChildKeyKind.SYN_ACK, retry_count)
-    if is_peer_silent(run, conn, server_id):
+    key = derive_key(attempt.entity_key, DerivedRandomKeyTag.SYN_ACK, retry_count)
+    if is_destination_unreachable(run, conn, server_id):
         schedule_syn_retry(run, attempt_id, retry_count)
         return
-    if server_id != NO_ROW:
+    if server_id != NULL_ROW_INDEX:
         server = run.servers[server_id]
         if is_port_closed(run, attempt_id, conn, server) or is_at_connection_limit(run, server):
             timers.refuse_connection(
@@ -278,15 +300,15 @@ def handle_syn(run: RunState, attempt_id: int, retry_count: int, skb_id: int) ->
             return
         # The queue holds one more than the backlog (`sk_acceptq_is_full` in net/sock.h).
         if server.accept_queue_length > server.listen_backlog:
-            conn.hit_full_backlog = 1
+            conn.found_listen_backlog_full = 1
             schedule_syn_retry(run, attempt_id, retry_count)
             return
         server.accept_queue_length += 1
-        if server.task_limits_id != NO_ROW:
+        if server.task_limits_id != NULL_ROW_INDEX:
             run.task_limits[server.task_limits_id].open_connections += 1
         conn.server_process_epoch = server.process_epoch
     conn.server_id = server_id
-    conn.peer_state = PeerState.ALIVE
+    conn.server_socket_state = ServerSocketState.ALIVE
     timers.establish_connection(
         conntrack_state_at(run.flow_tables_address), conn.flow_id, run.now_ps
     )
@@ -318,13 +340,13 @@ def handle_syn_ack(run: RunState, attempt_id: int, skb_id: int) -> None:
         push_operation(run, Opcode.SEND_REQUEST, attempt_id)
         return
     thread_id = get_client_thread_id(run, attempt_id)
-    if thread_id == NO_ROW:
-        push_operation(run, Opcode.CLIENT_HELLO_DONE, attempt_id, NO_ROW)
+    if thread_id == NULL_ROW_INDEX:
+        push_operation(run, Opcode.CLIENT_HELLO_DONE, attempt_id, NULL_ROW_INDEX)
         return
-    cost_ps = attribute_message_cost(
+    cost_ps = compute_and_record_message_cpu_ps(
         run,
         attempt_id,
-        get_route_set(run, conn_id).request_route_id,
+        get_connection_routes(run, conn_id).request_route_id,
         run.tls_client_hello_bytes,
         is_sender=True,
     )

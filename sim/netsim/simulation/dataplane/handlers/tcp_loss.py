@@ -4,36 +4,40 @@ The sender detects a loss when data sent later is acknowledged. If there is none
 loss probe, and finally falls back to the retransmission timeout.
 """
 
-from netsim.core.jit.records import NO_ROW
+from netsim.core.jit.records import NULL_ROW_INDEX
 from netsim.network.linux.congestion import steps
 from netsim.network.linux.conntrack.layout import conntrack_state_at
 from netsim.network.linux.conntrack.steps import send_request_on_connection
 from netsim.results.records.run_record import RequestOutcome
 from netsim.simulation.dataplane.handlers.opcodes import Opcode
 from netsim.simulation.dataplane.handlers.primitives import (
-    append_entry,
+    append_queue_entry,
     pop_front,
     push_operation,
     schedule_event,
 )
 from netsim.simulation.dataplane.handlers.skb import (
-    get_loss_count,
-    get_skb_number,
+    get_loss_count_from_transmission_id,
+    get_skb_number_from_transmission_id,
     make_transmission_id,
 )
 from netsim.simulation.dataplane.handlers.tcp_send import (
     compute_rto_ps,
     get_mss_bytes,
-    get_window,
+    get_sender_congestion_state,
     send_pending_data,
     send_segment,
     update_window_on_ack,
 )
-from netsim.simulation.dataplane.keys import ChildKeyKind, EventPhase, derive_key
+from netsim.simulation.dataplane.keys import (
+    DerivedRandomKeyTag,
+    SimultaneousEventPriority,
+    derive_key,
+)
 from netsim.simulation.dataplane.tables import NEVER, RunState
 
 #: A segment that is lost more often gets a new number, because its ID holds only this many losses.
-MAX_LOSS_COUNT = 62
+MAX_LOSS_COUNT_IN_TRANSMISSION_ID = 62
 
 
 def handle_ack(
@@ -53,17 +57,17 @@ def handle_ack(
     update_window_on_ack(
         run, transfer_id, size_bytes, sent_at_ps, rtt_ps, was_retransmitted=was_retransmitted
     )
-    transfer, window = run.transfers[transfer_id], get_window(run, transfer_id)
+    transfer, window = run.transfers[transfer_id], get_sender_congestion_state(run, transfer_id)
     transfer.in_flight_bytes -= size_bytes
     transfer.last_ack_at_ps = run.now_ps
     transfer.rto_backoff = 0
-    while transfer.undetected_losses.head != NO_ROW:
+    while transfer.undetected_losses.head != NULL_ROW_INDEX:
         if run.queue_entries[transfer.undetected_losses.head].third > window.newest_acked_sent_ps:
             break
         detect_loss(run, transfer_id)
     send_pending_data(run, transfer_id, is_new_write=False)
     if (
-        transfer.undetected_losses.head != NO_ROW
+        transfer.undetected_losses.head != NULL_ROW_INDEX
         and not run.connections[transfer.connection_id].is_closed
     ):
         arm_retransmit_timer(run, transfer_id)
@@ -76,13 +80,13 @@ def detect_loss(run: RunState, transfer_id: int) -> None:
     transfer.in_flight_bytes -= size_bytes
     in_flight_packets = -(-transfer.in_flight_bytes // mss_bytes)
     steps.on_loss(
-        get_window(run, transfer_id),
+        get_sender_congestion_state(run, transfer_id),
         -(-size_bytes // mss_bytes),
         in_flight_packets,
         sent_at_ps,
-        get_loss_count(transmission_id) > 1,
+        get_loss_count_from_transmission_id(transmission_id) > 1,
     )
-    append_entry(run, transfer.retransmit_queue, size_bytes, transmission_id)
+    append_queue_entry(run, transfer.retransmit_queue, size_bytes, transmission_id)
 
 
 def handle_lost_ack(
@@ -91,9 +95,26 @@ def handle_lost_ack(
     """Replace a dropped ACK with a cumulative one that arrives a round trip later."""
     transfer = run.transfers[transfer_id]
     time_ps = run.now_ps + run.connections[transfer.connection_id].handshake_rtt_ps
-    key = derive_key(transfer.entity_key, ChildKeyKind.LATE_ACK, get_skb_number(transmission_id))
-    op = Opcode.LATE_RETRANSMIT_ACK if get_loss_count(transmission_id) > 0 else Opcode.LATE_ACK
-    schedule_event(run, time_ps, EventPhase.TIMEOUT, key, op, transfer_id, size_bytes, sent_at_ps)
+    key = derive_key(
+        transfer.entity_key,
+        DerivedRandomKeyTag.ACK_REPLACING_LOST_ACK,
+        get_skb_number_from_transmission_id(transmission_id),
+    )
+    op = (
+        Opcode.ACK_REPLACING_LOST_RETRANSMIT_ACK
+        if get_loss_count_from_transmission_id(transmission_id) > 0
+        else Opcode.ACK_REPLACING_LOST_ACK
+    )
+    schedule_event(
+        run,
+        time_ps,
+        SimultaneousEventPriority.TIMEOUT,
+        key,
+        op,
+        transfer_id,
+        size_bytes,
+        sent_at_ps,
+    )
 
 
 def record_lost_segment(
@@ -116,11 +137,11 @@ def record_lost_segment(
             RequestOutcome.MTU if conn.exceeded_mtu else RequestOutcome.TIMEOUT,
         )
         return
-    if get_loss_count(transmission_id) == MAX_LOSS_COUNT:
+    if get_loss_count_from_transmission_id(transmission_id) == MAX_LOSS_COUNT_IN_TRANSMISSION_ID:
         transfer.skb_count += 1
         transmission_id = make_transmission_id(transfer.skb_count, 0)
-    append_entry(run, transfer.undetected_losses, size_bytes, transmission_id + 1, sent_at_ps)
-    transfer.missing_bytes += size_bytes
+    append_queue_entry(run, transfer.undetected_losses, size_bytes, transmission_id + 1, sent_at_ps)
+    transfer.lost_unretransmitted_bytes += size_bytes
     arm_retransmit_timer(run, transfer_id)
 
 
@@ -130,7 +151,9 @@ def record_partial_loss(run: RunState, skb_id: int, packets: int, *, is_tail: bo
     transfer_id, size_bytes = skb.owner_id, packets * run.routes[skb.route_id].mss_bytes
     transfer = run.transfers[transfer_id]
     transfer.skb_count += 1
-    transmission_id = make_transmission_id(transfer.skb_count, get_loss_count(skb.transmission_id))
+    transmission_id = make_transmission_id(
+        transfer.skb_count, get_loss_count_from_transmission_id(skb.transmission_id)
+    )
     # A lost tail counts as sent later than the rest, whose ACK therefore does not reveal the loss.
     record_lost_segment(run, transfer_id, size_bytes, transmission_id, skb.sent_at_ps + is_tail)
 
@@ -140,14 +163,14 @@ def compute_rto_deadline_ps(run: RunState, transfer_id: int) -> int:
     transfer = run.transfers[transfer_id]
     entry = run.queue_entries[transfer.undetected_losses.head]
     return max(entry.third, transfer.last_probe_at_ps) + compute_rto_ps(
-        run, get_window(run, transfer_id).srtt_ps, transfer.rto_backoff
+        run, get_sender_congestion_state(run, transfer_id).srtt_ps, transfer.rto_backoff
     )
 
 
 def compute_probe_deadline_ps(run: RunState, transfer_id: int) -> int:
     """Return when a tail loss probe is due, or `NEVER`."""
     transfer = run.transfers[transfer_id]
-    window = get_window(run, transfer_id)
+    window = get_sender_congestion_state(run, transfer_id)
     packets = -(-transfer.in_flight_bytes // get_mss_bytes(run, transfer_id))
     return steps.compute_loss_probe_time(
         window,
@@ -169,16 +192,18 @@ def arm_retransmit_timer(run: RunState, transfer_id: int) -> None:
     if time_ps >= transfer.timer_at_ps:
         return
     transfer.timer_at_ps = time_ps
-    transfer.timer_generation += 1
-    key = derive_key(transfer.entity_key, ChildKeyKind.RETRY, transfer.timer_generation)
+    transfer.retransmit_timer_generation += 1
+    key = derive_key(
+        transfer.entity_key, DerivedRandomKeyTag.RETRY, transfer.retransmit_timer_generation
+    )
     schedule_event(
         run,
         time_ps,
-        EventPhase.TIMEOUT,
+        SimultaneousEventPriority.TIMEOUT,
         key,
         Opcode.RETRANSMIT_TIMER,
         transfer_id,
-        transfer.timer_generation,
+        transfer.retransmit_timer_generation,
     )
 
 
@@ -192,10 +217,10 @@ def send_loss_probe(run: RunState, transfer_id: int) -> None:
     else:
         pop_front(run, transfer.undetected_losses)
     transfer.skb_count += 1
-    transfer.missing_bytes -= probe_bytes
+    transfer.lost_unretransmitted_bytes -= probe_bytes
     send_segment(run, transfer_id, probe_bytes, transfer.skb_count, 0)
-    transfer.last_probe_at_ps = get_window(run, transfer_id).last_sent_ps
-    if transfer.undetected_losses.head != NO_ROW:
+    transfer.last_probe_at_ps = get_sender_congestion_state(run, transfer_id).last_sent_ps
+    if transfer.undetected_losses.head != NULL_ROW_INDEX:
         arm_retransmit_timer(run, transfer_id)
 
 
@@ -211,11 +236,13 @@ def reset_if_backend_removed(run: RunState, transfer_id: int) -> bool:
         conntrack_state_at(run.flow_tables_address), conn.flow_id, run.now_ps
     ):
         return False
-    key = derive_key(transfer.entity_key, ChildKeyKind.RESET, transfer.timer_generation)
+    key = derive_key(
+        transfer.entity_key, DerivedRandomKeyTag.RESET, transfer.retransmit_timer_generation
+    )
     schedule_event(
         run,
         run.now_ps + max(1, conn.handshake_rtt_ps),
-        EventPhase.TIMEOUT,
+        SimultaneousEventPriority.TIMEOUT,
         key,
         Opcode.END_ATTEMPT,
         transfer.attempt_id,
@@ -224,15 +251,17 @@ def reset_if_backend_removed(run: RunState, transfer_id: int) -> bool:
     return True
 
 
-def handle_retransmit_timer(run: RunState, transfer_id: int, timer_generation: int) -> None:
+def handle_retransmit_timer(
+    run: RunState, transfer_id: int, retransmit_timer_generation: int
+) -> None:
     """Send a tail loss probe, or handle a retransmission timeout. A stale timer is ignored."""
     transfer = run.transfers[transfer_id]
-    if timer_generation != transfer.timer_generation:
+    if retransmit_timer_generation != transfer.retransmit_timer_generation:
         return
     transfer.timer_at_ps = NEVER
     if (
         run.connections[transfer.connection_id].is_closed
-        or transfer.undetected_losses.head == NO_ROW
+        or transfer.undetected_losses.head == NULL_ROW_INDEX
     ):
         return
     time_ps = compute_probe_deadline_ps(run, transfer_id)
@@ -245,7 +274,7 @@ def handle_retransmit_timer(run: RunState, transfer_id: int, timer_generation: i
     transfer.rto_backoff += 1
     if not transfer.is_to_client and reset_if_backend_removed(run, transfer_id):
         return
-    steps.on_timeout(get_window(run, transfer_id))
-    while transfer.undetected_losses.head != NO_ROW:
+    steps.on_timeout(get_sender_congestion_state(run, transfer_id))
+    while transfer.undetected_losses.head != NULL_ROW_INDEX:
         detect_loss(run, transfer_id)
     send_pending_data(run, transfer_id, is_new_write=False)

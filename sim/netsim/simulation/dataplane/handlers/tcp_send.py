@@ -5,12 +5,12 @@ retransmitted before new data. The receiver sends ACKs only while the sender has
 because the next message carries the final ones.
 """
 
-from netsim.core.jit.records import NO_ROW, clear_row
+from netsim.core.jit.records import NULL_ROW_INDEX, clear_row
 from netsim.network.linux.congestion import steps
 from netsim.network.linux.congestion.window import CongestionState
 from netsim.network.linux.conntrack.layout import CLOSED_BY_SERVER, conntrack_state_at
 from netsim.network.linux.conntrack.steps import end_connection as end_flow
-from netsim.network.linux.segmentation import compute_skb_bytes, starts_split_end_of_write
+from netsim.network.linux.segmentation import compute_skb_bytes, is_rest_of_write_split_in_two_skbs
 from netsim.simulation.dataplane.handlers.cpu import start_cpu_work
 from netsim.simulation.dataplane.handlers.opcodes import (
     CLIENT_FIN,
@@ -18,31 +18,35 @@ from netsim.simulation.dataplane.handlers.opcodes import (
     MessageKind,
     Opcode,
     PacketKind,
-    PeerState,
+    ServerSocketState,
 )
 from netsim.simulation.dataplane.handlers.primitives import (
     allocate_row,
-    append_entry,
+    append_queue_entry,
     pop_front,
     schedule_event,
 )
 from netsim.simulation.dataplane.handlers.skb import (
-    compute_stage_ps,
+    compute_stage_processing_time_ps,
     create_skb,
     forward_skb,
-    get_loss_count,
-    get_skb_number,
+    get_loss_count_from_transmission_id,
+    get_skb_number_from_transmission_id,
     make_transmission_id,
 )
 from netsim.simulation.dataplane.handlers.tsq import is_throttled, pause_transfer
-from netsim.simulation.dataplane.keys import ChildKeyKind, EventPhase, derive_key
+from netsim.simulation.dataplane.keys import (
+    DerivedRandomKeyTag,
+    SimultaneousEventPriority,
+    derive_key,
+)
 from netsim.simulation.dataplane.tables import (
     NEVER,
     SKB_TRACKS_LATENCY_AND_TSQ,
     UNSET,
+    ConnectionRoutesRow,
     ConnectionRow,
     RouteRow,
-    RouteSet,
     RunState,
     TcpTransfer,
 )
@@ -68,10 +72,10 @@ def create_transfer(run: RunState, attempt_id: int, size_bytes: int, key: int, k
     transfer.entity_key = key
     transfer.kind = kind
     transfer.attempt_id = attempt_id
-    transfer.writer_thread_id = transfer.reader_thread_id = NO_ROW
+    transfer.writer_thread_id = transfer.reader_thread_id = NULL_ROW_INDEX
     transfer.unread_skbs.head = transfer.undetected_losses.head = transfer.retransmit_queue.head = (
-        transfer.tsq_departures.head
-    ) = NO_ROW
+        transfer.tsq_pending_skb_departures.head
+    ) = NULL_ROW_INDEX
     transfer.timer_at_ps = NEVER
     transfer.last_ack_at_ps = transfer.last_probe_at_ps = -NEVER
     return transfer_id
@@ -87,13 +91,13 @@ def create_connection(
     conn.route_set_id = route_set_id
     conn.flow_hash = run.route_sets[route_set_id].esp_flow_hash or flow_hash
     conn.last_used_ps = run.now_ps
-    conn.server_id = conn.flow_id = conn.blocking_transfer_id = NO_ROW
+    conn.server_id = conn.flow_id = conn.worker_blocking_transfer_id = NULL_ROW_INDEX
     conn.attempt_id = attempt_id
     conn.reference_count = 1
     run.attempts[attempt_id].connection_id = conn_id
     for direction in range(2):
-        steps.init_connection(
-            conn.server_window if direction else conn.client_window,
+        steps.init_congestion_state(
+            conn.server_congestion_state if direction else conn.client_congestion_state,
             congestion_algorithm,
             run.initial_cwnd_packets,
             conn.flow_hash + direction,
@@ -104,27 +108,27 @@ def create_connection(
 def record_handshake_rtt(conn: ConnectionRow, rtt_ps: int) -> None:
     """Initialize the RTT estimates of both directions from the handshake."""
     conn.handshake_rtt_ps = rtt_ps
-    steps.set_handshake_rtt(conn.client_window, rtt_ps)
-    steps.set_handshake_rtt(conn.server_window, rtt_ps)
+    steps.set_handshake_rtt(conn.client_congestion_state, rtt_ps)
+    steps.set_handshake_rtt(conn.server_congestion_state, rtt_ps)
 
 
-def get_window(run: RunState, transfer_id: int) -> CongestionState:
+def get_sender_congestion_state(run: RunState, transfer_id: int) -> CongestionState:
     """Return the congestion state of a transfer's sender."""
     transfer = run.transfers[transfer_id]
     conn = run.connections[transfer.connection_id]
-    return conn.server_window if transfer.is_to_client else conn.client_window
+    return conn.server_congestion_state if transfer.is_to_client else conn.client_congestion_state
 
 
 def get_data_route(run: RunState, transfer_id: int) -> RouteRow:
     """Return the route of a transfer's data."""
     transfer = run.transfers[transfer_id]
-    route_set = get_route_set(run, transfer.connection_id)
+    route_set = get_connection_routes(run, transfer.connection_id)
     return run.routes[
         route_set.response_route_id if transfer.is_to_client else route_set.request_route_id
     ]
 
 
-def get_route_set(run: RunState, conn_id: int) -> RouteSet:
+def get_connection_routes(run: RunState, conn_id: int) -> ConnectionRoutesRow:
     """Return the packet routes that a connection uses in both directions."""
     return run.route_sets[run.connections[conn_id].route_set_id]
 
@@ -134,15 +138,15 @@ def get_mss_bytes(run: RunState, transfer_id: int) -> int:
     return get_data_route(run, transfer_id).mss_bytes
 
 
-def get_batch_packets(run: RunState, transfer_id: int) -> int:
+def get_packets_per_bulk_io_step(run: RunState, transfer_id: int) -> int:
     """Return how many packets a bulk flow's threads write or read in one step.
 
     0 means that they handle a whole skb in each step.
     """
     return (
         0
-        if run.transfers[transfer_id].reader_thread_id == NO_ROW
-        else get_data_route(run, transfer_id).batch_packets
+        if run.transfers[transfer_id].reader_thread_id == NULL_ROW_INDEX
+        else get_data_route(run, transfer_id).bulk_flow_packets_per_batch
     )
 
 
@@ -153,7 +157,7 @@ def start_transfer(run: RunState, transfer_id: int) -> None:
     """
     transfer = run.transfers[transfer_id]
     conn = run.connections[transfer.connection_id]
-    window = get_window(run, transfer_id)
+    window = get_sender_congestion_state(run, transfer_id)
     now_ps = run.now_ps
     steps.on_idle_restart(
         window,
@@ -175,14 +179,14 @@ def send_pending_data(run: RunState, transfer_id: int, *, is_new_write: bool) ->
     With `is_new_write`, an skb holds no more than the thread has just written. A sender that had to
     wait for its window has accumulated enough data for a full skb.
     """
-    transfer, window = run.transfers[transfer_id], get_window(run, transfer_id)
+    transfer, window = run.transfers[transfer_id], get_sender_congestion_state(run, transfer_id)
     mss_bytes = get_mss_bytes(run, transfer_id)
     conn = run.connections[transfer.connection_id]
     sent_skbs, is_split_tail, max_skb_bytes = 0, False, 0
     while not conn.is_closed:
         cwnd_bytes = window.cwnd * mss_bytes
-        if transfer.retransmit_queue.head != NO_ROW:
-            size_bytes = fit_to_window(
+        if transfer.retransmit_queue.head != NULL_ROW_INDEX:
+            size_bytes = clamp_bytes_to_send_window(
                 transfer,
                 run.queue_entries[transfer.retransmit_queue.head].first,
                 cwnd_bytes,
@@ -191,18 +195,20 @@ def send_pending_data(run: RunState, transfer_id: int, *, is_new_write: bool) ->
         elif transfer.sent_bytes < transfer.size_bytes and not transfer.is_writing:
             max_skb_bytes = compute_max_skb_bytes(run, transfer, window, mss_bytes)
             if is_new_write:
-                is_split_tail = starts_split_end_of_write(
+                is_split_tail = is_rest_of_write_split_in_two_skbs(
                     transfer.sent_bytes, transfer.write_bytes, max_skb_bytes, mss_bytes
                 )
                 max_skb_bytes = compute_skb_bytes(
                     transfer.sent_bytes, transfer.write_bytes, max_skb_bytes, mss_bytes
                 )
             pending_bytes = min(transfer.size_bytes - transfer.sent_bytes, max_skb_bytes)
-            if get_batch_packets(run, transfer_id) > 0:
-                pending_bytes = min(pending_bytes, get_batch_packets(run, transfer_id) * mss_bytes)
+            if get_packets_per_bulk_io_step(run, transfer_id) > 0:
+                pending_bytes = min(
+                    pending_bytes, get_packets_per_bulk_io_step(run, transfer_id) * mss_bytes
+                )
             if transfer.in_flight_bytes + pending_bytes > cwnd_bytes:
                 window.cwnd_limited_at_ps = run.now_ps
-            size_bytes = fit_to_window(
+            size_bytes = clamp_bytes_to_send_window(
                 transfer, pending_bytes, min(cwnd_bytes, run.receive_window_bytes), mss_bytes
             )
         else:
@@ -218,14 +224,14 @@ def send_pending_data(run: RunState, transfer_id: int, *, is_new_write: bool) ->
         if window.next_send_ps > run.now_ps or sent_skbs > MAX_SKBS_PER_EVENT:
             pause_transfer(run, transfer_id, max(window.next_send_ps, run.now_ps + 1))
             return
-        steps.advance_pacing(window, run.now_ps, -(-size_bytes // mss_bytes))
-        if transfer.retransmit_queue.head != NO_ROW:
+        steps.update_next_paced_send_time(window, run.now_ps, -(-size_bytes // mss_bytes))
+        if transfer.retransmit_queue.head != NULL_ROW_INDEX:
             retransmit(run, transfer_id, size_bytes)
             continue
         transfer.sent_bytes += size_bytes
         transfer.in_flight_bytes += size_bytes
         transfer.skb_count += 1
-        if transfer.writer_thread_id == NO_ROW:
+        if transfer.writer_thread_id == NULL_ROW_INDEX:
             send_segment(run, transfer_id, size_bytes, transfer.skb_count, 0)
         else:
             start_skb_write(
@@ -243,7 +249,9 @@ def compute_max_skb_bytes(
     return min(tso_bytes, steps.compute_skb_packets(window) * mss_bytes)
 
 
-def fit_to_window(transfer: TcpTransfer, size_bytes: int, window_bytes: int, mss_bytes: int) -> int:
+def clamp_bytes_to_send_window(
+    transfer: TcpTransfer, size_bytes: int, window_bytes: int, mss_bytes: int
+) -> int:
     """Return how many of `size_bytes` a TCP sender may send now without exceeding `window_bytes`.
 
     If no data is in flight, at least one segment is allowed.
@@ -265,21 +273,23 @@ def retransmit(run: RunState, transfer_id: int, size_bytes: int) -> None:
     if size_bytes < entry.first:
         entry.first -= size_bytes
         transfer.skb_count += 1
-        transmission_id = make_transmission_id(transfer.skb_count, get_loss_count(transmission_id))
+        transmission_id = make_transmission_id(
+            transfer.skb_count, get_loss_count_from_transmission_id(transmission_id)
+        )
     else:
         pop_front(run, transfer.retransmit_queue)
-    transfer.missing_bytes -= size_bytes
+    transfer.lost_unretransmitted_bytes -= size_bytes
     transfer.in_flight_bytes += size_bytes
     send_segment(
         run,
         transfer_id,
         size_bytes,
-        get_skb_number(transmission_id),
-        get_loss_count(transmission_id),
+        get_skb_number_from_transmission_id(transmission_id),
+        get_loss_count_from_transmission_id(transmission_id),
     )
 
 
-def compute_thread_cost_ps(
+def compute_skb_thread_cpu_time_ps(
     run: RunState,
     route: RouteRow,
     first_stage_id: int,
@@ -295,7 +305,7 @@ def compute_thread_cost_ps(
     """
     packets, cost_ps = max(1, -(-size_bytes // route.mss_bytes)), 0
     for stage_id in range(first_stage_id, first_stage_id + stage_count):
-        cost_ps += compute_stage_ps(run, stage_id, size_bytes, packets)
+        cost_ps += compute_stage_processing_time_ps(run, stage_id, size_bytes, packets)
         if continues_syscall:
             cost_ps -= run.stages[stage_id].fixed_ps
     return cost_ps
@@ -315,12 +325,13 @@ def start_skb_write(
     transfer.writing_skb_number = transfer.skb_count
     route = get_data_route(run, transfer_id)
     continues_skb = (
-        get_batch_packets(run, transfer_id) > 0 and transfer.current_gso_skb_bytes_left > 0
+        get_packets_per_bulk_io_step(run, transfer_id) > 0
+        and transfer.current_gso_skb_bytes_left > 0
     )
     if not continues_skb:
         transfer.current_gso_skb_bytes_left = gso_bytes
     transfer.current_gso_skb_bytes_left -= size_bytes
-    cost_ps = compute_thread_cost_ps(
+    cost_ps = compute_skb_thread_cpu_time_ps(
         run,
         route,
         route.first_send_stage_id,
@@ -356,12 +367,14 @@ def send_segment(
     transfer = run.transfers[transfer_id]
     conn_id = transfer.connection_id
     conn = run.connections[conn_id]
-    if conn.is_closed or (transfer.is_to_client and conn.peer_state >= PeerState.RESET):
+    if conn.is_closed or (
+        transfer.is_to_client and conn.server_socket_state >= ServerSocketState.RESET
+    ):
         return
-    route_set = get_route_set(run, conn_id)
+    route_set = get_connection_routes(run, conn_id)
     route_id = route_set.response_route_id if transfer.is_to_client else route_set.request_route_id
     transmission_id = make_transmission_id(skb_number, loss_count)
-    key = derive_key(transfer.entity_key, ChildKeyKind.SKB, transmission_id)
+    key = derive_key(transfer.entity_key, DerivedRandomKeyTag.SKB, transmission_id)
     skb_id = create_skb(
         run,
         route_id,
@@ -375,18 +388,20 @@ def send_segment(
     if transfer.tsq_limit_bytes > 0:
         transfer.tsq_queued_bytes += size_bytes
         run.skbs[skb_id].accounting = SKB_TRACKS_LATENCY_AND_TSQ
-    window = get_window(run, transfer_id)
+    window = get_sender_congestion_state(run, transfer_id)
     sent_at_ps = steps.on_send(window, run.now_ps, transfer.in_flight_bytes == size_bytes)
     run.skbs[skb_id].sent_at_ps = sent_at_ps
     if steps.needs_rate_samples(window):
-        append_entry(
+        append_queue_entry(
             run,
-            window.rate_snapshots,
+            window.in_flight_delivery_snapshots,
             sent_at_ps,
-            window.prior_delivered,
-            window.prior_delivered_at_ps,
+            window.delivered_packets_at_skb_send,
+            window.last_delivery_at_skb_send_ps,
         )
-        append_entry(run, window.rate_snapshots, window.prior_first_sent_ps)
+        append_queue_entry(
+            run, window.in_flight_delivery_snapshots, window.rate_sample_send_start_ps
+        )
     forward_skb(run, skb_id, run.now_ps)
 
 
@@ -403,10 +418,10 @@ def update_window_on_ack(
 
     Call this before subtracting those bytes from the transfer's bytes in flight.
     """
-    transfer, window = run.transfers[transfer_id], get_window(run, transfer_id)
+    transfer, window = run.transfers[transfer_id], get_sender_congestion_state(run, transfer_id)
     mss_bytes = get_mss_bytes(run, transfer_id)
     if steps.needs_rate_samples(window):
-        load_rate_snapshot(run, window, sent_at_ps, rtt_ps)
+        load_bbr_delivery_rate_snapshot(run, window, sent_at_ps, rtt_ps)
     steps.on_ack(
         window,
         run.now_ps,
@@ -416,28 +431,33 @@ def update_window_on_ack(
         rtt_ps,
         was_retransmitted,
     )
-    if sent_at_ps == transfer.last_probe_at_ps and transfer.undetected_losses.head == NO_ROW:
+    if (
+        sent_at_ps == transfer.last_probe_at_ps
+        and transfer.undetected_losses.head == NULL_ROW_INDEX
+    ):
         steps.on_loss_probe_ack(window, -(-(transfer.in_flight_bytes - size_bytes) // mss_bytes))
 
 
-def load_rate_snapshot(
+def load_bbr_delivery_rate_snapshot(
     run: RunState, window: CongestionState, sent_at_ps: int, rtt_ps: int
 ) -> None:
     """Look up how much data had been delivered when a now acknowledged skb was sent.
 
     The values are stored in `window`, where BBR uses them to estimate the delivery rate.
     """
-    window.prior_delivered = UNSET
+    window.delivered_packets_at_skb_send = UNSET
     while (
-        window.rate_snapshots.head != NO_ROW
-        and run.queue_entries[window.rate_snapshots.head].first <= sent_at_ps
+        window.in_flight_delivery_snapshots.head != NULL_ROW_INDEX
+        and run.queue_entries[window.in_flight_delivery_snapshots.head].first <= sent_at_ps
     ):
-        snapshot_sent_ps, delivered, delivered_at_ps = pop_front(run, window.rate_snapshots)
-        first_sent_ps, _, _ = pop_front(run, window.rate_snapshots)
+        snapshot_sent_ps, delivered, last_delivery_at_ps = pop_front(
+            run, window.in_flight_delivery_snapshots
+        )
+        last_acked_skb_sent_ps, _, _ = pop_front(run, window.in_flight_delivery_snapshots)
         if snapshot_sent_ps == sent_at_ps and rtt_ps >= 0:
-            window.prior_delivered = delivered
-            window.prior_delivered_at_ps = delivered_at_ps
-            window.prior_first_sent_ps = first_sent_ps
+            window.delivered_packets_at_skb_send = delivered
+            window.last_delivery_at_skb_send_ps = last_delivery_at_ps
+            window.rate_sample_send_start_ps = last_acked_skb_sent_ps
 
 
 def acknowledge_segment(
@@ -445,15 +465,19 @@ def acknowledge_segment(
 ) -> bool:
     """Acknowledge a received segment, and return whether it completes the message."""
     transfer = run.transfers[transfer_id]
-    if transfer.sent_bytes < transfer.size_bytes or transfer.missing_bytes > 0:
+    if transfer.sent_bytes < transfer.size_bytes or transfer.lost_unretransmitted_bytes > 0:
         conn = run.connections[transfer.connection_id]
-        route_set = get_route_set(run, transfer.connection_id)
+        route_set = get_connection_routes(run, transfer.connection_id)
         route_id = (
             route_set.response_ack_route_id
             if transfer.is_to_client
             else route_set.request_ack_route_id
         )
-        key = derive_key(transfer.entity_key, ChildKeyKind.ACK, get_skb_number(transmission_id))
+        key = derive_key(
+            transfer.entity_key,
+            DerivedRandomKeyTag.ACK,
+            get_skb_number_from_transmission_id(transmission_id),
+        )
         skb_id = create_skb(
             run,
             route_id,
@@ -468,7 +492,8 @@ def acknowledge_segment(
         forward_skb(run, skb_id, run.now_ps)
         return False
     is_complete = (
-        transfer.arrived_bytes >= transfer.size_bytes and transfer.unread_skbs.head == NO_ROW
+        transfer.arrived_bytes >= transfer.size_bytes
+        and transfer.unread_skbs.head == NULL_ROW_INDEX
     )
     if is_complete:
         update_window_on_ack(
@@ -477,7 +502,7 @@ def acknowledge_segment(
             size_bytes,
             sent_at_ps,
             UNSET,
-            was_retransmitted=get_loss_count(transmission_id) > 0,
+            was_retransmitted=get_loss_count_from_transmission_id(transmission_id) > 0,
         )
     transfer.in_flight_bytes -= size_bytes
     return is_complete
@@ -492,13 +517,16 @@ def accept_connection(run: RunState, conn: ConnectionRow) -> bool:
     return True
 
 
-def detach_from_server(run: RunState, conn: ConnectionRow) -> None:
+def remove_connection_from_server_counts(run: RunState, conn: ConnectionRow) -> None:
     """Remove a connection from its server's accept queue and count of open connections."""
-    if conn.server_id != NO_ROW and not conn.is_accepted:
+    if conn.server_id != NULL_ROW_INDEX and not conn.is_accepted:
         run.servers[conn.server_id].accept_queue_length -= 1
-    if run.task_limits.rows > 0 and conn.server_id != NO_ROW:
+    if run.task_limits.rows > 0 and conn.server_id != NULL_ROW_INDEX:
         server = run.servers[conn.server_id]
-        if server.task_limits_id != NO_ROW and conn.server_process_epoch == server.process_epoch:
+        if (
+            server.task_limits_id != NULL_ROW_INDEX
+            and conn.server_process_epoch == server.process_epoch
+        ):
             run.task_limits[server.task_limits_id].open_connections -= 1
 
 
@@ -506,10 +534,10 @@ def close_gracefully(run: RunState, conn_id: int) -> None:
     """Close an idle connection from the client's side, with an exchange of FINs."""
     conn = run.connections[conn_id]
     if (
-        run.sends_fins
+        run.simulates_fin_packets
         and not conn.is_closed
         and conn.handshake_rtt_ps > 0
-        and conn.peer_state <= PeerState.CLOSING
+        and conn.server_socket_state <= ServerSocketState.CLOSING
     ):
         send_fin(run, conn_id, CLIENT_FIN)
     close_connection(run, conn_id)
@@ -521,11 +549,11 @@ def send_fin(run: RunState, conn_id: int, side: int) -> None:
     The client's skb also stands for its ACKs of the handshake and of the server's FIN. All three
     packets cost the same, and nothing waits for them.
     """
-    conn, route_set = run.connections[conn_id], get_route_set(run, conn_id)
+    conn, route_set = run.connections[conn_id], get_connection_routes(run, conn_id)
     route_id = (
         route_set.request_ack_route_id if side == SERVER_FIN else route_set.response_ack_route_id
     )
-    key = derive_key(conn.entity_key, ChildKeyKind.FIN, side)
+    key = derive_key(conn.entity_key, DerivedRandomKeyTag.FIN, side)
     skb_id = create_skb(
         run, route_id, key, conn.flow_hash, PacketKind.FIN, conn_id, transmission_id=side
     )
@@ -539,10 +567,11 @@ def close_connection(run: RunState, conn_id: int) -> None:
     if conn.is_closed:
         return
     conn.is_closed = 1
-    detach_from_server(run, conn)
+    remove_connection_from_server_counts(run, conn)
     if conn.flow_id >= 0:
         is_closed_by_server = (
-            conn.peer_state == PeerState.CLOSING or conn.peer_state == PeerState.RESET
+            conn.server_socket_state == ServerSocketState.CLOSING
+            or conn.server_socket_state == ServerSocketState.RESET
         )
         end_flow(
             conntrack_state_at(run.flow_tables_address),
@@ -550,13 +579,13 @@ def close_connection(run: RunState, conn_id: int) -> None:
             run.now_ps,
             CLOSED_BY_SERVER if is_closed_by_server else 0,
         )
-    transfer_id = conn.blocking_transfer_id
-    if transfer_id != NO_ROW and run.transfers[transfer_id].blocks_server_worker:
-        key = derive_key(run.transfers[transfer_id].entity_key, ChildKeyKind.ABORT, 0)
+    transfer_id = conn.worker_blocking_transfer_id
+    if transfer_id != NULL_ROW_INDEX and run.transfers[transfer_id].blocks_server_worker:
+        key = derive_key(run.transfers[transfer_id].entity_key, DerivedRandomKeyTag.ABORT, 0)
         schedule_event(
             run,
             run.now_ps + conn.handshake_rtt_ps // 2 + 1,
-            EventPhase.FINISH,
+            SimultaneousEventPriority.FINISH,
             key,
             Opcode.ABORT_TRANSFER,
             transfer_id,

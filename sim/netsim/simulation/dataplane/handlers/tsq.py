@@ -4,12 +4,20 @@ Above the limit, the next skb waits until enough has left the NIC (`tcp_small_qu
 net/ipv4/tcp_output.c).
 """
 
-from netsim.core.jit.records import NO_ROW
+from netsim.core.jit.records import NULL_ROW_INDEX
 from netsim.network.linux.congestion import steps
 from netsim.network.linux.congestion.window import CongestionState
 from netsim.simulation.dataplane.handlers.opcodes import Opcode
-from netsim.simulation.dataplane.handlers.primitives import append_entry, pop_front, schedule_event
-from netsim.simulation.dataplane.keys import ChildKeyKind, EventPhase, derive_key
+from netsim.simulation.dataplane.handlers.primitives import (
+    append_queue_entry,
+    pop_front,
+    schedule_event,
+)
+from netsim.simulation.dataplane.keys import (
+    DerivedRandomKeyTag,
+    SimultaneousEventPriority,
+    derive_key,
+)
 from netsim.simulation.dataplane.tables import SKB_TRACKS_LATENCY, RunState
 
 
@@ -19,8 +27,15 @@ def pause_transfer(run: RunState, transfer_id: int, until_ps: int) -> None:
     if not transfer.is_paused:
         transfer.is_paused = 1
         transfer.pause_count += 1
-        key = derive_key(transfer.entity_key, ChildKeyKind.PACE, transfer.pause_count)
-        schedule_event(run, until_ps, EventPhase.TIMEOUT, key, Opcode.RESUME_TRANSFER, transfer_id)
+        key = derive_key(transfer.entity_key, DerivedRandomKeyTag.PACE, transfer.pause_count)
+        schedule_event(
+            run,
+            until_ps,
+            SimultaneousEventPriority.TIMEOUT,
+            key,
+            Opcode.RESUME_TRANSFER,
+            transfer_id,
+        )
 
 
 def resume_when_skb_reaches_nic(run: RunState, transfer_id: int, time_ps: int) -> None:
@@ -41,20 +56,20 @@ def is_throttled(
     """
     transfer = run.transfers[transfer_id]
     while (
-        transfer.tsq_departures.head != NO_ROW
-        and run.queue_entries[transfer.tsq_departures.head].first <= run.now_ps
+        transfer.tsq_pending_skb_departures.head != NULL_ROW_INDEX
+        and run.queue_entries[transfer.tsq_pending_skb_departures.head].first <= run.now_ps
     ):
-        _, departed_bytes, _ = pop_front(run, transfer.tsq_departures)
+        _, departed_bytes, _ = pop_front(run, transfer.tsq_pending_skb_departures)
         transfer.tsq_queued_bytes -= departed_bytes
     limit_bytes = steps.compute_tsq_limit_bytes(
         window, size_bytes, mss_bytes, transfer.tsq_limit_bytes
-    ) << (1 if transfer.retransmit_queue.head != NO_ROW else 0)
+    ) << (1 if transfer.retransmit_queue.head != NULL_ROW_INDEX else 0)
     if transfer.tsq_queued_bytes <= limit_bytes:
         return False
     remaining_bytes = transfer.tsq_queued_bytes
     until_ps = run.now_ps + 1
-    entry_id = transfer.tsq_departures.head
-    while entry_id != NO_ROW:
+    entry_id = transfer.tsq_pending_skb_departures.head
+    while entry_id != NULL_ROW_INDEX:
         remaining_bytes -= run.queue_entries[entry_id].second
         until_ps = max(until_ps, run.queue_entries[entry_id].first)
         if remaining_bytes <= limit_bytes:
@@ -71,11 +86,13 @@ def record_nic_departure(run: RunState, skb_id: int, time_ps: int) -> None:
     transfer_id = skb.owner_id
     transfer = run.transfers[transfer_id]
     skb.accounting = SKB_TRACKS_LATENCY
-    append_entry(run, transfer.tsq_departures, time_ps, skb.carried_or_acked_bytes)
+    append_queue_entry(
+        run, transfer.tsq_pending_skb_departures, time_ps, skb.carried_or_acked_bytes
+    )
     resume_when_skb_reaches_nic(run, transfer_id, time_ps)
 
 
-def release_dropped_bytes(run: RunState, skb_id: int) -> None:
+def uncharge_dropped_skb_from_tsq(run: RunState, skb_id: int) -> None:
     """Stop counting a dropped skb toward its sender's TCP small queues (TSQ) limit."""
     skb = run.skbs[skb_id]
     transfer_id = skb.owner_id

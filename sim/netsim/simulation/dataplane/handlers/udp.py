@@ -9,30 +9,36 @@ A socket resolves the name once. If the external load balancer stops using its i
 socket starts a new flow through another node, as a proxy in front of a swarm would.
 """
 
-from netsim.core.jit.records import NO_ROW
-from netsim.network.linux.conntrack.datagrams import match_datagram, track_datagram
+from netsim.core.jit.records import NULL_ROW_INDEX
+from netsim.network.linux.conntrack.datagrams import (
+    create_udp_flow_entries,
+    look_up_and_refresh_udp_flow,
+)
 from netsim.network.linux.conntrack.layout import (
     RESULT_ACCEPTED,
     RESULT_NO_CONNTRACK_ENTRY,
     RESULT_NO_DESTINATION,
     STATE_UDP_ACTIVE,
     conntrack_state_at,
-    timer_list_at,
+    flow_expiry_queue_at,
     tracked_flow_at,
 )
 from netsim.network.linux.conntrack.names import has_vip_record, is_destination_available
 from netsim.network.linux.udp import can_buffer_accept
-from netsim.network.path.stage import StageContext
+from netsim.network.path.stage import StageExecutionContext
 from netsim.results.records.latency_components import LatencyComponent
 from netsim.results.records.run_record import RequestOutcome
-from netsim.simulation.dataplane.handlers.connect import is_in_rotation, open_connection
+from netsim.simulation.dataplane.handlers.connect import (
+    is_node_in_external_lb_rotation,
+    open_connection,
+)
 from netsim.simulation.dataplane.handlers.connection_pool import clear_slot_connection, create_slot
 from netsim.simulation.dataplane.handlers.cpu import start_cpu_work
 from netsim.simulation.dataplane.handlers.dns import pick_dns_address
 from netsim.simulation.dataplane.handlers.latency_breakdown import (
     attribute_cpu_wait,
     attribute_elapsed_time,
-    attribute_stage_costs,
+    compute_and_record_stage_costs_ps,
     merge_attempt_breakdown,
 )
 from netsim.simulation.dataplane.handlers.opcodes import (
@@ -40,27 +46,30 @@ from netsim.simulation.dataplane.handlers.opcodes import (
     DropCause,
     Opcode,
     PacketKind,
-    ServerPhase,
+    ServerRequestPhase,
 )
 from netsim.simulation.dataplane.handlers.primitives import (
-    append_entry,
+    append_queue_entry,
     pop_front,
     push_operation,
     record_arrival,
     record_drop,
 )
-from netsim.simulation.dataplane.handlers.requests import create_unretried_request, end_attempt
+from netsim.simulation.dataplane.handlers.requests import (
+    create_bulk_or_datagram_attempt,
+    end_attempt,
+)
 from netsim.simulation.dataplane.handlers.server import finish_datagram
 from netsim.simulation.dataplane.handlers.skb import create_skb, forward_skb, get_next_hop
 from netsim.simulation.dataplane.handlers.tcp_handshake import (
     VERDICT_ROUTES_NOT_CACHED,
-    get_connect_failure,
-    is_peer_silent,
+    get_connect_failure_outcome,
+    is_destination_unreachable,
     is_port_closed,
     select_backend,
 )
-from netsim.simulation.dataplane.handlers.tcp_send import get_route_set
-from netsim.simulation.dataplane.keys import ChildKeyKind, derive_key
+from netsim.simulation.dataplane.handlers.tcp_send import get_connection_routes
+from netsim.simulation.dataplane.keys import DerivedRandomKeyTag, derive_key
 from netsim.simulation.dataplane.tables import (
     DNS_MODE_NONE,
     IPVS_MODE_ROUTING_MESH,
@@ -84,13 +93,13 @@ def create_datagram(run: RunState, workload_id: int, index: int) -> int:
     socket_id = run.int_lists[workload.socket_list_offset + index % workload.flow_count]
     socket = run.udp_sockets[socket_id]
     if has_exited(run.clients[socket.client_id].process_epoch):
-        return NO_ROW
-    key = derive_key(workload.entity_key, ChildKeyKind.ARRIVAL, index)
-    attempt_id = create_unretried_request(
+        return NULL_ROW_INDEX
+    key = derive_key(workload.entity_key, DerivedRandomKeyTag.ARRIVAL, index)
+    attempt_id = create_bulk_or_datagram_attempt(
         run, socket.client_id, key, workload_id, index, AttemptKind.DATAGRAM
     )
     run.attempts[attempt_id].socket_id = socket_id
-    append_entry(run, socket.unsent_datagrams, attempt_id)
+    append_queue_entry(run, socket.unsent_datagrams, attempt_id)
     if socket.unsent_datagrams.head == socket.unsent_datagrams.tail:
         push_operation(run, Opcode.SEND_DATAGRAM, attempt_id)
     return run.attempts[attempt_id].request_id
@@ -99,33 +108,37 @@ def create_datagram(run: RunState, workload_id: int, index: int) -> int:
 def send_next_datagram(run: RunState, socket: UdpSocket) -> None:
     """Remove the first datagram from a socket's queue, and start to send the next one."""
     pop_front(run, socket.unsent_datagrams)
-    if socket.unsent_datagrams.head != NO_ROW:
+    if socket.unsent_datagrams.head != NULL_ROW_INDEX:
         push_operation(
             run, Opcode.SEND_DATAGRAM, run.queue_entries[socket.unsent_datagrams.head].first
         )
 
 
-def has_flow_node_left_rotation(run: RunState, conn_id: int) -> bool:
+def has_external_lb_removed_flow_target(run: RunState, conn_id: int) -> bool:
     """Return whether the external load balancer has stopped using a flow's node or host port."""
     conn = run.connections[conn_id]
     client = run.clients[conn.client_id]
-    if client.ephemeral_port_owner_key >= 0:
+    if client.ephemeral_port_range_key >= 0:
         return False
     if client.ingress_node_count > 0:
-        return not is_in_rotation(run, client.ingress_node_list_offset, conn.ingress_node_index)
+        return not is_node_in_external_lb_rotation(
+            run, client.ingress_node_list_offset, conn.ingress_node_index
+        )
     if not client.uses_host_port:
         return False
-    if client.dns_address_list_id != NO_ROW and not is_destination_available(
+    if client.dns_address_list_id != NULL_ROW_INDEX and not is_destination_available(
         conntrack_state_at(run.flow_tables_address),
         client.dns_address_list_id,
         conn.backend_index,
         run.now_ps,
     ):
         return True
-    return not is_in_rotation(run, client.ingress_node_list_offset, conn.backend_index)
+    return not is_node_in_external_lb_rotation(
+        run, client.ingress_node_list_offset, conn.backend_index
+    )
 
 
-def track_udp_flow(run: RunState, conn_id: int) -> int:
+def pass_datagram_through_conntrack_and_ipvs(run: RunState, conn_id: int) -> int:
     """Pass a datagram through conntrack and IPVS, and create the entries for a new flow.
 
     Returns:
@@ -135,21 +148,28 @@ def track_udp_flow(run: RunState, conn_id: int) -> int:
     conn, tables = run.connections[conn_id], conntrack_state_at(run.flow_tables_address)
     if conn.is_closed:
         return RESULT_ACCEPTED
-    entry_verdict = match_datagram(tables, conn.flow_id, run.now_ps)
+    entry_verdict = look_up_and_refresh_udp_flow(tables, conn.flow_id, run.now_ps)
     if entry_verdict == RESULT_NO_CONNTRACK_ENTRY:
         if run.now_ps < conn.bypasses_nat_until_ps:
             conn.bypasses_nat_until_ps = (
-                run.now_ps + timer_list_at(tables, STATE_UDP_ACTIVE).timeout_ps
+                run.now_ps + flow_expiry_queue_at(tables, STATE_UDP_ACTIVE).timeout_ps
             )
             return RESULT_NO_DESTINATION
         verdict = select_backend(run, conn_id)
         if verdict != RESULT_ACCEPTED:
-            if verdict == RESULT_NO_DESTINATION and conn.server_phase == ServerPhase.IDLE:
+            if (
+                verdict == RESULT_NO_DESTINATION
+                and conn.server_request_phase == ServerRequestPhase.IDLE
+            ):
                 add_conntrack_entry_without_nat(run, conn)
             return verdict
-        route_set = get_route_set(run, conn_id)
-        verdict = track_datagram(
-            tables, conn.flow_id, route_set.namespace_set_id, route_set.nat_space, run.now_ps
+        route_set = get_connection_routes(run, conn_id)
+        verdict = create_udp_flow_entries(
+            tables,
+            conn.flow_id,
+            route_set.conntrack_namespace_set_id,
+            route_set.nat_space,
+            run.now_ps,
         )
         conn.last_conntrack_verdict = verdict
         return RESULT_NO_CONNTRACK_ENTRY if verdict == RESULT_ACCEPTED else verdict
@@ -168,26 +188,29 @@ def add_conntrack_entry_without_nat(run: RunState, conn: ConnectionRow) -> None:
     if run.clients[conn.client_id].ipvs_mode == IPVS_MODE_ROUTING_MESH and not has_vip_record(
         tables, balancer_id, run.now_ps
     ):
-        conn.bypasses_nat_until_ps = run.now_ps + timer_list_at(tables, STATE_UDP_ACTIVE).timeout_ps
+        conn.bypasses_nat_until_ps = (
+            run.now_ps + flow_expiry_queue_at(tables, STATE_UDP_ACTIVE).timeout_ps
+        )
 
 
 def choose_datagram_backend(run: RunState, skb_id: int) -> int:
     """Let IPVS on the ingress node choose a datagram's backend, and send it there.
 
     Returns:
-        The same code as `track_udp_flow`. A negative one means that the datagram cannot continue.
+        The same code as `pass_datagram_through_conntrack_and_ipvs`. A negative one means that the
+        datagram cannot continue.
     """
     skb = run.skbs[skb_id]
     attempt = run.attempts[skb.owner_id]
     conn = run.connections[attempt.connection_id]
     if run.clients[conn.client_id].is_backend_chosen_by_sender:
         return RESULT_ACCEPTED
-    verdict = track_udp_flow(run, attempt.connection_id)
+    verdict = pass_datagram_through_conntrack_and_ipvs(run, attempt.connection_id)
     if verdict < 0:
         return verdict
-    conn.server_phase = ServerPhase.PROCESSING
+    conn.server_request_phase = ServerRequestPhase.PROCESSING
     attempt.route_set_id = conn.route_set_id
-    route_set = get_route_set(run, attempt.connection_id)
+    route_set = get_connection_routes(run, attempt.connection_id)
     skb.route_id = (
         route_set.syn_route_id
         if verdict == RESULT_NO_CONNTRACK_ENTRY
@@ -206,18 +229,20 @@ def open_udp_flow(run: RunState, attempt_id: int) -> bool:
     attempt, socket = run.attempts[attempt_id], get_socket(run, attempt_id)
     client, slot = run.clients[socket.client_id], run.pool_slots[socket.slot_id]
     if client.dns_mode != DNS_MODE_NONE:
-        disconnect_flags = run.clients[client.next_network_client_id].disconnect_flags
-        if disconnect_flags & DisconnectFlag.BLOCKS_DNS or not pick_dns_address(run, attempt_id):
+        disconnect_flags = run.clients[client.client_row_id_after_next_dns_lookup].disconnect_flags
+        if disconnect_flags & DisconnectFlag.DNS_BLOCKING_MASK or not pick_dns_address(
+            run, attempt_id
+        ):
             end_attempt(run, attempt_id, RequestOutcome.DNS)
             return True
     attempt.slot_id = socket.slot_id
     if not open_connection(run, attempt_id):
         return False
-    attempt.slot_id = NO_ROW
-    if slot.connection_id != NO_ROW:
+    attempt.slot_id = NULL_ROW_INDEX
+    if slot.connection_id != NULL_ROW_INDEX:
         conn = run.connections[slot.connection_id]
         conn.is_accepted = 1
-        conn.attempt_id = NO_ROW  # All datagrams of the socket share the flow.
+        conn.attempt_id = NULL_ROW_INDEX  # All datagrams of the socket share the flow.
         conn.bypasses_nat_until_ps = -NEVER
     return True
 
@@ -231,35 +256,37 @@ def start_datagram_send(run: RunState, attempt_id: int) -> bool:
     """
     attempt, socket = run.attempts[attempt_id], get_socket(run, attempt_id)
     attribute_elapsed_time(run, attempt_id, LatencyComponent.QUEUE_CONNECTION)
-    if socket.slot_id == NO_ROW:
+    if socket.slot_id == NULL_ROW_INDEX:
         socket.slot_id = create_slot(run, socket.client_id, socket.number)
     slot = run.pool_slots[socket.slot_id]
-    if slot.connection_id != NO_ROW and has_flow_node_left_rotation(run, slot.connection_id):
+    if slot.connection_id != NULL_ROW_INDEX and has_external_lb_removed_flow_target(
+        run, slot.connection_id
+    ):
         clear_slot_connection(run, slot)
-    if slot.connection_id == NO_ROW:
+    if slot.connection_id == NULL_ROW_INDEX:
         if not open_udp_flow(run, attempt_id):
             return False
-        if slot.connection_id == NO_ROW:
+        if slot.connection_id == NULL_ROW_INDEX:
             send_next_datagram(run, socket)
             return True
     conn_id = slot.connection_id
     conn = run.connections[conn_id]
-    if attempt.connection_id == NO_ROW:
+    if attempt.connection_id == NULL_ROW_INDEX:
         attempt.connection_id = conn_id
         conn.reference_count += 1
-    is_first_datagram = conn.server_phase == ServerPhase.IDLE
+    is_first_datagram = conn.server_request_phase == ServerRequestPhase.IDLE
     if run.clients[conn.client_id].is_backend_chosen_by_sender:
-        verdict = track_udp_flow(run, conn_id)
+        verdict = pass_datagram_through_conntrack_and_ipvs(run, conn_id)
         if verdict == VERDICT_ROUTES_NOT_CACHED:
             return False
         if verdict < 0:
             send_next_datagram(run, socket)
-            end_attempt(run, attempt_id, get_connect_failure(conn))
+            end_attempt(run, attempt_id, get_connect_failure_outcome(conn))
             return True
-        conn.server_phase = ServerPhase.PROCESSING
+        conn.server_request_phase = ServerRequestPhase.PROCESSING
         is_first_datagram = verdict == RESULT_NO_CONNTRACK_ENTRY
     attempt.route_set_id = conn.route_set_id
-    route_set = get_route_set(run, conn_id)
+    route_set = get_connection_routes(run, conn_id)
     start_send_syscall(
         run,
         attempt_id,
@@ -271,21 +298,21 @@ def start_datagram_send(run: RunState, attempt_id: int) -> bool:
 
 def start_send_syscall(run: RunState, attempt_id: int, thread_id: int, route_id: int) -> None:
     """Start the CPU work of a `sendmsg` call. An external client sends without any delay."""
-    if thread_id == NO_ROW:
-        emit_datagram(run, attempt_id, route_id)
+    if thread_id == NULL_ROW_INDEX:
+        send_datagram_into_network(run, attempt_id, route_id)
         return
     route, size_bytes = run.routes[route_id], get_socket(run, attempt_id).payload_bytes
-    cost_ps = attribute_stage_costs(
+    cost_ps = compute_and_record_stage_costs_ps(
         run, attempt_id, route, route.first_send_stage_id, route.send_stage_count, size_bytes
     )
     start_cpu_work(run, thread_id, cost_ps, Opcode.DATAGRAM_SEND_DONE, attempt_id, route_id)
 
 
-def emit_datagram(run: RunState, attempt_id: int, route_id: int) -> None:
+def send_datagram_into_network(run: RunState, attempt_id: int, route_id: int) -> None:
     """Send a UDP datagram into the network, and start to send its socket's next queued datagram."""
     attempt, socket = run.attempts[attempt_id], get_socket(run, attempt_id)
     attribute_cpu_wait(run, attempt_id)
-    key = derive_key(attempt.entity_key, ChildKeyKind.SKB, 0)
+    key = derive_key(attempt.entity_key, DerivedRandomKeyTag.SKB, 0)
     flow_hash = run.connections[attempt.connection_id].flow_hash
     skb_id = create_skb(
         run,
@@ -312,10 +339,10 @@ def receive_datagram(run: RunState, skb_id: int) -> None:
         run, attempt_id, run.skb_breakdowns[skb_id], LatencyComponent.QUEUE_OTHER
     )
     server_id, server = route_set.server_id, run.servers[route_set.server_id]
-    if is_peer_silent(run, conn, server_id):
+    if is_destination_unreachable(run, conn, server_id):
         end_attempt(run, attempt_id, RequestOutcome.TIMEOUT)
         return
-    if server_id == NO_ROW:
+    if server_id == NULL_ROW_INDEX:
         finish_datagram(run, attempt_id, RequestOutcome.COMPLETED)
         return
     if is_port_closed(run, attempt_id, conn, server):
@@ -323,10 +350,15 @@ def receive_datagram(run: RunState, skb_id: int) -> None:
         return
     socket = get_socket(run, attempt_id)
     size_bytes = (
-        socket.remote_truesize_bytes if route_set.crosses_nic else socket.local_truesize_bytes
+        socket.via_nic_skb_truesize_bytes
+        if route_set.crosses_nic
+        else socket.same_node_skb_truesize_bytes
     )
     if can_buffer_accept(
-        server.udp_buffered_bytes, size_bytes, server.udp_buffer_bytes, server.must_datagram_fit
+        server.udp_buffered_bytes,
+        size_bytes,
+        server.udp_buffer_bytes,
+        server.forbids_udp_buffer_overfill,
     ):
         server.udp_buffered_bytes += size_bytes
         attempt.truesize_bytes = size_bytes
@@ -345,10 +377,12 @@ def fail_dropped_datagram(run: RunState, skb_id: int, cause: int) -> None:
     if cause == DropCause.SILENT:
         outcome = RequestOutcome.TIMEOUT
     elif cause != DropCause.RESOURCE:
-        outcome = get_connect_failure(run.connections[run.attempts[attempt_id].connection_id])
+        outcome = get_connect_failure_outcome(
+            run.connections[run.attempts[attempt_id].connection_id]
+        )
     else:
         hop = get_next_hop(run, skb)
-        if hop.context == StageContext.LINK:
+        if hop.context == StageExecutionContext.LINK:
             outcome = RequestOutcome.QUEUE_FULL
         elif skb.payload_bytes > hop.max_payload_bytes:
             outcome = RequestOutcome.MTU

@@ -8,7 +8,7 @@ from itertools import accumulate
 from typing import Any
 from weakref import proxy
 
-from netsim.core.jit.records import NO_ROW
+from netsim.core.jit.records import NULL_ROW_INDEX
 from netsim.network.linux.congestion.dispatch import ALGORITHM_NAMES as CONGESTION_NAMES
 from netsim.network.linux.udp import requires_whole_datagram_to_fit
 from netsim.network.model.entities import OUTSIDE_ENDPOINT
@@ -19,7 +19,7 @@ from netsim.network.path.dns import (
     load_dns_constants,
 )
 from netsim.network.path.reachability import uses_node_address
-from netsim.results.records.latency_components import COMPONENT_INDEX
+from netsim.results.records.latency_components import COLUMN_BY_LATENCY_COMPONENT
 from netsim.scenario.call_graph import (
     RouteHandler,
     has_custom_backend_selection,
@@ -32,9 +32,9 @@ from netsim.simulation.dataplane import tables
 from netsim.simulation.dataplane.commands import AddressHolder
 from netsim.simulation.dataplane.keys import hash_name
 from netsim.simulation.dataplane.random_streams import (
-    PROBABILITY_SCALE,
+    PROBABILITY_FIXED_POINT_SCALE,
     DistributionKind,
-    make_stream_key,
+    make_random_stream_key,
 )
 from netsim.simulation.dataplane.setup.client import RequestSettings, SimulatedClient
 from netsim.simulation.dataplane.setup.machine_rows import add_links, add_nodes
@@ -42,7 +42,7 @@ from netsim.simulation.dataplane.setup.packet_stream import PacketStream
 from netsim.simulation.dataplane.setup.resources import SimulatedResource
 from netsim.simulation.dataplane.setup.route_rows import RouteTables
 from netsim.simulation.dataplane.setup.route_templates import RouteTemplateBuilder
-from netsim.simulation.dataplane.setup.row_buffer import RowBuffer, RowCells, encode_optional
+from netsim.simulation.dataplane.setup.row_buffer import RowBuffer, RowCells, encode_none_as_unset
 from netsim.simulation.dataplane.setup.server import SimulatedServer
 from netsim.simulation.dataplane.setup.topology import Topology
 from netsim.simulation.dataplane.setup.workloads import WorkloadSources
@@ -61,7 +61,7 @@ class TableBuilder:
         self.cores = RowBuffer(tables.CpuCore)
         self.nodes = RowBuffer(tables.NodeRow)
         self.rings = RowBuffer(tables.ReceiveRing)
-        self.route_sets = RowBuffer(tables.RouteSet)
+        self.route_sets = RowBuffer(tables.ConnectionRoutesRow)
         self.clients = RowBuffer(tables.ClientRow)
         self.backend_policies = RowBuffer(tables.BackendPolicy)
         self.int_lists: list[int] = []
@@ -69,11 +69,11 @@ class TableBuilder:
         self.address_holders: dict[tuple[str, str, str], tuple[str, AddressHolder]] = {}
         self.placeholder_server_ids: dict[AddressHolder, int] = {}
         self.servers = RowBuffer(tables.ServerRow)
-        self.task_limits = RowBuffer(tables.TaskLimits)
+        self.task_limits = RowBuffer(tables.TaskConnectionAndDnsLimits)
         self.task_limit_ids: dict[str, int] = {}  # By task.
         self.message_queues = RowBuffer(tables.MessageQueue)
         self.queue_ids: dict[tuple[str, str], int] = {}  # By queue and broker task.
-        self.route_works = RowBuffer(tables.AppRouteWork)
+        self.route_works = RowBuffer(tables.UrlRouteHandlerWork)
         self.shared_work_ids: dict[int, int] = {}  # By the `id` of a service's spec.
         self.server_templates: dict[tuple[str, int, int], RowCells] = {}
         self.cpu_quotas = RowBuffer(tables.CpuQuota)
@@ -118,7 +118,7 @@ class TableBuilder:
         self.workload_sources = WorkloadSources(proxy(self))
         self._add_secondary_network_rows()
 
-    def queue_update(self, table: str, row: int, **fields: int) -> None:
+    def enqueue_row_update(self, table: str, row: int, **fields: int) -> None:
         """Queue an update of some fields of a row that may already be in memory."""
         self.pending_updates.append((table, row, fields))
 
@@ -132,7 +132,7 @@ class TableBuilder:
         kinds = {resource.kind for resource in resources}
         rows = {
             kind: self.resources.make_template(
-                wait_latency_component=COMPONENT_INDEX.get(f"queue:{kind}", 0)
+                wait_latency_component=COLUMN_BY_LATENCY_COMPONENT.get(f"queue:{kind}", 0)
             )
             for kind in kinds
         }
@@ -161,19 +161,21 @@ class TableBuilder:
 
         Tasks send requests to call other services and to deliver queue messages.
         """
-        works = [self._add_calls_and_works(server) for server in servers]
+        works = [self._add_call_and_url_route_work_rows(server) for server in servers]
         self.servers.extend(
-            [self._get_server_template(server) for server in servers],
+            [self._get_server_row_template(server) for server in servers],
             entity_key=[server.entity_key for server in servers],
             node_id=[self.node_ids[server.node] for server in servers],
-            first_route_work_id=works,
+            first_url_route_work_id=works,
             quota_id=[
-                NO_ROW if server.quota_ps is None else self._add_cpu_quota(server.quota_ps)
+                NULL_ROW_INDEX if server.quota_ps is None else self._add_cpu_quota(server.quota_ps)
                 for server in servers
             ],
             counters_id=[server.worker_pool.row_id for server in servers],
             is_listening=[server.listens_at_start for server in servers],
-            task_limits_id=[self.task_limit_ids.get(server.name, NO_ROW) for server in servers],
+            task_limits_id=[
+                self.task_limit_ids.get(server.name, NULL_ROW_INDEX) for server in servers
+            ],
         )
         for server in servers:
             for client, backends in server.backend_clients.items():
@@ -187,7 +189,7 @@ class TableBuilder:
                 for server in clients
             ]
             first = self.add_int_list(rows)
-            self.queue_update(
+            self.enqueue_row_update(
                 "message_queues",
                 self.queue_ids[queue_key],
                 consumer_list_offset=first,
@@ -203,12 +205,12 @@ class TableBuilder:
             counters_id=self.topology.resources.by_name[name].row_id,
             max_depth=tables.NEVER if spec.size is None else spec.size,
             overflow_policy=("reject", "block", "drop").index(spec.overflow),
-            messages=NO_ROW,
-            blocked_publishers=NO_ROW,
+            messages=NULL_ROW_INDEX,
+            blocked_publishers=NULL_ROW_INDEX,
         )
         return self.queue_ids[name, server.name]
 
-    def _add_calls_and_works(self, server: SimulatedServer) -> int:
+    def _add_call_and_url_route_work_rows(self, server: SimulatedServer) -> int:
         """Add the rows that describe a server's outgoing calls and its work for each URL route.
 
         Returns the row ID of the work for its first URL route.
@@ -219,18 +221,18 @@ class TableBuilder:
         if server.call_clients:
             self.max_calls_per_request = max(
                 self.max_calls_per_request,
-                sum(client.repeat_count for client in server.call_clients),
+                sum(client.calls_per_request for client in server.call_clients),
             )
         if server.work.connections:
-            self._ensure_task_limits(server.name)
-        return self._add_route_works(server, first)
+            self._get_or_create_task_limits_row_id(server.name)
+        return self._add_all_url_route_work_rows(server, first)
 
     def _add_cpu_quota(self, quota_ps: int) -> int:
         return self.cpu_quotas.add(
             budget_ps=quota_ps, remaining_ps=quota_ps, period_index=-tables.NEVER
         )
 
-    def _get_server_template(self, server: SimulatedServer) -> RowCells:
+    def _get_server_row_template(self, server: SimulatedServer) -> RowCells:
         """Return the row template that all tasks of a service on the same kernel share."""
         work, endpoint, profile = server.work, server.task.endpoint, server.task.node.profile
         template_key = endpoint, id(server.task.spec), id(profile)
@@ -238,44 +240,48 @@ class TableBuilder:
             buffer_bytes, kernel = work.receive_buffer, profile.kernel
             self.server_templates[template_key] = self.servers.make_template(
                 max_workers=work.workers,
-                is_blocking=work.blocking,
+                holds_worker_during_calls=work.blocking,
                 listen_backlog=work.backlog,
                 cpu_time_random_key=hash_name(f"{endpoint}.cpu"),
                 wait_time_random_key=hash_name(f"{endpoint}.wait"),
-                newest_worker_id=NO_ROW,
-                free_worker_id=NO_ROW,
-                waiting_attempts=NO_ROW,
+                newest_worker_id=NULL_ROW_INDEX,
+                first_idle_worker_id=NULL_ROW_INDEX,
+                waiting_attempts=NULL_ROW_INDEX,
                 udp_buffer_bytes=int(kernel["rmem_default"])
                 if buffer_bytes is None
                 else buffer_bytes,
-                must_datagram_fit=requires_whole_datagram_to_fit(kernel["version"]),
+                forbids_udp_buffer_overfill=requires_whole_datagram_to_fit(kernel["version"]),
             )
         return self.server_templates[template_key]
 
-    def _add_route_works(self, server: SimulatedServer, first_client_id: int) -> int:
+    def _add_all_url_route_work_rows(
+        self, server: SimulatedServer, first_downstream_call_client_id: int
+    ) -> int:
         """Add one row for each URL route of a server, with the work needed to handle a request.
 
-        Returns the ID of the first row. `first_client_id` is the client row of the server's first
-        outgoing call.
+        Returns the ID of the first row. `first_downstream_call_client_id` is the client row of the
+        server's first outgoing call.
         """
         spec = server.task.spec
         if not server.call_clients and id(spec) in self.shared_work_ids:
             return self.shared_work_ids[id(spec)]
         queues = list_broker_queues(self.topology.scenario, server.task.endpoint)
         works = [
-            self._add_route_work(server, handler, first_client_id)
+            self._add_url_route_work_row(server, handler, first_downstream_call_client_id)
             for handler in list_route_handlers(spec)
         ]
         for queue in queues:
-            row = self._add_route_work(
-                server, replace(list_route_handlers(spec)[0], calls=()), first_client_id
+            row = self._add_url_route_work_row(
+                server,
+                replace(list_route_handlers(spec)[0], calls=()),
+                first_downstream_call_client_id,
             )
             self.route_works.set(row, publish_queue_id=self._add_message_queue(queue, server))
         if not server.call_clients and not queues:
             self.shared_work_ids[id(spec)] = works[0]
         return works[0]
 
-    def _ensure_task_limits(self, task: str) -> int:
+    def _get_or_create_task_limits_row_id(self, task: str) -> int:
         """Return the ID of the row that tracks a task's connection and DNS query limits.
 
         The row is created on first use.
@@ -287,8 +293,8 @@ class TableBuilder:
                 self.servers.set(self.server_ids[task], task_limits_id=self.task_limit_ids[task])
         return self.task_limit_ids[task]
 
-    def _add_route_work(
-        self, server: SimulatedServer, handler: RouteHandler, first_client_id: int
+    def _add_url_route_work_row(
+        self, server: SimulatedServer, handler: RouteHandler, first_downstream_call_client_id: int
     ) -> int:
         """Add the row with the CPU time, wait time and calls of one URL route of a server."""
         cpu_kind, cpu = self.add_distribution(handler.cpu)
@@ -301,24 +307,26 @@ class TableBuilder:
             cpu_parameters_offset=cpu,
             wait_distribution=wait_kind,
             wait_parameters_offset=wait,
-            first_client_id=first_client_id + handler.first_call_index,
-            call_count=len(clients),
-            publish_queue_id=NO_ROW,
+            first_downstream_call_client_id=first_downstream_call_client_id
+            + handler.first_call_index,
+            downstream_call_count=len(clients),
+            publish_queue_id=NULL_ROW_INDEX,
             has_conditional_calls=any(
-                client.call_probability < 1 or not client.is_blocking for client in clients
+                client.call_probability < 1 or not client.holds_worker_during_calls
+                for client in clients
             ),
         )
 
-    def _build_call_fields(self, client: SimulatedClient) -> dict[str, int]:
+    def _build_client_row_call_fields(self, client: SimulatedClient) -> dict[str, int]:
         """Return the `ClientRow` field values that say what a client calls and how.
 
         They cover the probability of the call, whether the caller waits for it, and the URL route
         or message queue that it uses.
         """
         columns: dict[str, int] = {
-            "call_probability": round(client.call_probability * PROBABILITY_SCALE),
-            "is_async": not client.is_blocking,
-            "message_queue_id": NO_ROW,
+            "call_probability": round(client.call_probability * PROBABILITY_FIXED_POINT_SCALE),
+            "is_async": not client.holds_worker_during_calls,
+            "message_queue_id": NULL_ROW_INDEX,
         }
         if client.delivered_queue is not None:
             columns |= {
@@ -330,9 +338,9 @@ class TableBuilder:
             self.topology.scenario, client.settings.target, client.node
         )
         service = self.topology.scenario.services.get(endpoint)
-        if service is not None and client.settings.publish_queue is not None:
+        if service is not None and client.settings.publish_queue_name is not None:
             index = list_broker_queues(self.topology.scenario, endpoint).index(
-                client.settings.publish_queue
+                client.settings.publish_queue_name
             )
             return {**columns, "app_route_index": len(list_route_handlers(service)) + index}
         if service is None or not service.routes:
@@ -346,7 +354,7 @@ class TableBuilder:
                 ),
             }
         shares = self.add_int_list(
-            round(share * PROBABILITY_SCALE)
+            round(share * PROBABILITY_FIXED_POINT_SCALE)
             for share in accumulate(handler.share for handler in works)
         )
         return {**columns, "app_route_count": len(works), "app_route_share_list_offset": shares}
@@ -361,7 +369,7 @@ class TableBuilder:
         spec = client.settings.connection
         topology = self.topology
         dns_lookup = client.dns_lookup
-        first_port, ports = topology.flow_tables.get_ephemeral_ports(client.node)
+        first_port, ports = topology.flow_tables.get_ephemeral_port_start_and_count(client.node)
         source, outside = topology.servers.get(client.source), client.source == OUTSIDE_ENDPOINT
         self.floats.append(settings.retries.jitter)
         if (
@@ -370,49 +378,49 @@ class TableBuilder:
             and dns_lookup.uses_embedded_dns
             and dns_lookup.upstream_ps
         ):
-            self._ensure_task_limits(source.name)
+            self._get_or_create_task_limits_row_id(source.name)
         row = self.client_ids[client] = self._reserve_client_id(client, client.networks[0])
         return self.clients.add(
-            node_id=self.node_ids.get(client.node, NO_ROW),
-            server_id=NO_ROW if source is None else self.server_ids[source.name],
+            node_id=self.node_ids.get(client.node, NULL_ROW_INDEX),
+            server_id=NULL_ROW_INDEX if source is None else self.server_ids[source.name],
             request_bytes=settings.request_bytes,
             response_bytes=settings.response_bytes,
             pool_mode=(spec.kind == "pool")
             * (tables.POOL_IDLE_FIRST if client.is_discovered_backend else tables.POOL_ROUND_ROBIN),
             max_connections=client.max_connections,
-            max_requests_per_connection=encode_optional(spec.requests),
-            idle_timeout_ps=encode_optional(spec.idle),
+            max_requests_per_connection=encode_none_as_unset(spec.requests),
+            idle_timeout_ps=encode_none_as_unset(spec.idle),
             uses_tls=spec.tls,
-            timeout_ps=encode_optional(settings.timeout_ps),
+            timeout_ps=encode_none_as_unset(settings.timeout_ps),
             max_retries=settings.retries.max,
             backoff_ps=settings.retries.backoff
             if settings.retries.exponential
             else -settings.retries.backoff,
-            jitter_parameter_offset=len(self.floats) - 1,
-            repeat_count=client.repeat_count,
-            is_parallel=client.is_parallel,
-            has_thread=not outside,
-            machine_count=topology.model.outside.clients if outside else 1,
-            timeout_queue_id=NO_ROW
+            retry_jitter_parameter_offset=len(self.floats) - 1,
+            calls_per_request=client.calls_per_request,
+            is_parallel_call=client.is_parallel_call,
+            is_cpu_time_modeled=not outside,
+            external_machine_count=topology.model.outside.clients if outside else 1,
+            timeout_queue_id=NULL_ROW_INDEX
             if settings.timeout_ps is None
             else self.timeout_queue_ids.setdefault(
                 settings.timeout_ps, len(self.timeout_queue_ids)
             ),
-            ephemeral_port_owner_key=NO_ROW if outside else hash_name(client.source),
+            ephemeral_port_range_key=NULL_ROW_INDEX if outside else hash_name(client.source),
             first_ephemeral_port=first_port,
             ephemeral_port_count=ports,
-            dns_cost_id=NO_ROW if dns_lookup is None else self._add_dns_cost(dns_lookup),
+            dns_cost_id=NULL_ROW_INDEX if dns_lookup is None else self._add_dns_cost(dns_lookup),
             dns_cache_mode=tables.DNS_CACHE_FOREVER if settings.dns.once else settings.dns.cache,
             dns_valid_until_ps=-tables.NEVER,
             congestion_algorithm=CONGESTION_NAMES.index(spec.congestion),
-            first_free_slot_id=NO_ROW,
-            waiting_attempts=NO_ROW,
+            first_free_slot_id=NULL_ROW_INDEX,
+            waiting_attempts=NULL_ROW_INDEX,
             flow_hash_key=client.flow_hash_key,
-            current_network_client_id=row,
-            next_network_client_id=row,
-            connect_timeout_ps=encode_optional(settings.connect_timeout_ps),
+            client_row_id_for_current_network=row,
+            client_row_id_after_next_dns_lookup=row,
+            connect_timeout_ps=encode_none_as_unset(settings.connect_timeout_ps),
             backend_policy_id=self._add_backend_policy(settings),
-            **self._build_call_fields(client),
+            **self._build_client_row_call_fields(client),
             **self._build_reachability_fields(client, client.networks[0]),
         )
 
@@ -422,7 +430,7 @@ class TableBuilder:
         If the client uses the default rules, nothing is stored and the result is `NO_ROW`.
         """
         if not has_custom_backend_selection(settings):
-            return NO_ROW
+            return NULL_ROW_INDEX
         retries, passive = settings.retries, settings.passive_check
         return self.backend_policies.add(
             prefers_nearest_address=settings.dns.address_selection == "nearest",
@@ -432,7 +440,7 @@ class TableBuilder:
             max_fails=0 if passive is None else passive.max_fails,
             fail_timeout_ps=0 if passive is None else passive.fail_timeout,
             failed_at_ps=-tables.NEVER,
-            checked_at_ps=-tables.NEVER,
+            last_health_check_at_ps=-tables.NEVER,
         )
 
     def _add_secondary_network_rows(self) -> None:
@@ -460,10 +468,12 @@ class TableBuilder:
         settings, topology, reach = client.settings, self.topology, client.get_reachability(network)
         flow_tables, nodes = topology.flow_tables, reach.entry_nodes or (client.node,)
         balancers = self.add_int_list(
-            flow_tables.get_ipvs_service_id(name, settings.target, reach) for name in nodes
+            flow_tables.get_or_create_ipvs_service_id(name, settings.target, reach)
+            for name in nodes
         )
         destinations = self.add_int_list(
-            flow_tables.get_destination_key(name, settings.target, reach, "") for name in nodes
+            flow_tables.hash_connection_destination(name, settings.target, reach, "")
+            for name in nodes
         )
         entries = self._add_deduplicated_int_list(
             self._get_node_id, reach.entry_nodes or reach.candidates
@@ -477,19 +487,21 @@ class TableBuilder:
             else tables.DNS_MODE_ROUND_ROBIN
         )
         names = (
-            flow_tables.get_dns_list_id(client.node, settings.target, reach)
+            flow_tables.get_or_create_dns_backend_list_id(client.node, settings.target, reach)
             if dns_lookup
-            else NO_ROW
+            else NULL_ROW_INDEX
         )
         if settings.discovery_interval_ps is not None:
-            drawn = make_stream_key(topology.seed, topology.replication, client.source, "discovery")
+            drawn = make_random_stream_key(
+                topology.seed, topology.replication, client.source, "discovery"
+            )
             first = (
                 0
                 if settings.discovery_interval_ps == DISCOVERY_ONLY_AT_STARTUP
                 else drawn % settings.discovery_interval_ps
             )
             dns = tables.DNS_MODE_API_DISCOVERY
-            names = flow_tables.get_discovery_list_id(
+            names = flow_tables.get_or_create_api_discovery_list_id(
                 client.source, settings.target, reach, settings.discovery_interval_ps, first
             )
         if client.source == OUTSIDE_ENDPOINT:
@@ -504,7 +516,7 @@ class TableBuilder:
                 client.node, reach, udp=settings.is_udp
             ),
             "backend_list_offset": self._add_deduplicated_int_list(
-                self.encode_target, reach.candidates
+                self.encode_destination_name_as_int, reach.candidates
             ),
             "ipvs_service_list_offset": balancers,
             "destination_key_list_offset": destinations,
@@ -516,7 +528,7 @@ class TableBuilder:
             "connects_to_node_address": uses_node_address(topology.model, reach),
         }
 
-    def encode_target(self, name: str) -> int:
+    def encode_destination_name_as_int(self, name: str) -> int:
         """Encode the name of a request's destination as one integer for compiled code.
 
         A task becomes its server ID, a node becomes -2 minus its node ID, and an external host
@@ -524,11 +536,11 @@ class TableBuilder:
         """
         if name in self.server_ids:
             return self.server_ids[name]
-        return -2 - self.node_ids[name] if name in self.node_ids else NO_ROW
+        return -2 - self.node_ids[name] if name in self.node_ids else NULL_ROW_INDEX
 
     def _get_node_id(self, name: str) -> int:
         tasks = self.topology.model.tasks
-        return self.node_ids.get(tasks[name].node.name if name in tasks else name, NO_ROW)
+        return self.node_ids.get(tasks[name].node.name if name in tasks else name, NULL_ROW_INDEX)
 
     def _add_deduplicated_int_list(
         self, encode: Callable[[str], int], names: tuple[str, ...]
@@ -556,18 +568,19 @@ class TableBuilder:
         key = (empty_cost, single_cost, truncated_cost, max_udp_records)
         if key not in self.dns_cost_ids:
             self.dns_cost_ids[key] = self.dns_costs.add(
-                query_cpu_ps=single_cost.query_ps,
-                tcp_fallback_cpu_ps=truncated_cost.tcp_ps,
-                answer_cpu_ps=empty_cost.answer_ps,
-                per_record_cpu_ps=single_cost.answer_ps - empty_cost.answer_ps,
+                query_cpu_ps=single_cost.client_query_cpu_ps,
+                tcp_fallback_cpu_ps=truncated_cost.tcp_retry_cpu_ps,
+                answer_cpu_ps=empty_cost.dockerd_answer_cpu_ps,
+                per_record_cpu_ps=single_cost.dockerd_answer_cpu_ps
+                - empty_cost.dockerd_answer_cpu_ps,
                 wakeup_ps=single_cost.wake_ps,
                 upstream_delay_ps=single_cost.upstream_ps,
                 nxdomain_delay_ps=empty_cost.upstream_ps,
                 max_udp_records=max_udp_records,
-                race_loss_ppb=single_cost.query_race_probability_ppb,
+                resolver_race_loss_probability_ppb=single_cost.conntrack_race_probability_ppb,
                 max_forwarded_queries=load_dns_constants().max_forwarded_queries
                 if lookup.uses_embedded_dns
                 else 0,
-                forward_wait_limit_ps=load_dns_constants().forward_timeout_ps,
+                max_wait_for_forwarding_slot_ps=load_dns_constants().forward_timeout_ps,
             )
         return self.dns_cost_ids[key]

@@ -31,7 +31,7 @@ class RequestSettings:
     route: str | None = None  # The target's route. None: drawn by the routes' shares.
     # How often the task list is polled, or `DISCOVERY_ONLY_AT_STARTUP`.
     discovery_interval_ps: int | None = None
-    publish_queue: str | None = None  # The queue that receives a message.
+    publish_queue_name: str | None = None  # The queue that receives a message.
     passive_check: PassiveCheck | None = None
     connect_timeout_ps: int | None = None
 
@@ -67,8 +67,8 @@ class SimulatedClient:
         self.topology: Topology = proxy(topology)  # A proxy avoids a reference cycle.
         self.source, self.settings = source, settings
         self.node = topology.servers[source].node if source in topology.servers else source
-        self.max_connections, self.repeat_count, self.is_parallel = pool, count, parallel
-        self.call_probability, self.is_blocking = share, waits
+        self.max_connections, self.calls_per_request, self.is_parallel_call = pool, count, parallel
+        self.call_probability, self.holds_worker_during_calls = share, waits
         # Whether it stands for one backend of a caller with API discovery.
         self.is_discovered_backend = False
         self.delivered_queue: str | None = None  # The queue whose messages it delivers.

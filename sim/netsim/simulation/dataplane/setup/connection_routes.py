@@ -6,34 +6,34 @@ from dataclasses import replace
 
 from netsim.network.model.entities import Model
 from netsim.network.path.reachability import Reachability
-from netsim.network.path.routes import reply_path, request_path
-from netsim.network.path.stage import PacketPath, PacketStage, StageContext
+from netsim.network.path.routes import build_reply_packet_path, build_request_packet_path
+from netsim.network.path.stage import PacketPath, PacketStage, StageExecutionContext
 from netsim.simulation.dataplane.setup.flow_tables import find_conntrack_path
 from netsim.simulation.dataplane.setup.route import PacketRoute
 
 WAKEUP_STAGE = "core.wake"
 
 
-def move_send_to_softirq(path: PacketPath) -> PacketPath:
+def copy_path_with_send_stages_in_softirq(path: PacketPath) -> PacketPath:
     """Return a copy of a packet path whose sending stages run in softirq instead of in a thread.
 
     This models SYN-ACKs and ACKs, which the kernel sends without involving the application.
     """
     stages = list(path.stages)
     for i, stage in enumerate(stages):
-        if stage.context != StageContext.THREAD:
+        if stage.context != StageExecutionContext.THREAD:
             break
-        stages[i] = replace(stage, context=StageContext.SOFTIRQ)
+        stages[i] = replace(stage, context=StageExecutionContext.SOFTIRQ)
     return PacketPath(tuple(stages), path.mss_bytes)
 
 
-def trim_receiver_wakeup(path: PacketPath) -> PacketPath:
+def copy_path_without_receiver_wakeup(path: PacketPath) -> PacketPath:
     """Return a copy of a packet path without the final stages that wake and run the receiver.
 
     This models SYNs and ACKs, which the kernel handles without waking an application thread.
     """
     stages: list[PacketStage] = list(path.stages)
-    while stages and stages[-1].context == StageContext.THREAD and len(stages) > 1:
+    while stages and stages[-1].context == StageExecutionContext.THREAD and len(stages) > 1:
         stages.pop()
     if stages and stages[-1].stage == WAKEUP_STAGE:
         stages.pop()
@@ -66,13 +66,17 @@ class ConnectionRoutes:
         *,
         udp: bool = False,
     ) -> None:
-        new = request_path(model, reach, src, dst, via, is_new=True, udp=udp)
-        request = request_path(model, reach, src, dst, via, is_new=False, udp=udp)
-        response = reply_path(model, reach, src, dst, via)
+        new = build_request_packet_path(model, reach, src, dst, via, is_new=True, udp=udp)
+        request = build_request_packet_path(model, reach, src, dst, via, is_new=False, udp=udp)
+        response = build_reply_packet_path(model, reach, src, dst, via)
         self.conntrack_path = find_conntrack_path(new)
-        self.syn = PacketRoute(new if udp else trim_receiver_wakeup(new))
-        self.syn_ack = PacketRoute(move_send_to_softirq(response))
+        self.syn = PacketRoute(new if udp else copy_path_without_receiver_wakeup(new))
+        self.syn_ack = PacketRoute(copy_path_with_send_stages_in_softirq(response))
         self.request = PacketRoute(request)
         self.response = PacketRoute(response)
-        self.request_ack = PacketRoute(trim_receiver_wakeup(move_send_to_softirq(response)))
-        self.response_ack = PacketRoute(trim_receiver_wakeup(move_send_to_softirq(request)))
+        self.request_ack = PacketRoute(
+            copy_path_without_receiver_wakeup(copy_path_with_send_stages_in_softirq(response))
+        )
+        self.response_ack = PacketRoute(
+            copy_path_without_receiver_wakeup(copy_path_with_send_stages_in_softirq(request))
+        )

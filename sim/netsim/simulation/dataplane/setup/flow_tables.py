@@ -7,8 +7,8 @@ from typing import NamedTuple
 
 import numpy as np
 
-from netsim.core.arrays import Ints
-from netsim.core.jit.records import NO_ROW
+from netsim.core.arrays import Int64Array
+from netsim.core.jit.records import NULL_ROW_INDEX
 from netsim.core.messages import Message, message
 from netsim.network.drivers.ipam import address_to_int
 from netsim.network.linux import sysctl as sysctls
@@ -81,20 +81,20 @@ def find_conntrack_path(path: PacketPath) -> ConntrackPath:
 
 
 @dataclass(slots=True)
-class BackendListGroup:
+class PerNodeBackendListCopies:
     """The copies of a target's backend list, which differ only in when changes reach them.
 
     Attributes:
         reach: How the target is reached.
         index_by_task: The position of each task in the list.
-        balancer_ids: The record of each copy in the flow tables.
-        node_indexes: The node that owns each copy.
+        backend_list_ids: The record of each copy in the flow tables.
+        owner_node_indexes: The node that owns each copy.
     """
 
     reach: Reachability
     index_by_task: dict[str, int]
-    balancer_ids: list[int]
-    node_indexes: list[int]
+    backend_list_ids: list[int]
+    owner_node_indexes: list[int]
 
     def has_same_backends(self, reach: Reachability) -> bool:
         """Return whether this group is for the same network and backend tasks as `reach`."""
@@ -115,11 +115,11 @@ class FlowTableRegistry:
         self.table = FlowTable(model.outside.clients + len(model.tasks))
         self.node_ids = {name: self.table.add_node() for name in model.nodes}
         self._balancer_ids: dict[BackendListKey, int] = {}
-        self._list_groups: dict[BackendListKey, list[BackendListGroup]] = {}
+        self._list_groups: dict[BackendListKey, list[PerNodeBackendListCopies]] = {}
         self._past_commands: list[DataPlaneCommand] = []
         # For API discovery: the interval between polls and the time of the first one.
         self._poll_schedules: dict[BackendListKey, tuple[int, int]] = {}
-        self._backend_arrays: dict[tuple[str, tuple[str, ...]], Ints] = {}
+        self._backend_arrays: dict[tuple[str, tuple[str, ...]], Int64Array] = {}
 
     def get_kernel_setting(self, node: str, name: str) -> float:
         """Return a kernel setting of a node. External clients have the defaults."""
@@ -130,7 +130,7 @@ class FlowTableRegistry:
         )
         return kernel[name]
 
-    def get_ephemeral_ports(self, node: str) -> tuple[int, int]:
+    def get_ephemeral_port_start_and_count(self, node: str) -> tuple[int, int]:
         """Return a node's first ephemeral port and the number of ephemeral ports."""
         first = int(self.get_kernel_setting(node, "ip_local_port_first"))
         return first, max(1, int(self.get_kernel_setting(node, "ip_local_port_last")) - first + 1)
@@ -147,19 +147,21 @@ class FlowTableRegistry:
         address = task.addresses.get(network, "") if task is not None else ""
         return address_to_int(address) if address else 0
 
-    def get_destination_key(self, owner: str, target: str, reach: Reachability, dst: str) -> int:
+    def hash_connection_destination(
+        self, owner: str, target: str, reach: Reachability, dst: str
+    ) -> int:
         """Return a hash of a connection's destination. Source ports are unique per destination."""
         return hash_name(
             _make_backend_list_name(owner, target, reach) if reach.balancer is not None else dst
         )
 
-    def get_ipvs_service_id(self, owner: str, target: str, reach: Reachability) -> int:
+    def get_or_create_ipvs_service_id(self, owner: str, target: str, reach: Reachability) -> int:
         """Return the ID of the IPVS service with which node `owner` balances traffic to a target.
 
         The service is created on first use. Returns `NO_ROW` if the target is not load balanced.
         """
         if reach.balancer is None:
-            return NO_ROW
+            return NULL_ROW_INDEX
         key = (owner, target, reach.requested_network)
         if key not in self._balancer_ids:
             endpoint = target.partition(":")[0]
@@ -172,31 +174,35 @@ class FlowTableRegistry:
                 scheduler,
                 flags,
                 address_to_int(vip) if vip else 0,
-                len(reach.candidates) if scheduler == "rr" else self._get_backend_array(reach),
+                len(reach.candidates)
+                if scheduler == "rr"
+                else self._get_backend_addresses_and_weights(reach),
                 reuse_mode=int(self.get_kernel_setting(owner, "conn_reuse_mode")),
                 drops_reused_syn=sysctls.drops_syn_on_port_reuse(
                     self.get_kernel_setting(owner, "version")
                 ),
                 expire_nodest=bool(self.get_kernel_setting(owner, "expire_nodest_conn")),
                 persistence=self._build_persistence_settings(owner, service),
-                random_drop=self.get_kernel_setting(owner, "drop_entry")
+                randomly_dropped_ipvs_entry_count=self.get_kernel_setting(owner, "drop_entry")
                 == sysctls.IPVS_DROP_ENTRY_ALWAYS,
                 node=self.node_ids[owner],
-                keeps_orphaned_entries=sysctls.keeps_orphaned_ipvs_entries(
+                keeps_entries_of_removed_backends=sysctls.keeps_orphaned_ipvs_entries(
                     self.get_kernel_setting(owner, "version")
                 ),
             )
             self._register_backend_list(key, row, reach)
         return self._balancer_ids[key]
 
-    def get_dns_list_id(self, owner: str, target: str, reach: Reachability) -> int:
+    def get_or_create_dns_backend_list_id(
+        self, owner: str, target: str, reach: Reachability
+    ) -> int:
         """Return the ID of the backend list from which node `owner` answers DNS for a target.
 
         For a service with a VIP, this is the list of its IPVS service. Returns `NO_ROW` if the
         target is a standalone container or an external host.
         """
         if reach.kind == "vip":
-            return self.get_ipvs_service_id(owner, target, reach)
+            return self.get_or_create_ipvs_service_id(owner, target, reach)
         name = target.partition(":")[0]
         service = (
             self.model.tasks[name].service
@@ -208,8 +214,8 @@ class FlowTableRegistry:
             or service not in self.model.services
             or owner not in self.node_ids
         ):
-            return NO_ROW
-        return self._get_address_list_id(owner, target, reach)
+            return NULL_ROW_INDEX
+        return self._get_or_create_address_list_id(owner, target, reach)
 
     def get_host_port_backend_list_id(self, target: str, reach: Reachability) -> int:
         """Return the ID of the list of tasks that publish the target's port in host mode.
@@ -217,10 +223,10 @@ class FlowTableRegistry:
         Returns `NO_ROW` if the target is not a host-mode port of a service.
         """
         if reach.kind != "host" or target.partition(":")[0] not in self.model.services:
-            return NO_ROW
-        return self._get_address_list_id(OUTSIDE_ENDPOINT, target, reach)
+            return NULL_ROW_INDEX
+        return self._get_or_create_address_list_id(OUTSIDE_ENDPOINT, target, reach)
 
-    def get_discovery_list_id(
+    def get_or_create_api_discovery_list_id(
         self, source: str, target: str, reach: Reachability, every_ps: int, first_ps: int
     ) -> int:
         """Return the ID of the task list that a caller polls from the Swarm API.
@@ -229,9 +235,9 @@ class FlowTableRegistry:
         `DISCOVERY_ONLY_AT_STARTUP`.
         """
         self._poll_schedules[source, target, reach.requested_network] = every_ps, first_ps
-        return self._get_address_list_id(source, target, reach)
+        return self._get_or_create_address_list_id(source, target, reach)
 
-    def _get_address_list_id(self, owner: str, target: str, reach: Reachability) -> int:
+    def _get_or_create_address_list_id(self, owner: str, target: str, reach: Reachability) -> int:
         key = (owner, target, reach.requested_network)
         if key not in self._balancer_ids:
             row = self.table.add_balancer(
@@ -239,7 +245,7 @@ class FlowTableRegistry:
                 "rr",
                 0,
                 0,
-                self._get_backend_array(reach),
+                self._get_backend_addresses_and_weights(reach),
                 reuse_mode=0,
                 drops_reused_syn=False,
                 expire_nodest=False,
@@ -264,7 +270,7 @@ class FlowTableRegistry:
             (candidate for candidate in groups if candidate.has_same_backends(reach)), None
         )
         if group is None:
-            group = BackendListGroup(
+            group = PerNodeBackendListCopies(
                 reach, {name: place for place, name in enumerate(reach.candidates)}, [], []
             )
             groups.append(group)
@@ -273,14 +279,14 @@ class FlowTableRegistry:
         for command in self._past_commands:
             self._schedule_backend_change(
                 group_key,
-                replace(group, balancer_ids=[row], node_indexes=[index]),
+                replace(group, backend_list_ids=[row], owner_node_indexes=[index]),
                 command,
                 is_replay=True,
             )
-        group.balancer_ids.append(row)
-        group.node_indexes.append(index)
+        group.backend_list_ids.append(row)
+        group.owner_node_indexes.append(index)
 
-    def _get_backend_array(self, reach: Reachability) -> Ints:
+    def _get_backend_addresses_and_weights(self, reach: Reachability) -> Int64Array:
         """Return the IP address and IPVS weight of each backend of a target, as a cached array."""
         key = (reach.network, reach.candidates)
         if key not in self._backend_arrays:
@@ -325,12 +331,12 @@ class FlowTableRegistry:
         for key, group in groups:
             self._schedule_backend_change(key, group, command)
 
-    def reset_node(self, node: str, now_ps: int) -> None:
+    def clear_node_connection_entries(self, node: str, now_ps: int) -> None:
         """Clear the conntrack and IPVS connection entries of a node that has rebooted."""
         balancers = [
             row for (owner, *_), row in self._balancer_ids.items() if owner == node and row >= 0
         ]
-        self.table.clear_node(self.node_ids[node], balancers, now_ps)
+        self.table.remove_entries_of_node(self.node_ids[node], balancers, now_ps)
 
     def _is_backend_list_affected(self, key: BackendListKey, command: DataPlaneCommand) -> bool:
         """Return whether a command applies to the kind of backend list that `key` identifies.
@@ -344,7 +350,7 @@ class FlowTableRegistry:
     def _schedule_backend_change(
         self,
         key: BackendListKey,
-        group: BackendListGroup,
+        group: PerNodeBackendListCopies,
         command: DataPlaneCommand,
         *,
         is_replay: bool = False,
@@ -362,9 +368,9 @@ class FlowTableRegistry:
             return
         times = command.times_ps
         due_ps = (
-            np.full(len(group.balancer_ids), command.at_ps)
+            np.full(len(group.backend_list_ids), command.at_ps)
             if times is None
-            else times[group.node_indexes]
+            else times[group.owner_node_indexes]
         )
         if key in self._poll_schedules:
             every, first = self._poll_schedules[key]
@@ -376,8 +382,8 @@ class FlowTableRegistry:
             else:
                 seen_at_ps = first - (first - due_ps) // (every or 1) * (every or 1)
             due_ps = np.where(is_initial | (due_ps >= NEVER_PS), due_ps, seen_at_ps)
-        self.table.schedule_change(
-            np.array(group.balancer_ids),
+        self.table.schedule_backend_change(
+            np.array(group.backend_list_ids),
             group.index_by_task[command.subject],
             BACKEND_LIST_OPERATION_BY_COMMAND[command.kind],
             command.value,
@@ -392,7 +398,7 @@ class FlowTableRegistry:
             "can_evict_nat": evicts,
         }
 
-    def get_conntrack_size(self, node: str) -> tuple[int, int]:
+    def get_conntrack_entry_and_bucket_counts(self, node: str) -> tuple[int, int]:
         """Return a node's conntrack entry count in all namespaces, and its bucket count."""
         entries = layout.conntrack_node_at(self.table.memory, self.node_ids[node]).count
         return entries, int(self.get_kernel_setting(node, "nf_conntrack_buckets"))
@@ -407,15 +413,23 @@ class FlowTableRegistry:
 
     def collect_warnings(self) -> list[Message]:
         """Return warnings about failed scheduler plug-ins and orphaned IPVS connections."""
-        orphaned_packets = self.table.tables.orphaned_packets
+        packets_without_ipvs_entry_count = self.table.tables.packets_without_ipvs_entry_count
         other = collect_plugin_warnings(
             {service.ipvs.scheduler for service in self.model.scenario.services.values()}
         )
-        if not orphaned_packets:
+        if not packets_without_ipvs_entry_count:
             return other
         if (
             self.model.scenario.duration + self.model.scenario.warmup_ps
             < sysctls.load_conntrack_timeouts_ps()["idle"]
         ):
-            return [*other, message("run_warning.ipvs_backend_removed", packets=orphaned_packets)]
-        return [*other, message("run_warning.ipvs_entry_expired", packets=orphaned_packets)]
+            return [
+                *other,
+                message(
+                    "run_warning.ipvs_backend_removed", packets=packets_without_ipvs_entry_count
+                ),
+            ]
+        return [
+            *other,
+            message("run_warning.ipvs_entry_expired", packets=packets_without_ipvs_entry_count),
+        ]

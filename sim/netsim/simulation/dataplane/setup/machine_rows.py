@@ -4,17 +4,17 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from netsim.core.jit.records import NO_ROW
-from netsim.network.linux.gro import INTERLEAVED_FLOW_HASH_SLOTS
+from netsim.core.jit.records import NULL_ROW_INDEX
+from netsim.network.linux.gro import CONCURRENT_FLOW_HASH_BUCKET_COUNT
 from netsim.network.linux.shaping import MILLION
-from netsim.network.linux.sysctl import rejects_late_packets
+from netsim.network.linux.sysctl import marks_late_duplicates_invalid
 from netsim.network.model.entities import parallel_link_names
-from netsim.network.model.fabric import parallel_link_groups
+from netsim.network.model.fabric import iter_bond_and_ecmp_link_groups
 from netsim.network.path.stage import LinkSpec
 from netsim.simulation.dataplane import tables
 from netsim.simulation.dataplane.keys import hash_name
-from netsim.simulation.dataplane.setup.resources import RingSpec, SimulatedResource
-from netsim.simulation.dataplane.setup.row_buffer import encode_optional, pack_cells
+from netsim.simulation.dataplane.setup.resources import ReceiveRingSpec, SimulatedResource
+from netsim.simulation.dataplane.setup.row_buffer import encode_none_as_unset, pack_int64_row
 
 if TYPE_CHECKING:
     from netsim.simulation.dataplane.setup.builder import TableBuilder
@@ -41,24 +41,28 @@ def add_links(builder: TableBuilder) -> None:
         builder.link_ids[name] = builder.links.add(
             counters_id=resource.row_id,
             rate_bps=spec.rate_bps or 0,
-            buffer_bytes=encode_optional(spec.buffer_bytes),
-            ring_packets=encode_optional(spec.ring_packets),
-            free_at_ps=-tables.NEVER,
-            older_skbs=NO_ROW,
+            buffer_bytes=encode_none_as_unset(spec.buffer_bytes),
+            ring_packets=encode_none_as_unset(spec.ring_packets),
+            busy_until_ps=-tables.NEVER,
+            queued_skbs_before_newest=NULL_ROW_INDEX,
             sparse_flows_done_at_ps=-tables.NEVER,
-            node_id=builder.node_ids.get(resource.node, NO_ROW),
+            node_id=builder.node_ids.get(resource.node, NULL_ROW_INDEX),
             is_switch_port=resource.kind == "switch",
             **_build_link_features(
-                builder, resource, spec, shared.get(name, NO_ROW), tracks_interleaving=uses_gro
+                builder,
+                resource,
+                spec,
+                shared.get(name, NULL_ROW_INDEX),
+                tracks_interleaving=uses_gro,
             ),
         )
-    for group, count, spread in parallel_link_groups(model):
+    for group, count, spread in iter_bond_and_ecmp_link_groups(model):
         first = builder.link_ids[f"{group}1"]
         builder.links.set(first, active_parallel_link_count=count if spread else 1)
         for index, name in enumerate(parallel_link_names(group, count)):
             # Parallel links have consecutive rows.
             assert builder.link_ids[name] == first + index
-            builder.links.set(first + index, substitute_link_offset=index)
+            builder.links.set(first + index, failover_parallel_link_offset=index)
     for memory in resources.switch_buffers:
         ports = builder.add_int_list(builder.link_ids[name] for name in memory.links)
         builder.switch_buffers.add(
@@ -94,15 +98,17 @@ def _build_link_features(
             else None
         )
         flows = (
-            INTERLEAVED_FLOW_HASH_SLOTS
+            CONCURRENT_FLOW_HASH_BUCKET_COUNT
             if cpus is None
-            else min(INTERLEAVED_FLOW_HASH_SLOTS, len(cpus.cores))
+            else min(CONCURRENT_FLOW_HASH_BUCKET_COUNT, len(cpus.cores))
         )
         columns |= {
             "flow_departure_times_id": len(builder.flow_departures_ps),
             "max_interleaved_flows": flows,
         }
-        builder.flow_departures_ps.append(pack_cells([-tables.NEVER] * INTERLEAVED_FLOW_HASH_SLOTS))
+        builder.flow_departures_ps.append(
+            pack_int64_row([-tables.NEVER] * CONCURRENT_FLOW_HASH_BUCKET_COUNT)
+        )
         features |= tables.LINK_TRACKS_FLOW_INTERLEAVING
     if spec.baseline_bps is not None:
         columns |= {
@@ -126,18 +132,20 @@ def add_nodes(builder: TableBuilder) -> None:
     resources, state = builder.topology.resources, builder.topology.flow_tables
     idle = builder.cores.make_template(
         softirq_until_ps=-tables.NEVER,
-        first_waiting_id=NO_ROW,
-        running_thread_id=NO_ROW,
-        last_thread_id=NO_ROW,
+        first_waiting_thread_id=NULL_ROW_INDEX,
+        running_thread_id=NULL_ROW_INDEX,
+        last_finished_thread_id=NULL_ROW_INDEX,
     )
-    empty = builder.rings.make_template(waiting_skbs=NO_ROW, last_interrupt_ps=-tables.NEVER)
+    empty = builder.rings.make_template(
+        waiting_skbs=NULL_ROW_INDEX, last_interrupt_ps=-tables.NEVER
+    )
     cores = [core for machine in resources.cores_by_machine.values() for core in machine]
     builder.cores.extend(
         [idle] * len(cores),
         entity_key=[hash_name(item.name) for item in cores],
         counters_id=[item.row_id for item in cores],
     )
-    rows, all_rings = {core: row for row, core in enumerate(cores)}, list[RingSpec]()
+    rows, all_rings = {core: row for row, core in enumerate(cores)}, list[ReceiveRingSpec]()
     for name, node in builder.topology.model.nodes.items():
         cpu = resources.cpus_by_node[name]
         rings = resources.rings_by_node[name]
@@ -146,10 +154,10 @@ def add_nodes(builder: TableBuilder) -> None:
         builder.nodes.add(
             first_core_id=rows[machine[0]],
             core_count=len(cpu.cores),
-            core_offset=rows[cpu.cores[0]] - rows[machine[0]],
+            first_core_index_in_machine=rows[cpu.cores[0]] - rows[machine[0]],
             machine_core_count=len(machine),
-            shares_cores=cpu.is_shared,
-            smt_speed_ppm=round((node.smt_speed or 0) * 1e6),
+            shares_cores_with_other_vms=cpu.is_shared_with_other_vms,
+            smt_speed_ppm=round((node.speed_with_busy_smt_sibling or 0) * 1e6),
             time_slice_ps=cpu.quantum_ps,
             first_ring_id=len(all_rings),
             ring_count=len(rings),
@@ -162,9 +170,11 @@ def add_nodes(builder: TableBuilder) -> None:
             entity_key=hash_name(name),
             partition_index=tables.UNSET,
             conntrack_node_id=state.node_ids[name],
-            conntrack_buckets=state.get_conntrack_size(name)[1],
-            rejects_late_packets=rejects_late_packets(node.profile.kernel["version"]),
-            **builder.templates.build_node_fields(node),
+            conntrack_buckets=state.get_conntrack_entry_and_bucket_counts(name)[1],
+            marks_late_duplicates_invalid=marks_late_duplicates_invalid(
+                node.profile.kernel["version"]
+            ),
+            **builder.templates.build_node_row_routing_fields(node),
             **state.get_conntrack_limits(name),
         )
         all_rings += rings

@@ -6,8 +6,8 @@ from dataclasses import dataclass
 from typing import NamedTuple
 
 from netsim.network.model.entities import Model, SwarmNode
-from netsim.network.model.fabric import find_shared_switch_buffers, parallel_link_groups
-from netsim.network.path.routes import link_specs
+from netsim.network.model.fabric import find_shared_switch_buffers, iter_bond_and_ecmp_link_groups
+from netsim.network.path.routes import build_link_specs_by_resource_name
 
 
 @dataclass(slots=True, eq=False)
@@ -30,7 +30,7 @@ class SimulatedResource:
 
 
 @dataclass(slots=True, eq=False)
-class RingSpec:
+class ReceiveRingSpec:
     """A NIC receive ring or an RPS backlog. `moderation_ps` is the minimum interrupt interval."""
 
     resource: SimulatedResource
@@ -44,7 +44,7 @@ class NodeCores(NamedTuple):
 
     cores: list[SimulatedResource]
     quantum_ps: int
-    is_shared: bool
+    is_shared_with_other_vms: bool
 
 
 class SwitchBufferSpec(NamedTuple):
@@ -72,12 +72,12 @@ class ResourceInventory:
         self.by_name: dict[str, SimulatedResource] = {}
         self.cores_by_machine: dict[str, list[SimulatedResource]] = {}
         self.cpus_by_node: dict[str, NodeCores] = {}
-        self.rings_by_node: dict[str, list[RingSpec]] = {}
+        self.rings_by_node: dict[str, list[ReceiveRingSpec]] = {}
         self.rx_queue_counts: dict[str, int] = {}
         pinned_core_counts = dict.fromkeys(model.scenario.hypervisors, 0)
         for node in model.nodes.values():
             self._add_node(node, pinned_core_counts)
-        self.links = link_specs(model)
+        self.links = build_link_specs_by_resource_name(model)
         for name in self.links:
             is_switch_port = name.startswith(
                 "switch/"
@@ -90,7 +90,9 @@ class ResourceInventory:
         ]
         #: For groups of parallel links that use only some of them: the indexes in use.
         self.active_lanes = {
-            resource: [0] for resource, _, spread in parallel_link_groups(model) if not spread
+            resource: [0]
+            for resource, _, spread in iter_bond_and_ecmp_link_groups(model)
+            if not spread
         }
 
     def add(self, name: str, kind: str, node: str, servers: int = 1) -> SimulatedResource:
@@ -107,8 +109,8 @@ class ResourceInventory:
         `pinned_core_counts` tracks how many cores of each hypervisor are assigned.
         """
         name, count, first, cores = node.name, node.cores, 0, node.cores
-        if node.is_guest:
-            name, count = node.machine, node.machine_cores
+        if node.is_virtual_machine:
+            name, count = node.machine, node.physical_machine_core_count
             cores, first = min(node.cores, count), pinned_core_counts[name] % count
             pinned_core_counts[name] += cores
         if name not in self.cores_by_machine:
@@ -116,11 +118,13 @@ class ResourceInventory:
                 self.add(f"{name}/cpu{k}", "cpu", name) for k in range(count)
             ]
         node_cores = [self.cores_by_machine[name][(first + k) % count] for k in range(cores)]
-        self.cpus_by_node[node.name] = NodeCores(node_cores, node.profile.quantum_ps, node.is_guest)
+        self.cpus_by_node[node.name] = NodeCores(
+            node_cores, node.profile.quantum_ps, node.is_virtual_machine
+        )
         backlog = int(node.profile.kernel["netdev_max_backlog"]) if node.uses_rps else 0
         moderation = node.profile.cost("irq.moderation").fixed_ps
         self.rings_by_node[node.name] = [
-            RingSpec(
+            ReceiveRingSpec(
                 self.add(f"{node.name}/{node.nic.name}.rx{q}", "nic_rx", node.name),
                 node.nic.ring,
                 q % cores,
@@ -128,7 +132,7 @@ class ResourceInventory:
             )
             for q in range(node.rx_queues)
         ] + [
-            RingSpec(self.add(f"{node.name}/backlog{k}", "nic_rx", node.name), backlog, k)
+            ReceiveRingSpec(self.add(f"{node.name}/backlog{k}", "nic_rx", node.name), backlog, k)
             for k in range(cores if backlog else 0)
         ]
         self.rx_queue_counts[node.name] = node.rx_queues

@@ -4,10 +4,15 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from netsim.network.path.stage import PacketPath, PacketStage, StageContext, select_link
+from netsim.network.path.stage import (
+    PacketPath,
+    PacketStage,
+    StageExecutionContext,
+    select_parallel_link_for_flow,
+)
 
 FS_PER_PS = 1000
-BYTE_PS_AT_1_BPS = 8 * 10**12  # The transmission time of one byte at 1 bit/s.
+BYTE_TRANSMIT_TIME_AT_1_BPS_PS = 8 * 10**12  # The transmission time of one byte at 1 bit/s.
 UNLIMITED_BYTES = 1 << 62
 #: The overhead of each further fragment: an IPv4 header (RFC 791) and Ethernet framing.
 FRAGMENT_OVERHEAD_BYTES = 20 + 38
@@ -72,7 +77,7 @@ class RouteHop:
         Returns True if the stage was added, and False if it must start a new hop.
         """
         same = stage.context == self.context and stage.node == self.node and not stage.rps_mode
-        if not same or stage.context in (StageContext.LINK, StageContext.DELAY):
+        if not same or stage.context in (StageExecutionContext.LINK, StageExecutionContext.DELAY):
             return False
         self.stages.append(stage)
         self.interrupt_ps += stage.cold_start_ps
@@ -111,8 +116,12 @@ class RouteHop:
         considered.
         """
         if active_lanes is None:
-            return self.lane_resources[select_link(flow, len(self.lane_resources))]
-        return self.lane_resources[active_lanes[select_link(flow, len(active_lanes))]]
+            return self.lane_resources[
+                select_parallel_link_for_flow(flow, len(self.lane_resources))
+            ]
+        return self.lane_resources[
+            active_lanes[select_parallel_link_for_flow(flow, len(active_lanes))]
+        ]
 
 
 class PacketRoute:
@@ -126,7 +135,7 @@ class PacketRoute:
         "receive_stages",
         "hops",
         "mss_bytes",
-        "batch_packets",
+        "bulk_flow_packets_per_batch",
         "tsq_limit_bytes",
     )
 
@@ -135,9 +144,9 @@ class PacketRoute:
         self.tsq_limit_bytes = path.tsq_limit_bytes
         stages = path.stages
         first, last = 0, len(stages)
-        while first < last and stages[first].context == StageContext.THREAD:
+        while first < last and stages[first].context == StageExecutionContext.THREAD:
             first += 1
-        while last > first and stages[last - 1].context == StageContext.THREAD:
+        while last > first and stages[last - 1].context == StageExecutionContext.THREAD:
             last -= 1
         self.send_stages = stages[:first]
         self.receive_stages = stages[last:]
@@ -146,7 +155,7 @@ class PacketRoute:
         )
         #: Packets of a bulk flow that travel together, or 0 for whole skbs. Batches matter only if
         #: both ends have a cost per byte.
-        self.batch_packets = path.packets_per_rx_batch if has_byte_costs else 0
+        self.bulk_flow_packets_per_batch = path.packets_per_rx_batch if has_byte_costs else 0
         overhead = sum(s.bytes_added for s in self.send_stages)
         self.hops: list[RouteHop] = []
         for stage in stages[first:last]:

@@ -5,12 +5,12 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import Any
 
-from netsim.core.jit.records import NO_ROW
-from netsim.network.path.stage import PacketStage, StageContext
-from netsim.results.records.latency_components import COMPONENT_INDEX
+from netsim.core.jit.records import NULL_ROW_INDEX
+from netsim.network.path.stage import PacketStage, StageExecutionContext
+from netsim.results.records.latency_components import COLUMN_BY_LATENCY_COMPONENT
 from netsim.simulation.dataplane import tables
 from netsim.simulation.dataplane.setup.route import PacketRoute, RouteHop
-from netsim.simulation.dataplane.setup.row_buffer import RowBuffer, pack_cells
+from netsim.simulation.dataplane.setup.row_buffer import RowBuffer, pack_int64_row
 
 
 class RouteTables:
@@ -44,7 +44,13 @@ class RouteTables:
         These are all fields of `RouteRow` except the hop count.
         """
         send, recv = self.add_stages(route.send_stages), self.add_stages(route.receive_stages)
-        return (route.mss_bytes, *send, *recv, route.batch_packets, route.tsq_limit_bytes)
+        return (
+            route.mss_bytes,
+            *send,
+            *recv,
+            route.bulk_flow_packets_per_batch,
+            route.tsq_limit_bytes,
+        )
 
     def add_route_row(self, hops: tuple[int, ...], other_fields: tuple[int, ...]) -> int:
         """Store a route and return its row ID. An identical existing route is reused.
@@ -55,10 +61,10 @@ class RouteTables:
         if row is None:
             rows = self.routes.rows
             row = self._route_ids[hops, other_fields] = len(rows)
-            rows.append(pack_cells((len(hops), *other_fields)))
+            rows.append(pack_int64_row((len(hops), *other_fields)))
             for first in range(0, len(hops), tables.RouteRow.WIDTH):
                 chunk = hops[first : first + tables.RouteRow.WIDTH]
-                rows.append(pack_cells((*chunk, *[0] * (tables.RouteRow.WIDTH - len(chunk)))))
+                rows.append(pack_int64_row((*chunk, *[0] * (tables.RouteRow.WIDTH - len(chunk)))))
         return row
 
     def add_hop_row(self, hop: tuple[int, ...]) -> int:
@@ -70,14 +76,14 @@ class RouteTables:
         if row is None:
             row = self._hop_ids[hop] = len(self.hops.rows)
             self.hops.rows.append(
-                pack_cells((*hop, tables.UNSET, *[0] * (tables.HopRow.WIDTH - len(hop) - 1)))
+                pack_int64_row((*hop, tables.UNSET, *[0] * (tables.HopRow.WIDTH - len(hop) - 1)))
             )
         return row
 
     def build_hop_fields(self, hop: RouteHop) -> tuple[int, ...]:
         """Convert a hop to the integer values of its `HopRow`, without the cache fields."""
-        link_or_node_id = self.node_ids.get(hop.node, NO_ROW)
-        if hop.context == StageContext.LINK:
+        link_or_node_id = self.node_ids.get(hop.node, NULL_ROW_INDEX)
+        if hop.context == StageExecutionContext.LINK:
             link_or_node_id = self.link_ids[
                 hop.lane_resources[0]
             ]  # Parallel links follow the first.
@@ -102,21 +108,21 @@ class RouteTables:
             hop.interrupt_ps,
             hop.fragment_count,
             hop.rps_mode,
-            hop.cost_per_extra_skb_ps if hop.context == StageContext.SOFTIRQ else 0,
+            hop.cost_per_extra_skb_ps if hop.context == StageExecutionContext.SOFTIRQ else 0,
         )
 
     def add_stages(self, stages: Sequence[PacketStage]) -> tuple[int, int]:
         """Store processing stages in table rows, and return the first row ID and the count."""
         key = tuple(
             (
-                COMPONENT_INDEX[s.stage],
+                COLUMN_BY_LATENCY_COMPONENT[s.stage],
                 s.fixed_ps,
                 s.per_packet_ps,
                 s.per_byte_fs,
                 s.per_core_slowdown_per_mille,
                 s.conntrack_collision_cost_ps,
                 s.free_up_to_bytes,
-                s.cold_start_ps if s.context == StageContext.THREAD else 0,
+                s.cold_start_ps if s.context == StageExecutionContext.THREAD else 0,
                 s.split_write_ps,
             )
             for s in stages
@@ -125,6 +131,6 @@ class RouteTables:
         if first is None:
             first = self._stage_ids[key] = len(self.stages.rows)
             self.stages.rows += [
-                pack_cells((*row, *[0] * (tables.StageRow.WIDTH - len(row)))) for row in key
+                pack_int64_row((*row, *[0] * (tables.StageRow.WIDTH - len(row)))) for row in key
             ]
         return first, len(key)

@@ -10,8 +10,8 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import TYPE_CHECKING
 
-from netsim.core.jit.records import NO_ROW
-from netsim.network.model.entities import OUTSIDE_ENDPOINT, SwarmNode, nic_tx_resource
+from netsim.core.jit.records import NULL_ROW_INDEX
+from netsim.network.model.entities import OUTSIDE_ENDPOINT, SwarmNode, nic_tx_queue_name
 from netsim.network.model.fabric import (
     BACKPLANE_RESOURCE_NAME,
     DIRECTION_DOWNLINK,
@@ -22,18 +22,18 @@ from netsim.network.model.fabric import (
     site_of,
 )
 from netsim.network.path.reachability import Reachability
-from netsim.network.path.stage import StageContext
+from netsim.network.path.stage import StageExecutionContext
 from netsim.simulation.dataplane.handlers import route_cache
 from netsim.simulation.dataplane.setup.client import SimulatedClient
 from netsim.simulation.dataplane.setup.connection_routes import ConnectionRoutes
 from netsim.simulation.dataplane.setup.flow_tables import SANDBOX_NETNS, TASK_NETNS, ConntrackPath
 from netsim.simulation.dataplane.setup.route import PacketRoute, RouteHop
-from netsim.simulation.dataplane.setup.row_buffer import RowBuffer, pack_cells
+from netsim.simulation.dataplane.setup.row_buffer import RowBuffer, pack_int64_row
 from netsim.simulation.dataplane.tables import (
-    NAT_SPACE_OF_FIRST_NODE_ROLE,
-    NAT_SPACE_PER_DESTINATION,
-    NO_NAT_SPACE,
-    RouteIds,
+    NO_SNAT_PORT_POOL,
+    SNAT_PORT_POOL_PER_DESTINATION,
+    SNAT_PORT_POOL_PER_NODE_BASE_CODE,
+    RouteIdsByPacketKind,
     RouteTemplate,
 )
 
@@ -42,7 +42,7 @@ if TYPE_CHECKING:
 
 SourceIngressTargetNodes = Sequence[str | None]
 #: The link fields of `NodeRow`, in order.
-LINK_FIELDS = (
+NODE_ROW_LINK_FIELD_NAMES = (
     "nic_link_id",
     "switch_port_link_id",
     "rack_uplink_id",
@@ -93,7 +93,7 @@ class RouteTemplateBuilder:
             len(self._route_classes) + 1,
         )
 
-    def build_node_fields(self, node: SwarmNode) -> dict[str, int]:
+    def build_node_row_routing_fields(self, node: SwarmNode) -> dict[str, int]:
         """Return the `NodeRow` values that are needed to fill in route templates for a node."""
         model, links = self.builder.topology.model, self.builder.link_ids
         place = f"{rack_of(model, node)} {site_of(model, node)}"
@@ -108,12 +108,14 @@ class RouteTemplateBuilder:
             ),
         }
         return fields | {
-            field: next((links[name] for name in names if name in links), NO_ROW)
-            for field, names in zip(LINK_FIELDS, self._list_link_names(node), strict=True)
+            field: next((links[name] for name in names if name in links), NULL_ROW_INDEX)
+            for field, names in zip(
+                NODE_ROW_LINK_FIELD_NAMES, self._list_link_names(node), strict=True
+            )
         }
 
     def _list_link_names(self, node: SwarmNode) -> tuple[tuple[str, ...], ...]:
-        """Return the resource names of a node's links, in the order of `LINK_FIELDS`.
+        """Return the resource names of a node's links, in the order of `NODE_ROW_LINK_FIELD_NAMES`.
 
         Each link has up to two possible names, because a bond numbers its cables: a NIC is either
         `node/eth0.tx` or, as the first cable of a bond, `node/eth0.tx1`.
@@ -127,12 +129,12 @@ class RouteTemplateBuilder:
         hypervisor_links: tuple[tuple[str, ...], ...] = ((), ())
         if node.hypervisor_nic is not None:
             hypervisor_links = (
-                (nic_tx_resource(node.machine, node.hypervisor_nic),),
+                (nic_tx_queue_name(node.machine, node.hypervisor_nic),),
                 (f"switch/{node.machine}",),
             )
         return (
-            (node.tx_resource, node.tx_resources[0]),
-            (node.switch_resource, node.switch_resources[0]),
+            (node.tx_resource, node.tx_queue_names_per_link[0]),
+            (node.switch_port_name, node.switch_port_names_per_link[0]),
             *(
                 (fabric_port_name(place, kind), f"{fabric_port_name(place, kind)}1")
                 for place, kind in ports
@@ -162,21 +164,24 @@ class RouteTemplateBuilder:
         )
         locations, is_node_specific = self._map_names_to_hop_locations(nodes), False
         row = self.rows.add(
-            nat_space=self._encode_nat_space(routes.conntrack_path, reach, nodes),
-            hides_ports=self._are_ports_hidden_by_ipsec(reach),
+            nat_space=self._encode_snat_port_pool(routes.conntrack_path, reach, nodes),
+            are_ports_hidden_by_ipsec=self._are_ports_hidden_by_ipsec(reach),
         )
-        for field in RouteIds.PLACES:
+        for field in RouteIdsByPacketKind.PLACES:
             route: PacketRoute = getattr(routes, field.removesuffix("_route_id"))
             is_node_specific |= any(
-                self._get_location_name(hop) not in locations for hop in route.hops
+                self._get_hop_link_or_node_name(hop) not in locations for hop in route.hops
             )
             hops = tuple(self._encode_hop(hop, locations) for hop in route.hops)
             self.rows.set(row, **{field: rows.add_route_row(hops, rows.build_route_fields(route))})
         for number, (node, kind) in enumerate(routes.conntrack_path.entries):
             is_node_specific |= node not in nodes
-            pair = self._encode_namespace_kind(kind, reach.network), self._encode_role(node, nodes)
-            first = route_cache.NAMESPACE_PAIRS_FIELD_OFFSET + 2 * number
-            self.rows.rows[row][first : first + 2] = pack_cells(pair)
+            pair = (
+                self._encode_namespace_kind(kind, reach.network),
+                self._encode_node_placeholder(node, nodes),
+            )
+            first = route_cache.ROUTE_TEMPLATE_NAMESPACES_OFFSET + 2 * number
+            self.rows.rows[row][first : first + 2] = pack_int64_row(pair)
         return row, is_node_specific or (
             routes.conntrack_path.snat_node is not None
             and routes.conntrack_path.snat_node not in nodes
@@ -202,27 +207,28 @@ class RouteTemplateBuilder:
             )
         return route_cache.TASK_NAMESPACE if kind == TASK_NETNS else route_cache.HOST_NAMESPACE
 
-    def _encode_role(self, node: str, nodes: SourceIngressTargetNodes) -> int:
+    def _encode_node_placeholder(self, node: str, nodes: SourceIngressTargetNodes) -> int:
         return (
             nodes.index(node)
             if node in nodes
-            else route_cache.NODE_ROLE_COUNT + self.builder.node_ids[node]
+            else route_cache.TEMPLATE_NODE_PLACEHOLDER_COUNT + self.builder.node_ids[node]
         )
 
-    def _encode_nat_space(
+    def _encode_snat_port_pool(
         self, conntrack_path: ConntrackPath, reach: Reachability, nodes: SourceIngressTargetNodes
     ) -> int:
         """Return the code for which pool of ports source NAT allocates from on this route."""
         if reach.balancer is not None:
             return (
-                NAT_SPACE_PER_DESTINATION
+                SNAT_PORT_POOL_PER_DESTINATION
                 if conntrack_path.snat_node is not None or reach.kind == "ingress"
-                else NO_NAT_SPACE
+                else NO_SNAT_PORT_POOL
             )
         return (
-            NO_NAT_SPACE
+            NO_SNAT_PORT_POOL
             if conntrack_path.snat_node is None
-            else NAT_SPACE_OF_FIRST_NODE_ROLE + self._encode_role(conntrack_path.snat_node, nodes)
+            else SNAT_PORT_POOL_PER_NODE_BASE_CODE
+            + self._encode_node_placeholder(conntrack_path.snat_node, nodes)
         )
 
     def _map_names_to_hop_locations(
@@ -231,10 +237,10 @@ class RouteTemplateBuilder:
         """Map the names of the route's nodes and links to the placeholders that templates use."""
         model = self.builder.topology.model
         locations = {
-            name: (route_cache.HOP_LOCATION_FIXED, self.builder.link_ids.get(name, NO_ROW))
+            name: (route_cache.HOP_LOCATION_FIXED, self.builder.link_ids.get(name, NULL_ROW_INDEX))
             for name in (f"switch/{OUTSIDE_ENDPOINT}", BACKPLANE_RESOURCE_NAME)
         }
-        locations[OUTSIDE_ENDPOINT] = (route_cache.HOP_LOCATION_FIXED, NO_ROW)
+        locations[OUTSIDE_ENDPOINT] = (route_cache.HOP_LOCATION_FIXED, NULL_ROW_INDEX)
         for role, name in enumerate(nodes):
             if name in model.nodes:
                 node = model.nodes[name]
@@ -245,31 +251,31 @@ class RouteTemplateBuilder:
                     locations |= dict.fromkeys(names, (kind, role))
                 for place in (rack_of(model, node), site_of(model, node), node.machine):
                     locations.setdefault(
-                        place, (route_cache.HOP_LOCATION_FIXED, NO_ROW)
+                        place, (route_cache.HOP_LOCATION_FIXED, NULL_ROW_INDEX)
                     )  # Pure wire delays.
         return locations
 
     def _encode_hop(self, hop: RouteHop, locations: dict[str, tuple[int, int]]) -> int:
         """Pack a hop and its node placeholder into the integer that `resolve_hop` decodes."""
         routes = self.builder.route_tables
-        if self._get_location_name(hop) not in locations:
+        if self._get_hop_link_or_node_name(hop) not in locations:
             return (
                 routes.add_hop_row(routes.build_hop_fields(hop))
-                << route_cache.HOP_CODE_LOCATION_BITS
+                << route_cache.ENCODED_HOP_LOCATION_BIT_WIDTH
             )
-        location_kind, role = locations[self._get_location_name(hop)]
+        location_kind, role = locations[self._get_hop_link_or_node_name(hop)]
         fields = (
             int(hop.context),
-            role if location_kind == route_cache.HOP_LOCATION_FIXED else NO_ROW,
+            role if location_kind == route_cache.HOP_LOCATION_FIXED else NULL_ROW_INDEX,
             len(hop.lane_resources),
             *routes.build_hop_cost_fields(hop),
         )
-        return routes.add_hop_row(fields) << route_cache.HOP_CODE_LOCATION_BITS | (
+        return routes.add_hop_row(fields) << route_cache.ENCODED_HOP_LOCATION_BIT_WIDTH | (
             0
             if location_kind == route_cache.HOP_LOCATION_FIXED
-            else location_kind << route_cache.HOP_CODE_ROLE_BITS | role
+            else location_kind << route_cache.ENCODED_HOP_NODE_ROLE_BIT_WIDTH | role
         )
 
     @staticmethod
-    def _get_location_name(hop: RouteHop) -> str:
-        return str(hop.resource) if hop.context == StageContext.LINK else hop.node
+    def _get_hop_link_or_node_name(hop: RouteHop) -> str:
+        return str(hop.resource) if hop.context == StageExecutionContext.LINK else hop.node

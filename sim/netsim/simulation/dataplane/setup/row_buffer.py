@@ -15,12 +15,12 @@ from netsim.simulation.dataplane.tables import UNSET
 RowCells: TypeAlias = "array[int]"
 
 
-def pack_cells(values: Iterable[int]) -> RowCells:
+def pack_int64_row(values: Iterable[int]) -> RowCells:
     """Pack integers into an array of 64-bit values, the storage format of a table row."""
     return array("q", values)
 
 
-def encode_optional(limit: int | None) -> int:
+def encode_none_as_unset(limit: int | None) -> int:
     """Convert an optional limit to an integer for a table row. None becomes `UNSET`."""
     return UNSET if limit is None else limit
 
@@ -34,7 +34,7 @@ class RowBuffer:
     def __init__(self, row_class: type[Row]) -> None:
         self.row_class = row_class
         self.rows: list[RowCells] = []
-        self._empty = pack_cells([0] * row_class.WIDTH)
+        self._empty = pack_int64_row([0] * row_class.WIDTH)
         heads = {name.removesuffix(".head"): offset for name, offset in row_class.PLACES.items()}
         self._offsets = heads | row_class.PLACES
 

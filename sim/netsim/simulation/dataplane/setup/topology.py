@@ -7,11 +7,11 @@ from functools import cache, partial
 
 from netsim.network.linux.tcp import load_tcp_constants
 from netsim.network.model.entities import Model
-from netsim.network.path.reachability import resolve_target
+from netsim.network.path.reachability import determine_how_target_is_reached
 from netsim.scenario.call_graph import iter_calls, list_workload_url_routes
 from netsim.scenario.schema.root import Scenario
 from netsim.scenario.schema.work import CallSpec, ConnectionPolicy, RetrySpec
-from netsim.simulation.dataplane.random_streams import make_stream_key
+from netsim.simulation.dataplane.random_streams import make_random_stream_key
 from netsim.simulation.dataplane.request_stats import RequestAggregator
 from netsim.simulation.dataplane.setup.client import RequestSettings, SimulatedClient
 from netsim.simulation.dataplane.setup.flow_tables import FlowTableRegistry
@@ -59,7 +59,7 @@ class Topology:
         self.tcp = load_tcp_constants()
         self.seed, self.replication = seed, replication
         #: A cached `resolve_target(source, target, network)`.
-        self.resolve_target = cache(partial(resolve_target, model))
+        self.resolve_target = cache(partial(determine_how_target_is_reached, model))
         #: All clients, in order of creation.
         self.clients: list[SimulatedClient] = []
         self.flow_tables = FlowTableRegistry(model)
@@ -68,7 +68,7 @@ class Topology:
             name: SimulatedServer(self.resources, model.tasks[name]) for name in sorted(model.tasks)
         }
         for server in self.servers.values():
-            self._add_call_clients(server)
+            self._add_downstream_call_clients(server)
         for name, queue in scenario.queues.items():
             node_name = next(
                 (task.node.name for task in model.tasks.values() if task.endpoint == queue.at),
@@ -78,19 +78,19 @@ class Topology:
         #: By queue and broker task: one delivering client for each consumer task.
         self.deliveries: dict[tuple[str, str], list[SimulatedClient]] = {}
         for server in self.servers.values():
-            self.add_delivery_clients(server)
+            self.add_queue_delivery_clients(server)
 
     def make_stream_key(self, name: str, purpose: str) -> int:
         """Return the key of a random stream in this run, as a signed 64-bit integer."""
-        key = make_stream_key(self.seed, self.replication, name, purpose)
+        key = make_random_stream_key(self.seed, self.replication, name, purpose)
         return key - (1 << 64) if key >= 1 << 63 else key
 
-    def _add_call_clients(self, server: SimulatedServer) -> None:
+    def _add_downstream_call_clients(self, server: SimulatedServer) -> None:
         spec = server.task.spec
         if id(spec) not in self._calls_by_spec:
             self._calls_by_spec[id(spec)] = [call for _, call in iter_calls(spec)]
         for number, call in enumerate(self._calls_by_spec[id(spec)]):
-            server.call_clients.append(self._create_call_client(server, number, call))
+            server.call_clients.append(self._create_downstream_call_client(server, number, call))
         for number, client in enumerate(server.call_clients):
             if client.settings.discovery_interval_ps is not None:
                 tasks = client.get_reachability(client.networks[0]).candidates
@@ -118,7 +118,7 @@ class Topology:
         backend_client.dns_lookup, backend_client.is_discovered_backend = None, True
         return backend_client
 
-    def _create_call_client(
+    def _create_downstream_call_client(
         self, server: SimulatedServer, number: int, call: CallSpec
     ) -> SimulatedClient:
         settings = RequestSettings(
@@ -131,7 +131,7 @@ class Topology:
             call.dns,
             route=call.route,
             discovery_interval_ps=call.discovery,
-            publish_queue=call.publish,
+            publish_queue_name=call.publish,
             passive_check=call.passive_check,
             connect_timeout_ps=call.connect_timeout,
         )
@@ -147,7 +147,7 @@ class Topology:
             waits=call.wait,
         )
 
-    def add_delivery_clients(self, server: SimulatedServer) -> None:
+    def add_queue_delivery_clients(self, server: SimulatedServer) -> None:
         """Create the clients that deliver queue messages from broker tasks to consumer tasks.
 
         If `server` is a broker, it gets a client for each consumer. If it is a consumer, each
@@ -158,19 +158,19 @@ class Topology:
                 self.deliveries[name, server.name] = []
                 for consumer in self.servers.values():
                     if self._is_consumer(consumer, name):
-                        self._add_delivery_client(name, server, consumer)
+                        self._add_queue_delivery_client(name, server, consumer)
             elif self._is_consumer(server, name):
                 for (other, broker), clients in self.deliveries.items():
                     if other == name and all(
                         client.settings.target != server.name for client in clients
                     ):
-                        self._add_delivery_client(name, self.servers[broker], server)
+                        self._add_queue_delivery_client(name, self.servers[broker], server)
 
     def _is_consumer(self, server: SimulatedServer, queue: str) -> bool:
         service = self.scenario.services.get(server.task.endpoint)
         return service is not None and service.consume == queue
 
-    def _add_delivery_client(
+    def _add_queue_delivery_client(
         self, queue: str, broker: SimulatedServer, consumer: SimulatedServer
     ) -> None:
         """Create the client that delivers a queue's messages to one consumer, without DNS."""

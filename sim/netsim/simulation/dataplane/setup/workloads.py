@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from netsim.core.jit.records import NO_ROW
+from netsim.core.jit.records import NULL_ROW_INDEX
 from netsim.network.linux.udp import compute_truesize_bytes
 from netsim.network.model.entities import OUTSIDE_ENDPOINT
 from netsim.scenario.call_graph import list_workload_url_routes
@@ -37,7 +37,7 @@ class WorkloadSources:
         for name in self.names:
             self._create_initial_clients(name)
             self._add_workload(name)
-            self._distribute_workload(name)
+            self._distribute_load_over_active_clients(name)
         rows = builder.workloads
         # Further rows hold the totals of each application route.
         for number, name in enumerate(self.names):
@@ -46,7 +46,7 @@ class WorkloadSources:
                 for _ in routes:
                     rows.add(
                         response_bytes=rows.get(number, "response_bytes"),
-                        first_app_route_totals_id=NO_ROW,
+                        first_app_route_totals_id=NULL_ROW_INDEX,
                     )
 
     def _add_workload(self, name: str) -> None:
@@ -59,7 +59,7 @@ class WorkloadSources:
         row = self.builder.workloads.add(
             entity_key=hash_name(name),
             interarrival_distribution=CLOSED_LOOP,
-            think_distribution=think_kind,
+            think_time_distribution=think_kind,
             think_parameters_offset=think,
             start_ps=begin,
             end_ps=topology.scenario.duration,
@@ -67,7 +67,7 @@ class WorkloadSources:
             bulk_bytes=load.bulk or 0,
             flow_count=load.flows,
             write_bytes=load.write_size or 0,
-            first_app_route_totals_id=NO_ROW,
+            first_app_route_totals_id=NULL_ROW_INDEX,
         )
         if load.rate is not None:
             kind = INTERARRIVAL_DISTRIBUTIONS[load.rate.kind]
@@ -92,7 +92,8 @@ class WorkloadSources:
     def _create_initial_clients(self, workload: str) -> None:
         """Create a client for each task or host that sends a workload's requests.
 
-        The clients of tasks that start later in the run stay inactive until `activate_task`.
+        The clients of tasks that start later in the run stay inactive until
+        `activate_task_clients`.
         """
         load, servers = self.topology.scenario.load[workload], self.topology.servers
         tasks = self.topology.model.services.get(load.from_)
@@ -133,32 +134,32 @@ class WorkloadSources:
         self.builder.add_client(client)
         return client
 
-    def _distribute_workload(self, workload: str) -> None:
+    def _distribute_load_over_active_clients(self, workload: str) -> None:
         """Update a workload's table row so that its currently active clients share its requests.
 
         For a UDP workload, each flow that moves to another client gets a new socket.
         """
-        builder, load, sockets = self.builder, self.topology.scenario.load[workload], NO_ROW
+        builder, load, sockets = self.builder, self.topology.scenario.load[workload], NULL_ROW_INDEX
         rows = [builder.client_ids[client] for client in self.clients[workload]]
         if load.datagram is not None and (rows or workload in self._socket_ids):
-            flows = self._socket_ids.setdefault(workload, [NO_ROW] * load.flows)
+            flows = self._socket_ids.setdefault(workload, [NULL_ROW_INDEX] * load.flows)
             size = load.datagram
             for flow, socket in enumerate(flows if rows else ()):
                 client = rows[flow % len(rows)]
                 if socket < 0 or builder.udp_sockets.get(socket, "client_id") != client:
                     flows[flow] = builder.udp_sockets.add(
                         client_id=client,
-                        slot_id=NO_ROW,
-                        unsent_datagrams=NO_ROW,
+                        slot_id=NULL_ROW_INDEX,
+                        unsent_datagrams=NULL_ROW_INDEX,
                         number=flow + 1,
                         payload_bytes=size,
                         last_latency_ps=UNSET,
-                        local_truesize_bytes=compute_truesize_bytes(size, via_nic=False),
-                        remote_truesize_bytes=compute_truesize_bytes(size, via_nic=True),
+                        same_node_skb_truesize_bytes=compute_truesize_bytes(size, via_nic=False),
+                        via_nic_skb_truesize_bytes=compute_truesize_bytes(size, via_nic=True),
                     )
             sockets = builder.add_int_list(flows)
         number = self.names.index(workload)
-        builder.queue_update(
+        builder.enqueue_row_update(
             "workloads",
             number,
             client_list_offset=builder.add_int_list(rows),
@@ -166,12 +167,12 @@ class WorkloadSources:
             socket_list_offset=sockets,
         )
 
-    def activate_task(self, task: str) -> None:
+    def activate_task_clients(self, task: str) -> None:
         """Activate the clients of a task that has just started."""
         for workload, client in self._future_clients.pop(task, []):
-            self._replace_slot_client(workload, client)
+            self._replace_replica_client(workload, client)
 
-    def _replace_slot_client(self, workload: str, new: SimulatedClient) -> None:
+    def _replace_replica_client(self, workload: str, new: SimulatedClient) -> None:
         """Make the client of a newly started task send a share of a workload's requests.
 
         It replaces the client of the task's predecessor, which had the same replica number (or the
@@ -179,22 +180,28 @@ class WorkloadSources:
         """
         clients = self.clients[workload]
         index = next(
-            (i for i, old in enumerate(clients) if self._get_slot(old) == self._get_slot(new)),
+            (
+                i
+                for i, old in enumerate(clients)
+                if self._get_client_replica_slot(old) == self._get_client_replica_slot(new)
+            ),
             len(clients),
         )
         clients[index : index + 1] = [new]
-        self._distribute_workload(workload)
+        self._distribute_load_over_active_clients(workload)
 
-    def remove_slot(self, service: str, slot: int) -> None:
+    def stop_load_from_replica(self, service: str, slot: int) -> None:
         """Stop sending load from replica number `slot` of a service that has been scaled down."""
         for workload, clients in self.clients.items():
             if self.topology.scenario.load[workload].from_ == service:
                 clients[:] = [
-                    client for client in clients if self._get_slot(client) != (service, slot)
+                    client
+                    for client in clients
+                    if self._get_client_replica_slot(client) != (service, slot)
                 ]
-                self._distribute_workload(workload)
+                self._distribute_load_over_active_clients(workload)
 
-    def _get_slot(self, client: SimulatedClient) -> tuple[str | None, object]:
+    def _get_client_replica_slot(self, client: SimulatedClient) -> tuple[str | None, object]:
         task = self.topology.model.tasks[client.source]
         is_global = (
             task.service is not None and self.topology.scenario.services[task.service].is_global

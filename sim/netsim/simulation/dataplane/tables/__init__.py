@@ -16,17 +16,17 @@ from __future__ import annotations
 from typing import Annotated
 
 from netsim.core.jit.records import (
-    CELLS_PER_CACHE_LINE,
+    INT64_WORDS_PER_CACHE_LINE,
     IntView,
-    QueueEnds,
+    LinkedQueueHeadAndTail,
     Row,
     Table,
-    make_root_accessor,
+    make_root_struct_accessor,
 )
 from netsim.network.linux.congestion.window import CongestionState as CongestionState
-from netsim.network.linux.gro import INTERLEAVED_FLOW_HASH_SLOTS
+from netsim.network.linux.gro import CONCURRENT_FLOW_HASH_BUCKET_COUNT
 from netsim.results.records.latency_components import COMPONENT_COUNT
-from netsim.simulation.dataplane.request_stats import REQUEST_ROW_CELLS
+from netsim.simulation.dataplane.request_stats import REQUEST_ROW_COLUMN_COUNT
 from netsim.simulation.dataplane.tables.applications import (
     CLOSED_LOOP,
     DNS_CACHE_FOREVER,
@@ -43,7 +43,6 @@ from netsim.simulation.dataplane.tables.applications import (
     RETRY_ON_ANY_FAILURE,
     RETRY_ON_NO_CONNECTION,
     RETRY_ON_NO_RESPONSE,
-    AppRouteWork,
     BackendPolicy,
     ClientRow,
     DnsCostRow,
@@ -52,9 +51,10 @@ from netsim.simulation.dataplane.tables.applications import (
     PoolSlot,
     ServerRow,
     ServerWorker,
-    TaskLimits,
+    TaskConnectionAndDnsLimits,
     TimeoutQueue,
     UdpSocket,
+    UrlRouteHandlerWork,
     WorkloadRow,
     has_exited,
 )
@@ -74,11 +74,11 @@ from netsim.simulation.dataplane.tables.hosts import (
     Transmitter,
 )
 from netsim.simulation.dataplane.tables.in_flight import (
-    INTERLEAVE_FLOW_BITS,
+    PACKED_FLOW_COUNT_BIT_WIDTH,
     SKB_TRACKS_LATENCY,
     SKB_TRACKS_LATENCY_AND_TSQ,
     SKB_TRACKS_NOTHING,
-    UNREAD_SIZE_BITS,
+    UNREAD_SKB_SIZE_BIT_WIDTH,
     AttemptKind,
     ConnectionRow,
     RequestAttempt,
@@ -87,14 +87,14 @@ from netsim.simulation.dataplane.tables.in_flight import (
     TcpTransfer,
 )
 from netsim.simulation.dataplane.tables.routes import (
-    NAT_SPACE_OF_FIRST_NODE_ROLE,
-    NAT_SPACE_PER_DESTINATION,
-    NO_NAT_SPACE,
+    NO_SNAT_PORT_POOL,
+    SNAT_PORT_POOL_PER_DESTINATION,
+    SNAT_PORT_POOL_PER_NODE_BASE_CODE,
+    ConnectionRoutesRow,
     HopRow,
     RouteCacheEntry,
-    RouteIds,
+    RouteIdsByPacketKind,
     RouteRow,
-    RouteSet,
     RouteTemplate,
     StageRow,
 )
@@ -104,13 +104,15 @@ NEVER = 1 << 62
 #: The value of a limit or duration field that is not set.
 UNSET = -1
 #: The cells in a latency breakdown: one per latency component, padded to whole cache lines.
-LATENCY_BREAKDOWN_CELLS = -(-COMPONENT_COUNT // CELLS_PER_CACHE_LINE) * CELLS_PER_CACHE_LINE
+LATENCY_BREAKDOWN_CELLS = (
+    -(-COMPONENT_COUNT // INT64_WORDS_PER_CACHE_LINE) * INT64_WORDS_PER_CACHE_LINE
+)
 HEAP_ENTRY_CELLS = 3  # A heap entry holds the time, the sort order and the ID of an event.
 WHEEL_BUCKET_COUNT = 1 << 12  # Buckets in the timing wheel.
 MAX_SIMULTANEOUS_EVENTS = 1 << 8  # The most simultaneous events that are sorted in one batch.
 MAX_PREFETCH_ITEMS = 1 << 10  # The most rows that are prefetched in one batch.
 SIMD_WIDTH = 8  # Integers that one SIMD comparison handles.
-#: The values of `RunState.vip_holder_id` that are not a node.
+#: The values of `RunState.floating_vip_node_id` that are not a node.
 NO_FLOATING_VIP, VIP_UNASSIGNED = -2, -1
 #: The values of `QueuedEvent.location`.
 EVENT_NOT_QUEUED, EVENT_IN_WHEEL, EVENT_IN_HEAP, EVENT_IN_TIE_BATCH = range(4)
@@ -135,7 +137,7 @@ class PendingOperation(Row, line=False):
     """
 
     opcode: int
-    subject_row_id: int
+    operated_on_row_id: int
     first_operand: int
     second_operand: int
 
@@ -144,12 +146,12 @@ class QueuedEvent(PendingOperation):
     """An operation that is scheduled for a simulation time."""
 
     time_ps: int
-    sort_order: int  # Orders simultaneous events; see `events.queue.make_sort_order`.
+    tiebreak_order: int  # Orders simultaneous events; see `events.queue.make_sort_order`.
     next_id: int  # The next event in the same wheel bucket, or in the free list.
     location: int  # The structure that holds the event, such as `EVENT_IN_WHEEL`.
 
 
-class PrefetchItem(Row, line=False):
+class PendingRowPrefetch(Row, line=False):
     """A table row that is being loaded into the CPU cache before an upcoming event needs it.
 
     The rows that it refers to are prefetched next.
@@ -165,16 +167,16 @@ class RunState(Row):
 
     now_ps: int
     heap_size: int
-    event_count: int  # Events that resources have handled so far.
-    stack_depth: int
+    handled_resource_event_count: int  # Events that resources have handled so far.
+    operation_stack_depth: int
     duration_ps: int  # The length of the measured period, which starts at time 0.
 
     # The measured period is divided into equal time slices for the timeline.
     slice_ps: int
-    slice_count: int
-    current_slice: int
-    slice_start_ps: int
-    slice_end_ps: int
+    timeline_slice_count: int
+    current_timeline_slice_index: int
+    timeline_slice_start_ps: int
+    timeline_slice_end_ps: int
 
     advance_until_ps: int  # The time that the current call of `advance` runs to.
     open_request_count: int  # Measured requests that have not finished.
@@ -183,7 +185,7 @@ class RunState(Row):
     random_key: int  # Derived from the seed and the replication; salts all draws.
     uses_quasi_random_draws: int  # Spread shares evenly, so that few requests give a good mean.
 
-    # The routes that are missing when the loop returns `LoopStatus.NEEDS_ROUTES`.
+    # The routes that are missing when the loop returns `LoopStatus.NEEDS_PACKET_ROUTES_BUILT`.
     uncached_route_client_id: int
     uncached_route_ingress_index: int
     uncached_route_backend_index: int
@@ -192,8 +194,8 @@ class RunState(Row):
     external_lb_policy: int  # An `ExternalLbPolicy`.
     external_lb_choice_count: int
     external_lb_random_key: int
-    vip_holder_id: int  # The node that has its floating (VRRP) address.
-    out_of_rotation_count: int
+    floating_vip_node_id: int  # The node that has its floating (VRRP) address.
+    nodes_out_of_lb_rotation_count: int
 
     # The probabilities, in units of 1 / `PROBABILITY_SCALE`, for each packet from an external
     # client.
@@ -214,7 +216,7 @@ class RunState(Row):
     tls_server_hello_bytes: int
     napi_budget_packets: int
     nic_ring_skbs: int  # Skbs that the NIC holds, which no other flow can overtake.
-    sends_fins: int  # False if closing a connection costs no CPU time on any node.
+    simulates_fin_packets: int  # False if closing a connection costs no CPU time on any node.
     dns_ttl_ps: int
     dns_retry_ps: int
     max_dns_attempts: int
@@ -224,11 +226,11 @@ class RunState(Row):
     # The memory addresses of arrays that live outside this one.
     flow_tables_address: int
     histograms_address: int
-    floats_address: int
+    float_parameters_array_address: int
 
     # The addresses of the code in `handlers.lazy_units`, or 0 if the scenario does not need it.
     bulk_code_address: int
-    link_fault_code_address: int
+    link_fault_handler_address: int
     udp_code_address: int
     request_choice_code_address: int
     queue_code_address: int
@@ -244,11 +246,11 @@ class RunState(Row):
     tied_events_time_ps: int
 
     prefetched_until_ps: int
-    prefetch_count: int  # Used rows of `prefetch_queue`.
+    prefetch_queue_length: int  # Used rows of `prefetch_queue`.
     rate_change_count: int
 
     resources: Table[ResourceCounters]
-    busy_ps_by_slice: Table[Annotated[IntView, 1]]  # `slice_count` rows per resource.
+    busy_ps_by_slice: Table[Annotated[IntView, 1]]  # `timeline_slice_count` rows per resource.
     links: Table[Transmitter]
     cores: Table[CpuCore]
     nodes: Table[NodeRow]
@@ -256,7 +258,7 @@ class RunState(Row):
     routes: Table[RouteRow]
     hops: Table[HopRow]
     stages: Table[StageRow]
-    route_sets: Table[RouteSet]
+    route_sets: Table[ConnectionRoutesRow]
     route_templates: Table[RouteTemplate]
     route_cache: Table[RouteCacheEntry]
     clients: Table[ClientRow]
@@ -264,8 +266,8 @@ class RunState(Row):
     int_lists: Table[int]  # Variable-length lists. Fields named `*_offset` point into it.
     dns_costs: Table[DnsCostRow]
     servers: Table[ServerRow]
-    task_limits: Table[TaskLimits]
-    route_works: Table[AppRouteWork]
+    task_limits: Table[TaskConnectionAndDnsLimits]
+    route_works: Table[UrlRouteHandlerWork]
     message_queues: Table[MessageQueue]
     workers: Table[ServerWorker]
     cpu_quotas: Table[CpuQuota]
@@ -275,7 +277,7 @@ class RunState(Row):
     udp_sockets: Table[UdpSocket]
     switch_buffers: Table[SwitchBufferRow]
     # For each link and flow slot, when the flow's last packet leaves.
-    flow_departures_ps: Table[Annotated[IntView, INTERLEAVED_FLOW_HASH_SLOTS]]
+    flow_departures_ps: Table[Annotated[IntView, CONCURRENT_FLOW_HASH_BUCKET_COUNT]]
     fq_departures_ps: Table[Annotated[IntView, 1]]  # The same for each fq_codel flow queue.
     skbs: Table[Skb]
     skb_breakdowns: Table[Annotated[IntView, LATENCY_BREAKDOWN_CELLS]]
@@ -293,11 +295,11 @@ class RunState(Row):
     wheel_buckets: Table[Annotated[IntView, 1]]  # The first event of each bucket.
     bucket_bitmap: Table[Annotated[IntView, 1]]  # One bit for each bucket that has events.
     tied_events_buffer: Table[Annotated[IntView, 1]]
-    prefetch_queue: Table[PrefetchItem]
+    prefetch_queue: Table[PendingRowPrefetch]
     operation_stack: Table[PendingOperation]  # Runs before the next event, at the same time.
     finished_requests: Table[
-        Annotated[IntView, REQUEST_ROW_CELLS]
+        Annotated[IntView, REQUEST_ROW_COLUMN_COUNT]
     ]  # Not yet added to the statistics.
 
 
-view_run_state = make_root_accessor(RunState)
+view_run_state = make_root_struct_accessor(RunState)

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from netsim.core.jit.records import QueueEnds, Row
+from netsim.core.jit.records import LinkedQueueHeadAndTail, Row
 
 # The values of `ClientRow.dns_mode`: no lookup, a VIP, one of the tasks' addresses (DNS round
 # robin), or a task list that the client polls from the Swarm API.
@@ -49,12 +49,12 @@ class ClientRow(Row):
     uses_tls: int
     timeout_ps: int  # Or `UNSET`.
     max_retries: int
-    repeat_count: int  # How often the call is made for each request.
-    is_parallel: int  # Whether it runs at the same time as adjacent parallel calls.
-    slot_count: int
+    calls_per_request: int  # How often the call is made for each request.
+    is_parallel_call: int  # Whether it runs at the same time as adjacent parallel calls.
+    pool_slot_count: int
     first_free_slot_id: int
     last_free_slot_id: int
-    waiting_attempts: QueueEnds  # Entries: attempt ID.
+    waiting_attempts: LinkedQueueHeadAndTail  # Entries: attempt ID.
     timeout_queue_id: int
     process_epoch: int  # See `has_exited`.
     dns_mode: int
@@ -64,17 +64,19 @@ class ClientRow(Row):
     # A request on an open connection reads only the three cache lines above.
     ipvs_mode: int  # 0 without IPVS, 1 for a VIP, or `IPVS_MODE_ROUTING_MESH`.
     is_backend_chosen_by_sender: int  # Whether the backend is known when the SYN leaves.
-    current_network_client_id: int  # The client row of the network that new connections use.
+    # The client row of the network that new connections use.
+    client_row_id_for_current_network: int
     ingress_node_count: int  # Nodes that the external load balancer can choose from.
-    next_network_client_id: int  # Becomes `current_network_client_id` after the next DNS lookup.
+    # Becomes `client_row_id_for_current_network` after the next DNS lookup.
+    client_row_id_after_next_dns_lookup: int
     backend_count: int  # Backends that may serve a connection.
     route_equivalence_class: int  # Clients of one class have equal routes between the same nodes.
     backend_list_offset: int  # For each candidate, see `route_cache.get_target_node`.
     ipvs_service_list_offset: int  # For each ingress node, its IPVS service.
     backoff_ps: int  # Doubles with each retry. If negative: a fixed retry interval.
-    jitter_parameter_offset: int
-    has_thread: int  # False for external clients, whose CPU time is not modeled.
-    machine_count: int  # The number of external machines that this row stands for.
+    retry_jitter_parameter_offset: int
+    is_cpu_time_modeled: int  # False for external clients, whose CPU time is not modeled.
+    external_machine_count: int  # The number of external machines that this row stands for.
     flow_hash_key: int
     opened_connection_count: int
     uses_host_port: int  # Whether the target publishes its port in host mode.
@@ -83,7 +85,7 @@ class ClientRow(Row):
     dns_cache_mode: int  # 0 for no cache, 1 to respect the TTL, or `DNS_CACHE_FOREVER`.
     resolved_backend_index: int
     dns_valid_until_ps: int
-    ephemeral_port_owner_key: int  # Names its ephemeral port range. Negative: one for each machine.
+    ephemeral_port_range_key: int  # Names its ephemeral port range. Negative: one for each machine.
     source_address: int
     first_ephemeral_port: int
     ephemeral_port_count: int
@@ -118,7 +120,7 @@ class BackendPolicy(Row, line=False):
     fail_timeout_ps: int  # How long it is skipped.
     failure_count: int
     failed_at_ps: int
-    checked_at_ps: int
+    last_health_check_at_ps: int
 
 
 class TimeoutQueue(Row, line=False):
@@ -144,9 +146,10 @@ class DnsCostRow(Row, line=False):
     upstream_delay_ps: int
     nxdomain_delay_ps: int
     max_udp_records: int  # A larger answer is requested again over TCP.
-    race_loss_ppb: int  # The share of answers that a race in the resolver loses.
+    # The share of answers that a race in the resolver loses.
+    resolver_race_loss_probability_ppb: int
     max_forwarded_queries: int  # In flight upstream, per container. 0: no limit.
-    forward_wait_limit_ps: int  # A query that would wait longer is refused.
+    max_wait_for_forwarding_slot_ps: int  # A query that would wait longer is refused.
 
 
 class ServerRow(Row):
@@ -158,29 +161,29 @@ class ServerRow(Row):
     entity_key: int
     node_id: int
     max_workers: int
-    is_blocking: int  # Whether a worker stays occupied during downstream calls.
+    holds_worker_during_calls: int  # Whether a worker stays occupied during downstream calls.
     listen_backlog: int
     accept_queue_length: int
-    first_route_work_id: int  # The `AppRouteWork` of its first route. The others follow.
+    first_url_route_work_id: int  # The `UrlRouteHandlerWork` of its first route. The others follow.
     cpu_time_random_key: int
     wait_time_random_key: int
     quota_id: int
-    extra_thread_count: int  # Threads that are not workers.
+    non_worker_thread_count: int  # Threads that are not workers.
     counters_id: int
     worker_count: int
     newest_worker_id: int
-    free_worker_id: int  # The top of the stack of idle workers.
-    waiting_attempts: QueueEnds  # Entries: arrival time, attempt ID, next opcode.
+    first_idle_worker_id: int  # The top of the stack of idle workers.
+    waiting_attempts: LinkedQueueHeadAndTail  # Entries: arrival time, attempt ID, next opcode.
     is_listening: int
     process_epoch: int  # See `has_exited`.
     is_unreachable: int  # Whether packets to its address get no reply at all.
     udp_buffer_bytes: int
     udp_buffered_bytes: int
-    must_datagram_fit: int  # Whether the kernel refuses to overfill the buffer.
+    forbids_udp_buffer_overfill: int  # Whether the kernel refuses to overfill the buffer.
     task_limits_id: int
 
 
-class TaskLimits(Row, line=False):
+class TaskConnectionAndDnsLimits(Row, line=False):
     """Counts a task's open connections and forwarded DNS queries in order to enforce their limits.
 
     Only tasks that have one of these limits get a row.
@@ -188,18 +191,19 @@ class TaskLimits(Row, line=False):
 
     open_connections: int
     max_open_connections: int  # 0: no limit.
-    forwarded_queries: int  # In flight or waiting.
+    forwarded_dns_query_count: int  # In flight or waiting.
 
 
-class AppRouteWork(Row, line=False):
+class UrlRouteHandlerWork(Row, line=False):
     """The CPU time, wait time and downstream calls with which a server handles one URL route."""
 
     cpu_distribution: int
     cpu_parameters_offset: int  # Locates the distribution's parameters.
     wait_distribution: int
     wait_parameters_offset: int
-    first_client_id: int  # Each call has a client row, and the rows are consecutive.
-    call_count: int
+    # Each call has a client row, and the rows are consecutive.
+    first_downstream_call_client_id: int
+    downstream_call_count: int
     has_conditional_calls: int  # Whether any call is asynchronous or made only sometimes.
     publish_queue_id: int  # The queue that receives a message for each request.
 
@@ -213,8 +217,8 @@ class MessageQueue(Row):
     max_depth: int
     overflow_policy: int
     depth: int
-    messages: QueueEnds  # Entries: publish time, message number, redelivery count.
-    blocked_publishers: QueueEnds  # Entries: attempt ID.
+    messages: LinkedQueueHeadAndTail  # Entries: publish time, message number, redelivery count.
+    blocked_publishers: LinkedQueueHeadAndTail  # Entries: attempt ID.
     next_message_number: int
     consumer_list_offset: int  # The client rows that deliver to the consumers.
     consumer_count: int
@@ -235,7 +239,7 @@ class ServerWorker(Row, line=False):
     next_free_id: int
     busy_since_ps: int  # `NEVER` while it is idle.
     thread_id: int
-    older_worker_id: int  # Links all workers of the server.
+    previously_created_worker_id: int  # Links all workers of the server.
 
 
 class WorkloadRow(Row):
@@ -248,7 +252,7 @@ class WorkloadRow(Row):
     interarrival_random_key: int
     interarrival_cv_offset: int
     rate_profile_offset: int  # Point count, segment, time, then all times and rates.
-    think_distribution: int
+    think_time_distribution: int
     think_parameters_offset: int
     response_bytes: int
     start_ps: int
@@ -282,11 +286,11 @@ class UdpSocket(Row):
 
     client_id: int
     slot_id: int
-    unsent_datagrams: QueueEnds  # Entries: attempt ID.
+    unsent_datagrams: LinkedQueueHeadAndTail  # Entries: attempt ID.
     number: int
     payload_bytes: int
-    local_truesize_bytes: int  # Charged to a receive buffer on the same node.
-    remote_truesize_bytes: int  # Charged when the datagram came through a NIC.
+    same_node_skb_truesize_bytes: int  # Charged to a receive buffer on the same node.
+    via_nic_skb_truesize_bytes: int  # Charged when the datagram came through a NIC.
     last_latency_ps: int  # Or `UNSET`.
 
 

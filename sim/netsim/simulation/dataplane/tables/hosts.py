@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from netsim.core.jit.records import QueueEnds, Row
+from netsim.core.jit.records import LinkedQueueHeadAndTail, Row
 
 # The bits of `Transmitter.feature_flags`.
 HAS_PACKET_RATE_LIMIT = 1
@@ -22,7 +22,7 @@ class ResourceCounters(Row):
     served_count: int
     sent_bytes: int  # In the measured period.
     wait_latency_component: int  # The latency component that waiting here is attributed to.
-    busy_ps_in_time_slices: int  # The part of `busy_ps` that the time slices already contain.
+    busy_ps_flushed_to_timeline: int  # The part of `busy_ps` that the time slices already contain.
     measured_drop_count: int
     total_drop_count: int
     background_cpu_ps: int  # For a core: the time of tasks' background threads.
@@ -40,14 +40,14 @@ class Transmitter(Row):
     feature_flags: int  # If 0, the fields from `min_packet_interval_ps` on are not read.
     buffer_bytes: int  # Or `UNSET`.
     ring_packets: int  # Or `UNSET`.
-    free_at_ps: int  # When the newest skb has left.
+    busy_until_ps: int  # When the newest skb has left.
     backlog_bytes: int  # Waiting or being sent.
     backlog_packets: int
-    newest_packets: int  # 0 once the newest skb has left.
-    newest_bytes: int
+    newest_skb_packet_count: int  # 0 once the newest skb has left.
+    newest_skb_bytes: int
     cached_wire_bytes: int  # The last skb size, whose transmission time is the next field.
     cached_transmit_ps: int
-    older_skbs: QueueEnds  # Entries: departure time, bytes, packets.
+    queued_skbs_before_newest: LinkedQueueHeadAndTail  # Entries: departure time, bytes, packets.
     rate_bps: int  # 0: unlimited.
     fault_delay_ps: int
     node_id: int
@@ -63,7 +63,8 @@ class Transmitter(Row):
     credit_exhausted_at_ps: int  # When an skb first had to wait for credit.
     switch_buffer_id: int
     active_parallel_link_count: int  # For the first of several parallel links: how many are used.
-    substitute_link_offset: int  # The parallel link that carries the flows hashed to this one.
+    # The parallel link that carries the flows hashed to this one.
+    failover_parallel_link_offset: int
     flow_departure_times_id: int
     max_interleaved_flows: int
     first_flow_queue_id: int  # A row of `RunState.fq_departures_ps`.
@@ -87,15 +88,15 @@ class CpuCore(Row):
     entity_key: int
     counters_id: int
     softirq_until_ps: int  # When all softirq work accepted so far is done.
-    first_waiting_id: int
-    last_waiting_id: int
-    waiting_count: int
+    first_waiting_thread_id: int
+    last_waiting_thread_id: int
+    waiting_thread_count: int
     running_thread_id: int
-    turn_length_ps: int  # The CPU time that the running thread gets in this turn.
-    turn_end_ps: int
-    turn_generation: int  # An end-of-turn event with another number is stale.
-    last_thread_id: int  # The last thread that finished before its time slice was over.
-    last_finished_at_ps: int
+    running_thread_allotted_cpu_ps: int  # The CPU time that the running thread gets in this turn.
+    running_thread_stop_at_ps: int
+    thread_stop_event_generation: int  # An end-of-turn event with another number is stale.
+    last_finished_thread_id: int  # The last thread that finished before its time slice was over.
+    last_thread_finished_at_ps: int
     runnable_count: int  # Running and waiting threads.
     base_vruntime_ps: int
     vruntime_sum_ps: int  # Of the runnable threads, relative to `base_vruntime_ps`.
@@ -114,14 +115,14 @@ class NodeRow(Row):
     tls_record_ps: int  # CPU time to encrypt or decrypt a message, plus the next field.
     tls_per_byte_fs: int
     entity_key: int
-    host_thread_count: int  # Threads of processes that run outside any container.
+    non_container_thread_count: int  # Threads of processes that run outside any container.
     is_down: int
     cpu_steal_ppm: int
     partition_index: int  # The side of a network partition. Negative: reaches all sides.
-    is_out_of_rotation: int  # Whether the external load balancer skips it.
-    core_offset: int  # The position of its first core among the machine's.
+    is_out_of_external_lb_rotation: int  # Whether the external load balancer skips it.
+    first_core_index_in_machine: int  # The position of its first core among the machine's.
     machine_core_count: int
-    shares_cores: int  # Whether other VMs run on the same cores.
+    shares_cores_with_other_vms: int  # Whether other VMs run on the same cores.
     smt_speed_ppm: int  # 0 without simultaneous multithreading.
     conntrack_node_id: int
     conntrack_buckets: int
@@ -142,7 +143,7 @@ class NodeRow(Row):
     hypervisor_port_link_id: int
     conntrack_max: int
     can_evict_nat: int
-    rejects_late_packets: int  # Whether conntrack marks late duplicates as invalid.
+    marks_late_duplicates_invalid: int  # Whether conntrack marks late duplicates as invalid.
 
 
 class ReceiveRing(Row):
@@ -152,7 +153,8 @@ class ReceiveRing(Row):
     size_packets: int
     core_index: int  # The core of the node that polls it.
     backlog_packets: int
-    waiting_skbs: QueueEnds  # Entries: finish time, packets, interleave slot of the flow.
+    # Entries: finish time, packets, interleave slot of the flow.
+    waiting_skbs: LinkedQueueHeadAndTail
     last_interrupt_ps: int
     moderation_ps: int
 
@@ -175,9 +177,9 @@ class CpuThread(Row):
     work_ps: int
     work_started_ps: int
     completion_opcode: int
-    completion_subject_row_id: int
+    completion_operated_on_row_id: int
     completion_operand: int
-    next_waiting_id: int
+    next_waiting_thread_id: int
     node_id: int
     server_id: int  # `NO_ROW` for a thread outside any container.
     vruntime_ps: int

@@ -2,16 +2,16 @@
 
 from __future__ import annotations
 
-from netsim.core.jit.records import QueueEnds, Row
+from netsim.core.jit.records import LinkedQueueHeadAndTail, Row
 from netsim.network.linux.congestion.window import CongestionState
 
 # The values of `Skb.accounting`: nothing, its latency breakdown, or also its bytes in the sender's
 # TCP small queues limit.
 SKB_TRACKS_NOTHING, SKB_TRACKS_LATENCY, SKB_TRACKS_LATENCY_AND_TSQ = range(3)
 #: The low bits of `Skb.interleaving` that hold the flow count.
-INTERLEAVE_FLOW_BITS = 7
+PACKED_FLOW_COUNT_BIT_WIDTH = 7
 #: The low bits of the first value in `TcpTransfer.unread_skbs` that hold the size in bytes.
-UNREAD_SIZE_BITS = 32
+UNREAD_SKB_SIZE_BIT_WIDTH = 32
 
 
 class AttemptKind:
@@ -29,7 +29,7 @@ class Skb(Row):
     packet_count: int
     entity_key: int
     flow_hash: int
-    last_packet_at_ps: int  # When its last packet reaches the next hop.
+    last_packet_arrival_ps: int  # When its last packet reaches the next hop.
     accounted_until_ps: int  # The end of the time in its latency breakdown.
     kind: int  # A `PacketKind`, which also determines the table of `owner_id`.
     owner_id: int
@@ -39,7 +39,7 @@ class Skb(Row):
     sent_at_ps: int  # Unique within the connection; see `congestion.steps.on_send`.
     # The packet spacing at the slowest link so far, and the number of flows interleaved there.
     interleaving: int
-    gro_skb_count: int  # The number of skbs that GRO merged its packets into.
+    skb_count_after_gro: int  # The number of skbs that GRO merged its packets into.
 
 
 class RequestAttempt(Row):
@@ -57,18 +57,18 @@ class RequestAttempt(Row):
     response_outcome: int  # What the response will tell the client.
     worker_id: int
     next_call_index: int
-    server_outcome: int  # The result of its downstream calls so far.
+    downstream_calls_outcome: int  # The result of its downstream calls so far.
     app_route_index: int
-    queued_at_ps: int  # When it started to wait for a worker.
-    pending_cpu_ps: int  # Already in its breakdown, but not yet spent by a thread.
+    worker_wait_started_at_ps: int  # When it started to wait for a worker.
+    recorded_but_unspent_cpu_ps: int  # Already in its breakdown, but not yet spent by a thread.
     client_id: int
     reference_count: int
     abandoned_pool_slot_id: int  # Freed together with this row.
     has_deadline: int
     deadline_ps: int
     timeout_tiebreak_key: int
-    previous_timeout_id: int  # Its neighbors in the `TimeoutQueue`.
-    next_timeout_id: int
+    previous_attempt_in_timeout_queue_id: int  # Its neighbors in the `TimeoutQueue`.
+    next_attempt_in_timeout_queue_id: int
     kind: int  # An `AttemptKind`.
     deferred_outcome: int  # Applied once the caller's thread is off the CPU, or `UNSET`.
     call_depth: int
@@ -99,7 +99,7 @@ class RequestRow(Row):
     entity_key: int
     parent_attempt_id: int  # The attempt that waits for this call.
     call_index: int  # Its position among the parent's calls.
-    repeat_index: int  # For a call that is made several times.
+    call_repetition_index: int  # For a call that is made several times.
     workload_id: int
     user_index: int  # For a closed-loop workload. Otherwise `UNSET`.
     sequence_number: int  # Within its workload, user or message queue.
@@ -111,7 +111,8 @@ class RequestRow(Row):
     client_process_epoch: int  # The client's `process_epoch` at the start.
     app_route_index: int
     call_depth: int
-    backend_client_id: int  # With API discovery: the client row of the last backend tried.
+    # With API discovery: the client row of the last backend tried.
+    last_tried_backend_client_id: int
     published_at_ps: int  # For a queue message, like the next two fields.
     redelivery_count: int
     consumer_process_epoch: int
@@ -128,23 +129,23 @@ class ConnectionRow(Row):
     is_closed: int
     is_accepted: int
     server_id: int
-    hit_full_backlog: int
+    found_listen_backlog_full: int
     ingress_node_index: int
     client_id: int  # The client row of the network that it uses.
     flow_id: int  # Its record in the conntrack and IPVS tables. Negative: none.
     reference_count: int
     entity_key: int
     attempt_id: int  # The attempt that is using it.
-    peer_state: int  # A `PeerState`.
-    server_phase: int  # A `ServerPhase`.
+    server_socket_state: int  # A `PeerState`.
+    server_request_phase: int  # A `ServerPhase`.
     last_conntrack_verdict: int  # The verdict of conntrack and IPVS on its last SYN or datagram.
-    blocking_transfer_id: int  # A large response that occupies a worker.
+    worker_blocking_transfer_id: int  # A large response that occupies a worker.
     exceeded_mtu: int
     server_process_epoch: int  # The server's `process_epoch` at the handshake.
     backend_index: int
     bypasses_nat_until_ps: int  # For UDP: how long a conntrack entry without NAT diverts the flow.
-    client_window: CongestionState
-    server_window: CongestionState
+    client_congestion_state: CongestionState
+    server_congestion_state: CongestionState
 
 
 class TcpTransfer(Row):
@@ -166,12 +167,12 @@ class TcpTransfer(Row):
     writing_skb_number: int
     blocks_server_worker: int
     reader_thread_id: int  # For a bulk flow.
-    unread_skbs: QueueEnds  # Entries: size and GRO skb count, segment ID, send time.
-    undetected_losses: QueueEnds  # Entries: bytes, segment ID, send time.
-    retransmit_queue: QueueEnds  # Entries: bytes, segment ID.
-    missing_bytes: int  # Lost and not yet retransmitted.
+    unread_skbs: LinkedQueueHeadAndTail  # Entries: size and GRO skb count, segment ID, send time.
+    undetected_losses: LinkedQueueHeadAndTail  # Entries: bytes, segment ID, send time.
+    retransmit_queue: LinkedQueueHeadAndTail  # Entries: bytes, segment ID.
+    lost_unretransmitted_bytes: int  # Lost and not yet retransmitted.
     timer_at_ps: int
-    timer_generation: int  # A timer event with another number is stale.
+    retransmit_timer_generation: int  # A timer event with another number is stale.
     is_paused: int  # Whether a resume event is scheduled.
     pause_count: int
     current_gso_skb_bytes_left: int  # The rest of the skb that the writer has already paid for.
@@ -181,5 +182,5 @@ class TcpTransfer(Row):
     rto_backoff: int  # Timeouts since the last ACK.
     tsq_limit_bytes: int  # 0: TCP small queues does not apply.
     tsq_queued_bytes: int  # In the queues of the sender's own host.
-    tsq_departures: QueueEnds  # Entries: departure time, bytes.
+    tsq_pending_skb_departures: LinkedQueueHeadAndTail  # Entries: departure time, bytes.
     is_waiting_for_nic: int  # Throttled until an skb reaches the NIC's queue.

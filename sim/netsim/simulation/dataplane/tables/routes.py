@@ -5,8 +5,8 @@ from __future__ import annotations
 from netsim.core.jit.records import Row
 
 # The values of `RouteTemplate.nat_space`: no source NAT, a port space for each destination, or
-# `NAT_SPACE_OF_FIRST_NODE_ROLE` plus the role of the node whose address is used.
-NO_NAT_SPACE, NAT_SPACE_PER_DESTINATION, NAT_SPACE_OF_FIRST_NODE_ROLE = range(3)
+# `SNAT_PORT_POOL_PER_NODE_BASE_CODE` plus the role of the node whose address is used.
+NO_SNAT_PORT_POOL, SNAT_PORT_POOL_PER_DESTINATION, SNAT_PORT_POOL_PER_NODE_BASE_CODE = range(3)
 
 
 class RouteRow(Row):
@@ -21,7 +21,7 @@ class RouteRow(Row):
     send_stage_count: int
     first_receive_stage_id: int  # The stages that run on the receiving thread.
     receive_stage_count: int
-    batch_packets: int  # Packets of a bulk flow that travel together. 0: a whole skb.
+    bulk_flow_packets_per_batch: int  # Packets of a bulk flow that travel together. 0: a whole skb.
     tsq_limit_bytes: int
 
 
@@ -60,7 +60,7 @@ class StageRow(Row):
     split_write_ps: int  # When the end of a write is split over two skbs.
 
 
-class RouteIds(Row, line=False):
+class RouteIdsByPacketKind(Row, line=False):
     """The route of each kind of packet on a connection."""
 
     syn_route_id: int
@@ -71,22 +71,22 @@ class RouteIds(Row, line=False):
     response_ack_route_id: int
 
 
-class RouteSet(RouteIds):
+class ConnectionRoutesRow(RouteIdsByPacketKind):
     """The packet routes and NAT settings for connections from one source to one backend."""
 
     server_id: int
-    namespace_set_id: int  # A record of the flow tables.
+    conntrack_namespace_set_id: int  # A record of the flow tables.
     nat_space: int  # Identifies the set of ports that source NAT allocates from.
-    destination_key: int  # Ephemeral ports are unique for each destination.
+    destination_hash: int  # Ephemeral ports are unique for each destination.
     crosses_nic: int
     esp_flow_hash: int  # Shared by all connections if IPsec hides their ports. Otherwise 0.
     template_id: int
 
 
-class RouteTemplate(RouteIds, behind=7):
+class RouteTemplate(RouteIdsByPacketKind, behind=7):
     """Packet routes with placeholders for the nodes, shared by all nodes with equal hardware."""
 
-    hides_ports: int  # Whether IPsec hides the ports of connections between nodes.
+    are_ports_hidden_by_ipsec: int  # Whether IPsec hides the ports of connections between nodes.
     nat_space: int
     first_namespace_kind: int  # The first cell of up to four pairs of namespace kind and role.
 
