@@ -51,10 +51,10 @@ class AddressPool:
     Attributes:
         first: The lowest host address.
         last: The highest host address.
-        free_record_count: The number of addresses that are not allocated.
+        free_count: The number of addresses that are not allocated.
     """
 
-    __slots__ = ("first", "last", "free_record_count", "next_candidate", "serial", "taken")
+    __slots__ = ("first", "last", "free_count", "next_candidate", "serial", "taken")
 
     def __init__(self, subnet: str, taken: Iterable[int] = (), *, serial: bool = True) -> None:
         """Create a pool.
@@ -69,33 +69,33 @@ class AddressPool:
         self.serial = serial
         self.taken = set(taken)
         reserved_count = sum(self.first <= address <= self.last for address in self.taken)
-        self.free_record_count = self.last - self.first + 1 - reserved_count
+        self.free_count = self.last - self.first + 1 - reserved_count
 
     def copy(self) -> AddressPool:
         """Return an independent pool with the same state."""
         pool: AddressPool = object.__new__(AddressPool)
         pool.first, pool.last, pool.next_candidate = self.first, self.last, self.next_candidate
-        pool.serial, pool.taken, pool.free_record_count = (
+        pool.serial, pool.taken, pool.free_count = (
             self.serial,
             set(self.taken),
-            self.free_record_count,
+            self.free_count,
         )
         return pool
 
     @property
     def is_full(self) -> bool:
         """Whether every address is allocated."""
-        return not self.free_record_count
+        return not self.free_count
 
     def allocate(self) -> int | None:
         """Allocate and return the next address, or return None if the pool is full."""
-        if not self.free_record_count:
+        if not self.free_count:
             return None
         address = self._find_next_free_address(self.next_candidate)
         if address > self.last:
             address = self._find_next_free_address(self.first)
         self.taken.add(address)
-        self.free_record_count -= 1
+        self.free_count -= 1
         self.next_candidate = address + 1
         return address
 
@@ -105,7 +105,7 @@ class AddressPool:
         if block.stop > self.last + 1 or not self.taken.isdisjoint(block):
             return [address for _ in range(count) if (address := self.allocate()) is not None]
         self.taken.update(block)
-        self.free_record_count -= count
+        self.free_count -= count
         self.next_candidate = block.stop
         return list(block)
 
@@ -125,6 +125,6 @@ class AddressPool:
             KeyError: The address is not allocated.
         """
         self.taken.remove(address)
-        self.free_record_count += 1
+        self.free_count += 1
         if not self.serial:
             self.next_candidate = min(self.next_candidate, address)

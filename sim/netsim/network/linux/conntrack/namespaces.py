@@ -2,7 +2,7 @@
 
 Source: net/netfilter/nf_conntrack_core.c. The maximum is set for the host, but each namespace has
 its own count (`__nf_conntrack_alloc`). A full table looks for an unassured entry in 8 buckets
-(`early_drop_eviction_count`). If it finds none, the packet is dropped ("table full, dropping
+(`early_drop`). If it finds none, the packet is dropped ("table full, dropping
 packet"), and the next garbage collector scan evicts unassured and closing entries from tables that
 are 95% full (`gc_worker`).
 """
@@ -27,7 +27,7 @@ from netsim.network.linux.conntrack.layout import (
     tracked_flow_at,
 )
 
-#: The number of buckets that early_drop_eviction_count searches (NF_CT_EVICTION_RANGE).
+#: The number of buckets that early_drop searches (NF_CT_EVICTION_RANGE).
 EARLY_DROP_BUCKETS_SEARCHED = 8
 #: The fill level at which the garbage collector evicts entries (nf_conntrack_max95).
 GC_THRESHOLD_PERCENT = 95
