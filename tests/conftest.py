@@ -10,6 +10,8 @@ from hypothesis import settings
 
 # The advice search is slow, so tests that need it request it explicitly.
 os.environ.setdefault("NETSIM_ADVICE", "none")
+# Terminal output wraps at this width, also in the commands that tests start.
+os.environ["COLUMNS"] = "100"
 
 # Deadlines are off, because compilation and busy machines make timings unpredictable.
 settings.register_profile("netsim", deadline=None, derandomize=True)
