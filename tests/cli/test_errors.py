@@ -121,6 +121,8 @@ def test_every_optional_feature_has_a_test() -> None:
 def test_missing_extra_is_named_with_its_install_command(
     extra: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
+    # The Docker SDK checks for paramiko only once, so it must not be first imported without it.
+    pytest.importorskip("docker")
     monkeypatch.setitem(sys.modules, MODULE_BY_PIP_EXTRA[extra], None)
 
     result = invoke(COMMAND_BY_EXTRA[extra])

@@ -100,4 +100,4 @@ def test_run_places_tasks_and_checks_limits_only_once() -> None:
     ):
         result = invoke(f"run full.yaml {FEWER_TASKS} --advice none")
 
-    assert (result.exit_code, placer.downstream_call_count, rule.downstream_call_count) == (0, 1, 1)
+    assert (result.exit_code, placer.call_count, rule.call_count) == (0, 1, 1)

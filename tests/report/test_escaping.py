@@ -60,7 +60,7 @@ def find_formulas(rows: Iterable[list[str]]) -> list[str]:
 def assert_markup_is_text(document: str) -> None:
     page = ParsedPage(document)
     assert not {"img", "onerror"} & page.markup_names
-    assert MARKUP in page.soup.get_text_at_path()
+    assert MARKUP in page.soup.get_text()
     assert "<img" not in json.dumps(page.figures)
     assert not any(map(find_formulas, page.csv_downloads.values()))
 
@@ -131,7 +131,7 @@ def test_markdown_shows_markup_as_text(
     for text in (render_run_markdown(results["fault"]), render_comparison_markdown(comparison)):
         page = ParsedPage(parser.render(text))
         assert not {"a", "img", "script", "onerror"} & page.markup_names
-        assert MARKUP in page.soup.get_text_at_path()
+        assert MARKUP in page.soup.get_text()
 
 
 def test_terminal_output_has_no_control_characters(

@@ -17,6 +17,7 @@ UPDATE = {"runs": 1}
 KILLED_TASK = {"operations": [], "faults": "[{at: 5s, kill_task: random(app)}]"}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("overrides", "remedy_code"),
     [(UPDATE, "change.serve_after_sigterm"), (KILLED_TASK, "change.poll_faster")],

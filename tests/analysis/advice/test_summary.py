@@ -196,6 +196,7 @@ class TestLoadGeneratorPool:
         assert [list(each.set) for each in summary.recommendations] == [["nodes.worker.cores"]]
 
 
+@pytest.mark.slow
 def test_replicas_are_not_recommended_for_a_global_service() -> None:
     # Trials last until the rarest workload has enough requests, so jobs are frequent and small.
     overrides = {
@@ -246,6 +247,7 @@ def test_cpu_limit_is_recommended_for_background_threads() -> None:
     assert recommendation.before.factor.value < 1 <= recommendation.after.factor.value
 
 
+@pytest.mark.slow
 def test_recommendation_is_large_enough_for_a_threefold_overload() -> None:
     summary = summarize_at(2400)
 
@@ -254,6 +256,7 @@ def test_recommendation_is_large_enough_for_a_threefold_overload() -> None:
     assert summary.recommendations[0].after.factor.value >= 1
 
 
+@pytest.mark.slow
 def test_growing_backlog_does_not_distort_capacity_or_node_count() -> None:
     """The load needs 3 CPUs and the only task has one, so latency grows for the whole run."""
     summary = run("""

@@ -149,6 +149,6 @@ def test_allocate_many_equals_repeated_allocate(
         for address in sorted(single.taken)[::2][:release_count]:
             batch.release(address)
             single.release(address)
-        assert batch.free_count == single.free_record_count
+        assert batch.free_count == single.free_count
         assert batch.taken == single.taken
         assert batch.next_candidate == single.next_candidate

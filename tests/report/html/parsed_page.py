@@ -20,10 +20,7 @@ class ParsedPage:
 
     def get_texts(self, selector: str) -> list[str]:
         """Return the text of each element that matches a CSS selector."""
-        return [
-            re.sub(r"\s+", " ", tag.get_text_at_path()).strip()
-            for tag in self.soup.select(selector)
-        ]
+        return [re.sub(r"\s+", " ", tag.get_text()).strip() for tag in self.soup.select(selector)]
 
     def get_attributes(self, selector: str, attribute: str) -> list[str]:
         """Return an attribute of each element that matches a CSS selector."""

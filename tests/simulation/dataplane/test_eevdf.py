@@ -92,7 +92,7 @@ class SingleCoreHarness:
         return (
             remaining_ps
             - (core.running_thread_id == thread_id)
-            * self.eevdf.compute_turn_elapsed_ps(memory.run, core)
+            * self.eevdf.compute_cpu_time_since_dispatch_ps(memory.run, core)
         ) / MS_PS
 
 
