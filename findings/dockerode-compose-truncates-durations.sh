@@ -44,7 +44,7 @@ engine.listen("docker.sock", async () => {
   engine.close();
   const { Interval, Timeout, StartPeriod } = created.Healthcheck;
   const seconds = [Interval, Timeout, StartPeriod].map((nanoseconds) => nanoseconds / 1e9);
-  console.log("10s, 5s and 30s, as the engine is told (s):", ...seconds);
+  console.log("10s, 5s and 30s, as sent to the daemon (s):", ...seconds);
   assert.deepStrictEqual(seconds, [1, 0, 3]);
   process.exit();
 });

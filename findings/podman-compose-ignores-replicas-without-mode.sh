@@ -18,7 +18,7 @@ mkdir bin
 # A fake podman command that logs its arguments.
 cat > bin/podman <<'PODMAN'
 #!/bin/sh
-echo "$*" >> told
+echo "$*" >> calls.log
 case "$*" in
 --version*) echo "podman version 5.4.2" ;;
 ps*) echo "[]" ;;
@@ -39,5 +39,5 @@ services:
       replicas: 3
 YAML
 PATH="$dir/bin:$PATH" PYTHONPATH=$dir/packages python3 -B -m podman_compose up --detach
-sed -n 's/^create --name=\([a-z0-9_]*\).*/\1/p' told | sort | tee created
+sed -n 's/^create --name=\([a-z0-9_]*\).*/\1/p' calls.log | sort | tee created
 test "$(paste -s -d ' ' created)" = "shop_api_1 shop_api_2 shop_api_3 shop_web_1"

@@ -38,12 +38,12 @@ python3 serve.py 2> /dev/null &
 server=$!
 while ! [ -s port ]; do sleep 0.1; done
 for path in fails fails fails fails works; do echo "http://127.0.0.1:$(cat port)/$path"; done > urls
-HOME=$dir usr/bin/siege -j -c 1 -r 10 -f urls 2> /dev/null | sed '1,/^{/{/^{/!d}' | tee told.json
+HOME=$dir usr/bin/siege -j -c 1 -r 10 -f urls 2> /dev/null | sed '1,/^{/{/^{/!d}' | tee reported.json
 python3 - <<'PYTHON'
 import json
 
-told = json.load(open("told.json"))
-assert (told["successful_transactions"], told["failed_transactions"]) == (2, 8)
-assert 0.4 < told["longest_transaction"] < 1
-assert told["response_time"] > 1.9
+reported = json.load(open("reported.json"))
+assert (reported["successful_transactions"], reported["failed_transactions"]) == (2, 8)
+assert 0.4 < reported["longest_transaction"] < 1
+assert reported["response_time"] > 1.9
 PYTHON

@@ -42,11 +42,11 @@ async def main():
     port = server.sockets[0].getsockname()[1]
     command = f"usr/bin/wrk --threads 1 --connections 8 --duration 6s --timeout 1s http://127.0.0.1:{port}/"
     wrk = await asyncio.create_subprocess_exec(*command.split(), stdout=asyncio.subprocess.PIPE)
-    told = (await wrk.communicate())[0].decode()
-    print(f"{told}The servers: {len(connections)} connections, {asked}")
+    reported = (await wrk.communicate())[0].decode()
+    print(f"{reported}The servers: {len(connections)} connections, {asked}")
     assert asked["never answered"] == 2
-    assert int(re.search(r"(\d+) requests in", told)[1]) > 100
-    assert "Socket errors" not in told and "timeout" not in told
+    assert int(re.search(r"(\d+) requests in", reported)[1]) > 100
+    assert "Socket errors" not in reported and "timeout" not in reported
 
 
 asyncio.run(main())

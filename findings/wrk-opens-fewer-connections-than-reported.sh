@@ -38,9 +38,9 @@ async def main():
         asking.clear()
         command = f"usr/bin/wrk -t {threads} -c {connections} -d 2s http://127.0.0.1:{port}/"
         wrk = await asyncio.create_subprocess_exec(*command.split(), stdout=asyncio.subprocess.PIPE)
-        told = (await wrk.communicate())[0].decode()
-        print(f"{told.splitlines()[1].strip()}; the server saw {len(asking)}")
-        assert f"{threads} threads and {connections} connections" in told
+        reported = (await wrk.communicate())[0].decode()
+        print(f"{reported.splitlines()[1].strip()}; the server saw {len(asking)}")
+        assert f"{threads} threads and {connections} connections" in reported
         assert len(asking) == seen
 
 
