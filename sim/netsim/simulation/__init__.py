@@ -7,4 +7,5 @@ The packages, from the caller down:
 - `controlplane` models managers, agents, gossip and faults as SimPy processes.
 - `dataplane` simulates requests and packets event by event (the `fast` and `reference` engines).
 - `analytic` treats bulk transfers as fluids (the `flow` engine).
+- `environment` is the SimPy environment, which counts picoseconds and shows seconds.
 """

@@ -81,7 +81,7 @@ def simulate_dns_recovery_s(engine: str, fault: str, outage_s: int, count: int) 
     recovery_s = []
     for run in range(count):
         cluster = swarm_from_yaml(scenario, replication=run)
-        cluster.env.run(until=cluster.scenario.duration)
+        cluster.env.run_until_ps(cluster.scenario.duration)
         initial_task_adds = [
             command
             for command in cluster.journal.commands
@@ -112,7 +112,7 @@ def simulate_backend_removal_s(engine: str, count: int) -> tuple[list[float], li
     before_exit_s, after_kill_s = [], []
     for run in range(count):
         cluster = swarm_from_yaml(scenario, replication=run)
-        cluster.env.run(until=12 * PS_PER_S)
+        cluster.env.run_until_ps(12 * PS_PER_S)
         (gone,) = (
             command
             for command in cluster.journal.commands
@@ -128,7 +128,7 @@ def simulate_backend_removal_s(engine: str, count: int) -> tuple[list[float], li
             release_scenario_yaml(engine, "faults: [{at: 1s, kill_task: web.3}]\n", "5s"),
             replication=run,
         )
-        cluster.env.run(until=5 * PS_PER_S)
+        cluster.env.run_until_ps(5 * PS_PER_S)
         (removed,) = (
             command
             for command in cluster.journal.commands

@@ -135,8 +135,8 @@ def disable_gossip(cluster: SwarmCluster) -> SwarmCluster:
 def run_until_found(cluster: SwarmCluster, probe: Callable[[], ValueT | None]) -> ValueT | None:
     """Advance in 1 s steps until `probe` returns a value; return None if the run ends first."""
     end_ps = cluster.scenario.duration
-    while (value := probe()) is None and cluster.env.now < end_ps:
-        cluster.env.run(until=min(cluster.env.now + PS_PER_S, end_ps))
+    while (value := probe()) is None and cluster.env.now_ps < end_ps:
+        cluster.env.run_until_ps(min(cluster.env.now_ps + PS_PER_S, end_ps))
     return value
 
 

@@ -114,8 +114,8 @@ def test_addresses_stay_unique_under_random_faults(
             duration="200s",
         )
     )
-    while cluster.env.now < 199 * PS_PER_S:
-        cluster.env.run(until=cluster.env.now + PS_PER_S // 2)
+    while cluster.env.now_ps < 199 * PS_PER_S:
+        cluster.env.run_until_ps(cluster.env.now_ps + PS_PER_S // 2)
         assert_addresses_are_unique(cluster)
     assert not cluster.allocator.waiting_tasks
     running = Counter(
@@ -138,7 +138,7 @@ def test_allocation_wraps_to_lowest_free_address_at_end_of_subnet() -> None:
     cluster = swarm_from_yaml(
         scenario_yaml(f"{body}faults: [{kills}]\n", managers=1, workers=1, duration="60s")
     )
-    cluster.env.run(until=59 * PS_PER_S)
+    cluster.env.run_until_ps(59 * PS_PER_S)
     last_octets = [
         int(task.addresses["shop"].rpartition(".")[2]) for task in cluster.journal.runtime_tasks
     ]
@@ -148,7 +148,7 @@ def test_allocation_wraps_to_lowest_free_address_at_end_of_subnet() -> None:
     cluster = swarm_from_yaml(
         scenario_yaml(f"{body}faults: [{more_kills}]\n", managers=1, workers=1, duration="60s")
     )
-    cluster.env.run(until=59 * PS_PER_S)
+    cluster.env.run_until_ps(59 * PS_PER_S)
     last_octets = [
         int(task.addresses["shop"].rpartition(".")[2]) for task in cluster.journal.runtime_tasks
     ]
@@ -169,7 +169,7 @@ def test_tasks_of_down_node_keep_their_addresses_until_it_returns() -> None:
     addresses = {
         int_to_address(cluster.allocator.swarm_addresses[task]["shop"]) for task in lost_tasks
     }
-    cluster.env.run(until=60 * PS_PER_S)
+    cluster.env.run_until_ps(60 * PS_PER_S)
     assert cluster.store.nodes[4].state == "down"
     assert addresses == {
         int_to_address(cluster.allocator.swarm_addresses[task]["shop"]) for task in lost_tasks
@@ -181,7 +181,7 @@ def test_tasks_of_down_node_keep_their_addresses_until_it_returns() -> None:
     ]
     assert not reused_early
     assert len(cluster.journal.runtime_tasks) > 8
-    cluster.env.run(until=119 * PS_PER_S)
+    cluster.env.run_until_ps(119 * PS_PER_S)
     assert not set(lost_tasks) & set(cluster.allocator.swarm_addresses)
     assert addresses & {started.addresses["shop"] for started in cluster.journal.runtime_tasks}
 
@@ -198,11 +198,11 @@ def test_task_without_address_waits_until_one_is_released() -> None:
         .replace("stop_grace_period: 1s", "image: {shutdown_time: 100ms}")
     )
     cluster = swarm_from_yaml(scenario_yaml(body + operations, duration="60s"))
-    cluster.env.run(until=29 * PS_PER_S)
+    cluster.env.run_until_ps(29 * PS_PER_S)
     (waiting,) = cluster.allocator.waiting_tasks
     assert (waiting.service, waiting.state, waiting.node) == ("web", TaskState.NEW, None)
     assert len(cluster.store.services["web"].running_tasks) == 4
-    cluster.env.run(until=59 * PS_PER_S)
+    cluster.env.run_until_ps(59 * PS_PER_S)
     stopped_s = [float(row["t_s"]) for row in cluster.timeline if row["what"] == "shutdown"]
     started_s = [
         float(row["t_s"])
@@ -229,9 +229,9 @@ def test_initial_tasks_without_address_stop_waiting_after_scale_down() -> None:
     model = build_model(scenario)
     assert set(model.tasks_without_address) == {"db.1", "db.2"}
     cluster = build_swarm(model, 1, 0)
-    cluster.env.run(until=4 * PS_PER_S)
+    cluster.env.run_until_ps(4 * PS_PER_S)
     assert len(cluster.allocator.waiting_tasks) == 2
-    cluster.env.run(until=39 * PS_PER_S)
+    cluster.env.run_until_ps(39 * PS_PER_S)
     assert not cluster.allocator.waiting_tasks
 
 
@@ -253,7 +253,7 @@ def test_node_without_load_balancer_address_rejects_task_after_30_s() -> None:
             duration="120s",
         )
     )
-    cluster.env.run(until=119 * PS_PER_S)
+    cluster.env.run_until_ps(119 * PS_PER_S)
     events = [(row["what"], float(row["t_s"])) for row in cluster.timeline]
     rejected = [at for event, at in events if event == "rejected"]
     assert rejected

@@ -219,7 +219,7 @@ def test_update_attaches_second_network_without_failing_requests(tmp_path: Path)
     source = web_scenario_yaml(operations=operation, duration=30)
     scenario = load_scenario_text(source, tmp_path)
     cluster = build_swarm(build_model(scenario), 3, 0)
-    cluster.env.run(until=29 * PS_PER_S)
+    cluster.env.run_until_ps(29 * PS_PER_S)
     slots = cluster.store.services["web"].group_runnable_tasks_by_slot()
     running = [
         task for tasks in slots.values() for task in tasks if task.state == TaskState.RUNNING
@@ -297,7 +297,7 @@ def simulate_load_balancer_checks(
     scenario = load_scenario_text(source, folder)
     model = build_model(scenario)
     cluster = build_swarm(model, 3, 0)
-    cluster.env.run(until=duration_s * PS_PER_S)
+    cluster.env.run_until_ps(duration_s * PS_PER_S)
     commands: list[DataPlaneCommand] = list(
         build_ingress_health_check_commands(model, cluster.journal.commands)
     )
@@ -394,7 +394,7 @@ def test_addresses_of_stopped_tasks_are_reused_after_scaling_down_and_up(tmp_pat
     )
     scenario = load_scenario_text(source, tmp_path)
     cluster = build_swarm(build_model(scenario), 3, 0)
-    cluster.env.run(until=50 * PS_PER_S)  # Each node starts sixty containers.
+    cluster.env.run_until_ps(50 * PS_PER_S)  # Each node starts sixty containers.
     assert len(cluster.journal.runtime_tasks) == 239
     initial_model = build_model(scenario)
     model = copy_model_with_runtime_tasks(initial_model, cluster.journal.runtime_tasks)

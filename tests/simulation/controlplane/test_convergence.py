@@ -68,7 +68,7 @@ def test_swarm_converges_after_node_faults_are_repaired(
     cluster = swarm_from_yaml(
         scenario_yaml(f"{SERVICES_YAML}faults:\n{lines}", workers=3, duration="250s")
     )
-    cluster.env.run(until=249 * PS_PER_S)
+    cluster.env.run_until_ps(249 * PS_PER_S)
     assert_converged(cluster)
 
 
@@ -96,7 +96,7 @@ def test_swarm_converges_after_node_and_task_faults(
     if live_restore:
         scenario = scenario.replace("cores: 2}", "cores: 2, live_restore: true}")
     cluster = swarm_from_yaml(scenario)
-    cluster.env.run(until=249 * PS_PER_S)
+    cluster.env.run_until_ps(249 * PS_PER_S)
     assert_converged(cluster)
 
 
@@ -118,7 +118,7 @@ def test_job_completes_each_slot_exactly_once_under_random_faults(
     if live_restore:
         scenario = scenario.replace("cores: 2}", "cores: 2, live_restore: true}")
     cluster = swarm_from_yaml(scenario)
-    cluster.env.run(until=299 * PS_PER_S)
+    cluster.env.run_until_ps(299 * PS_PER_S)
     tasks = cluster.store.services["job"].tasks
     assert sorted(t.slot for t in tasks if t.state == TaskState.COMPLETE) == list(range(1, 13))
     assert all(t.state > TaskState.RUNNING for t in tasks)
@@ -133,12 +133,12 @@ def test_partition_creates_duplicate_tasks_until_it_heals() -> None:
         "manager-3, worker-3]], for: 60s}]"
     )
     cluster = swarm_from_yaml(scenario_yaml(SERVICES_YAML + faults, workers=3, duration="200s"))
-    cluster.env.run(until=55 * PS_PER_S)
+    cluster.env.run_until_ps(55 * PS_PER_S)
     alive = sum(c.is_alive for containers in cluster.agents.containers for c in containers.values())
     assert alive > 8 + 4  # both sides run tasks of the same slots
     assert (get_member_states(cluster)[0, 3:5] == 2).all()
     assert get_member_states(cluster)[3, 4] == 0
-    cluster.env.run(until=199 * PS_PER_S)
+    cluster.env.run_until_ps(199 * PS_PER_S)
     assert_converged(cluster)
 
 
@@ -149,7 +149,7 @@ def test_without_quorum_tasks_are_not_replaced_but_gossip_detects_failures() -> 
         "crash: worker-3}]"
     )
     cluster = swarm_from_yaml(scenario_yaml(SERVICES_YAML + faults, workers=3, duration="120s"))
-    cluster.env.run(until=119 * PS_PER_S)
+    cluster.env.run_until_ps(119 * PS_PER_S)
     assert cluster.raft.leader_with_quorum is None
     assert not [row for row in cluster.timeline if row["what"] in ("node down", "running")]
     assert (get_member_states(cluster)[3, [0, 1, 5]] == 2).all()
@@ -162,7 +162,7 @@ def test_timeline_is_reproducible_and_differs_between_runs() -> None:
     runs = []
     for replication in (0, 0, 1):
         cluster = swarm_from_yaml(scenario, replication=replication)
-        cluster.env.run(until=39 * PS_PER_S)
+        cluster.env.run_until_ps(39 * PS_PER_S)
         runs.append(cluster.timeline)
     assert runs[0] == runs[1]
     assert runs[1] != runs[2]
@@ -180,8 +180,8 @@ def test_rolling_update_replaces_one_slot_at_a_time(order: str) -> None:
         )
     )
     minimum, peak = 4, 4
-    while cluster.env.now < 89 * PS_PER_S:
-        cluster.env.run(until=cluster.env.now + 10**11)
+    while cluster.env.now_ps < 89 * PS_PER_S:
+        cluster.env.run_until_ps(cluster.env.now_ps + 10**11)
         alive = sum(
             c.is_alive for containers in cluster.agents.containers for c in containers.values()
         )
@@ -199,6 +199,6 @@ def test_health_check_delays_running_state_by_one_interval() -> None:
     cluster = swarm_from_yaml(
         scenario_yaml(service + "faults: [{at: 1s, kill_task: web.1}]", duration="30s")
     )
-    cluster.env.run(until=29 * PS_PER_S)
+    cluster.env.run_until_ps(29 * PS_PER_S)
     replaced = cluster.failovers.records[0].milestone_times_s["replaced_s"]
     assert 11.0 < replaced < 13.0

@@ -9,7 +9,7 @@ from netsim.analysis.loading import loads
 from netsim.core.time_units import PS_PER_S
 from netsim.scenario.schema.services import ServiceSpec
 from netsim.simulation.controlplane.agents.cpu_bound_tasks import CpuBoundThreadScheduler
-from netsim.simulation.controlplane.environment import PicosecondEnvironment
+from netsim.simulation.environment import PicosecondEnvironment
 from tests.simulation.controlplane.swarms import scenario_yaml, swarm_from_yaml
 
 HEADER_YAML = "netsim: 1\nduration: 1s\nnodes: {m: {role: manager}}\nservices: {a: "
@@ -33,10 +33,10 @@ def simulate_finish_times_s(
     machine = CpuBoundThreadScheduler(env, cores, nodes)
 
     def run_job(k: int, start_s: float, node: int, spec: ServiceSpec, cpu_s: float | None):  # type: ignore[no-untyped-def]
-        yield env.timeout(round(start_s * PS_PER_S))
+        yield env.timeout_ps(round(start_s * PS_PER_S))
 
         def record_finish() -> None:
-            finished_s[k] = env.now / PS_PER_S
+            finished_s[k] = env.now_ps / PS_PER_S
 
         machine.start_threads(
             node, spec, None if cpu_s is None else round(cpu_s * PS_PER_S), record_finish
@@ -44,7 +44,7 @@ def simulate_finish_times_s(
 
     for k, job in enumerate(jobs):
         env.process(run_job(k, *job))
-    env.run(until=10_000 * PS_PER_S)
+    env.run_until_ps(10_000 * PS_PER_S)
     return finished_s
 
 
@@ -146,7 +146,7 @@ def simulate_completion_times_s(
         replicas=replicas, busy=threads, rest=job_settings, more=other_services, run=run_s
     )
     cluster = swarm_from_yaml(scenario_yaml(job + events, workers=1, duration="120s"))
-    cluster.env.run(until=119 * PS_PER_S)
+    cluster.env.run_until_ps(119 * PS_PER_S)
     return [float(str(row["t_s"])) + 20 for row in cluster.timeline if row["what"] == "complete"]
 
 

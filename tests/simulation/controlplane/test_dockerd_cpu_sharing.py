@@ -8,7 +8,7 @@ import pytest
 from netsim.core.time_units import PS_PER_S
 from netsim.simulation.controlplane.agents.dockerd_cpu import CompetingBackgroundThreads, DockerdCpu
 from netsim.simulation.controlplane.agents.fair_share import compute_fair_share
-from netsim.simulation.controlplane.environment import PicosecondEnvironment
+from netsim.simulation.environment import PicosecondEnvironment
 
 
 def simulate_finish_times_s(cores: float, jobs: list[tuple[int, float, float]]) -> list[float]:
@@ -18,7 +18,7 @@ def simulate_finish_times_s(cores: float, jobs: list[tuple[int, float, float]]) 
 
     def run_job(k: int, node: int, cpu_s: float, max_cores: float):  # type: ignore[no-untyped-def]
         yield from machine.run_cpu_work(node, round(cpu_s * PS_PER_S), max_cores)
-        finished_s[k] = env.now / PS_PER_S
+        finished_s[k] = env.now_ps / PS_PER_S
 
     for k, job in enumerate(jobs):
         env.process(run_job(k, *job))

@@ -116,12 +116,12 @@ def test_gossip_loop_sleeps_while_node_is_dead_and_readmits_it_on_return() -> No
         scenario_yaml("faults: [{at: 3s, crash: worker-2, for: 600s}]", workers=5)
     )
     membership, dead = cluster.membership, cluster.underlay.index["worker-2"]
-    cluster.env.run(until=5 * PS_PER_S)
+    cluster.env.run_until_ps(5 * PS_PER_S)
     assert membership.is_running
-    cluster.env.run(until=120 * PS_PER_S)
+    cluster.env.run_until_ps(120 * PS_PER_S)
     assert not membership.is_running
     assert (np.delete(get_member_states(cluster)[:, dead], dead) != 0).all()
-    cluster.env.run(until=660 * PS_PER_S)
+    cluster.env.run_until_ps(660 * PS_PER_S)
     assert not membership.is_running
     assert (get_member_states(cluster) == 0).all()
 
@@ -213,7 +213,7 @@ def count_false_deaths(fault: str, episode_s: float = 100, seed: int = 1, **cons
         count += 0 if node in impaired else len(set(observers.tolist()) - impaired)
 
     with patch.object(cluster.membership, "on_member_dead", on_member_dead):
-        cluster.env.run(until=120 * PS_PER_S - 1)
+        cluster.env.run_until_ps(120 * PS_PER_S - 1)
     return count
 
 
@@ -264,12 +264,12 @@ def test_member_with_slow_link_raises_its_awareness_score_and_recovers() -> None
     members = cluster.members
     score = cluster.members.nodes["local_health_score"]
     slow = cluster.underlay.index["worker-1"]
-    cluster.env.run(until=40 * PS_PER_S)
+    cluster.env.run_until_ps(40 * PS_PER_S)
     # The 1.5 s round trip exceeds the probe timeout, so the slow member has to refute suspicions.
     assert score[slow] >= 1
     assert members.get_beliefs_about_members(slow)["incarnation"][slow] >= 1
     assert score.max() == score[slow]
-    cluster.env.run(until=100 * PS_PER_S)
+    cluster.env.run_until_ps(100 * PS_PER_S)
     cluster.membership.resume_gossip()
     assert (get_member_states(cluster) == 0).all()
     assert (score == 0).all()

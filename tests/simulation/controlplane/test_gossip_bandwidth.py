@@ -150,7 +150,7 @@ def test_restarted_daemon_copies_tables_from_all_peers() -> None:
         "cores: 2}", "cores: 64, nic: {rate: 2Mbit}}"
     )
     cluster = swarm_from_yaml(scenario)
-    cluster.env.run(until=40 * PS_PER_S)
+    cluster.env.run_until_ps(40 * PS_PER_S)
     rates = list_background_rates(cluster, "worker-2", "receives")
     idle_bps = rates[0][1]
     assert rates[-1][1] == idle_bps
@@ -182,7 +182,7 @@ def test_lost_rack_adds_noticeable_gossip_load_only_on_slow_links() -> None:
         )
         scenario = scenario.replace("NIC", f"labels: {{rack: [a, b]}}, nic: {{rate: {rate}}}")
         cluster = swarm_from_yaml(scenario)
-        cluster.env.run(until=40 * PS_PER_S)
+        cluster.env.run_until_ps(40 * PS_PER_S)
         change_times_ps = [
             at for at, _ in list_background_rates(cluster, "manager-1", "sends") if at > 0
         ]

@@ -139,6 +139,6 @@ def test_median_propagation_takes_log4_of_cluster_size_ticks(members: int) -> No
 
 def test_beliefs_are_stored_only_for_tracked_members() -> None:
     cluster = swarm_from_yaml(scenario_yaml("faults: [{at: 1s, crash: worker-2}]", workers=997))
-    cluster.env.run(until=30 * PS_PER_S)
+    cluster.env.run_until_ps(30 * PS_PER_S)
     assert (np.delete(get_member_states(cluster)[:, 4], 4) == MEMBER_DEAD).all()
     assert cluster.members.state.beliefs.shape == (16, 1000)

@@ -70,7 +70,7 @@ def test_task_that_recovers_before_third_failure_keeps_running() -> None:
     """Only two checks fail within 8 s, and a success resets the count."""
     faults = "faults: [{at: 1s, unhealthy: web.2, for: 8s}, {at: 20s, unhealthy: web.2, for: 8s}]"
     for cluster in build_swarms(scenario_yaml(WEB_YAML + faults, duration="40s"), 5):
-        cluster.env.run(until=39 * PS_PER_S)
+        cluster.env.run_until_ps(39 * PS_PER_S)
         assert event_times_s(cluster, "unhealthy") == []
         assert len(event_times_s(cluster, "healthy again")) == 2
         assert [
@@ -86,7 +86,7 @@ def test_unhealthy_task_is_replaced_once_when_update_overlaps_its_shutdown() -> 
             WEB_YAML + operations + "faults: [{at: 1s, unhealthy: web.1}]", duration="120s"
         )
     )
-    cluster.env.run(until=119 * PS_PER_S)
+    cluster.env.run_until_ps(119 * PS_PER_S)
     alive = [task for task in cluster.store.services["web"].tasks if task.is_runnable]
     assert sorted(task.slot for task in alive) == [1, 2, 3]
     assert {task.spec.image.name for task in alive} == {"two"}
@@ -105,7 +105,7 @@ def test_slow_starting_task_runs_only_with_start_period_or_more_retries(
     cluster = swarm_from_yaml(
         scenario_yaml(spec + "faults: [{at: 1s, kill_task: web.1}]", duration="90s")
     )
-    cluster.env.run(until=89 * PS_PER_S)
+    cluster.env.run_until_ps(89 * PS_PER_S)
     unhealthy_events = [row for row in cluster.timeline if row["what"] == "unhealthy"]
     if reaches_running:
         assert unhealthy_events == []

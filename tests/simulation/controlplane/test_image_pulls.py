@@ -20,15 +20,15 @@ def simulate_pull_durations_s(
     )
     pulls = ImagePulls(cluster.context)
     durations_s = [0.0] * len(requests)
-    start_ps = cluster.env.now
+    start_ps = cluster.env.now_ps
 
     def run_pull(k: int, node: int, image: str, size_bytes: int):  # type: ignore[no-untyped-def]
         yield from pulls.pull(node, image, size_bytes)
-        durations_s[k] = (cluster.env.now - start_ps) / PS_PER_S
+        durations_s[k] = (cluster.env.now_ps - start_ps) / PS_PER_S
 
     for k, request in enumerate(requests):
         cluster.env.process(run_pull(k, *request))
-    cluster.env.run(until=start_ps + 100 * PS_PER_S)
+    cluster.env.run_until_ps(start_ps + 100 * PS_PER_S)
     return durations_s
 
 
@@ -69,11 +69,11 @@ def test_pull_slows_down_only_while_link_is_degraded() -> None:
     cluster.agents.pulls = pulls
 
     def run_pull():  # type: ignore[no-untyped-def]
-        yield cluster.env.timeout(-cluster.env.now)
+        yield cluster.env.timeout_ps(-cluster.env.now_ps)
         yield from pulls.pull(cluster.underlay.index["worker-1"], "web", 250 * MB)
-        finished_s.append(cluster.env.now / PS_PER_S)
+        finished_s.append(cluster.env.now_ps / PS_PER_S)
 
     cluster.env.process(run_pull())
-    cluster.env.run(until=30 * PS_PER_S)
+    cluster.env.run_until_ps(30 * PS_PER_S)
     # 1 s at 1 Gbit/s, 5 s at a tenth of it, 0.5 s at 1 Gbit/s again.
     assert finished_s == pytest.approx([6.5])

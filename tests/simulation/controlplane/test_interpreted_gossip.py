@@ -21,7 +21,7 @@ faults: [{at: 1s, crash: worker-2}, {at: 2s, link: worker-1, loss: 20%, delay: 3
 
 def simulate_gossip_state() -> tuple[object, ...]:
     cluster = swarm_from_yaml(scenario_yaml(SCENARIO_YAML, workers=4, warmup="1s"))
-    cluster.env.run(until=16 * PS_PER_S)
+    cluster.env.run_until_ps(16 * PS_PER_S)
     draw_counts = [
         table.queues.rng.random_draw_count
         for table in (cluster.members.state, cluster.networkdb.table)

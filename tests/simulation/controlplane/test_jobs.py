@@ -38,7 +38,7 @@ def job_scenario_yaml(
 
 def run_cluster(scenario: str, until_s: int = 119) -> SwarmCluster:
     cluster = swarm_from_yaml(scenario)
-    cluster.env.run(until=until_s * PS_PER_S)
+    cluster.env.run_until_ps(until_s * PS_PER_S)
     return cluster
 
 
@@ -69,8 +69,8 @@ def test_running_tasks_never_exceed_max_concurrent() -> None:
         )
     )
     peak, alive = 0, 0
-    while cluster.env.now < 60 * PS_PER_S:
-        cluster.env.run(until=cluster.env.now + PS_PER_S // 10)
+    while cluster.env.now_ps < 60 * PS_PER_S:
+        cluster.env.run_until_ps(cluster.env.now_ps + PS_PER_S // 10)
         alive = sum(
             c.is_alive for containers in cluster.agents.containers for c in containers.values()
         )
@@ -129,7 +129,7 @@ def test_job_tasks_on_crashed_node_restart_only_after_it_returns() -> None:
     cluster = run_cluster(job_scenario_yaml(4, spec, crash, duration="250s"), until_s=88)
     assert count_task_states(cluster) == {TaskState.COMPLETE: 2, TaskState.RUNNING: 2}
     assert event_times_s(cluster, "running") == []
-    cluster.env.run(until=249 * PS_PER_S)
+    cluster.env.run_until_ps(249 * PS_PER_S)
     # Power returns at 61 s, followed by a 30 s boot, a 5 s restart delay and 50 s of work.
     assert count_task_states(cluster) == {TaskState.COMPLETE: 4, TaskState.FAILED: 2}
     assert min(event_times_s(cluster, "running")) > 96
@@ -172,7 +172,7 @@ def test_task_that_fails_just_before_new_job_iteration_is_not_restarted() -> Non
     while not count_task_states(cluster)[TaskState.FAILED]:
         cluster.env.step()
     cluster.jobs.rerun_job(service, service.spec)
-    cluster.env.run(until=119 * PS_PER_S)
+    cluster.env.run_until_ps(119 * PS_PER_S)
     counts = Counter((task.spec_version, task.state) for task in service.tasks)
     assert (
         counts[1, TaskState.COMPLETE]

@@ -37,11 +37,11 @@ def count_false_deaths(stalled_count: int, stall_s: float, runs_s: float, **cons
         false_death_count += len(observers) * (node not in stalled)
 
     def stall_repeatedly() -> Generator[simpy.Event, object, None]:
-        yield cluster.env.timeout(20 * PS_PER_S)
+        yield cluster.env.timeout_ps(20 * PS_PER_S)
         while True:
-            begin, end = cluster.env.now, cluster.env.now + round(stall_s * PS_PER_S)
-            while cluster.env.now < end:
-                underlay.link_delay_ps[:, stalled] = end - cluster.env.now
+            begin, end = cluster.env.now_ps, cluster.env.now_ps + round(stall_s * PS_PER_S)
+            while cluster.env.now_ps < end:
+                underlay.link_delay_ps[:, stalled] = end - cluster.env.now_ps
                 underlay.recompute_delay_and_loss_flags()
                 # A stalled member evaluates its pending probe when it resumes, and starts no other.
                 probing = stalled[
@@ -49,14 +49,14 @@ def count_false_deaths(stalled_count: int, stall_s: float, runs_s: float, **cons
                 ]
                 probes["deadline_ps"][probing] = np.maximum(probes["deadline_ps"][probing], end + 1)
                 cluster.membership.resume_gossip()
-                yield cluster.env.timeout(min(end - cluster.env.now, table.gossip_step_ps))
+                yield cluster.env.timeout_ps(min(end - cluster.env.now_ps, table.gossip_step_ps))
             underlay.link_delay_ps[:, stalled] = 0
             underlay.recompute_delay_and_loss_flags()
-            yield cluster.env.timeout(round(runs_s * PS_PER_S))
+            yield cluster.env.timeout_ps(round(runs_s * PS_PER_S))
 
     cluster.env.process(stall_repeatedly())
     with patch.object(cluster.membership, "on_member_dead", on_member_dead):
-        cluster.env.run(until=90 * PS_PER_S - 1)
+        cluster.env.run_until_ps(90 * PS_PER_S - 1)
     return false_death_count
 
 

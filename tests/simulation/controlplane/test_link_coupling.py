@@ -57,7 +57,7 @@ def run_until_first_heartbeat(cluster: SwarmCluster, node: int) -> int:
     before = session.heartbeat_deadline_ps
     while session.heartbeat_deadline_ps == before:
         cluster.env.step()
-    return cluster.env.now
+    return cluster.env.now_ps
 
 
 def test_heartbeat_is_delayed_by_each_queue_on_its_path() -> None:
@@ -89,7 +89,7 @@ def test_node_is_marked_down_if_heartbeat_delay_exceeds_5_s() -> None:
     scenario = scenario_yaml("", managers=1, workers=1)
     for wait_ms, is_down in ((2400, False), (2600, True)):
         cluster = build_congested_cluster(scenario, wait_ms, [1, 2])
-        cluster.env.run(until=30 * PS_PER_S)
+        cluster.env.run_until_ps(30 * PS_PER_S)
         assert [row["who"] for row in cluster.timeline if row["what"] == "node down"] == [
             "worker-1"
         ] * is_down
@@ -103,7 +103,7 @@ def test_tcp_loss_delay_follows_exponential_backoff() -> None:
     cluster = build_congested_cluster(
         scenario_yaml("", managers=1, workers=1), 0, [1], loss_tenths=3
     )
-    cluster.env.run(until=-19 * PS_PER_S)
+    cluster.env.run_until_ps(-19 * PS_PER_S)
     assert cluster.underlay.get_loss_rate(1, 0) == pytest.approx(0.3)
     assert cluster.underlay.get_loss_rate(0, 1) == 0
     delays_s = (
@@ -138,7 +138,7 @@ def test_more_link_load_never_speeds_up_gossip_detection() -> None:
             cluster = build_congested_cluster(
                 scenario, wait_ms, slice(None), loss_tenths, replication
             )
-            cluster.env.run(until=40 * PS_PER_S)
+            cluster.env.run_until_ps(40 * PS_PER_S)
             removed = collect_failovers(cluster)[0]["gossip_removed_s"]
             times_s.append(37.0 if removed is None else float(removed))
         medians.append(np.median(times_s))
@@ -153,7 +153,7 @@ def test_gossip_declares_node_dead_if_queue_delay_exceeds_suspicion_timeout() ->
         cluster = build_congested_cluster(scenario_yaml("", workers=7), wait_ms, [14])
         worst_state = 0
         for until_s in range(-19, 31):
-            cluster.env.run(until=until_s * PS_PER_S)
+            cluster.env.run_until_ps(until_s * PS_PER_S)
             worst_state = max(worst_state, int(get_member_states(cluster)[:4, 4].max()))
         assert worst_state == expected_state
 

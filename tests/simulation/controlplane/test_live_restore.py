@@ -52,7 +52,7 @@ def test_short_daemon_outage_keeps_tasks_only_with_live_restore(*, live_restore:
         for task in cluster.store.services["web"].running_tasks
         if task.node == cluster.underlay.index["worker-1"]
     }
-    cluster.env.run(until=60 * PS_PER_S)
+    cluster.env.run_until_ps(60 * PS_PER_S)
     assert count_live_containers(cluster) == 8
     assert cluster.has_converged()
     assert count_events(cluster, "node down") == 0
@@ -72,10 +72,10 @@ def test_replaced_containers_are_stopped_after_long_daemon_outage() -> None:
         for task in cluster.store.services["web"].running_tasks
         if task.node == cluster.underlay.index["worker-1"]
     }
-    cluster.env.run(until=60 * PS_PER_S)
+    cluster.env.run_until_ps(60 * PS_PER_S)
     assert count_live_containers(cluster) == 8 + len(worker_tasks)
     assert count_events(cluster, "node down") == 1
-    cluster.env.run(until=110 * PS_PER_S)
+    cluster.env.run_until_ps(110 * PS_PER_S)
     assert count_live_containers(cluster) == 8
     assert cluster.has_converged()
     assert {task.state for task in worker_tasks} == {TaskState.SHUTDOWN}
@@ -89,7 +89,7 @@ def test_job_that_completes_during_daemon_outage_is_reported_as_complete(
     cluster = build_cluster(
         "{at: 1s, kill_daemon: worker-1, for: 12s}", live_restore=live_restore, services=job
     )
-    cluster.env.run(until=60 * PS_PER_S)
+    cluster.env.run_until_ps(60 * PS_PER_S)
     assert cluster.store.services["job"].job.completed_task_count == 5
     assert count_events(cluster, "failed") == 0
 
@@ -106,7 +106,7 @@ def test_restarted_daemon_resets_failed_health_check_count() -> None:
         live_restore=True,
         services=service,
     )
-    cluster.env.run(until=60 * PS_PER_S)
+    cluster.env.run_until_ps(60 * PS_PER_S)
     (unhealthy_s,) = [
         float(str(row["t_s"])) for row in cluster.timeline if row["what"] == "unhealthy"
     ][:1]

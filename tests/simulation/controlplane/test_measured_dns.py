@@ -62,7 +62,7 @@ def simulate_journals(event: str, duration: str, run_count: int) -> list[list[Da
             1,
             replication,
         )
-        cluster.env.run(until=cluster.scenario.duration)
+        cluster.env.run_until_ps(cluster.scenario.duration)
         journals.append(cluster.journal.commands)
     return journals
 

@@ -84,11 +84,11 @@ def simulate_removal_times_s(nodes: int) -> np.ndarray:
             times_ps: list[int] = times_ps,
             env=cluster.env,
         ) -> None:  # type: ignore[no-untyped-def]
-            times_ps += [env.now - PS_PER_S] * len(observers) * (node == dead)
+            times_ps += [env.now_ps - PS_PER_S] * len(observers) * (node == dead)
 
         with patch.object(cluster.membership, "on_member_dead", on_member_dead):
             while len(times_ps) < nodes - 1:
-                cluster.env.run(until=cluster.env.now + PS_PER_S)
+                cluster.env.run_until_ps(cluster.env.now_ps + PS_PER_S)
         runs.append(times_ps)
     return np.array(runs) / PS_PER_S
 

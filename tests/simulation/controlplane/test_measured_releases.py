@@ -80,7 +80,7 @@ def count_nodes_missing_backends(engine: str, run: int) -> int:
         release_scenario_yaml(engine, "faults: [{at: 1s, link_down: worker-2, for: 8s}]\n", "13s"),
         replication=run,
     )
-    cluster.env.run(until=12 * PS_PER_S)
+    cluster.env.run_until_ps(12 * PS_PER_S)
     tasks = [task for service in cluster.store.services.values() for task in service.tasks]
     return sum(
         not all(cluster.views.has_backend(node, task) for task in tasks)
@@ -170,7 +170,7 @@ def test_switch_failure_of_10_s_removes_no_backends(engine: str) -> None:
     )
     for run in range(4):
         cluster = swarm_from_yaml(scenario, replication=run)
-        cluster.env.run(until=12 * PS_PER_S)
+        cluster.env.run_until_ps(12 * PS_PER_S)
         assert not [c for c in cluster.journal.commands if c.kind == CommandKind.BACKEND_REMOVE]
 
 
@@ -238,9 +238,9 @@ faults: [{at: 5s, crash: disk-1, for: 15s}]
 """
     delayed_runs = 0
     for cluster in build_swarms(scenario, 12):
-        cluster.env.run(until=52 * PS_PER_S)
+        cluster.env.run_until_ps(52 * PS_PER_S)
         (task,) = cluster.store.services["db"].running_tasks
         delayed_runs += not all(cluster.views.has_backend(node, task) for node in range(4))
-        cluster.env.run(until=80 * PS_PER_S)
+        cluster.env.run_until_ps(80 * PS_PER_S)
         assert all(cluster.views.has_backend(node, task) for node in range(4))
     assert delayed_runs  # At least one run must need the bulk sync.

@@ -123,7 +123,7 @@ def test_backends_appear_gradually_on_newly_attached_node() -> None:
     backend_counts = []
     tasks = [cluster.store.services[f"app-{k}"].tasks[0] for k in range(SERVICE_COUNT)]
     for second in (1, 4, 6, 19):
-        cluster.env.run(until=second * PS_PER_S)
+        cluster.env.run_until_ps(second * PS_PER_S)
         backend_counts.append(sum(cluster.views.has_backend(1, task) for task in tasks))
     assert backend_counts[0] == backend_counts[3] == SERVICE_COUNT
     assert 0 < backend_counts[1] < backend_counts[2] < SERVICE_COUNT

@@ -151,7 +151,7 @@ def test_certificate_is_renewed_between_50_and_80_percent_of_its_validity() -> N
         HEADER_YAML.format(duration="20s") + CERT_EXPIRY_YAML.replace("EXPIRY", "10h")
     )
     remaining_h = [
-        (NodePower(cluster)._draw_certificate_expiry_ps(0) - cluster.env.now) / 3.6e15
+        (NodePower(cluster)._draw_certificate_expiry_ps(0) - cluster.env.now_ps) / 3.6e15
         for _ in range(2000)
     ]
     assert 2.2 < min(remaining_h) < 2.6

@@ -24,7 +24,7 @@ services: {web: {replicas: 4, networks: [net], update_config: {parallelism: 0}}}
 
 def run_cluster(folder: Path, events: str) -> Any:
     cluster = build_swarm(build_model(load_scenario_text(SCENARIO_YAML % events, folder)), 1, 0)
-    cluster.env.run(until=60 * PS_PER_S)
+    cluster.env.run_until_ps(60 * PS_PER_S)
     return cluster
 
 
@@ -58,7 +58,7 @@ def test_slow_disks_on_quorum_delay_raft_commits(
     """Two of three disks are slow, so each 4 ms write takes 10x, 2 s more, or 100x as long."""
     faults = f"faults: [{{at: 1s, slow_disk: m-1{options}}}, {{at: 1s, slow_disk: m-2{options}}}]"
     cluster = run_cluster(tmp_path, faults)
-    start_ps = cluster.env.now
+    start_ps = cluster.env.now_ps
     for _ in range(50):
         cluster.env.run(until=cluster.env.process(cluster.raft.commit()))
-    assert min_s < (cluster.env.now - start_ps) / 50 / PS_PER_S < max_s
+    assert min_s < (cluster.env.now_ps - start_ps) / 50 / PS_PER_S < max_s

@@ -42,14 +42,14 @@ def test_elected_leader_has_log_at_least_as_new_as_quorum(replication: int) -> N
             voter_counts.append(sum(log[1] <= before[1] or log[0] < term for log in logs) + 1)
 
     cluster.raft.on_leader_change.append(count_eligible_voters)
-    cluster.env.run(until=200 * PS_PER_S)
+    cluster.env.run_until_ps(200 * PS_PER_S)
     assert len(voter_counts) >= 3
     assert min(voter_counts) >= cluster.raft.quorum_size
 
 
 def test_peer_with_newer_log_refuses_vote_but_majority_still_elects() -> None:
     cluster = swarm_from_yaml(scenario_yaml("services: {web: {replicas: 3}}\n"))
-    cluster.env.run(until=5 * PS_PER_S)
+    cluster.env.run_until_ps(5 * PS_PER_S)
     old_leader = cluster.raft.peers[cluster.raft.leader]  # type: ignore[index]
     candidate, voter = (peer for peer in cluster.raft.peers.values() if peer is not old_leader)
     assert candidate.last_log == voter.last_log == old_leader.last_log
@@ -57,7 +57,7 @@ def test_peer_with_newer_log_refuses_vote_but_majority_still_elects() -> None:
     old_leader.change_role("follower", old_leader.term, None)
     voter.elapsed_ticks = cluster.constants.election_ticks  # Its leader lease has expired.
     cluster.raft._start_election(candidate)
-    cluster.env.run(until=cluster.env.now + PS_PER_S // 10)
+    cluster.env.run_until_ps(cluster.env.now_ps + PS_PER_S // 10)
     assert old_leader.voted_for != candidate.node
     assert old_leader.term == candidate.term
     assert candidate.role == "leader"  # Two of three votes are a quorum.
@@ -70,14 +70,16 @@ def test_messages_queued_during_link_failure_arrive_after_repair() -> None:
     )
     transport, isolated = cluster.raft.transport, cluster.underlay.index["manager-3"]
     received: list[tuple[str, float]] = []
-    cluster.env.run(until=30 * PS_PER_S)
-    transport.send(isolated, 0, lambda: received.append(("outbound", cluster.env.now / PS_PER_S)))
-    transport.send(0, isolated, lambda: received.append(("inbound", cluster.env.now / PS_PER_S)))
-    cluster.env.run(until=61 * PS_PER_S)
+    cluster.env.run_until_ps(30 * PS_PER_S)
+    transport.send(
+        isolated, 0, lambda: received.append(("outbound", cluster.env.now_ps / PS_PER_S))
+    )
+    transport.send(0, isolated, lambda: received.append(("inbound", cluster.env.now_ps / PS_PER_S)))
+    cluster.env.run_until_ps(61 * PS_PER_S)
     assert not received
     assert (isolated, 0) in transport.backlogs
     assert (0, isolated) in transport.backlogs
-    cluster.env.run(until=75 * PS_PER_S)
+    cluster.env.run_until_ps(75 * PS_PER_S)
     received_s = dict(received)
     assert 61 < received_s["outbound"] < 61.6
     assert 61 < received_s["inbound"] < 71

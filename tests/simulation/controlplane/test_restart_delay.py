@@ -20,11 +20,11 @@ def task_creation_times_ps(scenario: str, replication: int) -> dict[int, list[in
     create = cluster.tasks.create_task
 
     def record_and_create(service, slot, *args, **kwargs):  # type: ignore[no-untyped-def]
-        times_by_slot[slot].append(cluster.env.now)
+        times_by_slot[slot].append(cluster.env.now_ps)
         return create(service, slot, *args, **kwargs)
 
     with patch.object(cluster.tasks, "create_task", record_and_create):
-        cluster.env.run(until=24 * PS_PER_S)
+        cluster.env.run_until_ps(24 * PS_PER_S)
     return times_by_slot
 
 
@@ -50,7 +50,7 @@ def test_scheduler_breaks_ties_between_equal_nodes_randomly() -> None:
     chosen_nodes = set()
     for replication in range(30):
         cluster = disable_gossip(swarm_from_yaml(scenario, replication=replication))
-        cluster.env.run(until=3 * PS_PER_S)
+        cluster.env.run_until_ps(3 * PS_PER_S)
         chosen_nodes |= {
             task.node for task in cluster.store.services["web"].tasks if task.slot == 2
         }

@@ -17,15 +17,15 @@ def test_node_with_five_recent_failures_of_service_is_ranked_last() -> None:
     best = cluster.scheduler.ranking.find_best_nodes_for_next_task(
         allowed, allowed, service.spec, replicas_by_node
     )[0]
-    service.failure_times_ps[(best.index, 0)] = [cluster.env.now] * 4
+    service.failure_times_ps[(best.index, 0)] = [cluster.env.now_ps] * 4
     assert cluster.scheduler._find_nodes_with_repeated_task_failures(service, 0) == {}
-    service.failure_times_ps[(best.index, 0)].append(cluster.env.now)
+    service.failure_times_ps[(best.index, 0)].append(cluster.env.now_ps)
     failing = cluster.scheduler._find_nodes_with_repeated_task_failures(service, 0)
     assert failing == {best.name: 5}
     assert best not in cluster.scheduler.ranking.find_best_nodes_for_next_task(
         allowed, allowed, service.spec, replicas_by_node, failing
     )
-    service.failure_times_ps[(best.index, 0)] = [cluster.env.now - 301 * PS_PER_S] * 9
+    service.failure_times_ps[(best.index, 0)] = [cluster.env.now_ps - 301 * PS_PER_S] * 9
     assert cluster.scheduler._find_nodes_with_repeated_task_failures(service, 0) == {}
 
 
@@ -37,11 +37,11 @@ def test_scaling_up_and_down_keeps_tasks_evenly_spread() -> None:
             duration="60s",
         )
     )
-    cluster.env.run(until=29 * PS_PER_S)
+    cluster.env.run_until_ps(29 * PS_PER_S)
     assert Counter(t.node for t in cluster.store.services["web"].running_tasks) == dict.fromkeys(
         range(5), 4
     )
-    cluster.env.run(until=59 * PS_PER_S)
+    cluster.env.run_until_ps(59 * PS_PER_S)
     counts = Counter(t.node for t in cluster.store.services["web"].running_tasks)
     assert sum(counts.values()) == 7
     assert max(counts.values()) - min(counts.values()) <= 1
@@ -54,7 +54,7 @@ def test_paused_node_keeps_its_tasks_and_gets_no_new_ones() -> None:
         "  - {at: 3s, scale: {web: 13}}\n"
     )
     cluster = swarm_from_yaml(scenario_yaml(body, duration="40s"))
-    cluster.env.run(until=39 * PS_PER_S)
+    cluster.env.run_until_ps(39 * PS_PER_S)
     counts = Counter(t.node for t in cluster.store.services["web"].running_tasks)
     assert counts[4] == 1
     assert [counts[k] for k in range(4)] == [3, 3, 3, 3]
@@ -71,10 +71,10 @@ def test_drained_node_is_emptied_and_accepts_tasks_after_activation() -> None:
             duration="40s",
         )
     )
-    cluster.env.run(until=19 * PS_PER_S)
+    cluster.env.run_until_ps(19 * PS_PER_S)
     assert not cluster.agents.containers[4]
     assert len(cluster.store.services["web"].running_tasks) == 5
-    cluster.env.run(until=39 * PS_PER_S)
+    cluster.env.run_until_ps(39 * PS_PER_S)
     assert Counter(t.node for t in cluster.store.services["web"].running_tasks)[4] == 1
 
 
@@ -86,7 +86,7 @@ def test_restart_policy_stops_after_max_attempts() -> None:
             f"services: {{web: {{replicas: 1, {policy}}}}}\nfaults:\n{kills}", duration="60s"
         )
     )
-    cluster.env.run(until=59 * PS_PER_S)
+    cluster.env.run_until_ps(59 * PS_PER_S)
     assert [row["what"] for row in cluster.timeline].count("running") == 2
     assert not cluster.store.services["web"].running_tasks
     assert all(

@@ -53,7 +53,7 @@ def container_event_times_s(cluster: SwarmCluster, event: str) -> list[float]:
 def measure_restart_delays_s(cluster: SwarmCluster, count: int) -> list[float]:
     """Kill the container `count` times, each as soon as it runs, and return the delays."""
     container = cluster.standalone.by_name["site"]
-    cluster.env.run(until=0)
+    cluster.env.run_until_ps(0)
     for _ in range(count):
         cluster.standalone.kill("site")
         while not container.is_running:
@@ -81,7 +81,7 @@ def test_restart_backoff_resets_after_10_s_of_uptime() -> None:
     cluster = build_cluster_with_container(
         "unless-stopped", ", ".join(f"{{at: {k}s, kill_task: site}}" for k in kill_times_s)
     )
-    cluster.env.run(until=30 * PS_PER_S)
+    cluster.env.run_until_ps(30 * PS_PER_S)
     delays_s = [
         start - end
         for end, start in zip(
@@ -101,7 +101,7 @@ def test_restart_policy_limits_number_of_restarts(policy: str, starts: int) -> N
     cluster = build_cluster_with_container(
         policy, ", ".join(f"{{at: {k}s, kill_task: site}}" for k in (1, 4, 7, 10))
     )
-    cluster.env.run(until=20 * PS_PER_S)
+    cluster.env.run_until_ps(20 * PS_PER_S)
     assert len(container_event_times_s(cluster, "started again")) == starts
     assert len(container_event_times_s(cluster, "exited")) == min(4, starts + 1)
 
@@ -115,7 +115,7 @@ def test_restart_policy_decides_restart_after_daemon_or_node_returns(
     fault: str, policy: str, *, restarts: bool
 ) -> None:
     cluster = build_cluster_with_container(policy, f"{{at: 1s, {fault}: worker-1, for: 3s}}")
-    cluster.env.run(until=60 * PS_PER_S)
+    cluster.env.run_until_ps(60 * PS_PER_S)
     starts = container_event_times_s(cluster, "started again")
     assert len(starts) == restarts
     assert cluster.standalone.by_name["site"].is_running == restarts
@@ -129,7 +129,7 @@ def test_live_restore_restarts_container_only_if_it_exited_during_outage() -> No
         cluster = build_cluster_with_container(
             "always", "{at: 1s, kill_daemon: worker-1, for: 3s}" + killed, live_restore=True
         )
-        cluster.env.run(until=30 * PS_PER_S)
+        cluster.env.run_until_ps(30 * PS_PER_S)
         restart_times_s = container_event_times_s(cluster, "started again")
         assert len(restart_times_s) == starts
         assert cluster.standalone.by_name["site"].is_running

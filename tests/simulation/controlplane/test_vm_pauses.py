@@ -38,7 +38,7 @@ def test_tasks_of_paused_vm_are_duplicated_until_it_resumes(share: str) -> None:
         assert len(shutdowns) == 2
         assert all(line["detail"].params == {"node": "worker-1"} for line in shutdowns)
     cluster = swarm_from_yaml(pause_scenario_yaml(share=share))
-    cluster.env.run(until=34 * PS_PER_S)
+    cluster.env.run_until_ps(34 * PS_PER_S)
     containers_by_slot = Counter(
         c.task.slot
         for containers in cluster.agents.containers
@@ -46,7 +46,7 @@ def test_tasks_of_paused_vm_are_duplicated_until_it_resumes(share: str) -> None:
         if c.is_alive
     )
     assert sorted(containers_by_slot.values()) == [1, 1, 1, 1, 2, 2]
-    cluster.env.run(until=89 * PS_PER_S)
+    cluster.env.run_until_ps(89 * PS_PER_S)
     containers_by_slot = Counter(
         c.task.slot
         for containers in cluster.agents.containers
@@ -69,7 +69,7 @@ def test_paused_leader_is_replaced_and_steps_down() -> None:
     (row,) = record.failovers
     assert 8 < float(row["leader_elected_s"] or 0) < 29
     cluster = swarm_from_yaml(pause_scenario_yaml("leader"))
-    cluster.env.run(until=89 * PS_PER_S)
+    cluster.env.run_until_ps(89 * PS_PER_S)
     assert sum(peer.role == "leader" for peer in cluster.raft.peers.values()) == 1
     assert not [line for line in cluster.timeline if line["what"] == "failed"]
 
@@ -146,7 +146,7 @@ def test_concurrent_container_starts_delay_daemon_responses() -> None:
     cluster = swarm_from_yaml(text)
     cluster.cpus.dockerd[0].background = None
     started = [cluster.env.process(cluster.cpus.start_container(0, 0)) for _ in range(200)]
-    cluster.env.run(until=cluster.env.now + 1)
+    cluster.env.run_until_ps(cluster.env.now_ps + 1)
     assert cluster.underlay.daemon_delay_ps[0] == PS_PER_S // 10
     cluster.env.run(until=cluster.env.all_of(started))
     assert cluster.underlay.daemon_delay_ps[0] == 0

@@ -53,7 +53,7 @@ def simulate_vip_holders(
 ) -> list[tuple[float, str]]:
     """Return (time in seconds, node) for each change of the VIP holder; "" means no holder."""
     cluster = disable_gossip(swarm_from_yaml(scenario, replication=replication))
-    cluster.env.run(until=until_s * PS_PER_S)
+    cluster.env.run_until_ps(until_s * PS_PER_S)
     return [(at / PS_PER_S, name) for at, name in cluster.journal.vip_holders if at >= 0]
 
 
@@ -237,7 +237,7 @@ def test_quorum_track_script_makes_isolated_manager_release_vip() -> None:
         "quorum": vrrp_scenario_yaml(settings, faults, "80s"),
     }.items():
         cluster = swarm_from_yaml(scenario)
-        cluster.env.run(until=44 * PS_PER_S)
+        cluster.env.run_until_ps(44 * PS_PER_S)
         assert cluster.vrrp is not None
         states[name] = cluster.vrrp.instances[0].state
     assert states == {"default": VrrpState.MASTER, "quorum": VrrpState.FAULT}
@@ -253,7 +253,7 @@ def test_partition_creates_two_masters_until_it_heals() -> None:
     assert cluster.vrrp is not None
     states = {}
     for at in (4, 12, 18):
-        cluster.env.run(until=at * PS_PER_S)
+        cluster.env.run_until_ps(at * PS_PER_S)
         states[at] = [router.state for router in cluster.vrrp.instances]
     single_master = [VrrpState.MASTER, VrrpState.BACKUP, VrrpState.BACKUP]
     assert states[4] == states[18] == single_master
@@ -310,7 +310,7 @@ def test_exactly_one_master_exists_after_10_s_without_faults(replication: int) -
     assert cluster.vrrp is not None
     healthy_s = checked_count = 0
     for at in range(600):
-        cluster.env.run(until=at * PS_PER_S)
+        cluster.env.run_until_ps(at * PS_PER_S)
         healthy_s = (
             healthy_s + 1 if cluster.underlay.is_ideal and cluster.underlay.live.all() else 0
         )

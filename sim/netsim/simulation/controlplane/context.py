@@ -6,12 +6,12 @@ from netsim.core.messages import Message
 from netsim.core.time_units import PS_PER_S
 from netsim.network.model.entities import Model
 from netsim.network.model.swarm_constants import SwarmConstants, get_dockerd_behavior
-from netsim.simulation.controlplane.environment import PicosecondEnvironment
 from netsim.simulation.controlplane.journal import DataPlaneCommandJournal
 from netsim.simulation.controlplane.managers.store import SwarmStore
 from netsim.simulation.controlplane.random_streams import SwarmRandomStreams
 from netsim.simulation.controlplane.tcp_delay import TcpDelayModel
 from netsim.simulation.controlplane.underlay import Underlay
+from netsim.simulation.environment import PicosecondEnvironment
 
 
 class SwarmContext:
@@ -34,7 +34,7 @@ class SwarmContext:
         scenario, nodes = model.scenario, model.nodes.values()
         self.model = model
         self.constants = constants
-        self.env = PicosecondEnvironment(initial_time=-scenario.warmup_ps)
+        self.env = PicosecondEnvironment(initial_time_ps=-scenario.warmup_ps)
         self.rng = SwarmRandomStreams(seed, replication)
         self.underlay = Underlay(model)
         self.tcp = TcpDelayModel(self.underlay, self.rng)
@@ -54,7 +54,7 @@ class SwarmContext:
         service that the event concerns.
         """
         self.timeline.append(
-            {"t_s": self.env.now / PS_PER_S, "what": event, "who": subject, "detail": detail}
+            {"t_s": self.env.now_ps / PS_PER_S, "what": event, "who": subject, "detail": detail}
         )
 
 

@@ -107,7 +107,7 @@ class FailoverTimeline(SwarmComponent):
 
     def _record_recovery_milestone_time(self, record: FailoverRecord, milestone: str) -> None:
         """Record the time of a recovery milestone, such as `node_down_s`, if it is not yet set."""
-        record.milestone_times_s.setdefault(milestone, (self.env.now - record.at_ps) / PS_PER_S)
+        record.milestone_times_s.setdefault(milestone, (self.env.now_ps - record.at_ps) / PS_PER_S)
 
     def on_oom_kill(self, task: StoredTask) -> None:
         """Track the first out-of-memory kill in each service as a separate fault."""
@@ -115,7 +115,7 @@ class FailoverTimeline(SwarmComponent):
         if not any(record.label == label for record in self.records):
             self.add_record(
                 FailoverRecord(
-                    label, self.env.now, ended_tasks=(task,), affected_services=(task.service,)
+                    label, self.env.now_ps, ended_tasks=(task,), affected_services=(task.service,)
                 )
             )
 
@@ -176,7 +176,7 @@ class FailoverTimeline(SwarmComponent):
                 and len(tasks) <= MAX_TASKS_TRACKED_PER_FAILOVER
             )
             if is_tracked and not any(self.views.has_backend(node, other) for other in tasks):
-                record.backend_removed_at_ps_by_node.setdefault(node, self.env.now)
+                record.backend_removed_at_ps_by_node.setdefault(node, self.env.now_ps)
 
     def on_member_dead(self, observers: Int64Array) -> None:
         """Update the failover records after the nodes in `observers` have declared a node dead.
@@ -192,7 +192,7 @@ class FailoverTimeline(SwarmComponent):
             informed = self.members.find_nodes_considering_dead(np.array(failed))
             for observer in observers[informed[observers]].tolist():
                 if observer not in record.failed_nodes:
-                    record.backend_removed_at_ps_by_node.setdefault(observer, self.env.now)
+                    record.backend_removed_at_ps_by_node.setdefault(observer, self.env.now_ps)
             survivors = self.underlay.live.copy()
             survivors[failed] = False
             if 0 < np.count_nonzero(survivors) == np.count_nonzero(informed & survivors):
@@ -204,7 +204,7 @@ class FailoverTimeline(SwarmComponent):
             if (
                 record.affected_services
                 and "replaced_s" not in record.milestone_times_s
-                and self.env.now > record.at_ps
+                and self.env.now_ps > record.at_ps
                 and all(self.has_all_replicas(record, name) for name in record.affected_services)
             ):
                 self._record_recovery_milestone_time(record, "replaced_s")

@@ -9,10 +9,10 @@ import numpy as np
 from netsim.network.build import TaskAddedDuringRun
 from netsim.scenario.call_graph import has_calls_using_service_discovery
 from netsim.scenario.schema.root import Scenario
-from netsim.simulation.controlplane.environment import PicosecondEnvironment
 from netsim.simulation.controlplane.managers.store import StoredTask, TaskState
 from netsim.simulation.controlplane.underlay import Underlay
 from netsim.simulation.dataplane.commands import CommandKind, DataPlaneCommand, LinkState
+from netsim.simulation.environment import PicosecondEnvironment
 
 #: CPU steal is capped just below 100%, in parts per million, so that all work eventually ends.
 MAX_STEAL_PPM = 999_999
@@ -88,7 +88,7 @@ class DataPlaneCommandJournal:
             else CommandKind.DISCOVERED_BACKEND_REMOVE
         )
         name = self.task_names[task]
-        self.commands.append(DataPlaneCommand(kind, name, self.env.now, value=int(is_running)))
+        self.commands.append(DataPlaneCommand(kind, name, self.env.now_ps, value=int(is_running)))
 
     def record_task_event(self, kind: CommandKind, task: StoredTask) -> None:
         """Record a data plane command, such as an exit, for a task that has been started."""
@@ -102,7 +102,7 @@ class DataPlaneCommandJournal:
 
         The command takes effect `delay_ps` from now.
         """
-        self.commands.append(DataPlaneCommand(kind, name, self.env.now + delay_ps))
+        self.commands.append(DataPlaneCommand(kind, name, self.env.now_ps + delay_ps))
 
     def record_slot_removal(self, service: str, slot: int) -> None:
         """Record that scaling down has removed replica number `slot` of a service.
@@ -120,7 +120,7 @@ class DataPlaneCommandJournal:
         key = service, slot
         if key in self._removed_slots and not self._live_tasks_by_slot.get(key):
             self.commands.append(
-                DataPlaneCommand(CommandKind.SLOT_REMOVED, service, self.env.now, value=slot)
+                DataPlaneCommand(CommandKind.SLOT_REMOVED, service, self.env.now_ps, value=slot)
             )
 
     def record_node_event(
@@ -131,7 +131,7 @@ class DataPlaneCommandJournal:
         The meaning of `value` and `link` depends on `kind`.
         """
         name = self.underlay.names[node]
-        self.commands.append(DataPlaneCommand(kind, name, self.env.now, value=value, link=link))
+        self.commands.append(DataPlaneCommand(kind, name, self.env.now_ps, value=value, link=link))
         if kind == CommandKind.NODE_DOWN:
             for task in self.tasks_by_node.get(node, ()):
                 self._record_exit(task)
@@ -150,7 +150,7 @@ class DataPlaneCommandJournal:
         rates_bps = self._background_bps.setdefault(group, {})
         rates_bps[source] = rate_bps
         self.commands += self.underlay.transmitters.build_background_traffic_commands(
-            group, sum(rates_bps.values()), self.env.now
+            group, sum(rates_bps.values()), self.env.now_ps
         )
 
     def record_topology_changes(self) -> None:
@@ -179,5 +179,5 @@ class DataPlaneCommandJournal:
         if partition != self._partition:
             self._partition = partition
             self.commands.append(
-                DataPlaneCommand(CommandKind.PARTITION, "", self.env.now, groups=partition)
+                DataPlaneCommand(CommandKind.PARTITION, "", self.env.now_ps, groups=partition)
             )

@@ -73,7 +73,7 @@ def _classify_recovery(
         return "not_recovered", cause
     no_quorum = swarm.blockers.explain_lost_quorum()
     if incomplete or (awaits_leader and no_quorum is None):
-        elapsed_s = (swarm.env.now - record.at_ps) / PS_PER_S
+        elapsed_s = (swarm.env.now_ps - record.at_ps) / PS_PER_S
         reason = message(
             "cause.run_ended", services=incomplete, event=record.label, elapsed_s=elapsed_s
         )
@@ -240,7 +240,7 @@ def _has_no_upcoming_swarm_changes(swarm: SwarmCluster) -> bool:
 
     Such a change could come from a fault, an operation, the autoscaler or a task that exits.
     """
-    scenario, now_ps, boot_ps = swarm.scenario, swarm.env.now, swarm.constants.boot_ps
+    scenario, now_ps, boot_ps = swarm.scenario, swarm.env.now_ps, swarm.constants.boot_ps
     return not (
         any(
             fault.random is not None

@@ -97,12 +97,12 @@ class RecoveryBlockerTracker(SwarmComponent):
         not be restarted.
         """
         cause = Cause(code=code, where=task.service, message=reason)
-        self.last_failures[task.service] = TaskFailure(self.env.now, task.id, cause, is_final)
+        self.last_failures[task.service] = TaskFailure(self.env.now_ps, task.id, cause, is_final)
 
     def report_address_failure(self, task: StoredTask) -> None:
         """Record that a task failed because its container or its node got no IP address."""
         if cause := self._explain_no_address(task):
-            self.last_failures[task.service] = TaskFailure(self.env.now, task.id, cause)
+            self.last_failures[task.service] = TaskFailure(self.env.now_ps, task.id, cause)
 
     def report_forced_kill(self, task: StoredTask) -> None:
         """Record that a task needs longer to shut down than its stop grace period allows."""
@@ -112,7 +112,7 @@ class RecoveryBlockerTracker(SwarmComponent):
             shutdown_s=(task.spec.image.shutdown_time or 0) / PS_PER_S,
         )
         cause = Cause(code="grace_period", where=task.service, message=reason)
-        self.last_forced_kills[task.service] = TaskFailure(self.env.now, task.id, cause)
+        self.last_forced_kills[task.service] = TaskFailure(self.env.now_ps, task.id, cause)
 
     def update_quorum_loss_time(self) -> None:
         """Update `quorum_lost_at_ps` after a change of nodes, links or managers."""
@@ -120,7 +120,7 @@ class RecoveryBlockerTracker(SwarmComponent):
         if cause is None:
             self.quorum_lost_at_ps = None
         elif self.quorum_lost_at_ps is None:
-            self.quorum_lost_at_ps = self.env.now
+            self.quorum_lost_at_ps = self.env.now_ps
             self.log("no majority", self.context.raft_group, cause.message)
 
     def explain_lost_quorum(self) -> Cause | None:

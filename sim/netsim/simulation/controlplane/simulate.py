@@ -12,7 +12,6 @@ from netsim.results.records.run_record import FAILOVER_MILESTONES, RunRecord
 from netsim.scenario.schema.root import Scenario
 from netsim.simulation.controlplane.agents.memory import OomKills
 from netsim.simulation.controlplane.cpu_feedback import CpuUsageTrace
-from netsim.simulation.controlplane.environment import SimpyProcessGenerator
 from netsim.simulation.controlplane.faults.injection import FaultInjector
 from netsim.simulation.controlplane.faults.operations import OperationRunner
 from netsim.simulation.controlplane.faults.power import NodePower
@@ -22,6 +21,7 @@ from netsim.simulation.controlplane.managers.autoscale import ScalingDecisionOrO
 from netsim.simulation.controlplane.outcomes import evaluate_recovery_outcomes
 from netsim.simulation.controlplane.service_counters import collect_service_counters
 from netsim.simulation.controlplane.swarm import SwarmCluster
+from netsim.simulation.environment import SimpyProcessGenerator
 
 #: The number of intervals in the time series of a run.
 TIME_SERIES_INTERVALS_PER_RUN = 60
@@ -49,18 +49,18 @@ def simulate_control_plane(
         The record of the run, without workloads and resources.
     """
     swarm = build_swarm(model, seed, replication)
-    for until_ps in range(swarm.env.now + PS_PER_S, scenario.duration + PS_PER_S, PS_PER_S):
-        swarm.env.run(min(until_ps, scenario.duration))
+    for until_ps in range(swarm.env.now_ps + PS_PER_S, scenario.duration + PS_PER_S, PS_PER_S):
+        swarm.env.run_until_ps(min(until_ps, scenario.duration))
         if on_progress is not None:
-            on_progress(swarm.env.now)
+            on_progress(swarm.env.now_ps)
         if stop is not None and stop():
             break
     return RunRecord(
         seed=seed,
         replication=replication,
         duration_ps=scenario.duration,
-        complete=swarm.env.now >= scenario.duration,
-        simulated_ps=swarm.env.now + scenario.warmup_ps,
+        complete=swarm.env.now_ps >= scenario.duration,
+        simulated_ps=swarm.env.now_ps + scenario.warmup_ps,
         events=0,
         slice_ps=max(1, scenario.duration // TIME_SERIES_INTERVALS_PER_RUN),
         workloads={},
@@ -142,7 +142,7 @@ def build_swarm(
 def _replay_scaling_or_oom_kills(
     swarm: SwarmCluster, reaction: ScalingDecisionOrOomKills
 ) -> SimpyProcessGenerator:
-    yield swarm.env.timeout(reaction.at_ps - swarm.env.now)
+    yield swarm.env.timeout_ps(reaction.at_ps - swarm.env.now_ps)
     if isinstance(reaction, OomKills):
         swarm.oom_killer.replay_oom_kills(reaction)
     else:
@@ -152,7 +152,7 @@ def _replay_scaling_or_oom_kills(
 
 def _replay_congestion(swarm: SwarmCluster, trace: LinkLoadTrace) -> SimpyProcessGenerator:
     for at_ps, delay_steps, full_samples in trace.congestion_changes:
-        yield swarm.env.timeout(at_ps - swarm.env.now)
+        yield swarm.env.timeout_ps(at_ps - swarm.env.now_ps)
         delay_ps = delay_steps.astype(np.int64) * trace.delay_resolution_ps
         if swarm.underlay.set_congestion(delay_ps, full_samples / LINK_SAMPLES_PER_GOSSIP_TICK):
             swarm.on_connectivity_change()

@@ -15,7 +15,6 @@ from netsim.simulation.controlplane.agents.standalone import (
     StandaloneContainers,
 )
 from netsim.simulation.controlplane.context import SwarmComponent, SwarmContext
-from netsim.simulation.controlplane.environment import SimpyProcessGenerator
 from netsim.simulation.controlplane.failover_timeline import FailoverTimeline
 from netsim.simulation.controlplane.faults.vrrp import VrrpGroup
 from netsim.simulation.controlplane.gossip.backend_views import PerNodeLoadBalancerBackends
@@ -33,6 +32,7 @@ from netsim.simulation.controlplane.managers.store import StoredService, StoredT
 from netsim.simulation.controlplane.managers.tasks import TaskLifecycle
 from netsim.simulation.controlplane.managers.updates import ServiceUpdater
 from netsim.simulation.controlplane.pending_reasons import RecoveryBlockerTracker
+from netsim.simulation.environment import SimpyProcessGenerator
 
 
 class SwarmCluster(SwarmComponent):
@@ -105,7 +105,7 @@ class SwarmCluster(SwarmComponent):
         for initial in placed:
             node = initial.node.index
             task = self.store.add_task(service, node if spec.is_global else initial.slot)
-            task.node, task.state, task.started_at_ps = node, TaskState.RUNNING, self.env.now
+            task.node, task.state, task.started_at_ps = node, TaskState.RUNNING, self.env.now_ps
             task.is_published_as_backend = task.has_service_binding
             self.store.nodes[node].tasks.add(task)
             tasks.append(task)
@@ -162,7 +162,7 @@ class SwarmCluster(SwarmComponent):
         self.env.process(self._orphan_tasks_later(node))
 
     def _orphan_tasks_later(self, node: int) -> SimpyProcessGenerator:
-        yield self.env.timeout(self.constants.orphaned_after_ps)
+        yield self.env.timeout_ps(self.constants.orphaned_after_ps)
         if self.store.nodes[node].state == "down":
             for task in self.store.nodes[node].list_tasks():
                 self.tasks.set_observed_state(task, TaskState.ORPHANED)
@@ -191,7 +191,7 @@ class SwarmCluster(SwarmComponent):
         if leader is None:
             self.log("no leader", self.context.raft_group)
             self.on_connectivity_change()
-        elif self.env.now > -self.scenario.warmup_ps:
+        elif self.env.now_ps > -self.scenario.warmup_ps:
             detail = message("swarm.term", term=self.raft.peers[leader].term)
             self.log("leader elected", self.underlay.names[leader], detail)
             self.failovers.on_leader_elected()
@@ -202,8 +202,8 @@ class SwarmCluster(SwarmComponent):
         In both arguments, None means that no node has the IP.
         """
         names = self.underlay.names
-        self.journal.vip_holders.append((self.env.now, "" if holder is None else names[holder]))
-        if self.env.now > -self.scenario.warmup_ps:
+        self.journal.vip_holders.append((self.env.now_ps, "" if holder is None else names[holder]))
+        if self.env.now_ps > -self.scenario.warmup_ps:
             detail = None if previous is None else message("swarm.from_node", node=names[previous])
             if holder is None:
                 self.log("no address", names[previous or 0], detail)
@@ -245,7 +245,7 @@ class SwarmCluster(SwarmComponent):
         )
         self.standalone.set_network_attachment(container, network, attached=attached)
         self.announce_endpoint(container, network, attached=attached)
-        yield self.env.timeout(0)
+        yield self.env.timeout_ps(0)
 
     def announce_endpoint(self, container: str, network: str, *, attached: bool) -> None:
         """Add or remove a container's endpoint on its node, and gossip the change to the others."""
@@ -290,12 +290,12 @@ class SwarmCluster(SwarmComponent):
 
     def poll_failover_recovery(self) -> SimpyProcessGenerator:
         """Check periodically whether the swarm has recovered from each fault and operation."""
-        start_ps, interval_ps = self.env.now, self.constants.gossip_interval_ps
+        start_ps, interval_ps = self.env.now_ps, self.constants.gossip_interval_ps
         while True:
             if self.failovers.has_unrecovered_failovers():
                 if self.blockers.quorum_lost_at_ps is None:
                     self.failovers.update_recovery_milestones(self.has_converged)
-                yield self.env.timeout(interval_ps)
+                yield self.env.timeout_ps(interval_ps)
             else:
                 yield self.failovers.record_added
-                yield self.env.timeout((start_ps - self.env.now) % interval_ps)
+                yield self.env.timeout_ps((start_ps - self.env.now_ps) % interval_ps)

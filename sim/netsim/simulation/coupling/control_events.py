@@ -89,13 +89,13 @@ def run_control_plane(
     """Run the control plane from start to end. The arguments are those of `build_swarm`."""
     scenario, start_ps = model.scenario, -model.scenario.warmup_ps
     swarm = build_swarm(model, seed, replication, reactions, link_load, cpu_usage)
-    swarm.env.run(scenario.duration)
+    swarm.env.run_until_ps(scenario.duration)
     timeline, failovers = list(swarm.timeline), collect_failovers(swarm)
     removal_times = collect_backend_removal_times(swarm)
     outcomes = evaluate_recovery_outcomes(swarm)
     service_counters = collect_service_counters(swarm, reactions)
     # Requests that are in flight at the end still need commands while they drain.
-    swarm.env.run(scenario.duration + MAX_REQUEST_DRAIN_TIME_PS)
+    swarm.env.run_until_ps(scenario.duration + MAX_REQUEST_DRAIN_TIME_PS)
     journal, runtime_tasks = swarm.journal.commands, swarm.journal.runtime_tasks
     full_model = copy_model_with_runtime_tasks(model, runtime_tasks)
     runtime_names = {task.name for task in runtime_tasks}

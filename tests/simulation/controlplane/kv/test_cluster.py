@@ -240,7 +240,7 @@ operations: [{at: 40s, connect: {late: shop}}]"""
         1,
         0,
     )
-    cluster.env.run(until=60 * PS_PER_S)
+    cluster.env.run_until_ps(60 * PS_PER_S)
     (change,) = [
         c
         for c in cluster.journal.commands
@@ -283,7 +283,7 @@ def test_address_reused_from_crashed_host_is_unreachable_until_daemon_restart(
         1,
         0,
     )
-    cluster.env.run(until=75 * PS_PER_S)
+    cluster.env.run_until_ps(75 * PS_PER_S)
     (change,) = [
         c
         for c in cluster.journal.commands
@@ -320,7 +320,7 @@ def test_containers_of_crashed_host_keep_name_and_address(tmp_path: Path) -> Non
         1,
         0,
     )
-    cluster.env.run(until=75 * PS_PER_S)
+    cluster.env.run_until_ps(75 * PS_PER_S)
     (outcome,) = evaluate_recovery_outcomes(cluster)
     assert outcome.cause.code == "endpoints_stay"
     assert {"gossip_removed_s", "recovered_s"} <= outcome.missed_milestones

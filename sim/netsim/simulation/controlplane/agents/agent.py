@@ -15,11 +15,11 @@ from netsim.simulation.controlplane.agents.node_cpus import NodeCpus
 from netsim.simulation.controlplane.agents.pulls import ImagePulls
 from netsim.simulation.controlplane.agents.service_bindings import ServiceBindings
 from netsim.simulation.controlplane.context import SwarmComponent, SwarmContext
-from netsim.simulation.controlplane.environment import SimpyProcessGenerator
 from netsim.simulation.controlplane.gossip.networkdb import NetworkDB
 from netsim.simulation.controlplane.managers.store import StoredTask, TaskState
 from netsim.simulation.controlplane.managers.tasks import TaskLifecycle
 from netsim.simulation.dataplane.commands import CommandKind
+from netsim.simulation.environment import SimpyProcessGenerator
 
 
 class Agents(SwarmComponent):
@@ -160,7 +160,9 @@ class Agents(SwarmComponent):
 
     def _add_container(self, task: StoredTask) -> TaskContainer:
         assert task.node is not None
-        container = self.containers[task.node][task] = TaskContainer(task, task.node, self.env.now)
+        container = self.containers[task.node][task] = TaskContainer(
+            task, task.node, self.env.now_ps
+        )
         return container
 
     def _wake_container_controller(self, container: TaskContainer) -> None:
@@ -199,7 +201,7 @@ class Agents(SwarmComponent):
             self.env.process(self._complete_task_after(task, run_ps))
 
     def _complete_task_after(self, task: StoredTask, run_ps: int) -> SimpyProcessGenerator:
-        yield self.env.timeout(run_ps)
+        yield self.env.timeout_ps(run_ps)
         self.kill_task(task, TaskState.COMPLETE)
 
     def _on_oom_kill(self, task: StoredTask, reason: Message) -> None:
@@ -258,7 +260,7 @@ class Agents(SwarmComponent):
         if not container.is_alive and container.exit_state is None:
             yield from self._manage_container_lifecycle(container)
             return
-        container.last_healthy_check_at_ps = self.env.now
+        container.last_healthy_check_at_ps = self.env.now_ps
         try:
             if container.task.started_at_ps is None:
                 yield from self.health.wait_until_healthy(container)
@@ -283,15 +285,15 @@ class Agents(SwarmComponent):
         Returns None if the container can start, or else the state in which the task ends.
         """
         task, node, image = container.task, container.node, container.task.spec.image
-        deadline_ps = self.env.now + self.constants.attach_timeout_ps
+        deadline_ps = self.env.now_ps + self.constants.attach_timeout_ps
         while self.allocator.is_load_balancer_awaiting_address(task):
-            if self.env.now >= deadline_ps:
+            if self.env.now_ps >= deadline_ps:
                 self.blockers.report_address_failure(task)
                 return TaskState.REJECTED
-            yield self.env.timeout(self.constants.attach_poll_ps)
+            yield self.env.timeout_ps(self.constants.attach_poll_ps)
         if image.size and image.name not in self.images[node]:
             if not self.is_registry_up:
-                yield self.env.timeout(self.constants.redial_ps)
+                yield self.env.timeout_ps(self.constants.redial_ps)
                 reason = message("cause.no_image", image=image.name)
                 self.blockers.record_task_failure_cause(task, "no_image", reason)
                 return TaskState.REJECTED
@@ -312,7 +314,7 @@ class Agents(SwarmComponent):
         try:
             if announce and container.is_serving and task.desired_state == TaskState.RUNNING:
                 self.networkdb.publish_task(task)
-                task.started_at_ps = self.env.now
+                task.started_at_ps = self.env.now_ps
                 self.env.process(self.tasks.report_status(task, TaskState.RUNNING, container.node))
             while container.is_serving and task.desired_state <= TaskState.RUNNING:
                 yield container.wait_for_change(self.env)
@@ -325,7 +327,7 @@ class Agents(SwarmComponent):
                 yield from self._drain_and_stop_container(container)
                 yield from self._remove_container_and_report(container, TaskState.FAILED)
             else:
-                yield self.env.timeout(self.constants.controller_retry_ps)
+                yield self.env.timeout_ps(self.constants.controller_retry_ps)
                 yield from self._drain_and_stop_container(container)
                 yield from self._remove_unused_networks(container)
                 yield from self._remove_container_and_report(container, TaskState.SHUTDOWN)
@@ -346,7 +348,7 @@ class Agents(SwarmComponent):
         """Take a container out of load balancing and DNS, wait for gossip, and terminate it."""
         self.networkdb.drain_task(container.task)
         if container.task.has_service_binding:
-            yield self.env.timeout(self.constants.binding_drain_ps)
+            yield self.env.timeout_ps(self.constants.binding_drain_ps)
         self.health.stop_monitoring(container)
         yield from self._terminate_process(container)
         yield from self.cpus.run_dockerd_operation(
@@ -365,7 +367,7 @@ class Agents(SwarmComponent):
             self.journal.record_task_event(CommandKind.TASK_STOPPING, task)
             if shutdown_ps > grace_ps:
                 self.blockers.report_forced_kill(task)
-        yield self.env.timeout(
+        yield self.env.timeout_ps(
             max(1, grace_ps if shutdown_ps is None else min(grace_ps, shutdown_ps))
         )
         self._on_process_exit(container)

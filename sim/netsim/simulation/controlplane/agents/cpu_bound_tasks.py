@@ -21,8 +21,8 @@ from netsim.scenario.schema.services import ContainerSpec, ServiceSpec
 from netsim.simulation.controlplane.agents.dockerd_cpu import MachineCpu
 from netsim.simulation.controlplane.agents.fair_share import FairShareJob, compute_fair_share
 from netsim.simulation.controlplane.cpu_feedback import MIN_GRANTED_CPU_FRACTION
-from netsim.simulation.controlplane.environment import PicosecondEnvironment, SimpyProcessGenerator
 from netsim.simulation.dataplane.commands import NEVER_PS
+from netsim.simulation.environment import PicosecondEnvironment, SimpyProcessGenerator
 
 
 class CpuBoundThreadScheduler(MachineCpu):
@@ -80,17 +80,17 @@ class CpuBoundThreadScheduler(MachineCpu):
     def _run_threads(
         self, job: FairShareJob, on_done: Callable[[], None] | None, delay_ps: int
     ) -> SimpyProcessGenerator:
-        period_ps = [self.env.now + delay_ps, NEVER_PS]
+        period_ps = [self.env.now_ps + delay_ps, NEVER_PS]
         if job.remaining_work < math.inf:
             self.run_periods_ps.append(period_ps)
         try:
             if delay_ps:
-                yield self.env.timeout(delay_ps)
+                yield self.env.timeout_ps(delay_ps)
             yield from self.run_job(job)
         except simpy.Interrupt:
             period_ps[1] = 0  # A killed task has no completion time that could be delayed.
             return
-        period_ps[1] = self.env.now
+        period_ps[1] = self.env.now_ps
         if on_done is not None:
             on_done()
 
@@ -109,7 +109,7 @@ class CpuBoundThreadScheduler(MachineCpu):
 
         With `granted_only`, only the CPU time that the threads were actually given is counted.
         """
-        end_ps = max(times_ps[-1], self.env.now)
+        end_ps = max(times_ps[-1], self.env.now_ps)
         edges_ps = np.array([*(at_ps for at_ps, _, _ in self.demand_history), end_ps], np.float64)
         rates = [
             cores * granted if granted_only else cores for _, cores, granted in self.demand_history
@@ -166,6 +166,6 @@ class CpuBoundThreadScheduler(MachineCpu):
         granted = (
             1.0
             if self.spare is None
-            else self.spare.get_granted_job_cpu_fraction(self.env.now, total)
+            else self.spare.get_granted_job_cpu_fraction(self.env.now_ps, total)
         )
         self.slow_jobs_for_cpu_contention(total, granted)

@@ -16,7 +16,7 @@ from netsim.simulation.controlplane.agents.fair_share import (
     compute_fair_share,
 )
 from netsim.simulation.controlplane.cpu_feedback import SpareCpuCapacityTimeline
-from netsim.simulation.controlplane.environment import PicosecondEnvironment, SimpyProcessGenerator
+from netsim.simulation.environment import PicosecondEnvironment, SimpyProcessGenerator
 
 #: How often the background threads are sampled per expected change of their number.
 SAMPLES_PER_THREAD_COUNT_CHANGE = 4
@@ -97,7 +97,7 @@ class MachineCpu(FairShareResource):
         super().__init__(env)
         self.cores = self.total_cores = cores
         self.spare: SpareCpuCapacityTimeline | None = None
-        self.demand_history: list[tuple[int, float, float]] = [(env.now, 0.0, 1.0)]
+        self.demand_history: list[tuple[int, float, float]] = [(env.now_ps, 0.0, 1.0)]
 
     def set_cores(self, cores: float) -> None:
         """Change the number of available cores from now on."""
@@ -109,7 +109,7 @@ class MachineCpu(FairShareResource):
         return (
             math.inf
             if self.spare is None
-            else self.spare.get_time_to_next_interval_ps(self.env.now)
+            else self.spare.get_time_to_next_interval_ps(self.env.now_ps)
         )
 
     def slow_jobs_for_cpu_contention(self, demand_cores: float, granted_fraction: float) -> None:
@@ -118,14 +118,14 @@ class MachineCpu(FairShareResource):
         The jobs together ask for `demand_cores` cores and get `granted_fraction` of that. Both
         values are also appended to `demand_history`.
         """
-        self.demand_history.append((self.env.now, demand_cores, granted_fraction))
+        self.demand_history.append((self.env.now_ps, demand_cores, granted_fraction))
         if granted_fraction < 1:
             for job in self.jobs.values():
                 job.rate *= granted_fraction
 
     def _allocate_rates_and_set_timer(self) -> None:
         if not self.jobs:
-            self.demand_history.append((self.env.now, 0.0, 1.0))
+            self.demand_history.append((self.env.now_ps, 0.0, 1.0))
         super()._allocate_rates_and_set_timer()
 
 
@@ -169,7 +169,7 @@ class DockerdCpu(MachineCpu):
         additional time that the work would take, both in ps.
         """
         busy_ps = delay_ps = 0.0
-        history = [*self.demand_history, (self.env.now, 0.0, 1.0)]
+        history = [*self.demand_history, (self.env.now_ps, 0.0, 1.0)]
         for (start_ps, demand, granted), (end_ps, _, _) in pairwise(history):
             if demand:
                 available = spare.get_granted_dockerd_cpu_fraction(start_ps, demand)
@@ -191,7 +191,7 @@ class DockerdCpu(MachineCpu):
             demands[job.node] = demands.get(job.node, 0.0) + job.max_rate
         groups = [(1.0, demand) for demand in demands.values()]
         if self.background is not None:
-            groups += [(1.0, 1.0)] * self.background.sample_thread_count(self.env.now)
+            groups += [(1.0, 1.0)] * self.background.sample_thread_count(self.env.now_ps)
         share = compute_fair_share(self.cores, groups)
         for job in self.jobs.values():
             job.rate = job.max_rate * min(1.0, share / demands[job.node])
@@ -199,7 +199,7 @@ class DockerdCpu(MachineCpu):
         granted = (
             1.0
             if self.spare is None
-            else self.spare.get_granted_dockerd_cpu_fraction(self.env.now, total)
+            else self.spare.get_granted_dockerd_cpu_fraction(self.env.now_ps, total)
         )
         self.slow_jobs_for_cpu_contention(total, granted)
         # A message competes with the other threads of its daemon.

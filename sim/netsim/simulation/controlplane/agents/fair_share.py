@@ -9,7 +9,7 @@ from dataclasses import dataclass
 
 import simpy
 
-from netsim.simulation.controlplane.environment import PicosecondEnvironment, SimpyProcessGenerator
+from netsim.simulation.environment import PicosecondEnvironment, SimpyProcessGenerator
 
 
 def compute_fair_share(capacity: float, groups: Iterable[tuple[float, float]]) -> float:
@@ -59,7 +59,7 @@ class FairShareResource(ABC):
     def __init__(self, env: PicosecondEnvironment) -> None:
         self.env = env
         self.jobs: dict[simpy.Event, FairShareJob] = {}  # By the event that signals completion.
-        self._updated_at_ps = env.now
+        self._updated_at_ps = env.now_ps
         self._allocation_count = 0
 
     @abstractmethod
@@ -92,7 +92,7 @@ class FairShareResource(ABC):
         self._allocate_rates_and_set_timer()
 
     def _update_remaining_work(self) -> None:
-        elapsed_ps, self._updated_at_ps = self.env.now - self._updated_at_ps, self.env.now
+        elapsed_ps, self._updated_at_ps = self.env.now_ps - self._updated_at_ps, self.env.now_ps
         for job in self.jobs.values():
             job.remaining_work -= elapsed_ps * job.rate
 
@@ -112,7 +112,7 @@ class FairShareResource(ABC):
                 )
 
     def _finish_jobs_after(self, delay_ps: int, allocation_count: int) -> SimpyProcessGenerator:
-        yield self.env.timeout(delay_ps)
+        yield self.env.timeout_ps(delay_ps)
         if allocation_count != self._allocation_count:
             return
         self._update_remaining_work()

@@ -17,8 +17,8 @@ from netsim.scenario.schema.services import Healthcheck
 from netsim.simulation.controlplane.agents.container import TaskContainer
 from netsim.simulation.controlplane.agents.node_cpus import NodeCpus
 from netsim.simulation.controlplane.context import SwarmComponent, SwarmContext
-from netsim.simulation.controlplane.environment import SimpyProcessGenerator
 from netsim.simulation.controlplane.managers.store import TaskState
+from netsim.simulation.environment import SimpyProcessGenerator
 
 
 def get_healthcheck(container: TaskContainer) -> Healthcheck | None:
@@ -52,7 +52,7 @@ class HealthMonitor(SwarmComponent):
         """
         if check := get_healthcheck(container):
             age_ps = self.rng.uniform(container.task.name, "health phase", 0, check.interval)
-            container.last_healthy_check_at_ps = self.env.now - round(age_ps)
+            container.last_healthy_check_at_ps = self.env.now_ps - round(age_ps)
 
     def wait_until_healthy(self, container: TaskContainer) -> SimpyProcessGenerator:
         """Wait until a new container is healthy, is unhealthy, exits or is being shut down.
@@ -65,25 +65,25 @@ class HealthMonitor(SwarmComponent):
         has_start_interval = self.context.engines[
             container.node
         ].supports_healthcheck_start_interval
-        start_ps, failures = self.env.now, 0
+        start_ps, failures = self.env.now_ps, 0
         while failures < check.retries:
-            is_starting = has_start_interval and self.env.now - start_ps < check.start_period
-            due_ps = self.env.now + (check.start_interval if is_starting else check.interval)
-            while self.env.now < due_ps:
+            is_starting = has_start_interval and self.env.now_ps - start_ps < check.start_period
+            due_ps = self.env.now_ps + (check.start_interval if is_starting else check.interval)
+            while self.env.now_ps < due_ps:
                 if not container.is_alive or task.desired_state > TaskState.RUNNING:
                     return
-                timer = self.env.timeout(due_ps - self.env.now)
+                timer = self.env.timeout_ps(due_ps - self.env.now_ps)
                 yield self.env.any_of([timer, container.wait_for_change(self.env)])
-            if self.env.now >= start_ps + task.spec.image.startup_time:
+            if self.env.now_ps >= start_ps + task.spec.image.startup_time:
                 yield from self.cpus.run_dockerd_operation(
                     container.node, "check", self.constants.check_work_ps
                 )
-                container.last_healthy_check_at_ps = self.env.now
+                container.last_healthy_check_at_ps = self.env.now_ps
                 return
-            failures += self.env.now - start_ps >= check.start_period
+            failures += self.env.now_ps - start_ps >= check.start_period
         reason = message(
             "cause.slow_startup",
-            unhealthy_after_s=(self.env.now - start_ps) / PS_PER_S,
+            unhealthy_after_s=(self.env.now_ps - start_ps) / PS_PER_S,
             startup_s=task.spec.image.startup_time / PS_PER_S,
         )
         self._on_unhealthy(container, reason)
@@ -129,17 +129,17 @@ class HealthMonitor(SwarmComponent):
         check = get_healthcheck(container)
         assert check is not None
         wait_ps = (
-            check.interval - (self.env.now - container.last_healthy_check_at_ps) % check.interval
+            check.interval - (self.env.now_ps - container.last_healthy_check_at_ps) % check.interval
         )
         try:
             for _ in range(check.retries):
-                yield self.env.timeout(wait_ps)
+                yield self.env.timeout_ps(wait_ps)
                 if not container.is_alive:
                     return
                 if not container.failing_check_durations_ps:
-                    container.last_healthy_check_at_ps = self.env.now
+                    container.last_healthy_check_at_ps = self.env.now_ps
                     return
-                yield self.env.timeout(
+                yield self.env.timeout_ps(
                     min(max(container.failing_check_durations_ps), check.timeout)
                 )
                 wait_ps = check.interval

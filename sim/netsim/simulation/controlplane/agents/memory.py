@@ -19,9 +19,9 @@ from netsim.core.time_units import PS_PER_S
 from netsim.network.model.entities import Model
 from netsim.scenario.schema.services import ContainerSpec, ServiceSpec
 from netsim.simulation.controlplane.context import SwarmComponent, SwarmContext
-from netsim.simulation.controlplane.environment import SimpyProcessGenerator
 from netsim.simulation.dataplane.commands import NEVER_PS
 from netsim.simulation.dataplane.engine import DataPlane
+from netsim.simulation.environment import SimpyProcessGenerator
 
 MEMORY_SAMPLE_INTERVAL_PS = PS_PER_S
 #: The most rounds of kills caused by requests that are simulated. Each costs one more pass.
@@ -121,10 +121,10 @@ class OomKiller(SwarmComponent):
         """
         if not (spec.memory.base or spec.memory.per_request):
             return None
-        process = ContainerMemoryAccountingEntry(name, node, spec, self.env.now, on_oom_kill)
+        process = ContainerMemoryAccountingEntry(name, node, spec, self.env.now_ps, on_oom_kill)
         self.processes.append(process)
         self._running_by_node[node].append(process)
-        if self.env.now > -self.scenario.warmup_ps:
+        if self.env.now_ps > -self.scenario.warmup_ps:
             self._check_node_memory(node)
         else:
             self.env.process(self._check_memory_after_warmup(node))
@@ -133,7 +133,7 @@ class OomKiller(SwarmComponent):
     def remove_process(self, process: ContainerMemoryAccountingEntry | None) -> None:
         """Free the memory of a process, unless it has already ended."""
         if process is not None and process.ended_at_ps == NEVER_PS:
-            process.ended_at_ps = self.env.now
+            process.ended_at_ps = self.env.now_ps
             self._running_by_node[process.node].remove(process)
 
     def replay_oom_kills(self, kills: OomKills) -> None:
@@ -145,7 +145,7 @@ class OomKiller(SwarmComponent):
                 self._kill(process, reason)
 
     def _check_memory_after_warmup(self, node: int) -> SimpyProcessGenerator:
-        yield self.env.timeout(max(0, -self.env.now))
+        yield self.env.timeout_ps(max(0, -self.env.now_ps))
         self._check_node_memory(node)
 
     def _check_node_memory(self, node: int) -> None:

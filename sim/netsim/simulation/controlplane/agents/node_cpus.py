@@ -9,8 +9,8 @@ from netsim.simulation.controlplane.agents.cpu_bound_tasks import CpuBoundThread
 from netsim.simulation.controlplane.agents.dockerd_cpu import CompetingBackgroundThreads, DockerdCpu
 from netsim.simulation.controlplane.context import SwarmComponent, SwarmContext
 from netsim.simulation.controlplane.cpu_feedback import CpuUsageTrace, SpareCpuCapacityTimeline
-from netsim.simulation.controlplane.environment import SimpyProcessGenerator
 from netsim.simulation.dataplane.commands import CommandKind
+from netsim.simulation.environment import SimpyProcessGenerator
 
 
 class NodeCpus(SwarmComponent):
@@ -39,7 +39,7 @@ class NodeCpus(SwarmComponent):
                 partial(self.rng.create_generator, f"other work {name}"),
                 self.constants.background_threads,
                 self.constants.background_thread_lifetime_ps,
-                self.env.now,
+                self.env.now_ps,
             )
             on_slowdown = partial(self._set_busy_dockerd_message_delays, list(guests[name]))
             by_name[name] = (

@@ -70,7 +70,9 @@ class ImagePulls(FairShareResource):
         return max(1, round(self._get_link_bps(node) * self.constants.pull_link_fraction))
 
     def _get_available_bps(self, node: int) -> int:
-        load_bps = None if self.link_load is None else self.link_load.get_received_bps(self.env.now)
+        load_bps = (
+            None if self.link_load is None else self.link_load.get_received_bps(self.env.now_ps)
+        )
         if load_bps is None:
             return self._get_link_bps(node)
         return max(self._get_link_bps(node) - int(load_bps[node]), self._get_guaranteed_bps(node))
@@ -92,7 +94,7 @@ class ImagePulls(FairShareResource):
         if self.link_load is None or not self.link_load.received_bps:
             return math.inf
         return float(
-            self.link_load.gossip_interval_ps - self.env.now % self.link_load.gossip_interval_ps
+            self.link_load.gossip_interval_ps - self.env.now_ps % self.link_load.gossip_interval_ps
         )
 
     def _allocate_rates_and_set_timer(self) -> None:
@@ -110,7 +112,7 @@ class ImagePulls(FairShareResource):
         new_bps = round(exact_bps) if exact_bps >= threshold_bps else 0
         if new_bps == old_bps or (new_bps and old_bps and abs(new_bps - old_bps) < threshold_bps):
             return
-        self.rate_history[node].append((self.env.now, new_bps))
+        self.rate_history[node].append((self.env.now_ps, new_bps))
         # The load keeps its own fair share of the link, whatever the pulls would like to use.
         cap_bps = self._get_guaranteed_bps(node)
         if min(new_bps, cap_bps) != min(old_bps, cap_bps):
@@ -126,7 +128,7 @@ class ImagePulls(FairShareResource):
         for node, history in self.rate_history.items():
             nic_bps = self.nic_rates_bps[node]
             max_bps = nic_bps + nic_bps * self.constants.min_link_fraction
-            for (start_ps, pull_bps), (end_ps, _) in pairwise([*history, (self.env.now, 0)]):
+            for (start_ps, pull_bps), (end_ps, _) in pairwise([*history, (self.env.now_ps, 0)]):
                 samples = link_load.list_received_bps(start_ps, end_ps)
                 if pull_bps and any(pull_bps + float(load[node]) > max_bps for load in samples):
                     return True

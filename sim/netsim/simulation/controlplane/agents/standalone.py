@@ -17,8 +17,8 @@ from netsim.scenario.schema.services import ContainerSpec
 from netsim.simulation.controlplane.agents.memory import ContainerMemoryAccountingEntry, OomKiller
 from netsim.simulation.controlplane.agents.node_cpus import NodeCpus
 from netsim.simulation.controlplane.context import SwarmComponent, SwarmContext
-from netsim.simulation.controlplane.environment import SimpyProcessGenerator
 from netsim.simulation.dataplane.commands import CommandKind
+from netsim.simulation.environment import SimpyProcessGenerator
 
 #: The policies that start a container with dockerd. They differ only after a manual stop, which a
 #: scenario cannot express.
@@ -85,7 +85,7 @@ class StandaloneContainers(SwarmComponent):
         for task in self.model.containers.values():
             assert isinstance(task.spec, ContainerSpec)
             container = self.by_name[task.name] = StandaloneContainer(
-                task.name, task.node.index, task.spec, self.env.now, set(task.spec.networks)
+                task.name, task.node.index, task.spec, self.env.now_ps, set(task.spec.networks)
             )
             self._on_process_start(container)
 
@@ -113,7 +113,7 @@ class StandaloneContainers(SwarmComponent):
         policy, _, max_retries = container.spec.restart.partition(":")
         if policy == "no" or (max_retries and container.restart_count >= int(max_retries)):
             return
-        if self.env.now - container.started_at_ps >= self.constants.restart_backoff_reset_ps:
+        if self.env.now_ps - container.started_at_ps >= self.constants.restart_backoff_reset_ps:
             container.restart_backoff_ps = 0
         container.restart_backoff_ps = min(
             2 * container.restart_backoff_ps or self.constants.restart_backoff_initial_ps,
@@ -135,7 +135,7 @@ class StandaloneContainers(SwarmComponent):
         if shutdown_ps is not None:  # Otherwise the process ignores SIGTERM.
             self.journal.record_container_event(CommandKind.TASK_STOPPING, container.name)
             wait_ps = min(wait_ps, shutdown_ps)
-        yield self.env.timeout(max(1, wait_ps))
+        yield self.env.timeout_ps(max(1, wait_ps))
         if container.is_running:
             self._on_exit(container)
 
@@ -207,7 +207,7 @@ class StandaloneContainers(SwarmComponent):
 
     def _start(self, container: StandaloneContainer, delay_ps: int) -> SimpyProcessGenerator:
         epoch = container.restart_generation
-        yield self.env.timeout(max(1, delay_ps))
+        yield self.env.timeout_ps(max(1, delay_ps))
         if container.restart_generation != epoch:
             return
         yield from self.cpus.start_container(
@@ -215,7 +215,7 @@ class StandaloneContainers(SwarmComponent):
         )
         if container.restart_generation != epoch or not self.underlay.is_daemon_up(container.node):
             return
-        container.is_running, container.started_at_ps = True, self.env.now
+        container.is_running, container.started_at_ps = True, self.env.now_ps
         self.log("started again", container.name)
         for network in container.networks_to_rejoin:
             self._announce_endpoint(container.name, network, attached=True)

@@ -10,8 +10,8 @@ from collections.abc import Callable
 
 from netsim.core.messages import message
 from netsim.simulation.controlplane.context import SwarmComponent, SwarmContext
-from netsim.simulation.controlplane.environment import SimpyProcessGenerator
 from netsim.simulation.dataplane.commands import CommandKind, LinkState
+from netsim.simulation.environment import SimpyProcessGenerator
 
 
 class BondDrivers(SwarmComponent):
@@ -41,7 +41,7 @@ class BondDrivers(SwarmComponent):
     def _switch_links_after_miimon_check(self, node: int) -> SimpyProcessGenerator:
         """Wait for the bonding driver's next link check, and then switch to the working links."""
         bond, name = self.bonds[node], self.underlay.names[node]
-        yield self.env.timeout(round(self.rng.uniform(name, "miimon", 0, bond.miimon)))
+        yield self.env.timeout_ps(round(self.rng.uniform(name, "miimon", 0, bond.miimon)))
         links = [link for link in range(1, bond.links + 1) if link not in self.down_links[node]]
         if bond.mode == "active-backup":  # The driver keeps its active link while that works.
             links = self.active_links[node] if self.active_links[node][0] in links else links[:1]

@@ -11,7 +11,6 @@ from netsim.network.model.fabric import nodes_by_rack
 from netsim.scenario.schema.fault_spec import FaultSpec
 from netsim.scenario.validation.targets import RANDOM_TARGET_PATTERN
 from netsim.simulation.controlplane.context import SwarmComponent
-from netsim.simulation.controlplane.environment import SimpyProcessGenerator
 from netsim.simulation.controlplane.failover_timeline import FailoverRecord
 from netsim.simulation.controlplane.faults.bonds import BondDrivers
 from netsim.simulation.controlplane.faults.power import NodePower
@@ -19,6 +18,7 @@ from netsim.simulation.controlplane.faults.targets import resolve_nodes, resolve
 from netsim.simulation.controlplane.managers.store import StoredTask
 from netsim.simulation.controlplane.reachability import DIRECTION_RX, DIRECTION_TX
 from netsim.simulation.controlplane.swarm import SwarmCluster
+from netsim.simulation.environment import SimpyProcessGenerator
 
 DEFAULT_FLAP_CYCLES = 5
 DEFAULT_FLAP_PERIOD_PS = 2 * 10**12
@@ -43,7 +43,7 @@ class FaultInjector(SwarmComponent):
             self.env.process(self._inject(fault))
 
     def _inject(self, fault: FaultSpec) -> SimpyProcessGenerator:
-        yield self.env.timeout(max(0, fault.at - self.env.now))
+        yield self.env.timeout_ps(max(0, fault.at - self.env.now_ps))
         inject = getattr(self, fault.verb)
         if not fault.kind.targets_nodes:
             yield from inject(fault)
@@ -66,7 +66,7 @@ class FaultInjector(SwarmComponent):
         self._start_failover_record(fault.label, nodes)
         for node in nodes:
             self.env.process(self.power.reboot(node, fault.for_ or 0))
-        yield self.env.timeout(0)
+        yield self.env.timeout_ps(0)
 
     def kill_daemon(self, fault: FaultSpec, nodes: list[int]) -> SimpyProcessGenerator:
         """Kill dockerd on the nodes, and start it again when the fault ends."""
@@ -103,9 +103,9 @@ class FaultInjector(SwarmComponent):
         self._start_failover_record(fault.label, nodes)
         for _ in range(fault.times or cycles):
             self._set_node_link_state(nodes, up=False, one_way=fault.one_way)
-            yield self.env.timeout(max(1, period_ps // 2))
+            yield self.env.timeout_ps(max(1, period_ps // 2))
             self._set_node_link_state(nodes, up=True, one_way=fault.one_way)
-            yield self.env.timeout(max(1, period_ps - period_ps // 2))
+            yield self.env.timeout_ps(max(1, period_ps - period_ps // 2))
 
     def link(self, fault: FaultSpec, nodes: list[int]) -> SimpyProcessGenerator:
         """Add loss or delay to the links of the nodes, or limit their bandwidth."""
@@ -169,7 +169,7 @@ class FaultInjector(SwarmComponent):
         elif task := resolve_task(swarm, fault.target):
             self._start_failover_record(fault.label, tasks=[task])
             swarm.agents.kill_task(task)
-            yield self.env.timeout(0)
+            yield self.env.timeout_ps(0)
         else:
             self.log("no target", fault.label)
 
@@ -208,7 +208,7 @@ class FaultInjector(SwarmComponent):
                 self.env.process(
                     self._run_until_fault_ends(fault, self._crash_at_random(fault, node.index))
                 )
-        yield self.env.timeout(0)
+        yield self.env.timeout_ps(0)
 
     def steal(self, fault: FaultSpec, nodes: list[int]) -> SimpyProcessGenerator:
         """Simulate CPU steal: the hypervisor takes a fraction of the nodes' CPU time.
@@ -269,7 +269,7 @@ class FaultInjector(SwarmComponent):
         self.log("fault", label)
         return swarm.failovers.add_record(
             FailoverRecord(
-                label, self.env.now, failed, killed, tuple(sorted(services)), hits_leader
+                label, self.env.now_ps, failed, killed, tuple(sorted(services)), hits_leader
             )
         )
 
@@ -277,7 +277,7 @@ class FaultInjector(SwarmComponent):
         """Wait until the fault that has just started ends, or forever if it has no duration."""
         failover = self.swarm.failovers.records[-1]
         failover.is_fault_active = True
-        yield self.env.timeout(fault.for_) if fault.for_ is not None else self.env.event()
+        yield self.env.timeout_ps(fault.for_) if fault.for_ is not None else self.env.event()
         failover.is_fault_active = False
 
     def _take_nodes_down_during_fault(
@@ -306,15 +306,13 @@ class FaultInjector(SwarmComponent):
     ) -> SimpyProcessGenerator:
         """Run the SimPy generator `steps`, and abandon it when the fault's duration has passed."""
         for event in steps:
-            if fault.for_ is not None and self.env.now >= fault.at + fault.for_:
+            if fault.for_ is not None and self.env.now_ps >= fault.at + fault.for_:
                 return
             yield event
 
-    def _create_exponential_timeout(
-        self, entity: str, purpose: str, mean_ps: float
-    ) -> simpy.Timeout:
+    def _create_exponential_timeout(self, entity: str, purpose: str, mean_ps: float) -> simpy.Event:
         delay_ps = self.rng.exponential(entity, purpose, mean_ps)
-        return self.env.timeout(max(1, round(delay_ps)))
+        return self.env.timeout_ps(max(1, round(delay_ps)))
 
     def _crash_at_random(self, fault: FaultSpec, node: int) -> SimpyProcessGenerator:
         name = self.underlay.names[node]

@@ -9,11 +9,11 @@ from netsim.core.messages import message
 from netsim.scenario.schema.events import OperationSpec
 from netsim.scenario.schema.services import ServiceSpec
 from netsim.simulation.controlplane.context import SwarmComponent
-from netsim.simulation.controlplane.environment import SimpyProcessGenerator
 from netsim.simulation.controlplane.failover_timeline import FailoverRecord
 from netsim.simulation.controlplane.faults.power import NodePower
 from netsim.simulation.controlplane.faults.targets import resolve_node
 from netsim.simulation.controlplane.swarm import SwarmCluster
+from netsim.simulation.environment import SimpyProcessGenerator
 
 
 class OperationRunner(SwarmComponent):
@@ -27,7 +27,7 @@ class OperationRunner(SwarmComponent):
             self.env.process(self._run_operation(operation))
 
     def _run_operation(self, operation: OperationSpec) -> SimpyProcessGenerator:
-        yield self.env.timeout(max(0, operation.at - self.env.now))
+        yield self.env.timeout_ps(max(0, operation.at - self.env.now_ps))
         verb, argument = operation.verb, getattr(operation, operation.verb)
         match verb:
             case "rollback":
@@ -50,7 +50,7 @@ class OperationRunner(SwarmComponent):
                 if (node := self._resolve_node(verb, argument)) is not None:
                     yield from self._change_node_availability_or_role(verb, argument, node)
                 return
-        yield self.env.timeout(0)
+        yield self.env.timeout_ps(0)
 
     def _resolve_node(self, verb: str, target: str) -> int | None:
         node = resolve_node(self.swarm, target)
@@ -65,7 +65,7 @@ class OperationRunner(SwarmComponent):
     def _start_rollout_failover_record(self, label: str, service: str) -> FailoverRecord:
         return self._start_failover_record(
             FailoverRecord(
-                label, self.env.now, affected_services=(service,), waits_for_job_completion=True
+                label, self.env.now_ps, affected_services=(service,), waits_for_job_completion=True
             )
         )
 
@@ -80,7 +80,7 @@ class OperationRunner(SwarmComponent):
             self._start_failover_record(
                 FailoverRecord(
                     f"drain {target}",
-                    self.env.now,
+                    self.env.now_ps,
                     affected_services=services,
                     drained_nodes=drained,
                 )

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from netsim.core.messages import message
 from netsim.simulation.controlplane.context import SwarmComponent
-from netsim.simulation.controlplane.environment import SimpyProcessGenerator
 from netsim.simulation.controlplane.swarm import SwarmCluster
 from netsim.simulation.dataplane.commands import CommandKind
+from netsim.simulation.environment import SimpyProcessGenerator
 
 
 class NodePower(SwarmComponent):
@@ -32,8 +32,8 @@ class NodePower(SwarmComponent):
         """Boot a node and start its dockerd, unless it loses power again meanwhile."""
         if self.underlay.powered[node] or node in self._boot_started_ps:
             return
-        self._boot_started_ps[node] = started_ps = self.env.now
-        yield self.env.timeout(self.constants.boot_ps)
+        self._boot_started_ps[node] = started_ps = self.env.now_ps
+        yield self.env.timeout_ps(self.constants.boot_ps)
         if self._boot_started_ps.get(node) == started_ps:
             del self._boot_started_ps[node]
             self.underlay.set_node_state(node, powered=True, daemon_running=True)
@@ -59,9 +59,9 @@ class NodePower(SwarmComponent):
             if self.underlay.is_daemon_active_in_swarm(node):
                 leave_ps = swarm.members.leave_cluster(node)
                 swarm.membership.resume_gossip()
-                yield self.env.timeout(leave_ps)
+                yield self.env.timeout_ps(leave_ps)
         self.power_off(node)
-        yield self.env.timeout(downtime_ps)
+        yield self.env.timeout_ps(downtime_ps)
         yield from self.power_on(node)
 
     def kill_daemon(self, node: int) -> None:
@@ -132,7 +132,7 @@ class NodePower(SwarmComponent):
         )
         renewal_age_ps = max(0.0, fraction * (validity_ps + backdate_ps) - backdate_ps)
         age_ps = self.rng.uniform(name, "certificate", 0, renewal_age_ps)
-        return self.env.now + validity_ps - round(age_ps)
+        return self.env.now_ps + validity_ps - round(age_ps)
 
     def _rejoin_swarm(self, node: int, *, has_unlock_key: bool = False) -> None:
         swarm, error = self.swarm, self._find_rejoin_error(node, has_unlock_key=has_unlock_key)
@@ -160,5 +160,5 @@ class NodePower(SwarmComponent):
             return None
         if self.scenario.swarm.autolock and node in self.swarm.raft.peers and not has_unlock_key:
             return "locked"
-        expiry_ps = self._certificate_expiry_ps.get(node, self.env.now)
-        return "expired" if self.env.now > expiry_ps else None
+        expiry_ps = self._certificate_expiry_ps.get(node, self.env.now_ps)
+        return "expired" if self.env.now_ps > expiry_ps else None

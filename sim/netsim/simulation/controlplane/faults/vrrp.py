@@ -16,9 +16,9 @@ from functools import cache
 from netsim.core.data_files import extract_data_table_values, load_data_table
 from netsim.scenario.schema.ingress import VRRP_OWNER_PRIORITY, TrackScript, VrrpSpec
 from netsim.simulation.controlplane.context import SwarmComponent, SwarmContext
-from netsim.simulation.controlplane.environment import SimpyProcessGenerator
 from netsim.simulation.controlplane.managers.raft import ROLE_LEADER, RaftGroup
 from netsim.simulation.controlplane.reachability import DIRECTION_TX
+from netsim.simulation.environment import SimpyProcessGenerator
 
 NEVER_PS = 1 << 62
 
@@ -169,7 +169,7 @@ class VrrpGroup(SwarmComponent):
             ]
             instance = VrrpInstance(self.underlay.index[name], config.priority(name), scripts)
             instance.advert_or_master_down_timer_expiry_ps = (
-                self.env.now + compute_master_down_interval_ps(config, instance.base_priority)
+                self.env.now_ps + compute_master_down_interval_ps(config, instance.base_priority)
             )
             self.instances.append(instance)
         self._stopped_nodes: set[int] = set()  # Nodes that are shutting down gracefully.
@@ -187,7 +187,7 @@ class VrrpGroup(SwarmComponent):
 
     def _draw_first_timer_expiry_ps(self, interval_ps: int) -> int:
         """Draw a random time within the next `interval_ps`, as the phase of a periodic timer."""
-        return self.env.now + round(self._generator.random() * interval_ps)
+        return self.env.now_ps + round(self._generator.random() * interval_ps)
 
     def reevaluate_instances(self) -> None:
         """Re-evaluate all instances after a change of power, links, daemons or the Raft leader."""
@@ -227,7 +227,7 @@ class VrrpGroup(SwarmComponent):
     def _run_timers(self) -> SimpyProcessGenerator:
         while True:
             if self._is_in_steady_state():
-                self._idle_since_ps = self.env.now
+                self._idle_since_ps = self.env.now_ps
                 yield self._wake_event
             else:
                 next_ps = min(
@@ -238,7 +238,7 @@ class VrrpGroup(SwarmComponent):
                     )
                     for i in self.instances
                 )
-                yield self._wake_event | self.env.timeout(max(0, next_ps - self.env.now))
+                yield self._wake_event | self.env.timeout_ps(max(0, next_ps - self.env.now_ps))
             if self._wake_event.triggered:
                 self._wake_event = self.env.event()
             for instance in self.instances:
@@ -266,7 +266,7 @@ class VrrpGroup(SwarmComponent):
 
     def _fast_forward_timers(self) -> None:
         """Advance the VRRP timers over a stable period whose advertisements were not simulated."""
-        now_ps, idle_since_ps = self.env.now, self._idle_since_ps
+        now_ps, idle_since_ps = self.env.now_ps, self._idle_since_ps
         if idle_since_ps is None:
             return
         self._idle_since_ps = None
@@ -291,7 +291,7 @@ class VrrpGroup(SwarmComponent):
         )
 
     def _fire_timers(self, instance: VrrpInstance) -> None:
-        now_ps = self.env.now
+        now_ps = self.env.now_ps
         for script in instance.track_scripts:
             if script.next_run_ps <= now_ps:
                 script.next_run_ps += script.config.interval
@@ -324,7 +324,7 @@ class VrrpGroup(SwarmComponent):
             if instance.base_priority == VRRP_OWNER_PRIORITY:
                 self._become_master(instance)
             else:
-                self._become_backup(instance, self.env.now)
+                self._become_backup(instance, self.env.now_ps)
         self._update_vip_holder()
 
     def _become_backup(self, instance: VrrpInstance, since_ps: int) -> None:
@@ -335,10 +335,10 @@ class VrrpGroup(SwarmComponent):
     def _become_master(self, instance: VrrpInstance) -> None:
         instance.state = VrrpState.MASTER
         self._multicast_advertisement(instance, instance.priority)
-        instance.advert_or_master_down_timer_expiry_ps = self.env.now + self.config.advert_int
+        instance.advert_or_master_down_timer_expiry_ps = self.env.now_ps + self.config.advert_int
         self._send_gratuitous_arp(instance.node)
         if self.config.garp_master_delay:
-            instance.repeat_gratuitous_arp_at_ps = self.env.now + self.config.garp_master_delay
+            instance.repeat_gratuitous_arp_at_ps = self.env.now_ps + self.config.garp_master_delay
 
     def _run_track_script(self, instance: VrrpInstance, script: TrackScriptState) -> None:
         if instance.state == VrrpState.OFF:
@@ -372,10 +372,12 @@ class VrrpGroup(SwarmComponent):
                     self._receive_advertisement(receiver, sender.node, priority)
 
     def _receive_advertisement(self, receiver: VrrpInstance, sender: int, priority: int) -> None:
-        arrival_ps = self.env.now + self.underlay.get_delay_ps(sender, receiver.node)
+        arrival_ps = self.env.now_ps + self.underlay.get_delay_ps(sender, receiver.node)
         if receiver.state == VrrpState.MASTER:
             if priority == 0:
-                receiver.advert_or_master_down_timer_expiry_ps = self.env.now  # Advertise at once.
+                receiver.advert_or_master_down_timer_expiry_ps = (
+                    self.env.now_ps
+                )  # Advertise at once.
             elif (priority, sender) > receiver.master_election_sort_key:
                 self._become_backup(receiver, arrival_ps)
                 self._update_vip_holder()
@@ -398,8 +400,8 @@ class VrrpGroup(SwarmComponent):
         The delay starts on the first call.
         """
         if self.config.preempt_delay and backup.preempt_at_ps == NEVER_PS:
-            backup.preempt_at_ps = self.env.now + self.config.preempt_delay
-        return self.env.now < backup.preempt_at_ps < NEVER_PS
+            backup.preempt_at_ps = self.env.now_ps + self.config.preempt_delay
+        return self.env.now_ps < backup.preempt_at_ps < NEVER_PS
 
     def _send_gratuitous_arp(self, node: int) -> None:
         """Send a burst of gratuitous ARPs, one of which is enough to update the router."""
@@ -419,7 +421,7 @@ class VrrpGroup(SwarmComponent):
         self._update_vip_holder()
 
     def _update_arp_entry_after_delay(self, node: int, delay_ps: int) -> SimpyProcessGenerator:
-        yield self.env.timeout(delay_ps)
+        yield self.env.timeout_ps(delay_ps)
         self.arp_target = node
         self._update_vip_holder()
 
@@ -440,7 +442,7 @@ class VrrpGroup(SwarmComponent):
         net/core/neighbour.c).
         """
         constants = load_vrrp_constants()
-        yield self.env.timeout(
+        yield self.env.timeout_ps(
             round((0.5 + self._generator.random()) * constants.arp_reachable_ps)
             + constants.arp_probe_delay_ps
             + constants.arp_probes * constants.arp_retransmit_ps
@@ -453,7 +455,7 @@ class VrrpGroup(SwarmComponent):
                 self.arp_target = int(self._generator.choice(masters))
                 self._update_vip_holder()
             else:
-                yield self.env.timeout(constants.arp_retransmit_ps)
+                yield self.env.timeout_ps(constants.arp_retransmit_ps)
 
 
 def _compute_next_timer_expiry_ps(now_ps: int, due_ps: int, period_ps: int) -> int:

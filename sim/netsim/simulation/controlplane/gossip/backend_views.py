@@ -186,7 +186,7 @@ class PerNodeLoadBalancerBackends(SwarmComponent):
         """Record that a container joins or leaves a network, and update DNS on its own node."""
         kind = CommandKind.NETWORK_CONNECT if attached else CommandKind.NETWORK_DISCONNECT
         self.journal.commands.append(
-            DataPlaneCommand(kind, container, self.env.now, network=network)
+            DataPlaneCommand(kind, container, self.env.now_ps, network=network)
         )
         self._journal_undelivered_networkdb_entry(
             CommandKind.DNS_RECORD_ADD if attached else CommandKind.DNS_RECORD_REMOVE,
@@ -205,7 +205,7 @@ class PerNodeLoadBalancerBackends(SwarmComponent):
         `event_delay_ps` after it receives the Serf event that announces the address. `entry_id`
         identifies that announcement in `deliver_entry`.
         """
-        times_ps = np.full(self._node_count, self.env.now, np.int64)
+        times_ps = np.full(self._node_count, self.env.now_ps, np.int64)
         times_ps[node] = NEVER_PS
         self.journal.commands.append(
             DataPlaneCommand(
@@ -231,7 +231,7 @@ class PerNodeLoadBalancerBackends(SwarmComponent):
 
         All deliveries of the same entry must be next to each other in the arrays.
         """
-        state, now_ps, start = self.members.state, self.env.now, 0
+        state, now_ps, start = self.members.state, self.env.now_ps, 0
         while (
             start := add_backends_to_node_views(self._table, state, entry_ids, nodes, start, now_ps)
         ) < len(nodes):
@@ -265,7 +265,7 @@ class PerNodeLoadBalancerBackends(SwarmComponent):
             if len(receivers) < len(nodes):
                 self._table.needs_networkdb_entry_redelivery[entry_id] = True
         delay_ps = 0 if is_query_reply else self._event_delays_ps.get(entry_id, 0)
-        times_ps[receivers] = np.minimum(times_ps[receivers], self.env.now + delay_ps)
+        times_ps[receivers] = np.minimum(times_ps[receivers], self.env.now_ps + delay_ps)
         if task is not None and kind != CommandKind.BACKEND_WEIGHT:
             self._update_backend_presence_on_nodes(kind, task, receivers)
             if kind == CommandKind.BACKEND_REMOVE:
@@ -275,7 +275,7 @@ class PerNodeLoadBalancerBackends(SwarmComponent):
 
     def _is_entry_delivered(self, entry_id: int, nodes: list[int]) -> bool:
         """Return whether delivering an entry to these nodes again would change nothing."""
-        (kind, times_ps), now_ps = self._latest_entries[entry_id], self.env.now
+        (kind, times_ps), now_ps = self._latest_entries[entry_id], self.env.now_ps
         if entry_id not in self._tasks or kind == CommandKind.BACKEND_WEIGHT:
             return all(times_ps[node] <= now_ps for node in nodes)
         is_missing = self._table.is_missing_on_node[entry_id]
@@ -302,7 +302,7 @@ class PerNodeLoadBalancerBackends(SwarmComponent):
         task_ids = np.array([task.id for task in tasks], np.int64)
         while (
             start := remove_backends_from_node_views(
-                self._table, task_ids, observers, start, self.env.now
+                self._table, task_ids, observers, start, self.env.now_ps
             )
         ) < len(tasks):
             holders = observers[~self._table.is_missing_on_node[task_ids[start], observers]]
@@ -350,7 +350,7 @@ class PerNodeLoadBalancerBackends(SwarmComponent):
             return
         kind, times_ps = self._latest_entries.get(task.id, (None, None))
         if kind == CommandKind.BACKEND_ADD and times_ps is not None and times_ps[node] == NEVER_PS:
-            times_ps[node] = self.env.now
+            times_ps[node] = self.env.now_ps
             self._update_backend_presence_on_nodes(CommandKind.BACKEND_ADD, task, node)
         else:
             self._change_backend_without_gossip(CommandKind.BACKEND_ADD, task, node)
@@ -377,7 +377,7 @@ class PerNodeLoadBalancerBackends(SwarmComponent):
             times_ps = self._local_changes[kind, task] = self._add_backend_command(kind, task)
             if kind == CommandKind.BACKEND_REMOVE:
                 self._table.backend_removal_times_array_address[task.id] = times_ps.ctypes.data
-        times_ps[nodes] = self.env.now
+        times_ps[nodes] = self.env.now_ps
         self._table.needs_networkdb_entry_redelivery[task.id] = True
         self._update_backend_presence_on_nodes(kind, task, nodes)
 

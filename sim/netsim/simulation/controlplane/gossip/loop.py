@@ -11,12 +11,12 @@ import numpy as np
 
 from netsim.core.arrays import Int64Array
 from netsim.simulation.controlplane.context import SwarmComponent, SwarmContext
-from netsim.simulation.controlplane.environment import SimpyProcessGenerator
 from netsim.simulation.controlplane.gossip.memberlist import (
     STEP_HAS_STATE_CHANGES,
     STEP_HAS_SYNC_REQUESTS,
 )
 from netsim.simulation.controlplane.gossip.networkdb import NetworkDB
+from netsim.simulation.environment import SimpyProcessGenerator
 
 
 class MembershipLoop(SwarmComponent):
@@ -38,13 +38,13 @@ class MembershipLoop(SwarmComponent):
         self.on_member_dead = on_member_dead
         self.is_running = False
         self._sleep_count = 0
-        self._asleep_since_ps = self.env.now
+        self._asleep_since_ps = self.env.now_ps
 
     def resume_gossip(self) -> None:
         """Resume the memberlist simulation, which runs until all nodes agree on who is alive."""
         if not self.is_running:
             self.is_running = True
-            self.members.fast_forward_timers(self.env.now - self._asleep_since_ps)
+            self.members.fast_forward_timers(self.env.now_ps - self._asleep_since_ps)
             self.env.process(self._run())
 
     def _run(self) -> SimpyProcessGenerator:
@@ -56,7 +56,7 @@ class MembershipLoop(SwarmComponent):
             self._run_step(due_nodes)
             if is_first_step and not self.networkdb.is_running:
                 self.networkdb.run_due_bulk_syncs()
-        self.is_running, self._asleep_since_ps = False, self.env.now
+        self.is_running, self._asleep_since_ps = False, self.env.now_ps
         self._sleep_count += 1
         self.members.drop_messages_and_connections()
         yield from self._run_periodic_syncs_while_idle(self._sleep_count)
@@ -69,10 +69,10 @@ class MembershipLoop(SwarmComponent):
         live, push_pull_ps = self.underlay.live, self.members.nodes["push_pull"]["next_start_ps"]
         while self.networkdb.attachments.has_missing_attachments_or_entries(live):
             due_ps = int(min(push_pull_ps[live].min(), self.networkdb.next_sync_ps[live].min()))
-            yield self.env.timeout(max(1, due_ps - self.env.now))
+            yield self.env.timeout_ps(max(1, due_ps - self.env.now_ps))
             if self.is_running or self._sleep_count != sleep_count:
                 return
-            self._run_step(np.flatnonzero(live & (push_pull_ps <= self.env.now)))
+            self._run_step(np.flatnonzero(live & (push_pull_ps <= self.env.now_ps)))
             self.networkdb.run_due_bulk_syncs()
             if not self.members.is_quiescent():
                 self.resume_gossip()

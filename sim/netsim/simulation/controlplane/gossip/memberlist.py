@@ -214,7 +214,7 @@ class Memberlist(SwarmComponent):
 
     def _create_nodes(self, count: int, push_pull_ps: int) -> Any:
         """Create each node's memberlist state, with random start times for its periodic timers."""
-        now_ps, tick_ps = self.env.now, self.constants.gossip_interval_ps
+        now_ps, tick_ps = self.env.now_ps, self.constants.gossip_interval_ps
         nodes = views.MemberlistNodeState.array(count)
         phases = self.rng.create_generator("memberlist").random((3, count))
         ticks = (phases[0] * (self.constants.probe_interval_ps // tick_ps)).astype(np.int64)
@@ -267,7 +267,7 @@ class Memberlist(SwarmComponent):
             ("push_pull", config.scaled_push_pull_interval_ps),
         ):
             due_ps = nodes[timer]["next_start_ps"]
-            due_ps -= np.minimum(0, (due_ps - self.env.now) // interval_ps) * interval_ps
+            due_ps -= np.minimum(0, (due_ps - self.env.now_ps) // interval_ps) * interval_ps
 
     def drop_messages_and_connections(self) -> None:
         """Drop all queued messages and connection attempts."""
@@ -288,7 +288,7 @@ class Memberlist(SwarmComponent):
         self._clear_queues(node)
         local.cluster_size, local.local_health_score, local.is_leaving = len(self.nodes), 0, 0
         local.probe.target = NO_NODE
-        local.reconnect.next_start_ps, local.reconnect.next_stage_at_ps = self.env.now, NEVER_PS
+        local.reconnect.next_start_ps, local.reconnect.next_stage_at_ps = self.env.now_ps, NEVER_PS
 
     def leave_cluster(self, node: int) -> int:
         """Make a node leave the gossip cluster gracefully, and return how long that takes (ps).
@@ -314,7 +314,7 @@ class Memberlist(SwarmComponent):
         `pop_state_changes` and `pop_sync_requests`.
         """
         while (
-            flags := run_memberlist_step(self.state, due_nodes, self.env.now)
+            flags := run_memberlist_step(self.state, due_nodes, self.env.now_ps)
         ) == STEP_NEEDS_LARGER_ARRAYS:
             self._grow_arrays(len(due_nodes))
         return int(flags)

@@ -16,7 +16,6 @@ from netsim.core.arrays import Int64Array
 from netsim.core.jit.compiled import entry_point
 from netsim.core.jit.records import Row
 from netsim.simulation.controlplane.context import SwarmComponent, SwarmContext
-from netsim.simulation.controlplane.environment import SimpyProcessGenerator
 from netsim.simulation.controlplane.gossip import broadcasts, views
 from netsim.simulation.controlplane.gossip.backend_views import PerNodeLoadBalancerBackends
 from netsim.simulation.controlplane.gossip.broadcasts import BroadcastQueues, pad_with_zeros
@@ -27,6 +26,7 @@ from netsim.simulation.controlplane.gossip.views import NO_NODE, PICK_FROM_NETWO
 from netsim.simulation.controlplane.managers.store import StoredTask
 from netsim.simulation.controlplane.reachability import Bools, get_one_way_delay_ps
 from netsim.simulation.dataplane.commands import CommandKind
+from netsim.simulation.environment import SimpyProcessGenerator
 
 #: Returned by `run_networkdb_step` if it has done nothing because its arrays are too small.
 STEP_NEEDS_LARGER_ARRAYS = -1
@@ -207,10 +207,10 @@ class NetworkDB(SwarmComponent):
             queues, EntryUpdate.array(0), np.zeros((count, 0), np.bool_), np.zeros(0, np.int64)
         )
         phases = self.rng.create_generator("networkdb").random(count)
-        self.next_sync_ps = self.env.now + (phases * constants.bulk_sync_interval_ps).astype(
+        self.next_sync_ps = self.env.now_ps + (phases * constants.bulk_sync_interval_ps).astype(
             np.int64
         )
-        self._earliest_sync_ps = self.env.now
+        self._earliest_sync_ps = self.env.now_ps
         self.message_by_entry: dict[int, int] = {}
         self._free_messages: list[int] = []
         self._write_count = 0
@@ -327,7 +327,7 @@ class NetworkDB(SwarmComponent):
 
     def _run_step(self, due_nodes: Int64Array) -> None:
         while (
-            count := run_networkdb_step(self.table, self.members.state, due_nodes, self.env.now)
+            count := run_networkdb_step(self.table, self.members.state, due_nodes, self.env.now_ps)
         ) == STEP_NEEDS_LARGER_ARRAYS:
             self.grow_table(len(due_nodes))
         self.traffic.on_packets_sent()
@@ -342,7 +342,7 @@ class NetworkDB(SwarmComponent):
 
         In a bulk sync, a node exchanges all of its NetworkDB entries with a random peer.
         """
-        now_ps, interval_ps = self.env.now, self.constants.bulk_sync_interval_ps
+        now_ps, interval_ps = self.env.now_ps, self.constants.bulk_sync_interval_ps
         if now_ps < self._earliest_sync_ps:
             return
         # Skip the syncs that were due while gossip was idle.

@@ -17,7 +17,7 @@ import simpy
 
 from netsim.core.arrays import Int64Array
 from netsim.network.model.swarm_constants import SwarmConstants
-from netsim.simulation.controlplane.environment import PicosecondEnvironment
+from netsim.simulation.environment import PicosecondEnvironment
 
 
 class GossipTimerSchedule:
@@ -49,9 +49,9 @@ class GossipTimerSchedule:
 
     def get_current_step(self) -> tuple[Int64Array, bool]:
         """Return the nodes whose gossip timer fires now, and whether a new interval begins."""
-        return self._steps[self.env.now % self.interval_ps // self.step_ps]
+        return self._steps[self.env.now_ps % self.interval_ps // self.step_ps]
 
     def wait_for_next_step(self) -> simpy.Event:
         """Return a timeout for the next step in which any node gossips."""
-        step, elapsed_ps = divmod(self.env.now % self.interval_ps, self.step_ps)
-        return self.env.timeout(self._gaps_ps[step] - elapsed_ps)
+        step, elapsed_ps = divmod(self.env.now_ps % self.interval_ps, self.step_ps)
+        return self.env.timeout_ps(self._gaps_ps[step] - elapsed_ps)

@@ -17,9 +17,9 @@ from netsim.network.model.entities import Model
 from netsim.network.model.gossip_load import BITS_PER_BYTE, NetworkDbSizes, steady_gossip_bps
 from netsim.network.model.swarm_constants import SwarmConstants
 from netsim.simulation.controlplane.context import SwarmComponent, SwarmContext
-from netsim.simulation.controlplane.environment import SimpyProcessGenerator
 from netsim.simulation.controlplane.transmitters import ParallelLinkGroups
 from netsim.simulation.dataplane.commands import DataPlaneCommand
+from netsim.simulation.environment import SimpyProcessGenerator
 
 
 def build_idle_gossip_commands(
@@ -127,7 +127,7 @@ class GossipTraffic(SwarmComponent):
                 )
                 self._record_changed_rates(self._idle_bps + extra_bps)
             self.sent_bits[:] = 0
-            yield self.env.timeout(interval_ps)
+            yield self.env.timeout_ps(interval_ps)
         if not self._is_reported_idle:
             self._record_changed_rates(self._idle_bps)
         self._is_running = False

@@ -17,13 +17,13 @@ from netsim.core.messages import message
 from netsim.network.model.entities import Model
 from netsim.network.model.swarm_constants import load_swarm_constants
 from netsim.simulation.controlplane.agents.standalone import StandaloneContainer
-from netsim.simulation.controlplane.environment import SimpyProcessGenerator
 from netsim.simulation.controlplane.failover_timeline import FailoverRecord
 from netsim.simulation.controlplane.kv.constants import load_kv_constants
 from netsim.simulation.controlplane.kv.discovery import KvDiscovery
 from netsim.simulation.controlplane.kv.stale_state import KvStoreWatchConnections, OverlayAddresses
 from netsim.simulation.controlplane.pending_reasons import prepend_consequence_to_cause_message
 from netsim.simulation.controlplane.swarm import SwarmCluster
+from netsim.simulation.environment import SimpyProcessGenerator
 
 
 class KvCluster(SwarmCluster):
@@ -165,7 +165,7 @@ class KvCluster(SwarmCluster):
         node, env, kv = self.model.tasks[container].node.index, self.env, self.kv_constants
         verb = "connect" if attached else "disconnect"
         record = self.failovers.add_record(
-            FailoverRecord(f"{verb} {container}", env.now, is_waiting_for_kv_store=True)
+            FailoverRecord(f"{verb} {container}", env.now_ps, is_waiting_for_kv_store=True)
         )
         if not self.underlay.is_daemon_active_in_swarm(node):  # Another host forces the disconnect.
             node = next(filter(self.sessions.is_connected, range(len(self.underlay.names))))
@@ -175,22 +175,24 @@ class KvCluster(SwarmCluster):
                 record, Cause(code="stays_exited", where=container, message=reason)
             )
             return
-        deadline_ps = env.now + self._get_store_timeout_ps(node, is_connect=attached)
+        deadline_ps = env.now_ps + self._get_store_timeout_ps(node, is_connect=attached)
         while not self.sessions.is_connected(node):
-            yield env.timeout(max(1, min(kv.request_timeout_ps, deadline_ps - env.now)))
-            if env.now >= deadline_ps and not self.sessions.is_connected(node):
+            yield env.timeout_ps(max(1, min(kv.request_timeout_ps, deadline_ps - env.now_ps)))
+            if env.now_ps >= deadline_ps and not self.sessions.is_connected(node):
                 reason = message("cause.kv_store_unreachable", node=self.underlay.names[node])
                 unreachable = Cause(code="unreachable", where=self.store_spec.kind, message=reason)
                 self._refuse_operation(record, self.blockers.explain_lost_quorum() or unreachable)
                 return
         yield from self.raft.commit()
         leader = self.raft.leader_with_quorum
-        yield env.timeout(2 * self.underlay.get_delay_ps(node, node if leader is None else leader))
-        yield env.timeout(kv.endpoint_creation_ps if attached else 0)
+        yield env.timeout_ps(
+            2 * self.underlay.get_delay_ps(node, node if leader is None else leader)
+        )
+        yield env.timeout_ps(kv.endpoint_creation_ps if attached else 0)
         self.standalone.set_network_attachment(container, network, attached=attached)
         self.announce_endpoint(container, network, attached=attached)
         # Other hosts can resolve the name before the container has joined.
-        yield env.timeout(kv.sandbox_join_ps if attached else 0)
+        yield env.timeout_ps(kv.sandbox_join_ps if attached else 0)
         self.log(f"{verb}ed", container, message("swarm.network", network=network))
         if attached and (
             stale_nodes := self.addresses.find_nodes_with_stale_entry(container, network)
@@ -260,9 +262,11 @@ class KvCluster(SwarmCluster):
         self._undelivered_names[node] += 1
         yield from self.watches.wait_until_watching(node)
         while not self.sessions.is_connected(node):
-            yield self.env.timeout(self.constants.raft_tick_ps)
+            yield self.env.timeout_ps(self.constants.raft_tick_ps)
         leader = self.raft.leader_with_quorum
-        yield self.env.timeout(self.underlay.get_delay_ps(node if leader is None else leader, node))
+        yield self.env.timeout_ps(
+            self.underlay.get_delay_ps(node if leader is None else leader, node)
+        )
         self.views.deliver_entry(name_id, [node])
         self._undelivered_names[node] -= 1
         if address_id is None:
@@ -270,7 +274,7 @@ class KvCluster(SwarmCluster):
         names, interval_ps = self.underlay.names, self.constants.gossip_interval_ps
         rounds = max(1, math.ceil(math.log(len(names), 1 + self.constants.gossip_nodes)))
         phase_ps = round(self.rng.uniform(names[node], "peer lookup", 0, interval_ps))
-        yield self.env.timeout(
+        yield self.env.timeout_ps(
             phase_ps + (rounds - 1) * interval_ps + 2 * self.underlay.base_delay_ps
         )
         self.views.deliver_entry(address_id, [node], is_query_reply=True)

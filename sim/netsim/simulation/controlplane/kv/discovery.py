@@ -10,9 +10,9 @@ from collections.abc import Callable
 
 from netsim.scenario.schema.nodes import ClusterStore
 from netsim.simulation.controlplane.context import SwarmComponent, SwarmContext
-from netsim.simulation.controlplane.environment import SimpyProcessGenerator
 from netsim.simulation.controlplane.kv.constants import load_kv_constants
 from netsim.simulation.controlplane.managers.raft import RaftGroup
+from netsim.simulation.environment import SimpyProcessGenerator
 
 PINGS_PER_SESSION_TIMEOUT = 3
 
@@ -45,7 +45,7 @@ class KvDiscovery(SwarmComponent):
         for node in self._epochs:
             name = self.underlay.names[node]
             age_ps = round(self.rng.uniform(name, "registration phase", 0, self.period_ps))
-            self._expires_at_ps[node] = self.env.now + self.ttl_ps - age_ps
+            self._expires_at_ps[node] = self.env.now_ps + self.ttl_ps - age_ps
             self.env.process(
                 self._renew_node_registration_periodically(node, 0, self.period_ps - age_ps)
             )
@@ -84,29 +84,29 @@ class KvDiscovery(SwarmComponent):
     def _renew_node_registration_periodically(
         self, node: int, epoch: int, first_delay_ps: int
     ) -> SimpyProcessGenerator:
-        yield self.env.timeout(first_delay_ps)
+        yield self.env.timeout_ps(first_delay_ps)
         while self._epochs[node] == epoch and self.underlay.is_daemon_active_in_swarm(node):
             if self.is_connected(node):
                 yield from self.raft.commit()
-                self._expires_at_ps[node] = self.env.now + self.ttl_ps
+                self._expires_at_ps[node] = self.env.now_ps + self.ttl_ps
                 if self.store.nodes[node].state == "down":
                     self._on_node_ready(node)
                     self.env.process(self._expire_node_registration_after_ttl(node))
-            yield self.env.timeout(self.period_ps)
+            yield self.env.timeout_ps(self.period_ps)
 
     def _expire_node_registration_after_ttl(self, node: int) -> SimpyProcessGenerator:
         while True:
-            while self.env.now < self._expires_at_ps[node]:
-                yield self.env.timeout(self._expires_at_ps[node] - self.env.now)
+            while self.env.now_ps < self._expires_at_ps[node]:
+                yield self.env.timeout_ps(self._expires_at_ps[node] - self.env.now_ps)
             scan_ps = self.rng.uniform(self.underlay.names[node], "expiry", 0, self.expiry_scan_ps)
-            yield self.env.timeout(round(scan_ps))
+            yield self.env.timeout_ps(round(scan_ps))
             if self.raft.leader_with_quorum is None:
-                yield self.env.timeout(self.constants.raft_tick_ps)
-            elif self.env.now >= self._expires_at_ps[node]:
+                yield self.env.timeout_ps(self.constants.raft_tick_ps)
+            elif self.env.now_ps >= self._expires_at_ps[node]:
                 self._on_node_down(node)
                 return
 
     def _on_leader_change(self, leader: int | None) -> None:
         if leader is not None:
             for node, expires_at_ps in self._expires_at_ps.items():
-                self._expires_at_ps[node] = max(expires_at_ps, self.env.now + self.ttl_ps)
+                self._expires_at_ps[node] = max(expires_at_ps, self.env.now_ps + self.ttl_ps)

@@ -13,8 +13,8 @@ import simpy
 
 from netsim.scenario.schema.attachments import get_static_address
 from netsim.simulation.controlplane.context import SwarmComponent, SwarmContext
-from netsim.simulation.controlplane.environment import SimpyProcessGenerator
 from netsim.simulation.controlplane.managers.dispatcher import SessionTracker
+from netsim.simulation.environment import SimpyProcessGenerator
 
 
 class OverlayAddresses(SwarmComponent):
@@ -103,9 +103,9 @@ class KvStoreWatchConnections(SwarmComponent):
                 self.env.process(self._retry_watch(node))
 
     def _retry_watch(self, node: int) -> SimpyProcessGenerator:
-        yield self.env.timeout(self.retry_ps)
+        yield self.env.timeout_ps(self.retry_ps)
         while not self.sessions.is_connected(node):
-            yield self.env.timeout(self.retry_ps)
+            yield self.env.timeout_ps(self.retry_ps)
         self._resumed_events.pop(node).succeed()
 
     def wait_until_watching(self, node: int) -> SimpyProcessGenerator:

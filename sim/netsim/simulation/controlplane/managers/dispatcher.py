@@ -9,8 +9,8 @@ from typing import Protocol
 import simpy
 
 from netsim.simulation.controlplane.context import SwarmComponent, SwarmContext
-from netsim.simulation.controlplane.environment import SimpyProcessGenerator
 from netsim.simulation.controlplane.managers.raft import RaftGroup
+from netsim.simulation.environment import SimpyProcessGenerator
 
 #: The weight of one good or bad experience with a manager (SwarmKit remotes/remotes.go).
 MANAGER_SELECTION_OBSERVATION_WEIGHT = 10
@@ -116,7 +116,7 @@ class Dispatcher(SwarmComponent):
         session = self.sessions[node]
         if self.raft.leader == node:
             for other in self.sessions:
-                if other.heartbeat_deadline_ps <= self.env.now:
+                if other.heartbeat_deadline_ps <= self.env.now_ps:
                     self._on_node_down(other.node)
         if session.manager is None or self.store.nodes[node].state != "ready":
             self._reconnect(session, self.constants.session_backoff_initial_ps)
@@ -191,7 +191,7 @@ class Dispatcher(SwarmComponent):
         """Send heartbeats until one times out, and then reconnect."""
         epoch, unreachable_since_ps = session.connection_generation, None
         while True:
-            yield self.env.timeout(wait_ps)
+            yield self.env.timeout_ps(wait_ps)
             if not self._is_session_current(session, epoch):
                 return
             if self.is_connected(session.node):
@@ -204,8 +204,8 @@ class Dispatcher(SwarmComponent):
                 wait_ps = period_ps
             elif unreachable_since_ps is None:
                 # TCP keeps retransmitting, so the heartbeat survives a short outage.
-                unreachable_since_ps, wait_ps = self.env.now, self.constants.redial_ps
-            elif self.env.now - unreachable_since_ps >= self.constants.rpc_timeout_ps:
+                unreachable_since_ps, wait_ps = self.env.now_ps, self.constants.redial_ps
+            elif self.env.now_ps - unreachable_since_ps >= self.constants.rpc_timeout_ps:
                 break
         self._update_manager_selection_weight(session, -MANAGER_SELECTION_OBSERVATION_WEIGHT)
         self._reconnect(session, session.reconnect_backoff_ps)
@@ -220,14 +220,14 @@ class Dispatcher(SwarmComponent):
         path, timeout_ps = self.get_path_to_leader(session.node), self.constants.rpc_timeout_ps
         request_ps = self.context.tcp.draw_congestion_and_loss_delay_ps("beat", *path)
         if request_ps:
-            yield self.env.timeout(min(request_ps, timeout_ps))
+            yield self.env.timeout_ps(min(request_ps, timeout_ps))
             is_dropped = self.store.nodes[session.node].state == "down"
             if request_ps > timeout_ps or is_dropped or not self.is_connected(session.node):
                 return None
         period_ps = self._renew_heartbeat_deadline(session)
         response_ps = self.context.tcp.draw_congestion_and_loss_delay_ps("beat", *reversed(path))
         if response_ps:
-            yield self.env.timeout(min(response_ps, timeout_ps - request_ps + 1))
+            yield self.env.timeout_ps(min(response_ps, timeout_ps - request_ps + 1))
         return None if request_ps + response_ps > timeout_ps else period_ps
 
     def _renew_heartbeat_deadline(self, session: AgentSession) -> int:
@@ -255,7 +255,7 @@ class Dispatcher(SwarmComponent):
             pause_ps = self.rng.uniform(
                 self.underlay.names[node], "backoff", 0, session.reconnect_backoff_ps
             )
-            yield self.env.timeout(max(1, round(pause_ps)))
+            yield self.env.timeout_ps(max(1, round(pause_ps)))
             session.reconnect_backoff_ps = min(
                 constants.session_backoff_initial_ps + 2 * session.reconnect_backoff_ps,
                 constants.session_backoff_max_ps,
@@ -264,24 +264,24 @@ class Dispatcher(SwarmComponent):
                 return
             manager = session.manager = self._choose_manager(session)
             # SYNs go out at 0, 1 and 3 s, and the attempt times out after 5 s.
-            deadline_ps, retry_ps = self.env.now + constants.rpc_timeout_ps, constants.redial_ps
-            while not self.is_connected(node) and self.env.now < deadline_ps:
+            deadline_ps, retry_ps = self.env.now_ps + constants.rpc_timeout_ps, constants.redial_ps
+            while not self.is_connected(node) and self.env.now_ps < deadline_ps:
                 is_leaderless = self.raft.get_known_leader(manager) is None
                 if is_leaderless and self.underlay.can_connect(node, manager):
                     break  # The manager replies at once: "The swarm does not have a leader".
-                yield self.env.timeout(min(retry_ps, deadline_ps - self.env.now))
+                yield self.env.timeout_ps(min(retry_ps, deadline_ps - self.env.now_ps))
                 retry_ps *= 2
                 if session.connection_generation != epoch:
                     return
-                if self.env.now == deadline_ps:
+                if self.env.now_ps == deadline_ps:
                     session.manager = None
             # TLS and registration take two round trips.
             handshake_ps = sum(
                 self.context.tcp.draw_round_trip_ps("handshake", node, manager) for _ in range(2)
             )
-            is_too_slow = handshake_ps > deadline_ps - self.env.now
+            is_too_slow = handshake_ps > deadline_ps - self.env.now_ps
             if is_too_slow and self.is_connected(node):
-                yield self.env.timeout(max(1, deadline_ps - self.env.now))
+                yield self.env.timeout_ps(max(1, deadline_ps - self.env.now_ps))
                 if session.connection_generation != epoch:
                     return
             if (
@@ -295,13 +295,13 @@ class Dispatcher(SwarmComponent):
                 session.manager = None
                 continue
             self._update_manager_selection_weight(session, MANAGER_SELECTION_OBSERVATION_WEIGHT)
-            yield self.env.timeout(handshake_ps)
+            yield self.env.timeout_ps(handshake_ps)
             yield from self.raft.commit()
             if session.connection_generation != epoch or not self.is_connected(node):
                 session.manager = None
                 continue
             session.reconnect_backoff_ps = 0
-            session.registration_times_ps.append(self.env.now)
+            session.registration_times_ps.append(self.env.now_ps)
             period_ps = self._renew_heartbeat_deadline(session)
             self._on_node_ready(node)
             self.env.process(self._send_heartbeats(session, period_ps))
@@ -309,27 +309,27 @@ class Dispatcher(SwarmComponent):
 
     def _is_registration_rate_limited(self, session: AgentSession) -> bool:
         """Return whether the node has registered too often recently."""
-        since_ps = self.env.now - self.constants.registration_window_ps
+        since_ps = self.env.now_ps - self.constants.registration_window_ps
         session.registration_times_ps = [t for t in session.registration_times_ps if t > since_ps]
         return len(session.registration_times_ps) >= self.constants.registrations_per_window
 
     def _set_heartbeat_deadline(self, session: AgentSession, grace_ps: int) -> None:
-        session.heartbeat_deadline_ps = self.env.now + grace_ps
+        session.heartbeat_deadline_ps = self.env.now_ps + grace_ps
         if not session.is_heartbeat_deadline_watched:
             session.is_heartbeat_deadline_watched = True
             self.env.process(self._watch_heartbeat_deadline(session))
 
     def _watch_heartbeat_deadline(self, session: AgentSession) -> SimpyProcessGenerator:
-        while self.env.now < session.heartbeat_deadline_ps:
-            yield self.env.timeout(session.heartbeat_deadline_ps - self.env.now)
+        while self.env.now_ps < session.heartbeat_deadline_ps:
+            yield self.env.timeout_ps(session.heartbeat_deadline_ps - self.env.now_ps)
         session.is_heartbeat_deadline_watched = False
         if self.raft.leader is None:
             return  # The next leader sets new deadlines for all nodes.
         batch_ps = self.rng.uniform("dispatcher", "batch", 0, self.constants.status_batch_ps)
-        yield self.env.timeout(max(1, round(batch_ps)))
+        yield self.env.timeout_ps(max(1, round(batch_ps)))
         yield from self.raft.commit()
         if (
-            self.env.now >= session.heartbeat_deadline_ps
+            self.env.now_ps >= session.heartbeat_deadline_ps
             and not session.is_heartbeat_deadline_watched
         ):
             self._on_node_down(session.node)

@@ -13,7 +13,6 @@ import heapq
 from netsim.core.messages import message
 from netsim.scenario.schema.services import ServiceSpec
 from netsim.simulation.controlplane.context import SwarmComponent, SwarmContext
-from netsim.simulation.controlplane.environment import SimpyProcessGenerator
 from netsim.simulation.controlplane.failover_timeline import FailoverTimeline
 from netsim.simulation.controlplane.managers.orchestrator import Orchestrator
 from netsim.simulation.controlplane.managers.store import (
@@ -22,6 +21,7 @@ from netsim.simulation.controlplane.managers.store import (
     StoredTask,
     TaskState,
 )
+from netsim.simulation.environment import SimpyProcessGenerator
 
 
 class JobOrchestrator(SwarmComponent):
@@ -51,7 +51,7 @@ class JobOrchestrator(SwarmComponent):
             job.active_tasks.discard(task)
             job.completed_task_count += 1
             if self.store.is_job_complete(service):
-                job.completed_at_ps = self.env.now
+                job.completed_at_ps = self.env.now_ps
                 self.log(
                     "job completed",
                     service.name,
@@ -74,7 +74,7 @@ class JobOrchestrator(SwarmComponent):
         should_restart = self.orchestrator.should_restart(service, task)
         self.tasks.shut_down_task(task)
         if should_restart:
-            service.restart_times_ps.setdefault(task.slot, []).append(self.env.now)
+            service.restart_times_ps.setdefault(task.slot, []).append(self.env.now_ps)
             delay_ps = (
                 0 if self.store.is_on_drained_node(task) else service.spec.restart_policy.delay
             )

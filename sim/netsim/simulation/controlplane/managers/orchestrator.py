@@ -6,11 +6,11 @@ from collections import Counter
 
 from netsim.core.messages import message
 from netsim.simulation.controlplane.context import SwarmComponent, SwarmContext
-from netsim.simulation.controlplane.environment import SimpyProcessGenerator
 from netsim.simulation.controlplane.managers.raft import RaftGroup
 from netsim.simulation.controlplane.managers.store import StoredService, StoredTask, TaskState
 from netsim.simulation.controlplane.managers.tasks import TaskLifecycle
 from netsim.simulation.controlplane.pending_reasons import RecoveryBlockerTracker
+from netsim.simulation.environment import SimpyProcessGenerator
 
 
 class Orchestrator(SwarmComponent):
@@ -51,7 +51,7 @@ class Orchestrator(SwarmComponent):
             if not self.should_restart(service, task):
                 self.report_not_restarted(task)
                 return
-            service.restart_times_ps.setdefault(task.slot, []).append(self.env.now)
+            service.restart_times_ps.setdefault(task.slot, []).append(self.env.now_ps)
         if self.store.is_on_drained_node(task):
             self.tasks.create_task(service, task.slot, predecessor=task)
         else:
@@ -65,7 +65,7 @@ class Orchestrator(SwarmComponent):
         if not policy.max_attempts:
             return True
         attempts = sum(
-            not policy.window or at_ps > self.env.now - policy.window
+            not policy.window or at_ps > self.env.now_ps - policy.window
             for at_ps in service.restart_times_ps.get(task.slot, ())
         )
         return attempts < policy.max_attempts

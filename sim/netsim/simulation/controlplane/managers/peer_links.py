@@ -15,7 +15,7 @@ from __future__ import annotations
 from collections.abc import Callable
 
 from netsim.simulation.controlplane.context import SwarmComponent, SwarmContext
-from netsim.simulation.controlplane.environment import SimpyProcessGenerator
+from netsim.simulation.environment import SimpyProcessGenerator
 
 #: A message, represented by the function that handles it at the receiver.
 MessageDeliveryCallback = Callable[[], None]
@@ -102,7 +102,7 @@ class RaftTransport(SwarmComponent):
         constants, backoff_ps = self.constants, self.constants.stream_rto_ps
         while True:
             has_carrier = self.underlay.has_carrier(src)
-            yield self.env.timeout(backoff_ps if has_carrier else constants.stream_probe_ps)
+            yield self.env.timeout_ps(backoff_ps if has_carrier else constants.stream_probe_ps)
             if self.backlogs.get((src, dst)) is not backlog:
                 return  # The sender has restarted.
             if self.is_running(src) and self._can_deliver(src, dst):

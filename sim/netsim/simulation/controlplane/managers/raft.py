@@ -11,10 +11,10 @@ from collections.abc import Callable
 from functools import partial
 
 from netsim.simulation.controlplane.context import SwarmComponent, SwarmContext
-from netsim.simulation.controlplane.environment import SimpyProcessGenerator
 from netsim.simulation.controlplane.managers.peer_links import RaftTransport
 from netsim.simulation.controlplane.managers.snapshots import RaftSnapshots
 from netsim.simulation.controlplane.reachability import Bools
+from netsim.simulation.environment import SimpyProcessGenerator
 
 #: The term and index of the last entry of a log.
 LogPosition = tuple[int, int]
@@ -243,7 +243,7 @@ class RaftGroup(SwarmComponent):
                 if not is_appended and self.leader is not None:
                     self.peers[self.leader].append_entry()
                     is_appended = True
-                yield self.env.timeout(self.constants.raft_tick_ps // 10)
+                yield self.env.timeout_ps(self.constants.raft_tick_ps // 10)
                 continue
             ack_times_ps = sorted(
                 self.context.tcp.draw_round_trip_ps("append", leader, node)
@@ -252,7 +252,7 @@ class RaftGroup(SwarmComponent):
                 if node != leader
             )
             quorum_ps = ack_times_ps[self.quorum_size - 2] if self.quorum_size > 1 else 0
-            yield self.env.timeout(max(1, self._draw_fsync_ps(leader), quorum_ps))
+            yield self.env.timeout_ps(max(1, self._draw_fsync_ps(leader), quorum_ps))
             if self.leader_with_quorum == leader:
                 self._replicate_entry(self.peers[leader])
                 return
@@ -293,11 +293,11 @@ class RaftGroup(SwarmComponent):
 
     def _run_ticker(self, peer: RaftPeer) -> SimpyProcessGenerator:
         phase_ps = self.rng.uniform(peer.name, "raft phase", 0, self.constants.raft_tick_ps)
-        yield self.env.timeout(max(1, round(phase_ps)))
+        yield self.env.timeout_ps(max(1, round(phase_ps)))
         while self.peers.get(peer.node) is peer:
             if self.transport.is_running(peer.node):
                 self._tick(peer)
-            yield self.env.timeout(self.constants.raft_tick_ps)
+            yield self.env.timeout_ps(self.constants.raft_tick_ps)
 
     def _tick(self, peer: RaftPeer) -> None:
         peer.elapsed_ticks += 1

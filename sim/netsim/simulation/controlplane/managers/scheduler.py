@@ -7,10 +7,10 @@ from collections.abc import Callable, Sequence
 
 from netsim.network.model.entities import SwarmNode
 from netsim.simulation.controlplane.context import SwarmComponent, SwarmContext
-from netsim.simulation.controlplane.environment import SimpyProcessGenerator
 from netsim.simulation.controlplane.managers.allocator import AddressAllocator
 from netsim.simulation.controlplane.managers.raft import RaftGroup
 from netsim.simulation.controlplane.managers.store import StoredService, StoredTask, TaskState
+from netsim.simulation.environment import SimpyProcessGenerator
 
 
 class TaskScheduler(SwarmComponent):
@@ -85,15 +85,15 @@ class TaskScheduler(SwarmComponent):
             return
         self._trigger_count += 1
         if self._debounce_start_ps is None:
-            self._debounce_start_ps = self.env.now
+            self._debounce_start_ps = self.env.now_ps
         deadline_ps = self._debounce_start_ps + self.constants.scheduler_max_latency_ps
-        delay_ps = min(self.constants.scheduler_debounce_ps, deadline_ps - self.env.now)
+        delay_ps = min(self.constants.scheduler_debounce_ps, deadline_ps - self.env.now_ps)
         self.env.process(self._schedule_batch_after_debounce(max(1, delay_ps), self._trigger_count))
 
     def _schedule_batch_after_debounce(
         self, delay_ps: int, trigger_count: int
     ) -> SimpyProcessGenerator:
-        yield self.env.timeout(delay_ps)
+        yield self.env.timeout_ps(delay_ps)
         if trigger_count == self._trigger_count:
             self._debounce_start_ps = None
             yield from self.raft.commit()
@@ -159,7 +159,7 @@ class TaskScheduler(SwarmComponent):
 
         The result maps each node's name to its number of recent failures.
         """
-        since_ps, faulty = self.env.now - self.constants.failure_window_ps, {}
+        since_ps, faulty = self.env.now_ps - self.constants.failure_window_ps, {}
         for (node, failed_version), times_ps in service.failure_times_ps.items():
             count = sum(at_ps > since_ps for at_ps in times_ps)
             if failed_version == version and count >= self.constants.max_node_failures:

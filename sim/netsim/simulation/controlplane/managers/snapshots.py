@@ -56,7 +56,7 @@ class RaftSnapshots(SwarmComponent):
         sender = self.model.nodes[self.underlay.names[node if leader is None else leader]]
         size_bytes = self._compute_size_bytes()
         transfer_ps = round(size_bytes * 8 / sender.nic.rate * PS_PER_S)
-        self._restoring_until_ps[node] = self.env.now + transfer_ps
+        self._restoring_until_ps[node] = self.env.now_ps + transfer_ps
         detail = message("swarm.size", size_bytes=size_bytes)
         self.log("snapshot sent", self.underlay.names[node], detail)
 
@@ -65,7 +65,7 @@ class RaftSnapshots(SwarmComponent):
 
         It cannot while it is still receiving a snapshot.
         """
-        return self.env.now >= self._restoring_until_ps.get(node, self.env.now)
+        return self.env.now_ps >= self._restoring_until_ps.get(node, self.env.now_ps)
 
     def _count_stored_tasks(self) -> int:
         """Count the tasks in the managers' store, including old tasks kept as task history."""

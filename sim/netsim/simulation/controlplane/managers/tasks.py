@@ -6,12 +6,12 @@ from collections.abc import Callable
 
 from netsim.core.messages import message
 from netsim.simulation.controlplane.context import SwarmComponent, SwarmContext
-from netsim.simulation.controlplane.environment import SimpyProcessGenerator
 from netsim.simulation.controlplane.failover_timeline import FailoverTimeline
 from netsim.simulation.controlplane.managers.dispatcher import SessionTracker
 from netsim.simulation.controlplane.managers.scheduler import TaskScheduler
 from netsim.simulation.controlplane.managers.store import StoredService, StoredTask, TaskState
 from netsim.simulation.controlplane.pending_reasons import RecoveryBlockerTracker
+from netsim.simulation.environment import SimpyProcessGenerator
 
 #: How many tasks a service may have beyond twice its replicas before ended ones are pruned.
 TASK_HISTORY_PRUNING_MARGIN = 64
@@ -76,14 +76,16 @@ class TaskLifecycle(SwarmComponent):
     def _start_after_delay(
         self, task: StoredTask, delay_ps: int, predecessor: StoredTask | None
     ) -> SimpyProcessGenerator:
-        start_at_ps = self.env.now + delay_ps
-        deadline_ps = self.env.now + self.constants.old_task_wait_ps
-        while predecessor and predecessor.state <= TaskState.RUNNING and self.env.now < deadline_ps:
+        start_at_ps = self.env.now_ps + delay_ps
+        deadline_ps = self.env.now_ps + self.constants.old_task_wait_ps
+        while (
+            predecessor and predecessor.state <= TaskState.RUNNING and self.env.now_ps < deadline_ps
+        ):
             if predecessor.node is not None and self.store.nodes[predecessor.node].state == "down":
                 break
-            yield self.env.timeout(self.constants.scheduler_debounce_ps // 5)
-        if self.env.now < start_at_ps:
-            yield self.env.timeout(start_at_ps - self.env.now)
+            yield self.env.timeout_ps(self.constants.scheduler_debounce_ps // 5)
+        if self.env.now_ps < start_at_ps:
+            yield self.env.timeout_ps(start_at_ps - self.env.now_ps)
         yield from self.raft.commit()
         if task.desired_state == TaskState.READY:
             task.desired_state = TaskState.RUNNING
@@ -127,13 +129,13 @@ class TaskLifecycle(SwarmComponent):
         if task.state >= state:
             return
         while not self.sessions.is_connected(node):
-            yield self.env.timeout(self.constants.raft_tick_ps)
+            yield self.env.timeout_ps(self.constants.raft_tick_ps)
             if not self.underlay.is_daemon_up(node):
                 return
         name, path = self.underlay.names[node], self.sessions.get_path_to_leader(node)
         batch_ps = self.rng.uniform(name, "status batch", 0, self.constants.status_batch_ps)
         extra_ps = self.context.tcp.draw_congestion_and_loss_delay_ps("report", *path)
-        yield self.env.timeout(max(1, round(batch_ps) + self.underlay.base_delay_ps + extra_ps))
+        yield self.env.timeout_ps(max(1, round(batch_ps) + self.underlay.base_delay_ps + extra_ps))
         yield from self.raft.commit()
         self.set_observed_state(task, state)
 
@@ -153,14 +155,14 @@ class TaskLifecycle(SwarmComponent):
     def _handle_exit(self, task: StoredTask) -> None:
         service = self.store.services[task.service]
         self._remove_from_running_tasks(task)
-        task.ended_at_ps = self.env.now
+        task.ended_at_ps = self.env.now_ps
         self._release_addresses(task)
         if task.node is not None:
             self.store.nodes[task.node].tasks.discard(task)
             has_failed = task.state in (TaskState.FAILED, TaskState.REJECTED)
             if has_failed and task.desired_state <= TaskState.RUNNING:
                 key = task.node, task.spec_version
-                service.failure_times_ps.setdefault(key, []).append(self.env.now)
+                service.failure_times_ps.setdefault(key, []).append(self.env.now_ps)
         self.scheduler.update_node_reservations(task)
         self._log_state(task)
         self.failovers.on_task_exit(task)

@@ -6,7 +6,6 @@ from netsim.core.messages import message
 from netsim.core.time_units import PS_PER_S
 from netsim.scenario.schema.services import ServiceSpec
 from netsim.simulation.controlplane.context import SwarmComponent, SwarmContext
-from netsim.simulation.controlplane.environment import SimpyProcessGenerator
 from netsim.simulation.controlplane.failover_timeline import FailoverTimeline
 from netsim.simulation.controlplane.managers.jobs import JobOrchestrator
 from netsim.simulation.controlplane.managers.store import StoredService, StoredTask, TaskState
@@ -14,6 +13,7 @@ from netsim.simulation.controlplane.pending_reasons import (
     RecoveryBlockerTracker,
     prepend_consequence_to_cause_message,
 )
+from netsim.simulation.environment import SimpyProcessGenerator
 
 #: How often an update checks its new task (20 ms). SwarmKit uses store events instead.
 TASK_POLL_INTERVAL_PS = 20_000_000_000
@@ -96,18 +96,18 @@ class ServiceUpdater(SwarmComponent):
                 new = self._create_successor(service, old_tasks, config.order)
                 new_tasks.append(new)
                 while new.state < TaskState.RUNNING and new.is_runnable and not should_stop():
-                    yield self.env.timeout(TASK_POLL_INTERVAL_PS)
+                    yield self.env.timeout_ps(TASK_POLL_INTERVAL_PS)
                 if config.order == "start-first" and new.state == TaskState.RUNNING:
                     yield from self.raft.commit()
                     for task in old_tasks:
                         self.tasks.shut_down_task(task)
-                yield self.env.timeout(max(1, config.delay))
+                yield self.env.timeout_ps(max(1, config.delay))
 
         if parallelism := min(config.parallelism or total, total):
             yield self.env.all_of([self.env.process(update_slots()) for _ in range(parallelism)])
-        end_ps = self.env.now + monitor_ps
-        while self.env.now < end_ps and not should_stop():
-            yield self.env.timeout(min(MONITOR_POLL_INTERVAL_PS, end_ps - self.env.now))
+        end_ps = self.env.now_ps + monitor_ps
+        while self.env.now_ps < end_ps and not should_stop():
+            yield self.env.timeout_ps(min(MONITOR_POLL_INTERVAL_PS, end_ps - self.env.now_ps))
         if service.spec_version != version:
             return
         operation = "rollback" if is_rollback else "update"

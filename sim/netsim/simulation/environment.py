@@ -1,0 +1,124 @@
+"""The SimPy environment of a run: seconds at its public interface, integer picoseconds inside."""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Callable, Generator
+from heapq import heappop, heappush
+
+import simpy
+from simpy.core import EmptySchedule, StopSimulation
+from simpy.events import NORMAL, URGENT, EventPriority
+
+from netsim.core.time_units import PS_PER_S
+
+#: The generator of a SimPy process that returns no value.
+SimpyProcessGenerator = Generator[simpy.Event, object, None]
+
+
+class PicosecondEnvironment(simpy.Environment):
+    """A SimPy environment whose clock is exact to the picosecond.
+
+    Everything that SimPy defines, such as `now`, `timeout`, `peek` and `run`, uses seconds. The
+    event queue uses integer picoseconds, so that sums of delays have no rounding errors. The
+    simulator's own processes use the members whose names end in `_ps`.
+
+    Attributes:
+        now_ps: The current time in picoseconds.
+    """
+
+    def __init__(self, initial_time_ps: int = 0) -> None:
+        super().__init__()
+        self.now_ps = initial_time_ps
+        self._before_advance: simpy.Event | None = None
+        # SimPy binds these factories early for speed, but not in subclasses.
+        for name in ("process", "event"):
+            setattr(self, name, getattr(self, name))
+
+    @property
+    def now(self) -> float:
+        """The current time in seconds."""
+        return self.now_ps / PS_PER_S
+
+    def schedule(
+        self, event: simpy.Event, priority: EventPriority = NORMAL, delay: float = 0
+    ) -> None:
+        """Schedule an event `delay` seconds from now. An infinite delay never ends."""
+        if delay != math.inf:
+            at_ps = self.now_ps + round(delay * PS_PER_S)
+            heappush(self._queue, (at_ps, priority, next(self._eid), event))
+
+    def timeout_ps(self, delay_ps: int, priority: EventPriority = NORMAL) -> simpy.Event:
+        """Return an event that occurs `delay_ps` picoseconds from now."""
+        if delay_ps < 0:
+            raise ValueError(f"Negative delay {delay_ps}")
+        event = simpy.Event(self)
+        event._ok, event._value = True, None
+        heappush(self._queue, (self.now_ps + delay_ps, priority, next(self._eid), event))
+        return event
+
+    def call_later(self, delay_ps: int, callback: Callable[[], None]) -> None:
+        """Call a function after a simulated delay, which is cheaper than a SimPy process."""
+        self.timeout_ps(delay_ps).callbacks.append(lambda _: callback())
+
+    def before_clock_advances(self) -> simpy.Event:
+        """Return an event that occurs when nothing else is left to do at the current time.
+
+        Its value is the time (ps) of the next scheduled event. A process that has a clock of its
+        own can safely simulate up to that time, or schedule an earlier event and stop there.
+        """
+        if self._before_advance is None:
+            self._before_advance = simpy.Event(self)
+        return self._before_advance
+
+    def peek(self) -> float:
+        """Return the time of the next scheduled event in seconds, or infinity if there is none."""
+        return self._queue[0][0] / PS_PER_S if self._queue else math.inf
+
+    def step(self) -> None:
+        """Process the next event.
+
+        Unlike SimPy, this raises the original exception of a failed process instead of a copy, so
+        the traceback ends in the process's own code.
+
+        Raises:
+            EmptySchedule: No event is scheduled.
+        """
+        if not self._queue:
+            raise EmptySchedule
+        if self._before_advance is not None and self._queue[0][0] > self.now_ps:
+            event, self._before_advance = self._before_advance, None
+            event._ok, event._value = True, self._queue[0][0]
+            self._run_callbacks(event)
+        self.now_ps, _, _, event = heappop(self._queue)  # type: ignore[assignment]
+        self._run_callbacks(event)
+
+    def _run_callbacks(self, event: simpy.Event) -> None:
+        callbacks, event.callbacks = iter(event.callbacks), None  # type: ignore[assignment]
+        try:
+            for callback in callbacks:
+                callback(event)
+        except StopSimulation:
+            # As in SimPy, the remaining callbacks run first when the simulation continues.
+            if remaining := list(callbacks):
+                event.callbacks = remaining
+                self.schedule(event, EventPriority(-1))
+            raise
+        if not event._ok and not event.defused:
+            raise event._value
+
+    def run(self, until: float | simpy.Event | None = None) -> object:
+        """Run until a time in seconds or until an event, as `simpy.Environment.run` does."""
+        if until is None or isinstance(until, simpy.Event):
+            return super().run(until)
+        if until <= self.now:
+            raise ValueError(f"until ({until}) must be greater than the current simulation time")
+        if until == math.inf:
+            return super().run()
+        self.run_until_ps(round(until * PS_PER_S))
+        return None
+
+    def run_until_ps(self, until_ps: int) -> None:
+        """Process all events before the time `until_ps`, and move the clock there."""
+        if until_ps > self.now_ps:
+            super().run(self.timeout_ps(until_ps - self.now_ps, URGENT))
