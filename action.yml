@@ -72,7 +72,7 @@ runs:
             compare_code=0
             netsim compare "$base_dir/out" "$NETSIM_OUT" --fail-on regression \
               --summary "$NETSIM_OUT/change.md" || compare_code=$?
-            if [ "$code" = 0 ]; then code=$compare_code; fi
+            if [ "$compare_code" != 0 ] && [ "$code" != 99 ]; then code=$compare_code; fi
           fi
         fi
         echo "exit-code=$code" >> "$GITHUB_OUTPUT"

@@ -92,7 +92,7 @@ def test_to_dict_equals_the_saved_json_and_has_message_texts(saved: Path) -> Non
 
 
 def test_result_without_thresholds_removes_an_earlier_junit_file(saved: Path) -> None:
-    make_result().save(saved)
+    make_result().model_copy(update={"thresholds": []}).save(saved)
 
     assert not (saved / "junit.xml").exists()
 

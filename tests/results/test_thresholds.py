@@ -71,7 +71,7 @@ def test_outage_is_a_quantile_across_runs() -> None:
     records = [make_run_record(run, errors) for run, errors in enumerate([0, 0, 400])]
     thresholds = "users.outage < 3s", "users.outage.p50 < 3s", "users.outage.max < 3s"
 
-    p95, p50, worst = make_result_from(records, *thresholds).thresholds
+    p95, p50, worst = make_result_from(records, *thresholds).thresholds[:3]
 
     assert (p95.run_quantile, p50.run_quantile, worst.run_quantile) == (0.95, 0.5, 1.0)
     assert p95.value == worst.value > 3

@@ -186,7 +186,7 @@ def run(
             "precision": None if interrupted else rule.build_report(),
         }
     )
-    return result.model_copy(update={"summary": summary, "manifest": manifest})
+    return result.model_copy(update={"summary": summary, "manifest": manifest}).with_verdict()
 
 
 def _build_summary_unless_interrupted(

@@ -32,6 +32,7 @@ ANALYSIS_HELP_HEADING = "Analysis options"
 PRECISION_HELP_HEADING = "Precision options"
 _EXIT_CODE_BY_VERDICT = {
     "pass": ExitCode.OK,
+    "estimate": ExitCode.OK,
     "inconclusive": ExitCode.INCONCLUSIVE,
     "fail": ExitCode.FAIL,
 }
@@ -128,7 +129,8 @@ def run_scenario(
     """Simulate a scenario and report its capacity, latency and bottleneck.
 
     Exits with code 0 if all thresholds pass, 99 if one fails and 98 if one is inconclusive, which
-    means that the threshold lies within the confidence interval. Exits with code 4 without
+    means that the threshold lies within the confidence interval. Implicit thresholds require an
+    error rate below 1%, no growing backlog and complete updates. Exits with code 4 without
     simulating if a hard limit, such as the size of a subnet, would prevent the deployment.
 
     Examples:

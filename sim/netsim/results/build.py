@@ -27,8 +27,10 @@ from netsim.results.scenario_summary import describe_setup
 from netsim.results.schema.failovers import TimelineEvent
 from netsim.results.schema.manifest import Manifest, ScenarioIdentity
 from netsim.results.schema.resources import Bottleneck
+from netsim.results.schema.summary import Summary
 from netsim.results.thresholds.baseline import BaselineAndCurrentSamples
 from netsim.results.thresholds.evaluate import evaluate_thresholds
+from netsim.results.thresholds.implicit import evaluate_implicit_thresholds
 from netsim.results.versions import get_versions
 
 
@@ -50,7 +52,7 @@ def build_result(
         baseline: The result that relative thresholds are compared with.
 
     Returns:
-        The result. Its `summary` is empty, because that needs further simulations.
+        The result. Its `summary` has only the verdict, because the rest needs further simulations.
     """
     scenario, first = model.scenario, records[0]
     metrics = compute_run_metrics(model, records)
@@ -67,9 +69,14 @@ def build_result(
     # Latency changes when burst credit runs out, and a longer warm-up would not fix that.
     if not any(nic.exhausted_runs for nic in burst_credit):
         warnings = [*find_warmup_warnings(scenario, records), *warnings]
+    failovers = compute_failover_metrics(records)
     result = ResultData(
         scenario=ScenarioIdentity(name=scenario.name, sha256=scenario.sha256),
-        thresholds=evaluate_thresholds(scenario, metrics, baseline_samples),
+        summary=Summary(is_load_assumed=scenario.is_load_assumed),
+        thresholds=[
+            *evaluate_thresholds(scenario, metrics, baseline_samples),
+            *evaluate_implicit_thresholds(metrics, failovers),
+        ],
         findings=list(scenario.findings),
         workloads=metrics.workloads,
         bottleneck=_add_source_position_to_bottleneck(metrics),
@@ -79,7 +86,7 @@ def build_result(
         burst_credit=burst_credit,
         services={name: compute_service_metrics(name, records) for name in first.services},
         queues={name: compute_queue_metrics(name, records) for name in first.queues},
-        failovers=compute_failover_metrics(records),
+        failovers=failovers,
         timeline=[TimelineEvent.model_validate(event) for event in first.timeline],
         limits=list(check_limits(model)),
         setup=describe_setup(model, engine, metrics.workloads),
@@ -101,6 +108,7 @@ def build_result(
         samples=samples,
     )
     all_resources = ColumnarResourceMetrics(metrics.resources.build_resources_csv_columns)
+    result = result.with_verdict()
     return result.with_tables(all_resources, compute_timeseries(records), scenario.source)
 
 

@@ -29,7 +29,7 @@ from netsim.results.schema.resources import (
 from netsim.results.schema.services import AutoscalingMetrics, JobMetrics, QueueMetrics
 from netsim.results.schema.setup import RequestPath, Setup
 from netsim.results.schema.summary import Summary
-from netsim.results.schema.thresholds import Status, ThresholdResult
+from netsim.results.schema.thresholds import OverallResult, ThresholdResult
 from netsim.results.schema.workloads import WorkloadMetrics
 from netsim.results.thresholds.verdict import combine_statuses
 from netsim.scenario.findings import Finding
@@ -52,7 +52,7 @@ class ResultData(ResultModel):
     summary: Summary = Field(default_factory=Summary)
     """The capacity, what limits it and what to change."""
     thresholds: list[ThresholdResult] = []
-    """The verdict on each threshold, in the order of the scenario."""
+    """The verdict on each threshold, in the order of the scenario, then the implicit ones."""
     findings: list[Finding] = []
     """The problems found in the scenario's stack files, the worst first."""
     workload_metrics: dict[str, WorkloadMetrics] = Field(alias="workloads")
@@ -137,9 +137,20 @@ class ResultData(ResultModel):
         return self.scenario.name
 
     @property
-    def status(self) -> Status:
-        """The worst status of any threshold: `fail`, `inconclusive` or `pass` (the default)."""
-        return combine_statuses(threshold.status for threshold in self.thresholds)
+    def status(self) -> OverallResult:
+        """The verdict: `pass`, `fail`, `inconclusive` or `estimate`, as in `summary.result`."""
+        status = combine_statuses(threshold.status for threshold in self.thresholds)
+        if status != "pass":
+            return status
+        if self.interrupted:
+            return "inconclusive"
+        is_unchecked = all(threshold.implicit for threshold in self.thresholds)
+        return "estimate" if self.summary.is_load_assumed and is_unchecked else "pass"
+
+    def with_verdict(self) -> Self:
+        """Return a copy in which `summary.result` reflects the current thresholds."""
+        summary = self.summary.model_copy(update={"result": self.status})
+        return self.model_copy(update={"summary": summary})
 
     @property
     def interrupted(self) -> bool:

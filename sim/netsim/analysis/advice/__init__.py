@@ -9,7 +9,7 @@ Start with `advise`, which calls the other modules in this order:
 1. `steady_state` removes faults and operations and chooses the length of trials.
 2. `capacity` searches for the maximum load. `bisection` picks the loads, `trial_runner` simulates
    each as a `trial`, and `sustainability` judges it against the `objectives` and for a growing
-   `backlog`.
+   backlog.
 3. `root_cause` relieves the candidates from `bottlenecks` one at a time to find the bottleneck.
 4. `recommendations` simulates each `change` that the bottleneck suggests, and `assumption_ranges`
    varies the inputs that a stack file does not give.

@@ -209,7 +209,7 @@ class _SummaryBuilder:
             workload=findings.main_workload,
             load_rps=findings.load_rps,
             load_workloads=tuple(list_workloads_counted_in_total_rps(findings.scenario)),
-            is_load_assumed=any(each.path[0] == "load" for each in run.scenario.assumptions),
+            is_load_assumed=run.scenario.is_load_assumed,
             failing_workloads=findings.failing_workloads,
             capacity=findings.capacity,
             notes=findings.notes,

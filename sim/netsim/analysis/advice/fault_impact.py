@@ -57,13 +57,13 @@ def find_harmful_faults_and_operations(
             and event.failed_requests
             > MIN_FAILED_REQUEST_FRACTION_FOR_REMEDY * count_requests(records[0])
         ):
-            cause = _explain_failed_requests(scenario, event)
+            cause = explain_failed_requests(scenario, event)
         if cause:
             events.setdefault(cause, index)
     return events
 
 
-def _explain_failed_requests(scenario: Scenario, event: FailoverMetrics) -> Cause | None:
+def explain_failed_requests(scenario: Scenario, event: FailoverMetrics) -> Cause | None:
     """Return why requests were sent to dead tasks before the swarm recovered from a fault.
 
     Return None if no cause is known.

@@ -9,10 +9,6 @@ from dataclasses import dataclass
 from fnmatch import fnmatchcase
 from typing import NamedTuple
 
-from netsim.analysis.advice.backlog import (
-    MAX_BACKLOG_GROWTH_FRACTION,
-    measure_workload_backlog_growth,
-)
 from netsim.analysis.advice.bisection import SearchPointVerdict
 from netsim.analysis.advice.objectives import (
     MAX_LOG_METRIC_TO_THRESHOLD_RATIO,
@@ -24,6 +20,10 @@ from netsim.core.messages import Message, message
 from netsim.core.stats.intervals import Estimate, round_for_output
 from netsim.core.time_units import PS_PER_S
 from netsim.network.limits import connections, dns, max_connections
+from netsim.results.metrics.backlog import (
+    MAX_BACKLOG_GROWTH_FRACTION,
+    measure_workload_backlog_growth,
+)
 from netsim.results.schema.thresholds import Status, ThresholdResult
 from netsim.results.thresholds.evaluate import evaluate_thresholds
 from netsim.scenario.call_graph import RequestFanOut, list_queue_consumers, list_route_handlers

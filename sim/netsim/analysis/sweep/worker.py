@@ -6,7 +6,6 @@ from collections.abc import Mapping
 
 import numpy as np
 
-from netsim.analysis.advice.backlog import MAX_BACKLOG_GROWTH_FRACTION, measure_backlog_growth
 from netsim.analysis.advice.sustainability import MIN_ERROR_RATE_FOR_FAILURE
 from netsim.analysis.rejections import describe_first_exceeded_hard_limit
 from netsim.analysis.run import run
@@ -15,6 +14,7 @@ from netsim.core.errors import Interrupted
 from netsim.core.messages import message
 from netsim.core.metrics import WORKLOAD_METRICS
 from netsim.core.stats.intervals import Estimate, round_for_output
+from netsim.results.metrics.backlog import MAX_BACKLOG_GROWTH_FRACTION, measure_backlog_growth
 from netsim.results.result import ResultData
 from netsim.results.schema.base import SampledEstimate
 from netsim.results.schema.workloads import WorkloadMetrics
@@ -49,7 +49,7 @@ def simulate_point(
         point=point.point,
         values=point.values,
         status="ok",
-        thresholds={threshold.text: threshold.status for threshold in result.thresholds},
+        thresholds={each.text: each.status for each in result.thresholds if not each.implicit},
         sustained=_is_load_sustained(scenario, result),
         metrics=_collect_metrics(result),
     )

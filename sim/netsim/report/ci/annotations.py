@@ -14,7 +14,7 @@ from netsim.core.formatting import format_percent
 from netsim.network.model.resource_labels import resource_label
 from netsim.report.hostnames import copy_result_with_node_hostnames
 from netsim.report.messages import render
-from netsim.report.presentation.verdict import format_measured_threshold_value
+from netsim.report.presentation.verdict import format_measured_threshold_value, format_threshold
 from netsim.results.result import ResultData
 from netsim.scenario.findings import Severity
 
@@ -42,7 +42,7 @@ class SourceAnnotation(NamedTuple):
 def _list_annotations(result: ResultData) -> Iterator[SourceAnnotation]:
     result = copy_result_with_node_hostnames(result)
     for threshold in result.thresholds:
-        text = f"{threshold.text}: {format_measured_threshold_value(threshold)}"
+        text = f"{format_threshold(threshold)}: {format_measured_threshold_value(threshold)}"
         place = result.source, threshold.line, threshold.column
         if threshold.status == "fail":
             yield SourceAnnotation("threshold-failed", "error", text, *place)

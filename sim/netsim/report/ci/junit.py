@@ -8,7 +8,7 @@ from xml.etree import ElementTree
 
 from netsim.report.ci.annotations import to_relative_path
 from netsim.report.hostnames import copy_result_with_node_hostnames
-from netsim.report.presentation.verdict import format_measured_threshold_value
+from netsim.report.presentation.verdict import format_measured_threshold_value, format_threshold
 from netsim.results.result import ResultData
 
 _INVALID_XML_CHARACTER_PATTERN = re.compile(
@@ -34,7 +34,7 @@ def render_junit(result: ResultData) -> str:
     )
     for threshold in result.thresholds:
         case = ElementTree.SubElement(
-            suite, "testcase", classname=f"netsim.{result.name}", name=threshold.text
+            suite, "testcase", classname=f"netsim.{result.name}", name=format_threshold(threshold)
         )
         if result.source is not None and threshold.line:
             # Some CI servers read the attributes, others the properties.
@@ -46,7 +46,7 @@ def render_junit(result: ResultData) -> str:
         measured = format_measured_threshold_value(threshold)
         if threshold.status == "fail":
             failure = ElementTree.SubElement(case, "failure", message=measured, type="threshold")
-            failure.text = f"{threshold.text}: {measured}"
+            failure.text = f"{format_threshold(threshold)}: {measured}"
         elif threshold.status == "inconclusive":
             ElementTree.SubElement(case, "skipped", message=f"inconclusive: {measured}")
     ElementTree.indent(suite)

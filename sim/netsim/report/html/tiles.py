@@ -56,7 +56,7 @@ def find_absolute_threshold_for_metric(result: ResultData, metric: str) -> Thres
     Thresholds that are relative to a baseline are ignored. Return None if no threshold matches.
     """
     matching = (each for each in result.thresholds if fnmatchcase(metric, each.metric))
-    return next((each for each in matching if not each.relative), None)
+    return next((each for each in matching if not (each.relative or each.implicit)), None)
 
 
 def list_run_tiles(result: ResultData, view: RunView) -> Iterator[StatTile]:

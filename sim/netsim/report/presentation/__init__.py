@@ -16,6 +16,7 @@ from netsim.report.presentation.verdict import (
     describe_verdict,
     explain_failover_metric,
     format_measured_threshold_value,
+    format_threshold,
 )
 from netsim.report.presentation.view import KeyFigure, RunView, ThresholdRow
 from netsim.results.result import ResultData
@@ -47,7 +48,7 @@ def build_run_view(result: ResultData) -> RunView:
         thresholds=[
             ThresholdRow(
                 each.status.upper(),
-                each.text,
+                format_threshold(each),
                 format_measured_threshold_value(each),
                 explain_failover_metric(each),
             )

@@ -48,11 +48,16 @@ def explain_failover_metric(threshold: ThresholdResult) -> str:
     return f"time until {meaning}" if meaning else ""
 
 
+def format_threshold(threshold: ThresholdResult) -> str:
+    """Return a threshold as it was written, or the condition of an implicit one."""
+    return f"{render(threshold.implicit)} (implicit)" if threshold.implicit else threshold.text
+
+
 def format_measured_threshold_value(threshold: ThresholdResult) -> str:
     """Return what was measured for a threshold, such as `325 ms (95% CI 305 ms to 345 ms)`."""
     reason = render(threshold.reason) if threshold.reason else ""
     if threshold.value is None:
-        return reason or "not measured"
+        return reason or ("yes" if threshold.status == "pass" else "not measured")
     value, low, high = (
         format_signed_percent(number)
         if threshold.relative
@@ -114,12 +119,12 @@ def describe_verdict(result: ResultData) -> Verdict:
     if result.status == "inconclusive":
         sentence = f"{counts['inconclusive']} of {total} could not be decided.{suffix}"
         return Verdict("INCONCLUSIVE", sentence, "warning")
+    if result.status == "estimate":
+        sentence = f"The load is assumed.{suffix}"
+        return Verdict("ESTIMATE", sentence, "warning" if problem else "neutral")
     if result.thresholds:
         sentence = f"{counts['pass']} of {total} met.{suffix}"
         return Verdict("PASS", sentence, "warning" if problem else "good")
-    if result.summary.is_load_assumed:
-        sentence = f"No thresholds are set.{suffix}"
-        return Verdict("ESTIMATE", sentence, "warning" if problem else "neutral")
     if problem:
         return Verdict("PASS", f"Only because no thresholds are set.{suffix}", "warning")
     return Verdict("PASS", f"No thresholds are set, so nothing was checked.{suffix}", "neutral")
@@ -137,10 +142,10 @@ def _iter_run_problem_sentences(result: ResultData) -> Iterator[str]:
     worst = max(rates, key=rates.__getitem__, default="")
     if rates.get(worst, 0.0) >= MIN_ERROR_RATE_IN_VERDICT:
         of_workload = f' of "{worst}"' if len(rates) > 1 else ""
-        metrics = [threshold.metric for threshold in result.thresholds]
+        metrics = [threshold.metric for threshold in result.thresholds if not threshold.implicit]
         is_unchecked = metrics and not any(m.endswith(_ERROR_METRIC_SUFFIXES) for m in metrics)
         needs_caveat = is_unchecked and result.status == "pass"
-        caveat = ", but no threshold checks the error rate" if needs_caveat else ""
+        caveat = ", but no threshold limits errors during faults" if needs_caveat else ""
         yield f"{format_percent(rates[worst])} of the requests{of_workload} failed{caveat}."
     if summary.load_status == "overloaded":
         yield "The load is above the max load."

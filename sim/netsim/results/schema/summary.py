@@ -9,6 +9,7 @@ from netsim.core.messages import Message
 from netsim.core.stats.intervals import Estimate, RoundedFloat
 from netsim.results.schema.base import ResultModel
 from netsim.results.schema.failovers import RecoveryState
+from netsim.results.schema.thresholds import OverallResult
 
 LoadStatus = Literal["ok", "near_capacity", "overloaded", "failing", "idle", "unknown"]
 
@@ -169,6 +170,9 @@ class AssumedInput(ResultModel):
 class Summary(ResultModel):
     """The conclusions from a simulation and from the trials that followed it."""
 
+    result: OverallResult = "inconclusive"
+    """The verdict, which is also the last line of the output and sets the exit code: the worst
+    status of any threshold, or estimate if the load is assumed and no threshold was set."""
     load_status: LoadStatus = "unknown"
     """How the swarm handles the current load while all nodes are up. ok: it is sustained.
     near_capacity: it is above 70% of the maximum. overloaded: it is above the maximum. failing:

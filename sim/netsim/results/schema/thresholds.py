@@ -9,13 +9,14 @@ from netsim.core.stats.intervals import Estimate, RoundedFloat
 from netsim.results.schema.base import ResultModel
 
 Status = Literal["pass", "fail", "inconclusive"]
+OverallResult = Literal["pass", "fail", "inconclusive", "estimate"]
 
 
 class ThresholdResult(ResultModel):
     """A threshold, the value that was measured for it and the verdict."""
 
     text: str
-    """The threshold as written in the scenario."""
+    """The threshold as written in the scenario, or the name of an implicit threshold."""
     metric: str = ""
     """The path of the metric, such as `users.latency.p99`. It can contain wildcards."""
     value: RoundedFloat | None
@@ -25,8 +26,8 @@ class ThresholdResult(ResultModel):
     high: RoundedFloat | None
     """The upper end of the confidence interval."""
     status: Status
-    """`pass` if the entire confidence interval meets the limit, `fail` if none of it does, and
-    `inconclusive` otherwise."""
+    """`pass` if the entire confidence interval meets the limit, `fail` if none of it does or the
+    value misses the limit by a factor of two, and `inconclusive` otherwise."""
     limit: float
     """The limit, in `unit`. For a relative threshold, the allowed change."""
     unit: str
@@ -41,6 +42,8 @@ class ThresholdResult(ResultModel):
     """The estimated number of additional runs that would decide an inconclusive threshold."""
     reason: Message | None = None
     """Why the verdict is inconclusive, or why an expected event never happened."""
+    implicit: Message | None = None
+    """The condition of an implicit threshold. Null for a threshold that the scenario lists."""
     line: int = 0
     """The line of the threshold in the scenario, or 0 if there is none."""
     column: int = 0

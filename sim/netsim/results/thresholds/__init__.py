@@ -3,4 +3,5 @@
 `netsim.scenario` parses them. Start with `evaluate`, which looks up the metric of each threshold.
 `verdict` compares its confidence interval with the limit. `baseline` handles limits that are
 relative to an earlier result, and `missed_milestones` recovery steps that never happened.
+`implicit` adds the thresholds that apply without being listed.
 """

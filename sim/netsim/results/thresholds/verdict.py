@@ -22,6 +22,9 @@ from netsim.scenario.thresholds import Threshold
 
 #: No number of additional runs is suggested if the total would exceed this.
 MAX_SUGGESTED_RUNS = 10_000
+#: A value that misses its limit by this factor fails, however wide its confidence interval is. The
+#: interval of two runs is 13 standard errors wide on each side, and would excuse almost anything.
+CLEAR_FAILURE_FACTOR = 2.0
 #: The quantile across runs for each suffix of an outage or failover threshold. The default is p95.
 QUANTILE_ACROSS_RUNS_BY_SUFFIX = {"": 0.95, "p50": 0.5, "p95": 0.95, "max": 1.0}
 
@@ -88,6 +91,8 @@ def judge_estimate_against_threshold(
     `match` names the workload, node or resource that was measured.
     """
     status = judge_confidence_interval_against_limit(estimate, threshold.op, threshold.limit)
+    if status == "inconclusive" and _is_far_beyond_limit(estimate.value, threshold):
+        status = "fail"
     if status != "inconclusive":
         return build_verdict(threshold, status, None, estimate=estimate, match=match)
     return build_verdict(
@@ -98,6 +103,13 @@ def judge_estimate_against_threshold(
         match=match,
         more_runs=estimate_additional_runs(estimate, threshold.limit, runs),
     )
+
+
+def _is_far_beyond_limit(value: float | None, threshold: Threshold) -> bool:
+    if value is None or threshold.relative or meets_limit(value, threshold.op, threshold.limit):
+        return False
+    smaller, larger = sorted((value, threshold.limit))
+    return larger >= CLEAR_FAILURE_FACTOR * smaller
 
 
 def select_worst_verdict(

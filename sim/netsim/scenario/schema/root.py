@@ -163,7 +163,8 @@ class Scenario(SchemaModel):
     )
     thresholds: tuple[ThresholdText, ...] = Field(
         default=(),
-        description="Pass/fail criteria, such as `users.latency.p99 < 50ms`.",
+        description="Pass/fail criteria, such as `users.latency.p99 < 50ms`. An empty list also "
+        "turns off the implicit thresholds.",
     )
 
     _source: str | None = PrivateAttr(default=None)
@@ -205,6 +206,16 @@ class Scenario(SchemaModel):
     def assumptions(self) -> tuple[Assumption, ...]:
         """The values in the scenario that an importer had to estimate."""
         return self._assumptions
+
+    @property
+    def is_load_assumed(self) -> bool:
+        """Whether an importer had to estimate the load, as for a stack file without a scenario."""
+        return any(each.path[0] == "load" for each in self.assumptions)
+
+    @property
+    def has_implicit_thresholds(self) -> bool:
+        """Whether the implicit thresholds apply, which they do unless `thresholds` is `[]`."""
+        return bool(self.thresholds) or "thresholds" not in self.model_fields_set
 
     @property
     def applied_presets(self) -> tuple[AppliedPreset, ...]:

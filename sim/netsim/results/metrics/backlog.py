@@ -8,6 +8,7 @@ from collections.abc import Sequence
 import numpy as np
 import numpy.typing as npt
 
+from netsim.results.metrics.latency import compute_mean_latency_ps
 from netsim.results.records.run_record import WorkloadRecord
 
 # A backlog counts as growing if it gains more than this fraction of the arriving requests. A busy
@@ -74,3 +75,37 @@ def measure_backlog_growth(
     if not second < third < last or last - second < deviations * math.sqrt((second + 1) / runs):
         return 0.0
     return (last - second) / (2 * quarter * float(started.mean()))
+
+
+def measure_overload_fraction(
+    records: Sequence[WorkloadRecord], until_ps: int, *, is_saturated: bool
+) -> float:
+    """Return the fraction of a workload's requests that pile up, at a constant or varying rate.
+
+    More requests are also in flight when the rate rises, or when responses take longer than the
+    warm-up. So unless a resource is saturated, the latency must rise too.
+
+    Args:
+        records: The workload's record from each run.
+        until_ps: The end of the period to examine.
+        is_saturated: Whether some resource is known to be saturated.
+    """
+    slices = until_ps // records[0].slice_ps
+    outcomes = np.sum([run.outcome_counts_by_start_slice[:slices] for run in records], axis=0)
+    ended = np.sum([run.request_totals_by_end_slice[:slices, :2] for run in records], axis=0)
+    runs, started, quarter = len(records), outcomes.sum(axis=1), slices // 4
+    growth = measure_backlog_growth(
+        started / runs, ended.sum(axis=1) / runs, runs, is_saturated=is_saturated
+    )
+    if is_saturated:
+        return growth
+    # A queue just below its capacity drifts like a random walk of its arrivals and departures.
+    if growth**2 * started.sum() < 4 * MIN_GROWTH_Z_SCORE**2:
+        return 0.0
+    earlier_ps, later_ps = (
+        [compute_mean_latency_ps(run, k * quarter, (k + 1) * quarter) for run in records]
+        for k in (1, 3)
+    )
+    rise_ps = np.mean([ps or math.inf for ps in later_ps]) - np.mean([ps or 0 for ps in earlier_ps])
+    is_slower = rise_ps > MAX_BACKLOG_GROWTH_FRACTION * 2 * quarter * records[0].slice_ps
+    return growth if is_slower or outcomes[:, -1].any() else 0.0

@@ -1,0 +1,11 @@
+# The conditions of implicit thresholds.
+errors: "{{ threshold }}{{ ' outside faults and operations' if has_events }}"
+sustained: no growing backlog in {{ workload }}
+queue: no growing backlog in queue {{ queue }}
+recovers: requests of {{ workload }} succeed again
+update: the update of {{ service }} completes
+
+# Why they are not met.
+still_failing: >-
+  {{ error_rate | percent }} of the requests still fail at the end of the run, after "{{ event }}"
+update_in_progress: the run ended during the update; use a longer duration

@@ -1,0 +1,251 @@
+"""The thresholds that apply although the scenario does not list them.
+
+They keep a run from passing while its requests fail, a backlog grows, clients never recover from a
+fault or a rolling update does not complete. `thresholds: []` turns them off.
+"""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Iterator, Sequence
+from statistics import fmean
+
+from netsim.core.messages import Message, message
+from netsim.core.stats.intervals import Estimate, estimate_mean
+from netsim.core.time_units import PS_PER_S
+from netsim.results.metrics.backlog import MAX_BACKLOG_GROWTH_FRACTION, measure_overload_fraction
+from netsim.results.metrics.run_metrics import RunMetrics
+from netsim.results.records.run_record import RecoveryOutcome, RunRecord, WorkloadRecord
+from netsim.results.schema.failovers import FailoverMetrics
+from netsim.results.schema.thresholds import Status, ThresholdResult
+from netsim.results.thresholds.verdict import judge_estimate_against_threshold
+from netsim.scenario.schema.root import Scenario
+from netsim.scenario.thresholds import Threshold, parse_threshold
+
+MAX_IMPLICIT_ERROR_RATE = 0.01
+#: Recovery is judged by this last part of the time that follows the last fault or operation.
+FINAL_PERIOD_FRACTION = 0.25
+#: A backlog needs less evidence if the bottleneck is at least this busy.
+SATURATED_UTILIZATION = 0.98
+#: A message queue must grow by this many standard deviations of a Poisson count.
+MIN_QUEUE_GROWTH_Z_SCORE = 3.0
+
+
+def evaluate_implicit_thresholds(
+    metrics: RunMetrics, events: Sequence[FailoverMetrics]
+) -> list[ThresholdResult]:
+    """Evaluate the implicit thresholds of a scenario.
+
+    The thresholds on workloads and queues do not apply to an assumed load, because an assumption
+    must not fail a run.
+
+    Args:
+        metrics: The metrics of the runs.
+        events: The recovery from each fault and operation.
+
+    Returns:
+        The verdicts. Those that pass are left out if the scenario has thresholds of its own.
+    """
+    scenario = metrics.model.scenario
+    if not scenario.has_implicit_thresholds:
+        return []
+    verdicts: list[ThresholdResult] = []
+    if not scenario.is_load_assumed:
+        for name in scenario.load:
+            verdicts += _judge_workload(name, metrics, events)
+        verdicts += _judge_queues(scenario, metrics.records)
+    verdicts += _judge_updates(scenario, metrics.records)
+    return [each for each in verdicts if each.status != "pass" or not scenario.thresholds]
+
+
+def build_condition_verdict(
+    name: str, condition: Message, violation: Message | None, status: Status = "fail"
+) -> ThresholdResult:
+    """Create the verdict on an implicit threshold that has no measured value.
+
+    Args:
+        name: Identifies the threshold, such as `users.sustained`.
+        condition: What must be true.
+        violation: Why it is not true, or None if the threshold passes.
+        status: The status if there is a violation.
+    """
+    return ThresholdResult(
+        text=name,
+        metric=name,
+        value=None,
+        low=None,
+        high=None,
+        status=status if violation else "pass",
+        limit=0,
+        unit="",
+        reason=violation,
+        implicit=condition,
+    )
+
+
+def _judge_workload(
+    name: str, metrics: RunMetrics, events: Sequence[FailoverMetrics]
+) -> Iterator[ThresholdResult]:
+    scenario = metrics.model.scenario
+    thresholds = (
+        parse_threshold(text, scenario.load, scenario.node_names()) for text in scenario.thresholds
+    )
+    error_limits = [
+        each.limit if each.metric == "errors" else math.inf
+        for each in thresholds
+        if each.metric in ("errors", "failed") and name in each.filter_matching_names([name])
+    ]
+    if not error_limits:
+        for verdict in _judge_error_rate(name, metrics, events):
+            yield verdict
+            if verdict.status == "fail":  # Requests that time out leave no backlog to find.
+                return
+        if scenario.faults or scenario.operations:
+            yield _judge_recovery(name, metrics, events)
+    # Requests without a timeout wait instead of failing, so a strict limit on errors misses them.
+    accepts_overload = min(error_limits, default=0) > MAX_IMPLICIT_ERROR_RATE
+    if scenario.load[name].rate and not accepts_overload and _get_first_event_ps(scenario):
+        yield _judge_backlog(name, metrics)
+
+
+def _judge_error_rate(
+    name: str, metrics: RunMetrics, events: Sequence[FailoverMetrics]
+) -> Iterator[ThresholdResult]:
+    """Judge a workload's errors before the first fault or operation, and after the last."""
+    scenario, records = metrics.model.scenario, metrics.records
+    has_events = bool(scenario.faults or scenario.operations)
+    estimate = metrics.workloads[name].error_rate
+    if has_events:
+        has_recovered = all(event.outcome == "recovered" for event in events)
+        estimate = estimate_mean(
+            _measure_undisturbed_error_rate(scenario, record, name, has_recovered=has_recovered)
+            for record in records
+        ).clip(0, 1)
+    if estimate.value is None and (has_events or scenario.load[name].bulk is not None):
+        return
+    if estimate.low is None:  # A single run has no interval, so its value decides.
+        estimate = Estimate(estimate.value, estimate.value, estimate.value, estimate.reason)
+    text = f"{name}.errors < {MAX_IMPLICIT_ERROR_RATE:.0%}"
+    threshold = Threshold(text, "workload", name, "errors", "", "<", MAX_IMPLICIT_ERROR_RATE)
+    verdict = judge_estimate_against_threshold(threshold, estimate, len(records))
+    condition = message("implicit.errors", threshold=text, has_events=has_events)
+    yield verdict.model_copy(update={"implicit": condition})
+
+
+def _measure_undisturbed_error_rate(
+    scenario: Scenario, record: RunRecord, name: str, *, has_recovered: bool
+) -> float | None:
+    workload = record.workloads[name]
+    before = workload.request_totals_by_end_slice[
+        : _get_first_event_ps(scenario) // workload.slice_ps
+    ]
+    completed, failed = before[:, :2].sum(axis=0).tolist()
+    if has_recovered:
+        last_completed, last_failed = _count_final_requests(scenario, record, workload)
+        completed, failed = completed + last_completed, failed + last_failed
+    return failed / (completed + failed) if completed + failed else None
+
+
+def _count_final_requests(
+    scenario: Scenario, record: RunRecord, workload: WorkloadRecord
+) -> tuple[int, int]:
+    """Count the successful and the other requests that started in the final period of a run."""
+    settled_s = [
+        float(event["at_s"] or 0) + float(event.get("recovered_s") or 0)
+        for event in record.failovers
+    ] + [(fault.at + (fault.for_ or 0)) / PS_PER_S for fault in scenario.faults]
+    remaining_ps = record.duration_ps - max(settled_s, default=0) * PS_PER_S
+    first = math.ceil(
+        (record.duration_ps - FINAL_PERIOD_FRACTION * remaining_ps) / workload.slice_ps
+    )
+    outcomes = workload.outcome_counts_by_start_slice[first:].sum(axis=0)
+    return int(outcomes[0]), int(outcomes[1:].sum())
+
+
+def _judge_recovery(
+    name: str, metrics: RunMetrics, events: Sequence[FailoverMetrics]
+) -> ThresholdResult:
+    """Fail if the swarm did not recover from an event, and the workload still has errors."""
+    scenario, violation = metrics.model.scenario, None
+    lasting = [
+        event
+        for event in events
+        if event.outcome in ("not_recovered", "degraded")
+        and not (event.cause and event.cause.code == "fault_lasts")
+    ]
+    counts = [_count_final_requests(scenario, run, run.workloads[name]) for run in metrics.records]
+    completed, failed = map(sum, zip(*counts, strict=True))
+    # Users who all wait for a response send nothing more, so no request of theirs fails.
+    are_users_blocked = not completed and any(
+        run.workloads[name].outcome_counts_by_start_slice[:, -1].any() for run in metrics.records
+    )
+    is_blocked = scenario.load[name].users is not None and are_users_blocked
+    error_rate = 1.0 if is_blocked else failed / max(1, completed + failed)
+    if lasting and error_rate >= MAX_IMPLICIT_ERROR_RATE and scenario.load[name].bulk is None:
+        violation = message("implicit.still_failing", event=lasting[0].fault, error_rate=error_rate)
+    condition = message("implicit.recovers", workload=name)
+    return build_condition_verdict(f"{name}.recovers", condition, violation)
+
+
+def _judge_backlog(name: str, metrics: RunMetrics) -> ThresholdResult:
+    """Fail if a workload's requests pile up before the first fault or operation."""
+    scenario = metrics.model.scenario
+    growth = measure_overload_fraction(
+        [record.workloads[name] for record in metrics.records],
+        _get_first_event_ps(scenario),
+        is_saturated=(metrics.bottleneck.utilization.value or 0) >= SATURATED_UTILIZATION,
+    )
+    violation = message("overload.backlog", workload=name, growth=growth)
+    return build_condition_verdict(
+        f"{name}.sustained",
+        message("implicit.sustained", workload=name),
+        violation if growth > MAX_BACKLOG_GROWTH_FRACTION else None,
+    )
+
+
+def _judge_queues(scenario: Scenario, records: Sequence[RunRecord]) -> Iterator[ThresholdResult]:
+    """Fail for each message queue that ends a run much deeper than it was on average."""
+    for name in () if scenario.faults or scenario.operations else scenario.queues:
+        queues = [record.queues[name] for record in records]
+        published = fmean(queue.published for queue in queues)
+        # A queue that grows steadily ends half of its growth above its mean depth.
+        gained = 2 * fmean(queue.depth_at_end_of_run - queue.depth_mean for queue in queues)
+        noise = MIN_QUEUE_GROWTH_Z_SCORE * math.sqrt(2 * published / len(records))
+        violation = None
+        if published and gained > max(noise, MAX_BACKLOG_GROWTH_FRACTION * published):
+            violation = message("overload.queue", queue=name, growth=min(1.0, gained / published))
+        condition = message("implicit.queue", queue=name)
+        yield build_condition_verdict(f"queues.{name}.sustained", condition, violation)
+
+
+def _judge_updates(scenario: Scenario, records: Sequence[RunRecord]) -> Iterator[ThresholdResult]:
+    """Judge whether the rolling updates of each service completed in every run."""
+    for service in dict.fromkeys(name for op in scenario.operations for name in op.update or ()):
+        outcomes = [
+            outcome
+            for record in records
+            for event, outcome in zip(record.failovers, record.outcomes, strict=False)
+            if event["fault"] == f"update {service}"
+        ]
+        causes = [each.cause for each in outcomes if each.cause and _has_update_failed(each)]
+        violation: Message | None = causes[0].message if causes else None
+        if not causes and any("replaced_s" in each.missed_milestones for each in outcomes):
+            violation = message("implicit.update_in_progress")
+        yield build_condition_verdict(
+            f"services.{service}.updated",
+            message("implicit.update", service=service),
+            violation,
+            "fail" if causes else "inconclusive",
+        )
+
+
+def _has_update_failed(outcome: RecoveryOutcome) -> bool:
+    consequence = outcome.cause.message.params.get("consequence") if outcome.cause else None
+    was_rolled_back = isinstance(consequence, Message) and consequence.code == "cause.rolled_back"
+    return outcome.state == "not_recovered" or was_rolled_back
+
+
+def _get_first_event_ps(scenario: Scenario) -> int:
+    """Return the time of the first fault or operation, or the duration if there is none."""
+    events = (*scenario.faults, *scenario.operations)
+    return min([scenario.duration, *(event.at for event in events)])

@@ -1,0 +1,139 @@
+"""The implicit thresholds and the overall verdict, on scenarios that arithmetic can decide."""
+
+from __future__ import annotations
+
+from pathlib import Path
+from xml.etree import ElementTree
+
+import pytest
+
+import netsim
+from netsim.report.ci.junit import render_junit
+from netsim.report.text.markdown import render_run_markdown
+from netsim.report.text.terminal import render_run
+from tests.helpers import load_scenario_text
+
+# One core serves 50 req/s.
+ONE_CORE = """
+netsim: 1
+duration: 10s
+runs: 2
+nodes: {node: {role: manager, cores: 1}}
+services:
+  web: {ports: ["80:80"], work: {cpu: 20ms}}
+load:
+  users: {from: outside, to: "web:80", rate: 20/s, timeout: 2s}
+"""
+THREE_NODES = """
+netsim: 1
+duration: 30s
+runs: 2
+nodes: {node: {count: 3, role: manager}}
+services:
+  web: {replicas: 3, ports: ["80:80"], work: {cpu: 1ms}}
+load:
+  users: {from: outside, to: "web:80", rate: 20/s, timeout: 2s}
+"""
+OVERLOAD = {"load.users.rate": "100/s"}
+UPDATE = {"operations": '[{at: 2s, update: {web: {image: {name: "web:2"}}}}]'}
+
+
+def run(folder: Path, text: str, settings: dict[str, object]) -> netsim.Result:
+    return netsim.run(load_scenario_text(text, folder, settings), advice="none")
+
+
+def list_unmet(result: netsim.Result) -> dict[str, str]:
+    return {each.metric: each.status for each in result.thresholds if each.status != "pass"}
+
+
+@pytest.mark.parametrize(
+    ("settings", "unmet"),
+    [
+        ({}, {}),
+        ({"runs": 1}, {}),
+        (OVERLOAD, {"users.errors": "fail"}),
+        ({**OVERLOAD, "thresholds": "[]"}, {}),
+        ({**OVERLOAD, "thresholds": "[users.errors <= 100%]"}, {}),
+        ({**OVERLOAD, "thresholds": "[nodes.node-1.nic_tx < 50%]"}, {"users.errors": "fail"}),
+        ({"load.users.rate": "60/s", "load.users.timeout": "1h"}, {"users.sustained": "fail"}),
+        (
+            {**OVERLOAD, "load.users.timeout": "1h", "thresholds": "[users.errors < 0.1%]"},
+            {"users.sustained": "fail"},
+        ),
+        # Responses take longer than the warm-up, so requests in flight grow without any queue.
+        ({"services.web.work": "{io_wait: 20s, workers: 1000}", "load.users.timeout": "1h"}, {}),
+        ({"load.users.rate": "1/h"}, {"users.errors": "inconclusive"}),
+    ],
+)
+def test_workload_must_succeed_and_be_sustained(
+    tmp_path: Path, settings: dict[str, object], unmet: dict[str, str]
+) -> None:
+    assert list_unmet(run(tmp_path, ONE_CORE, settings)) == unmet
+
+
+def test_every_output_reports_the_same_verdict(tmp_path: Path) -> None:
+    result = run(tmp_path, ONE_CORE, OVERLOAD)
+
+    assert result.to_dict()["summary"]["result"] == "fail"
+    assert "fail" in repr(result)
+    assert render_run(result).splitlines()[-1].startswith("FAIL")
+    assert "**FAIL**" in render_run_markdown(result)
+    assert ElementTree.fromstring(render_junit(result)).get("failures") == "1"
+
+
+def test_stack_file_with_assumed_load_gives_an_estimate(tmp_path: Path) -> None:
+    stack = tmp_path / "stack.yml"
+    stack.write_text(
+        'services: {web: {image: "web:1", ports: ["80:80"], '
+        'deploy: {resources: {limits: {cpus: "0.01"}}}}}'
+    )
+
+    result = netsim.run(stack, runs=2, advice="none")
+
+    assert max(each.error_rate.value for each in result.workload_metrics.values()) > 0.5
+    assert result.summary.result == "estimate"
+
+
+def test_value_far_beyond_its_limit_fails_with_two_runs(tmp_path: Path) -> None:
+    settings = {
+        "services.web.replicas": 1,
+        "faults": "[{at: 1s, crash: node-1}]",
+        "thresholds": "[users.errors < 0.1%]",
+    }
+
+    (errors,) = run(tmp_path, THREE_NODES, settings).thresholds
+
+    assert errors.low < errors.limit
+    assert errors.status == "fail"
+
+
+@pytest.mark.parametrize(
+    ("settings", "unmet"),
+    [
+        ({**UPDATE, "services.web.replicas": 1}, {}),
+        (
+            {
+                **UPDATE,
+                "services.web.update_config.order": "start-first",
+                "services.web.placement.max_replicas_per_node": 1,
+            },
+            {"services.web.updated": "fail"},
+        ),
+        (
+            {**UPDATE, "services.web.update_config.delay": "1m"},
+            {"services.web.updated": "inconclusive"},
+        ),
+        (
+            {
+                "services.web.placement.constraints": "[node.hostname == node-1]",
+                "faults": "[{at: 1s, crash: node-1}]",
+                "duration": "60s",
+            },
+            {"users.recovers": "fail"},
+        ),
+    ],
+)
+def test_errors_during_an_event_pass_unless_it_never_ends(
+    tmp_path: Path, settings: dict[str, object], unmet: dict[str, str]
+) -> None:
+    assert list_unmet(run(tmp_path, THREE_NODES, settings)) == unmet
