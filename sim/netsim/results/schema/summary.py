@@ -9,6 +9,7 @@ from netsim.core.messages import Message
 from netsim.core.stats.intervals import Estimate, RoundedFloat
 from netsim.results.schema.base import ResultModel
 from netsim.results.schema.failovers import RecoveryState
+from netsim.results.schema.failure_matrix import FailureCase, FailureImpact
 from netsim.results.schema.thresholds import OverallResult
 
 LoadStatus = Literal["ok", "near_capacity", "overloaded", "failing", "idle", "unknown"]
@@ -88,6 +89,8 @@ class Recommendation(ResultModel):
     """Price of all nodes after the change."""
     failover_index: int | None = None
     """For the goal fault: the index of the event in failovers."""
+    failure_matrix_index: int | None = None
+    """For the goal failure_matrix: the index of the row in summary.failure_matrix."""
     runs: int | None = None
     """The number of runs behind the figures after the change, if the result has more."""
     duration_s: RoundedFloat | None = None
@@ -203,6 +206,13 @@ class Summary(ResultModel):
     """Latency and errors by increasing load."""
     node_failure: NodeFailure | None = None
     """Simulated only if the scenario has no faults or operations."""
+    failure_matrix: tuple[FailureImpact, ...] = ()
+    """The loss of each distinct node and a rolling update of each service, worst first. Empty if
+    the matrix was not simulated."""
+    failure_matrix_skipped: tuple[FailureCase, ...] = ()
+    """The cases that were left out because they would have taken too long."""
+    failure_matrix_note: Message | None = None
+    """Why the matrix is empty or incomplete."""
     range_per_s: CapacityRange | None = None
     """Null if no input is assumed."""
     assumptions: tuple[AssumedInput, ...] = ()

@@ -1,0 +1,63 @@
+"""`summary.failure_matrix`: what the loss of each node and the update of each service cost."""
+
+from __future__ import annotations
+
+from typing import Literal
+
+from netsim.core.cause import Cause
+from netsim.core.stats.intervals import RoundedFloat
+from netsim.results.schema.base import ResultModel, SampledEstimate
+
+MatrixOutcome = Literal["unaffected", "recovered", "degraded", "not_recovered"]
+MATRIX_OUTCOMES_WORST_FIRST: tuple[MatrixOutcome, ...] = (
+    "not_recovered",
+    "degraded",
+    "recovered",
+    "unaffected",
+)
+#: The target of the case in which the Raft leader crashes.
+LEADER_TARGET = "leader"
+
+
+class FailureCase(ResultModel):
+    """The crash of a node, or the rolling update of a service."""
+
+    kind: Literal["node", "update"]
+    """Whether a node crashes or a service is updated."""
+    target: str
+    """The node, `leader`, or the service. A manager that is named crashes as a follower."""
+    equivalent: tuple[str, ...] = ()
+    """The other nodes with the same role and tasks. For `leader`: the managers whose loss as the
+    leader is the worst."""
+    services: tuple[str, ...] = ()
+    """The services and containers with a task on the node."""
+
+
+class FailureImpact(FailureCase):
+    """A row of the failure matrix: a simulated case, and its impact on clients."""
+
+    outcome: MatrixOutcome
+    """The worst outcome of any run, as in `failovers`. `unaffected` means that the swarm recovered
+    and no request failed."""
+    errors_for_s: SampledEstimate
+    """How long more than 1% of the requests of a workload failed or got no response."""
+    failed_requests: SampledEstimate
+    """The requests that failed, never got a response, or were not sent by blocked users."""
+    is_ongoing: bool = False
+    """Whether requests still failed at the end of a run. Both figures are then lower bounds."""
+    observed_s: RoundedFloat
+    """How long the longest run went on after the event."""
+    cause: Cause | None = None
+    """Why requests failed or the swarm did not recover. Null if the outcome is `unaffected`."""
+    error_rates: tuple[RoundedFloat, ...] = ()
+    """The error rate of all workloads and runs in equal steps, from the event to `observed_s`."""
+
+    @property
+    def severity(self) -> tuple[int, bool, float, float]:
+        """A sort key that is larger for worse rows."""
+        return (
+            -MATRIX_OUTCOMES_WORST_FIRST.index(self.outcome),
+            self.is_ongoing,
+            self.failed_requests.value or 0.0,
+            self.errors_for_s.value or 0.0,
+        )
