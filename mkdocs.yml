@@ -71,4 +71,5 @@ nav:
           - Design: design.md
           - internals/dataplane.md
           - internals/controlplane.md
+          - internals/compiler.md
           - internals/extending.md

@@ -1,8 +1,8 @@
 """Runs netsim on one input in a child process and classifies the outcome.
 
 netsim must either process an input or reject it with an error message. Anything else is a failure:
-a traceback, a hang, excessive memory use, an invalid result, or a difference between the compiled
-and the interpreted engine.
+a traceback, a hang, excessive memory use, an invalid result, a violation in the checked build, or a
+difference between the engines.
 """
 
 from __future__ import annotations
@@ -154,23 +154,22 @@ def simulate_scenario(text: str, folder: Path) -> FuzzOutcome:
     handled_resource_event_count = estimate_workload_size(model)["event"]
     if handled_resource_event_count > MAX_EVENTS:
         return FuzzOutcome("too large")
-    reference = ("reference",) if handled_resource_event_count <= MAX_REFERENCE_EVENTS else ()
+    exact_engines = ["fast", "checked"]
+    if handled_resource_event_count <= MAX_REFERENCE_EVENTS:
+        exact_engines.append("reference")
     documents = {}
-    for engine in ("fast", *reference) + (() if unsupported_key else ("flow",)):
+    for engine in exact_engines + ([] if unsupported_key else ["flow"]):
         result = netsim.run(parsed, seed=7, runs=1, engine=engine, advice="none")
         documents[engine] = result.to_dict()
         for violation in find_invariant_violations(result.to_dict()):
             raise InvalidResultError(f"{engine}: {violation}")
         if len(text) % RENDER_INTERVAL == 0:
             _render_all_formats(result)
-    compiled, *others = (
-        json.dumps(_select_simulated_sections(documents[engine]), sort_keys=True)
-        for engine in ("fast", *reference)
-    )
-    for other in others:
+    compiled, *others = (format_simulated_sections(documents[name]) for name in exact_engines)
+    for engine, other in zip(exact_engines[1:], others, strict=True):
         if compiled != other:
             raise InvalidResultError(
-                "the fast and reference engines disagree: "
+                f"the fast and {engine} engines disagree: "
                 + _describe_first_difference(compiled, other)
             )
     return FuzzOutcome("accepted")
@@ -256,12 +255,10 @@ def _find_non_finite_numbers(data: Any, path: str) -> Iterator[str]:
         yield f"non-finite number: {path}"
 
 
-def _select_simulated_sections(data: Mapping[str, Any]) -> dict[str, Any]:
-    """Return the sections that must be identical on the fast and reference engines."""
-    return {
-        key: data.get(key)
-        for key in ("workloads", "resources", "failovers", "timeline", "services")
-    }
+def format_simulated_sections(data: Mapping[str, Any]) -> str:
+    """Return the sections of a result that must be identical on all exact engines, as JSON."""
+    keys = ("workloads", "resources", "failovers", "timeline", "services")
+    return json.dumps({key: data.get(key) for key in keys}, sort_keys=True)
 
 
 def _describe_first_difference(first: str, other: str) -> str:

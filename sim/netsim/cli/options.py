@@ -110,7 +110,7 @@ EngineOption = Annotated[
     str,
     declare_option(
         "--engine NAME",
-        "Simulation engine: fast (compiled), reference (interpreted, same results), "
+        "Simulation engine: fast (compiled), checked or reference (same results, for debugging), "
         "flow (approximate, bulk transfers only) or auto. Default: auto.",
         SIMULATION_HELP_HEADING,
     ),

@@ -1,12 +1,13 @@
 """A small compiler from a subset of Python to machine code, based on LLVM.
 
-The data plane is written once and runs in two ways: compiled (the `fast` engine) or as ordinary
-Python (the `reference` engine). To write such code, read:
+The data plane is written once and runs in three ways: compiled (the `fast` engine), compiled with
+checks (`checked`) or as ordinary Python (`reference`). To write such code, read:
 
 1. `compiled`: the decorators, such as `@entry_point`, and a few intrinsic functions.
 2. `statements`: the module docstring lists the supported subset of Python.
 3. `records`: structs and tables in a shared array of 64-bit integers.
 4. `interpreted`: runs the same functions without compiling them.
+5. `checked`: compiles them with checks for invalid indices, freed rows and overflow.
 
 Inside the compiler, `statements` and `expressions` translate a function to LLVM IR, using the types
 in `types`. `llvm` turns the IR into machine code, `code_cache` stores it on disk, and

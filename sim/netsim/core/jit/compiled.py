@@ -17,7 +17,7 @@ import numpy as np
 
 from netsim.core.cache_dir import get_or_create_cache_dir
 from netsim.core.jit import types as jit_types
-from netsim.core.jit.code_cache import load_cached_code, store_cached_code
+from netsim.core.jit.code_cache import hash_module_and_imports, load_cached_code, store_cached_code
 from netsim.core.jit.expressions import FLOOR_DIVMOD_IR, ExpressionEmitter, register_intrinsic
 from netsim.core.jit.python_binding import (
     DTYPES_BY_LLVM_TYPE,
@@ -26,7 +26,12 @@ from netsim.core.jit.python_binding import (
     emit_wrapper_for_python_callers,
     make_builtin_function,
 )
-from netsim.core.jit.statements import TranslatedFunction, translate_function
+from netsim.core.jit.statements import (
+    EmitterClass,
+    FunctionEmitter,
+    TranslatedFunction,
+    translate_function,
+)
 from netsim.core.jit.types import FLOAT, INT, UINT, VOID, CompileError, IrValue, JitType
 
 #: The directory of the code cache, or None if there is no private, writable one.
@@ -87,8 +92,11 @@ class CompiledFunction:
 
     __wrapped__: Any
 
-    def __init__(self, function: Callable[..., Any]) -> None:
+    def __init__(
+        self, function: Callable[..., Any], emitter_class: EmitterClass = FunctionEmitter
+    ) -> None:
         update_wrapper(self, function)
+        self.emitter_class = emitter_class
         # Keyed by the JIT types and classes of the arguments.
         self._specializations: dict[Any, Callable[..., Any]] = {}
         self._latest: Callable[..., Any] = lambda *args: TYPE_MISMATCH_SENTINEL
@@ -182,7 +190,7 @@ class CompileJob(NamedTuple):
         type_names = " ".join(kind.name for kind in self.arg_types)
         return (
             f"{self.function.__wrapped__.__qualname__} {self.emit_entry_wrapper_ir.__name__} "
-            f"{type_names}"
+            f"{type_names} {hash_module_and_imports(self.function.emitter_class.__module__)}"
         )
 
     def read_cache(self) -> bytes | None:
@@ -199,7 +207,9 @@ class CompileJob(NamedTuple):
         Raises:
             CompileError: The function uses unsupported Python.
         """
-        translated = translate_function(self.function.__wrapped__, self.arg_types)
+        translated = translate_function(
+            self.function.__wrapped__, self.arg_types, self.function.emitter_class
+        )
         return build_module_ir(translated, self.emit_entry_wrapper_ir(translated, self.arg_types))
 
 
@@ -284,6 +294,15 @@ def wraps_at_64_bits(function: Callable[..., Any]) -> Callable[..., Any]:
     it is interpreted.
     """
     function.wraps_at_64_bits = True  # type: ignore[attr-defined]
+    return function
+
+
+def accesses_free_rows(function: Callable[..., Any]) -> Callable[..., Any]:
+    """Mark a function that deliberately looks at free rows, such as a scan of a whole table.
+
+    The checked build then allows this in the function itself, but not in its callees.
+    """
+    function.accesses_free_rows = True  # type: ignore[attr-defined]
     return function
 
 

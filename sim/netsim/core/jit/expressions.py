@@ -353,11 +353,19 @@ class ExpressionEmitter:
             text = self.emit(f"insertvalue {kind.llvm} {text}, i64 {size}, {1 + k}")
         return IrValue(kind, text)
 
+    def emit_offset(self, pointer: str, item: str, index: str) -> str:
+        """Emit the address that is `index` elements of the LLVM type `item` after a pointer."""
+        return self.emit(f"getelementptr {item}, ptr {pointer}, i64 {index}")
+
+    def emit_access(self, pointer: str) -> str:
+        """Return the operand with which to read or write memory. The checked build tests it."""
+        return pointer
+
     def load(self, pointer: IrValue) -> IrValue:
         """Load the number that a pointer points to."""
         assert isinstance(pointer.kind, jit_types.PointerType)
         item = pointer.kind.item
-        result = self.emit(f"load {item}, ptr {pointer.text}")
+        result = self.emit(f"load {item}, ptr {self.emit_access(pointer.text)}")
         if item in _NARROW_INT_TYPES:
             return IrValue(INT, self.emit(f"sext {item} {result} to i64"))
         return IrValue(FLOAT if item == "double" else INT, result)
@@ -370,7 +378,7 @@ class ExpressionEmitter:
         text = (self.cast(value, FLOAT) if item == "double" else self.to_int(value)).text
         if item in _NARROW_INT_TYPES:
             text = self.emit(f"trunc i64 {text} to {item}")
-        self.lines.append(f"store {item} {text}, ptr {pointer.text}")
+        self.lines.append(f"store {item} {text}, ptr {self.emit_access(pointer.text)}")
 
     def _emit_subscript(self, node: ast.Subscript) -> IrValue:
         table = self.resolve_table_field_access(node.value)
@@ -415,13 +423,22 @@ class ExpressionEmitter:
         `root` is the struct that has the table as a field, at `header_offset`. The result is a
         pointer to the table's row. For a `Table[int]`, it is the integer itself.
         """
-        address = self.emit(f"getelementptr inbounds i64, ptr {root.text}, i64 {header_offset}")
-        first, index = self.emit(f"load i64, ptr {address}"), self.to_int(row_index).text
-        cell = self.emit(f"add i64 {first}, {self.emit(f'mul i64 {index}, {table.ITEM_WIDTH}')}")
-        result = IrValue(
-            table.ITEM_JIT_TYPE, self.emit(f"getelementptr i64, ptr {root.text}, i64 {cell}")
-        )
+        address = self.emit_row_address(root, header_offset, table, self.to_int(row_index))
+        result = IrValue(table.ITEM_JIT_TYPE, address)
         return self.load(result) if table.ITEM_TYPE is int else result
+
+    def emit_row_address(self, root: IrValue, header_offset: int, table: Any, row: IrValue) -> str:
+        """Emit the address of a table's row, given the arguments of `emit_table_row_access`."""
+        address = self.emit(f"getelementptr inbounds i64, ptr {root.text}, i64 {header_offset}")
+        first = self.emit(f"load i64, ptr {address}")
+        cell = self.emit(f"add i64 {first}, {self.emit(f'mul i64 {row.text}, {table.ITEM_WIDTH}')}")
+        return self.emit(f"getelementptr i64, ptr {root.text}, i64 {cell}")
+
+    def emit_array_index(self, index: IrValue, size: str) -> str:
+        """Emit the position on an axis of length `size`. A negative index counts from the end."""
+        from_end = self.emit(f"add i64 {index.text}, {size}")
+        is_negative = self.emit(f"icmp slt i64 {index.text}, 0")
+        return self.emit(f"select i1 {is_negative}, i64 {from_end}, i64 {index.text}")
 
     def emit_element_pointer(self, value: IrValue, index: ast.expr) -> IrValue:
         """Emit the IR that computes the address of `value[index]`, and return that pointer.
@@ -436,18 +453,13 @@ class ExpressionEmitter:
         indices = [self.to_int(element) for element in operands]
         kind = value.kind
         if isinstance(kind, jit_types.PointerType) and len(indices) == 1:
-            return IrValue(
-                kind,
-                self.emit(f"getelementptr {kind.item}, ptr {value.text}, i64 {indices[0].text}"),
-            )
+            return IrValue(kind, self.emit_offset(value.text, kind.item, indices[0].text))
         if not isinstance(kind, jit_types.ArrayType) or kind.dimensions != len(indices):
             raise CompileError(f"{kind.name} cannot be indexed with {len(indices)} indices")
         flat_index = ""
         for k, position in enumerate(indices):
             size = self.emit_extract_struct_member(value, 1 + k)
-            from_end = self.emit(f"add i64 {position.text}, {size}")
-            is_negative = self.emit(f"icmp slt i64 {position.text}, 0")
-            index_at = self.emit(f"select i1 {is_negative}, i64 {from_end}, i64 {position.text}")
+            index_at = self.emit_array_index(position, size)
             flat_index = (
                 self.emit(f"add i64 {self.emit(f'mul i64 {flat_index}, {size}')}, {index_at}")
                 if flat_index
@@ -473,7 +485,7 @@ class ExpressionEmitter:
         first = self.to_int(self.emit_expression(node.lower)).text
         last = self.to_int(self.emit_expression(node.upper)).text
         result = jit_types.get_array_type(kind.item, 1)
-        address = self.emit(f"getelementptr {kind.item}, ptr {value.text}, i64 {first}")
+        address = self.emit_offset(value.text, kind.item, first)
         text = self.emit(f"insertvalue {result.llvm} poison, ptr {address}, 0")
         size = self.emit(f"sub i64 {last}, {first}")
         return IrValue(result, self.emit(f"insertvalue {result.llvm} {text}, i64 {size}, 1"))

@@ -219,7 +219,7 @@ def _emit_base_pointer(body: ExpressionEmitter, memory: IrValue) -> str:
     `memory` can be a struct, an array, a pointer or an integer address.
     """
     if memory.kind == INT:
-        return body.emit(f"inttoptr i64 {memory.text} to ptr")
+        return body.emit_offset(body.emit(f"inttoptr i64 {memory.text} to ptr"), "i8", "0")
     if isinstance(memory.kind, jit_types.ArrayType):
         return body.emit_extract_struct_member(memory, 0)
     if memory.kind.llvm != "ptr":
@@ -331,9 +331,7 @@ def make_row_accessor(
     def emit_row_pointer(body: ExpressionEmitter, args: list[IrValue]) -> IrValue:
         memory = _emit_base_pointer(body, args[0])
         index = body.emit(f"mul i64 {body.to_int(args[1]).text}, {width}")
-        cells = body.emit(
-            f"getelementptr i64, ptr {memory}, i64 {body.emit(f'add i64 {index}, {first}')}"
-        )
+        cells = body.emit_offset(memory, "i64", body.emit(f"add i64 {index}, {first}"))
         return IrValue(record_type, cells)
 
     def get_row(memory: Any, index: int) -> Any:
@@ -363,6 +361,17 @@ def clear_row(row: Any) -> None:
     ctypes.memset(ctypes.addressof(row), 0, ctypes.sizeof(row))
 
 
+def mark_row_allocated(table: Table[Any], row_id: int) -> None:
+    """Tell the checked build that a row leaves its table's free list. Other builds ignore this."""
+
+
+def mark_row_freed(table: Table[Any], row_id: int) -> None:
+    """Tell the checked build that a row must no longer be used. Other builds ignore this."""
+
+
+register_intrinsic(mark_row_allocated, mark_row_freed)(lambda *_: IrValue(jit_types.VOID, ""))
+
+
 @register_intrinsic(view_as_int64_array)
 def _emit_view_as_int64_array(body: ExpressionEmitter, args: list[IrValue]) -> IrValue:
     return IrValue(_INT64_POINTER_TYPE, _emit_base_pointer(body, args[0]))
@@ -372,8 +381,7 @@ def _emit_view_as_int64_array(body: ExpressionEmitter, args: list[IrValue]) -> I
 def _emit_view_int64s_at_offset(body: ExpressionEmitter, args: list[IrValue]) -> IrValue:
     offset = body.to_int(args[1]).text
     return IrValue(
-        _INT64_POINTER_TYPE,
-        body.emit(f"getelementptr i64, ptr {_emit_base_pointer(body, args[0])}, i64 {offset}"),
+        _INT64_POINTER_TYPE, body.emit_offset(_emit_base_pointer(body, args[0]), "i64", offset)
     )
 
 
@@ -396,8 +404,6 @@ def _emit_view_int64s_after_row(body: ExpressionEmitter, args: list[IrValue]) ->
 @register_intrinsic(clear_row)
 def _emit_clear_row(body: ExpressionEmitter, args: list[IrValue]) -> IrValue:
     body.declare("llvm.memset.p0.i64", "void", "ptr", "i8", "i64", "i1")
-    size = 8 * _get_row_class(args[0]).WIDTH
-    body.lines.append(
-        f"call void @llvm.memset.p0.i64(ptr {args[0].text}, i8 0, i64 {size}, i1 false)"
-    )
+    size, row = 8 * _get_row_class(args[0]).WIDTH, body.emit_access(args[0].text)
+    body.lines.append(f"call void @llvm.memset.p0.i64(ptr {row}, i8 0, i64 {size}, i1 false)")
     return IrValue(jit_types.VOID, "")

@@ -17,7 +17,7 @@ from __future__ import annotations
 
 import ast
 import inspect
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from functools import cache
 from pathlib import Path
@@ -30,6 +30,8 @@ from netsim.core.jit.types import BOOL, INT, VOID, CompileError, IrValue, JitTyp
 
 #: The functions that a `for` loop can count with, and the LLVM metadata that each adds to the loop.
 _LLVM_LOOP_METADATA_BY_RANGE_FUNCTION = {"range": "", "vector_range": ", !llvm.loop !1"}
+#: `FunctionEmitter`, or its subclass for the checked build.
+EmitterClass = Callable[..., "FunctionEmitter"]
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -86,9 +88,9 @@ def _parse_functions(file: str) -> dict[int, ast.FunctionDef]:
 
 @cache
 def translate_function(
-    function: FunctionType, arg_types: tuple[JitType, ...]
+    function: FunctionType, arg_types: tuple[JitType, ...], emitter_class: EmitterClass
 ) -> TranslatedFunction:
-    """Translate a function for the given argument types.
+    """Translate a function for the given argument types, with the emitter of a build.
 
     Raises:
         CompileError: The function or one of its callees uses unsupported Python.
@@ -102,17 +104,16 @@ def translate_function(
     type_names = ", ".join(kind.name for kind in arg_types)
     name = f"{function.__module__}.{function.__qualname__}({type_names})"
     while True:
-        body = FunctionEmitter(function.__globals__, node, variable_types)
+        body = emitter_class(function, node, variable_types)
         try:
-            text = body.emit_function(
-                name, node, arg_types, inline=hasattr(function, "always_inline")
-            )
+            body.emit_body(node, arg_types)
         except _VariableTypeWidenedError:
             continue
         except CompileError as error:
             if getattr(error, "__notes__", None) is None:
                 error.add_note(f"{code.co_filename}, line {body.line}, in {function.__name__}")
             raise
+        text = body.format_definition(name, arg_types)
         return TranslatedFunction(
             name, text, variable_types["return"], tuple(body.callees), frozenset(body.declarations)
         )
@@ -140,6 +141,8 @@ class FunctionEmitter(ExpressionEmitter):
     """Emits the statements and control flow of one function.
 
     Attributes:
+        function: The Python function.
+        attributes: The LLVM attributes of its definition.
         variable_types: The types inferred so far for the locals and, under "return", for the
             result. The dictionary is shared between attempts at translating the function.
         allocas: The instructions that reserve the stack slots of the locals.
@@ -150,7 +153,7 @@ class FunctionEmitter(ExpressionEmitter):
 
     def __init__(
         self,
-        global_names: dict[str, Any],
+        function: FunctionType,
         node: ast.FunctionDef,
         variable_types: dict[str, JitType],
     ) -> None:
@@ -160,17 +163,17 @@ class FunctionEmitter(ExpressionEmitter):
             if isinstance(item, ast.Name) and isinstance(item.ctx, ast.Store)
         }
         self.parameters = [arg.arg for arg in (*node.args.args, *node.args.kwonlyargs)]
-        super().__init__(global_names, self.assigned_names | set(self.parameters))
+        super().__init__(function.__globals__, self.assigned_names | set(self.parameters))
+        self.function = function
+        self.attributes = "alwaysinline" if hasattr(function, "always_inline") else ""
         self.variable_types = variable_types
         self.allocas: list[str] = []
         self.reachable_labels: set[str] = set()
         self.loops: list[tuple[str, str]] = []
         self.line = node.lineno
 
-    def emit_function(
-        self, name: str, node: ast.FunctionDef, arg_types: Sequence[JitType], *, inline: bool
-    ) -> str:
-        """Return the complete IR definition of the function."""
+    def emit_body(self, node: ast.FunctionDef, arg_types: Sequence[JitType]) -> None:
+        """Emit all statements of the function."""
         names = self.parameters
         if len(names) != len(arg_types) or node.args.vararg or node.args.kwarg:
             raise CompileError(
@@ -186,16 +189,20 @@ class FunctionEmitter(ExpressionEmitter):
         if not self.is_terminated:
             self.unify_variable_type("return", VOID)
             self.terminate_block("ret void")
+
+    def format_definition(self, name: str, arg_types: Sequence[JitType]) -> str:
+        """Return the complete IR definition of the function, after `emit_body`."""
         result = self.variable_types["return"]
         parameters_ir = ", ".join(
-            f"{kind.llvm} %{item}" for item, kind in zip(names, arg_types, strict=True)
+            f"{kind.llvm} %{item}" for item, kind in zip(self.parameters, arg_types, strict=True)
         )
         inside = "\n".join(
             "\n".join(line) if isinstance(line, list) else line for line in self.lines
         )
-        attributes = "alwaysinline nounwind" if inline else "nounwind"
         allocas = "\n".join(self.allocas)
-        header = f'define internal {result.llvm} @"{name}"({parameters_ir}) {attributes}'
+        header = (
+            f'define internal {result.llvm} @"{name}"({parameters_ir}) {self.attributes} nounwind'
+        )
         return f"{header} {{\n.begin:\n{allocas}\n{inside}\n}}\n"
 
     def _emit_call(self, node: ast.Call) -> IrValue:
@@ -207,7 +214,7 @@ class FunctionEmitter(ExpressionEmitter):
             raise CompileError(f"{ast.unparse(node.func)} is not a module-level function") from None
         args = [self.emit_expression(item) for item in node.args]
         if callable(function) and function in INTRINSIC_EMITTER_BY_FUNCTION and not node.keywords:
-            return INTRINSIC_EMITTER_BY_FUNCTION[function](self, args)
+            return self.emit_intrinsic(function, args)
         callee = get_python_source_function(function)
         if callee is None:
             raise CompileError(f"{ast.unparse(node.func)} cannot be compiled")
@@ -216,7 +223,17 @@ class FunctionEmitter(ExpressionEmitter):
             args,
             {str(item.arg): self.emit_expression(item.value) for item in node.keywords},
         )
-        translated = translate_function(callee, tuple(item.kind for item in args))
+        return self.emit_function_call(callee, args, type(self))
+
+    def emit_intrinsic(self, function: Any, args: list[IrValue]) -> IrValue:
+        """Emit the instructions that take the place of a call of an intrinsic."""
+        return INTRINSIC_EMITTER_BY_FUNCTION[function](self, args)
+
+    def emit_function_call(
+        self, callee: Any, args: list[IrValue], emitter_class: EmitterClass
+    ) -> IrValue:
+        """Translate a Python function with `emitter_class`, and emit a call of it."""
+        translated = translate_function(callee, tuple(item.kind for item in args), emitter_class)
         self.callees.append(translated)
         return self.emit_call(translated.name, translated.return_type, args)
 

@@ -78,7 +78,7 @@ class Manifest(ResultModel):
     runs: int
     """The number of completed runs."""
     engine: str
-    """The simulation engine: `fast`, `reference`, `flow`, or `swarm` if there is no load."""
+    """The engine: `fast`, `checked`, `reference`, `flow`, or `swarm` if there is no load."""
     versions: dict[str, str]
     """The versions of netsim, Python and the libraries that affect the numbers."""
     wall_s: RoundedFloat

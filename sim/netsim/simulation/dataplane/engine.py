@@ -9,6 +9,7 @@ from heapq import heappop, heappush
 import numpy as np
 import numpy.typing as npt
 
+from netsim.core.jit.checked.build import CheckedBuild
 from netsim.core.jit.interpreted import Interpreter
 from netsim.core.time_units import PS_PER_S
 from netsim.network.model.entities import Model
@@ -46,7 +47,7 @@ class DataPlane:
     Args:
         topology: The resources, servers and clients of the run.
         progress: Called periodically. It can stop the run.
-        interpreter: Runs the handlers as plain Python. By default they run as machine code.
+        interpreter: Runs the handlers as plain Python or with checks, instead of at full speed.
 
     Attributes:
         stopped: Whether `progress` has stopped the run. `advance` then returns early.
@@ -56,7 +57,7 @@ class DataPlane:
         self,
         topology: Topology,
         progress: StopCallback | None = None,
-        interpreter: Interpreter | None = None,
+        interpreter: Interpreter | CheckedBuild | None = None,
     ) -> None:
         self.topology = topology
         self.link_conditions = LinkConditions(topology)
@@ -209,6 +210,13 @@ def create_pure_python_data_plane(
 ) -> DataPlane:
     """Create a data plane that runs as plain Python instead of machine code, for debugging."""
     return DataPlane(topology, progress, Interpreter())
+
+
+def create_checked_data_plane(
+    topology: Topology, progress: StopCallback | None = None
+) -> DataPlane:
+    """Create a data plane that raises `CheckError` at an invalid memory access or an overflow."""
+    return DataPlane(topology, progress, CheckedBuild())
 
 
 def simulate(

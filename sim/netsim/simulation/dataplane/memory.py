@@ -9,6 +9,7 @@ import numpy as np
 import numpy.typing as npt
 
 from netsim.core.arrays import Int64Array
+from netsim.core.jit.checked.build import CheckedBuild, WatchedMemory
 from netsim.core.jit.compiled import LazyUnit
 from netsim.core.jit.interpreted import Interpreter
 from netsim.core.jit.records import (
@@ -97,7 +98,7 @@ class DataPlaneMemory:
     Args:
         topology: The resources, servers and clients of the run.
         streams: Constant-rate packet streams, for tests and benchmarks.
-        interpreter: Runs the handlers as plain Python. By default they run as machine code.
+        interpreter: Runs the handlers as plain Python or with checks, instead of at full speed.
 
     Attributes:
         cells: The array. It is replaced when a table outgrows its space.
@@ -110,7 +111,7 @@ class DataPlaneMemory:
         self,
         topology: Topology,
         streams: Sequence[PacketStream] = (),
-        interpreter: Interpreter | None = None,
+        interpreter: Interpreter | CheckedBuild | None = None,
     ) -> None:
         self.topology = topology
         self.interpreter = interpreter
@@ -146,7 +147,20 @@ class DataPlaneMemory:
 
     def call(self, handler: Any, *args: Any) -> Any:
         """Call an event handler with the simulation state and `args`, and return its result."""
+        if isinstance(self.interpreter, CheckedBuild):
+            return self.interpreter.call(self._describe_memory(), handler, self.run, *args)
         return (handler if self.interpreter is None else self.interpreter(handler))(self.run, *args)
+
+    def _describe_memory(self) -> WatchedMemory:
+        """List the memory that the handlers may access, for the checked build."""
+        arrays = {
+            "cells": self.cells,
+            "flow_tables": self.topology.flow_tables.table.memory,
+            "histograms": self.histograms,
+            "floats": self.floats,
+        }
+        # The event loop reads an event after it has left the queue, so events are not tracked.
+        return WatchedMemory(arrays, self.run, FREE_LIST_LINK_OFFSET_BY_TABLE.keys() - {"events"})
 
     def call_handler_until_done(self, handler: Any, *args: Any) -> None:
         """Call a handler repeatedly until it returns True to report that it has finished.

@@ -103,7 +103,7 @@ def estimate_run_time_and_memory(size: CountsByCostItem, engine: str) -> RunTime
         return sum(size[item] * unit_costs.get(f"{item}_{unit}", 0.0) for item in items)
 
     setup_items = (*SETUP_COST_ITEM_NAMES, *CONTROL_PLANE_COST_ITEM_NAMES)
-    traffic_items = TRAFFIC_COST_ITEM_NAMES if engine in ("fast", "reference") else ()
+    traffic_items = TRAFFIC_COST_ITEM_NAMES if engine in ("fast", "checked", "reference") else ()
     setup_s, simulation_s = total(setup_items, "s"), total(traffic_items, "s")
     if engine == "swarm":
         setup_s, simulation_s = 0.0, total(CONTROL_PLANE_COST_ITEM_NAMES, "s")

@@ -22,7 +22,12 @@ from netsim.simulation.analytic.supported_keys import find_unsupported_scenario_
 from netsim.simulation.controlplane.simulate import simulate_control_plane as simulate_control_plane
 from netsim.simulation.coupling.control_events import ControlPlaneCache
 from netsim.simulation.coupling.fixed_point import simulate_with_control_plane as simulate_coupled
-from netsim.simulation.dataplane.engine import DataPlane, create_pure_python_data_plane, simulate
+from netsim.simulation.dataplane.engine import (
+    DataPlane,
+    create_checked_data_plane,
+    create_pure_python_data_plane,
+    simulate,
+)
 from netsim.simulation.runner.cost_model import (
     RunTimeAndMemoryEstimate,
     check_fits_in_memory,
@@ -35,7 +40,12 @@ from netsim.simulation.runner.workload_size import estimate_workload_size
 
 #: Receives the fraction of the work that is done, from 0 to 1.
 ProgressCallback = Callable[[float], None]
-ENGINE_NAMES = ("fast", "reference", "flow", "auto")
+ENGINE_NAMES = ("fast", "checked", "reference", "flow", "auto")
+DATA_PLANE_FACTORY_BY_ENGINE: dict[str, Callable[..., DataPlane]] = {
+    "fast": DataPlane,
+    "checked": create_checked_data_plane,
+    "reference": create_pure_python_data_plane,
+}
 #: `auto` prefers the exact engine unless its estimated run time exceeds this.
 MAX_RUN_TIME_TO_AUTO_PICK_FAST_ENGINE_S = 300
 #: Garbage collection between replications may take at most this fraction of the run time.
@@ -85,7 +95,7 @@ def resolve_engine(name: str) -> str:
         EngineError: The name is not in `ENGINE_NAMES`.
     """
     if name not in ENGINE_NAMES:
-        raise EngineError(f'unknown engine "{name}": use auto, fast, reference or flow')
+        raise EngineError(f'unknown engine "{name}": use auto, fast, checked, reference or flow')
     return "fast" if name == "auto" else name
 
 
@@ -113,15 +123,15 @@ def get_simulator(engine: str, control_plane_cache: ControlPlaneCache | None = N
     """Return the function that simulates one replication.
 
     Args:
-        engine: `fast`, `reference` or `flow` for the data plane alone, `swarm` for the control
-            plane alone, or `fast-swarm` or `reference-swarm` for both together.
+        engine: `fast`, `checked`, `reference` or `flow` for the data plane alone, `swarm` for the
+            control plane alone, or a name such as `fast-swarm` for both together.
         control_plane_cache: Shares one control plane run between similar scenarios.
     """
     if engine == "swarm":
         return simulate_control_plane
     if engine == "flow":
         return simulate_fluid
-    create_plane = create_pure_python_data_plane if engine.startswith("reference") else DataPlane
+    create_plane = DATA_PLANE_FACTORY_BY_ENGINE[engine.removesuffix("-swarm")]
     if engine.endswith("-swarm"):
         return partial(simulate_coupled, create_plane, cache=control_plane_cache)
     return partial(simulate, create_plane=create_plane)

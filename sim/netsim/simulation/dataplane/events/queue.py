@@ -135,7 +135,7 @@ def peek_wheel(run: RunState) -> int:
     rest = np.uint64(memory[run.bucket_bitmap.first + word]) >> np.uint64(slot & 63)
     if rest != 0:
         return memory[run.wheel_buckets.first + slot + find_lowest_set_bit(np.int64(rest))]
-    above = bits & ~((np.int64(2 << word)) - 1)
+    above = bits & ~np.int64((2 << word) - 1)
     if above == 0:
         above = bits  # type: ignore[assignment]
     word = find_lowest_set_bit(above)

@@ -4,7 +4,7 @@
 requests returns False when memory runs short, and is then called again.
 """
 
-from netsim.core.jit.compiled import entry_point
+from netsim.core.jit.compiled import accesses_free_rows, entry_point
 from netsim.core.jit.records import NULL_ROW_INDEX
 from netsim.network.linux.conntrack.boot import is_established_through_node
 from netsim.network.linux.conntrack.layout import conntrack_state_at
@@ -99,6 +99,7 @@ def restart_workers(run: RunState, server_id: int) -> None:
 
 
 @entry_point
+@accesses_free_rows
 def stop_client(run: RunState, client_id: int, reserve_rows: int, max_finished: int) -> bool:
     """Close the connections of a client that has exited, and fail its requests with a reset.
 
@@ -173,6 +174,7 @@ def close_udp_sockets(run: RunState, client_id: int, reserve_rows: int, max_fini
 
 
 @entry_point
+@accesses_free_rows
 def drop_buffered_datagrams(
     run: RunState, server_id: int, reserve_rows: int, max_finished: int
 ) -> bool:
@@ -197,6 +199,7 @@ def drop_buffered_datagrams(
 
 
 @entry_point
+@accesses_free_rows
 def break_server_connections(
     run: RunState, server_id: int, server_socket_state: int, reserve_rows: int, max_finished: int
 ) -> bool:
@@ -227,6 +230,7 @@ def break_server_connections(
 
 
 @entry_point
+@accesses_free_rows
 def break_connections_of_detached_endpoints(run: RunState) -> None:
     """Break the connections whose client or server has been disconnected from the network.
 
@@ -254,6 +258,7 @@ def break_connections_of_detached_endpoints(run: RunState) -> None:
 
 
 @entry_point
+@accesses_free_rows
 def break_connections_through_node(run: RunState, conntrack_node_id: int) -> None:
     """Break the busy connections that passed through a node that has rebooted.
 

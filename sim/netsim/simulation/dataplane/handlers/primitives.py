@@ -9,6 +9,8 @@ from netsim.core.jit.records import (
     LinkedQueueHeadAndTail,
     Table,
     int32_view_at,
+    mark_row_allocated,
+    mark_row_freed,
     view_as_int64_array,
 )
 from netsim.results.records.histogram import BUCKET_COUNT, get_bucket_index
@@ -24,6 +26,7 @@ from netsim.simulation.dataplane.tables import NEVER, RunState
 def allocate_row(run: RunState, table: Table[Any]) -> int:
     """Take an unused row from a table's free list, and return the row's ID."""
     row_id = table.free
+    mark_row_allocated(table, row_id)
     table.free = view_as_int64_array(run)[table.first + row_id * table.width]
     table.left -= 1
     return row_id
@@ -31,6 +34,7 @@ def allocate_row(run: RunState, table: Table[Any]) -> int:
 
 def free_row(run: RunState, table: Table[Any], row_id: int) -> None:
     """Return a row to its table's free list. This overwrites the row's first field."""
+    mark_row_freed(table, row_id)
     view_as_int64_array(run)[table.first + row_id * table.width] = table.free
     table.free = row_id
     table.left += 1
@@ -183,6 +187,7 @@ def append_queue_entry(
 ) -> None:
     """Append an entry of up to three integers to a linked queue."""
     entry_id = run.queue_entries.free
+    mark_row_allocated(run.queue_entries, entry_id)
     entry = run.queue_entries[entry_id]
     run.queue_entries.free = entry.next_id
     run.queue_entries.left -= 1
@@ -205,7 +210,9 @@ def pop_front(run: RunState, queue: LinkedQueueHeadAndTail) -> tuple[int, int, i
     entry.next_id = run.queue_entries.free
     run.queue_entries.free = entry_id
     run.queue_entries.left += 1
-    return entry.first, entry.second, entry.third
+    values = entry.first, entry.second, entry.third
+    mark_row_freed(run.queue_entries, entry_id)
+    return values
 
 
 def clear_queue(run: RunState, queue: LinkedQueueHeadAndTail) -> None:

@@ -4,7 +4,7 @@ Finish times are computed when work starts. After a change, the remaining time o
 is multiplied by `time_factor`, which is the old speed divided by the new one.
 """
 
-from netsim.core.jit.compiled import entry_point
+from netsim.core.jit.compiled import accesses_free_rows, entry_point
 from netsim.core.jit.records import NULL_ROW_INDEX, LinkedQueueHeadAndTail
 from netsim.network.path.stage import StageExecutionContext
 from netsim.results.records.latency_components import COMPONENT_COUNT, LatencyComponent
@@ -101,6 +101,7 @@ def rescale_skb_departure_times(
 
 
 @entry_point
+@accesses_free_rows
 def change_link_rate(run: RunState, link_id: int, time_factor: float) -> None:
     """Rescale the departure times of all skbs that are queued at a link."""
     link = run.links[link_id]

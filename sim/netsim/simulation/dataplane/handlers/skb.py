@@ -1,7 +1,7 @@
 """Creates skbs, moves them from hop to hop, and records where their time goes."""
 
 from netsim.core.jit.compiled import entry_point
-from netsim.core.jit.records import view_int64s_after_row
+from netsim.core.jit.records import mark_row_allocated, mark_row_freed, view_int64s_after_row
 from netsim.network.linux.conntrack.layout import conntrack_node_at as tracked_at
 from netsim.network.linux.conntrack.layout import conntrack_state_at
 from netsim.network.linux.contention import compute_cpu_time_with_contention_ps
@@ -63,6 +63,7 @@ def create_skb(
     The skb keeps its owner, such as a TCP transfer, from being freed while it is in flight.
     """
     skb_id = run.skbs.free
+    mark_row_allocated(run.skbs, skb_id)
     skb = run.skbs[skb_id]
     run.skbs.free = skb.route_id
     run.skbs.left -= 1
@@ -136,6 +137,7 @@ def free_skb(run: RunState, skb_id: int) -> None:
     skb.route_id = run.skbs.free
     run.skbs.free = skb_id
     run.skbs.left += 1
+    mark_row_freed(run.skbs, skb_id)
 
 
 def add_skb_time_to_breakdown(run: RunState, skb_id: int, component: int, until_ps: int) -> None:

@@ -1,0 +1,150 @@
+"""Calls compiled functions with checks, and turns a violation into an exception."""
+
+from __future__ import annotations
+
+import ctypes
+import sys
+from collections.abc import Collection, Mapping
+from dataclasses import dataclass
+from functools import cache
+from typing import Any, NamedTuple
+
+import numpy as np
+
+from netsim.core.errors import NetsimError
+from netsim.core.jit.checked import runtime
+from netsim.core.jit.checked.emitter import CALLER_TYPE, CheckedEmitter
+from netsim.core.jit.checked.runtime import Violation
+from netsim.core.jit.compiled import CompiledFunction, LazyUnit, load_or_compile
+from netsim.core.jit.records import get_address
+
+SCRATCH_CELLS = 1 << 10  # More than the width of any row.
+
+
+class SourceLine(NamedTuple):
+    """A line of compiled code."""
+
+    file: str
+    line: int
+    function: str
+
+
+@dataclass(eq=False)
+class CheckError(NetsimError):
+    """The checked build found a mistake in compiled code.
+
+    Attributes:
+        violation: The kind of mistake.
+        name: The table, array or variable, or the text of the expression.
+        index: The row or element, or None if the mistake involves no index.
+        size: The number of rows or elements, or None likewise.
+        stack: The line with the mistake, followed by the calls that led to it.
+    """
+
+    violation: Violation
+    name: str
+    index: int | None
+    size: int | None
+    stack: list[SourceLine]
+
+    def __str__(self) -> str:
+        subject = self.name if self.index is None else f"{self.name}[{self.index}]"
+        size = "" if self.size is None else f" (size {self.size})"
+        first, *callers = (f"{file}:{line} in {function}" for file, line, function in self.stack)
+        problem = self.violation.name.lower().replace("_", " ")
+        return "\n  called from ".join([f"{problem}: {subject}{size} at {first}", *callers])
+
+
+class WatchedMemory(NamedTuple):
+    """The memory that a call may access, in addition to the arrays among its arguments.
+
+    Attributes:
+        arrays: The arrays that the code reaches through rows and addresses, by name.
+        root: The row that holds the table headers, if there are tables.
+        pooled_tables: The tables whose rows are free until `mark_row_allocated` is called.
+    """
+
+    arrays: Mapping[str, Any]
+    root: Any = None
+    pooled_tables: Collection[str] = ()
+
+
+@cache
+def _get_checked_function(function: Any) -> CompiledFunction:
+    return CompiledFunction(getattr(function, "__wrapped__", function), CheckedEmitter)
+
+
+@cache
+def _load_checked_unit(unit: LazyUnit) -> int:
+    function, arg_types = _get_checked_function(unit.code), (*unit.job.arg_types, CALLER_TYPE)
+    return load_or_compile(unit.job._replace(function=function, arg_types=arg_types))
+
+
+@cache
+def _get_c_string(text: str) -> Any:
+    return ctypes.create_string_buffer(text.encode())
+
+
+class CheckedBuild:
+    """Runs compiled functions with checks. It tracks the free rows of one set of tables."""
+
+    def __init__(self) -> None:
+        self._extents = runtime.Extent.array(runtime.TAG_COUNT)
+        self._scratch = np.zeros(SCRATCH_CELLS, np.int64)
+        self._traceback = np.zeros((runtime.MAX_TRACEBACK_FRAMES, 2), np.int64)
+        self._free_flags_by_table: dict[str, Any] = {}
+        self._state = runtime.CheckerState.one(
+            extents_address=self._extents.ctypes.data,
+            scratch_address=self._scratch.ctypes.data,
+            traceback_address=self._traceback.ctypes.data,
+        )
+        self._state.checker_address = get_address(self._state)
+
+    def call(self, memory: WatchedMemory, function: Any, *args: Any) -> Any:
+        """Call the checked version of a function, compiling it first if needed.
+
+        Raises:
+            CheckError: A check failed. The call has stopped changing memory at that point.
+        """
+        arguments = {
+            f"argument {k + 1}": x for k, x in enumerate(args) if isinstance(x, np.ndarray)
+        }
+        self._watch_arrays({**memory.arrays, **arguments})
+        self._watch_tables(memory.root, memory.pooled_tables)
+        self._state.violation = 0
+        result = _get_checked_function(function)(*args, self._state)
+        if self._state.violation:
+            raise self._create_error()
+        return result
+
+    def address(self, unit: LazyUnit) -> int:
+        """Return the address of a lazily compiled function's checked version, for `call_at`."""
+        return _load_checked_unit(unit)
+
+    def _watch_arrays(self, arrays: Mapping[str, Any]) -> None:
+        self._state.array_count = len(arrays)
+        for tag, (name, array) in enumerate(arrays.items(), start=1):
+            name_address = ctypes.addressof(_get_c_string(name))
+            self._extents[tag] = array.ctypes.data, array.nbytes, array.itemsize, name_address, 0
+
+    def _watch_tables(self, root: Any, names: Collection[str]) -> None:
+        """Extend the flags of each table to its current size. New rows are free."""
+        self._state.root_address = get_address(root or 0)
+        for name in names:
+            table, flags = getattr(root, name), self._free_flags_by_table.get(name, ())
+            if (missing_cells := table.rows * table.width - len(flags)) > 0:
+                flags = np.concatenate([flags, np.ones(missing_cells)]).astype(np.int32)
+                self._free_flags_by_table[name] = flags
+                extent = self._extents[runtime.FIRST_TABLE_TAG + root.ROW.FIELDS[name][0]]
+                extent.free_flags_address = flags.ctypes.data
+                extent.name_address = ctypes.addressof(_get_c_string(name))
+
+    def _create_error(self) -> CheckError:
+        state, stack = self._state, []
+        for line, name_address in self._traceback[: state.frame_count].tolist():
+            module, function = ctypes.string_at(name_address).decode().split()
+            file = getattr(sys.modules.get(module), "__file__", module)
+            stack.append(SourceLine(file, line, function))
+        index, size = (None, None) if state.size < 0 else (state.index, state.size)
+        name = ctypes.string_at(state.name_address).decode()
+        return CheckError(Violation(state.violation), name, index, size, stack)

@@ -1,0 +1,226 @@
+"""Translates a function like `FunctionEmitter`, and adds calls of the checks in `runtime`."""
+
+from __future__ import annotations
+
+import ast
+from collections.abc import Sequence
+from types import FunctionType
+from typing import Any
+
+import numpy as np
+
+from netsim.core.jit import types as jit_types
+from netsim.core.jit.checked import runtime
+from netsim.core.jit.checked.runtime import Frame, Violation
+from netsim.core.jit.compiled import call_at
+from netsim.core.jit.records import mark_row_allocated, mark_row_freed
+from netsim.core.jit.statements import EmitterClass, FunctionEmitter
+from netsim.core.jit.types import FLOAT, INT, VOID, IrValue, JitType, make_constant
+
+#: The type of the hidden last argument of every checked function.
+CALLER_TYPE = jit_types.get_record_type(runtime.CheckerState)
+_FRAME = IrValue(jit_types.get_record_type(Frame), "%.frame")
+_OVERFLOW_INTRINSIC_BY_OPERATOR = {ast.Add: "sadd", ast.Sub: "ssub", ast.Mult: "smul"}
+_BYTES_BY_LLVM_TYPE = {"i8": 1, "i32": 4, "i64": 8, "double": 8}
+
+
+class CheckedEmitter(FunctionEmitter):
+    """Emits one function of the checked build.
+
+    Attributes:
+        may_wrap: Whether integer overflow is intended in the current expression.
+        expression: The innermost expression or assignment target, to name it in an error.
+    """
+
+    def __init__(
+        self, function: FunctionType, node: ast.FunctionDef, variable_types: dict[str, JitType]
+    ) -> None:
+        super().__init__(function, node, variable_types)
+        self.parameters.append(".caller")
+        self.attributes = "noinline optnone"  # Optimizing all the checks would take minutes.
+        self.may_wrap = hasattr(function, "wraps_at_64_bits")
+        self.expression: ast.AST = ast.Name(node.name)
+
+    def emit_body(self, node: ast.FunctionDef, arg_types: Sequence[JitType]) -> None:
+        """Emit the function's frame, its statements, and the exit that follows a violation."""
+        self.allocas.append(f"{_FRAME.text} = alloca [{Frame.WIDTH} x i64]")
+        caller = IrValue(CALLER_TYPE, "%.caller")
+        checker = self.emit_field_pointer(caller, "checker_address").text
+        for field, value in {
+            "function_name_address": self.emit_string(f"{self.function.__module__} {node.name}"),
+            "caller_address": self.to_address(caller.text),
+            "checker_address": IrValue(INT, self.emit(f"load i64, ptr {checker}")),
+        }.items():
+            pointer = self.emit_field_pointer(_FRAME, field)
+            self.lines.append(f"store i64 {value.text}, ptr {pointer.text}")
+        super().emit_body(node, arg_types)
+        result = self.variable_types["return"]
+        self.lines.append(
+            f".failed:\nret {result.llvm} {'' if result == VOID else 'zeroinitializer'}"
+        )
+
+    # Calls of the runtime
+
+    def emit_string(self, text: str) -> IrValue:
+        """Return the address of a constant C string."""
+        escaped = "".join(f"\\{byte:02X}" for byte in text.encode())
+        name, kind = f"@s.{text.encode().hex()}", f"[{len(text.encode()) + 1} x i8]"
+        self.declarations.add(f'{name} = private constant {kind} c"{escaped}\\00"')
+        return self.to_address(name)
+
+    def describe_expression(self) -> IrValue:
+        """Return the text of the current expression or, if it is indexed, of the array."""
+        node = self.expression
+        return self.emit_string(
+            ast.unparse(node.value if isinstance(node, ast.Subscript) else node)
+        )
+
+    def to_address(self, pointer: str) -> IrValue:
+        """Convert a pointer to an integer."""
+        return IrValue(INT, self.emit(f"ptrtoint ptr {pointer} to i64"))
+
+    def call_runtime(self, function: Any, *args: IrValue | int) -> IrValue:
+        """Call a function of `runtime` with the current frame and integer arguments."""
+        self.lines.append(f"store i64 {self.line}, ptr {_FRAME.text}")
+        values = [self.to_int(make_constant(x) if isinstance(x, int) else x) for x in args]
+        return super().emit_function_call(function, [_FRAME, *values], FunctionEmitter)
+
+    def call_for_pointer(self, function: Any, pointer: str, *args: IrValue | int) -> str:
+        """Call a function of `runtime` that takes and returns a pointer."""
+        address = self.call_runtime(function, self.to_address(pointer), *args)
+        return self.emit(f"inttoptr i64 {address.text} to ptr")
+
+    def report_if(self, instruction: str, violation: Violation) -> None:
+        """Report a violation in the current expression if an instruction gives true."""
+        wrong_label, end_label = self.new_label(), self.new_label()
+        self.branch(self.emit(instruction), wrong_label, end_label)
+        self.start_block(wrong_label)
+        self.call_runtime(runtime.report, violation, self.describe_expression(), 0, -1)
+        self.start_block(end_label)
+
+    def exit_if_failed(self) -> None:
+        """Return from the function if there has been a violation."""
+        label = self.new_label()
+        self.branch(self.call_runtime(runtime.has_failed).text, ".failed", label)
+        self.start_block(label)
+
+    # Memory
+
+    def emit_access(self, pointer: str) -> str:
+        """Check that a pointer is within its table or array, and not in a free row."""
+        allows_free_rows = hasattr(self.function, "accesses_free_rows")
+        return self.call_for_pointer(runtime.check_access, pointer, allows_free_rows)
+
+    def emit_offset(self, pointer: str, item: str, index: str) -> str:
+        """Add an index to a pointer, and remember which array it belongs to."""
+        step = IrValue(INT, index), _BYTES_BY_LLVM_TYPE[item], self.describe_expression()
+        return self.call_for_pointer(runtime.offset_pointer, pointer, *step)
+
+    def emit_row_address(self, root: IrValue, header_offset: int, table: Any, row: IrValue) -> str:
+        """Compute the address of a row, and remember which table it belongs to."""
+        assert isinstance(root.kind, jit_types.RecordType)
+        names = {offset: name for name, (offset, _) in root.kind.row.FIELDS.items()}
+        name = self.emit_string(names[header_offset])
+        return self.call_for_pointer(runtime.locate_row, root.text, header_offset, row, name)
+
+    def emit_array_index(self, index: IrValue, size: str) -> str:
+        """Check an index against the length of an array's axis."""
+        name = self.describe_expression()
+        return self.call_runtime(runtime.check_index, index, IrValue(INT, size), name).text
+
+    # Variables and control flow
+
+    def emit_expression(self, node: ast.expr) -> IrValue:
+        """Emit an expression. The argument of `np.int64` or `np.uint64` may overflow."""
+        outer = self.expression, self.may_wrap
+        self.expression = node
+        if isinstance(node, ast.Call) and ast.unparse(node.func) in ("np.int64", "np.uint64"):
+            self.may_wrap = True
+        value = super().emit_expression(node)
+        self.expression, self.may_wrap = outer
+        return value
+
+    def emit_target_pointer(self, target: ast.expr) -> IrValue:
+        """Return a pointer to the left side of an assignment."""
+        self.expression = target
+        return super().emit_target_pointer(target)
+
+    def assign_local(self, name: str, value: IrValue) -> None:
+        """Store a value in a local variable, and record that the variable is set."""
+        flag = f'%"{name}.is_set"'
+        if name not in self.variables:
+            self.allocas.append(f"{flag} = alloca i1\nstore i1 false, ptr {flag}")
+        self.lines.append(f"store i1 true, ptr {flag}")
+        super().assign_local(name, value)
+
+    def _emit_name(self, node: ast.Name) -> IrValue:
+        value = super()._emit_name(node)
+        if node.id not in self.parameters:
+            outer, self.expression = self.expression, node
+            is_set = self.emit(f'load i1, ptr %"{node.id}.is_set"')
+            self.report_if(f"xor i1 {is_set}, true", Violation.UNSET_VARIABLE)
+            self.expression = outer
+        return value
+
+    def _emit_augassign(self, node: ast.AugAssign) -> None:
+        self.expression = node.target
+        super()._emit_augassign(node)
+
+    def emit_loop_body(
+        self, node: ast.While | ast.For, continue_label: str, end_label: str
+    ) -> None:
+        """Emit a loop's body. After a violation, the loop might otherwise never end."""
+        if not self.is_terminated:
+            self.exit_if_failed()
+        super().emit_loop_body(node, continue_label, end_label)
+
+    def emit_function_call(
+        self, callee: Any, args: list[IrValue], emitter_class: EmitterClass
+    ) -> IrValue:
+        """Call the checked version of a function."""
+        self.lines.append(f"store i64 {self.line}, ptr {_FRAME.text}")
+        caller = IrValue(CALLER_TYPE, _FRAME.text)
+        return super().emit_function_call(callee, [*args, caller], emitter_class)
+
+    def emit_intrinsic(self, function: Any, args: list[IrValue]) -> IrValue:
+        """Emit an intrinsic, and check its arguments or its result."""
+        if function in (mark_row_allocated, mark_row_freed):
+            header = self.to_address(args[0].text)
+            return self.call_runtime(runtime.mark_row, header, args[1], function is mark_row_freed)
+        if function is call_at:  # Code without checks ignores the extra argument.
+            memory = self.emit_access(args[1].text)
+            self.report_if(f"icmp eq i64 {args[0].text}, 0", Violation.DANGLING_POINTER)
+            self.exit_if_failed()
+            args = [args[0], args[1]._replace(text=memory), *args[2:], self.to_address(_FRAME.text)]
+        elif function in (int, np.int64) and args[0].kind == FLOAT:
+            magnitude, limit = super().emit_intrinsic(abs, args), make_constant(2.0**63)
+            self.report_if(
+                f"fcmp uge double {magnitude.text}, {limit.text}", Violation.INTEGER_OVERFLOW
+            )
+        return super().emit_intrinsic(function, args)
+
+    # Arithmetic
+
+    def emit_binary_op(self, op: type, a: IrValue, b: IrValue) -> IrValue:
+        """Emit an operation, and check for overflow, division by zero and invalid shifts."""
+        result = super().emit_binary_op(op, a, b)
+        if result.known is not None:
+            return result
+        if op in (ast.Div, ast.FloorDiv, ast.Mod) and not b.known:
+            self.report_if(f"xor i1 {self.to_bool(b)}, true", Violation.DIVISION_BY_ZERO)
+        if op in (ast.LShift, ast.RShift) and b.known not in range(64):
+            self.report_if(f"icmp ugt i64 {self.to_int(b).text}, 63", Violation.INVALID_SHIFT)
+        if result.kind == INT and not self.may_wrap:
+            self.check_overflow(op, self.to_int(a).text, self.to_int(b).text, result.text)
+        return result
+
+    def check_overflow(self, op: type, a: str, b: str, result: str) -> None:
+        """Check that the result of an operation on two signed integers fits in 64 bits."""
+        if op is ast.LShift:
+            restored = self.emit(f"ashr i64 {result}, {b}")
+            self.report_if(f"icmp ne i64 {restored}, {a}", Violation.INTEGER_OVERFLOW)
+        elif op in _OVERFLOW_INTRINSIC_BY_OPERATOR:
+            name = f"llvm.{_OVERFLOW_INTRINSIC_BY_OPERATOR[op]}.with.overflow.i64"
+            self.declare(name, "{i64, i1}", "i64", "i64")
+            pair = self.emit(f"call {{i64, i1}} @{name}(i64 {a}, i64 {b})")
+            self.report_if(f"extractvalue {{i64, i1}} {pair}, 1", Violation.INTEGER_OVERFLOW)

@@ -1,0 +1,191 @@
+"""The functions that checked code calls to test an operation. They are compiled without checks.
+
+A pointer carries a *tag* in its unused upper bits, which identifies the table or array that it was
+derived from. An access is tested against that `Extent`, so an index that lands in a neighboring
+table is detected. Computing an invalid address without using it, as for row -1, is allowed.
+
+After the first violation, all accesses go to a scratch buffer and all loops end, so the call
+returns to Python without changing any more data.
+"""
+
+from __future__ import annotations
+
+from enum import IntEnum
+from typing import Any
+
+from netsim.core.jit.compiled import always_inline
+from netsim.core.jit.records import (
+    Row,
+    Table,
+    int32_view_at,
+    int64_view_at,
+    make_root_struct_accessor,
+    make_row_accessor,
+)
+
+TAG_SHIFT = 52  # Addresses have at most 48 bits.
+#: Arrays have the tags from 1 up to this one. A table adds the offset of its header to it.
+FIRST_TABLE_TAG = 32
+TAG_COUNT = 1 << 11
+#: Larger indices are clipped, so that they cannot change the tag. They are invalid either way.
+MAX_INDEX = 1 << 36
+MAX_TRACEBACK_FRAMES = 64
+
+
+class Violation(IntEnum):
+    """The kinds of mistake that the checked build detects."""
+
+    OUT_OF_BOUNDS = 1
+    USE_AFTER_FREE = 2
+    DOUBLE_FREE = 3
+    ROW_ALREADY_IN_USE = 4
+    DANGLING_POINTER = 5
+    UNSET_VARIABLE = 6
+    INTEGER_OVERFLOW = 7
+    DIVISION_BY_ZERO = 8
+    INVALID_SHIFT = 9
+    MATH_DOMAIN_ERROR = 10
+    LOSS_OF_PRECISION = 11
+
+
+class Frame(Row, line=False):
+    """A call in progress. Checked functions take their caller's frame as a hidden argument."""
+
+    line: int
+    function_name_address: int
+    caller_address: int
+    checker_address: int
+
+
+class CheckerState(Frame):
+    """The state of one `CheckedBuild`. It also serves as the outermost frame."""
+
+    root_address: int  # The row that holds the table headers.
+    extents_address: int
+    array_count: int
+    scratch_address: int
+    traceback_address: int  # Pairs of a line and the address of a function name, innermost first.
+    frame_count: int
+    violation: int  # The first `Violation`, or 0.
+    name_address: int  # The name of the table, array or variable, or the text of the expression.
+    index: int
+    size: int  # The number of valid indices. Negative if the violation involves no index.
+
+
+class Extent(Row, line=False):
+    """The valid addresses of a table or an array."""
+
+    start_address: int
+    size_bytes: int
+    row_bytes: int
+    name_address: int
+    free_flags_address: int  # One int32 for each cell, or 0 if the rows are never freed.
+
+
+frame_at = make_root_struct_accessor(Frame)
+checker_at = make_root_struct_accessor(CheckerState)
+table_at: Any = make_root_struct_accessor(Table)
+extent_at = make_row_accessor(Extent, width=Extent.WIDTH)
+
+
+@always_inline
+def has_failed(frame: Frame) -> bool:
+    """Return whether a violation has been recorded."""
+    return checker_at(frame.checker_address).violation != 0
+
+
+def report(frame: Frame, kind: int, name: int, index: int, size: int) -> None:
+    """Record a violation and the calls that led to it, unless there has been one already."""
+    if has_failed(frame):
+        return
+    checker = checker_at(frame.checker_address)
+    checker.violation, checker.name_address, checker.index, checker.size = kind, name, index, size
+    traceback, count = int64_view_at(checker.traceback_address), 0
+    while frame.caller_address and count < MAX_TRACEBACK_FRAMES:
+        traceback[2 * count], traceback[2 * count + 1] = frame.line, frame.function_name_address
+        frame, count = frame_at(frame.caller_address), count + 1
+    checker.frame_count = count
+
+
+def _report_row(frame: Frame, kind: int, extent: Extent, offset_bytes: int) -> None:
+    row, rows = offset_bytes // extent.row_bytes, extent.size_bytes // extent.row_bytes
+    report(frame, kind, extent.name_address, row, rows)
+
+
+@always_inline
+def _get_tag(pointer: int) -> int:
+    return (pointer + (1 << TAG_SHIFT - 1)) >> TAG_SHIFT
+
+
+@always_inline
+def _clip(index: int) -> int:
+    return max(-MAX_INDEX, min(index, MAX_INDEX))
+
+
+def check_access(frame: Frame, pointer: int, allows_free_rows: int) -> int:
+    """Test a tagged pointer that is about to be read or written, and return the address to use."""
+    checker, tag = checker_at(frame.checker_address), _get_tag(pointer)
+    address = pointer - (tag << TAG_SHIFT)
+    if tag:
+        extent = extent_at(checker.extents_address, tag)
+        offset_bytes, flags = address - extent.start_address, extent.free_flags_address
+        if not 0 <= offset_bytes < extent.size_bytes:
+            _report_row(frame, Violation.OUT_OF_BOUNDS, extent, offset_bytes)
+        elif flags and not allows_free_rows and int32_view_at(flags)[offset_bytes >> 3]:
+            _report_row(frame, Violation.USE_AFTER_FREE, extent, offset_bytes)
+    return checker.scratch_address if checker.violation else address
+
+
+def offset_pointer(frame: Frame, pointer: int, index: int, item_bytes: int, name: int) -> int:
+    """Add an index to a pointer. A pointer without a tag gets that of the array it points into."""
+    checker = checker_at(frame.checker_address)
+    if _get_tag(pointer) == 0:
+        for tag in range(1, checker.array_count + 1):
+            extent = extent_at(checker.extents_address, tag)
+            if 0 <= pointer - extent.start_address < max(extent.size_bytes, 1):
+                pointer += tag << TAG_SHIFT
+                break
+        if _get_tag(pointer) == 0:
+            report(frame, Violation.DANGLING_POINTER, name, 0, -1)
+    return pointer + _clip(index) * item_bytes
+
+
+def locate_row(frame: Frame, root: int, header_offset: int, row: int, name: int) -> int:
+    """Return a tagged pointer to a row of the table whose header is at a cell of `root`."""
+    root, tag = root - (_get_tag(root) << TAG_SHIFT), FIRST_TABLE_TAG + header_offset
+    checker = checker_at(frame.checker_address)
+    if checker.violation:
+        return checker.scratch_address
+    table: Table[Any] = table_at(root + 8 * header_offset)
+    extent = extent_at(checker.extents_address, tag)
+    extent.start_address, extent.row_bytes = root + 8 * table.first, 8 * table.width
+    # A table that is only appended to has valid rows up to `free`, which can exceed `rows`.
+    extent.size_bytes, extent.name_address = max(table.rows, table.free) * extent.row_bytes, name
+    return extent.start_address + _clip(row) * extent.row_bytes + (tag << TAG_SHIFT)
+
+
+def mark_row(frame: Frame, header: int, row: int, is_free: int) -> None:
+    """Record that a row is allocated or freed, given a pointer to the header of its table."""
+    checker = checker_at(frame.checker_address)
+    header_offset = (check_access(frame, header, 0) - checker.root_address) >> 3
+    if checker.violation:
+        return
+    extent = extent_at(checker.extents_address, FIRST_TABLE_TAG + header_offset)
+    check_access(
+        frame, locate_row(frame, checker.root_address, header_offset, row, extent.name_address), 1
+    )
+    if checker.violation or not extent.free_flags_address:
+        return
+    flags, width = int32_view_at(extent.free_flags_address), extent.row_bytes >> 3
+    if flags[row * width] == is_free:
+        kind = Violation.DOUBLE_FREE if is_free else Violation.ROW_ALREADY_IN_USE
+        _report_row(frame, kind, extent, row * extent.row_bytes)
+    for cell in range(row * width, (row + 1) * width):
+        flags[cell] = is_free
+
+
+def check_index(frame: Frame, index: int, size: int, name: int) -> int:
+    """Test an index of an array with `size` elements, and return the position that it selects."""
+    if not -size <= index < size:
+        report(frame, Violation.OUT_OF_BOUNDS, name, index, size)
+    return 0 if has_failed(frame) else index + size if index < 0 else index

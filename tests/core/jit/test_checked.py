@@ -1,0 +1,200 @@
+"""The checked build reports each kind of planted mistake, with its line, table and index."""
+
+from __future__ import annotations
+
+import linecache
+import pickle
+from typing import Any
+
+import numpy as np
+import pytest
+
+from netsim.core.jit.checked.build import CheckedBuild, CheckError, WatchedMemory
+from netsim.core.jit.checked.runtime import Violation
+from netsim.core.jit.compiled import LazyUnit, accesses_free_rows, call_at
+from netsim.core.jit.records import (
+    Row,
+    Table,
+    int64_view_at,
+    make_root_struct_accessor,
+    mark_row_allocated,
+    mark_row_freed,
+    view_as_int64_array,
+)
+
+
+class Item(Row, line=False):
+    key: int
+    value: int
+
+
+class Root(Row):
+    items: Table[Item]
+    others: Table[Item]
+
+
+root_at = make_root_struct_accessor(Root)
+
+
+class Memory:
+    """Two adjacent tables of four rows. The rows of `items` start out free."""
+
+    def __init__(self) -> None:
+        self.cells = np.zeros(Root.WIDTH + 16, np.int64)
+        self.root, self.build = root_at(self.cells), CheckedBuild()
+        for table, first in ((self.root.items, Root.WIDTH), (self.root.others, Root.WIDTH + 8)):
+            table.first, table.width, table.rows = first, Item.WIDTH, 4
+
+    def call(self, function: Any, *args: Any) -> Any:
+        watched = WatchedMemory({"cells": self.cells}, self.root, ["items"])
+        return self.build.call(watched, function, self.root, *args)
+
+    def fail(self, function: Any, *args: Any) -> tuple[Violation, str, int | None]:
+        """Return the violation of a call, which must be on a line that is marked as planted."""
+        with pytest.raises(CheckError) as raised:
+            self.call(function, *args)
+        error = raised.value
+        assert error.stack[0].file == __file__
+        assert "# Planted" in linecache.getline(__file__, error.stack[0].line)
+        return error.violation, error.name, error.index
+
+
+def write_row(root: Root, row_id: int) -> int:
+    row = root.others[row_id]
+    if row_id != -1:
+        row.value = 7  # Planted
+    return row_id
+
+
+@pytest.mark.parametrize("row_id", [4, -2, 1 << 30])
+def test_row_outside_its_table_is_reported_and_not_written(row_id: int) -> None:
+    memory = Memory()
+    before = memory.cells.copy()
+    assert memory.fail(write_row, row_id) == (Violation.OUT_OF_BOUNDS, "others", row_id)
+    assert (memory.cells == before).all()
+
+
+def test_row_id_whose_address_would_wrap_around_is_reported() -> None:
+    assert Memory().fail(write_row, 1 << 62)[:2] == (Violation.OUT_OF_BOUNDS, "others")
+
+
+def test_valid_row_and_unused_address_of_invalid_row_are_allowed() -> None:
+    memory = Memory()
+    assert [memory.call(write_row, row_id) for row_id in (3, -1)] == [3, -1]
+    assert memory.cells[-1] == 7
+
+
+def use_item(root: Root, allocations: int, frees: int) -> int:
+    item = root.items[2]
+    for _ in range(allocations):
+        mark_row_allocated(root.items, 2)  # Planted
+    for _ in range(frees):
+        mark_row_freed(root.items, 2)  # Planted
+    return item.value  # Planted
+
+
+@pytest.mark.parametrize(
+    ("allocations", "frees", "violation"),
+    [
+        (0, 0, Violation.USE_AFTER_FREE),
+        (1, 1, Violation.USE_AFTER_FREE),
+        (1, 2, Violation.DOUBLE_FREE),
+        (2, 0, Violation.ROW_ALREADY_IN_USE),
+    ],
+)
+def test_row_lifetime_is_checked(allocations: int, frees: int, violation: Violation) -> None:
+    assert Memory().fail(use_item, allocations, frees) == (violation, "items", 2)
+
+
+def test_row_stays_allocated_when_its_table_grows() -> None:
+    memory = Memory()
+    memory.call(use_item, 1, 0)
+    memory.root.items.rows = 8
+    assert memory.call(use_item, 0, 0) == 0
+
+
+@accesses_free_rows
+def scan_items(root: Root, count: int) -> int:
+    total = 0
+    for row_id in range(count):
+        total += root.items[row_id].key  # Planted
+    return total
+
+
+def test_scan_may_read_free_rows_but_not_other_tables() -> None:
+    assert Memory().call(scan_items, 4) == 0
+    assert Memory().fail(scan_items, 1 << 60) == (Violation.OUT_OF_BOUNDS, "items", 4)
+
+
+def read_element(root: Root, numbers: Any, index: int) -> int:
+    return numbers[index]  # Planted
+
+
+def read_cell(root: Root, index: int) -> int:
+    return view_as_int64_array(root)[index]  # Planted
+
+
+def read_address(root: Root, address: int) -> int:
+    return int64_view_at(address)[0]  # Planted
+
+
+def test_array_bounds_are_checked() -> None:
+    memory, numbers = Memory(), np.arange(3)
+    assert [memory.call(read_element, numbers, index) for index in (2, -3)] == [2, 0]
+    for index in (3, -4):
+        failure = memory.fail(read_element, numbers, index)
+        assert failure == (Violation.OUT_OF_BOUNDS, "numbers", index)
+    for index in (-1, len(memory.cells)):
+        assert memory.fail(read_cell, index) == (Violation.OUT_OF_BOUNDS, "cells", index)
+    assert memory.fail(read_address, numbers.ctypes.data)[0] == Violation.DANGLING_POINTER
+
+
+def calculate(root: Root, choice: int, a: int, b: int) -> int:
+    if choice == 0:
+        result = a * b  # Planted
+    elif choice == 1:
+        result = a // b  # Planted
+    elif choice == 2:
+        result = a << b  # Planted
+    elif choice == 3:
+        result = int(np.int64(a * b))
+    return result  # Planted
+
+
+@pytest.mark.parametrize(
+    ("args", "violation", "name"),
+    [
+        ((0, 1 << 32, 1 << 31), Violation.INTEGER_OVERFLOW, "a * b"),
+        ((1, 7, 0), Violation.DIVISION_BY_ZERO, "a // b"),
+        ((2, 1, 63), Violation.INTEGER_OVERFLOW, "a << b"),
+        ((2, 0, 64), Violation.INVALID_SHIFT, "a << b"),
+        ((4, 0, 0), Violation.UNSET_VARIABLE, "result"),
+    ],
+)
+def test_arithmetic_is_checked(args: tuple[int, ...], violation: Violation, name: str) -> None:
+    assert Memory().fail(calculate, *args) == (violation, name, None)
+
+
+def test_largest_product_and_intended_overflow_are_allowed() -> None:
+    assert Memory().call(calculate, 0, -(1 << 32), 1 << 31) == -(1 << 63)
+    assert Memory().call(calculate, 3, 1 << 32, 1 << 32) == 0
+
+
+@LazyUnit
+def write_row_lazily(memory: Any, row_id: int, _b: int, _c: int) -> int:
+    return write_row(root_at(memory), row_id)
+
+
+def call_by_address(root: Root, address: int) -> int:
+    return call_at(address, root, 9, 0, 0)
+
+
+def test_error_lists_the_callers_and_can_be_sent_between_processes() -> None:
+    memory = Memory()
+    with pytest.raises(CheckError) as raised:
+        memory.call(call_by_address, memory.build.address(write_row_lazily))
+    error = pickle.loads(pickle.dumps(raised.value))
+    functions = [line.function for line in error.stack]
+    assert functions == ["write_row", "write_row_lazily", "call_by_address"]
+    assert "others[9]" in str(error)
+    assert f"{__file__}:{error.stack[0].line}" in str(error)
