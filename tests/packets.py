@@ -9,7 +9,7 @@ from typing import Any
 
 from netsim.core.jit.interpreted import Interpreter
 from netsim.network.build import build_model
-from netsim.network.path.stage import PacketPath, PacketStage
+from netsim.network.stage import PacketPath, PacketStage
 from netsim.results.records.run_record import ResourceRecord
 from netsim.simulation.dataplane.collect import collect_resource_table
 from netsim.simulation.dataplane.handlers import skb as skb_handlers

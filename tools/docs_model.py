@@ -5,7 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterable
 
 from netsim.core.data_files import load_data_table
-from netsim.network.drivers.base import Driver, Stages
+from netsim.network.devices.base import Devices, Direction, list_chain_stages
+from netsim.network.drivers.base import Driver
 from netsim.network.drivers.registry import (
     BUILT_IN_DRIVERS,
     PREDEFINED_NETWORKS,
@@ -343,9 +344,8 @@ def _render_networks() -> str:
             driver = get_network_driver("", network)
         internal_rows.append((title, *_describe_network(driver, network)))
         if driver.provides_gateway(network):
-            request = driver.egress_stages(network, is_new=False)
-            reply = driver.egress_reply_stages(network)
-            egress_rows.append((title, _format_stages(request), _format_stages(reply)))
+            devices = driver.egress_devices(network)
+            egress_rows.append((title, *(_format_stages(devices, way) for way in Direction)))
     setting_rows = [
         [name]
         + [
@@ -374,6 +374,7 @@ def _render_networks() -> str:
 
 def _describe_network(driver: Driver, network: NetworkSpec) -> tuple[object, ...]:
     fallback_route = "docker_gwbridge" if driver.needs_gwbridge(network) else "none"
+    underlay = driver.underlay_devices(network)
     connects_locally = driver.isolation_reason(network, same_node=True) is None
     connects_nodes = driver.isolation_reason(network, same_node=False) is None
     return (
@@ -381,13 +382,16 @@ def _describe_network(driver: Driver, network: NetworkSpec) -> tuple[object, ...
         "yes" if driver.has_dns else "no",
         "yes" if driver.has_load_balancer else "no",
         "this network" if driver.provides_gateway(network) else fallback_route,
-        _format_stages(driver.local_stages(network)) if connects_locally else "-",
-        _format_stages(driver.transmit_stages(network)) if connects_nodes else "-",
-        _format_stages(driver.receive_stages(network)) if connects_nodes else "-",
+        _format_stages(driver.local_devices(network), Direction.OUTBOUND)
+        if connects_locally
+        else "-",
+        _format_stages(underlay, Direction.OUTBOUND) if connects_nodes else "-",
+        _format_stages(underlay, Direction.INBOUND) if connects_nodes else "-",
     )
 
 
-def _format_stages(stages: Stages) -> str:
+def _format_stages(devices: Devices, direction: Direction) -> str:
+    stages = list_chain_stages(devices, direction)
     return " ".join(f"`{stage}`" for stage in stages) or "no stages"
 
 

@@ -29,7 +29,7 @@ from netsim.network.path.routes import (
     build_reply_packet_path,
     build_request_packet_path,
 )
-from netsim.network.path.stage import PacketPath, StageExecutionContext
+from netsim.network.stage import PacketPath, StageExecutionContext
 from netsim.scenario.schema.load import WorkloadSpec
 from netsim.scenario.schema.root import Scenario
 from netsim.scenario.schema.work import CallSpec, Distribution

@@ -14,7 +14,7 @@ from heapq import heappop, heappush
 from itertools import count
 from typing import Any
 
-from netsim.network.path.stage import LinkSpec
+from netsim.network.stage import LinkSpec
 
 SECOND_PS = 10**12
 

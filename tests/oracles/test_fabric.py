@@ -12,8 +12,8 @@ import netsim
 from netsim.analysis.loading import loads
 from netsim.network.build import build_model
 from netsim.network.limits import check_limits
-from netsim.network.path.stage import select_parallel_link_for_flow
 from netsim.network.path.trace import trace
+from netsim.network.stage import select_parallel_link_for_flow
 from netsim.simulation.controlplane.underlay import HOST_STACK_DELAY_PS, Underlay
 
 TWO_RACKS_TEMPLATE = """netsim: 1

@@ -8,7 +8,7 @@ import pytest
 
 from netsim.core.time_units import PS_PER_S
 from netsim.network.build import build_model
-from netsim.network.path.stage import PacketStage, StageExecutionContext
+from netsim.network.stage import PacketStage, StageExecutionContext
 from netsim.results.records.run_record import RunRecord
 from netsim.simulation.dataplane.engine import DataPlane, run_to_completion
 from netsim.simulation.dataplane.setup.topology import Topology

@@ -6,7 +6,7 @@ import numpy as np
 import pytest
 
 from netsim.core.time_units import PS_PER_S
-from netsim.network.path.stage import PacketStage, StageExecutionContext
+from netsim.network.stage import PacketStage, StageExecutionContext
 from tests.packets import PacketHarness
 
 PS_PER_NS = 1000

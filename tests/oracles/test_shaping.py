@@ -11,7 +11,7 @@ from hypothesis import strategies as st
 
 from netsim.network.build import build_model
 from netsim.network.linux.shaping import count_packets_fitting_in_queue
-from netsim.network.path.stage import PacketStage, StageExecutionContext
+from netsim.network.stage import PacketStage, StageExecutionContext
 from netsim.results.records.run_record import RunRecord
 from netsim.simulation.dataplane.engine import DataPlane, run_to_completion
 from netsim.simulation.dataplane.setup.topology import Topology

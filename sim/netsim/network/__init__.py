@@ -3,11 +3,13 @@
 Read the parts in this order. Each imports only those listed before it.
 
 1. `linux`: kernel mechanisms (IPVS, conntrack, TCP) and the CPU cost of each packet stage.
-2. `drivers`: Docker's network drivers, which name the stages that a packet passes.
-3. `model`: nodes, task placement and IP addresses.
-4. `path`: reachability between endpoints, and the stages of a packet with their costs.
-5. `build`: `build_model`, which turns a scenario into a `Model`.
-6. `limits`: the static checks of `netsim check`.
+2. `node`, `stage` and `path_builder`: a node's settings, and the parts of a packet path.
+3. `devices`: hosts, NICs, bridges, VXLAN tunnels, NAT, IPVS and the switch.
+4. `drivers`: Docker's network drivers, which compose those devices.
+5. `model`: task placement and IP addresses.
+6. `path`: reachability between endpoints, and the way of a packet through the devices.
+7. `build`: `build_model`, which turns a scenario into a `Model`.
+8. `limits`: the static checks of `netsim check`.
 
 Third-party drivers and IPVS schedulers import their base classes from `netsim.network.plugins`.
 """

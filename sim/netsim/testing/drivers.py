@@ -12,25 +12,28 @@ Subclass `DriverContract` in a pytest file to run them on your driver:
 from __future__ import annotations
 
 import json
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager, nullcontext
 from typing import Any, ClassVar
 
 from netsim.analysis.loading import loads
 from netsim.network.build import build_model
+from netsim.network.devices import Device, Direction, Ipvs
+from netsim.network.devices.base import Devices, Stages, list_chain_stages
+from netsim.network.devices.subinterface import Vlan
 from netsim.network.drivers import registry
-from netsim.network.drivers.base import Driver, Stages
+from netsim.network.drivers.base import Driver
 from netsim.network.linux.host_profile import FOLLOW_UP_STAGE_RULES, STAGE_DESCRIPTIONS
 from netsim.network.model.entities import Model
 from netsim.network.path.reachability import UnreachableError, determine_how_target_is_reached
 from netsim.network.path.routes import build_reply_packet_path, build_request_packet_path
-from netsim.network.path.stage import PacketPath
+from netsim.network.stage import PacketPath
 from netsim.scenario.schema.networks import NetworkSpec
 
 __all__ = ["DriverContract", "installed"]
 
 TESTED_NIC_MTUS_BYTES = (1280, 1500, 9000)
-#: Stages that the path builder adds at sockets and NICs. A driver must not return them.
+#: Stages that belong to sockets and NICs. A driver's devices must not have them.
 STAGES_FORBIDDEN_TO_DRIVERS = {
     stage
     for stage in STAGE_DESCRIPTIONS
@@ -43,6 +46,8 @@ STAGES_FORBIDDEN_TO_DRIVERS = {
     "rps.backlog",
     *FOLLOW_UP_STAGE_RULES,
 }
+#: The methods of a driver that return a chain of devices.
+CHAIN_METHODS = tuple(name for name in vars(Driver) if name.endswith("_devices"))
 #: ESP pads to four bytes, so a packet on the wire can be larger than its headers suggest.
 MAX_ESP_PADDING_BYTES = 3
 
@@ -52,14 +57,12 @@ def installed(driver: Driver) -> Iterator[None]:
     """Make a driver available to scenarios within a `with` block, as if it were installed."""
     before = registry.DRIVERS_REGISTERED_BY_TESTS.get(driver.name)
     registry.DRIVERS_REGISTERED_BY_TESTS[driver.name] = driver
-    registry.header_bytes_by_stage.cache_clear()
     try:
         yield
     finally:
         registry.DRIVERS_REGISTERED_BY_TESTS.pop(driver.name)
         if before is not None:
             registry.DRIVERS_REGISTERED_BY_TESTS[driver.name] = before
-        registry.header_bytes_by_stage.cache_clear()
 
 
 class DriverContract:
@@ -85,35 +88,16 @@ class DriverContract:
     def _parse_network(self, settings: Mapping[str, Any]) -> NetworkSpec:
         return NetworkSpec.model_validate({"driver": self.driver.name, **settings})
 
-    def _stateful_methods(self) -> tuple[Callable[..., Stages], ...]:
-        """Return the driver's methods whose packet stages can differ for a new connection.
+    def _chains(self, network: NetworkSpec) -> dict[str, Devices]:
+        """Return each of the driver's chains of devices, by the name of its method."""
+        return {name: getattr(self.driver, name)(network) for name in CHAIN_METHODS}
 
-        These are the methods that have an `is_new` parameter.
-        """
-        return (
-            self.driver.vip_stages,
-            self.driver.egress_stages,
-            self.driver.published_port_stages,
-            self.driver.to_host_stages,
-            self.driver.from_host_stages,
-        )
-
-    def _stages_by_call(self, network: NetworkSpec) -> dict[str, Stages]:
-        """Call each method of the driver that lists packet stages, and return all the results.
-
-        Each key describes one call, such as `vip_stages(is_new=True)`.
-        """
-        stateless = (
-            self.driver.local_stages,
-            self.driver.transmit_stages,
-            self.driver.receive_stages,
-            self.driver.vip_reply_stages,
-            self.driver.egress_reply_stages,
-            self.driver.published_port_reply_stages,
-        )
-        return {method.__name__: method(network) for method in stateless} | {
-            f"{method.__name__}(is_new={is_new})": method(network, is_new=is_new)
-            for method in self._stateful_methods()
+    def _stages_by_call(self, network: NetworkSpec) -> dict[tuple[str, Direction, bool], Stages]:
+        """Return the stages of each chain, by method name, direction and `is_new`."""
+        return {
+            (name, direction, is_new): list_chain_stages(devices, direction, is_new=is_new)
+            for name, devices in self._chains(network).items()
+            for direction in Direction
             for is_new in (True, False)
         }
 
@@ -124,8 +108,13 @@ class DriverContract:
             self.driver.host_isolation_reason(network),
         ]
 
-    def _added_bytes(self, stages: Stages) -> int:
-        return sum(self.driver.stage_bytes.get(stage, 0) for stage in stages)
+    def test_chains_consist_of_devices(self) -> None:
+        """Check that the driver describes its paths with devices, and not with stage names."""
+        unused = [name for name in dir(self.driver) if name.endswith("_stages")]
+        assert not unused, f"netsim never calls {unused}; override one of {CHAIN_METHODS}"
+        for network in self._network_specs():
+            for name, devices in self._chains(network).items():
+                assert all(isinstance(device, Device) for device in devices), name
 
     def test_name_scope_and_keys_are_valid(self) -> None:
         """Check that the driver implements `Driver` and that a scenario can refer to it."""
@@ -169,24 +158,25 @@ class DriverContract:
                 assert driver.underlay_mtu(network, 1500) > 0, "packets between nodes need a size"
             if (vlan_id := driver.vlan(network)) is not None:
                 assert 0 < vlan_id < 4095
-                assert "vlan.tag" in driver.transmit_stages(network)
+                assert Vlan() in driver.underlay_devices(network)
 
     def test_stages_are_known_and_not_reserved(self) -> None:
-        """Check that each packet stage that the driver returns has a CPU cost in the host profiles.
+        """Check that each stage of the driver's devices has a CPU cost in the host profiles.
 
-        The driver must also not return the socket and NIC stages that netsim adds itself.
+        The devices must also not have the socket and NIC stages that netsim adds itself.
         """
         for network in self._network_specs():
             for call, stages in self._stages_by_call(network).items():
                 assert set(stages) <= set(STAGE_DESCRIPTIONS) - STAGES_FORBIDDEN_TO_DRIVERS, call
-        assert set(self.driver.stage_bytes) <= set(STAGE_DESCRIPTIONS)
 
     def test_receiver_removes_added_headers(self) -> None:
         """Check that headers are added only between nodes and are removed again on arrival."""
         for network in self._network_specs():
-            added_bytes = self._added_bytes(self.driver.transmit_stages(network))
-            assert added_bytes == -self._added_bytes(self.driver.receive_stages(network)) >= 0
-            assert not any(map(self.driver.stage_bytes.get, self.driver.local_stages(network)))
+            for name, devices in self._chains(network).items():
+                for device in (device for device in devices if device.header_bytes):
+                    assert name in ("underlay_devices", "egress_devices", "published_port_devices")
+                    assert device.header_bytes > 0
+                    assert all(device.list_stages(way, is_new=False) for way in Direction), device
 
     def test_underlay_mtu_matches_added_headers(self) -> None:
         """Check that the MTU between nodes equals the container's MTU plus the driver's headers.
@@ -194,8 +184,8 @@ class DriverContract:
         VLAN tags do not count, and a few bytes of IPsec padding are allowed.
         """
         for network in self._network_specs():
-            stages = self.driver.transmit_stages(network)
-            header_bytes = self._added_bytes(tuple(s for s in stages if not s.startswith("vlan.")))
+            devices = self.driver.underlay_devices(network)
+            header_bytes = sum(each.header_bytes for each in devices if each.is_header_in_mtu)
             for nic_mtu in TESTED_NIC_MTUS_BYTES:
                 inner_mtu = self.driver.mtu(network, nic_mtu)
                 assert inner_mtu > 0
@@ -212,21 +202,11 @@ class DriverContract:
 
     def test_replies_undo_nat(self) -> None:
         """Check that a reply passes the same NAT stages as its request."""
-        driver = self.driver
         for network in self._network_specs():
-            published = driver.published_port_stages(network, is_new=False)
-            published_reply = driver.published_port_reply_stages(network)
-            for request, reply in (
-                (published, published_reply),
-                (driver.egress_stages(network, is_new=False), driver.egress_reply_stages(network)),
-                (driver.vip_stages(network, is_new=False), driver.vip_reply_stages(network)),
-                (
-                    driver.to_host_stages(network, is_new=False),
-                    driver.from_host_stages(network, is_new=False),
-                ),
-            ):
-                assert _nat_stages(request) == _nat_stages(reply)
-            assert not driver.publishes_ports or all((published, published_reply))
+            for name, devices in self._chains(network).items():
+                outbound, inbound = (list_chain_stages(devices, way) for way in Direction)
+                assert _nat_stages(outbound) == _nat_stages(inbound), name
+            assert not self.driver.publishes_ports or self.driver.published_port_devices(network)
 
     def test_first_packet_differs_only_in_creating_entries(self) -> None:
         """Check that a connection's first packet passes the same stages as its later packets.
@@ -235,16 +215,16 @@ class DriverContract:
         packets look them up (`.hit` stages).
         """
         for network in self._network_specs():
-            for method in self._stateful_methods():
-                first = [stage.replace(".new", ".hit") for stage in method(network, is_new=True)]
-                assert first == list(method(network, is_new=False))
+            stages = self._stages_by_call(network)
+            for name, direction, _ in stages:
+                first = [stage.replace(".new", ".hit") for stage in stages[name, direction, True]]
+                assert first == list(stages[name, direction, False]), name
 
     def test_replies_create_no_entries(self) -> None:
         """Check that no reply passes a stage that creates a conntrack or IPVS entry."""
         for network in self._network_specs():
-            for call, stages in self._stages_by_call(network).items():
-                if "reply" in call:
-                    assert not any(stage.endswith(".new") for stage in stages), call
+            for (name, _, is_new), stages in self._stages_by_call(network).items():
+                assert is_new or not any(stage.endswith(".new") for stage in stages), name
 
     def test_vip_path_selects_one_backend(self) -> None:
         """Check that a new connection to a VIP passes IPVS backend selection exactly once.
@@ -252,7 +232,7 @@ class DriverContract:
         If the driver has no load balancer, there must be no such selection.
         """
         for network in self._network_specs():
-            selections = self.driver.vip_stages(network, is_new=True).count("ipvs.new")
+            selections = sum(isinstance(each, Ipvs) for each in self.driver.vip_devices(network))
             assert selections == int(self.driver.has_load_balancer)
 
     def test_default_route_has_one_source(self) -> None:

@@ -11,7 +11,7 @@ from dataclasses import dataclass
 
 from netsim.analysis.loading import loads
 from netsim.network.build import build_model
-from netsim.network.path.stage import PacketPath, PacketStage, StageExecutionContext
+from netsim.network.stage import PacketPath, PacketStage, StageExecutionContext
 from netsim.results.records.run_record import ResourceRecord
 from netsim.simulation.dataplane import tables
 from netsim.simulation.dataplane.collect import collect_resource_table

@@ -7,7 +7,9 @@ from typing import Any
 
 import pytest
 
-from netsim.network.drivers.base import Driver, DriverProblem, Stages
+from netsim.network.devices import Bridge, Device, Direction, Ipvs, Nat, Tunnel, Veth
+from netsim.network.devices.base import Devices, Stages
+from netsim.network.drivers.base import Driver, DriverProblem
 from netsim.network.drivers.bridge import BridgeDriver
 from netsim.network.drivers.macvlan import MacvlanDriver
 from netsim.network.drivers.overlay import OverlayDriver
@@ -110,12 +112,38 @@ def test_every_built_in_driver_has_a_contract_test() -> None:
     assert {type(driver) for driver in list_drivers_including_predefined()} <= tested
 
 
+class OneWayTunnel(Tunnel):
+    """Adds a header that nothing removes, in a stage that has no cost."""
+
+    header_bytes = 50
+    outbound_stages = ("vxlan.encap", "teleport")
+    inbound_stages = ()
+
+
+class EagerConntrack(Device):
+    """Creates an entry for every packet."""
+
+    stages = ("conntrack.new",)
+
+
+class OneWayNat(Nat):
+    """Does not translate replies."""
+
+    def list_stages(self, direction: Direction, *, is_new: bool) -> Stages:
+        return ("nat.snat",) if direction is Direction.OUTBOUND else ()
+
+
+class SecondNic(Device):
+    """Has a stage that belongs to the NIC."""
+
+    stages = ("nic.xmit",)
+
+
 class Careless(Driver):
     """A driver that violates most rules of the contract."""
 
     name = "careless"
     scope = "swarm"
-    stage_bytes = {"vxlan.encap": 50}
     calls = 0
 
     def provides_gateway(self, network: NetworkSpec) -> bool:
@@ -130,21 +158,22 @@ class Careless(Driver):
     def isolation_reason(self, network: NetworkSpec, *, same_node: bool) -> str | None:
         return None if same_node else "No."
 
-    def transmit_stages(self, network: NetworkSpec) -> Stages:
+    def underlay_devices(self, network: NetworkSpec) -> Devices:
         self.calls += 1
-        return ("vxlan.encap", *("veth",) * self.calls, "teleport")
+        return (*(Veth(),) * self.calls, OneWayTunnel())
 
-    def egress_stages(self, network: NetworkSpec, *, is_new: bool) -> Stages:
-        return ("conntrack.new", "ipvs.new") if is_new else ("conntrack.new",)
+    def egress_devices(self, network: NetworkSpec) -> Devices:
+        return (EagerConntrack(),)
 
-    def egress_reply_stages(self, network: NetworkSpec) -> Stages:
-        return ("conntrack.new",)
+    def vip_devices(self, network: NetworkSpec) -> Devices:
+        return (Ipvs(),)
 
-    def vip_stages(self, network: NetworkSpec, *, is_new: bool) -> Stages:
-        return ("ipvs.new",)
+    def local_stages(self, network: NetworkSpec) -> Stages:
+        return ("veth",)
 
 
 RULES_THAT_CARELESS_VIOLATES = [
+    "test_chains_consist_of_devices",
     "test_stages_are_known_and_not_reserved",
     "test_receiver_removes_added_headers",
     "test_underlay_mtu_matches_added_headers",
@@ -177,12 +206,12 @@ class Forgetful(OverlayDriver):
     def underlay_mtu(self, network: NetworkSpec, nic_mtu: int) -> int:
         return 1450
 
-    def ipvs_reply_stages(self, network: NetworkSpec) -> Stages:
-        return ("conntrack.hit", "ipvs.hit")
+    def vip_devices(self, network: NetworkSpec) -> Devices:
+        return (OneWayNat(), *super().vip_devices(network))
 
 
 class Selfish(BridgeDriver):
-    """A bridge that spans nodes with duplicate addresses, and whose ports have no reply path."""
+    """A bridge that spans nodes with duplicate addresses, and whose ports have no devices."""
 
     name = "selfish"
     scope = "swarm"
@@ -190,13 +219,10 @@ class Selfish(BridgeDriver):
     def isolation_reason(self, network: NetworkSpec, *, same_node: bool) -> str | None:
         return None
 
-    def transmit_stages(self, network: NetworkSpec) -> Stages:
-        return ("veth", "bridge", "nic.xmit")
+    def underlay_devices(self, network: NetworkSpec) -> Devices:
+        return (Veth(), Bridge(), SecondNic())
 
-    def receive_stages(self, network: NetworkSpec) -> Stages:
-        return ("nic.rx", "bridge", "veth")
-
-    def published_port_reply_stages(self, network: NetworkSpec) -> Stages:
+    def published_port_devices(self, network: NetworkSpec) -> Devices:
         return ()
 
 
@@ -209,14 +235,8 @@ class Vague(MacvlanDriver):
         if network.parent is None:
             yield DriverProblem((), "no", "", None)
 
-    def device_stages(self, network: NetworkSpec) -> Stages:
-        return ("macvlan",)
-
-    def transmit_stages(self, network: NetworkSpec) -> Stages:
-        return ("macvlan",)
-
-    def receive_stages(self, network: NetworkSpec) -> Stages:
-        return ("macvlan",)
+    def underlay_devices(self, network: NetworkSpec) -> Devices:
+        return self.local_devices(network)
 
 
 def failed_rules(driver: Driver, networks: tuple[dict[str, Any], ...]) -> set[str]:

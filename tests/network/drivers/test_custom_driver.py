@@ -4,14 +4,17 @@ from __future__ import annotations
 
 from netsim.analysis.loading import loads
 from netsim.network.build import build_model
-from netsim.network.drivers.base import Stages
-from netsim.network.drivers.overlay import OverlayDriver
 from netsim.network.path.reachability import determine_how_target_is_reached
 from netsim.network.path.routes import build_request_packet_path
-from netsim.network.path.stage import StageExecutionContext
+from netsim.network.plugins import Bridge, Device, Devices, OverlayDriver, Veth, VxlanTunnel
+from netsim.network.stage import StageExecutionContext
 from netsim.scenario.schema.networks import NetworkSpec
 from netsim.simulation.dataplane.engine import simulate
 from netsim.testing import installed
+
+
+class UserSpaceRouter(Device):
+    stages = ("core.wake", "proxy")
 
 
 class Sleeve(OverlayDriver):
@@ -19,11 +22,8 @@ class Sleeve(OverlayDriver):
 
     name = "sleeve"
 
-    def transmit_stages(self, network: NetworkSpec) -> Stages:
-        return ("veth", "bridge", "core.wake", "proxy", "vxlan.encap")
-
-    def receive_stages(self, network: NetworkSpec) -> Stages:
-        return ("vxlan.decap", "core.wake", "proxy", "bridge", "veth")
+    def underlay_devices(self, network: NetworkSpec) -> Devices:
+        return (Veth(), Bridge(), UserSpaceRouter(), VxlanTunnel())
 
 
 SLEEVE = """netsim: 1

@@ -12,7 +12,10 @@ import pytest
 from tests.helpers import NETSIM_IMPORT_DIR
 
 DRIVER_SOURCE = """
-from netsim.network.plugins import OverlayDriver
+from netsim.network.plugins import Bridge, Device, OverlayDriver, Veth
+
+class Proxy(Device):
+    stages = ("proxy",)
 
 class Weave(OverlayDriver):
     name = "weave"
@@ -20,8 +23,8 @@ class Weave(OverlayDriver):
     has_load_balancer = False
     supports_services = False
 
-    def local_stages(self, network):
-        return ("veth", "bridge", "proxy", "veth")
+    def local_devices(self, network):
+        return (Veth(), Bridge(), Proxy(), Veth())
 """
 SCENARIO = """
 netsim: 1

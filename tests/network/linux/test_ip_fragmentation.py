@@ -16,7 +16,7 @@ import yaml
 from netsim.network.build import build_model
 from netsim.network.path.reachability import determine_how_target_is_reached
 from netsim.network.path.routes import build_reply_packet_path, build_request_packet_path
-from netsim.network.path.stage import PacketPath, StageExecutionContext
+from netsim.network.stage import PacketPath, StageExecutionContext
 from netsim.results.records.run_record import RunRecord
 from netsim.simulation.dataplane.commands import CommandKind, DataPlaneCommand, LinkState
 from netsim.simulation.dataplane.engine import DataPlane, run_to_completion, simulate

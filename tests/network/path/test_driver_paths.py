@@ -9,7 +9,7 @@ from netsim.analysis.loading import loads
 from netsim.network.build import build_model
 from netsim.network.path.reachability import UnreachableError, determine_how_target_is_reached
 from netsim.network.path.routes import build_reply_packet_path, build_request_packet_path
-from netsim.network.path.stage import PacketPath, StageExecutionContext
+from netsim.network.stage import PacketPath, StageExecutionContext
 
 SCENARIO = """
 netsim: 1

@@ -13,7 +13,7 @@ from netsim.network.linux.host_profile import load_profile
 from netsim.network.model.entities import Model
 from netsim.network.path.reachability import determine_how_target_is_reached
 from netsim.network.path.routes import build_link_specs_by_resource_name, build_request_packet_path
-from netsim.network.path.stage import PacketPath, StageExecutionContext
+from netsim.network.stage import PacketPath, StageExecutionContext
 from tests.helpers import load_scenario_text
 
 SCENARIO = """netsim: 1

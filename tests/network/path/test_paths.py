@@ -14,8 +14,8 @@ from netsim.network.path.routes import (
     build_reply_packet_path,
     build_request_packet_path,
 )
-from netsim.network.path.stage import PacketPath, PacketStage, StageExecutionContext
 from netsim.network.path.trace import trace
+from netsim.network.stage import PacketPath, PacketStage, StageExecutionContext
 from netsim.simulation.dataplane.setup.route import compute_stage_cost_ps
 
 SCENARIO = """

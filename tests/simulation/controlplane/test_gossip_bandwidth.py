@@ -17,7 +17,7 @@ import pytest
 from netsim.analysis.loading import loads
 from netsim.core.time_units import PS_PER_S
 from netsim.network.build import build_model
-from netsim.network.model.fabric import DIRECTION_WAN, fabric_port_name
+from netsim.network.devices.switch import DIRECTION_WAN, fabric_port_name
 from netsim.network.model.gossip_load import steady_gossip_bps
 from netsim.network.model.swarm_constants import load_swarm_constants
 from netsim.simulation.controlplane.gossip.traffic import build_idle_gossip_commands

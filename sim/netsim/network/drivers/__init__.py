@@ -1,4 +1,4 @@
-"""Docker's network drivers: which endpoints can talk, and which stages their packets pass.
+"""Docker's network drivers: which endpoints can talk, and which devices their packets pass.
 
 1. `base` defines the `Driver` interface, and `registry` finds the driver of a network.
 2. The drivers are `bridge`, `gwbridge`, `overlay`, `ingress`, `host`, `none`, and `macvlan` and
@@ -6,6 +6,6 @@
 3. `gateway` picks a container's default route, and `ipam` allocates IP addresses.
 4. `validation` reports what Docker would reject, together with the `*_checks` modules.
 
-Drivers return only the names of stages. `data/stages.yaml` describes each stage, host profiles give
-its cost, and `netsim.network.path` joins the stages into paths.
+Drivers compose the classes in `netsim.network.devices`, and `netsim.network.path` joins their
+chains of devices into paths.
 """

@@ -1,20 +1,19 @@
 """The interface that built-in and third-party network drivers implement.
 
 A driver is a stateless object. Each method receives a network as the scenario describes it and
-returns a property of that network or a tuple of stage names, in the order in which a packet passes
-them. `is_new` is true for the first packet of a connection, which has no conntrack entry yet.
+returns a property of that network or a chain of devices. A chain starts at the container. Outbound
+packets pass it in order and inbound packets in reverse, so it describes a request and its reply.
 `netsim.testing` has contract tests for drivers.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator
 from typing import NamedTuple, Protocol, runtime_checkable
 
+from netsim.network.devices.base import Devices
 from netsim.scenario.problems import PathTuple
 from netsim.scenario.schema.networks import NetworkSpec
-
-Stages = tuple[str, ...]
 
 #: Docker's default. It does not depend on the NIC's MTU (daemon/config/config.go).
 DEFAULT_MTU_BYTES = 1500
@@ -51,17 +50,13 @@ def parse_mtu_option(network: NetworkSpec) -> int | None:
     return int(text) if text.isascii() and text.isdigit() and len(text) < 6 else None
 
 
-def conntrack_stage(*, is_new: bool) -> str:
-    """Return the name of the conntrack stage: entry creation if `is_new`, otherwise lookup."""
-    return "conntrack.new" if is_new else "conntrack.hit"
-
-
 @runtime_checkable
 class Driver(Protocol):
     """Base class of Docker network drivers, such as bridge and overlay.
 
-    A driver describes a network's properties and lists the stages (kernel processing steps) that a
-    packet passes. By default, a network is local to one node and adds no stages.
+    A driver describes a network's properties and composes the devices that a packet passes. Each
+    chain of devices starts at the container. By default, a network is local to one node and has no
+    devices.
     """
 
     #: The value of a network's `driver` key that selects this driver.
@@ -90,8 +85,6 @@ class Driver(Protocol):
     options: frozenset[str] = frozenset()
     #: The valid values of `mode`, with the default first. Empty if the driver has no modes.
     modes: tuple[str, ...] = ()
-    #: Header bytes that each of its stages adds to a packet (negative: removes), by stage name.
-    stage_bytes: Mapping[str, int] = {}
 
     def validate(self, network: NetworkSpec) -> Iterator[DriverProblem]:
         """Yield driver-specific problems, other than unsupported keys, options and modes."""
@@ -111,25 +104,29 @@ class Driver(Protocol):
 
     def reports_path_mtu(self, network: NetworkSpec) -> bool:
         """Return whether TCP senders are notified when their own NIC's MTU is too small."""
-        return False
+        return any(device.reports_path_mtu for device in self.underlay_devices(network))
 
     def reported_mtu(self, network: NetworkSpec, nic_mtu_bytes: int) -> int:
         """Return the path MTU, in bytes, that senders learn if `reports_path_mtu` is true."""
-        return nic_mtu_bytes - (
-            self.underlay_mtu(network, nic_mtu_bytes) - self.mtu(network, nic_mtu_bytes)
-        )
+        devices = self.underlay_devices(network)
+        return nic_mtu_bytes - sum(each.header_bytes for each in devices if each.reports_path_mtu)
 
     def can_fragment(self, network: NetworkSpec) -> bool:
         """Return whether the sender's kernel fragments packets that exceed its NIC's MTU."""
-        return False
+        return any(device.can_fragment for device in self.underlay_devices(network))
 
     def underlay_mtu(self, network: NetworkSpec, nic_mtu_bytes: int) -> int:
         """Return the largest IP packet on the wire in bytes, or 0 if no packet leaves the node."""
-        return 0
+        if self.isolation_reason(network, same_node=False) is not None:
+            return 0
+        size_bytes = self.mtu(network, nic_mtu_bytes)
+        for device in self.underlay_devices(network):
+            size_bytes = device.outer_size_bytes(size_bytes)
+        return size_bytes
 
     def hides_flows(self, network: NetworkSpec) -> bool:
         """Return whether all traffic between two nodes looks like one flow to NICs and switches."""
-        return False
+        return any(device.hides_flows for device in self.underlay_devices(network))
 
     def isolation_reason(self, network: NetworkSpec, *, same_node: bool) -> str | None:
         """Explain why two endpoints of the network cannot reach each other.
@@ -155,49 +152,26 @@ class Driver(Protocol):
         """
         return None
 
-    def local_stages(self, network: NetworkSpec) -> Stages:
-        """Return the packet processing steps between two containers on the same node."""
+    def local_devices(self, network: NetworkSpec) -> Devices:
+        """Return the devices between two containers on the same node."""
         return ()
 
-    def transmit_stages(self, network: NetworkSpec) -> Stages:
-        """Return the processing steps from a container to the NIC, for traffic between nodes."""
+    def underlay_devices(self, network: NetworkSpec) -> Devices:
+        """Return the devices from a container to the NIC, for traffic between nodes."""
         return ()
 
-    def receive_stages(self, network: NetworkSpec) -> Stages:
-        """Return the processing steps from the NIC to a container, for traffic between nodes."""
+    def vip_devices(self, network: NetworkSpec) -> Devices:
+        """Return the devices from a client to the `Ipvs` on its node, which comes last."""
         return ()
 
-    def vip_stages(self, network: NetworkSpec, *, is_new: bool) -> Stages:
-        """Return the processing steps from a client until IPVS on its node picks a backend."""
+    def egress_devices(self, network: NetworkSpec) -> Devices:
+        """Return the devices from a container to the NIC, for its connections to external hosts."""
         return ()
 
-    def vip_reply_stages(self, network: NetworkSpec) -> Stages:
-        """Return the processing steps for a reply from a service's virtual IP (VIP).
-
-        These steps run on the client's node and undo the load balancer's address translation.
-        """
+    def published_port_devices(self, network: NetworkSpec) -> Devices:
+        """Return the devices from a container to the NIC, for connections to a published port."""
         return ()
 
-    def egress_stages(self, network: NetworkSpec, *, is_new: bool) -> Stages:
-        """Return the processing steps from a container to the NIC, for external traffic."""
-        return ()
-
-    def egress_reply_stages(self, network: NetworkSpec) -> Stages:
-        """Return the processing steps from the NIC to a container, for an external reply."""
-        return ()
-
-    def published_port_stages(self, network: NetworkSpec, *, is_new: bool) -> Stages:
-        """Return the processing steps from the NIC to a container, through a published port."""
-        return ()
-
-    def published_port_reply_stages(self, network: NetworkSpec) -> Stages:
-        """Return the processing steps from a container to the NIC, for a published port's reply."""
-        return ()
-
-    def to_host_stages(self, network: NetworkSpec, *, is_new: bool) -> Stages:
-        """Return the processing steps from a container to a process on the same node."""
-        return ()
-
-    def from_host_stages(self, network: NetworkSpec, *, is_new: bool) -> Stages:
-        """Return the processing steps from a process on a node to a container on that node."""
+    def host_devices(self, network: NetworkSpec) -> Devices:
+        """Return the devices from a container to a process on the same node."""
         return ()

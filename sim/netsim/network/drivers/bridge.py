@@ -11,19 +11,18 @@ from collections.abc import Iterator
 
 from typing_extensions import override
 
+from netsim.network.devices import Bridge, Veth
+from netsim.network.devices.base import Devices
+from netsim.network.devices.nat import Conntrack, Nat, Router
 from netsim.network.drivers.base import (
     MTU_OPTION,
     Driver,
     DriverProblem,
-    Stages,
-    conntrack_stage,
     is_option_enabled,
 )
 from netsim.scenario.problems import format_yaml_value
 from netsim.scenario.schema.networks import NetworkSpec
 
-#: Linux numbers bridge ports with 10 bits and reserves port 0 (net/bridge/br_private.h).
-MAX_BRIDGE_PORTS = 1023
 INTER_CONTAINER_TRAFFIC_OPTION = "com.docker.network.bridge.enable_icc"
 MASQUERADE_OPTION = "com.docker.network.bridge.enable_ip_masquerade"
 GATEWAY_MODE_OPTION = "com.docker.network.bridge.gateway_mode_ipv4"
@@ -83,66 +82,24 @@ class BridgeDriver(Driver):
         )
 
     @override
-    def local_stages(self, network: NetworkSpec) -> Stages:
-        return ("veth", "bridge", "veth")
+    def local_devices(self, network: NetworkSpec) -> Devices:
+        return (Veth(), Bridge(), Veth())
 
     @override
-    def egress_stages(self, network: NetworkSpec, *, is_new: bool) -> Stages:
-        return (
-            "veth",
-            "bridge",
-            conntrack_stage(is_new=is_new),
-            *self._nat_stages(network, "nat.snat"),
-            "ip.forward",
+    def egress_devices(self, network: NetworkSpec) -> Devices:
+        has_nat = get_bridge_gateway_mode(network) != "routed" and is_option_enabled(
+            network, MASQUERADE_OPTION, default=True
         )
+        return (Veth(), Bridge(), Nat("snat") if has_nat else Router())
 
     @override
-    def egress_reply_stages(self, network: NetworkSpec) -> Stages:
-        return (
-            "conntrack.hit",
-            *self._nat_stages(network, "nat.snat"),
-            "ip.forward",
-            "bridge",
-            "veth",
-        )
+    def published_port_devices(self, network: NetworkSpec) -> Devices:
+        has_nat = get_bridge_gateway_mode(network) != "routed"
+        return (Veth(), Bridge(), Nat("dnat") if has_nat else Router())
 
     @override
-    def published_port_stages(self, network: NetworkSpec, *, is_new: bool) -> Stages:
-        return (
-            conntrack_stage(is_new=is_new),
-            *self._nat_stages(network, "nat.dnat"),
-            "ip.forward",
-            "bridge",
-            "veth",
-        )
-
-    @override
-    def published_port_reply_stages(self, network: NetworkSpec) -> Stages:
-        return (
-            "veth",
-            "bridge",
-            "conntrack.hit",
-            *self._nat_stages(network, "nat.dnat"),
-            "ip.forward",
-        )
-
-    @override
-    def to_host_stages(self, network: NetworkSpec, *, is_new: bool) -> Stages:
-        return ("veth", "bridge", conntrack_stage(is_new=is_new))
-
-    @override
-    def from_host_stages(self, network: NetworkSpec, *, is_new: bool) -> Stages:
-        return (conntrack_stage(is_new=is_new), "bridge", "veth")
-
-    def _nat_stages(self, network: NetworkSpec, stage: str) -> Stages:
-        """Return a tuple with the name of a NAT processing step, if the network performs it.
-
-        The tuple is empty if the network's options disable that kind of NAT.
-        """
-        has_nat = get_bridge_gateway_mode(network) != "routed" and (
-            stage != "nat.snat" or is_option_enabled(network, MASQUERADE_OPTION, default=True)
-        )
-        return (stage,) if has_nat else ()
+    def host_devices(self, network: NetworkSpec) -> Devices:
+        return (Veth(), Bridge(), Conntrack())
 
 
 class DefaultBridgeDriver(BridgeDriver):

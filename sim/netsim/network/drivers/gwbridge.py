@@ -9,6 +9,7 @@ from __future__ import annotations
 from netsim.network.drivers.bridge import BridgeDriver
 from netsim.scenario.schema.networks import NetworkSpec
 
+GWBRIDGE_NAME = "docker_gwbridge"
 #: Docker's settings for this network (daemon/libnetwork/default_gateway_linux.go).
 GWBRIDGE_NETWORK = NetworkSpec(driver="bridge", subnet="172.18.0.0/16", icc=False)
 
@@ -16,5 +17,5 @@ GWBRIDGE_NETWORK = NetworkSpec(driver="bridge", subnet="172.18.0.0/16", icc=Fals
 class GatewayBridgeDriver(BridgeDriver):
     """Driver of docker_gwbridge. Only Docker itself attaches containers to it."""
 
-    name = "docker_gwbridge"
+    name = GWBRIDGE_NAME
     has_dns = False

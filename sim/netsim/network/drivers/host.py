@@ -26,9 +26,5 @@ class HostDriver(Driver):
         return nic_mtu_bytes
 
     @override
-    def underlay_mtu(self, network: NetworkSpec, nic_mtu_bytes: int) -> int:
-        return nic_mtu_bytes
-
-    @override
     def isolation_reason(self, network: NetworkSpec, *, same_node: bool) -> str | None:
         return None

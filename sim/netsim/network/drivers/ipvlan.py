@@ -9,11 +9,10 @@ from __future__ import annotations
 
 from typing_extensions import override
 
-from netsim.network.drivers.base import Stages
+from netsim.network.devices.base import Devices
+from netsim.network.devices.subinterface import IPVLAN_STAGES_BY_MODE, Ipvlan
 from netsim.network.drivers.subinterface import SubinterfaceDriver
 from netsim.scenario.schema.networks import NetworkSpec
-
-_IPVLAN_LAYER_MODES = ("l2", "l3", "l3s")
 
 
 class IpvlanDriver(SubinterfaceDriver):
@@ -21,8 +20,8 @@ class IpvlanDriver(SubinterfaceDriver):
 
     name = "ipvlan"
     modes = (
-        *_IPVLAN_LAYER_MODES,
-        *(f"{mode}-{flag}" for mode in _IPVLAN_LAYER_MODES for flag in ("private", "vepa")),
+        *IPVLAN_STAGES_BY_MODE,
+        *(f"{mode}-{flag}" for mode in IPVLAN_STAGES_BY_MODE for flag in ("private", "vepa")),
     )
 
     @override
@@ -36,12 +35,5 @@ class IpvlanDriver(SubinterfaceDriver):
         return (network.mode or "").endswith("-vepa")
 
     @override
-    def device_stages(self, network: NetworkSpec) -> Stages:
-        mode = (network.mode or "l2").partition("-")[0]
-        if mode == "l2":
-            return ("ipvlan",)
-        return (
-            ("ipvlan", "ipvlan.route")
-            if mode == "l3"
-            else ("ipvlan", "ipvlan.route", "conntrack.hit")
-        )
+    def local_devices(self, network: NetworkSpec) -> Devices:
+        return (Ipvlan((network.mode or "l2").partition("-")[0]),)

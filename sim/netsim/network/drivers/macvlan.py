@@ -9,6 +9,8 @@ from __future__ import annotations
 
 from typing_extensions import override
 
+from netsim.network.devices.base import Devices
+from netsim.network.devices.subinterface import Macvlan
 from netsim.network.drivers.subinterface import SubinterfaceDriver
 from netsim.scenario.schema.networks import NetworkSpec
 
@@ -31,6 +33,10 @@ class MacvlanDriver(SubinterfaceDriver):
     @override
     def needs_hairpin(self, network: NetworkSpec) -> bool:
         return network.mode == "vepa"
+
+    @override
+    def local_devices(self, network: NetworkSpec) -> Devices:
+        return (Macvlan(),)
 
 
 def is_macvlan_passthru_mode(network: NetworkSpec) -> bool:

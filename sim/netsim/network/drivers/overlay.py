@@ -12,26 +12,22 @@ from collections.abc import Iterator
 
 from typing_extensions import override
 
+from netsim.network.devices import Bridge, IpsecTunnel, Ipvs, Veth
+from netsim.network.devices.base import Devices
+from netsim.network.devices.vxlan import GeneveTunnel, VxlanTunnel
 from netsim.network.drivers.base import (
     DEFAULT_MTU_BYTES,
     MTU_OPTION,
     Driver,
     DriverProblem,
-    Stages,
-    conntrack_stage,
     is_option_enabled,
     parse_mtu_option,
 )
 from netsim.scenario.problems import format_yaml_value
 from netsim.scenario.schema.networks import NetworkSpec
 
-#: VXLAN overhead: inner Ethernet 14, VXLAN 8, UDP 8, IPv4 20. Geneve without options is the same.
-TUNNEL_OVERHEAD_BYTES = 50
-#: ESP overhead before padding: SPI 4, sequence 4, IV 8, pad length 1, next header 1, ICV 8.
-IPSEC_ESP_OVERHEAD_BYTES = 26
-ESP_ALIGNMENT_BYTES = 4
 ENCAPSULATION_OPTION = "encapsulation"
-TUNNEL_PROTOCOLS = ("vxlan", "geneve")
+TUNNELS_BY_PROTOCOL = {"vxlan": VxlanTunnel(), "geneve": GeneveTunnel()}
 DIRECT_SERVER_RETURN_OPTION = "dsr"
 
 
@@ -47,24 +43,16 @@ class OverlayDriver(Driver):
     options = frozenset(
         {MTU_OPTION, ENCAPSULATION_OPTION, DIRECT_SERVER_RETURN_OPTION, "encrypted"}
     )
-    stage_bytes = {
-        "vxlan.encap": TUNNEL_OVERHEAD_BYTES,
-        "vxlan.decap": -TUNNEL_OVERHEAD_BYTES,
-        "geneve.encap": TUNNEL_OVERHEAD_BYTES,
-        "geneve.decap": -TUNNEL_OVERHEAD_BYTES,
-        "esp.encrypt": IPSEC_ESP_OVERHEAD_BYTES,
-        "esp.decrypt": -IPSEC_ESP_OVERHEAD_BYTES,
-    }
 
     @override
     def validate(self, network: NetworkSpec) -> Iterator[DriverProblem]:
         kind = get_tunnel_protocol(network)
-        if kind not in TUNNEL_PROTOCOLS:
+        if kind not in TUNNELS_BY_PROTOCOL:
             yield DriverProblem(
                 ("options", ENCAPSULATION_OPTION),
                 "BAD_VALUE",
                 f'unknown encapsulation "{format_yaml_value(kind)}"',
-                f"use {' or '.join(TUNNEL_PROTOCOLS)}",
+                f"use {' or '.join(TUNNELS_BY_PROTOCOL)}",
             )
         for key in ("internal", "attachable"):
             if network.ingress and getattr(network, key):
@@ -93,90 +81,31 @@ class OverlayDriver(Driver):
         """
         if network.mtu is not None:
             return network.mtu
-        inner = (parse_mtu_option(network) or DEFAULT_MTU_BYTES) - TUNNEL_OVERHEAD_BYTES
-        if not is_encrypted(network):
-            return inner
-        inner -= IPSEC_ESP_OVERHEAD_BYTES
-        return inner - inner % ESP_ALIGNMENT_BYTES
-
-    @override
-    def reports_path_mtu(self, network: NetworkSpec) -> bool:
-        # Since Linux 5.9: skb_tunnel_check_pmtu in net/ipv4/ip_tunnel_core.c.
-        return True
-
-    @override
-    def reported_mtu(self, network: NetworkSpec, nic_mtu_bytes: int) -> int:
-        # This ignores the ESP overhead, because VXLAN looks up its route before the packet is
-        # marked for encryption (programMangle in drivers/overlay/encryption.go).
-        return nic_mtu_bytes - TUNNEL_OVERHEAD_BYTES
-
-    @override
-    def can_fragment(self, network: NetworkSpec) -> bool:
-        # VXLAN does not set DF on outer packets by default. Fragmentation occurs on kernels that do
-        # not report the path MTU, and when ESP enlarges a packet (docs/validation.md).
-        return True
-
-    @override
-    def underlay_mtu(self, network: NetworkSpec, nic_mtu_bytes: int) -> int:
-        inner = self.mtu(network, nic_mtu_bytes)
-        if not is_encrypted(network):
-            return inner + TUNNEL_OVERHEAD_BYTES
-        # ESP pads the inner frame, the VXLAN and UDP headers and its own 2-byte trailer, but not
-        # the 20-byte outer IP header.
-        padded = (
-            -(-(inner + TUNNEL_OVERHEAD_BYTES - 20 + 2) // ESP_ALIGNMENT_BYTES)
-            * ESP_ALIGNMENT_BYTES
-        )
-        return padded + IPSEC_ESP_OVERHEAD_BYTES - 2 + 20
-
-    @override
-    def hides_flows(self, network: NetworkSpec) -> bool:
-        # ESP has no ports, so all traffic from one node arrives in the same receive queue.
-        return is_encrypted(network)
+        mtu_bytes = parse_mtu_option(network) or DEFAULT_MTU_BYTES
+        for device in reversed(self.underlay_devices(network)):
+            mtu_bytes = device.inner_mtu_bytes(mtu_bytes)
+        return mtu_bytes
 
     @override
     def isolation_reason(self, network: NetworkSpec, *, same_node: bool) -> str | None:
         return None
 
     @override
-    def local_stages(self, network: NetworkSpec) -> Stages:
+    def local_devices(self, network: NetworkSpec) -> Devices:
         # Traffic within a node is neither encapsulated nor encrypted.
-        return ("veth", "bridge", "veth")
+        return (Veth(), Bridge(), Veth())
 
     @override
-    def transmit_stages(self, network: NetworkSpec) -> Stages:
-        esp = ("gso.segment", "esp.encrypt") if is_encrypted(network) else ()
-        return ("veth", "bridge", f"{get_tunnel_protocol(network)}.encap", *esp)
+    def underlay_devices(self, network: NetworkSpec) -> Devices:
+        # `validate` reports an unknown protocol, but other checks may need the MTU first.
+        tunnel = TUNNELS_BY_PROTOCOL.get(get_tunnel_protocol(network), VxlanTunnel())
+        devices = (Veth(), Bridge(), tunnel)
+        return (*devices, IpsecTunnel()) if is_encrypted(network) else devices
 
     @override
-    def receive_stages(self, network: NetworkSpec) -> Stages:
-        esp = ("esp.decrypt",) if is_encrypted(network) else ()
-        return (*esp, f"{get_tunnel_protocol(network)}.decap", "bridge", "veth")
-
-    @override
-    def vip_stages(self, network: NetworkSpec, *, is_new: bool) -> Stages:
-        return (*self.local_stages(network), *self.ipvs_stages(network, is_new=is_new))
-
-    @override
-    def vip_reply_stages(self, network: NetworkSpec) -> Stages:
-        return (
-            ()
-            if is_option_enabled(network, DIRECT_SERVER_RETURN_OPTION)
-            else (*self.ipvs_reply_stages(network), *self.local_stages(network))
-        )
-
-    def ipvs_stages(self, network: NetworkSpec, *, is_new: bool) -> Stages:
-        """Return the stages in the load-balancer sandbox that select or look up the backend."""
-        ipvs = "ipvs.new" if is_new else "ipvs.hit"
-        return (
-            (conntrack_stage(is_new=is_new), ipvs)
-            if is_option_enabled(network, DIRECT_SERVER_RETURN_OPTION)
-            else (conntrack_stage(is_new=is_new), ipvs, "nat.snat")
-        )
-
-    def ipvs_reply_stages(self, network: NetworkSpec) -> Stages:
-        """Return the stages in the load-balancer sandbox that undo the NAT for a reply."""
-        return ("conntrack.hit", "ipvs.hit", "nat.snat")
+    def vip_devices(self, network: NetworkSpec) -> Devices:
+        direct_return = is_option_enabled(network, DIRECT_SERVER_RETURN_OPTION)
+        return (*self.local_devices(network), Ipvs(direct_return=direct_return))
 
 
 def is_encrypted(network: NetworkSpec) -> bool:

@@ -6,7 +6,7 @@ names a `netsim.network.plugins.Driver` class or instance:
     [project.entry-points."netsim.drivers"]
     weave = "my_package.weave:Weave"
 
-A plug-in can use only the stages in `data/stages.yaml`, because host profiles have costs for those.
+Its devices can use only the stages in `data/stages.yaml`, for which host profiles have costs.
 """
 
 from __future__ import annotations
@@ -30,7 +30,7 @@ from netsim.scenario.schema.root import Scenario
 
 DRIVER_ENTRY_POINT_GROUP = "netsim.drivers"
 DEFAULT_BRIDGE_NAME = "bridge"
-GWBRIDGE_NAME = "docker_gwbridge"
+GWBRIDGE_NAME = gwbridge.GWBRIDGE_NAME
 INGRESS_NETWORK_NAME = "ingress"
 
 #: By the value of a network's `driver` key.
@@ -126,16 +126,3 @@ def list_drivers_including_predefined() -> list[Driver]:
         _PREDEFINED_NETWORK_DRIVERS[GWBRIDGE_NAME],
         _INGRESS_DRIVER,
     ]
-
-
-@cache
-def header_bytes_by_stage() -> dict[str, int]:
-    """Return the header bytes that each driver processing step adds to a packet, by step name.
-
-    A negative value means that the step removes a header.
-    """
-    return {
-        stage: count
-        for driver in list_drivers_including_predefined()
-        for stage, count in driver.stage_bytes.items()
-    }

@@ -12,12 +12,12 @@ from collections.abc import Iterator
 
 from typing_extensions import override
 
-from netsim.network.drivers.base import MTU_OPTION, Driver, DriverProblem, Stages, parse_mtu_option
+from netsim.network.devices.base import Devices
+from netsim.network.devices.subinterface import Vlan
+from netsim.network.drivers.base import MTU_OPTION, Driver, DriverProblem, parse_mtu_option
 from netsim.scenario.problems import format_yaml_value
 from netsim.scenario.schema.networks import NetworkSpec
 
-VLAN_TAG_BYTES = 4
-MAX_VLAN_ID = 4094
 _PARENT_INTERFACE_PATTERN = re.compile(r"([A-Za-z][A-Za-z0-9_-]*)(?:\.([1-9][0-9]{0,3}))?")
 
 
@@ -28,7 +28,6 @@ class SubinterfaceDriver(Driver):
     has_subnet_per_node = False
     has_parent = True
     is_on_underlay = True
-    stage_bytes = {"vlan.tag": VLAN_TAG_BYTES, "vlan.untag": -VLAN_TAG_BYTES}
     options = frozenset({MTU_OPTION})
     scenario_keys = frozenset({"parent", "mode"})
 
@@ -43,12 +42,12 @@ class SubinterfaceDriver(Driver):
                 'set "parent", for example to eth0 or eth0.50, or set internal: true for a network '
                 "that is isolated on each node",
             )
-        elif network.parent is not None and (match is None or int(match[2] or 1) > MAX_VLAN_ID):
+        elif network.parent is not None and (match is None or int(match[2] or 1) > Vlan.max_id):
             yield DriverProblem(
                 ("parent",),
                 "BAD_VALUE",
                 f'invalid parent interface "{format_yaml_value(network.parent)}"',
-                f"use a name such as eth0, or eth0.50 for VLAN 50 (IDs are 1 to {MAX_VLAN_ID})",
+                f"use a name such as eth0, or eth0.50 for VLAN 50 (IDs are 1 to {Vlan.max_id})",
             )
 
     @override
@@ -58,10 +57,6 @@ class SubinterfaceDriver(Driver):
     @override
     def mtu(self, network: NetworkSpec, nic_mtu_bytes: int) -> int:
         return network.mtu or parse_mtu_option(network) or nic_mtu_bytes
-
-    @override
-    def underlay_mtu(self, network: NetworkSpec, nic_mtu_bytes: int) -> int:
-        return 0 if uses_dummy_parent(network) else self.mtu(network, nic_mtu_bytes)
 
     @override
     def isolation_reason(self, network: NetworkSpec, *, same_node: bool) -> str | None:
@@ -74,41 +69,21 @@ class SubinterfaceDriver(Driver):
         return f"uses {self.name}, which blocks traffic between a container and its own node"
 
     @override
-    def transmit_stages(self, network: NetworkSpec) -> Stages:
-        return (*self.device_stages(network), *(("vlan.tag",) if self.vlan(network) else ()))
-
-    @override
-    def receive_stages(self, network: NetworkSpec) -> Stages:
-        return (*(("vlan.untag",) if self.vlan(network) else ()), *self.device_stages(network))
-
-    @override
     def vlan(self, network: NetworkSpec) -> int | None:
         match = _PARENT_INTERFACE_PATTERN.fullmatch(network.parent or "")
         return int(match[2]) if match and match[2] and not network.internal else None
 
-    def device_stages(self, network: NetworkSpec) -> Stages:
-        """Return the stages between a container and the parent interface, in either direction."""
-        return (self.name,)
+    @override
+    def underlay_devices(self, network: NetworkSpec) -> Devices:
+        return (*self.local_devices(network), *((Vlan(),) if self.vlan(network) else ()))
 
     @override
-    def local_stages(self, network: NetworkSpec) -> Stages:
-        return self.device_stages(network)
+    def egress_devices(self, network: NetworkSpec) -> Devices:
+        return self.underlay_devices(network)
 
     @override
-    def egress_stages(self, network: NetworkSpec, *, is_new: bool) -> Stages:
-        return self.transmit_stages(network)
-
-    @override
-    def egress_reply_stages(self, network: NetworkSpec) -> Stages:
-        return self.receive_stages(network)
-
-    @override
-    def published_port_stages(self, network: NetworkSpec, *, is_new: bool) -> Stages:
-        return self.receive_stages(network)
-
-    @override
-    def published_port_reply_stages(self, network: NetworkSpec) -> Stages:
-        return self.transmit_stages(network)
+    def published_port_devices(self, network: NetworkSpec) -> Devices:
+        return self.underlay_devices(network)
 
 
 def uses_dummy_parent(network: NetworkSpec) -> bool:

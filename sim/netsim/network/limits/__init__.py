@@ -2,7 +2,7 @@
 
 Read `base` first. It defines `Limit` and `check_limits`, which runs every function decorated with
 `limit_rule`. Each other module holds the rules for one subject. `connections` also estimates the
-connection rates that the rules in `dns`, `nic` and `open_files` use.
+connection rates that the rules in `dns`, `nic_rates` and `open_files` use.
 
 To add a limit, write a rule in a module that is imported below, and add its title and messages to
 `netsim/report/messages/limit.yaml`.
@@ -11,13 +11,13 @@ To add a limit, write a rule in a module that is imported below, and add its tit
 from netsim.network.limits import (  # noqa: F401 (importing a module registers its rules)
     addresses,
     connections,
-    devices,
+    device_capacity,
     dns,
     dockerd,
     hypervisors,
     max_connections,
     memory,
-    nic,
+    nic_rates,
     node_loss,
     open_files,
     ports,

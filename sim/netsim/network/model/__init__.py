@@ -2,7 +2,7 @@
 
 Read `entities` first: it defines `Model`. `netsim.network.build` fills it in using `nodes`,
 `placement` (with the scheduler rules in `ranking`) and `addresses`, and collects errors in
-`problems`. `fabric` describes the switches, and `mtu_checks` finds packets that are too large.
+`problems`. `fabric` has the racks and sites, and `mtu_checks` finds packets that are too large.
 `swarm_constants` and `gossip_load` hold the control plane's timings and idle traffic, and
 `resource_labels` gives resources readable names.
 """

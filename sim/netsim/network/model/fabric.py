@@ -1,44 +1,24 @@
-"""The switches between the nodes: leaf-spine racks and WAN sites, both defined by node labels.
-
-Switch ports are resources with these names:
-
-- `switch/NODE`: the port to a node.
-- `switch/RACK.upK` and `switch/RACK.downK`: from a rack's leaf switch to spine K, and back.
-- `switch/SITE.wan`: from a site to the other sites.
-- `switch/fabric`: the backplane of a switch that has a limited total rate.
-"""
+"""The racks and sites that nodes belong to, by their labels. `Switch` has the ports."""
 
 from __future__ import annotations
 
 from collections.abc import Iterator
 
+from netsim.network.devices.switch import DIRECTION_DOWNLINK, DIRECTION_UPLINK, fabric_port_name
 from netsim.network.model.entities import Model, SwarmNode
 from netsim.network.model.problems import ModelProblems
 from netsim.scenario.problems import format_yaml_value
 from netsim.scenario.schema.root import Scenario
 
-DIRECTION_UPLINK, DIRECTION_DOWNLINK, DIRECTION_WAN = "up", "down", "wan"
-BACKPLANE_RESOURCE_NAME = "switch/fabric"
-
-
-def fabric_port_name(rack_or_site: str, direction: str) -> str:
-    """Return the resource name of a rack's uplink or downlink, or of a site's WAN link.
-
-    For a rack, the caller appends the number of the spine switch.
-    """
-    return f"switch/{rack_or_site}.{direction}"
-
 
 def rack_of(model: Model, node: SwarmNode) -> str:
     """Return a node's rack, or "" if the fabric has no racks."""
-    spec = model.fabric.leaf_spine
-    return node.labels[spec.label] if spec is not None else ""
+    return model.switch.rack_of(node)
 
 
 def site_of(model: Model, node: SwarmNode) -> str:
     """Return a node's site, or "" if the fabric has no WAN."""
-    spec = model.fabric.wan
-    return node.labels[spec.label] if spec is not None else ""
+    return model.switch.site_of(node)
 
 
 def nodes_by_rack(model: Model) -> dict[str, list[SwarmNode]]:
@@ -69,71 +49,6 @@ def find_nodes_targeted_by_fault(model: Model, target: str) -> list[SwarmNode]:
     if equals:
         return [node for node in model.nodes.values() if node.labels.get(key) == value]
     return [model.nodes[target]] if target in model.nodes else []
-
-
-def iter_inter_switch_port_capacities(model: Model) -> Iterator[tuple[str, int, int]]:
-    """Yield the name, rate (bit/s) and buffer (bytes) of each inter-switch port and backplane."""
-    leaf_spine, wan = model.fabric.leaf_spine, model.fabric.wan
-    if model.fabric.rate is not None:
-        yield BACKPLANE_RESOURCE_NAME, model.fabric.rate, model.fabric.buffer
-    if leaf_spine is not None:
-        for rack in nodes_by_rack(model):
-            for direction in (DIRECTION_UPLINK, DIRECTION_DOWNLINK):
-                for spine in range(1, leaf_spine.spines + 1):
-                    yield (
-                        f"{fabric_port_name(rack, direction)}{spine}",
-                        leaf_spine.uplink,
-                        leaf_spine.buffer,
-                    )
-    if wan is not None:
-        for site in dict.fromkeys(site_of(model, node) for node in model.nodes.values()):
-            yield fabric_port_name(site, DIRECTION_WAN), wan.rate, wan.buffer
-
-
-def find_shared_switch_buffers(model: Model) -> dict[str, tuple[int, int, list[str]]]:
-    """Describe the switches whose ports share one packet buffer.
-
-    Leaf switches have the fabric's buffer size, and spines have that of the leaf-spine links. WAN
-    ports do not share a buffer. A hypervisor's NIC connects to the switch of its first guest,
-    whatever the labels of its other guests say.
-
-    Args:
-        model: The model.
-
-    Returns:
-        The buffer size in bytes, the dynamic threshold factor alpha in thousandths, and the port
-        names, by switch. The result is empty if the scenario does not set `fabric.alpha`.
-    """
-    fabric, leaf_spine = model.fabric, model.fabric.leaf_spine
-    if fabric.alpha is None:
-        return {}
-    alpha = round(fabric.alpha * 1000)
-    ports: dict[str, list[str]] = {}
-    taken: set[str] = set()
-    for node in model.nodes.values():
-        switch_ports = ports.setdefault(rack_of(model, node) or site_of(model, node), [])
-        switch_ports += [name for name in _switch_ports_of(node) if name not in taken]
-        taken.update(switch_ports)
-    buffers = {switch: (fabric.buffer, alpha, names) for switch, names in ports.items()}
-    if leaf_spine is not None:
-        for rack, (_, _, names) in buffers.items():
-            names += [
-                f"{fabric_port_name(rack, DIRECTION_UPLINK)}{spine}"
-                for spine in range(1, leaf_spine.spines + 1)
-            ]
-        for spine in range(1, leaf_spine.spines + 1):
-            down = [f"{fabric_port_name(rack, DIRECTION_DOWNLINK)}{spine}" for rack in ports]
-            buffers[f"spine{spine}"] = (leaf_spine.buffer, alpha, down)
-    return buffers
-
-
-def _switch_ports_of(node: SwarmNode) -> tuple[str, ...]:
-    """Return the switch ports that lead to a node, or to its hypervisor if it shares a NIC."""
-    return (
-        node.switch_port_names_per_link
-        if node.hypervisor_nic is None
-        else (f"switch/{node.machine}",)
-    )
 
 
 def iter_bond_and_ecmp_link_groups(model: Model) -> Iterator[tuple[str, int, bool]]:

@@ -5,6 +5,7 @@ from __future__ import annotations
 import os
 from dataclasses import replace
 
+from netsim.network.devices.nic import TUNNEL_TSO_OFFLOAD
 from netsim.network.linux.cpu_speed import scale_to_cpu_generation, scale_to_cpu_socket_count
 from netsim.network.linux.host_profile import (
     PROFILES_SCALED_BY_CPU_MODEL,
@@ -18,8 +19,6 @@ from netsim.network.model.problems import ModelProblems
 from netsim.scenario.problems import ScenarioError, format_yaml_value
 from netsim.scenario.schema.nodes import NicSpec
 from netsim.scenario.schema.root import Scenario
-
-TUNNEL_TSO_OFFLOAD = "udp-tunnel-tso"
 
 
 def build_nodes(scenario: Scenario, problems: ModelProblems) -> dict[str, SwarmNode]:

@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 
 from netsim.core.messages import Message, message
-from netsim.network.model.fabric import (
+from netsim.network.devices.switch import (
     BACKPLANE_RESOURCE_NAME,
     DIRECTION_DOWNLINK,
     DIRECTION_UPLINK,

@@ -5,6 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass, replace
 
 from netsim.core.errors import NetsimError
+from netsim.network.devices import Nat
 from netsim.network.drivers.gateway import sort_networks_in_dns_search_order
 from netsim.network.model.entities import (
     OUTSIDE_ENDPOINT,
@@ -386,8 +387,8 @@ def _resolve_container_to_underlay(
     elif not _is_vlan_routed(model, deployed_network):
         number = deployed_network.driver.vlan(deployed_network.spec)
         raise UnreachableError(f"the switch does not route VLAN {number} (see fabric.vlans)")
-    stages = deployed_network.driver.egress_stages(deployed_network.spec, is_new=False)
-    nat = name != source.node.name and "nat.snat" in stages
+    devices = deployed_network.driver.egress_devices(deployed_network.spec)
+    nat = name != source.node.name and any(isinstance(device, Nat) for device in devices)
     return Reachability("nat" if nat else "routed", None, (name,), (), gateway)
 
 

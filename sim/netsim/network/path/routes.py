@@ -1,33 +1,27 @@
-"""Composes the stages of the network drivers into request and reply paths."""
+"""Joins hosts, the switch and the devices of the network drivers into request and reply paths."""
 
 from __future__ import annotations
 
 from collections.abc import Mapping
 from dataclasses import replace
+from functools import partial
 
-from netsim.network.drivers.base import Stages
-from netsim.network.drivers.ingress import IngressDriver
-from netsim.network.linux.qdisc import count_flow_queues
+from netsim.network.devices import Host, Nic
 from netsim.network.linux.sysctl import has_tunnel_pmtu_discovery
 from netsim.network.linux.tcp import load_tcp_constants
 from netsim.network.model.entities import (
-    OUTSIDE_ENDPOINT,
-    DeployedNetwork,
     Model,
     SwarmNode,
     cached_per_model,
     nic_tx_queue_name,
 )
-from netsim.network.model.fabric import iter_inter_switch_port_capacities
 from netsim.network.model.mtu_checks import pmtu_black_hole_threshold_bytes
-from netsim.network.path.builder import TCP_IP_HEADER_BYTES, PathBuilder
+from netsim.network.path.device_route import DeviceRoute, cross_chains, plan_route
 from netsim.network.path.reachability import HOST_NETWORK_NAME, Reachability
-from netsim.network.path.stage import LinkSpec, PacketPath, StageExecutionContext
-from netsim.scenario.schema.nodes import NicSpec
+from netsim.network.path_builder import TCP_IP_HEADER_BYTES, PathBuilder
+from netsim.network.stage import LinkSpec, PacketPath
 
 INTERNET_MTU_BYTES = 1500
-#: The limit of fq_codel, the qdisc in front of the transmit ring (net/sched/sch_fq_codel.c).
-QDISC_LIMIT_PACKETS = 10_240
 
 
 def build_request_packet_path(
@@ -51,238 +45,59 @@ def build_request_packet_path(
         is_new: Build the path of a connection's first packet.
         udp: Build the path of a datagram.
     """
-    client, server = _node_of(model, src), _node_of(model, dst)
-    entry = model.nodes[entry_node] if entry_node else None
-    deployed_network = model.networks[reachability.network]
-    egress = model.networks[reachability.egress_network]
-    driver, network, kind = deployed_network.driver, deployed_network.spec, reachability.kind
-    mtu_bytes = _path_mtu_bytes(model, reachability, client, server, entry, udp=udp)
-    builder = PathBuilder(model, mtu_bytes, deployed_network, udp=udp, is_new=is_new)
-    # These take a container to a port of a remote or local node. Nodes need no such stages.
-    to_remote_port = egress.driver.egress_stages(egress.spec, is_new=is_new)
-    to_local_port = egress.driver.to_host_stages(egress.spec, is_new=is_new)
-    if kind == "ingress":
-        assert entry is not None
-        assert server is not None
-        _add_routing_mesh_request_stages(
-            builder, deployed_network, client, to_remote_port, entry, server, is_new=is_new
-        )
-    elif kind == "host":
-        published = driver.published_port_stages(network, is_new=is_new)
-        _add_stages_between_hosts(builder, client, server, to_remote_port, published)
-    elif kind == "vip" and isinstance(driver, IngressDriver):
-        # The client enters the mesh on its own node, so the sandbox runs in the client's thread.
-        before = to_local_port + _remove_forwarding_stages(
-            driver.sandbox_stages(network, is_new=is_new)
-        )
-        _add_container_to_container_stages(
-            builder, deployed_network, client, server, before, driver.redirect_stages(is_new=is_new)
-        )
-    elif kind in ("vip", "direct"):
-        before = driver.vip_stages(network, is_new=is_new) if kind == "vip" else ()
-        _add_container_to_container_stages(builder, deployed_network, client, server, before, ())
-    elif client is not None and client is server:
-        stages = _same_node_stages(deployed_network, kind, is_new=is_new)
-        builder.send(client, *to_local_port, *stages, "ip.recv").deliver(client)
-    else:
-        _add_stages_between_hosts(
-            builder, client, server, driver.egress_stages(network, is_new=is_new), ()
-        )
-    return builder.build()
+    route = plan_route(model, reachability, src, dst, entry_node)
+    return _build_path(model, reachability, route, is_new=is_new, udp=udp)
 
 
 def build_reply_packet_path(
     model: Model, reachability: Reachability, src: str, dst: str, entry_node: str | None
 ) -> PacketPath:
     """Build the path of the reply from `dst` to `src`. See `build_request_packet_path`."""
-    client, server = _node_of(model, src), _node_of(model, dst)
-    entry = model.nodes[entry_node] if entry_node else None
-    deployed_network = model.networks[reachability.network]
-    egress = model.networks[reachability.egress_network]
-    driver, network, kind = deployed_network.driver, deployed_network.spec, reachability.kind
-    builder = PathBuilder(
-        model, _path_mtu_bytes(model, reachability, server, client, entry), deployed_network
-    )
-    from_remote_port = egress.driver.egress_reply_stages(egress.spec)
-    from_local_port = egress.driver.from_host_stages(egress.spec, is_new=False)
-    if kind == "ingress":
-        assert entry is not None
-        assert server is not None
-        _add_routing_mesh_reply_stages(
-            builder, deployed_network, client, from_remote_port, entry, server
-        )
-    elif kind == "host":
-        published = driver.published_port_reply_stages(network)
-        _add_stages_between_hosts(builder, server, client, published, from_remote_port)
-    elif kind == "vip" and isinstance(driver, IngressDriver):
-        after = _remove_forwarding_stages(driver.sandbox_reply_stages(network)) + from_local_port
-        _add_container_to_container_stages(
-            builder, deployed_network, server, client, driver.redirect_reply_stages(), after
-        )
-    elif kind in ("vip", "direct"):
-        after = driver.vip_reply_stages(network) if kind == "vip" else ()
-        _add_container_to_container_stages(builder, deployed_network, server, client, (), after)
-    elif client is not None and client is server:
-        stages = _same_node_reply_stages(deployed_network, kind)
-        builder.send(client, *stages, *from_local_port, "ip.recv").deliver(client)
-    else:
-        _add_stages_between_hosts(builder, server, client, (), driver.egress_reply_stages(network))
-    return builder.build()
+    route = plan_route(model, reachability, src, dst, entry_node)
+    return _build_path(model, reachability, route.reverse())
 
 
-def _same_node_stages(deployed_network: DeployedNetwork, kind: str, *, is_new: bool) -> Stages:
-    """Return the stages of a request between a node and a container on it, in either direction."""
-    if kind == "loopback":
-        return ()
-    if kind == "own":
-        return _remove_forwarding_stages(
-            deployed_network.driver.published_port_stages(deployed_network.spec, is_new=is_new)
-        )
-    if kind in ("node", "proxy"):
-        stages = deployed_network.driver.from_host_stages(deployed_network.spec, is_new=is_new)
-        return stages if kind == "node" else ("ip.recv", "proxy", *stages)
-    return deployed_network.driver.to_host_stages(deployed_network.spec, is_new=is_new)
-
-
-def _same_node_reply_stages(deployed_network: DeployedNetwork, kind: str) -> Stages:
-    """Return the stages of a reply between a node and a container on it, in either direction."""
-    if kind == "loopback":
-        return ()
-    if kind == "own":
-        return _remove_forwarding_stages(
-            deployed_network.driver.published_port_reply_stages(deployed_network.spec)
-        )
-    if kind in ("node", "proxy"):
-        stages = deployed_network.driver.to_host_stages(deployed_network.spec, is_new=False)
-        return stages if kind == "node" else (*stages, "ip.recv", "proxy")
-    return deployed_network.driver.from_host_stages(deployed_network.spec, is_new=False)
-
-
-def _remove_forwarding_stages(stages: Stages) -> Stages:
-    """Remove the IP forwarding step from a list of steps, for traffic within one node."""
-    return tuple(stage for stage in stages if stage != "ip.forward")
-
-
-def _add_container_to_container_stages(
-    builder: PathBuilder,
-    deployed_network: DeployedNetwork,
-    sender: SwarmNode | None,
-    receiver: SwarmNode | None,
-    before: Stages,
-    after: Stages,
-) -> None:
-    """Add the processing steps between two containers on the same network to a packet path.
-
-    `before` and `after` are extra steps at the sender and at the receiver.
-    """
-    driver, network = deployed_network.driver, deployed_network.spec
-    if sender is not None and sender is receiver and not driver.needs_hairpin(network):
-        # The kernel processes a veth's backlog in the sender's context.
-        local = driver.local_stages(network)
-        builder.send(sender, *before, *local, *after, "ip.recv").deliver(receiver)
-    else:
-        transmit, receive = driver.transmit_stages(network), driver.receive_stages(network)
-        _add_stages_between_hosts(
-            builder, sender, receiver, (*before, *transmit), (*receive, *after)
-        )
-
-
-def _add_stages_between_hosts(
-    builder: PathBuilder,
-    sender: SwarmNode | None,
-    receiver: SwarmNode | None,
-    transmit_stages: Stages,
-    receive_stages: Stages,
-) -> None:
-    """Add the steps from a sender, over the physical network, to a receiver to a packet path.
-
-    A `sender` or `receiver` of None is an external host.
-    """
-    if sender is not None:
-        builder.send(sender, *transmit_stages, "nic.xmit")
-    _add_links_between_nics(builder, sender, receiver)
-    if receiver is not None:
-        builder.receive(receiver, "nic.rx", *receive_stages).deliver(receiver)
-
-
-def _add_links_between_nics(
-    builder: PathBuilder, sender: SwarmNode | None, receiver: SwarmNode | None
-) -> None:
-    """Add the links and switches between two NICs. None stands for an external host."""
-    if sender is None:
-        assert receiver is not None
-        builder.add_stages_from_external_host(receiver)
-    elif receiver is None:
-        builder.add_stages_to_external_host(sender)
-    else:
-        builder.add_nic_to_nic_stages(sender, receiver)
-
-
-def _add_routing_mesh_request_stages(
-    builder: PathBuilder,
-    deployed_network: DeployedNetwork,
-    client: SwarmNode | None,
-    client_stages: Stages,
-    entry: SwarmNode,
-    server: SwarmNode,
+def _build_path(
+    model: Model,
+    reachability: Reachability,
+    route: DeviceRoute,
     *,
-    is_new: bool,
-) -> None:
-    driver, network = deployed_network.driver, deployed_network.spec
-    assert isinstance(driver, IngressDriver)
-    if client is not None:
-        builder.send(client, *client_stages, "nic.xmit")
-    _add_links_between_nics(builder, client, entry)
-    # This is not `receive`, because IPVS has yet to select the backend that reads the packet.
-    builder.add_cpu_stages(
-        entry,
-        StageExecutionContext.SOFTIRQ,
-        "nic.rx",
-        *driver.sandbox_stages(network, is_new=is_new),
+    is_new: bool = False,
+    udp: bool = False,
+) -> PacketPath:
+    """Send a packet along a route, and let each host and the switch add their stages."""
+    network, visits = model.networks[reachability.network], route.visits
+    path = PathBuilder(
+        _path_mtu_bytes(model, reachability, visits[0].node, visits[-1].node, route.entry, udp=udp),
+        udp=udp,
+        can_fragment=network.driver.can_fragment(network.spec),
+        find_black_hole_bytes=partial(pmtu_black_hole_threshold_bytes, network),
     )
-    if entry is server:
-        stages = driver.local_stages(network)
-    else:
-        builder.add_cpu_stages(
-            entry, StageExecutionContext.SOFTIRQ, *driver.transmit_stages(network), "nic.xmit"
-        )
-        builder.add_nic_to_nic_stages(entry, server)
-        stages = ("nic.rx", *driver.receive_stages(network))
-    builder.receive(server, *stages, *driver.redirect_stages(is_new=is_new)).deliver(server)
+    for index, visit in enumerate(visits):
+        if index:
+            model.switch.carry(path, visits[index - 1].node, visit.node)
+        if visit.node is None:
+            continue
+        host = Host(visit.node, is_forwarding=partial(is_node_forwarding_packets, model))
+        crossings = cross_chains(visit.chains, is_new=is_new)
+        if len(visits) == 1:
+            host.send_locally(path, crossings, is_new=is_new)
+        elif index == 0:
+            host.send(path, crossings, is_new=is_new)
+        elif index < len(visits) - 1:
+            host.forward(path, crossings)
+        else:
+            host.receive(path, crossings, cross_chains(visit.balancer, is_new=is_new))
+    return path.build()
 
 
-def _add_routing_mesh_reply_stages(
-    builder: PathBuilder,
-    deployed_network: DeployedNetwork,
-    client: SwarmNode | None,
-    client_stages: Stages,
-    entry: SwarmNode,
-    server: SwarmNode,
-) -> None:
-    driver, network = deployed_network.driver, deployed_network.spec
-    assert isinstance(driver, IngressDriver)
-    redirect, sandbox = driver.redirect_reply_stages(), driver.sandbox_reply_stages(network)
-    if entry is server:
-        builder.send(server, *redirect, *driver.local_stages(network), *sandbox, "nic.xmit")
-    else:
-        transmit, receive = driver.transmit_stages(network), driver.receive_stages(network)
-        builder.send(server, *redirect, *transmit, "nic.xmit").add_nic_to_nic_stages(server, entry)
-        builder.add_cpu_stages(
-            entry, StageExecutionContext.SOFTIRQ, "nic.rx", *receive, *sandbox, "nic.xmit"
-        )
-    _add_links_between_nics(builder, entry, client)
-    if client is not None:
-        builder.receive(client, "nic.rx", *client_stages).deliver(client)
-
-
-def _node_of(model: Model, name: str) -> SwarmNode | None:
-    """Return the node that a task runs on. A node's name returns that node itself.
-
-    Returns None for "outside", which stands for external hosts.
-    """
-    if name == OUTSIDE_ENDPOINT:
-        return None
-    return model.nodes[name] if name in model.nodes else model.tasks[name].node
+def is_node_forwarding_packets(model: Model, node: SwarmNode) -> bool:
+    """Return whether a node forwards packets, for the routing mesh or for its containers."""
+    if any(port.mode == "ingress" for port in model.ports):
+        return True
+    return any(
+        task.node is node and set(task.networks) - {"host", "none"} for task in model.tasks.values()
+    )
 
 
 def _path_mtu_bytes(
@@ -335,7 +150,7 @@ def build_link_specs_by_resource_name(model: Model) -> Mapping[str, LinkSpec]:
     by_nic: dict[int, tuple[LinkSpec, LinkSpec]] = {}  # The nodes of a group share one NIC object.
     for node in model.nodes.values():
         if id(node.nic) not in by_nic:
-            by_nic[id(node.nic)] = _nic_link_specs(model, node.nic)
+            by_nic[id(node.nic)] = Nic.build_link_specs(node.nic, model.fabric.buffer)
         # The engines rely on the links of a bond being consecutive.
         directions = (node.tx_queue_names_per_link, node.switch_port_names_per_link)
         for names, spec in zip(directions, by_nic[id(node.nic)], strict=True):
@@ -345,26 +160,7 @@ def build_link_specs_by_resource_name(model: Model) -> Mapping[str, LinkSpec]:
                 )
     for name, hypervisor in model.scenario.hypervisors.items():
         if hypervisor.nic is not None:
-            transmit, receive = _nic_link_specs(model, hypervisor.nic)
+            transmit, receive = Nic.build_link_specs(hypervisor.nic, model.fabric.buffer)
             specs |= {nic_tx_queue_name(name, hypervisor.nic): transmit, f"switch/{name}": receive}
-    specs |= {
-        name: LinkSpec(rate, buffer)
-        for name, rate, buffer in iter_inter_switch_port_capacities(model)
-    }
-    specs[f"switch/{OUTSIDE_ENDPOINT}"] = LinkSpec(None)
+    specs.update(model.switch.iter_port_specs(model.nodes.values()))
     return specs
-
-
-def _nic_link_specs(model: Model, nic: NicSpec) -> tuple[LinkSpec, LinkSpec]:
-    """Return the capacities of a NIC's outbound and inbound directions, in that order.
-
-    A cloud provider's rate limits apply to each direction separately.
-    """
-    link = LinkSpec(nic.rate, packets_per_s=None if nic.pps is None else round(nic.pps))
-    if nic.burst is not None:
-        link = replace(link, baseline_bps=nic.burst.baseline, credit_bytes=nic.burst.credit)
-    ring_packets = nic.ring + QDISC_LIMIT_PACKETS
-    return (
-        replace(link, ring_packets=ring_packets, flow_queue_count=count_flow_queues(nic.qdisc)),
-        replace(link, buffer_bytes=model.fabric.buffer),
-    )

@@ -17,7 +17,7 @@ from netsim.network.path.routes import (
     build_reply_packet_path,
     build_request_packet_path,
 )
-from netsim.network.path.stage import LinkSpec, PacketPath, StageExecutionContext
+from netsim.network.stage import LinkSpec, PacketPath, StageExecutionContext
 
 DEFAULT_PAYLOAD_BYTES = 100
 MIN_FRAME_BYTES = 84  # The shortest Ethernet frame, with preamble and inter-frame gap.

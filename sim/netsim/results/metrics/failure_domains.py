@@ -6,15 +6,14 @@ from collections import Counter
 from collections.abc import Sequence
 
 from netsim.core.stats.intervals import estimate_mean
-from netsim.network.model.entities import Model, SwarmNode, nic_tx_queue_name
-from netsim.network.model.fabric import (
+from netsim.network.devices.switch import (
     DIRECTION_DOWNLINK,
     DIRECTION_UPLINK,
     DIRECTION_WAN,
     fabric_port_name,
-    nodes_by_rack,
-    site_of,
 )
+from netsim.network.model.entities import Model, SwarmNode, nic_tx_queue_name
+from netsim.network.model.fabric import nodes_by_rack, site_of
 from netsim.results.metrics.resources import ResourceStatistics
 from netsim.results.records.resource_table import ResourceTable
 from netsim.results.records.run_record import RunRecord

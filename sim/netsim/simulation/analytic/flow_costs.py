@@ -13,7 +13,7 @@ from dataclasses import dataclass, field
 from netsim.core.time_units import PS_PER_S
 from netsim.network.linux.congestion.bbr_model import PACKETS_PER_FULL_SKB
 from netsim.network.linux.congestion.steps import SKB_PACING_TIME_PS
-from netsim.network.path.stage import StageExecutionContext, select_rps_core
+from netsim.network.stage import StageExecutionContext, select_rps_core
 from netsim.simulation.analytic.connections import BulkFlow
 from netsim.simulation.dataplane.setup.route import (
     FRAGMENT_OVERHEAD_BYTES,

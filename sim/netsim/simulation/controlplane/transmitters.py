@@ -8,16 +8,14 @@ from collections.abc import Iterator, Mapping
 import numpy as np
 
 from netsim.core.arrays import Float64Array, Int64Array
-from netsim.network.model.entities import Model, nic_tx_queue_name
-from netsim.network.model.fabric import (
+from netsim.network.devices.switch import (
     DIRECTION_DOWNLINK,
     DIRECTION_UPLINK,
     DIRECTION_WAN,
     fabric_port_name,
-    nodes_by_rack,
-    rack_of,
-    site_of,
 )
+from netsim.network.model.entities import Model, nic_tx_queue_name
+from netsim.network.model.fabric import nodes_by_rack, rack_of, site_of
 from netsim.network.path.routes import build_link_specs_by_resource_name
 from netsim.simulation.dataplane.commands import CommandKind, DataPlaneCommand, LinkState
 

@@ -2,7 +2,7 @@
 
 from netsim.core.jit.records import NULL_ROW_INDEX
 from netsim.network.linux.conntrack.layout import conntrack_state_at, tracked_flow_at
-from netsim.network.path.stage import StageExecutionContext
+from netsim.network.stage import StageExecutionContext
 from netsim.results.records.run_record import RequestOutcome
 from netsim.simulation.dataplane.handlers.nic_tx import (
     dequeue_transmitted_skbs,

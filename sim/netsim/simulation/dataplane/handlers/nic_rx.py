@@ -2,7 +2,7 @@
 
 from netsim.core.jit.records import NULL_ROW_INDEX
 from netsim.network.linux.gro import count_merged_packets, hash_to_concurrent_flow_bucket
-from netsim.network.path.stage import select_rps_core
+from netsim.network.stage import select_rps_core
 from netsim.results.records.latency_components import LatencyComponent
 from netsim.simulation.dataplane.handlers.cpu import (
     add_softirq_work,

@@ -13,7 +13,7 @@ from netsim.network.linux.gro import (
     hash_to_concurrent_flow_bucket,
 )
 from netsim.network.linux.qdisc import select_flow_queue
-from netsim.network.path.stage import select_parallel_link_for_flow
+from netsim.network.stage import select_parallel_link_for_flow
 from netsim.results.records.latency_components import LatencyComponent
 from netsim.simulation.dataplane import tables
 from netsim.simulation.dataplane.handlers.opcodes import DropCause, PacketKind

@@ -6,7 +6,7 @@ is multiplied by `time_factor`, which is the old speed divided by the new one.
 
 from netsim.core.jit.compiled import accesses_free_rows, entry_point
 from netsim.core.jit.records import NULL_ROW_INDEX, LinkedQueueHeadAndTail
-from netsim.network.path.stage import StageExecutionContext
+from netsim.network.stage import StageExecutionContext
 from netsim.results.records.latency_components import COMPONENT_COUNT, LatencyComponent
 from netsim.simulation.dataplane.events.queue import enqueue_event
 from netsim.simulation.dataplane.handlers.cpu import preempt_running_thread, run_next_thread

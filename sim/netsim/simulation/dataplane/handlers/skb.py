@@ -5,7 +5,7 @@ from netsim.core.jit.records import mark_row_allocated, mark_row_freed, view_int
 from netsim.network.linux.conntrack.layout import conntrack_node_at as tracked_at
 from netsim.network.linux.conntrack.layout import conntrack_state_at
 from netsim.network.linux.contention import compute_cpu_time_with_contention_ps
-from netsim.network.path.stage import StageExecutionContext
+from netsim.network.stage import StageExecutionContext
 from netsim.simulation.dataplane.handlers.opcodes import Opcode, PacketKind
 from netsim.simulation.dataplane.handlers.primitives import (
     clear_latency_breakdown,

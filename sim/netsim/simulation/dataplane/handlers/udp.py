@@ -25,7 +25,7 @@ from netsim.network.linux.conntrack.layout import (
 )
 from netsim.network.linux.conntrack.names import has_vip_record, is_destination_available
 from netsim.network.linux.udp import can_buffer_accept
-from netsim.network.path.stage import StageExecutionContext
+from netsim.network.stage import StageExecutionContext
 from netsim.results.records.latency_components import LatencyComponent
 from netsim.results.records.run_record import RequestOutcome
 from netsim.simulation.dataplane.handlers.connect import (

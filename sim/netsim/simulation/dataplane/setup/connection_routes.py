@@ -2,12 +2,10 @@
 
 from __future__ import annotations
 
-from dataclasses import replace
-
 from netsim.network.model.entities import Model
 from netsim.network.path.reachability import Reachability
 from netsim.network.path.routes import build_reply_packet_path, build_request_packet_path
-from netsim.network.path.stage import PacketPath, PacketStage, StageExecutionContext
+from netsim.network.stage import PacketPath, PacketStage, StageExecutionContext
 from netsim.simulation.dataplane.setup.flow_tables import find_conntrack_path
 from netsim.simulation.dataplane.setup.route import PacketRoute
 
@@ -23,7 +21,7 @@ def copy_path_with_send_stages_in_softirq(path: PacketPath) -> PacketPath:
     for i, stage in enumerate(stages):
         if stage.context != StageExecutionContext.THREAD:
             break
-        stages[i] = replace(stage, context=StageExecutionContext.SOFTIRQ)
+        stages[i] = stage._replace(context=StageExecutionContext.SOFTIRQ)
     return PacketPath(tuple(stages), path.mss_bytes)
 
 

@@ -18,7 +18,7 @@ from netsim.network.linux.ipvs.layout import SCHEDULER_FLAG_FALLBACK, SCHEDULER_
 from netsim.network.linux.ipvs.plugin_abi import collect_plugin_warnings
 from netsim.network.model.entities import OUTSIDE_ENDPOINT, Model
 from netsim.network.path.reachability import Reachability, strip_tasks_prefix
-from netsim.network.path.stage import PacketPath
+from netsim.network.stage import PacketPath
 from netsim.scenario.schema.services import ServiceSpec
 from netsim.scenario.schema.work import DISCOVERY_ONLY_AT_STARTUP
 from netsim.simulation.dataplane.commands import NEVER_PS, CommandKind, DataPlaneCommand

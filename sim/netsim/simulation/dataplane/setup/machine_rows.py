@@ -10,7 +10,7 @@ from netsim.network.linux.shaping import MILLION
 from netsim.network.linux.sysctl import marks_late_duplicates_invalid
 from netsim.network.model.entities import parallel_link_names
 from netsim.network.model.fabric import iter_bond_and_ecmp_link_groups
-from netsim.network.path.stage import LinkSpec
+from netsim.network.stage import LinkSpec
 from netsim.simulation.dataplane import tables
 from netsim.simulation.dataplane.keys import hash_name
 from netsim.simulation.dataplane.setup.resources import ReceiveRingSpec, SimulatedResource

@@ -6,7 +6,7 @@ from dataclasses import dataclass
 from typing import NamedTuple
 
 from netsim.network.model.entities import Model, SwarmNode
-from netsim.network.model.fabric import find_shared_switch_buffers, iter_bond_and_ecmp_link_groups
+from netsim.network.model.fabric import iter_bond_and_ecmp_link_groups
 from netsim.network.path.routes import build_link_specs_by_resource_name
 
 
@@ -86,7 +86,8 @@ class ResourceInventory:
                 name, "switch" if is_switch_port else "nic_tx", name.split("/")[is_switch_port]
             )
         self.switch_buffers = [
-            SwitchBufferSpec(*values) for values in find_shared_switch_buffers(model).values()
+            SwitchBufferSpec(*values)
+            for values in model.switch.find_shared_buffers(model.nodes.values()).values()
         ]
         #: For groups of parallel links that use only some of them: the indexes in use.
         self.active_lanes = {

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from netsim.network.path.stage import (
+from netsim.network.stage import (
     PacketPath,
     PacketStage,
     StageExecutionContext,

@@ -6,7 +6,7 @@ from collections.abc import Mapping, Sequence
 from typing import Any
 
 from netsim.core.jit.records import NULL_ROW_INDEX
-from netsim.network.path.stage import PacketStage, StageExecutionContext
+from netsim.network.stage import PacketStage, StageExecutionContext
 from netsim.results.records.latency_components import COLUMN_BY_LATENCY_COMPONENT
 from netsim.simulation.dataplane import tables
 from netsim.simulation.dataplane.setup.route import PacketRoute, RouteHop

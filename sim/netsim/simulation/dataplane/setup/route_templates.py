@@ -11,18 +11,17 @@ from collections.abc import Sequence
 from typing import TYPE_CHECKING
 
 from netsim.core.jit.records import NULL_ROW_INDEX
-from netsim.network.model.entities import OUTSIDE_ENDPOINT, SwarmNode, nic_tx_queue_name
-from netsim.network.model.fabric import (
+from netsim.network.devices.switch import (
     BACKPLANE_RESOURCE_NAME,
     DIRECTION_DOWNLINK,
     DIRECTION_UPLINK,
     DIRECTION_WAN,
     fabric_port_name,
-    rack_of,
-    site_of,
 )
+from netsim.network.model.entities import OUTSIDE_ENDPOINT, SwarmNode, nic_tx_queue_name
+from netsim.network.model.fabric import rack_of, site_of
 from netsim.network.path.reachability import Reachability
-from netsim.network.path.stage import StageExecutionContext
+from netsim.network.stage import StageExecutionContext
 from netsim.simulation.dataplane.handlers import route_cache
 from netsim.simulation.dataplane.setup.client import SimulatedClient
 from netsim.simulation.dataplane.setup.connection_routes import ConnectionRoutes

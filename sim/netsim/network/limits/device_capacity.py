@@ -1,4 +1,4 @@
-"""Limits of network devices: bridge ports, neighbor and forwarding tables, and MTUs."""
+"""Compares what the networks need with the limits of bridges, tunnels and NICs (their MTU)."""
 
 from __future__ import annotations
 
@@ -6,7 +6,7 @@ from collections import Counter
 from collections.abc import Iterator
 
 from netsim.core.messages import Message, message
-from netsim.network.drivers.bridge import MAX_BRIDGE_PORTS
+from netsim.network.devices import Bridge, IpsecTunnel, VxlanTunnel
 from netsim.network.drivers.macvlan import is_macvlan_passthru_mode
 from netsim.network.drivers.registry import GWBRIDGE_NAME
 from netsim.network.limits.base import (
@@ -16,7 +16,6 @@ from netsim.network.limits.base import (
     make_limit,
     scenario_key_path_of_network,
 )
-from netsim.network.linux.sysctl import has_esp_gso_bug
 from netsim.network.model.entities import Model
 from netsim.network.model.mtu_checks import (
     LargestPacket,
@@ -25,11 +24,6 @@ from netsim.network.model.mtu_checks import (
     largest_fitting_mtu,
     pmtu_black_hole_threshold_bytes,
 )
-
-#: The gc_thresh3 that the overlay driver sets (drivers/overlay/ostweaks_linux.go).
-MAX_NEIGHBOR_ENTRIES = 65_536
-#: Size of a node's forwarding database at which users have reported stale entries (moby#52661).
-MAX_FDB_ENTRIES = 30_000
 
 
 def _count_endpoints(model: Model) -> dict[str, Counter[str]]:
@@ -52,17 +46,17 @@ def check_bridge_port_limit(model: Model) -> Iterator[Limit]:
     """
     for name, by_node in _count_endpoints(model).items():
         driver = model.networks[name].driver
-        if not driver.has_parent:
+        if model.networks[name].has_bridge:
             node, count = by_node.most_common(1)[0]
             used = count + (driver.scope == "swarm" and len(by_node) > 1)
             yield make_limit(
                 "bridge-ports",
                 f"{name} on {node}",
                 used,
-                MAX_BRIDGE_PORTS,
+                Bridge.max_ports,
                 scenario_key_path_of_network(model, name),
                 message(
-                    "limit.bridge_ports", network=name, node=node, used=used, max=MAX_BRIDGE_PORTS
+                    "limit.bridge_ports", network=name, node=node, used=used, max=Bridge.max_ports
                 ),
                 message("limit.fix_bridge_ports"),
                 is_hard=True,
@@ -78,12 +72,10 @@ def check_encrypted_overlay_gso_bug(model: Model) -> Iterator[Limit]:
     """
     for name, by_node in model.endpoint_counts.items():
         deployed_network = model.networks[name]
-        if len(by_node) < 2 or "esp.encrypt" not in deployed_network.driver.transmit_stages(
-            deployed_network.spec
-        ):
+        devices = deployed_network.driver.underlay_devices(deployed_network.spec)
+        if len(by_node) < 2 or IpsecTunnel() not in devices:
             continue
-        versions = {node: model.nodes[node].profile.kernel["version"] for node in by_node}
-        affected = [node for node, version in versions.items() if has_esp_gso_bug(version)]
+        affected = [node for node in by_node if IpsecTunnel.drops_gso_packets(model.nodes[node])]
         if affected:
             yield make_limit(
                 "encrypted-gso",
@@ -95,7 +87,7 @@ def check_encrypted_overlay_gso_bug(model: Model) -> Iterator[Limit]:
                     "limit.encrypted_gso",
                     network=name,
                     nodes=affected,
-                    kernel=str(versions[affected[0]]),
+                    kernel=str(model.nodes[affected[0]].profile.kernel["version"]),
                 ),
                 message("limit.fix_encrypted_gso"),
             )
@@ -103,19 +95,11 @@ def check_encrypted_overlay_gso_bug(model: Model) -> Iterator[Limit]:
 
 @limit_rule
 def check_arp_flooding(model: Model) -> Iterator[Limit]:
-    """Find bridges with so many containers that an ARP broadcast does not reach them all.
-
-    A bridge copies a broadcast to all ports at once, and the copies can overflow the CPU's packet
-    backlog. The lost copies are always those for the oldest ports (br_flood in
-    net/bridge/br_forward.c, enqueue_to_backlog in net/core/dev.c, moby#44973).
-    """
+    """Find bridges with so many containers that an ARP broadcast does not reach them all."""
     for name, by_node in _count_endpoints(model).items():
         node, count = by_node.most_common(1)[0]
-        maximum = int(model.nodes[node].profile.kernel["netdev_max_backlog"]) + 1
-        if (
-            not model.networks[name].driver.has_parent
-            and count > NEAR_LIMIT_USAGE_FRACTION * maximum
-        ):
+        maximum = Bridge.max_flooded_ports(model.nodes[node])
+        if model.networks[name].has_bridge and count > NEAR_LIMIT_USAGE_FRACTION * maximum:
             yield make_limit(
                 "arp",
                 f"{name} on {node}",
@@ -144,10 +128,14 @@ def check_neighbor_and_fdb_table_sizes(model: Model) -> Iterator[Limit]:
                 "neighbours",
                 f"{name} on {node}",
                 used,
-                MAX_NEIGHBOR_ENTRIES,
+                VxlanTunnel.max_neighbor_entries,
                 scenario_key_path_of_network(model, name),
                 message(
-                    "limit.neighbors", network=name, node=node, used=used, max=MAX_NEIGHBOR_ENTRIES
+                    "limit.neighbors",
+                    network=name,
+                    node=node,
+                    used=used,
+                    max=VxlanTunnel.max_neighbor_entries,
                 ),
                 message("limit.fix_overlay_size"),
             )
@@ -156,9 +144,9 @@ def check_neighbor_and_fdb_table_sizes(model: Model) -> Iterator[Limit]:
             "fdb",
             node,
             used,
-            MAX_FDB_ENTRIES,
+            VxlanTunnel.max_fdb_entries,
             ("networks",),
-            message("limit.fdb", node=node, used=used, max=MAX_FDB_ENTRIES),
+            message("limit.fdb", node=node, used=used, max=VxlanTunnel.max_fdb_entries),
             message("limit.fix_overlay_size"),
         )
 

@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 
 from netsim.core.messages import message
-from netsim.network.drivers.registry import BUILT_IN_DRIVERS
+from netsim.network.devices import Nic, VxlanTunnel
 from netsim.network.limits.base import Limit, limit_rule, make_limit
 from netsim.network.limits.connections import (
     find_service_behind_routing_mesh,
@@ -15,18 +15,14 @@ from netsim.network.limits.connections import (
     peak_request_rate,
 )
 from netsim.network.model.entities import OUTSIDE_ENDPOINT, Model
-from netsim.network.path.builder import ETHERNET_OVERHEAD_BYTES, TCP_IP_HEADER_BYTES
+from netsim.network.path_builder import TCP_IP_HEADER_BYTES
 from netsim.scenario.call_graph import RequestFanOut, resolve_target_to_endpoint
 
 BPS_PER_MBPS = 1e6
 #: Header and payload sizes of a full overlay packet at an MTU of 1500. ACKs and retransmissions
 #: are not counted, so the estimated traffic is a lower bound.
-OVERLAY_HEADER_BYTES = (
-    ETHERNET_OVERHEAD_BYTES
-    + TCP_IP_HEADER_BYTES
-    + BUILT_IN_DRIVERS["overlay"].stage_bytes["vxlan.encap"]
-)
-OVERLAY_PAYLOAD_BYTES = 1500 + ETHERNET_OVERHEAD_BYTES - OVERLAY_HEADER_BYTES
+OVERLAY_HEADER_BYTES = Nic.header_bytes + TCP_IP_HEADER_BYTES + VxlanTunnel.header_bytes
+OVERLAY_PAYLOAD_BYTES = 1500 + Nic.header_bytes - OVERLAY_HEADER_BYTES
 
 #: The fraction of an endpoint's traffic that each node handles, by node name.
 TrafficFractionByNode = dict[str, float]

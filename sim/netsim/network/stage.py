@@ -65,8 +65,23 @@ class LinkSpec:
         return -(-PS_PER_S // self.packets_per_s) if self.packets_per_s else 0
 
 
-@dataclass(frozen=True, slots=True)
-class PacketStage:
+class DeviceCounterKey(NamedTuple):
+    """Identifies the counter of a device on a node, and says how large packets are there.
+
+    Attributes:
+        device: The device's counter name, such as "bridge".
+        network: The Docker network that the device belongs to.
+        direction: "outbound" or "inbound".
+        header_bytes: The bytes that each packet has at the device in addition to its payload.
+    """
+
+    device: str
+    network: str
+    direction: str
+    header_bytes: int
+
+
+class PacketStage(NamedTuple):
     """One step of a packet's path, with its cost.
 
     Attributes:
@@ -91,6 +106,7 @@ class PacketStage:
         rps_mode: 0 without RPS. Otherwise the stage runs on the flow's CPU, whose backlog holds one
             entry per skb (1) or per wire packet (2).
         free_up_to_bytes: The stage is skipped for payloads up to this size. -1 means never.
+        counter: The device counter that a packet increments here, if any.
     """
 
     stage: str
@@ -111,6 +127,7 @@ class PacketStage:
     fragments: int = 1
     rps_mode: int = 0
     free_up_to_bytes: int = -1
+    counter: DeviceCounterKey | None = None
 
     @property
     def has_contention_cost(self) -> bool:

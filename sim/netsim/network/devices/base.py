@@ -1,0 +1,187 @@
+"""The interface of the virtual devices that a packet passes between a socket and a NIC."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import dataclass, field
+from enum import StrEnum
+from typing import Any, ClassVar, NamedTuple
+
+from netsim.network.devices.counters import CounterSource, Traffic, require_source
+from netsim.network.path_builder import PathBuilder
+from netsim.network.stage import DeviceCounterKey
+
+#: Names of stages from `data/stages.yaml`, in the order in which a packet passes them.
+Stages = tuple[str, ...]
+
+
+class Direction(StrEnum):
+    """The direction in which a packet passes a device, as seen from the container."""
+
+    OUTBOUND = "outbound"
+    INBOUND = "inbound"
+
+
+@dataclass(frozen=True, kw_only=True)
+class Device:
+    """Base class of the virtual network devices that drivers compose.
+
+    A subclass sets `stages`, or overrides `list_stages` if they depend on the direction. A driver's
+    device describes that device on every node. The devices of a `Host` also have live counters.
+
+    Example:
+        >>> class UserSpaceRouter(Device):
+        ...     stages = ("core.wake", "proxy")
+
+    Attributes:
+        network: The Docker network that it belongs to. A driver leaves this empty for its own
+            network. On a `Host`, empty means all networks.
+        node: The name of its node, if it belongs to a `Host`.
+        source: The simulation that it reads its counters from, if it belongs to a `Host`.
+    """
+
+    network: str = ""
+    node: str = ""
+    source: CounterSource | None = field(default=None, repr=False, compare=False)
+
+    #: The stages that a packet passes in either direction.
+    stages: ClassVar[Stages] = ()
+    #: The bytes that its last outbound stage adds to a packet and its first inbound stage removes.
+    header_bytes: ClassVar[int] = 0
+    #: Whether those bytes count against the MTU.
+    is_header_in_mtu: ClassVar[bool] = True
+    #: Whether it tells TCP senders when its packets would exceed the MTU of their node's NIC.
+    reports_path_mtu: ClassVar[bool] = False
+    #: Whether the kernel may fragment its packets.
+    can_fragment: ClassVar[bool] = False
+    #: Whether all its traffic between two nodes looks like one flow to NICs and switches.
+    hides_flows: ClassVar[bool] = False
+
+    @property
+    def counter_name(self) -> str:
+        """The name under which the simulation counts its traffic, or "" if it does not."""
+        return ""
+
+    def list_stages(self, direction: Direction, *, is_new: bool) -> Stages:
+        """Return the stages that a packet passes.
+
+        Args:
+            direction: The packet's direction.
+            is_new: Whether it is a connection's first packet, which has no conntrack entry yet.
+        """
+        return self.stages
+
+    def outer_size_bytes(self, inner_bytes: int) -> int:
+        """Return the size of an IP packet after it has passed the device outbound."""
+        return inner_bytes + self.header_bytes * self.is_header_in_mtu
+
+    def inner_mtu_bytes(self, outer_mtu_bytes: int) -> int:
+        """Return the largest IP packet that still fits an MTU after it has passed the device."""
+        return outer_mtu_bytes - self.header_bytes * self.is_header_in_mtu
+
+    def _add_stage(self, path: PathBuilder, name: str, **fields: Any) -> None:
+        """Add one of the device's stages to a path. A subclass can also change the packet here."""
+        path.add_cpu_stage(name, **fields)
+
+    def _read_traffic(self, direction: str = "", counter_name: str = "") -> Traffic:
+        return require_source(self.source).read_traffic(
+            self.node, counter_name or self.counter_name, self.network, direction
+        )
+
+
+class Tunnel(Device):
+    """Base class of devices that wrap packets for the way between two nodes.
+
+    Byte counts are the sizes of the IP packets including the tunnel's headers, without padding.
+    """
+
+    #: The stages that wrap a packet, and those that unwrap it.
+    outbound_stages: ClassVar[Stages]
+    inbound_stages: ClassVar[Stages]
+
+    def list_stages(self, direction: Direction, *, is_new: bool) -> Stages:
+        """Return `outbound_stages` or `inbound_stages`."""
+        return self.outbound_stages if direction is Direction.OUTBOUND else self.inbound_stages
+
+    @property
+    def tx_packets(self) -> int:
+        """The packets that it has wrapped."""
+        return self._read_traffic(Direction.OUTBOUND).packets
+
+    @property
+    def tx_bytes(self) -> int:
+        """The size of the packets that it has wrapped."""
+        return self._read_traffic(Direction.OUTBOUND).bytes
+
+    @property
+    def rx_packets(self) -> int:
+        """The packets that it has unwrapped."""
+        return self._read_traffic(Direction.INBOUND).packets
+
+    @property
+    def rx_bytes(self) -> int:
+        """The size of the packets that it has unwrapped."""
+        return self._read_traffic(Direction.INBOUND).bytes
+
+
+#: Devices in the order in which an outbound packet passes them.
+Devices = Sequence[Device]
+
+
+class Crossing(NamedTuple):
+    """One passage of a packet through a device, with the stages that it takes there."""
+
+    device: Device
+    direction: Direction
+    network: str
+    stages: Stages
+
+    def add_to(self, path: PathBuilder) -> None:
+        """Add the stages to a path, together with the device's header and counter."""
+        device, is_outbound = self.device, self.direction is Direction.OUTBOUND
+        outermost = len(self.stages) - 1 if is_outbound else 0
+        for index, name in enumerate(self.stages):
+            fields: dict[str, Any] = {}
+            if index == outermost:
+                added_bytes = device.header_bytes if is_outbound else -device.header_bytes
+                previous_bytes = path.header_bytes
+                path.header_bytes += added_bytes * device.is_header_in_mtu
+                fields["bytes_added"] = added_bytes
+                if device.counter_name:
+                    outer_bytes = max(previous_bytes, path.header_bytes)
+                    fields["counter"] = DeviceCounterKey(
+                        device.counter_name, self.network, self.direction, outer_bytes
+                    )
+            device._add_stage(path, name, **fields)
+            path.add_follow_up_stages(name)
+
+
+Crossings = tuple[Crossing, ...]
+
+
+def cross(
+    devices: Devices, direction: Direction, network: str = "", *, is_new: bool = False
+) -> Crossings:
+    """Return a packet's passage through a chain of devices. Inbound, it passes them in reverse.
+
+    Args:
+        devices: The chain, starting at the container.
+        direction: The packet's direction.
+        network: The network of the devices that do not name one.
+        is_new: Whether the packet is the first of its connection.
+    """
+    return tuple(
+        Crossing(
+            device,
+            direction,
+            device.network or network,
+            device.list_stages(direction, is_new=is_new),
+        )
+        for device in (devices if direction is Direction.OUTBOUND else reversed(devices))
+    )
+
+
+def list_chain_stages(devices: Devices, direction: Direction, *, is_new: bool = False) -> Stages:
+    """Return the names of the stages that a packet passes in a chain of devices."""
+    crossings = cross(devices, direction, is_new=is_new)
+    return tuple(stage for crossing in crossings for stage in crossing.stages)

@@ -1,0 +1,141 @@
+"""A node with its devices, and the ways in which a packet can pass through it."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable
+from functools import cached_property
+
+from netsim.network.devices.base import Crossings
+from netsim.network.devices.bridge import Bridge
+from netsim.network.devices.counters import CounterSource
+from netsim.network.devices.cpu import Cpu
+from netsim.network.devices.ipsec import IpsecTunnel
+from netsim.network.devices.ipvs import Ipvs
+from netsim.network.devices.nat import Nat
+from netsim.network.devices.nic import Nic
+from netsim.network.devices.socket import Socket
+from netsim.network.devices.vxlan import VxlanTunnel
+from netsim.network.node import SwarmNode
+from netsim.network.path_builder import PathBuilder
+from netsim.network.stage import StageExecutionContext
+
+
+class Host:
+    """One node of the swarm with its devices.
+
+    In a simulation, each device has live counters. Totals cover the measured period, so they are 0
+    during the warm-up and continue across a reboot. Reading them does not change the result.
+
+    Args:
+        node: The node's hardware and settings.
+        source: The simulation that provides the counters.
+        bridged_networks: The names of the networks that use a Linux bridge.
+        is_forwarding: Returns whether a node forwards packets for containers or the routing mesh.
+
+    Attributes:
+        name: The name of the node, such as "worker-1".
+        nic: Its network interface.
+    """
+
+    def __init__(
+        self,
+        node: SwarmNode,
+        source: CounterSource | None = None,
+        bridged_networks: Iterable[str] = (),
+        is_forwarding: Callable[[SwarmNode], bool] = lambda node: True,
+    ) -> None:
+        self.node, self.name = node, node.name
+        self.nic = Nic(node, source)
+        self._socket = Socket(node)
+        self._source = source
+        self._bridged_networks = bridged_networks
+        self._is_forwarding = is_forwarding
+
+    def __repr__(self) -> str:
+        return f"Host({self.name!r})"
+
+    @cached_property
+    def cpu(self) -> Cpu:
+        """Its CPUs."""
+        return Cpu(self.node, self._source)
+
+    @cached_property
+    def bridges(self) -> dict[str, Bridge]:
+        """Its bridges by network name, including "docker_gwbridge" and "ingress".
+
+        A network is listed even while it has no container on this node.
+        """
+        return {
+            network: Bridge(network=network, node=self.name, source=self._source)
+            for network in self._bridged_networks
+        }
+
+    @cached_property
+    def vxlan(self) -> VxlanTunnel:
+        """The tunnels of all its overlay networks together."""
+        return VxlanTunnel(node=self.name, source=self._source)
+
+    @cached_property
+    def ipsec(self) -> IpsecTunnel:
+        """The encryption of all its encrypted overlay networks together."""
+        return IpsecTunnel(node=self.name, source=self._source)
+
+    @cached_property
+    def nat(self) -> Nat:
+        """Its address translation for outgoing connections and published ports."""
+        return Nat(node=self.name, source=self._source)
+
+    @cached_property
+    def ipvs(self) -> Ipvs:
+        """Its load balancer for service VIPs and the routing mesh."""
+        return Ipvs(node=self.name, source=self._source)
+
+    def send(self, path: PathBuilder, crossings: Crossings, *, is_new: bool) -> None:
+        """Add the way from a socket to the wire. All of it runs in the sender's thread."""
+        self._socket.write(path, is_new=is_new)
+        _add_crossings(path, crossings)
+        self.nic.transmit(path)
+
+    def send_locally(self, path: PathBuilder, crossings: Crossings, *, is_new: bool) -> None:
+        """Add the way between two sockets. The sender's thread also processes a veth's backlog."""
+        self._socket.write(path, is_new=is_new)
+        _add_crossings(path, crossings)
+        self._socket.enqueue(path)
+        self._socket.read(path)
+
+    def forward(self, path: PathBuilder, crossings: Crossings) -> None:
+        """Add the way from the wire back to the wire, as on an entry node of the routing mesh."""
+        self._accept(path, crossings)
+        self.nic.transmit(path)
+
+    def receive(self, path: PathBuilder, crossings: Crossings, balancer: Crossings = ()) -> None:
+        """Add the way from the wire to a socket.
+
+        Args:
+            path: The packet.
+            crossings: The devices that lead to the socket.
+            balancer: The devices before them, up to the point where IPVS selects this node.
+        """
+        stages = tuple(stage for crossing in crossings for stage in crossing.stages)
+        if balancer:
+            self._accept(path, balancer)
+        path.run_on(self.node, StageExecutionContext.SOFTIRQ, is_destination=True)
+        if not balancer:
+            # Forwarding turns off LRO (dev_disable_lro in net/core/dev.c).
+            has_lro = not stages and "lro" in self.node.nic.offloads
+            self.nic.receive(path, uses_lro=has_lro and not self._is_forwarding(self.node))
+        _add_crossings(path, crossings)
+        self._socket.enqueue(path)
+        self._socket.acknowledge(path, stages if balancer else ("nic.xmit", *stages))
+        self._socket.read(path)
+
+    def _accept(self, path: PathBuilder, crossings: Crossings) -> None:
+        """Add the reception of a packet that is not yet known to be for a local socket."""
+        path.run_on(self.node, StageExecutionContext.SOFTIRQ)
+        self.nic.receive(path, uses_lro=False)
+        _add_crossings(path, crossings)
+
+
+def _add_crossings(path: PathBuilder, crossings: Crossings) -> None:
+    for crossing in crossings:
+        crossing.add_to(path)

@@ -1,0 +1,83 @@
+"""Netfilter: connection tracking, and the NAT of docker_gwbridge, bridges and published ports.
+
+The tables behind these devices are in `netsim.network.linux.conntrack`, and the choice of a source
+port is in `netsim.network.linux.nat`.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from typing import Literal
+
+from typing_extensions import override
+
+from netsim.network.devices.base import Device, Direction, Stages
+from netsim.network.devices.counters import require_source
+
+FORWARDING_STAGE = "ip.forward"
+
+
+class Conntrack(Device):
+    """Connection tracking. A connection's first packet creates an entry, and others look it up."""
+
+    @override
+    def list_stages(self, direction: Direction, *, is_new: bool) -> Stages:
+        return ("conntrack.new" if is_new else "conntrack.hit", *self.stages)
+
+
+class Router(Conntrack):
+    """Forwards packets between a bridge and the NIC without changing their addresses."""
+
+    stages = (FORWARDING_STAGE,)
+
+
+class PortRedirect(Conntrack):
+    """Rewrites a routing mesh port to the target port, inside the task's network namespace."""
+
+    stages = ("nat.redirect",)
+
+
+@dataclass(frozen=True)
+class Nat(Conntrack):
+    """Forwards packets between a bridge and the NIC, and translates their addresses.
+
+    The counters of `Host.nat` cover both kinds of translation, for requests and for replies.
+
+    Attributes:
+        kind: "snat" masquerades the connections that containers open to other hosts. "dnat"
+            forwards a published port to a container or to the routing mesh.
+    """
+
+    kind: Literal["snat", "dnat"] = "snat"
+
+    @property
+    @override
+    def counter_name(self) -> str:
+        return f"nat.{self.kind}"
+
+    @override
+    def list_stages(self, direction: Direction, *, is_new: bool) -> Stages:
+        return *super().list_stages(direction, is_new=is_new), f"nat.{self.kind}", FORWARDING_STAGE
+
+    @property
+    def snat_packets(self) -> int:
+        """The packets of masqueraded connections."""
+        return self._read_traffic(counter_name="nat.snat").packets
+
+    @property
+    def dnat_packets(self) -> int:
+        """The packets of connections to published ports."""
+        return self._read_traffic(counter_name="nat.dnat").packets
+
+    @property
+    def translated_packets(self) -> int:
+        """The sum of `snat_packets` and `dnat_packets`."""
+        return self.snat_packets + self.dnat_packets
+
+    @property
+    def conntrack_entries(self) -> int:
+        """The current conntrack entries in all network namespaces of the node.
+
+        An expired entry is removed when the simulation next tracks a packet on any node.
+        """
+        return require_source(self.source).read_conntrack_entries(self.node)

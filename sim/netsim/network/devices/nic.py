@@ -1,0 +1,235 @@
+"""A node's network interface: its queues, offloads, MTU and Ethernet framing.
+
+The queues themselves run in `handlers.nic_tx` and `handlers.nic_rx` of the data plane.
+"""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+from netsim.network.devices.counters import CounterSource, LinkCounters, require_source
+from netsim.network.linux.qdisc import count_flow_queues
+from netsim.network.node import SwarmNode
+from netsim.network.path_builder import PathBuilder, charge_per_packet
+from netsim.network.stage import LinkSpec, StageExecutionContext
+from netsim.scenario.schema.nodes import NicSpec
+
+IP_HEADER_BYTES = 20  # IPv4 header without options (RFC 791)
+#: TCP acknowledges every second segment (RFC 9293, 3.8.6.3), so without GRO a receiver processes
+#: packets in pairs.
+SEGMENTS_PER_ACK = 2
+#: The offloads that a NIC needs to segment, and to merge, TCP packets.
+TSO_OFFLOADS, GRO_OFFLOADS = {"tso", "tx-checksum"}, {"gro", "rx-checksum"}
+TUNNEL_TSO_OFFLOAD = "udp-tunnel-tso"
+
+
+class Nic:
+    """The network interface of one node, which can be a bond of several links.
+
+    Byte counts are sizes on the wire, including `header_bytes`. A frame counts as sent when it
+    enters the transmit queue, and as received when it enters the switch port that leads to the NIC.
+    """
+
+    #: Preamble 8, Ethernet header 14, FCS 4, inter-frame gap 12 (IEEE 802.3).
+    header_bytes = 38
+    #: The limit of fq_codel, the qdisc in front of the transmit ring (net/sched/sch_fq_codel.c).
+    qdisc_limit_packets = 10_240
+
+    def __init__(self, node: SwarmNode, source: CounterSource | None = None) -> None:
+        self.node = node
+        self._source = source
+
+    @classmethod
+    def build_link_specs(cls, nic: NicSpec, port_buffer_bytes: int) -> tuple[LinkSpec, LinkSpec]:
+        """Return the capacities of a NIC's transmit queue and of the switch port that leads to it.
+
+        A cloud provider's rate limits apply to each direction separately.
+        """
+        link = LinkSpec(nic.rate, packets_per_s=None if nic.pps is None else round(nic.pps))
+        if nic.burst is not None:
+            link = replace(link, baseline_bps=nic.burst.baseline, credit_bytes=nic.burst.credit)
+        ring_packets = nic.ring + cls.qdisc_limit_packets
+        return (
+            replace(link, ring_packets=ring_packets, flow_queue_count=count_flow_queues(nic.qdisc)),
+            replace(link, buffer_bytes=port_buffer_bytes),
+        )
+
+    @property
+    def tx_bytes(self) -> int:
+        """The bytes sent."""
+        return sum(link.bytes for link in self._read_queues())
+
+    @property
+    def tx_packets(self) -> int:
+        """The frames sent."""
+        return sum(link.packets for link in self._read_queues())
+
+    @property
+    def tx_drops(self) -> int:
+        """The packet buffers (skbs) dropped because the transmit queue was full or down."""
+        return sum(link.drops for link in self._read_queues())
+
+    @property
+    def queue_delay_s(self) -> float:
+        """The time needed to send the current backlog. For a bond, that of its busiest link."""
+        return max(link.queue_delay_s for link in self._read_queues())
+
+    @property
+    def rx_bytes(self) -> int:
+        """The bytes received."""
+        return sum(link.bytes for link in self._read_ports())
+
+    @property
+    def rx_packets(self) -> int:
+        """The frames received."""
+        return sum(link.packets for link in self._read_ports())
+
+    @property
+    def rx_drops(self) -> int:
+        """The packet buffers (skbs) dropped because a receive queue was full or for their size."""
+        return require_source(self._source).read_receive_drops(self.node.name)
+
+    def _read_queues(self) -> list[LinkCounters]:
+        return list(map(require_source(self._source).read_link, self.node.tx_queue_names_per_link))
+
+    def _read_ports(self) -> list[LinkCounters]:
+        source = require_source(self._source)
+        return list(map(source.read_link, self.node.switch_port_names_per_link))
+
+    def transmit(self, path: PathBuilder) -> None:
+        """Add the stages from IP output to the wire, with the work that the NIC cannot offload."""
+        node = self.node
+        if path.is_encapsulated:
+            self._fragment(path)
+        # Since Linux 4.17, TCP always uses GSO, so the kernel segments if the NIC cannot.
+        needed = TSO_OFFLOADS | {TUNNEL_TSO_OFFLOAD} if path.is_encapsulated else TSO_OFFLOADS
+        if not needed.issubset(node.nic.offloads) and not path.has_passed_on_this_node(
+            "gso.segment"
+        ):
+            self._segment(path)
+        path.add_cpu_stage("nic.xmit")
+        path.add_follow_up_stages("nic.xmit")
+        path.packets_per_rx_batch = 0  # The receiver's offloads set this again.
+        self._apply_tcp_small_queues(path)
+        path.add_link(node.name, "nic.tx", node.tx_resource, self.header_bytes, node.link_count)
+
+    def receive(self, path: PathBuilder, *, uses_lro: bool) -> None:
+        """Add the stages from the interrupt to the IP layer.
+
+        Between two VMs on one hypervisor, the receiver gets a large buffer in one piece
+        (VIRTIO_NET_F_GUEST_TSO4). If the sender's kernel has segmented it, vhost handles each
+        packet separately, because only the guest merges packets.
+        """
+        node, was_segmented = self.node, path.is_segmented
+        has_gro = GRO_OFFLOADS.issubset(node.nic.offloads)
+        path.add_delay(node.name, "irq.moderation", node.profile.cost("irq.moderation").fixed_ps)
+        path.uses_lro = uses_lro
+        cost = path.add_cross_core_cost(node.profile.cost("lro" if uses_lro else "nic.rx"))
+        if path.is_between_guests and not was_segmented and has_gro:
+            cost = replace(cost, fixed_ps=cost.fixed_ps + cost.per_packet_ps, per_packet_ps=0)
+        limit_bytes = self._take_payload_limit_bytes(path)
+        path.add_cpu_stage(
+            "nic.rx", cost, bytes_added=-self.header_bytes, max_payload_bytes=limit_bytes
+        )
+        # GRO does not merge fragments (inet_gro_receive).
+        path.is_segmented = not path.udp and (not has_gro or path.fragments > 1)
+        path.packets_per_rx_batch = SEGMENTS_PER_ACK if path.is_segmented else 0
+        if path.fragments > 1:
+            self._add_per_fragment_stage(path, "ip.reassemble")
+            path.unfragmented_bytes, path.fragments = -1, 1
+        if node.hypervisor_nic is None:
+            self._steer(path)
+        for name in path.list_follow_up_stages("nic.rx"):
+            is_per_packet = name == "vhost" and path.is_between_guests and was_segmented
+            cost = path.get_cost(name)
+            path.add_cpu_stage(name, charge_per_packet(cost) if is_per_packet else cost)
+            if name == "vhost":
+                self._steer(path)
+
+    def _take_payload_limit_bytes(self, path: PathBuilder) -> int | None:
+        """Return the largest payload in bytes that can reach the NIC, or None if unlimited.
+
+        If the preceding tunnel silently drops large packets, its limit is included and then reset,
+        so that it applies to this hop only.
+        """
+        mtu_bytes = self.node.effective_mtu_bytes
+        fragments_fit = path.fragments > 1 and mtu_bytes >= path.fragment_mtu_bytes
+        limits = [] if fragments_fit else [mtu_bytes - path.header_bytes]
+        if path.black_hole_bytes > 0:
+            limits.append(path.black_hole_bytes)
+            path.black_hole_bytes = -1
+        return min(limits, default=None)
+
+    def _steer(self, path: PathBuilder) -> None:
+        """Add the stages of Receive Packet Steering (RPS), if the node has it enabled.
+
+        RPS hands a received packet to another CPU after GRO (netif_receive_skb_list_internal).
+        """
+        for name in ("rps", "rps.backlog") if self.node.uses_rps else ():
+            cost = self.node.profile.cost(name)
+            cost = charge_per_packet(cost) if path.is_segmented else cost
+            path.add_cpu_time(
+                name,
+                cost.fixed_ps,
+                cost.per_packet_ps,
+                cost.per_byte_fs,
+                cold_start_ps=cost.cold_start_ps,
+                rps_mode=1 + path.is_segmented if name == "rps.backlog" else 0,
+            )
+
+    def _fragment(self, path: PathBuilder) -> None:
+        """Add IP fragmentation if an encapsulated packet exceeds the NIC's MTU.
+
+        The kernel segments a GSO skb first, because a NIC cannot segment fragments
+        (ip_finish_output_gso in net/ipv4/ip_output.c). Fragment payloads are multiples of 8 bytes
+        (RFC 791).
+        """
+        mtu_bytes, payload_bytes = self.node.nic.mtu, path.mss_bytes
+        black_hole_bytes = None if path.udp else path.find_black_hole_bytes(self.node)
+        if black_hole_bytes is not None:
+            payload_bytes = path.black_hole_bytes = min(
+                payload_bytes, black_hole_bytes - path.transport_header_bytes
+            )
+        packet_bytes = payload_bytes + path.header_bytes
+        fragment_bytes = (mtu_bytes - IP_HEADER_BYTES) // 8 * 8
+        if path.can_fragment and packet_bytes > mtu_bytes and fragment_bytes > 0:
+            self._segment(path)
+            path.unfragmented_bytes = mtu_bytes - path.header_bytes
+            path.fragment_mtu_bytes = mtu_bytes
+            path.fragments = -(-(packet_bytes - IP_HEADER_BYTES) // fragment_bytes)
+            self._add_per_fragment_stage(path, "ip.fragment")
+
+    def _add_per_fragment_stage(self, path: PathBuilder, name: str) -> None:
+        """Add a stage that costs CPU time per fragment, and nothing for unfragmented packets."""
+        cost = self.node.profile.cost(name)
+        path.add_cpu_time(
+            name,
+            0,
+            cost.per_packet_ps * path.fragments,
+            cost.per_byte_fs,
+            free_up_to_bytes=path.unfragmented_bytes,
+        )
+
+    def _segment(self, path: PathBuilder) -> None:
+        """Add the stage that splits a large TCP buffer (GSO skb), unless it is split already."""
+        if not (path.udp or path.is_segmented or path.has_passed_on_this_node("gso.segment")):
+            cost = self.node.profile.cost("gso.segment")
+            # The negative fixed cost exempts the first packet, which reuses the original skb.
+            path.add_cpu_time(
+                "gso.segment", -cost.per_packet_ps, cost.per_packet_ps, cost.per_byte_fs
+            )
+        path.is_segmented = not path.udp
+
+    def _apply_tcp_small_queues(self, path: PathBuilder) -> None:
+        """Limit the bytes that a TCP flow can queue on its own host (TCP Small Queues).
+
+        The limit applies only if the packet still belongs to its socket when it reaches the NIC. It
+        does across veths, bridges and tunnels (since Linux 4.19, commit 9c4c325252c5), but not
+        after IP receive processing (skb_orphan in ip_rcv_core, net/ipv4/ip_input.c).
+        """
+        if path.stages[0].stage == "tcp.send" and all(
+            stage.context == StageExecutionContext.THREAD
+            and stage.stage not in ("ip.forward", "ip.recv")
+            for stage in path.stages
+        ):
+            path.tsq_limit_bytes = int(self.node.profile.kernel["tcp_limit_output_bytes"])

@@ -1,0 +1,9 @@
+"""docker-proxy, which relays connections to a published port from the node's loopback address."""
+
+from netsim.network.devices.base import Device
+
+
+class DockerProxy(Device):
+    """A user-space process that receives data on one socket and sends it on another."""
+
+    stages = ("ip.recv", "proxy")

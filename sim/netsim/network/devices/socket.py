@@ -1,0 +1,62 @@
+"""The TCP or UDP socket at each end of a packet path."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+from netsim.network.devices.base import Stages
+from netsim.network.devices.nic import SEGMENTS_PER_ACK
+from netsim.network.node import SwarmNode
+from netsim.network.path_builder import CPU_WAKEUP_STAGE, PathBuilder
+from netsim.network.stage import StageExecutionContext
+
+
+class Socket:
+    """The system calls and protocol processing of an application on one node."""
+
+    def __init__(self, node: SwarmNode) -> None:
+        self.node = node
+
+    def write(self, path: PathBuilder, *, is_new: bool) -> None:
+        """Add the send system call. A TCP connection's first packet also creates the socket."""
+        path.run_on(self.node, StageExecutionContext.THREAD)
+        name = "udp.send" if path.udp else "tcp.send"
+        path.add_cpu_stage(name, bytes_added=path.transport_header_bytes)
+        path.add_follow_up_stages(name)
+        if is_new and not path.udp and self.node.profile.cost("tcp.socket").has_cost:
+            path.add_cpu_stage("tcp.socket")
+            path.add_follow_up_stages("tcp.socket")
+
+    def enqueue(self, path: PathBuilder) -> None:
+        """Add the protocol processing that puts a packet in the socket's receive queue."""
+        path.add_cpu_stage("ip.recv")
+        path.add_follow_up_stages("ip.recv")
+
+    def acknowledge(self, path: PathBuilder, return_stages: Stages) -> None:
+        """Add the CPU time of the TCP acknowledgment, which leaves through `return_stages`.
+
+        TCP acknowledges every second segment, or a merged skb immediately, on the CPU that received
+        it (RFC 9293, 3.8.6.3; __tcp_ack_snd_check in net/ipv4/tcp_input.c).
+        """
+        cost = self.node.profile.cost("tcp.ack")
+        if path.udp or not cost.has_cost:
+            return
+        passed = map(self.node.profile.cost, return_stages)
+        fixed_ps = cost.fixed_ps + sum(stage.fixed_ps + stage.per_packet_ps for stage in passed)
+        per_packet_ps = cost.per_packet_ps
+        if path.is_segmented:
+            fixed_ps, per_packet_ps = 0, per_packet_ps + fixed_ps // SEGMENTS_PER_ACK
+        path.add_cpu_time("tcp.ack", fixed_ps, per_packet_ps, free_up_to_bytes=path.mss_bytes)
+
+    def read(self, path: PathBuilder) -> None:
+        """Add the wakeup of the receiving thread and its read system call."""
+        path.run_on(self.node, StageExecutionContext.THREAD, is_destination=True)
+        path.add_cpu_stage(CPU_WAKEUP_STAGE)
+        name = "udp.recv" if path.udp else "tcp.recv"
+        # One system call reads all packets, even if they arrived as separate skbs.
+        cost = path.add_cross_core_cost(self.node.profile.cost(name))
+        if path.uses_lro and not path.udp:
+            # LRO fills complete pages, so there is no page fragment to free per packet.
+            cost = replace(cost, per_packet_ps=0)
+        path.add_cpu_stage(name, cost)
+        path.add_follow_up_stages(name)

@@ -1,0 +1,198 @@
+"""Collects the stages of a packet path, and holds the packet's state from device to device."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from dataclasses import replace
+from typing import Any
+
+from netsim.network.linux.host_profile import FOLLOW_UP_STAGE_RULES, StageCost
+from netsim.network.node import SwarmNode
+from netsim.network.stage import PacketPath, PacketStage, StageExecutionContext
+
+#: IPv4 header 20, TCP header 20, timestamps 12 (RFC 7323), per wire packet.
+TCP_IP_HEADER_BYTES = 52
+#: IPv4 header 20, UDP header 8.
+UDP_IP_HEADER_BYTES = 28
+CPU_WAKEUP_STAGE = "core.wake"  # A pure delay that uses no CPU time.
+STAGES_WITH_FOLLOW_UPS = {name for after, _ in FOLLOW_UP_STAGE_RULES.values() for name in after}
+
+
+class PathBuilder:
+    """A packet on its way between two endpoints. Each device that it passes adds its stages.
+
+    Args:
+        mtu_bytes: The largest IP packet that the sender creates.
+        udp: Whether the packet is a datagram, which is never segmented or merged.
+        can_fragment: Whether a node fragments tunnel packets that exceed its NIC's MTU.
+        find_black_hole_bytes: Returns the inner packet size above which a node's tunnel silently
+            drops TCP packets, or None if it drops none.
+
+    Attributes:
+        node: The node that is processing the packet; see `run_on`.
+        header_bytes: The headers that currently count against the MTU.
+        is_encapsulated: Whether a tunnel on the current node has wrapped the packet.
+        is_segmented: Whether each wire packet is currently a separate skb.
+        black_hole_bytes: The payload size above which the most recent tunnel drops packets, or -1.
+        fragments: The number of IP fragments of a payload above `unfragmented_bytes`. Each has at
+            most `fragment_mtu_bytes`.
+        uses_lro: Whether the receiving NIC has merged the packets (large receive offload).
+        is_between_guests: Whether the packet has only crossed a hypervisor's virtual switch.
+    """
+
+    node: SwarmNode
+
+    def __init__(
+        self,
+        mtu_bytes: int,
+        *,
+        udp: bool = False,
+        can_fragment: bool = False,
+        find_black_hole_bytes: Callable[[SwarmNode], int | None] = lambda node: None,
+    ) -> None:
+        self.udp = udp
+        self.can_fragment = can_fragment
+        self.find_black_hole_bytes = find_black_hole_bytes
+        self.transport_header_bytes = UDP_IP_HEADER_BYTES if udp else TCP_IP_HEADER_BYTES
+        self.header_bytes = self.transport_header_bytes
+        self.mss_bytes = mtu_bytes - self.transport_header_bytes
+        self.stages: list[PacketStage] = []
+        self.context = StageExecutionContext.THREAD
+        self.is_destination = False
+        self.is_encapsulated = self.is_segmented = self.uses_lro = self.is_between_guests = False
+        self.black_hole_bytes = self.unfragmented_bytes = -1
+        self.fragments, self.fragment_mtu_bytes = 1, 0
+        self.packets_per_rx_batch = self.tsq_limit_bytes = 0
+        self._first_stage_on_node = 0
+
+    def build(self) -> PacketPath:
+        """Return the finished path."""
+        return PacketPath(
+            tuple(self.stages), self.mss_bytes, self.packets_per_rx_batch, self.tsq_limit_bytes
+        )
+
+    def run_on(
+        self, node: SwarmNode, context: StageExecutionContext, *, is_destination: bool = False
+    ) -> None:
+        """Set where the following CPU stages run.
+
+        Args:
+            node: The node that runs them.
+            context: Whether they run in a thread or in softirq.
+            is_destination: Whether an application on this node reads the packet.
+        """
+        self.node, self.context, self.is_destination = node, context, is_destination
+        self._cpu_resource_name = node.cpu_resource_name
+
+    def has_passed_on_this_node(self, name: str) -> bool:
+        """Return whether the packet has passed a stage since it last crossed a link."""
+        return any(stage.stage == name for stage in self.stages[self._first_stage_on_node :])
+
+    def get_cost(self, name: str) -> StageCost:
+        """Return a stage's cost for this packet, which is higher once it has been segmented."""
+        cost = self.node.profile.cost(name)
+        return self.add_cross_core_cost(charge_per_packet(cost) if self.is_segmented else cost)
+
+    def add_cross_core_cost(self, cost: StageCost) -> StageCost:
+        """Increase a cost if the application reads the data on another CPU than the kernel."""
+        if not (
+            self.is_destination
+            and cost.cross_core_slowdown_per_mille
+            and self.node.cores > 1
+            and "rfs" not in self.node.nic.offloads
+        ):
+            return cost
+        factor_per_mille = 1000 + cost.cross_core_slowdown_per_mille
+        return replace(
+            cost,
+            fixed_ps=cost.fixed_ps * factor_per_mille // 1000,
+            per_packet_ps=cost.per_packet_ps * factor_per_mille // 1000,
+            per_byte_fs=cost.per_byte_fs * factor_per_mille // 1000,
+        )
+
+    def add_cpu_stage(self, name: str, cost: StageCost | None = None, **fields: Any) -> None:
+        """Add a stage that runs on the current node's CPUs.
+
+        Args:
+            name: The stage's name in `data/stages.yaml`.
+            cost: Its cost, if that differs from `get_cost(name)`.
+            **fields: Further fields of the `PacketStage`.
+        """
+        if name == CPU_WAKEUP_STAGE:
+            self.add_delay(self.node.name, name, self.node.profile.cost(name).fixed_ps)
+            return
+        cost = cost or self.get_cost(name)
+        is_softirq = self.context is StageExecutionContext.SOFTIRQ
+        stage = PacketStage(
+            name,
+            self.node.name,
+            self.context,
+            self._cpu_resource_name,
+            cost.fixed_ps,
+            cost.per_packet_ps,
+            cost.per_byte_fs,
+            per_core_slowdown_per_mille=cost.per_core_slowdown_per_mille if is_softirq else 0,
+            conntrack_collision_cost_ps=cost.conntrack_collision_cost_ps if is_softirq else 0,
+            cold_start_ps=cost.cold_start_ps,
+            split_write_ps=cost.split_write_ps,
+            **fields,
+        )
+        self.stages.append(stage)
+
+    def add_cpu_time(
+        self, name: str, fixed_ps: int, per_packet_ps: int, per_byte_fs: int = 0, **fields: Any
+    ) -> None:
+        """Add a stage on the current node's CPUs with exactly the given cost."""
+        location = self.node.name, self.context, self._cpu_resource_name
+        self.stages.append(
+            PacketStage(name, *location, fixed_ps, per_packet_ps, per_byte_fs, **fields)
+        )
+
+    def list_follow_up_stages(self, name: str) -> list[str]:
+        """Return the stages that `data/stages.yaml` inserts after a stage on the current node.
+
+        An example is the hypervisor's vhost processing, which follows a virtual machine's NIC.
+        """
+        node = self.node
+        return [
+            stage
+            for stage, (after, guests) in FOLLOW_UP_STAGE_RULES.items()
+            if name in after
+            and (node.hypervisor_nic is not None if guests else node.profile.cost(stage).has_cost)
+        ]
+
+    def add_follow_up_stages(self, name: str) -> None:
+        """Add the stages that follow a stage on the current node."""
+        for stage in self.list_follow_up_stages(name) if name in STAGES_WITH_FOLLOW_UPS else ():
+            self.add_cpu_stage(stage)
+
+    def add_delay(self, location: str, name: str, delay_ps: int, bytes_added: int = 0) -> None:
+        """Add a fixed delay, such as wire latency, that occupies no CPU or link."""
+        self.stages.append(
+            PacketStage(
+                name, location, StageExecutionContext.DELAY, None, delay_ps, bytes_added=bytes_added
+            )
+        )
+
+    def add_link(
+        self, location: str, name: str, resource: str, bytes_added: int = 0, link_count: int = 1
+    ) -> None:
+        """Add transmission over a link, or over one of `link_count` parallel links."""
+        self.stages.append(
+            PacketStage(
+                name,
+                location,
+                StageExecutionContext.LINK,
+                resource,
+                bytes_added=bytes_added,
+                max_payload_bytes=self.unfragmented_bytes if self.fragments > 1 else None,
+                link_count=link_count,
+                fragments=self.fragments,
+            )
+        )
+        self._first_stage_on_node, self.is_encapsulated = len(self.stages), False
+
+
+def charge_per_packet(cost: StageCost) -> StageCost:
+    """Return the cost of a stage that handles each wire packet as a separate skb."""
+    return replace(cost, fixed_ps=0, per_packet_ps=cost.per_packet_ps + cost.fixed_ps)
