@@ -117,6 +117,7 @@ containers:
             "Placement": "Placement",
             "Resources": "Resources",
             "ResourceAmounts": "Resource amounts",
+            "Ulimits": "Ulimits",
             "MemoryUse": "Memory use",
             "Healthcheck": "Health check",
             "RestartPolicy": "Restart policy",

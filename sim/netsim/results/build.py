@@ -33,6 +33,12 @@ from netsim.results.thresholds.evaluate import evaluate_thresholds
 from netsim.results.thresholds.implicit import evaluate_implicit_thresholds
 from netsim.results.versions import get_versions
 
+_KEY_BY_TASK_RESOURCE_KIND = {
+    "workers": ("work", "workers"),
+    "cpu_limit": ("resources", "limits", "cpus"),
+    "pool": ("calls",),
+}
+
 
 def build_result(
     model: Model,
@@ -84,7 +90,9 @@ def build_result(
         resources=dict(islice(metrics.resources.items(), MAX_RESOURCES_IN_JSON)),
         failure_domains=compute_failure_domain_metrics(model, metrics.resources, records),
         burst_credit=burst_credit,
-        services={name: compute_service_metrics(name, records) for name in first.services},
+        services={
+            name: compute_service_metrics(model, name, records) for name in scenario.services
+        },
         queues={name: compute_queue_metrics(name, records) for name in first.queues},
         failovers=failovers,
         timeline=[TimelineEvent.model_validate(event) for event in first.timeline],
@@ -132,10 +140,11 @@ def _add_source_position_to_bottleneck(metrics: RunMetrics) -> Bottleneck:
     resource = metrics.resources[name]
     group = resource.node.rpartition("-")[0]
     key: tuple[str, ...]
-    if resource.kind == "workers":
-        task = name.removesuffix("/workers")
+    if resource.kind in _KEY_BY_TASK_RESOURCE_KIND:
+        task = name.rpartition("/")[0]
         service = task.rpartition(".")[0]  # A standalone container has no slot number.
-        key = ("services" if service else "containers", service or task, "work", "workers")
+        owner = ("services" if service else "containers", service or task)
+        key = (*owner, *_KEY_BY_TASK_RESOURCE_KIND[resource.kind])
     elif group not in scenario.nodes:
         key = ("outside",)
     elif resource.kind == "node_cpu":

@@ -26,7 +26,12 @@ from netsim.results.schema.resources import (
     NodeMetrics,
     ResourceMetrics,
 )
-from netsim.results.schema.services import AutoscalingMetrics, JobMetrics, QueueMetrics
+from netsim.results.schema.services import (
+    AutoscalingMetrics,
+    JobMetrics,
+    QueueMetrics,
+    ServiceMetrics,
+)
 from netsim.results.schema.setup import RequestPath, Setup
 from netsim.results.schema.summary import Summary
 from netsim.results.schema.thresholds import OverallResult, ThresholdResult
@@ -67,8 +72,8 @@ class ResultData(ResultModel):
     """The metrics of each rack, site and shared hypervisor."""
     burst_credit: list[BurstCreditMetrics] = []
     """The NICs that have burst credit, starting with the one that runs out first."""
-    services: dict[str, JobMetrics | AutoscalingMetrics] = {}
-    """The metrics of jobs and autoscaled services, by name."""
+    services: dict[str, JobMetrics | AutoscalingMetrics | ServiceMetrics] = {}
+    """The metrics of each service, by name. Jobs and autoscaled services have additional ones."""
     queues: dict[str, QueueMetrics] = {}
     """The metrics of each message queue, by name."""
     failovers: list[FailoverMetrics] = []
@@ -151,6 +156,11 @@ class ResultData(ResultModel):
         """Return a copy in which `summary.result` reflects the current thresholds."""
         summary = self.summary.model_copy(update={"result": self.status})
         return self.model_copy(update={"summary": summary})
+
+    @property
+    def has_jobs_or_autoscaling(self) -> bool:
+        """Whether the number of tasks of some service changes by itself."""
+        return any(type(each) is not ServiceMetrics for each in self.services.values())
 
     @property
     def interrupted(self) -> bool:

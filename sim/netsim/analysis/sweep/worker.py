@@ -97,7 +97,8 @@ def _collect_metrics(result: ResultData) -> MetricValues:
     for number, failover in enumerate(result.failovers, 1):
         metrics |= flatten_estimates(f"failover.{number}", dict(failover), with_reached=True)
     for name, service in result.services.items():
-        metrics |= flatten_estimates(f"services.{name}", dict(service))
+        # Without its unit, the throttled time would have the name of the throttled fraction.
+        metrics |= flatten_estimates(f"services.{name}", {**dict(service), "throttled_s": None})
     if all(group.price_per_h is not None for group in result.setup.nodes):
         metrics[PRICE_METRIC] = result.price_per_h
     return metrics

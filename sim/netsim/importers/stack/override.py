@@ -22,6 +22,7 @@ _STACK_KEY_BY_SCENARIO_KEY = {
     "restart_policy": "deploy.restart_policy",
     "endpoint_mode": "deploy.endpoint_mode",
     "healthcheck": "healthcheck",
+    "ulimits": "ulimits",
     "stop_grace_period": "stop_grace_period",
 }
 _SERVICE_KEY_PATH_PATTERN = re.compile(r"services\.([\w-]+)\.(\w+)((?:\.\w+)*)")

@@ -23,7 +23,8 @@ from netsim.importers.stack.normalize import (
 )
 from netsim.importers.stack.scalars import format_scalar
 from netsim.importers.stack.service import StackService
-from netsim.scenario.schema.services import parse_constraint
+from netsim.scenario.images import get_image_open_file_limit
+from netsim.scenario.schema.services import MAX_OPEN_FILES, MIN_OPEN_FILES, parse_constraint
 from netsim.scenario.schema.types import NAME_REGEX
 from netsim.scenario.yaml_tree import Scalar, YamlEntry, YamlNode
 
@@ -132,6 +133,9 @@ class StackTranslator:
         if resources:
             node = service.get_yaml_node_at_path("deploy", "resources") or service.node
             yield "resources", entry(node, resources)
+        if (nofile := _read_open_file_limit(service)) is not None:
+            node = service.get_yaml_node_at_path("ulimits") or service.node
+            yield "ulimits", entry(node, {"nofile": entry(node, nofile)})
         yield from self._translate_policies(service)
 
     def _translate_network_attachments(
@@ -437,3 +441,14 @@ def _parse_subnet(text: str) -> str | None:
     except ValueError:
         return None
     return str(subnet) if "/" in text and subnet.prefixlen <= 30 else None
+
+
+def _read_open_file_limit(service: StackService) -> int | None:
+    """Return the `ulimits.nofile` that applies to a service's program, or None if none is set."""
+    kind = "hard" if get_image_open_file_limit(service.image) else "soft"
+    text = service.get_text_at_path("ulimits", "nofile", kind) or service.get_text_at_path(
+        "ulimits", "nofile"
+    )
+    if text == "-1":  # Unlimited.
+        return MAX_OPEN_FILES
+    return min(max(int(text), MIN_OPEN_FILES), MAX_OPEN_FILES) if text.isdecimal() else None

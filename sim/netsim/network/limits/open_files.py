@@ -53,10 +53,12 @@ def open_file_limit(model: Model, endpoint: str, engine_versions: Iterable[str])
         engine_versions: The Docker Engine versions that it runs on.
 
     Returns:
-        The lowest soft limit of these versions, or the higher limit that the program is known to
-        set for itself. 0 if neither is known.
+        Its `ulimits.nofile`. The default is the lowest soft limit of these versions, or the higher
+        limit that the program is known to set for itself. 0 if neither is known.
     """
     spec = get_endpoint_spec(model.scenario, endpoint)
+    if spec is not None and spec.ulimits.nofile is not None:
+        return spec.ulimits.nofile
     raised = (get_image_open_file_limit(spec.image.name) if spec is not None else None) or 0
     defaults = (
         int(get_engine_behavior_value("open_files", version)) for version in engine_versions

@@ -37,10 +37,13 @@ def resource_label(name: str) -> Message:
         return message("resource.switch_port", node=device.partition("/")[0])
     if cpu := re.fullmatch(r"cpu(\d*)", device):
         return message("resource.cpu", node=owner, core=cpu[1])
+    service = re.sub(r"\.\d+$", "", owner)
     if device == "workers":
-        return message("resource.workers", service=re.sub(r"\.\d+$", "", owner))
+        return message("resource.workers", service=service)
+    if device == "cpu_limit":
+        return message("resource.cpu_limit", service=service)
     if device == "pool":
-        return message("resource.connection_pool", client=owner)
+        return message("resource.connection_pool", client=service)
     if re.search(r"\.tx\d*$", device):
         return message("resource.nic_tx", node=owner)
     if re.search(r"(\.rx|^backlog)\d*$", device):

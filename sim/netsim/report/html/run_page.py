@@ -77,7 +77,7 @@ def has_changes_over_time(result: ResultData) -> bool:
         return False  # Request rates say nothing about bulk transfers.
     is_overloaded = result.summary.load_status == "overloaded"
     has_errors = any(workload.failed for workload in result.workload_metrics.values())
-    if result.failovers or result.services or is_overloaded or has_errors:
+    if result.failovers or result.has_jobs_or_autoscaling or is_overloaded or has_errors:
         return True
     started_by_part = [0.0] * _LOAD_VARIATION_PERIOD_COUNT
     for row in result.series:

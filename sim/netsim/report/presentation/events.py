@@ -75,7 +75,7 @@ def explain_missing_node_failure(result: ResultData) -> str:
         return "There is only one node, so its failure takes everything down."
     if result.failovers:
         return "Not simulated automatically, because the scenario has its own faults or operations."
-    if result.services:
+    if result.has_jobs_or_autoscaling:
         return "Not simulated automatically, because the scenario has jobs or autoscaling."
     if summary.load_status == "overloaded":
         return "Not simulated, because the swarm is already overloaded with all nodes up."

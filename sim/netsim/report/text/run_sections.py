@@ -13,6 +13,7 @@ from netsim.core.formatting import (
     format_duration,
     format_number,
     format_percent,
+    format_rps,
 )
 from netsim.report.messages import render
 from netsim.report.presentation.phrases import format_seconds
@@ -20,7 +21,7 @@ from netsim.report.presentation.verdict import explain_differing_throughput_figu
 from netsim.report.presentation.view import EventsView, FindingRow, RunView
 from netsim.results.result import ResultData
 from netsim.results.schema.base import SampledEstimate
-from netsim.results.schema.services import JobMetrics
+from netsim.results.schema.services import AutoscalingMetrics, JobMetrics
 from netsim.results.schema.summary import Summary
 from netsim.results.schema.workloads import WorkloadMetrics
 
@@ -30,6 +31,8 @@ MAX_RECOMMENDATIONS_SHOWN = 3
 MAX_FINDINGS_SHOWN = 4
 # Unfinished requests get a column if they are at least this fraction of a workload.
 MIN_UNFINISHED_FRACTION_SHOWN = 0.005
+# A service gets a row if it is throttled in at least this fraction of the quota periods.
+MIN_THROTTLED_SHOWN = 0.01
 HEADLINE_LATENCY_PERCENTILES = ("p50", "p95", "p99")
 RECOVERY_MILESTONE_LABELS = {
     "exit_detected_s": "Exit detected",
@@ -126,6 +129,7 @@ def build_sections(result: ResultData, view: RunView, *, verbose: bool) -> list[
         TextSection(
             "Workloads", "including faults and operations" if has_events else "", workloads
         ),
+        TextSection("Services", "", _list_service_load_table(result, verbose=verbose)),
         TextSection("Jobs, autoscaling and queues", "per run", list(list_service_tables(result))),
         *([_build_events_section(view.events, limit)] if view.events else []),
         TextSection("Node failure", "", [view.node_failure_note] if view.node_failure_note else []),
@@ -239,6 +243,23 @@ def _iter_workload_tables(result: ResultData, limit: int | None) -> Iterator[Sec
             yield note
 
 
+def _list_service_load_table(result: ResultData, *, verbose: bool) -> list[SectionContentBlock]:
+    """Return a table of the throttled services, or with `verbose` of all that serve requests."""
+    rows = [
+        (
+            name,
+            format_rps(service.rps.value),
+            format_duration(service.latency_s["p99"].value),
+            format_number(service.cpu.value, 2),
+            format_percent(service.throttled.value, 2),
+        )
+        for name, service in result.services.items()
+        if service.rps.value and (verbose or (service.throttled.value or 0) >= MIN_THROTTLED_SHOWN)
+    ]
+    header = ("Service", "Requests", "p99", "CPUs used", "Throttled periods")
+    return _truncate_table(header, rows, None if verbose else MAX_TABLE_ROWS_SHOWN, (1, 2, 3, 4))
+
+
 def list_service_tables(result: ResultData) -> Iterator[SectionContentBlock]:
     """Yield up to three tables, with the results of jobs, autoscaled services and message queues.
 
@@ -252,7 +273,7 @@ def list_service_tables(result: ResultData) -> Iterator[SectionContentBlock]:
             jobs.append(
                 (name, *counts, "not finished" if finished == MISSING_VALUE_TEXT else finished)
             )
-        else:
+        elif isinstance(service, AutoscalingMetrics):
             figures = (service.replicas_mean, service.replicas_max, service.decisions)
             scaled.append((name, *(format_number(each.value) for each in figures)))
     yield from _truncate_table(

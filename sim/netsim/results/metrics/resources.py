@@ -6,7 +6,7 @@ import math
 from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from functools import cached_property
-from itertools import takewhile
+from itertools import chain, takewhile
 
 import numpy as np
 
@@ -30,6 +30,7 @@ from netsim.network.model.entities import Model
 from netsim.network.path.routes import build_link_specs_by_resource_name
 from netsim.results.metrics.latency import ps_to_seconds
 from netsim.results.metrics.resource_columns import ValuesByColumn
+from netsim.results.metrics.task_limits import add_task_limit_resources
 from netsim.results.records.histogram import compute_sparse_quantile
 from netsim.results.records.resource_table import ResourceTable
 from netsim.results.records.run_record import RunRecord
@@ -39,7 +40,10 @@ from netsim.results.schema.resources import Bottleneck, NodeMetrics, ResourceMet
 #: The kind of the resource `NODE/cpu`, which stands for all CPUs of a node together.
 RESOURCE_KIND_NODE_CPU = "node_cpu"
 #: The kinds of resources that can be the bottleneck. A single CPU cannot, since work moves on.
-BOTTLENECK_RESOURCE_KINDS = (RESOURCE_KIND_NODE_CPU, "nic_tx", "nic_rx", "switch", "workers")
+HARDWARE_RESOURCE_KINDS = (RESOURCE_KIND_NODE_CPU, "cpu_limit", "nic_tx", "nic_rx", "switch")
+BOTTLENECK_RESOURCE_KINDS = (*HARDWARE_RESOURCE_KINDS, "workers", "pool")
+#: Requests pile up behind a resource that is this busy, and fill the pools that lead to it.
+BACKPRESSURE_UTILIZATION = 0.97
 MIN_WAIT_SAMPLES_FOR_P99 = min_samples_for_quantile(0.99)
 
 
@@ -53,7 +57,10 @@ def list_resource_names(model: Model) -> Iterator[str]:
         yield from (f"{node.name}/{node.nic.name}.rx{queue}" for queue in range(node.rx_queues))
         backlogs = min(node.cores, node.physical_machine_core_count) if node.uses_rps else 0
         yield from (f"{node.name}/backlog{core}" for core in range(backlogs))
-    yield from (f"{task}/workers" for task in model.tasks)
+    for name, task in model.tasks.items():
+        yield from (f"{name}/workers", f"{name}/pool")
+        if task.spec.resources.limits.cpus is not None:
+            yield f"{name}/cpu_limit"
 
 
 class ResourceStatistics(Mapping[str, ResourceMetrics]):
@@ -71,8 +78,7 @@ class ResourceStatistics(Mapping[str, ResourceMetrics]):
             brief: Whether to skip the confidence intervals of utilization and the p99 of waiting.
         """
         tables = [
-            _add_node_cpu_totals(ResourceTable.from_records(run.resources), brief=brief)
-            for run in records
+            _add_node_cpu_totals(add_task_limit_resources(run), brief=brief) for run in records
         ]
         names = tables[0].names
         if any(table.names != names for table in tables):
@@ -358,9 +364,16 @@ def find_bottleneck(model: Model, resources: ResourceStatistics) -> Bottleneck:
 
     On CPUs with SMT, the idle hardware threads add less capacity than the busy ones provide.
     """
-    in_use = takewhile(resources.get_utilization, resources)
+    saturated = takewhile(
+        lambda name: resources.get_utilization(name) >= BACKPRESSURE_UTILIZATION, resources
+    )
+    # A saturated CPU or link is the cause, and the full pools in front of it are symptoms.
+    candidates = chain(
+        (name for name in saturated if resources[name].kind in HARDWARE_RESOURCE_KINDS),
+        takewhile(resources.get_utilization, resources),
+    )
     name = next(
-        (name for name in in_use if resources[name].kind in BOTTLENECK_RESOURCE_KINDS), None
+        (name for name in candidates if resources[name].kind in BOTTLENECK_RESOURCE_KINDS), None
     )
     if name is None:
         return Bottleneck(resource=None, utilization=Estimate(), headroom=Estimate())

@@ -1,25 +1,74 @@
-"""The metrics of services whose tasks change on their own: jobs and autoscaled services."""
+"""The metrics of each service: requests, latency, CPU usage, throttling and restarts."""
 
 from __future__ import annotations
 
 import math
+from collections import Counter
 from collections.abc import Sequence
+from typing import Any
 
-from netsim.results.records.run_record import RunRecord
+from netsim.core.stats.intervals import Estimate, estimate_mean
+from netsim.core.stats.quantiles import min_samples_for_quantile
+from netsim.core.time_units import PS_PER_S
+from netsim.network.model.entities import Model
+from netsim.results.metrics.latency import ps_to_seconds
+from netsim.results.records.histogram import compute_sparse_quantile
+from netsim.results.records.run_record import EndpointRecord, RunRecord
 from netsim.results.schema.base import SampledEstimate
-from netsim.results.schema.services import AutoscalingMetrics, JobMetrics
+from netsim.results.schema.services import AutoscalingMetrics, JobMetrics, ServiceMetrics
+
+SERVICE_LATENCY_QUANTILES = {"p50": 0.5, "p95": 0.95, "p99": 0.99}
 
 
 def compute_service_metrics(
-    name: str, records: Sequence[RunRecord]
-) -> JobMetrics | AutoscalingMetrics:
-    """Compute the metrics of a job or an autoscaled service, averaged over the runs."""
-    estimates = {
-        counter: SampledEstimate.from_samples(
-            [record.services[name][counter] for record in records],
-            # A job can finish during the warm-up, which is before time 0.
-            minimum=-math.inf if counter == "finished_at_s" else 0,
-        )
-        for counter in records[0].services[name]
+    model: Model, name: str, records: Sequence[RunRecord]
+) -> ServiceMetrics:
+    """Compute the metrics of a service over all runs, with those of a job or an autoscaler."""
+    runs = [record.endpoints.get(name, EndpointRecord(0, {}, {})) for record in records]
+    duration_ps = records[0].duration_ps
+    requests_by_task: Counter[str] = Counter()
+    for run in runs:
+        requests_by_task.update({task: each.requests for task, each in run.tasks.items()})
+
+    def estimate_per_s(counter: str, unit: int = 1) -> Estimate:
+        return estimate_mean(
+            run.sum_over_tasks(counter) / unit / (duration_ps / PS_PER_S) for run in runs
+        ).clip(0)
+
+    counters = [record.services.get(name, {}) for record in records]
+    fields: dict[str, Any] = {
+        "replicas": len(model.tasks_of(name)),
+        "rps": estimate_per_s("requests"),
+        "cpu": estimate_per_s("cpu_ps", PS_PER_S),
+        "throttled": estimate_mean(run.throttled_fraction for run in runs).clip(0, 1),
+        "throttled_s": estimate_mean(
+            run.sum_over_tasks("throttled_ps") / PS_PER_S for run in runs
+        ).clip(0),
+        "latency_s": _estimate_latency_s(runs),
+        "restarts": estimate_mean(run.get("restarts", 0) for run in counters).clip(0),
+        "requests_by_task": dict(requests_by_task),
     }
-    return JobMetrics(**estimates) if "completed" in estimates else AutoscalingMetrics(**estimates)
+    for counter in counters[0].keys() - fields.keys():
+        # A job can finish during the warm-up, which is before time 0.
+        minimum = -math.inf if counter == "finished_at_s" else 0
+        fields[counter] = SampledEstimate.from_samples([run[counter] for run in counters], minimum)
+    if "completed" in fields:
+        return JobMetrics(**fields)
+    return AutoscalingMetrics(**fields) if "decisions" in fields else ServiceMetrics(**fields)
+
+
+def _estimate_latency_s(runs: Sequence[EndpointRecord]) -> dict[str, Estimate]:
+    counted = [(run, count) for run in runs if (count := sum(run.latency_histogram.values()))]
+    samples_ps: dict[str, list[float | None]] = {
+        "mean": [run.latency_sum_ps / count for run, count in counted]
+    }
+    for name, quantile in SERVICE_LATENCY_QUANTILES.items():
+        samples_ps[name] = [
+            compute_sparse_quantile(run.latency_histogram, quantile)
+            for run, count in counted
+            if count >= min_samples_for_quantile(quantile)
+        ]
+    return {
+        name: estimate_mean(map(ps_to_seconds, values)).clip(0)
+        for name, values in samples_ps.items()
+    }

@@ -9,6 +9,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from types import SimpleNamespace
+from typing import NamedTuple
 
 import numpy as np
 import numpy.typing as npt
@@ -208,6 +209,51 @@ class QueueRecord:
     oldest_message_age_ps: int = 0
 
 
+class TaskRecord(NamedTuple):
+    """The counters of one task or standalone container in the measured period.
+
+    Attributes:
+        requests: The requests that it began to serve.
+        cpu_ps: The CPU time of its threads.
+        cpu_limit: Its limit in CPUs, or None.
+        pool_utilization: The mean fraction of the connections in use, in its busiest pool.
+        cpu_periods: The quota periods in which it was active: nr_periods in cpu.stat.
+        throttled_periods: The periods in which it used up its quota: nr_throttled.
+        throttled_ps: The time for which it was throttled, summed over the CPUs: throttled_usec.
+    """
+
+    requests: int
+    cpu_ps: int
+    cpu_limit: float | None
+    pool_utilization: float
+    cpu_periods: int = 0
+    throttled_periods: int = 0
+    throttled_ps: int = 0
+
+
+class EndpointRecord(NamedTuple):
+    """The counters of a service or standalone container in the measured period.
+
+    Attributes:
+        latency_sum_ps: The total time from the arrival of a request at a task to its response.
+        latency_histogram: The number of responses by the histogram bucket of that time.
+        tasks: The record of every task that existed during the run, by name.
+    """
+
+    latency_sum_ps: int
+    latency_histogram: dict[int, int]
+    tasks: dict[str, TaskRecord]
+
+    def sum_over_tasks(self, counter: str) -> int:
+        """Return the total of a counter of `TaskRecord`, such as `cpu_ps`."""
+        return sum(getattr(task, counter) for task in self.tasks.values())
+
+    @property
+    def throttled_fraction(self) -> float:
+        """The fraction of the quota periods in which a task was throttled."""
+        return self.sum_over_tasks("throttled_periods") / max(1, self.sum_over_tasks("cpu_periods"))
+
+
 @dataclass(frozen=True, slots=True)
 class RecoveryOutcome:
     """The state of the recovery from a fault or operation when a run ended.
@@ -249,6 +295,7 @@ class RunRecord:
         queues: The record of each message queue, by name.
         services: The counters of each job and autoscaled service. An unknown value is None.
         warnings: Problems that the engine noticed.
+        endpoints: The record of each service and standalone container that had a task, by name.
     """
 
     seed: int
@@ -268,3 +315,4 @@ class RunRecord:
     queues: dict[str, QueueRecord] = field(default_factory=dict)
     services: dict[str, dict[str, float | None]] = field(default_factory=dict)
     warnings: list[Message] = field(default_factory=list)
+    endpoints: dict[str, EndpointRecord] = field(default_factory=dict)

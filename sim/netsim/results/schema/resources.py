@@ -12,8 +12,8 @@ class ResourceMetrics(ResultModel):
     """The load on one resource, such as a CPU, a NIC or a worker pool."""
 
     kind: str
-    """`cpu` (one CPU), `node_cpu` (all CPUs of a node), `nic_tx`, `nic_rx`, `switch`, `workers`
-    or `queue`."""
+    """`cpu` (one CPU), `node_cpu` (all CPUs of a node), `nic_tx`, `nic_rx`, `switch`, `workers`,
+    `cpu_limit`, `pool` (a task's busiest connection pool) or `queue`."""
     node: str
     """The node that the resource belongs to."""
     utilization: Estimate

@@ -1,4 +1,4 @@
-"""The `services` and `queues` sections: jobs, autoscaled services and message queues."""
+"""The `services` and `queues` sections: services, jobs and message queues."""
 
 from __future__ import annotations
 
@@ -8,7 +8,30 @@ from netsim.core.stats.intervals import Estimate
 from netsim.results.schema.base import ResultModel, SampledEstimate, require_keys
 
 
-class JobMetrics(ResultModel):
+class ServiceMetrics(ResultModel):
+    """What the tasks of a service did in the measured period."""
+
+    replicas: int = 0
+    """The number of tasks at the start."""
+    rps: Estimate = Estimate()
+    """The requests per second that all tasks together began to serve."""
+    cpu: Estimate = Estimate()
+    """The CPUs that all tasks together used on average: 1.5 is 150% in docker stats."""
+    throttled: Estimate = Estimate()
+    """The fraction of the 100 ms quota periods in which a task reached its CPU limit:
+    nr_throttled divided by nr_periods in cpu.stat. 0 without a limit."""
+    throttled_s: Estimate = Estimate()
+    """The throttled time per run, summed over tasks and CPUs: throttled_usec in cpu.stat."""
+    latency_s: dict[str, Estimate] = {}
+    """The `mean`, `p50`, `p95` and `p99` of the time from a request's arrival at a task to its
+    response, including the wait for a worker and the calls to other services."""
+    restarts: Estimate = Estimate()
+    """The number of times per run that a task exited and was restarted."""
+    requests_by_task: dict[str, int] = {}
+    """The requests that each task began to serve, summed over all runs."""
+
+
+class JobMetrics(ServiceMetrics):
     """The progress of a service that runs as a job."""
 
     completed: SampledEstimate
@@ -19,7 +42,7 @@ class JobMetrics(ResultModel):
     """The time at which the job finished. Null in runs in which it did not."""
 
 
-class AutoscalingMetrics(ResultModel):
+class AutoscalingMetrics(ServiceMetrics):
     """The decisions of a service's autoscaler."""
 
     replicas_mean: SampledEstimate

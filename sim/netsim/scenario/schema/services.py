@@ -47,6 +47,8 @@ _PLACEMENT_CONSTRAINT_KEYS = (
     "node.platform.arch",
 )
 _LABEL_PREFIXES = ("node.labels.", "engine.labels.")
+MIN_OPEN_FILES, MAX_OPEN_FILES = 16, 2**30
+
 _NonNegativeCount = Annotated[int, make_integer_range_parser(0, 1_000_000)]
 
 
@@ -124,6 +126,18 @@ class Resources(SchemaModel):
     reservations: ResourceAmounts = Field(
         default=ResourceAmounts.defaults(),
         description="Resources that a node must have unreserved to accept a task.",
+    )
+
+
+class Ulimits(SchemaModel):
+    """The limits of a container's processes, as `ulimits` in a stack file sets them."""
+
+    nofile: Annotated[int, make_integer_range_parser(MIN_OPEN_FILES, MAX_OPEN_FILES)] | None = (
+        Field(
+            default=None,
+            description="Maximum number of open files. Each connection takes one. Default: "
+            "that of the Docker Engine version, unless the image's program is known to raise it.",
+        )
     )
 
 
@@ -383,6 +397,7 @@ class ServiceSpec(SchemaModel):
     resources: Resources = Field(
         default=Resources.defaults(), description="Resource limits and reservations per task."
     )
+    ulimits: Ulimits = Field(default=Ulimits.defaults(), description="Process limits per task.")
     memory: MemoryUse = Field(
         default=MemoryUse.defaults(),
         description="Memory that each task actually uses. An amount is short for `{base: AMOUNT}`.",
@@ -469,6 +484,7 @@ class ContainerSpec(SchemaModel):
         default=(), description="Ports to publish on the container's node."
     )
     resources: Resources = Field(default=Resources.defaults(), description="Resource limits.")
+    ulimits: Ulimits = Field(default=Ulimits.defaults(), description="Process limits.")
     memory: MemoryUse = Field(
         default=MemoryUse.defaults(),
         description="Memory that the process actually uses. An amount is short for `{base: "

@@ -24,7 +24,8 @@ def collect_service_counters(
     Returns:
         Counters by service name. A job has `completed` and `failed` tasks in its current
         iteration, and `finished_at_s`, which is None until it completes. An autoscaled service has
-        `replicas_mean`, `replicas_max` and `decisions` for the measured period.
+        `replicas_mean`, `replicas_max` and `decisions` for the measured period. A service whose
+        tasks were restarted has `restarts`.
     """
     counters: dict[str, dict[str, float | None]] = {}
     for name, service in swarm.store.services.items():
@@ -47,4 +48,6 @@ def collect_service_counters(
                 "replicas_max": max(replicas),
                 "decisions": len(steps),
             }
+        if restarts := sum(at >= 0 for times in service.restart_times_ps.values() for at in times):
+            counters.setdefault(name, {})["restarts"] = restarts
     return counters

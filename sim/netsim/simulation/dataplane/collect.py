@@ -12,6 +12,7 @@ from netsim.results.records.resource_table import RESOURCE_COUNTERS, ResourceTab
 from netsim.results.records.run_record import QueueRecord, RunRecord, WorkloadRecord
 from netsim.scenario.call_graph import list_workload_url_routes
 from netsim.simulation.dataplane import tables
+from netsim.simulation.dataplane.collect_services import collect_endpoint_records
 from netsim.simulation.dataplane.handlers.meters import finalize_counters
 from netsim.simulation.dataplane.memory import DataPlaneMemory
 from netsim.simulation.dataplane.request_stats import IN_FLIGHT_SENTINEL, build_request_rows
@@ -22,7 +23,8 @@ HISTOGRAMS_PER_SCAN_BATCH = 512
 
 def collect_run_record(memory: DataPlaneMemory, *, complete: bool) -> RunRecord:
     """Collect all statistics of a run up to now. `complete` is False if it was stopped early."""
-    topology = memory.topology
+    topology, resources = memory.topology, collect_resource_table(memory)
+    meters = {server.latency_meter.name for server in topology.servers.values()}
     return RunRecord(
         seed=topology.seed,
         replication=topology.replication,
@@ -31,7 +33,8 @@ def collect_run_record(memory: DataPlaneMemory, *, complete: bool) -> RunRecord:
         simulated_ps=memory.run.now_ps + topology.scenario.warmup_ps,
         events=memory.run.handled_resource_event_count,
         slice_ps=topology.slice_ps,
-        resources=collect_resource_table(memory),
+        resources=resources.without(meters),
+        endpoints=collect_endpoint_records(memory, resources),
         workloads=_collect_workload_records(memory),
         conntrack_peak=topology.flow_tables.get_conntrack_peaks(),
         warnings=topology.flow_tables.collect_warnings(),

@@ -121,7 +121,7 @@ def send_or_connect_on_pool_slot(run: RunState, attempt_id: int, slot_id: int) -
     """
     attempt, now_ps = run.attempts[attempt_id], run.now_ps
     client, slot = run.clients[attempt.client_id], run.pool_slots[slot_id]
-    attempt.slot_id = slot_id
+    attempt.slot_id, slot.taken_at_ps = slot_id, now_ps
     attribute_elapsed_time(run, attempt_id, LatencyComponent.QUEUE_CONNECTION)
     conn_id = slot.connection_id
     if (

@@ -99,6 +99,9 @@ def return_attempt_slot_to_pool(run: RunState, attempt_id: int, *, has_response:
     """
     attempt = run.attempts[attempt_id]
     slot_id, slot = attempt.slot_id, run.pool_slots[attempt.slot_id]
+    client = run.clients[attempt.client_id]
+    if client.pool_mode and client.server_id != NULL_ROW_INDEX:
+        client.slot_busy_ps += max(0, min(run.now_ps, run.duration_ps) - max(slot.taken_at_ps, 0))
     conn_id = slot.connection_id
     keep_alive = (
         has_response and conn_id != NULL_ROW_INDEX and not run.connections[conn_id].is_closed

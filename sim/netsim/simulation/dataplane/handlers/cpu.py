@@ -30,12 +30,14 @@ from netsim.simulation.dataplane.tables import (
     NEVER,
     UNSET,
     CpuCore,
+    CpuQuota,
     CpuThread,
     RunState,
     has_exited,
 )
 
 MAX_SOFTIRQ_TIME_PS = 2 * 10**9  # MAX_SOFTIRQ_TIME in kernel/softirq.c: 2 ms.
+CORE_MASK_BITS = 62  # Cores that are this far apart share a bit in a mask.
 
 
 def add_softirq_work(run: RunState, node_id: int, core_index: int, cost_ps: int) -> int:
@@ -162,6 +164,31 @@ def refund_unused_cpu_quota(run: RunState, thread: CpuThread, unused_ps: int) ->
         run.cpu_quotas[thread.quota_id].remaining_ps += unused_ps
 
 
+def start_quota_period(run: RunState, quota: CpuQuota, period_index: int) -> None:
+    """Refill a task's CPU quota when it first runs in a period, and count the period.
+
+    The kernel's period timer stops only after a whole idle period, which nr_periods also counts
+    (do_sched_cfs_period_timer in kernel/sched/fair.c).
+    """
+    if primitives.is_in_measured_period(run):
+        quota.active_period_count += 1 if period_index == quota.period_index + 1 else 2
+    quota.period_index = period_index
+    quota.remaining_ps = quota.budget_ps
+    quota.throttled_core_mask = 0
+
+
+def record_throttling(run: RunState, quota: CpuQuota, core_index: int) -> None:
+    """Count that a task is throttled on a core for the rest of the period.
+
+    The kernel adds up the throttled time of each core, however many threads wait there.
+    """
+    core_bit = 1 << (core_index % CORE_MASK_BITS)
+    if primitives.is_in_measured_period(run) and quota.throttled_core_mask & core_bit == 0:
+        quota.throttled_period_count += quota.throttled_core_mask == 0
+        quota.throttled_ps += (quota.period_index + 1) * CPU_QUOTA_PERIOD_PS - run.now_ps
+        quota.throttled_core_mask |= core_bit
+
+
 def try_keep_thread_on_core(run: RunState, thread_id: int) -> bool:
     """Let a thread keep its core if it gets new work at the instant that its last work ends.
 
@@ -256,7 +283,7 @@ def kill_threads(run: RunState, node_id: int, server_id: int) -> None:
                 now_ps - eevdf.compute_cpu_time_since_dispatch_ps(run, core),
                 now_ps,
             )
-            run_queue.record_background_or_dockerd_cpu(
+            run_queue.record_cpu_usage(
                 run, core, thread_id, eevdf.compute_cpu_time_since_dispatch_ps(run, core)
             )
             remove_killed_thread(run, core_id, thread_id)
@@ -315,7 +342,7 @@ def preempt_running_thread(run: RunState, core: CpuCore, ran_ps: int) -> None:
         run, run.threads[thread_id], core.running_thread_allotted_cpu_ps - ran_ps
     )
     core.running_thread_allotted_cpu_ps = ran_ps
-    run_queue.record_background_or_dockerd_cpu(run, core, thread_id, ran_ps)
+    run_queue.record_cpu_usage(run, core, thread_id, ran_ps)
     eevdf.charge_cpu_time_to_vruntime(core, run.threads[thread_id])
     eevdf.enqueue_after_equal_deadlines(run, core, thread_id)
     core.thread_stop_event_generation += 1
@@ -377,12 +404,12 @@ def run_next_thread(run: RunState, core_id: int, thread_id: int = NULL_ROW_INDEX
         if thread.quota_id != NULL_ROW_INDEX:
             quota, period = run.cpu_quotas[thread.quota_id], now_ps // CPU_QUOTA_PERIOD_PS
             if period != quota.period_index:
-                quota.period_index = period
-                quota.remaining_ps = quota.budget_ps
+                start_quota_period(run, quota, period)
             running_thread_allotted_cpu_ps = min(
                 running_thread_allotted_cpu_ps, quota.remaining_ps, CPU_QUOTA_SLICE_PS
             )
             if running_thread_allotted_cpu_ps <= 0:
+                record_throttling(run, quota, thread.core_index)
                 eevdf.put_to_sleep(core, thread)
                 key = derive_key(thread.entity_key, DerivedRandomKeyTag.THROTTLE, thread.core_index)
                 primitives.schedule_event(
@@ -461,9 +488,7 @@ def handle_running_thread_stop(
         run, core.counters_id, now_ps - core.running_thread_allotted_cpu_ps, now_ps
     )
     is_slice_used = thread.vruntime_ps + core.running_thread_allotted_cpu_ps >= thread.deadline_ps
-    run_queue.record_background_or_dockerd_cpu(
-        run, core, thread_id, core.running_thread_allotted_cpu_ps
-    )
+    run_queue.record_cpu_usage(run, core, thread_id, core.running_thread_allotted_cpu_ps)
     eevdf.charge_cpu_time_to_vruntime(core, thread)
     if thread.remaining_ps > 0:
         eevdf.enqueue_after_equal_deadlines(run, core, thread_id)

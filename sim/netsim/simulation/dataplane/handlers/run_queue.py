@@ -82,10 +82,12 @@ def choose_core_for_background_thread(run: RunState, node_id: int) -> int:
     return best
 
 
-def record_background_or_dockerd_cpu(
-    run: RunState, core: CpuCore, thread_id: int, cpu_ps: int
-) -> None:
-    """Add CPU time to a core's counters if a background thread or dockerd used it."""
+def record_cpu_usage(run: RunState, core: CpuCore, thread_id: int, cpu_ps: int) -> None:
+    """Add CPU time to the thread's task, and to the core if it is background or dockerd work."""
+    server_id = run.threads[thread_id].server_id
+    if server_id != NULL_ROW_INDEX:
+        measured_ps = min(run.now_ps, run.duration_ps) - max(run.now_ps - cpu_ps, 0)
+        run.servers[server_id].cpu_ps += max(0, measured_ps)
     completion_opcode = run.threads[thread_id].completion_opcode
     resource = run.resources[core.counters_id]
     if completion_opcode == Opcode.BACKGROUND_WORK_DONE:

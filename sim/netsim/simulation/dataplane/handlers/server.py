@@ -130,6 +130,7 @@ def start_request_processing(run: RunState, attempt_id: int, worker_id: int) -> 
     conn = run.connections[attempt.connection_id]
     client = get_client(run, attempt_id)
     work = run.route_works[server.first_url_route_work_id + attempt.app_route_index]
+    attempt.server_arrived_at_ps = attempt.worker_wait_started_at_ps
     record_worker_wait(run, attempt_id)
     if attempt.kind == AttemptKind.DATAGRAM:
         server.udp_buffered_bytes -= attempt.truesize_bytes
@@ -290,6 +291,12 @@ def send_response(run: RunState, attempt_id: int) -> None:
     attempt = run.attempts[attempt_id]
     conn_id = attempt.connection_id
     attempt.response_outcome = attempt.downstream_calls_outcome
+    primitives.record_queueing_delay(
+        run,
+        run.servers[get_server_id(run, attempt_id)].latency_counters_id,
+        attempt.server_arrived_at_ps,
+        run.now_ps - attempt.server_arrived_at_ps,
+    )
     if attempt.kind == AttemptKind.DATAGRAM:
         push_release_worker_operation(run, attempt_id)
         finish_datagram(run, attempt_id, attempt.downstream_calls_outcome)

@@ -9,6 +9,7 @@ from typing import Any
 from weakref import proxy
 
 from netsim.core.jit.records import NULL_ROW_INDEX
+from netsim.network.limits.max_connections import find_connection_cap
 from netsim.network.linux.congestion.dispatch import ALGORITHM_NAMES as CONGESTION_NAMES
 from netsim.network.linux.udp import requires_whole_datagram_to_fit
 from netsim.network.model.entities import OUTSIDE_ENDPOINT
@@ -223,7 +224,7 @@ class TableBuilder:
                 self.max_calls_per_request,
                 sum(client.calls_per_request for client in server.call_clients),
             )
-        if server.work.connections:
+        if find_connection_cap(self.topology.model, server.task):
             self._get_or_create_task_limits_row_id(server.name)
         return self._add_all_url_route_work_rows(server, first)
 
@@ -242,6 +243,7 @@ class TableBuilder:
                 max_workers=work.workers,
                 holds_worker_during_calls=work.blocking,
                 listen_backlog=work.backlog,
+                latency_counters_id=server.latency_meter.row_id,
                 cpu_time_random_key=hash_name(f"{endpoint}.cpu"),
                 wait_time_random_key=hash_name(f"{endpoint}.wait"),
                 newest_worker_id=NULL_ROW_INDEX,
@@ -287,7 +289,8 @@ class TableBuilder:
         The row is created on first use.
         """
         if task not in self.task_limit_ids:
-            max_connections = self.topology.servers[task].work.connections or 0
+            cap = find_connection_cap(self.topology.model, self.topology.servers[task].task)
+            max_connections = cap.connections if cap else 0
             self.task_limit_ids[task] = self.task_limits.add(max_open_connections=max_connections)
             if self.server_ids[task] < len(self.servers.rows):
                 self.servers.set(self.server_ids[task], task_limits_id=self.task_limit_ids[task])

@@ -37,6 +37,9 @@ class SimulatedServer:
         self.worker_pool = resources.add(
             f"{task.name}/workers", "workers", self.node, self.work.workers
         )
+        meter = f"{task.endpoint}/latency"
+        #: Records the response times of all tasks of the service as its waiting times.
+        self.latency_meter = resources.by_name.get(meter) or resources.add(meter, "meter", "")
         self.call_clients: list[SimulatedClient] = []
         self.other_clients: list[SimulatedClient] = []
         #: For each call with API discovery, one client for each backend.

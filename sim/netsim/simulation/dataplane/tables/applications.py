@@ -104,6 +104,7 @@ class ClientRow(Row):
     dns_address_list_id: int  # The DNS records or host ports to choose from. Static: `NO_ROW`.
     connects_to_node_address: int  # If so, the node refuses SYNs when the task is gone.
     connect_timeout_ps: int  # Or `UNSET`, to wait for all SYN retries.
+    slot_busy_ps: int  # How long a task's pooled connections were in use in the measured period.
 
 
 class BackendPolicy(Row, line=False):
@@ -181,6 +182,8 @@ class ServerRow(Row):
     udp_buffered_bytes: int
     forbids_udp_buffer_overfill: int  # Whether the kernel refuses to overfill the buffer.
     task_limits_id: int
+    latency_counters_id: int  # Shared by all tasks of its service.
+    cpu_ps: int  # The CPU time of its threads in the measured period.
 
 
 class TaskConnectionAndDnsLimits(Row, line=False):
@@ -298,6 +301,7 @@ class PoolSlot(Row, line=False):
     """An entry of a connection pool, holding one connection and the thread that uses it."""
 
     number: int  # Counted from 1 within the client.
+    taken_at_ps: int
     connection_id: int
     thread_id: int
     next_free_id: int

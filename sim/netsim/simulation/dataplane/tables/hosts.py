@@ -165,6 +165,11 @@ class CpuQuota(Row, line=False):
     budget_ps: int
     remaining_ps: int
     period_index: int
+    throttled_core_mask: int  # The cores on which it is throttled in this period.
+    # As nr_periods, nr_throttled and throttled_usec in cpu.stat, for the measured period.
+    active_period_count: int
+    throttled_period_count: int
+    throttled_ps: int
 
 
 class CpuThread(Row):

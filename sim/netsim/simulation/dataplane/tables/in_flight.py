@@ -72,7 +72,8 @@ class RequestAttempt(Row):
     kind: int  # An `AttemptKind`.
     deferred_outcome: int  # Applied once the caller's thread is off the CPU, or `UNSET`.
     call_depth: int
-    # A request on an open connection reads only the three cache lines above.
+    server_arrived_at_ps: int
+    # A request on an open connection reads only the fields above.
     syn_sent_at_ps: int
     pending_call_count: int  # Parallel calls that have not finished.
     is_connecting: int

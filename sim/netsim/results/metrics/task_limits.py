@@ -1,0 +1,45 @@
+"""Presents the CPU limits and connection pools of tasks as resources with a utilization."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+import numpy as np
+
+from netsim.results.records.resource_table import RESOURCE_COUNTERS, ResourceTable
+from netsim.results.records.run_record import RunRecord
+
+
+def add_task_limit_resources(record: RunRecord) -> ResourceTable:
+    """Return the resources of a run, with `TASK/cpu_limit` and `TASK/pool` where they apply.
+
+    `TASK/pool` is the task's busiest connection pool. Tasks that served no request are left out,
+    because their limits do not limit the load.
+    """
+    table = ResourceTable.from_records(record.resources)
+    rows = [
+        (f"{name}/{kind}", kind, table.nodes[index], min(1.0, utilization))
+        for endpoint in record.endpoints.values()
+        for name, task in endpoint.tasks.items()
+        if task.requests and (index := table.index_by_name.get(f"{name}/workers")) is not None
+        for kind, utilization in (
+            ("cpu_limit", task.cpu_limit and task.cpu_ps / task.cpu_limit / record.duration_ps),
+            ("pool", task.pool_utilization),
+        )
+        if utilization
+    ]
+    if not rows:
+        return table
+    names, kinds, nodes, utilizations = zip(*rows, strict=True)
+    counts = np.zeros((len(RESOURCE_COUNTERS), len(rows)), np.int64)
+    counts[RESOURCE_COUNTERS.index("servers")] = 1
+    counts[RESOURCE_COUNTERS.index("busy_ps")] = np.multiply(utilizations, record.duration_ps)
+    return replace(
+        table,
+        names=[*table.names, *names],
+        kinds=[*table.kinds, *kinds],
+        nodes=[*table.nodes, *nodes],
+        counts=np.hstack([table.counts, counts]),
+        busy_by_slice_ps=np.pad(table.busy_by_slice_ps, ((0, len(rows)), (0, 0))),
+        has_per_slice_busy_time=np.pad(table.has_per_slice_busy_time, (0, len(rows))),
+    )

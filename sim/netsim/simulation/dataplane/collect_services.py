@@ -1,0 +1,54 @@
+"""Collects what each service's tasks did: requests, latency, CPU time and CPU throttling."""
+
+from __future__ import annotations
+
+import numpy as np
+
+from netsim.core.arrays import Float64Array
+from netsim.core.jit.records import NULL_ROW_INDEX
+from netsim.results.records.resource_table import ResourceTable
+from netsim.results.records.run_record import EndpointRecord, TaskRecord
+from netsim.simulation.dataplane import tables
+from netsim.simulation.dataplane.memory import DataPlaneMemory
+
+_THROTTLING_COUNTERS = ("active_period_count", "throttled_period_count", "throttled_ps")
+
+
+def collect_endpoint_records(
+    memory: DataPlaneMemory, resources: ResourceTable
+) -> dict[str, EndpointRecord]:
+    """Return the record of each service and standalone container that had a task, by name.
+
+    Args:
+        memory: The state of the data plane.
+        resources: All resources, including those that only measure a service's latency.
+    """
+    servers = memory.view_table("servers", tables.ServerRow)
+    quotas = memory.view_table("cpu_quotas", tables.CpuQuota)[list(_THROTTLING_COUNTERS)].tolist()
+    cpu_ps, quota_ids = servers["cpu_ps"].tolist(), servers["quota_id"].tolist()
+    requests = resources.get_counter("waits")[servers["counters_id"]].tolist()
+    pool_utilization = _measure_busiest_pools(memory, len(servers)).tolist()
+    records: dict[str, EndpointRecord] = {}
+    for name, server in memory.topology.servers.items():
+        row, endpoint = memory.builder.server_ids[name], server.task.endpoint
+        if endpoint not in records:
+            meter = resources[server.latency_meter.name]
+            records[endpoint] = EndpointRecord(meter.wait_sum_ps, meter.wait_histogram, {})
+        records[endpoint].tasks[name] = TaskRecord(
+            requests[row],
+            cpu_ps[row],
+            server.task.spec.resources.limits.cpus,
+            pool_utilization[row],
+            *(() if quota_ids[row] == NULL_ROW_INDEX else quotas[quota_ids[row]]),
+        )
+    return records
+
+
+def _measure_busiest_pools(memory: DataPlaneMemory, server_count: int) -> Float64Array:
+    """Return the utilization of the busiest connection pool of each server, by server ID."""
+    clients = memory.view_table("clients", tables.ClientRow)
+    used = np.flatnonzero(clients["slot_busy_ps"])
+    capacity_ps = clients["max_connections"][used] * float(memory.run.duration_ps)
+    busiest = np.zeros(server_count)
+    np.maximum.at(busiest, clients["server_id"][used], clients["slot_busy_ps"][used] / capacity_ps)
+    return busiest
