@@ -14,6 +14,8 @@ from netsim.core.time_units import PS_PER_S
 
 #: The generator of a SimPy process that returns no value.
 SimpyProcessGenerator = Generator[simpy.Event, object, None]
+#: The priority of an event that waits for all ordinary events at the same time.
+AFTER_OTHER_EVENTS = EventPriority(NORMAL + 1)
 
 
 class PicosecondEnvironment(simpy.Environment):
@@ -57,9 +59,11 @@ class PicosecondEnvironment(simpy.Environment):
         heappush(self._queue, (self.now_ps + delay_ps, priority, next(self._eid), event))
         return event
 
-    def call_later(self, delay_ps: int, callback: Callable[[], None]) -> None:
+    def call_later(
+        self, delay_ps: int, callback: Callable[[], None], priority: EventPriority = NORMAL
+    ) -> None:
         """Call a function after a simulated delay, which is cheaper than a SimPy process."""
-        self.timeout_ps(delay_ps).callbacks.append(lambda _: callback())
+        self.timeout_ps(delay_ps, priority).callbacks.append(lambda _: callback())
 
     def before_clock_advances(self) -> simpy.Event:
         """Return an event that occurs when nothing else is left to do at the current time.

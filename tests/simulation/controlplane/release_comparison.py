@@ -18,11 +18,13 @@ import numpy as np
 
 from netsim.core.time_units import PS_PER_S
 from netsim.scenario.engine_versions import get_engine_behavior_value
-from netsim.simulation.dataplane.commands import NEVER_PS, CommandKind
+from netsim.simulation.dataplane.commands import CommandKind
 from tests.simulation.controlplane.measurements import SWARM_DATA_DIR
 from tests.simulation.controlplane.swarms import (
     SINGLE_HOST_LAB_YAML,
     LabMachine,
+    find_arrival_times_s,
+    record_commands,
     sample_milestone,
     scenario_yaml,
     swarm_from_yaml,
@@ -81,23 +83,11 @@ def simulate_dns_recovery_s(engine: str, fault: str, outage_s: int, count: int) 
     recovery_s = []
     for run in range(count):
         cluster = swarm_from_yaml(scenario, replication=run)
-        cluster.env.run_until_ps(cluster.scenario.duration)
-        initial_task_adds = [
-            command
-            for command in cluster.journal.commands
-            if command.kind == CommandKind.BACKEND_ADD and command.subject.count(".") == 1
-        ]
-        never_lost = np.zeros(len(cluster.scenario.node_names()))  # Nodes that lost no record.
-        times = np.array(
-            [
-                never_lost,
-                *(
-                    np.where(command.times_ps == NEVER_PS, 0, command.times_ps)
-                    for command in initial_task_adds
-                ),
-            ]
-        )
-        recovery_s.append(np.maximum(0, times.max(axis=0) / PS_PER_S - 1 - outage_s))
+        restored_s = np.zeros(len(cluster.scenario.node_names()))  # 0 if no record was lost.
+        for command in record_commands(cluster, outage_s + 75):
+            if command.kind == CommandKind.BACKEND_ADD and command.subject.count(".") == 1:
+                restored_s[command.nodes] = command.at_ps / PS_PER_S
+        recovery_s.append(np.maximum(0, restored_s - 1 - outage_s))
     return np.array(recovery_s)
 
 
@@ -112,29 +102,17 @@ def simulate_backend_removal_s(engine: str, count: int) -> tuple[list[float], li
     before_exit_s, after_kill_s = [], []
     for run in range(count):
         cluster = swarm_from_yaml(scenario, replication=run)
-        cluster.env.run_until_ps(12 * PS_PER_S)
-        (gone,) = (
-            command
-            for command in cluster.journal.commands
-            if command.kind == CommandKind.TASK_EXITED
-        )
-        (weight,) = (
-            command
-            for command in cluster.journal.commands
-            if command.kind == CommandKind.BACKEND_WEIGHT
-        )
-        before_exit_s += [(gone.at_ps - at) / PS_PER_S for at in weight.times_ps]
+        commands = record_commands(cluster, 12)
+        (gone,) = (command for command in commands if command.kind == CommandKind.TASK_EXITED)
+        (drained_s,) = find_arrival_times_s(commands, CommandKind.BACKEND_WEIGHT).values()
+        before_exit_s += [gone.at_ps / PS_PER_S - at_s for at_s in drained_s.values()]
         cluster = swarm_from_yaml(
             release_scenario_yaml(engine, "faults: [{at: 1s, kill_task: web.3}]\n", "5s"),
             replication=run,
         )
-        cluster.env.run_until_ps(5 * PS_PER_S)
-        (removed,) = (
-            command
-            for command in cluster.journal.commands
-            if command.kind == CommandKind.BACKEND_REMOVE
-        )
-        after_kill_s += [at / PS_PER_S - 1 for at in removed.times_ps]
+        commands = record_commands(cluster, 5)
+        (removed_s,) = find_arrival_times_s(commands, CommandKind.BACKEND_REMOVE).values()
+        after_kill_s += [at_s - 1 for at_s in removed_s.values()]
     return before_exit_s, after_kill_s
 
 

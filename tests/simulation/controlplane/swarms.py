@@ -22,6 +22,8 @@ from netsim.network.model.swarm_constants import (
 from netsim.results.records.run_record import RunRecord
 from netsim.simulation.controlplane.simulate import build_swarm, simulate_control_plane
 from netsim.simulation.controlplane.swarm import SwarmCluster
+from netsim.simulation.coupling.connect import connect_data_plane
+from netsim.simulation.dataplane.commands import CommandKind, DataPlaneCommand
 
 ValueT = TypeVar("ValueT")
 #: Milestones that depend on gossip. The others are identical without gossip, which takes most of
@@ -130,6 +132,26 @@ def disable_gossip(cluster: SwarmCluster) -> SwarmCluster:
     """Mark the gossip loop as running so that it never starts, and return the cluster."""
     cluster.membership.is_running = True
     return cluster
+
+
+def record_commands(cluster: SwarmCluster, until_s: float = 0) -> list[DataPlaneCommand]:
+    """Run a new cluster until a time, and return the growing list of its data plane commands."""
+    commands: list[DataPlaneCommand] = []
+    connect_data_plane(cluster, commands.append)
+    cluster.env.run_until_ps(round(until_s * PS_PER_S))
+    return commands
+
+
+def find_arrival_times_s(
+    commands: list[DataPlaneCommand], kind: CommandKind
+) -> dict[str, dict[int, float]]:
+    """Return when each node first applied a kind of command, by subject and node, in time order."""
+    times_s: dict[str, dict[int, float]] = {}
+    for command in commands:
+        if command.kind == kind and command.nodes is not None:
+            for node in command.nodes.tolist():
+                times_s.setdefault(command.subject, {}).setdefault(node, command.at_ps / PS_PER_S)
+    return times_s
 
 
 def run_until_found(cluster: SwarmCluster, probe: Callable[[], ValueT | None]) -> ValueT | None:

@@ -9,26 +9,23 @@ once).
 from __future__ import annotations
 
 from collections import Counter
+from functools import partial
 from pathlib import Path
 
-import numpy as np
 import pytest
 
-from netsim.analysis.loading import loads
 from netsim.core.time_units import PS_PER_S
-from netsim.network.build import TaskAddedDuringRun, build_model, copy_model_with_runtime_tasks
-from netsim.network.model.entities import Model
+from netsim.network.build import build_model
 from netsim.results.records.run_record import REQUEST_OUTCOMES, RequestLog
-from netsim.simulation.coupling.address_reuse import apply_address_reuse
-from netsim.simulation.coupling.control_events import run_control_plane
+from netsim.simulation.controlplane.simulate import build_swarm
 from netsim.simulation.dataplane.commands import (
-    NEVER_PS,
     AddressHolder,
     CommandKind,
     DataPlaneCommand,
 )
 from tests.helpers import load_scenario_text
 from tests.simulation.controlplane.loaded_swarms import simulate_with_load
+from tests.simulation.controlplane.swarms import record_commands, swarm_from_yaml
 
 STALE_NODE_YAML = """netsim: 1
 duration: 40s
@@ -54,8 +51,8 @@ def stale_node_scenario_yaml(*tasks: str) -> str:
 def list_address_leases(text: str, folder: Path) -> list[tuple[str, str, float, float]]:
     """Return (task, last address octet, start_s, end_s) for tasks created during the run."""
     scenario = load_scenario_text(text, folder)
-    trace = run_control_plane(build_model(scenario), 3, 0)
-    times = {(c.kind, c.subject): c.at_ps / PS_PER_S for c in trace.commands if c.times_ps is None}
+    cluster = build_swarm(build_model(scenario), 3, 0)
+    times = {(c.kind, c.subject): c.at_ps / PS_PER_S for c in record_commands(cluster, 70)}
     return [
         (
             task.name,
@@ -63,7 +60,7 @@ def list_address_leases(text: str, folder: Path) -> list[tuple[str, str, float, 
             times[CommandKind.TASK_LISTENING, task.name],
             times.get((CommandKind.SANDBOX_REMOVED, task.name), 1e9),
         )
-        for task in trace.runtime_tasks
+        for task in cluster.channel.runtime_tasks
     ]
 
 
@@ -130,106 +127,103 @@ services:
 """
 
 
-def make_backend_change(what: CommandKind, task: str, *times_s: float) -> DataPlaneCommand:
-    """Return a command with one arrival time per node; a negative time means never."""
-    times = np.array([NEVER_PS if at < 0 else round(at * PS_PER_S) for at in times_s], np.int64)
-    return DataPlaneCommand(what, task, value=int(what == CommandKind.BACKEND_ADD), times_ps=times)
+def simulate_reuse(
+    service: str,
+    node: int,
+    added_s: tuple[float, ...],
+    removed_s: tuple[float, ...],
+    text: str = TWO_SERVICES_YAML,
+) -> list[DataPlaneCommand]:
+    """Stop web.1 on m-1 at 2 s and give its address to task 3, of `service`, at 5 s.
 
+    Each node learns of the new task and of the removal at its time in `added_s` and `removed_s`.
+    """
+    cluster = swarm_from_yaml(text)
+    commands, views, store = record_commands(cluster), cluster.views, cluster.store
+    views.select_ready_nodes = lambda task, nodes: nodes
+    (old,) = store.services["web"].tasks
+    new = store.add_task(store.services[service], 1)
+    new.node = node
 
-def build_reuse_case(
-    service: str, node: str, added_s: tuple[float, ...], removed_s: tuple[float, ...]
-) -> tuple[Model, list[DataPlaneCommand]]:
-    """Stop web.1 on m-1 at 2 s and give its address to a new task of `service` at 5 s."""
-    scenario = loads(TWO_SERVICES_YAML)
-    old = build_model(scenario).tasks["web.1"]
-    new_task = TaskAddedDuringRun(
-        service, f"{service}.1.9", 1, node, scenario.services[service], old.addresses
-    )
-    changes = [
-        DataPlaneCommand(CommandKind.SANDBOX_REMOVED, "web.1", 2 * PS_PER_S),
-        make_backend_change(CommandKind.BACKEND_REMOVE, "web.1", *removed_s),
-        DataPlaneCommand(CommandKind.TASK_LISTENING, new_task.name, 5 * PS_PER_S),
-        make_backend_change(CommandKind.BACKEND_ADD, new_task.name, *added_s),
+    def start_new_task() -> None:
+        views.add_tasks([new])
+        cluster.channel.record_task_start(new, cluster.model.tasks["web.1"].addresses)
+
+    steps = [
+        (2.0, partial(cluster.channel.record_task_event, CommandKind.SANDBOX_REMOVED, old)),
+        (5.0, start_new_task),
     ]
-    return copy_model_with_runtime_tasks(build_model(scenario), [new_task]), changes
+    for kind, task, times_s in (
+        (CommandKind.BACKEND_REMOVE, old, removed_s),
+        (CommandKind.BACKEND_ADD, new, added_s),
+    ):
+        steps.append((min(times_s), partial(views.record_task_backend_change, kind, task)))
+        steps += [(at, partial(views.deliver_entry, task.id, [n])) for n, at in enumerate(times_s)]
+    for at_s, step in steps:
+        cluster.env.call_later(round(at_s * PS_PER_S), step)
+    cluster.env.run(until=10)
+    return commands
 
 
 def summarize_commands(
-    commands: list[DataPlaneCommand], kind: CommandKind
-) -> list[tuple[str, int, tuple[tuple[str, ...], ...], list[float]]]:
-    """Return (subject, value, groups, arrival times in seconds) for commands of one kind."""
+    commands: list[DataPlaneCommand], kind: CommandKind, network: str = "shop"
+) -> list[tuple[str, int, tuple[tuple[str, ...], ...], list[int], float]]:
+    """Return (subject, value, groups, nodes, time in seconds) for commands of one kind."""
     return [
-        (
-            c.subject,
-            c.value,
-            c.groups,
-            [-1 if at == NEVER_PS else at / PS_PER_S for at in c.times_ps.tolist()],
-        )
+        (c.subject, c.value, c.groups, c.nodes.tolist(), c.at_ps / PS_PER_S)
         for c in commands
-        if c.kind == kind and c.times_ps is not None
+        if c.kind == kind and c.nodes is not None and c.network == network
     ]
 
 
-def test_commands_are_unchanged_if_removal_arrives_before_reuse() -> None:
-    model, changes = build_reuse_case("db", "m-2", (5.5, 5.2, 6), (2, 3, 4.9))
-    assert list(apply_address_reuse(model, changes, 0)) == changes
+def list_additions(commands: list[DataPlaneCommand], network: str) -> list[tuple[list[int], float]]:
+    return [row[3:] for row in summarize_commands(commands, CommandKind.BACKEND_ADD, network)]
+
+
+def test_reuse_has_no_effect_if_removal_arrives_first() -> None:
+    commands = simulate_reuse("db", 1, (5.5, 5.2, 6), (2, 3, 4.9))
+    assert not summarize_commands(commands, CommandKind.ADDRESS_REUSED)
+    assert list_additions(commands, "") == [([1], 5.2), ([0], 5.5), ([2], 6)]
 
 
 def test_stale_entry_routes_to_old_node_until_it_is_removed() -> None:
     """m-3 learns of the db task at 6 s, but sends its traffic to m-1 until 8 s."""
-    model, changes = build_reuse_case("db", "m-2", (5.5, 5.2, 6), (2, 3, 8))
-    commands = list(apply_address_reuse(model, changes, 0))
+    commands = simulate_reuse("db", 1, (5.5, 5.2, 6), (2, 3, 8))
     assert summarize_commands(commands, CommandKind.ADDRESS_REUSED) == [
-        ("db.1.9", AddressHolder.UNUSED, (), [-1, -1, 5]),
-        ("db.1.9", AddressHolder.TASK, (("db.1.9",),), [-1, -1, 8]),
+        ("db.1.3", AddressHolder.UNUSED, (), [2], 6),
+        ("db.1.3", AddressHolder.TASK, (("db.1.3",),), [2], 8),
     ]
-    assert summarize_commands(commands, CommandKind.BACKEND_ADD) == summarize_commands(
-        changes, CommandKind.BACKEND_ADD
-    )
+    assert list_additions(commands, "shop") == [([1], 5.2), ([0], 5.5), ([2], 6)]
 
 
 def test_stale_entry_reaches_new_task_on_same_node() -> None:
-    model, changes = build_reuse_case("db", "m-1", (5.2, 5.5, 6), (2, 3, 8))
-    assert summarize_commands(
-        list(apply_address_reuse(model, changes, 0)), CommandKind.ADDRESS_REUSED
-    ) == [
-        ("web.1", AddressHolder.OTHER_CONTAINER, (), [-1, -1, 5]),
+    commands = simulate_reuse("db", 0, (5.2, 5.5, 6), (2, 3, 8))
+    assert summarize_commands(commands, CommandKind.ADDRESS_REUSED) == [
+        ("web.1", AddressHolder.OTHER_CONTAINER, (), [2], 5),
     ]
 
 
-@pytest.mark.parametrize("node", ["m-1", "m-2"])
-def test_backend_list_contains_reused_address_once(node: str) -> None:
+@pytest.mark.parametrize("node", [0, 1])
+def test_backend_list_contains_reused_address_once(node: int) -> None:
     """The new backend is added only when the stale one is removed.
 
     Until then, its traffic is served if the new task is on the same node, and lost otherwise.
     """
-    model, changes = build_reuse_case("web", node, (5.5, 5.2, 6), (2, 3, 8))
-    commands = list(apply_address_reuse(model, changes, 0))
-    additions = summarize_commands(
-        [change for change in commands if change.network == "shop"], CommandKind.BACKEND_ADD
-    )
-    assert [times for *_, times in additions] == [[5.5, 5.2, 8]]
-    holders = summarize_commands(commands, CommandKind.ADDRESS_REUSED)
-    assert holders == (
-        [("web.1", AddressHolder.TASK, (("web.1.9",),), [-1, -1, 5])] if node == "m-1" else []
+    commands = simulate_reuse("web", node, (5.2, 5.2, 6), (2, 3, 8))
+    assert list_additions(commands, "shop") == [([0, 1], 5.2), ([2], 8)]
+    assert summarize_commands(commands, CommandKind.ADDRESS_REUSED) == (
+        [("web.1", AddressHolder.TASK, (("web.1.3",),), [2], 5)] if node == 0 else []
     )
 
 
 def test_cached_dns_answer_reaches_new_owner_of_address() -> None:
     """m-3 routes the cached address to the new task once it learns of it at 6 s."""
-    text = TWO_SERVICES_YAML + (
+    text = TWO_SERVICES_YAML.replace("shop: {}", "shop: {attachable: true}") + (
         "containers: {a: {node: m-3, networks: [shop]}}\n"
         "load: {kept: {from: a, to: tasks.web, rate: {constant: 1/s}, dns: {cache: true}}}\n"
     )
-    scenario = loads(text.replace("shop: {}", "shop: {attachable: true}"))
-    _, changes = build_reuse_case("db", "m-2", (5.5, 5.2, 6), (2, 3, 4))
-    old = build_model(scenario).tasks["web.1"].addresses
-    model = copy_model_with_runtime_tasks(
-        build_model(scenario),
-        [TaskAddedDuringRun("db", "db.1.9", 1, "m-2", scenario.services["db"], old)],
-    )
-    assert summarize_commands(
-        list(apply_address_reuse(model, changes, 0)), CommandKind.ADDRESS_REUSED
-    ) == [
-        ("web.1", AddressHolder.OTHER_CONTAINER, (), [5.5, 5.2, 6]),
+    commands = simulate_reuse("db", 1, (5.5, 5.2, 6), (2, 3, 4), text)
+    assert summarize_commands(commands, CommandKind.ADDRESS_REUSED) == [
+        ("web.1", AddressHolder.OTHER_CONTAINER, (), [node], at_s)
+        for node, at_s in ((1, 5.2), (0, 5.5), (2, 6))
     ]

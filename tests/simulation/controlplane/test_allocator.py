@@ -140,7 +140,7 @@ def test_allocation_wraps_to_lowest_free_address_at_end_of_subnet() -> None:
     )
     cluster.env.run_until_ps(59 * PS_PER_S)
     last_octets = [
-        int(task.addresses["shop"].rpartition(".")[2]) for task in cluster.journal.runtime_tasks
+        int(task.addresses["shop"].rpartition(".")[2]) for task in cluster.channel.runtime_tasks
     ]
     # .1 is the gateway, .2 the VIP, .3 the load balancer, .4 and .5 the tasks; .14 is the last.
     assert last_octets == [6, 7, 8, 9, 10, 11, 12, 13, 14]
@@ -150,7 +150,7 @@ def test_allocation_wraps_to_lowest_free_address_at_end_of_subnet() -> None:
     )
     cluster.env.run_until_ps(59 * PS_PER_S)
     last_octets = [
-        int(task.addresses["shop"].rpartition(".")[2]) for task in cluster.journal.runtime_tasks
+        int(task.addresses["shop"].rpartition(".")[2]) for task in cluster.channel.runtime_tasks
     ]
     assert last_octets == [6, 7, 8, 9, 10, 11, 12, 13, 14, 4, 6, 7]
 
@@ -176,14 +176,14 @@ def test_tasks_of_down_node_keep_their_addresses_until_it_returns() -> None:
     }
     reused_early = [
         started
-        for started in cluster.journal.runtime_tasks
+        for started in cluster.channel.runtime_tasks
         if started.addresses["shop"] in addresses
     ]
     assert not reused_early
-    assert len(cluster.journal.runtime_tasks) > 8
+    assert len(cluster.channel.runtime_tasks) > 8
     cluster.env.run_until_ps(119 * PS_PER_S)
     assert not set(lost_tasks) & set(cluster.allocator.swarm_addresses)
-    assert addresses & {started.addresses["shop"] for started in cluster.journal.runtime_tasks}
+    assert addresses & {started.addresses["shop"] for started in cluster.channel.runtime_tasks}
 
 
 def test_task_without_address_waits_until_one_is_released() -> None:

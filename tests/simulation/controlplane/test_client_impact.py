@@ -16,18 +16,16 @@ from netsim.core.time_units import PS_PER_S
 from netsim.network.build import build_model, copy_model_with_runtime_tasks
 from netsim.results.metrics.failovers import compute_failover_metrics
 from netsim.results.records.run_record import REQUEST_OUTCOMES, RequestLog, RunRecord
-from netsim.simulation.controlplane.faults.lb_health_checks import (
-    build_ingress_health_check_commands,
-)
 from netsim.simulation.controlplane.managers.store import TaskState
 from netsim.simulation.controlplane.simulate import build_swarm
-from netsim.simulation.dataplane.commands import CommandKind, DataPlaneCommand
+from netsim.simulation.dataplane.commands import CommandKind
 from tests.helpers import load_scenario_text
 from tests.simulation.controlplane.loaded_swarms import (
     failed_request_times_s,
     simulate_with_load,
     web_scenario_yaml,
 )
+from tests.simulation.controlplane.swarms import record_commands
 
 
 def simulate_user_requests(source: str, folder: Path) -> RequestLog:
@@ -295,13 +293,9 @@ def simulate_load_balancer_checks(
         "nodes: [m-1], healthcheck: none", "healthcheck: {interval: 2s, failures: 3, timeout: 1s}"
     )
     scenario = load_scenario_text(source, folder)
-    model = build_model(scenario)
-    cluster = build_swarm(model, 3, 0)
-    cluster.env.run_until_ps(duration_s * PS_PER_S)
-    commands: list[DataPlaneCommand] = list(
-        build_ingress_health_check_commands(model, cluster.journal.commands)
-    )
-    return [(c.kind, c.subject, c.at_ps / PS_PER_S) for c in commands]
+    commands = record_commands(build_swarm(build_model(scenario), 3, 0), duration_s)
+    kinds = (CommandKind.EXTERNAL_LB_ADD, CommandKind.EXTERNAL_LB_REMOVE)
+    return [(c.kind, c.subject, c.at_ps / PS_PER_S) for c in commands if c.kind in kinds]
 
 
 def test_load_balancer_removes_node_after_three_failed_checks_and_restores_it(
@@ -395,9 +389,9 @@ def test_addresses_of_stopped_tasks_are_reused_after_scaling_down_and_up(tmp_pat
     scenario = load_scenario_text(source, tmp_path)
     cluster = build_swarm(build_model(scenario), 3, 0)
     cluster.env.run_until_ps(50 * PS_PER_S)  # Each node starts sixty containers.
-    assert len(cluster.journal.runtime_tasks) == 239
+    assert len(cluster.channel.runtime_tasks) == 239
     initial_model = build_model(scenario)
-    model = copy_model_with_runtime_tasks(initial_model, cluster.journal.runtime_tasks)
+    model = copy_model_with_runtime_tasks(initial_model, cluster.channel.runtime_tasks)
     running = [name for name in model.tasks if name.count(".") == 2 or name == "web.1"]
     addresses = [model.tasks[name].addresses["shop"] for name in running]
     assert len(set(addresses)) == len(addresses) == 240

@@ -14,16 +14,12 @@ import pytest
 from netsim.core.time_units import PS_PER_S
 from netsim.network.build import build_model
 from netsim.results.records.run_record import REQUEST_OUTCOMES, RequestLog, RunRecord
-from netsim.scenario.schema.ingress import LoadBalancerHealthcheck
-from netsim.simulation.controlplane.faults.lb_health_checks import run_health_checks
+from netsim.simulation.controlplane.simulate import build_swarm
 from netsim.simulation.coupling.fixed_point import simulate_with_control_plane
-from netsim.simulation.coupling.host_ports import (
-    HostPortTarget,
-    _build_lb_backend_add_remove_commands,
-)
-from netsim.simulation.dataplane.commands import CommandKind, DataPlaneCommand
+from netsim.simulation.dataplane.commands import CommandKind
 from netsim.simulation.dataplane.engine import DataPlane
 from tests.helpers import load_scenario_text
+from tests.simulation.controlplane.swarms import record_commands
 
 DNS_YAML = """netsim: 1
 duration: 20s
@@ -245,47 +241,28 @@ def test_update_waits_for_host_port_to_become_free(order: str, tmp_path: Path) -
     assert outcomes_between(result.workloads["users"].log) <= {"completed", "refused"}
 
 
-def test_host_port_health_checks_produce_add_and_remove_commands() -> None:
-    """One task listens until 10 s and its successor from 20 s.
+def test_host_port_health_checks_produce_add_and_remove_commands(tmp_path: Path) -> None:
+    """The only task is killed at 10 s, and its successor starts on the same node about 10 s later.
 
-    The node is unreachable from 30 to 31 s and from 40 s on.
+    The node is unreachable from 30 to 31 s and from 40 s on. Checks are sent at odd seconds.
     """
-    target = HostPortTarget(
-        owners_by_start_time=[(0, "old"), (20 * PS_PER_S, "new")],
-        listening_periods=[(0, 10 * PS_PER_S), (20 * PS_PER_S, 10**9 * PS_PER_S)],
-        outage_periods=[(30 * PS_PER_S, 31 * PS_PER_S), (40 * PS_PER_S, 10**9 * PS_PER_S)],
-        is_initially_in_rotation=True,
+    text = host_port_scenario_yaml(
+        "faults: [{at: 10s, kill_task: web.1}, {at: 30s, link_down: w-1, for: 1s},\n"
+        "  {at: 40s, link_down: w-1, for: 19s}]\n",
+        replicas=1,
     )
-    check = LoadBalancerHealthcheck.model_validate(
-        {"interval": "2s", "failures": 3, "timeout": "1s"}
+    text = text.replace(
+        "node.role == worker]}", "node.hostname == w-1]}, restart_policy: {delay: 9s}"
     )
-    transitions = list(run_health_checks(target, check, PS_PER_S // 1000, 0, 60 * PS_PER_S))
-    # Refused checks (10, 12, 14 s) fail after a round trip, and unanswered checks (40, 42, 44 s)
+    text = text.replace("RATE", "1").replace("duration: 30s", "duration: 60s")
+    cluster = build_swarm(build_model(load_scenario_text(text, tmp_path)), 3, 0)
+    kinds = (CommandKind.HOST_PORT_ADD, CommandKind.HOST_PORT_REMOVE)
+    commands = [command for command in record_commands(cluster, 50) if command.kind in kinds]
+    successor, rtt_ps = cluster.channel.runtime_tasks[0].name, PS_PER_S // 1000
+    # Refused checks (11, 13, 15 s) fail after a round trip, and unanswered checks (41, 43, 45 s)
     # after the timeout.
-    assert transitions == [
-        (14 * PS_PER_S + PS_PER_S // 1000, False),
-        (20 * PS_PER_S + PS_PER_S // 1000, True),
-        (45 * PS_PER_S, False),
-    ]
-    commands = [
-        (command.kind, command.subject, command.at_ps)
-        for command in _build_lb_backend_add_remove_commands(target, transitions, 0)
-    ]
-    assert commands == [
-        (CommandKind.HOST_PORT_REMOVE, "new", 0),
-        (CommandKind.HOST_PORT_REMOVE, "old", 14 * PS_PER_S + PS_PER_S // 1000),
-        (CommandKind.HOST_PORT_ADD, "new", 20 * PS_PER_S + PS_PER_S // 1000),
-        (CommandKind.HOST_PORT_REMOVE, "new", 45 * PS_PER_S),
-    ]
-    (first, *swap) = _build_lb_backend_add_remove_commands(
-        HostPortTarget(
-            owners_by_start_time=[(0, "old"), (20 * PS_PER_S, "new")], is_initially_in_rotation=True
-        ),
-        [],
-        0,
-    )
-    assert first == DataPlaneCommand(CommandKind.HOST_PORT_REMOVE, "new", 0)
-    assert [(command.kind, command.subject) for command in swap] == [
-        (CommandKind.HOST_PORT_REMOVE, "old"),
-        (CommandKind.HOST_PORT_ADD, "new"),
+    assert [(c.kind, c.subject, c.at_ps) for c in commands] == [
+        (CommandKind.HOST_PORT_REMOVE, "web.1", 15 * PS_PER_S + rtt_ps),
+        (CommandKind.HOST_PORT_ADD, successor, 21 * PS_PER_S + rtt_ps),
+        (CommandKind.HOST_PORT_REMOVE, successor, 46 * PS_PER_S),
     ]

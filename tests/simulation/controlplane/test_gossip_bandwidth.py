@@ -25,7 +25,7 @@ from netsim.simulation.controlplane.transmitters import ParallelLinkGroups
 from netsim.simulation.dataplane.commands import CommandKind, DataPlaneCommand
 from netsim.simulation.dataplane.engine import DataPlane
 from netsim.simulation.dataplane.setup.topology import Topology
-from tests.simulation.controlplane.swarms import scenario_yaml, swarm_from_yaml
+from tests.simulation.controlplane.swarms import record_commands, scenario_yaml, swarm_from_yaml
 
 CONSTANTS = load_swarm_constants()
 SHOP_YAML = (
@@ -125,13 +125,14 @@ def test_idle_gossip_reduces_available_link_rate() -> None:
             )
 
 
-def list_background_rates(cluster: object, subject: str, direction: str) -> list[tuple[int, int]]:
+def list_background_rates(
+    commands: list[DataPlaneCommand], subject: str, direction: str
+) -> list[tuple[int, int]]:
     """Return (time in picoseconds, bit/s) for each change in a node's control traffic."""
     return [
         (change.at_ps, change.value)
-        for change in cluster.journal.commands  # type: ignore[attr-defined]
-        if isinstance(change, DataPlaneCommand)
-        and change.kind == CommandKind.BACKGROUND_TRAFFIC
+        for change in commands
+        if change.kind == CommandKind.BACKGROUND_TRAFFIC
         and change.subject == subject
         and change.link is not None
         and change.link.direction == direction
@@ -150,8 +151,8 @@ def test_restarted_daemon_copies_tables_from_all_peers() -> None:
         "cores: 2}", "cores: 64, nic: {rate: 2Mbit}}"
     )
     cluster = swarm_from_yaml(scenario)
-    cluster.env.run_until_ps(40 * PS_PER_S)
-    rates = list_background_rates(cluster, "worker-2", "receives")
+    commands = record_commands(cluster, 40)
+    rates = list_background_rates(commands, "worker-2", "receives")
     idle_bps = rates[0][1]
     assert rates[-1][1] == idle_bps
     assert max(value for _, value in rates) <= 10**6 + idle_bps + 1
@@ -182,9 +183,9 @@ def test_lost_rack_adds_noticeable_gossip_load_only_on_slow_links() -> None:
         )
         scenario = scenario.replace("NIC", f"labels: {{rack: [a, b]}}, nic: {{rate: {rate}}}")
         cluster = swarm_from_yaml(scenario)
-        cluster.env.run_until_ps(40 * PS_PER_S)
+        commands = record_commands(cluster, 40)
         change_times_ps = [
-            at for at, _ in list_background_rates(cluster, "manager-1", "sends") if at > 0
+            at for at, _ in list_background_rates(commands, "manager-1", "sends") if at > 0
         ]
         assert bool(change_times_ps) == is_noticeable
         if is_noticeable:

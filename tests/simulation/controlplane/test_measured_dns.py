@@ -17,8 +17,13 @@ import pytest
 from scipy.stats import binom
 
 from netsim.core.time_units import PS_PER_S
-from netsim.simulation.dataplane.commands import NEVER_PS, CommandKind, DataPlaneCommand
-from tests.simulation.controlplane.swarms import scenario_yaml, swarm_from_yaml
+from netsim.simulation.dataplane.commands import CommandKind, DataPlaneCommand
+from tests.simulation.controlplane.swarms import (
+    find_arrival_times_s,
+    record_commands,
+    scenario_yaml,
+    swarm_from_yaml,
+)
 
 MEASUREMENTS_PATH = Path(__file__).parents[2] / "data" / "swarm" / "names.jsonl"
 RUN_COUNT = 80
@@ -53,36 +58,33 @@ def assert_few_outliers(measurements: list[float], simulated: list[float]) -> No
 
 
 @cache
-def simulate_journals(event: str, duration: str, run_count: int) -> list[list[DataPlaneCommand]]:
+def simulate_commands(event: str, duration: str, run_count: int) -> list[list[DataPlaneCommand]]:
     """Return the data plane commands of each run."""
-    journals = []
+    runs = []
     for replication in range(run_count):
         cluster = swarm_from_yaml(
             scenario_yaml(FOUR_NODE_LAB_YAML + event, managers=1, workers=3, duration=duration),
             1,
             replication,
         )
-        cluster.env.run_until_ps(cluster.scenario.duration)
-        journals.append(cluster.journal.commands)
-    return journals
+        runs.append(record_commands(cluster, cluster.scenario.duration / PS_PER_S))
+    return runs
 
 
-def arrival_times_s(change: DataPlaneCommand) -> list[float]:
-    """Return the sorted times at which nodes applied a command; the originating node is first."""
-    assert change.times_ps is not None
-    return sorted(float(at) / PS_PER_S for at in change.times_ps[change.times_ps < NEVER_PS])
+def arrival_times_s(commands: list[DataPlaneCommand], kind: CommandKind) -> dict[str, list[float]]:
+    """Return the sorted times at which nodes applied a change, by task. Its own node is first."""
+    return {task: [*s.values()] for task, s in find_arrival_times_s(commands, kind).items()}
 
 
 @pytest.mark.slow
 def test_dns_removal_after_link_failure_matches_measurement() -> None:
     event = "faults: [{at: 1s, link_down: worker-3, for: 30s}]\n"
     first, last = [], []
-    for journal in simulate_journals(event, "20s", RUN_COUNT):
+    for commands in simulate_commands(event, "20s", RUN_COUNT):
         times = [
             x - 1
-            for command in journal
-            if command.kind == CommandKind.BACKEND_REMOVE
-            for x in arrival_times_s(command)
+            for received_s in arrival_times_s(commands, CommandKind.BACKEND_REMOVE).values()
+            for x in received_s
             if x < 16
         ]
         by_observer = sorted(times)
@@ -98,17 +100,15 @@ def test_dns_removal_after_link_failure_matches_measurement() -> None:
 def test_dns_record_of_stopping_task_is_removed_2_s_before_exit() -> None:
     event = "operations: [{at: 1s, scale: {rr: 7, vip: 3}}]\n"
     spread_s, lead_s = [], []
-    for journal in simulate_journals(event, "8s", RUN_COUNT):
+    for commands in simulate_commands(event, "8s", RUN_COUNT):
         exit_s = {
             command.subject: command.at_ps / PS_PER_S
-            for command in journal
+            for command in commands
             if command.kind == CommandKind.TASK_EXITED
         }
-        for change in journal:
-            if change.kind == CommandKind.BACKEND_WEIGHT:
-                received_s = arrival_times_s(change)
-                spread_s.append(received_s[-1] - received_s[0])
-                lead_s.append(exit_s[change.subject] - received_s[0])
+        for task, received_s in arrival_times_s(commands, CommandKind.BACKEND_WEIGHT).items():
+            spread_s.append(received_s[-1] - received_s[0])
+            lead_s.append(exit_s[task] - received_s[0])
     trials = load_trials("stop")
     assert len(trials) == 8
     # The delay from the CLI command to the stop depends on host load and is not compared.
@@ -128,9 +128,8 @@ def test_dns_removal_after_task_kill_matches_measurement() -> None:
     """The local delay is a fitted fraction of dockerd's exit handling; the rest is gossip."""
     event = "faults: [{at: 1s, kill_task: rr.8}]\n"
     local_s, spread_s = [], []
-    for journal in simulate_journals(event, "4s", RUN_COUNT):
-        (removed,) = (command for command in journal if command.kind == CommandKind.BACKEND_REMOVE)
-        received_s = arrival_times_s(removed)
+    for commands in simulate_commands(event, "4s", RUN_COUNT):
+        (received_s,) = arrival_times_s(commands, CommandKind.BACKEND_REMOVE).values()
         local_s.append(received_s[0] - 1)
         spread_s.append(received_s[-1] - received_s[0])
     trials = load_trials("kill")
@@ -155,19 +154,15 @@ SCALE_TO_ZERO_YAML = "operations: [{at: 1s, scale: {vip: 0}}]\n"
 )
 def test_lead_of_dns_removal_over_first_exit_matches_measurement() -> None:
     lead_s = []
-    for journal in simulate_journals(SCALE_TO_ZERO_YAML, "8s", RUN_COUNT):
+    for commands in simulate_commands(SCALE_TO_ZERO_YAML, "8s", RUN_COUNT):
         exit_s = [
             command.at_ps / PS_PER_S
-            for command in journal
+            for command in commands
             if command.kind == CommandKind.TASK_EXITED
         ]
         lead_s.append(
             min(exit_s)
-            - max(
-                arrival_times_s(command)[-1]
-                for command in journal
-                if command.kind == CommandKind.BACKEND_WEIGHT
-            )
+            - max(max(s) for s in arrival_times_s(commands, CommandKind.BACKEND_WEIGHT).values())
         )
     trials = load_trials("zero")
     assert len(trials) == 2
@@ -179,18 +174,14 @@ def test_lead_of_dns_removal_over_first_exit_matches_measurement() -> None:
 @pytest.mark.slow
 def test_vip_name_is_removed_after_last_task_exits() -> None:
     delay_s = []
-    for journal in simulate_journals(SCALE_TO_ZERO_YAML, "8s", RUN_COUNT):
+    for commands in simulate_commands(SCALE_TO_ZERO_YAML, "8s", RUN_COUNT):
         exit_s = [
             command.at_ps / PS_PER_S
-            for command in journal
+            for command in commands
             if command.kind == CommandKind.TASK_EXITED
         ]
         delay_s.append(
-            max(
-                arrival_times_s(command)[-1]
-                for command in journal
-                if command.kind == CommandKind.BACKEND_REMOVE
-            )
+            max(max(s) for s in arrival_times_s(commands, CommandKind.BACKEND_REMOVE).values())
             - max(exit_s)
         )
     trials = load_trials("zero")

@@ -37,6 +37,7 @@ from tests.simulation.controlplane.release_comparison import (
 from tests.simulation.controlplane.swarms import (
     LabMachine,
     build_swarms,
+    record_commands,
     sample_milestone,
     scenario_yaml,
     swarm_from_yaml,
@@ -170,8 +171,7 @@ def test_switch_failure_of_10_s_removes_no_backends(engine: str) -> None:
     )
     for run in range(4):
         cluster = swarm_from_yaml(scenario, replication=run)
-        cluster.env.run_until_ps(12 * PS_PER_S)
-        assert not [c for c in cluster.journal.commands if c.kind == CommandKind.BACKEND_REMOVE]
+        assert not [c for c in record_commands(cluster, 12) if c.kind == CommandKind.BACKEND_REMOVE]
 
 
 @pytest.mark.slow

@@ -25,9 +25,11 @@ from netsim.simulation.controlplane.faults.vrrp import (
     compute_master_down_interval_ps,
     compute_skew_time_ps,
 )
+from netsim.simulation.dataplane.commands import CommandKind
 from tests.simulation.controlplane.loaded_swarms import simulate_with_load
 from tests.simulation.controlplane.swarms import (
     disable_gossip,
+    record_commands,
     sample_milestone,
     scenario_yaml,
     swarm_from_yaml,
@@ -53,8 +55,13 @@ def simulate_vip_holders(
 ) -> list[tuple[float, str]]:
     """Return (time in seconds, node) for each change of the VIP holder; "" means no holder."""
     cluster = disable_gossip(swarm_from_yaml(scenario, replication=replication))
+    moves: list[tuple[float, str]] = []
+    cluster.channel.subscribe(
+        lambda command: moves.append((cluster.env.now, command.subject)),
+        CommandKind.FLOATING_VIP_MOVED,
+    )
     cluster.env.run_until_ps(until_s * PS_PER_S)
-    return [(at / PS_PER_S, name) for at, name in cluster.journal.vip_holders if at >= 0]
+    return [(at_s, name) for at_s, name in moves if at_s >= 0]
 
 
 def simulate_vip_moves(
@@ -251,7 +258,7 @@ def test_partition_creates_two_masters_until_it_heals() -> None:
     )
     cluster = swarm_from_yaml(vrrp_scenario_yaml("", faults))
     assert cluster.vrrp is not None
-    states = {}
+    states, commands = {}, record_commands(cluster)
     for at in (4, 12, 18):
         cluster.env.run_until_ps(at * PS_PER_S)
         states[at] = [router.state for router in cluster.vrrp.instances]
@@ -263,7 +270,7 @@ def test_partition_creates_two_masters_until_it_heals() -> None:
         VrrpState.BACKUP,
     ]
     # The upstream router follows the latest announcement.
-    announced = [node for _, node in cluster.journal.vip_holders if node]
+    announced = [c.subject for c in commands if c.kind == CommandKind.EXTERNAL_LB_ADD]
     assert announced == ["manager-1", "manager-2", "manager-1"]
     assert cluster.failovers.records[0].milestone_times_s["takeover_s"] < 4
 

@@ -29,7 +29,6 @@ from netsim.scenario import Scenario
 from netsim.scenario.load_factor import scale_scenario_load_and_duration
 from netsim.simulation.coupling.fixed_point import simulate_with_control_plane
 from netsim.simulation.dataplane.commands import (
-    NEVER_PS,
     AddressHolder,
     CommandKind,
     DataPlaneCommand,
@@ -128,7 +127,21 @@ def apply_step(plane: DataPlane, step: Step) -> None:
     else:
         command = build_command(step, model)
         if can_apply(command, plane):
-            plane.apply([command])
+            plane.apply(split_by_node_times(command, step, len(model.nodes)))
+
+
+def split_by_node_times(
+    command: DataPlaneCommand, step: Step, node_count: int
+) -> list[DataPlaneCommand]:
+    """Return one copy of a command for each of the times at which nodes learn of it."""
+    if "times" not in step:
+        return [command]
+    times = np.array([*step["times"], *step["times"][-1:] * node_count][:node_count])
+    return [
+        replace(command, at_ps=parse_duration(text), nodes=np.flatnonzero(times == text))
+        for text in dict.fromkeys(times.tolist())
+        if text != "never"
+    ]
 
 
 def build_command(step: Step, model: Model) -> DataPlaneCommand:
@@ -138,10 +151,6 @@ def build_command(step: Step, model: Model) -> DataPlaneCommand:
         if key not in ("at", "times") and key not in CommandKind.__members__
     }
     [kind] = CommandKind.__members__.keys() & step.keys()
-    if "times" in step:
-        times = [NEVER_PS if text == "never" else parse_duration(text) for text in step["times"]]
-        times += times[-1:] * (len(model.nodes) - len(times))
-        fields["times_ps"] = np.array(times, np.int64)
     if "due" in step:
         fields["at_ps"] = parse_duration(fields.pop("due"))
     if "link" in step:

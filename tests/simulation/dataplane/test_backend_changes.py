@@ -8,7 +8,7 @@ import numpy as np
 import pytest
 
 from netsim.results.records.run_record import RunRecord
-from netsim.simulation.dataplane.commands import NEVER_PS, CommandKind, DataPlaneCommand
+from netsim.simulation.dataplane.commands import CommandKind, DataPlaneCommand
 from netsim.simulation.dataplane.engine import run_to_completion
 from tests.helpers import SECOND_PS
 from tests.simulation.dataplane.planes import build_plane, count_outcomes
@@ -28,10 +28,6 @@ def run_with_commands(text: str, folder: Path, *commands: DataPlaneCommand) -> R
     return run_to_completion(build_plane(text, folder, commands, replication=1))
 
 
-def make_node_times(*times_ps: int) -> np.ndarray:
-    return np.array(times_ps, np.int64)
-
-
 def count_served(record: RunRecord, task: str) -> int:
     return record.resources[f"{task}/workers"].served
 
@@ -39,7 +35,7 @@ def count_served(record: RunRecord, task: str) -> int:
 def test_zero_weight_diverts_new_connections_at_each_nodes_own_time(tmp_path: Path) -> None:
     """Each node gets half of the requests. One learns of the weight at 1 s, the other never."""
     command = DataPlaneCommand(
-        CommandKind.BACKEND_WEIGHT, "web.1", value=0, times_ps=make_node_times(SECOND_PS, NEVER_PS)
+        CommandKind.BACKEND_WEIGHT, "web.1", SECOND_PS, value=0, nodes=np.array([0])
     )
     record = run_with_commands(SCENARIO.replace("CONNECTION", "new"), tmp_path, command)
     assert record.workloads["users"].outcome_counts_by_start_slice[:, 0].sum() == 799
@@ -54,21 +50,14 @@ def test_open_connections_survive_zero_weight_and_are_reset_on_backend_removal(
     drained = run_with_commands(
         text,
         tmp_path,
-        DataPlaneCommand(
-            CommandKind.BACKEND_WEIGHT,
-            "web.1",
-            value=0,
-            times_ps=make_node_times(SECOND_PS, SECOND_PS),
-        ),
+        DataPlaneCommand(CommandKind.BACKEND_WEIGHT, "web.1", SECOND_PS, value=0),
     )
     assert drained.workloads["users"].outcome_counts_by_start_slice[:, 0].sum() == 799
     assert count_served(drained, "web.1") == pytest.approx(400, abs=3)
     removed = run_with_commands(
         text,
         tmp_path,
-        DataPlaneCommand(
-            CommandKind.BACKEND_REMOVE, "web.1", times_ps=make_node_times(SECOND_PS, SECOND_PS)
-        ),
+        DataPlaneCommand(CommandKind.BACKEND_REMOVE, "web.1", SECOND_PS),
     )
     assert count_outcomes(removed.workloads["users"].log) == {"completed": 797, "reset": 2}
     assert count_served(removed, "web.1") == pytest.approx(100, abs=3)
@@ -76,12 +65,7 @@ def test_open_connections_survive_zero_weight_and_are_reset_on_backend_removal(
 
 
 def test_new_connections_fail_when_all_backends_are_removed(tmp_path: Path) -> None:
-    commands = [
-        DataPlaneCommand(
-            CommandKind.BACKEND_REMOVE, f"web.{i}", times_ps=make_node_times(SECOND_PS, SECOND_PS)
-        )
-        for i in (1, 2)
-    ]
+    commands = [DataPlaneCommand(CommandKind.BACKEND_REMOVE, f"web.{i}", SECOND_PS) for i in (1, 2)]
     record = run_with_commands(SCENARIO.replace("CONNECTION", "new"), tmp_path, *commands)
     outcomes = count_outcomes(record.workloads["users"].log)
     assert outcomes["no_backend"] == pytest.approx(600, abs=2)

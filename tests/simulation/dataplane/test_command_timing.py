@@ -8,7 +8,7 @@ import numpy as np
 import pytest
 
 from netsim.simulation.dataplane.command_registry import COMMAND_HANDLERS
-from netsim.simulation.dataplane.commands import NEVER_PS, CommandKind, DataPlaneCommand, LinkState
+from netsim.simulation.dataplane.commands import CommandKind, DataPlaneCommand, LinkState
 from netsim.simulation.dataplane.engine import DataPlane, run_to_completion
 from tests.helpers import SECOND_PS
 from tests.simulation.dataplane.planes import build_plane, list_outcomes
@@ -43,10 +43,11 @@ def test_backend_removal_reaches_each_node_at_its_own_time(tmp_path: Path) -> No
     Every second one of the four requests in between is refused.
     """
     plane = build_plane(SCENARIO, tmp_path)
-    times_ps = np.array([2 * SECOND_PS, NEVER_PS], np.int64)
     plane.apply(
         [
-            DataPlaneCommand(CommandKind.BACKEND_REMOVE, "web.1", times_ps=times_ps),
+            DataPlaneCommand(
+                CommandKind.BACKEND_REMOVE, "web.1", 2 * SECOND_PS, nodes=np.array([0])
+            ),
             DataPlaneCommand(CommandKind.TASK_EXITED, "web.1", SECOND_PS),
         ]
     )
@@ -84,4 +85,4 @@ def test_command_with_unknown_subject_raises_key_error(tmp_path: Path) -> None:
     plane = build_plane(SCENARIO, tmp_path)
     for kind in (CommandKind.TASK_EXITED, CommandKind.NODE_DOWN, CommandKind.BACKEND_ADD):
         with pytest.raises(KeyError):
-            plane.apply([DataPlaneCommand(kind, "missing", times_ps=np.zeros(2, np.int64))])
+            plane.apply([DataPlaneCommand(kind, "missing")])

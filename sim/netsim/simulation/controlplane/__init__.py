@@ -2,7 +2,7 @@
 
 Start with `swarm`, which creates the components and connects them, and `context`, the state that
 they share. `simulate` runs a swarm without load. Under load, `netsim.simulation.coupling` passes
-the commands in the `journal` to the data plane.
+the commands from the `channel` to the data plane.
 
 A node failure moves through the package in this order:
 

@@ -6,7 +6,7 @@ from netsim.core.messages import Message
 from netsim.core.time_units import PS_PER_S
 from netsim.network.model.entities import Model
 from netsim.network.model.swarm_constants import SwarmConstants, get_dockerd_behavior
-from netsim.simulation.controlplane.journal import DataPlaneCommandJournal
+from netsim.simulation.controlplane.channel import CommandChannel
 from netsim.simulation.controlplane.managers.store import SwarmStore
 from netsim.simulation.controlplane.random_streams import SwarmRandomStreams
 from netsim.simulation.controlplane.tcp_delay import TcpDelayModel
@@ -40,7 +40,7 @@ class SwarmContext:
         self.tcp = TcpDelayModel(self.underlay, self.rng)
         self.engines = [get_dockerd_behavior(scenario.release(node.group)) for node in nodes]
         self.store = SwarmStore(model)
-        self.journal = DataPlaneCommandJournal(self.env, self.underlay, scenario)
+        self.channel = CommandChannel(self.env, self.underlay, scenario)
         self.timeline: list[dict[str, object]] = []
         kv_store = scenario.cluster_store
         self.raft_group = "managers" if kv_store is None else kv_store.kind
@@ -70,5 +70,5 @@ class SwarmComponent:
         self.rng = context.rng
         self.underlay = context.underlay
         self.store = context.store
-        self.journal = context.journal
+        self.channel = context.channel
         self.log = context.log

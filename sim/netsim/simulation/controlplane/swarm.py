@@ -112,7 +112,7 @@ class SwarmCluster(SwarmComponent):
         service.running_tasks.update(tasks)
         if tasks:
             names = [initial.name for initial in placed]
-            self.journal.adopt_initial_tasks(tasks, names)
+            self.channel.adopt_initial_tasks(tasks, names)
             self.views.add_tasks(tasks)
             self.allocator.adopt_initial_tasks(tasks, names)
             self.scheduler.adopt_initial_tasks(tasks)
@@ -202,7 +202,7 @@ class SwarmCluster(SwarmComponent):
         In both arguments, None means that no node has the IP.
         """
         names = self.underlay.names
-        self.journal.vip_holders.append((self.env.now_ps, "" if holder is None else names[holder]))
+        self.channel.record_floating_vip_move("" if holder is None else names[holder])
         if self.env.now_ps > -self.scenario.warmup_ps:
             detail = None if previous is None else message("swarm.from_node", node=names[previous])
             if holder is None:
@@ -225,7 +225,7 @@ class SwarmCluster(SwarmComponent):
         self.underlay.recompute_delay_and_loss_flags()
         self.on_connectivity_change()
         self.agents.pulls.reallocate_rates()
-        self.journal.record_topology_changes()
+        self.channel.record_topology_changes()
 
     def on_connectivity_change(self) -> None:
         """Resume gossip, the quorum check and VRRP after reachability between nodes has changed."""

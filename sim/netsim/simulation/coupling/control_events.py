@@ -5,21 +5,21 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field, replace
 
-import numpy as np
-
 from netsim.network.build import TaskAddedDuringRun, copy_model_with_runtime_tasks
-from netsim.network.model.entities import DEFAULT_BRIDGE_NAME, Model
+from netsim.network.model.entities import Model
+from netsim.network.path.network_choices import (
+    NetworkSelectionMethod,
+    get_network_selection_method,
+    list_networks_reaching_target,
+)
+from netsim.network.path.reachability import shared_networks, strip_tasks_prefix
 from netsim.results.records.resource_table import ResourceTable
 from netsim.results.records.run_record import RecoveryOutcome, RunRecord
-from netsim.scenario.schema.root import Scenario
 from netsim.simulation.controlplane.agents.cpu_bound_tasks import CpuBoundThreadScheduler
 from netsim.simulation.controlplane.agents.dockerd_cpu import DockerdCpu
 from netsim.simulation.controlplane.agents.memory import ContainerMemoryAccountingEntry
 from netsim.simulation.controlplane.agents.pulls import ImagePulls
 from netsim.simulation.controlplane.cpu_feedback import CpuUsageTrace
-from netsim.simulation.controlplane.faults.lb_health_checks import (
-    build_ingress_health_check_commands,
-)
 from netsim.simulation.controlplane.link_feedback import LinkLoadTrace
 from netsim.simulation.controlplane.managers.autoscale import ScalingDecisionOrOomKills
 from netsim.simulation.controlplane.outcomes import evaluate_recovery_outcomes
@@ -29,9 +29,9 @@ from netsim.simulation.controlplane.simulate import (
     collect_backend_removal_times,
     collect_failovers,
 )
-from netsim.simulation.coupling.address_reuse import apply_address_reuse
-from netsim.simulation.coupling.host_ports import build_host_port_commands, build_localhost_commands
-from netsim.simulation.coupling.network_changes import build_connection_network_change_commands
+from netsim.simulation.coupling.connect import connect_data_plane
+from netsim.simulation.coupling.host_ports import find_host_port_routes
+from netsim.simulation.coupling.network_changes import list_client_and_target_pairs
 from netsim.simulation.dataplane.commands import CommandKind, DataPlaneCommand
 from netsim.simulation.dataplane.engine import MAX_REQUEST_DRAIN_TIME_PS
 
@@ -89,6 +89,8 @@ def run_control_plane(
     """Run the control plane from start to end. The arguments are those of `build_swarm`."""
     scenario, start_ps = model.scenario, -model.scenario.warmup_ps
     swarm = build_swarm(model, seed, replication, reactions, link_load, cpu_usage)
+    commands: list[DataPlaneCommand] = []
+    connect_data_plane(swarm, commands.append)
     swarm.env.run_until_ps(scenario.duration)
     timeline, failovers = list(swarm.timeline), collect_failovers(swarm)
     removal_times = collect_backend_removal_times(swarm)
@@ -96,21 +98,11 @@ def run_control_plane(
     service_counters = collect_service_counters(swarm, reactions)
     # Requests that are in flight at the end still need commands while they drain.
     swarm.env.run_until_ps(scenario.duration + MAX_REQUEST_DRAIN_TIME_PS)
-    journal, runtime_tasks = swarm.journal.commands, swarm.journal.runtime_tasks
+    runtime_tasks = swarm.channel.runtime_tasks
     full_model = copy_model_with_runtime_tasks(model, runtime_tasks)
-    runtime_names = {task.name for task in runtime_tasks}
-    commands = [
-        *_build_initial_commands(model, runtime_tasks, start_ps),
-        *apply_address_reuse(full_model, journal, start_ps),
-        *build_localhost_commands(full_model, runtime_names, journal, start_ps),
-        *build_connection_network_change_commands(full_model, journal, start_ps),
-        *build_ingress_health_check_commands(model, journal),
-        *build_host_port_commands(full_model, runtime_names, journal, start_ps),
-        *_build_vip_commands(scenario, swarm.journal.vip_holders, start_ps),
-    ]
     return ControlPlaneTrace(
         model=full_model,
-        commands=commands,
+        commands=[*_hide_runtime_tasks(model, full_model, start_ps), *commands],
         runtime_tasks=runtime_tasks,
         timeline=timeline,
         failovers=failovers,
@@ -141,44 +133,29 @@ class ControlPlaneCache:
         )
 
 
-def _build_initial_commands(
-    model: Model, runtime_tasks: Sequence[TaskAddedDuringRun], start_ps: int
-) -> Iterator[DataPlaneCommand]:
-    """Yield start-of-run commands that hide tasks and network attachments that do not exist yet.
+def _hide_runtime_tasks(initial: Model, full: Model, start_ps: int) -> Iterator[DataPlaneCommand]:
+    """Yield start-of-run commands that hide the tasks, and their networks, that do not exist yet.
 
-    The data plane is built with everything that will ever exist, so later additions must start out
-    disabled.
+    The data plane is built with every task that will ever exist.
     """
-    for task in runtime_tasks:
-        times_ps = np.full(len(model.nodes), start_ps, np.int64)
-        yield DataPlaneCommand(CommandKind.BACKEND_REMOVE, task.name, times_ps=times_ps)
-        yield DataPlaneCommand(CommandKind.DISCOVERED_BACKEND_REMOVE, task.name, start_ps)
-    for name, container in model.containers.items():
-        for network in model.scenario.list_container_networks(name):
-            if network not in container.spec.networks and network != DEFAULT_BRIDGE_NAME:
-                yield DataPlaneCommand(
-                    CommandKind.NETWORK_DISCONNECT, name, network=network, at_ps=start_ps
-                )
-                yield DataPlaneCommand(
-                    CommandKind.DNS_RECORD_REMOVE, name, network=network, at_ps=start_ps
-                )
-
-
-def _build_vip_commands(
-    scenario: Scenario, vip_holders: Sequence[tuple[int, str]], start_ps: int
-) -> Iterator[DataPlaneCommand]:
-    """Yield commands that direct external clients to the node that has the floating (VRRP) address.
-
-    `vip_holders` lists when the address moves and to which node. Packets from clients take half a
-    round trip to arrive, so the clients switch to the new node that much earlier.
-    """
-    previous = ""
-    for at_ps, holder in vip_holders:
-        yield DataPlaneCommand(CommandKind.FLOATING_VIP_MOVED, holder, at_ps)
-        sent_ps = max(start_ps, at_ps - scenario.outside.rtt // 2)
-        if holder and holder != previous:
-            yield DataPlaneCommand(CommandKind.EXTERNAL_LB_ADD, holder, sent_ps)
-            for other in [previous] if previous else scenario.node_names():
-                if other != holder:
-                    yield DataPlaneCommand(CommandKind.EXTERNAL_LB_REMOVE, other, sent_ps)
-            previous = holder
+    with_host_port = {
+        name for route in find_host_port_routes(full).values() for name in route.candidates
+    }
+    for name in full.tasks:
+        if name not in initial.tasks:
+            yield DataPlaneCommand(CommandKind.BACKEND_REMOVE, name, start_ps)
+            yield DataPlaneCommand(CommandKind.DISCOVERED_BACKEND_REMOVE, name, start_ps)
+            if name in with_host_port:
+                yield DataPlaneCommand(CommandKind.HOST_PORT_REMOVE, name, start_ps)
+    if not any(operation.list_network_updates() for operation in full.scenario.operations):
+        return
+    for source, target in list_client_and_target_pairs(full, full.tasks):
+        if get_network_selection_method(full, source, target) == NetworkSelectionMethod.DNS_NAME:
+            name = strip_tasks_prefix(full, target.partition(":")[0])
+            present = shared_networks(initial, full.tasks[source], name)
+            usable = [
+                n for n in list_networks_reaching_target(full, source, target) if n in present
+            ]
+            for network in usable[:1]:
+                kind, groups = CommandKind.CHANGE_CLIENT_NETWORK, ((target,),)
+                yield DataPlaneCommand(kind, source, start_ps, network=network, groups=groups)

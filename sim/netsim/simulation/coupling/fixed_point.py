@@ -13,8 +13,6 @@ from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace
 from functools import partial
 
-import numpy as np
-
 from netsim.core.messages import Message, message
 from netsim.core.time_units import PS_PER_S
 from netsim.network.model.entities import Model
@@ -41,7 +39,7 @@ from netsim.simulation.coupling.control_events import (
     ControlPlaneTrace,
     run_control_plane,
 )
-from netsim.simulation.dataplane.commands import NEVER_PS, DataPlaneCommand
+from netsim.simulation.dataplane.commands import DataPlaneCommand
 from netsim.simulation.dataplane.engine import (
     DataPlane,
     StopCallback,
@@ -305,14 +303,8 @@ def find_first_command_difference(
 def _list_command_times_and_contents(
     commands: Sequence[DataPlaneCommand], until_ps: int
 ) -> Iterator[tuple[int, object]]:
-    """Yield the time and content of each command that takes effect before `until_ps`.
-
-    A command that reaches each node at a different time yields one item per node.
-    """
+    """Yield the time and content of each command that takes effect before `until_ps`."""
     for c in commands:
-        content = (c.kind, c.subject, c.value, c.link, c.groups, c.network)
-        if c.times_ps is not None:
-            for node in np.flatnonzero(c.times_ps < min(until_ps, NEVER_PS)).tolist():
-                yield int(c.times_ps[node]), (node, content)
-        elif c.at_ps < until_ps:
-            yield c.at_ps, content
+        nodes = None if c.nodes is None else c.nodes.tobytes()
+        if c.at_ps < until_ps:
+            yield c.at_ps, (c.kind, c.subject, c.value, c.link, c.groups, c.network, nodes)

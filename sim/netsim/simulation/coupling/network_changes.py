@@ -1,17 +1,15 @@
-"""Determines which network new connections use as containers and services join and leave networks.
-
-The control plane runs first, so all endpoints and the times at which each node learns each name are
-known. The result is a list of `CHANGE_CLIENT_NETWORK` commands for the data plane.
-"""
+"""Which network new connections use as containers and services join and leave networks."""
 
 from __future__ import annotations
 
-from collections import Counter
-from collections.abc import Iterator, Sequence
-from itertools import groupby
-from operator import itemgetter
+from collections.abc import Iterable, Iterator
+from dataclasses import dataclass
 
-from netsim.network.model.entities import Model
+import numpy as np
+
+from netsim.core.arrays import Int64Array
+from netsim.network.build import TaskAddedDuringRun, copy_model_with_runtime_tasks
+from netsim.network.model.entities import DEFAULT_BRIDGE_NAME, Model
 from netsim.network.path.network_choices import (
     NetworkSelectionMethod,
     find_default_route_network,
@@ -21,154 +19,201 @@ from netsim.network.path.network_choices import (
 )
 from netsim.network.path.reachability import can_publish_ports, strip_tasks_prefix
 from netsim.scenario.call_graph import iter_calls
-from netsim.simulation.dataplane.commands import NEVER_PS, CommandKind, DataPlaneCommand
+from netsim.simulation.controlplane.context import SwarmComponent
+from netsim.simulation.controlplane.gossip.backend_views import PerNodeLoadBalancerBackends
+from netsim.simulation.controlplane.managers.store import StoredTask
+from netsim.simulation.controlplane.reachability import Bools
+from netsim.simulation.dataplane.commands import CommandKind, DataPlaneCommand
+from netsim.simulation.environment import AFTER_OTHER_EVENTS
 
-#: A time (ps), a network, and the change in a number of endpoints or names on that network.
-NetworkCountChange = tuple[int, str, int]
+
+def list_client_and_target_pairs(model: Model, sources: Iterable[str]) -> Iterator[tuple[str, str]]:
+    """Yield each of the given sources with each target of its workloads and calls."""
+    for source in sources:
+        task = model.tasks.get(source)
+        senders = (source, task.endpoint) if task else (source,)
+        yield from ((source, w.to) for w in model.scenario.load.values() if w.from_ in senders)
+        yield from ((source, call.to) for _, call in (iter_calls(task.spec) if task else ()))
 
 
-def build_connection_network_change_commands(
-    model: Model, commands: Sequence[DataPlaneCommand], start_ps: int
-) -> Iterator[DataPlaneCommand]:
-    """Yield a command whenever a client's connections to a target move to another network.
+@dataclass(slots=True)
+class NetworkChoice:
+    """A client whose connections to a target can move to another network.
 
-    Args:
-        model: The model, including the tasks that start during the run.
-        commands: The control plane's journal.
-        start_ps: The start of the warm-up.
+    Attributes:
+        name: The container, task or service on whose networks the choice depends.
+        candidates: The networks that can reach the target, in order of preference.
+        current: The network in use. None means that the data plane has not been sent a choice.
     """
-    if not any(
-        o.connect or o.disconnect or o.list_network_updates() for o in model.scenario.operations
-    ):
-        return
-    history = _NetworkAttachmentHistory(model, commands, start_ps)
-    for source, target in dict.fromkeys(_list_client_and_destination_pairs(model)):
-        selector = get_network_selection_method(model, source, target)
-        if selector == NetworkSelectionMethod.FIXED:
-            continue
-        if selector == NetworkSelectionMethod.DNS_NAME:
-            moves = history.list_dns_resolved_network_changes(source, target)
+
+    source: str
+    target: str
+    method: NetworkSelectionMethod
+    name: str
+    candidates: tuple[str, ...]
+    current: str | None
+
+
+class ClientNetworks(SwarmComponent):
+    """Sends `CHANGE_CLIENT_NETWORK` whenever a client's new connections move to another network.
+
+    It is idle until a container joins or leaves a network, or a service gets a new network.
+    """
+
+    def __init__(self, views: PerNodeLoadBalancerBackends) -> None:
+        super().__init__(views.context)
+        self.views = views
+        self._is_active = False
+        self._service_networks = {n: set(s.networks) for n, s in self.scenario.services.items()}
+        self._attached = {
+            name: initial_networks(self.model, name) for name in self.model.containers
+        }
+        # Which nodes have a container's DNS record on a network, if it has ever changed.
+        self._has_record: dict[tuple[str, str], Bools] = {}
+        self._tasks_by_name: dict[str, list[StoredTask]] = {}  # By service and by task name.
+        self._choices: dict[tuple[str, str], NetworkChoice] = {}
+        self._changed_names: set[str] = set()
+        self._detach_later_networks()
+        self.channel.on_task_start.append(self._on_task_start)
+        self.channel.subscribe(
+            self._on_attachment, CommandKind.NETWORK_CONNECT, CommandKind.NETWORK_DISCONNECT
+        )
+        self.channel.subscribe(
+            self._on_dns_record, CommandKind.DNS_RECORD_ADD, CommandKind.DNS_RECORD_REMOVE
+        )
+        views.on_backend_change.append(self._on_backend_change)
+
+    def _detach_later_networks(self) -> None:
+        """Disconnect containers from the networks that the model has prepared for later use."""
+        for name, task in self.model.containers.items():
+            for network in task.networks:
+                if network not in task.spec.networks and network != DEFAULT_BRIDGE_NAME:
+                    for kind in (CommandKind.NETWORK_DISCONNECT, CommandKind.DNS_RECORD_REMOVE):
+                        command = DataPlaneCommand(kind, name, self.env.now_ps, network=network)
+                        self.channel.send(command)
+
+    def _find_all_choices(self) -> None:
+        self._is_active, self._tasks_by_name = True, {}
+        senders = [load.from_ for load in self.scenario.load.values()]
+        self._add_choices(self.channel.task_names, [*self.model.containers, *senders])
+
+    def _add_choices(self, tasks: Iterable[StoredTask], other_sources: Iterable[str] = ()) -> None:
+        """Register tasks as DNS records, and find the choices that they and other sources have."""
+        sources = [name for name in other_sources if name not in self.model.services]
+        for task in tasks:
+            name = self.channel.task_names[task]
+            self._tasks_by_name[name] = [task]
+            self._tasks_by_name.setdefault(task.service, []).append(task)
+            if len(task.spec.networks) > 1:
+                sources.append(name)
+        if not sources:
+            return
+        model = copy_model_with_runtime_tasks(self.model, self.channel.runtime_tasks)
+        for source, target in list_client_and_target_pairs(model, sources):
+            method = get_network_selection_method(model, source, target)
+            if method == NetworkSelectionMethod.FIXED:
+                continue
+            candidates = list_networks_reaching_target(model, source, target)
+            name = strip_tasks_prefix(model, target.partition(":")[0])
+            if method != NetworkSelectionMethod.DNS_NAME:
+                name = source if method == NetworkSelectionMethod.DEFAULT_ROUTE else name
+                choice = NetworkChoice(source, target, method, name, candidates, candidates[0])
+                self._choices.setdefault((source, target), choice)
+            elif len(candidates) > 1:
+                choice = NetworkChoice(source, target, method, name, candidates, None)
+                self._choices[source, target] = choice
+                self._note_change(source)
+
+    def _on_task_start(self, task: StoredTask, _: TaskAddedDuringRun) -> None:
+        networks = self._service_networks[task.service]
+        if not networks.issuperset(task.spec.networks):
+            networks.update(task.spec.networks)
+            self._find_all_choices()
+        elif self._is_active:
+            self._add_choices([task])
+        elif networks != set(task.spec.networks):
+            self._find_all_choices()
+
+    def _on_attachment(self, command: DataPlaneCommand) -> None:
+        if not self._is_active:
+            self._find_all_choices()
+        name, before = command.subject, self._attached[command.subject]
+        is_connect = command.kind == CommandKind.NETWORK_CONNECT
+        after = before | {command.network} if is_connect else before - {command.network}
+        self._attached[name] = after
+        self._note_change(name)
+        for choice in self._choices.values() if after != before else ():
+            if choice.name == name and choice.method != NetworkSelectionMethod.DNS_NAME:
+                self._follow_default_route(choice)
+
+    def _follow_default_route(self, choice: NetworkChoice) -> None:
+        """Move outbound traffic or published ports to the network of a container's default route.
+
+        An empty network name means that the ports are no longer published.
+        """
+        is_port = choice.method == NetworkSelectionMethod.PUBLISHED_PORT
+        route = find_default_route_network(self.model, choice.name, self._attached[choice.name])
+        if route in choice.candidates and (not is_port or can_publish_ports(self.model, route)):
+            self._switch_network(choice, route)
+        elif is_port:
+            self._switch_network(choice, "")
+
+    def _on_dns_record(self, command: DataPlaneCommand) -> None:
+        has_record = self._get_record_holders(command.subject, command.network)
+        nodes = slice(None) if command.nodes is None else command.nodes
+        has_record[nodes] = command.kind == CommandKind.DNS_RECORD_ADD
+        self._note_change(command.subject)
+
+    def _get_record_holders(self, container: str, network: str) -> Bools:
+        if (container, network) not in self._has_record:
+            is_initial = network in initial_networks(self.model, container)
+            self._has_record[container, network] = np.full(len(self.model.nodes), is_initial)
+        return self._has_record[container, network]
+
+    def _on_backend_change(self, _kind: CommandKind, task: StoredTask, _nodes: Int64Array) -> None:
+        self._note_change(task.service, self.channel.task_names[task])
+
+    def _note_change(self, *names: str) -> None:
+        """Have the clients that depend on these names resolve again at the end of this instant."""
+        if self._choices:
+            if not self._changed_names:
+                self.env.call_later(0, self._resolve_changed_names, AFTER_OTHER_EVENTS)
+            self._changed_names.update(names)
+
+    def _resolve_changed_names(self) -> None:
+        names, self._changed_names = self._changed_names, set()
+        for choice in self._choices.values():
+            is_affected = choice.source in names or choice.name in names
+            if is_affected and choice.method == NetworkSelectionMethod.DNS_NAME:
+                usable = (n for n in choice.candidates if self._can_resolve(choice, n))
+                if network := next(usable, None):
+                    self._switch_network(choice, network)
+
+    def _can_resolve(self, choice: NetworkChoice, network: str) -> bool:
+        """Return whether a client is on a network on which its node has a record of the target."""
+        if choice.source not in self._attached:
+            node = self._tasks_by_name[choice.source][0].node
+            assert node is not None
+        elif network in self._attached[choice.source]:
+            node = self.model.tasks[choice.source].node.index
         else:
-            is_port = selector == NetworkSelectionMethod.PUBLISHED_PORT
-            moves = history.list_default_route_network_changes(
-                source, target, is_published_port=is_port
-            )
-        for at_ps, network in moves:
-            yield DataPlaneCommand(
-                CommandKind.CHANGE_CLIENT_NETWORK,
-                source,
-                max(at_ps, start_ps),
-                network=network,
-                groups=((target,),),
-            )
+            return False
+        if choice.name in self.model.containers:
+            return bool(self._get_record_holders(choice.name, network)[node])
+        return any(
+            network in task.spec.networks and self.views.has_backend(node, task)
+            for task in reversed(self._tasks_by_name.get(choice.name, ()))
+        )
 
-
-def _list_client_and_destination_pairs(model: Model) -> Iterator[tuple[str, str]]:
-    for load in model.scenario.load.values():
-        sources = [task.name for task in model.services.get(load.from_, ())] or [load.from_]
-        yield from ((source, load.to) for source in sources)
-    for task in model.tasks.values():
-        yield from ((task.name, call.to) for _, call in iter_calls(task.spec))
-
-
-class _NetworkAttachmentHistory:
-    """The networks of each container, and the names that each node can resolve, over time."""
-
-    def __init__(self, model: Model, commands: Sequence[DataPlaneCommand], start_ps: int) -> None:
-        self.model = model
-        self.start_ps = start_ps
-        self._attachments: dict[str, list[NetworkCountChange]] = {}
-        self._name_commands: dict[str, list[DataPlaneCommand]] = {}
-        self._backend_commands: dict[str, list[DataPlaneCommand]] = {}
-        for command in commands:
-            if command.kind in (CommandKind.NETWORK_CONNECT, CommandKind.NETWORK_DISCONNECT):
-                change = (
-                    command.at_ps,
-                    command.network,
-                    1 if command.kind == CommandKind.NETWORK_CONNECT else -1,
+    def _switch_network(self, choice: NetworkChoice, network: str) -> None:
+        if network != choice.current:
+            choice.current = network
+            self.channel.send(
+                DataPlaneCommand(
+                    CommandKind.CHANGE_CLIENT_NETWORK,
+                    choice.source,
+                    self.env.now_ps,
+                    groups=((choice.target,),),
+                    network=network,
                 )
-                self._attachments.setdefault(command.subject, []).append(change)
-            elif command.kind in (CommandKind.DNS_RECORD_ADD, CommandKind.DNS_RECORD_REMOVE):
-                self._name_commands.setdefault(command.subject, []).append(command)
-            elif command.kind in (CommandKind.BACKEND_ADD, CommandKind.BACKEND_REMOVE):
-                self._backend_commands.setdefault(command.subject, []).append(command)
-
-    def list_default_route_network_changes(
-        self, source: str, target: str, *, is_published_port: bool
-    ) -> Iterator[tuple[int, str]]:
-        """Yield the time and new network whenever a container's default route changes networks.
-
-        Normally the container is `source`, whose outbound traffic follows its default route. If
-        `is_published_port` is True, it is `target`, whose published ports follow its default route.
-        An empty network name then means that the ports are no longer published.
-        """
-        container = target.partition(":")[0] if is_published_port else source
-        candidates = list_networks_reaching_target(self.model, source, target)
-        attached, current = initial_networks(self.model, container), candidates[0]
-        for at_ps, network, delta in sorted(
-            self._attachments.get(container, ()), key=itemgetter(0)
-        ):
-            attached = attached | {network} if delta > 0 else attached - {network}
-            route = find_default_route_network(self.model, container, attached)
-            if route not in candidates or (
-                is_published_port and not can_publish_ports(self.model, route)
-            ):
-                route = ""
-            if route != current and (route or is_published_port):
-                current = route
-                yield at_ps, route
-
-    def list_dns_resolved_network_changes(
-        self, source: str, target: str
-    ) -> Iterator[tuple[int, str]]:
-        """Yield the time and new network whenever `source` resolves `target` on another network."""
-        candidates = list_networks_reaching_target(self.model, source, target)
-        if len(candidates) < 2:
-            return
-        name = strip_tasks_prefix(self.model, target.partition(":")[0])
-        task, endpoints, names = self.model.tasks[source], Counter[str](), Counter[str]()
-        initial = initial_networks(self.model, source) if task.service is None else task.networks
-        changes = [(self.start_ps, network, 1, endpoints) for network in set(initial)]
-        changes += [(*change, endpoints) for change in self._attachments.get(source, ())]
-        changes += [
-            (*change, names) for change in self._list_dns_record_changes(task.node.index, name)
-        ]
-        current = candidates[0]
-        for at_ps, simultaneous in groupby(sorted(changes, key=itemgetter(0)), itemgetter(0)):
-            for _, network, delta, counts in simultaneous:
-                counts[network] += delta
-            first = next((n for n in candidates if endpoints[n] > 0 and names[n] > 0), current)
-            if first != current:
-                current = first
-                yield at_ps, first
-
-    def _list_dns_record_changes(self, node: int, name: str) -> Iterator[NetworkCountChange]:
-        """Yield a change whenever a node adds or removes a DNS record for a name.
-
-        Each change is the time, the network, and +1 for an addition or -1 for a removal. A service
-        has one record for each of its tasks.
-        """
-        model = self.model
-        if name in model.containers:
-            yield from ((self.start_ps, network, 1) for network in initial_networks(model, name))
-            for command in self._name_commands.get(name, ()):
-                at_ps = command.at_ps if command.times_ps is None else int(command.times_ps[node])
-                if at_ps < NEVER_PS:
-                    yield (
-                        at_ps,
-                        command.network,
-                        1 if command.kind == CommandKind.DNS_RECORD_ADD else -1,
-                    )
-            return
-        for task in [model.tasks[name]] if name in model.tasks else model.tasks_of(name):
-            deltas = sorted(
-                (int(command.times_ps[node]), 1 if command.kind == CommandKind.BACKEND_ADD else -1)
-                for command in self._backend_commands.get(task.name, ())
-                if command.times_ps is not None and command.times_ps[node] < NEVER_PS
             )
-            is_known = not deltas or deltas[0][1] < 0  # A runtime task begins with an addition.
-            yield from ((self.start_ps, network, int(is_known)) for network in task.networks)
-            for at_ps, delta in deltas:
-                if is_known != (delta > 0):
-                    is_known = delta > 0
-                    yield from ((at_ps, network, delta) for network in task.networks)

@@ -1,9 +1,8 @@
 """The commands with which the control plane and faults change the data plane.
 
 A command at time `t` applies before the data plane's events at `t`. Some commands change state that
-each node keeps for itself, such as IPVS backends, DNS records and FDB entries. They carry one
-effective time per node, which may be in the future. A node applies the change when it next uses
-that state, so the command needs no event per node.
+each node keeps for itself, such as IPVS backends, DNS records and FDB entries. Such a change takes
+one command for each group of nodes that learn of it at the same time.
 """
 
 from __future__ import annotations
@@ -11,12 +10,9 @@ from __future__ import annotations
 from dataclasses import dataclass
 from enum import IntEnum
 
-import numpy as np
-import numpy.typing as npt
+from netsim.core.arrays import Int64Array
 
-NodeTimesPs = npt.NDArray[np.int64]
-
-#: The effective time for a node that never learns of a change.
+#: The time of something that never happens.
 NEVER_PS = 1 << 62
 
 
@@ -26,8 +22,8 @@ class CommandKind(IntEnum):
     The comment on each member explains how it uses the fields of `DataPlaneCommand`.
     """
 
-    # Per-node state. `subject` is a task or container, and `times_ps` has one time for each node.
-    # If `network` is set, only that network is affected.
+    # Per-node state. `subject` is a task or container, and `nodes` has the indexes of the nodes
+    # that apply the change, or is None for all nodes. `network` limits it to one network.
     BACKEND_ADD = 1  # `value` is the IPVS weight.
     BACKEND_WEIGHT = 2  # With a weight of 0, only existing connections reach the task.
     BACKEND_REMOVE = 3  # Existing connections are reset at their next request (expire_nodest_conn).
@@ -39,7 +35,7 @@ class CommandKind(IntEnum):
     # new task, if there is one.
     ADDRESS_REUSED = 15
 
-    # The external load balancer's list of host-mode ports. `at_ps` may be in the future.
+    # The external load balancer's list of host-mode ports.
     HOST_PORT_ADD = 8
     HOST_PORT_REMOVE = 9
     # The managers' list of running tasks. Callers with API discovery see it at their next poll.
@@ -108,26 +104,7 @@ class DataPlaneCommand:
     subject: str
     at_ps: int = 0
     value: int = 0
-    times_ps: NodeTimesPs | None = None
+    nodes: Int64Array | None = None
     link: LinkState | None = None
     groups: tuple[tuple[str, ...], ...] = ()
     network: str = ""
-
-
-#: The commands that are passed on at once, because they carry their own effective times.
-COMMANDS_WITH_PER_NODE_TIMES = frozenset(
-    {
-        CommandKind.BACKEND_ADD,
-        CommandKind.BACKEND_WEIGHT,
-        CommandKind.BACKEND_REMOVE,
-        CommandKind.DNS_RECORD_ADD,
-        CommandKind.DNS_RECORD_REMOVE,
-        CommandKind.FDB_ENTRY_ADD,
-        CommandKind.FDB_ENTRY_REMOVE,
-        CommandKind.HOST_PORT_ADD,
-        CommandKind.HOST_PORT_REMOVE,
-        CommandKind.ADDRESS_REUSED,
-        CommandKind.DISCOVERED_BACKEND_ADD,
-        CommandKind.DISCOVERED_BACKEND_REMOVE,
-    }
-)

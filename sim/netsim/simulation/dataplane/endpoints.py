@@ -123,10 +123,7 @@ def _switch_client_network(plane: DataPlane, command: DataPlaneCommand) -> None:
 
 @register_handler(*DISCONNECT_FLAG_BY_COMMAND)
 def _update_dns_record_or_fdb_entry(plane: DataPlane, command: DataPlaneCommand) -> None:
-    """Add or remove a container's DNS record or its VXLAN forwarding (FDB) entry.
-
-    The change applies now on the nodes that have already learned of it, and later on the others.
-    """
+    """Add or remove a container's DNS record or its VXLAN forwarding (FDB) entry."""
     notified_nodes = plane.find_nodes_aware_of_command(command)
     flag = DISCONNECT_FLAG_BY_COMMAND[command.kind]
     for client, row, endpoint_flag in _iter_affected_clients(plane, command):

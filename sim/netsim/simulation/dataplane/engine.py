@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
-from dataclasses import replace
 from heapq import heappop, heappush
 
 import numpy as np
@@ -20,11 +19,7 @@ from netsim.scenario.schema.root import Scenario
 from netsim.simulation.dataplane import address_holders, apply_commands, endpoints  # noqa: F401
 from netsim.simulation.dataplane.collect import collect_run_record
 from netsim.simulation.dataplane.command_registry import COMMAND_HANDLERS
-from netsim.simulation.dataplane.commands import (
-    COMMANDS_WITH_PER_NODE_TIMES,
-    NEVER_PS,
-    DataPlaneCommand,
-)
+from netsim.simulation.dataplane.commands import DataPlaneCommand
 from netsim.simulation.dataplane.handlers import meters
 from netsim.simulation.dataplane.link_state import LinkConditions
 from netsim.simulation.dataplane.memory import DataPlaneMemory
@@ -92,36 +87,23 @@ class DataPlane:
     def apply(self, commands: Sequence[DataPlaneCommand]) -> None:
         """Apply each command at its scheduled time, `at_ps`.
 
-        A command whose time has passed is applied immediately. So is a command that carries a
-        separate effective time for each node. Commands for the same time keep their order.
+        A command whose time has passed is applied immediately. Commands for the same time keep
+        their order.
 
         Raises:
             KeyError: If a command names a task, node or link that does not exist.
         """
         for command in commands:
-            handler = COMMAND_HANDLERS[command.kind]
-            if command.kind in COMMANDS_WITH_PER_NODE_TIMES or command.at_ps <= self.now_ps:
-                handler(self, command)
+            if command.at_ps <= self.now_ps:
+                COMMAND_HANDLERS[command.kind](self, command)
             else:
-                self.schedule_command(command)
-
-    def schedule_command(self, command: DataPlaneCommand) -> None:
-        """Queue a command to be applied when the clock reaches `command.at_ps`."""
-        self._command_count += 1
-        heappush(self._pending_commands, (command.at_ps, self._command_count, command))
+                self._command_count += 1
+                heappush(self._pending_commands, (command.at_ps, self._command_count, command))
 
     def find_nodes_aware_of_command(self, command: DataPlaneCommand) -> set[str]:
-        """Return the names of the nodes that have already learned of a command.
-
-        For nodes that learn of it later, the command is scheduled again at those times.
-        """
-        nodes = self.topology.model.nodes
-        times = np.full(len(nodes), command.at_ps) if command.times_ps is None else command.times_ps
-        for at_ps in np.unique(times[(times > self.now_ps) & (times < NEVER_PS)]).tolist():
-            self.schedule_command(
-                replace(command, at_ps=at_ps, times_ps=np.where(times == at_ps, at_ps, NEVER_PS))
-            )
-        return {name for name, node in nodes.items() if times[node.index] <= self.now_ps}
+        """Return the names of the nodes to which a command applies."""
+        names = list(self.topology.model.nodes)
+        return set(names) if command.nodes is None else {names[n] for n in command.nodes.tolist()}
 
     @property
     def now_ps(self) -> int:

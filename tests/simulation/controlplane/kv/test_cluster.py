@@ -15,10 +15,14 @@ from netsim.scenario.problems import ScenarioError
 from netsim.simulation.controlplane.outcomes import evaluate_recovery_outcomes
 from netsim.simulation.controlplane.simulate import build_swarm, simulate_control_plane
 from netsim.simulation.coupling.fixed_point import simulate_with_control_plane
-from netsim.simulation.dataplane.commands import NEVER_PS, CommandKind
+from netsim.simulation.dataplane.commands import CommandKind
 from netsim.simulation.dataplane.engine import DataPlane
 from tests.helpers import load_scenario_text
-from tests.simulation.controlplane.swarms import sample_milestone
+from tests.simulation.controlplane.swarms import (
+    find_arrival_times_s,
+    record_commands,
+    sample_milestone,
+)
 
 SCENARIO_YAML = """netsim: 1
 duration: {duration}
@@ -240,15 +244,8 @@ operations: [{at: 40s, connect: {late: shop}}]"""
         1,
         0,
     )
-    cluster.env.run_until_ps(60 * PS_PER_S)
-    (change,) = [
-        c
-        for c in cluster.journal.commands
-        if c.kind == CommandKind.DNS_RECORD_ADD and c.subject == "late"
-    ]
-    received_s = [
-        change.times_ps[cluster.underlay.index[f"host-{k}"]] / PS_PER_S for k in (1, 2, 3, 4)
-    ]
+    times_s = find_arrival_times_s(record_commands(cluster, 60), CommandKind.DNS_RECORD_ADD)["late"]
+    received_s = [times_s[cluster.underlay.index[f"host-{k}"]] for k in (1, 2, 3, 4)]
     assert received_s == pytest.approx([50, 40.25, 50, 50], abs=0.05)
     # Recovery is complete only when every host has the name.
     assert cluster.failovers.records[-1].milestone_times_s["recovered_s"] == pytest.approx(
@@ -283,14 +280,9 @@ def test_address_reused_from_crashed_host_is_unreachable_until_daemon_restart(
         1,
         0,
     )
-    cluster.env.run_until_ps(75 * PS_PER_S)
-    (change,) = [
-        c
-        for c in cluster.journal.commands
-        if c.kind == CommandKind.FDB_ENTRY_ADD and c.subject == "late"
-    ]
+    times_s = find_arrival_times_s(record_commands(cluster, 75), CommandKind.FDB_ENTRY_ADD)
     reached = {
-        k for k in (2, 3, 4) if change.times_ps[cluster.underlay.index[f"host-{k}"]] != NEVER_PS
+        k for k in (2, 3, 4) if cluster.underlay.index[f"host-{k}"] in times_s.get("late", ())
     }
     # The container's own host needs no forwarding entry.
     assert reached == ({3} if is_restarted else set())

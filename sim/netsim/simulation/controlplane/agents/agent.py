@@ -185,7 +185,7 @@ class Agents(SwarmComponent):
         threads start after `startup_ps`.
         """
         task, node, spec = container.task, container.node, container.task.spec
-        name, on_oom_kill = self.journal.task_names[task], partial(self._on_oom_kill, task)
+        name, on_oom_kill = self.channel.task_names[task], partial(self._on_oom_kill, task)
         container.memory_accounting_entry = self.oom_killer.add_process(
             name, node, spec, on_oom_kill
         )
@@ -219,7 +219,7 @@ class Agents(SwarmComponent):
 
     def _on_process_exit(self, container: TaskContainer) -> None:
         self._release_resources(container)
-        self.journal.record_task_event(CommandKind.TASK_EXITED, container.task)
+        self.channel.record_task_event(CommandKind.TASK_EXITED, container.task)
 
     def _release_resources(self, container: TaskContainer) -> None:
         container.is_alive = False
@@ -245,8 +245,8 @@ class Agents(SwarmComponent):
                     yield from self._remove_container_and_report(container, TaskState.FAILED)
                     return
                 container.is_alive = container.is_attached_to_networks = True
-                self.journal.record_task_start(task, self.allocator.format_addresses(task))
                 self.networkdb.views.add_tasks([task])
+                self.channel.record_task_start(task, self.allocator.format_addresses(task))
                 self._on_process_start(container, task.spec.image.startup_time)
                 yield from self.health.wait_until_healthy(container)
             yield from self._supervise_container(container, announce=True)
@@ -364,7 +364,7 @@ class Agents(SwarmComponent):
         task = container.task
         grace_ps, shutdown_ps = task.spec.stop_grace_period, task.spec.image.shutdown_time
         if shutdown_ps is not None:  # Otherwise the process ignores SIGTERM.
-            self.journal.record_task_event(CommandKind.TASK_STOPPING, task)
+            self.channel.record_task_event(CommandKind.TASK_STOPPING, task)
             if shutdown_ps > grace_ps:
                 self.blockers.report_forced_kill(task)
         yield self.env.timeout_ps(
@@ -395,5 +395,5 @@ class Agents(SwarmComponent):
 
     def _remove_sandbox(self, task: StoredTask) -> None:
         """Delete a container's network namespace, after which its addresses stop responding."""
-        self.journal.record_task_event(CommandKind.SANDBOX_REMOVED, task)
+        self.channel.record_task_event(CommandKind.SANDBOX_REMOVED, task)
         self.allocator.release_node_local_addresses(task)

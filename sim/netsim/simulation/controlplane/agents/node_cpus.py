@@ -88,7 +88,7 @@ class NodeCpus(SwarmComponent):
 
         The work is also recorded for the data plane, where it competes with requests.
         """
-        self.journal.record_node_event(CommandKind.DOCKERD_WORK, node, work_ps)
+        self.channel.record_node_event(CommandKind.DOCKERD_WORK, node, work_ps)
         yield from self.dockerd[node].run_cpu_work(node, work_ps, max_cores)
 
     def run_dockerd_operation(

@@ -35,7 +35,7 @@ class ImagePulls(FairShareResource):
         super().__init__(context.env)
         self.constants = context.constants
         self.underlay = context.underlay
-        self.journal = context.journal
+        self.channel = context.channel
         self.nic_rates_bps = [node.nic.rate for node in context.model.nodes.values()]
         self.link_load: LinkLoadTrace | None = None
         self.rate_history: dict[int, list[tuple[int, int]]] = defaultdict(list)
@@ -117,7 +117,7 @@ class ImagePulls(FairShareResource):
         cap_bps = self._get_guaranteed_bps(node)
         if min(new_bps, cap_bps) != min(old_bps, cap_bps):
             switch_port = len(self.nic_rates_bps) + node
-            self.journal.record_background_traffic_rate("pulls", switch_port, min(new_bps, cap_bps))
+            self.channel.record_background_traffic_rate("pulls", switch_port, min(new_bps, cap_bps))
         if new_bps:
             self._reported_bps[node] = new_bps
         else:

@@ -133,7 +133,7 @@ class StandaloneContainers(SwarmComponent):
         container.restart_generation += 1
         wait_ps, shutdown_ps = self.constants.stop_timeout_ps, container.spec.image.shutdown_time
         if shutdown_ps is not None:  # Otherwise the process ignores SIGTERM.
-            self.journal.record_container_event(CommandKind.TASK_STOPPING, container.name)
+            self.channel.record_container_event(CommandKind.TASK_STOPPING, container.name)
             wait_ps = min(wait_ps, shutdown_ps)
         yield self.env.timeout_ps(max(1, wait_ps))
         if container.is_running:
@@ -197,9 +197,9 @@ class StandaloneContainers(SwarmComponent):
         """
         self._release_resources(container)
         self.log("exited", container.name)
-        self.journal.record_container_event(CommandKind.TASK_EXITED, container.name)
+        self.channel.record_container_event(CommandKind.TASK_EXITED, container.name)
         if not container.spec.ports:
-            self.journal.record_container_event(CommandKind.SANDBOX_REMOVED, container.name)
+            self.channel.record_container_event(CommandKind.SANDBOX_REMOVED, container.name)
         if container.spec.restart != "no":
             container.networks_to_rejoin = sorted(container.networks & self.overlays)
             for network in container.networks_to_rejoin:
@@ -221,5 +221,5 @@ class StandaloneContainers(SwarmComponent):
             self._announce_endpoint(container.name, network, attached=True)
         container.networks_to_rejoin = []
         startup_ps = container.spec.image.startup_time
-        self.journal.record_container_event(CommandKind.TASK_RESTARTED, container.name, startup_ps)
+        self.channel.record_container_event(CommandKind.TASK_RESTARTED, container.name, startup_ps)
         self._on_process_start(container)

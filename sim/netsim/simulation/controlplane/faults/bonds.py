@@ -31,7 +31,7 @@ class BondDrivers(SwarmComponent):
         """Bring one link of a bonded NIC up or down. With all links down, the node is offline."""
         down_links = self.down_links[node]
         (down_links.discard if up else down_links.add)(link)
-        self.journal.record_node_event(CommandKind.BOND_CABLE_STATE, node, link, LinkState(up))
+        self.channel.record_node_event(CommandKind.BOND_CABLE_STATE, node, link, LinkState(up))
         # Connectivity changes when the last link goes down or the first one comes back.
         if len(down_links) == self.bonds[node].links - up:
             self.underlay.tx_up[node] = self.underlay.rx_up[node] = up
@@ -47,7 +47,7 @@ class BondDrivers(SwarmComponent):
             links = self.active_links[node] if self.active_links[node][0] in links else links[:1]
         if links and links != self.active_links[node]:
             self.active_links[node] = links
-            self.journal.record_node_event(
+            self.channel.record_node_event(
                 CommandKind.BOND_ACTIVE_CABLES, node, sum(1 << (link - 1) for link in links)
             )
             self.log("bond", name, message("swarm.bond_links", links=links))

@@ -226,14 +226,14 @@ class FaultInjector(SwarmComponent):
         for pool, cores in saved_cores.items():
             pool.set_cores(cores * max(1e-6, 1 - fraction))
         for node in nodes:
-            self.journal.record_cpu_steal(node, fraction)
+            self.channel.record_cpu_steal(node, fraction)
             if freezes:
                 self.power.freeze(node)
         yield from self._wait_for_fault_end(fault)
         for pool, cores in saved_cores.items():
             pool.set_cores(cores)
         for node in nodes:
-            self.journal.record_cpu_steal(node, 0)
+            self.channel.record_cpu_steal(node, 0)
             if freezes:
                 self.power.unfreeze(node)
 

@@ -23,7 +23,7 @@ class NodePower(SwarmComponent):
         self._boot_started_ps.pop(node, None)
         if self.underlay.powered[node]:
             self.underlay.set_node_state(node, powered=False)
-            self.journal.record_node_event(CommandKind.NODE_DOWN, node)
+            self.channel.record_node_event(CommandKind.NODE_DOWN, node)
             self.swarm.standalone.on_power_loss(node)
             self.swarm.agents.on_power_loss(node)
             self._leave_swarm(node)
@@ -37,7 +37,7 @@ class NodePower(SwarmComponent):
         if self._boot_started_ps.get(node) == started_ps:
             del self._boot_started_ps[node]
             self.underlay.set_node_state(node, powered=True, daemon_running=True)
-            self.journal.record_node_event(CommandKind.NODE_UP, node)
+            self.channel.record_node_event(CommandKind.NODE_UP, node)
             self._restore_standalone_containers(node, live_restore=True)  # Nothing is left to kill.
             self._rejoin_swarm(node)
 

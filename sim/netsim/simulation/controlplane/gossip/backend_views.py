@@ -1,13 +1,16 @@
 # mypy: disable-error-code="no-untyped-def,no-untyped-call"
 """Which backends each node's load balancers and DNS have, and when they learn of changes.
 
-When a node writes a NetworkDB entry, one command with an array of times by node goes into the
-journal. Its times are filled in later, as the entry reaches each node.
+A change reaches many nodes in each gossip step. It is reported once per step, with an array of
+those nodes, so its cost in Python does not grow with the size of the swarm.
 """
 
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
+from functools import partial
+from itertools import groupby
+from operator import itemgetter
 from typing import NamedTuple
 
 import numpy as np
@@ -21,14 +24,12 @@ from netsim.simulation.controlplane.gossip.memberlist import Memberlist
 from netsim.simulation.controlplane.gossip.views import is_networkdb_peer
 from netsim.simulation.controlplane.managers.store import StoredTask
 from netsim.simulation.controlplane.reachability import Bools
-from netsim.simulation.dataplane.commands import NEVER_PS, CommandKind, DataPlaneCommand
+from netsim.simulation.dataplane.commands import CommandKind, DataPlaneCommand
+from netsim.simulation.environment import AFTER_OTHER_EVENTS
 
 
 class BackendTable(NamedTuple):
-    """Arrays by task ID that record which nodes have each task as a load balancer backend.
-
-    The `*_pointer` fields hold the memory addresses of arrays that are indexed by node.
-    """
+    """Arrays by task ID that record which nodes have each task as a load balancer backend."""
 
     # By task and node. Stored inverted, so that the tasks that all nodes have touch no memory.
     is_missing_on_node: Bools
@@ -36,11 +37,18 @@ class BackendTable(NamedTuple):
     needs_networkdb_entry_redelivery: Bools
     latest_entry_adds_backend: Int64Array  # Whether the latest entry adds the backend.
     owner_node: Int64Array  # The task's node.
-    entry_delivery_times_array_address: Int64Array  # When each node receives the latest entry.
-    # When each node drops the backend without an entry saying so.
-    backend_removal_times_array_address: Int64Array
-    # How many backends of the task's service each node has.
+    # The memory address of an array with each node's number of backends of the task's service.
     backend_counts_array_address: Int64Array
+
+
+class EndpointEntry(NamedTuple):
+    """The latest version of a standalone container's DNS record or FDB entry."""
+
+    kind: CommandKind
+    container: str
+    network: str
+    is_pending_on_node: Bools
+    event_delay_ps: int = 0  # How long a node takes to apply the entry after it has received it.
 
 
 def create_backend_table(
@@ -53,7 +61,7 @@ def create_backend_table(
     table = BackendTable(
         np.zeros((task_count, node_count), np.bool_),
         np.zeros(task_count, np.bool_),
-        *np.zeros((5, task_count), np.int64),
+        *np.zeros((3, task_count), np.int64),
     )
     for column, old_column in zip(table, old or (), strict=False):
         # Zero pages use no memory until they are written, so only nonzero rows are copied.
@@ -63,7 +71,7 @@ def create_backend_table(
 
 
 @entry_point
-def add_backends_to_node_views(table, members, task_ids, nodes, start, now_ps):
+def add_backends_to_node_views(table, members, task_ids, nodes, start):
     """Add task `task_ids[i]` to the load balancer of node `nodes[i]`, for each i from `start`.
 
     This compiled fast path handles only the common case, in which the node already has other
@@ -80,8 +88,6 @@ def add_backends_to_node_views(table, members, task_ids, nodes, start, now_ps):
         counts = view_ints_at(table.backend_counts_array_address[task_id], 0)
         if not is_networkdb_peer(members, node, table.owner_node[task_id]) or counts[node] == 0:
             return index
-        times_ps = view_ints_at(table.entry_delivery_times_array_address[task_id], 0)
-        times_ps[node] = min(times_ps[node], now_ps)
         if table.is_missing_on_node[task_id, node]:
             table.is_missing_on_node[task_id, node] = False
             counts[node] += 1
@@ -89,44 +95,29 @@ def add_backends_to_node_views(table, members, task_ids, nodes, start, now_ps):
 
 
 @entry_point
-def remove_backends_from_node_views(table, task_ids, nodes, start, now_ps):
-    """Remove the tasks `task_ids[start:]` from the load balancers of the given nodes.
-
-    This compiled fast path can only write removal times into an existing data plane command. It
-    stops at the first task that needs a new command, and returns that task's index for the caller
-    to process. It returns `len(task_ids)` when it is done.
-    """
-    for index in range(start, len(task_ids)):
+def remove_backends_from_node_views(table, task_ids, nodes):
+    """Remove the given tasks from the load balancers of the given nodes."""
+    for index in range(len(task_ids)):
         task_id = task_ids[index]
-        address = table.backend_removal_times_array_address[task_id]
-        times_ps = view_ints_at(address, 0)
         counts = view_ints_at(table.backend_counts_array_address[task_id], 0)
-        for position in range(len(nodes)):
-            node = nodes[position]
-            if not table.is_missing_on_node[task_id, node] and (
-                address == 0 or times_ps[node] != NEVER_PS
-            ):
-                return index
         for position in range(len(nodes)):
             node = nodes[position]
             if not table.is_missing_on_node[task_id, node]:
                 table.is_missing_on_node[task_id, node] = True
                 table.needs_networkdb_entry_redelivery[task_id] = True
-                times_ps[node] = now_ps
                 counts[node] -= 1
-    return len(task_ids)
 
 
 class PerNodeLoadBalancerBackends(SwarmComponent):
     """Tracks which tasks each node's load balancers currently have as backends.
-
-    Every change is recorded in the journal as a command for the data plane.
 
     Attributes:
         backend_counts: For each service, the number of its backends that each node has.
         select_ready_nodes: Given a new backend and the nodes that have received it, returns the
             nodes that can use it at once. The others get it through `release_withheld_backend`.
         on_backend_removed: Callbacks that receive a node and a task whose removal it has received.
+        on_backend_change: Callbacks that receive the kind of a change, its task, and the nodes that
+            have just applied it. A node may be reported again for a change that it already has.
     """
 
     def __init__(self, context: SwarmContext, members: Memberlist) -> None:
@@ -140,13 +131,14 @@ class PerNodeLoadBalancerBackends(SwarmComponent):
             lambda task, nodes: nodes
         )
         self.on_backend_removed: list[Callable[[int, StoredTask], None]] = []
+        self.on_backend_change: list[Callable[[CommandKind, StoredTask, Int64Array], None]] = []
         self._tasks: dict[int, StoredTask] = {}
         self._draining_tasks: set[StoredTask] = set()
-        self._latest_entries: dict[
-            int, tuple[CommandKind, Int64Array]
-        ] = {}  # Kind and delivery times, by ID.
-        self._event_delays_ps: dict[int, int] = {}
-        self._local_changes: dict[tuple[CommandKind, StoredTask], Int64Array] = {}
+        self._latest_entry_kinds: dict[int, CommandKind] = {}  # By task ID.
+        self._write_numbers: dict[int, int] = {}  # The order of the latest entries, by task ID.
+        self._write_count = 0
+        self._endpoint_entries: dict[int, EndpointEntry] = {}
+        self._unreported_changes: list[tuple[CommandKind, int, Int64Array]] = []
 
     def add_tasks(self, tasks: Sequence[StoredTask]) -> None:
         """Start tracking started tasks of one service as load balancer backends.
@@ -172,12 +164,11 @@ class PerNodeLoadBalancerBackends(SwarmComponent):
         `deliver_entry`.
         """
         assert task.node is not None
-        times_ps = self._add_backend_command(kind, task)
-        self._latest_entries[task.id] = kind, times_ps
+        self._write_count += 1
+        self._latest_entry_kinds[task.id], self._write_numbers[task.id] = kind, self._write_count
         if kind == CommandKind.BACKEND_WEIGHT:
             self._draining_tasks.add(task)
         self._table.latest_entry_adds_backend[task.id] = kind == CommandKind.BACKEND_ADD
-        self._table.entry_delivery_times_array_address[task.id] = times_ps.ctypes.data
         self.deliver_entry(task.id, [task.node])
 
     def record_endpoint_change(
@@ -185,14 +176,12 @@ class PerNodeLoadBalancerBackends(SwarmComponent):
     ) -> None:
         """Record that a container joins or leaves a network, and update DNS on its own node."""
         kind = CommandKind.NETWORK_CONNECT if attached else CommandKind.NETWORK_DISCONNECT
-        self.journal.commands.append(
-            DataPlaneCommand(kind, container, self.env.now_ps, network=network)
-        )
-        self._journal_undelivered_networkdb_entry(
+        self.channel.send(DataPlaneCommand(kind, container, self.env.now_ps, network=network))
+        self._endpoint_entries[entry_id] = EndpointEntry(
             CommandKind.DNS_RECORD_ADD if attached else CommandKind.DNS_RECORD_REMOVE,
             container,
             network,
-            entry_id,
+            np.ones(self._node_count, np.bool_),
         )
         self.deliver_entry(entry_id, [node])
 
@@ -205,40 +194,42 @@ class PerNodeLoadBalancerBackends(SwarmComponent):
         `event_delay_ps` after it receives the Serf event that announces the address. `entry_id`
         identifies that announcement in `deliver_entry`.
         """
-        times_ps = np.full(self._node_count, self.env.now_ps, np.int64)
-        times_ps[node] = NEVER_PS
-        self.journal.commands.append(
-            DataPlaneCommand(
-                CommandKind.FDB_ENTRY_REMOVE, container, times_ps=times_ps, network=network
-            )
-        )
-        self._event_delays_ps[entry_id] = event_delay_ps
-        self._journal_undelivered_networkdb_entry(
-            CommandKind.FDB_ENTRY_ADD, container, network, entry_id
+        is_remote = np.arange(self._node_count) != node
+        removal = EndpointEntry(CommandKind.FDB_ENTRY_REMOVE, container, network, is_remote)
+        self._apply_endpoint_entry(removal, np.arange(self._node_count))
+        self._endpoint_entries[entry_id] = EndpointEntry(
+            CommandKind.FDB_ENTRY_ADD, container, network, np.ones_like(is_remote), event_delay_ps
         )
 
-    def _journal_undelivered_networkdb_entry(
-        self, kind: CommandKind, container: str, network: str, entry_id: int
-    ) -> None:
-        times_ps = np.full(self._node_count, NEVER_PS, np.int64)
-        self._latest_entries[entry_id] = kind, times_ps
-        self.journal.commands.append(
-            DataPlaneCommand(kind, container, times_ps=times_ps, network=network)
-        )
+    def _apply_endpoint_entry(self, entry: EndpointEntry, nodes: Int64Array) -> None:
+        """Send the command for a DNS record or FDB entry to those nodes that do not have it yet."""
+        nodes = nodes[entry.is_pending_on_node[nodes]]
+        entry.is_pending_on_node[nodes] = False
+        if len(nodes):
+            self.channel.send(
+                DataPlaneCommand(
+                    entry.kind, entry.container, self.env.now_ps, nodes=nodes, network=entry.network
+                )
+            )
 
     def deliver_entries(self, entry_ids: Int64Array, nodes: Int64Array) -> None:
         """Deliver the NetworkDB entry `entry_ids[i]` to the node `nodes[i]`, for each i.
 
         All deliveries of the same entry must be next to each other in the arrays.
         """
-        state, now_ps, start = self.members.state, self.env.now_ps, 0
-        while (
-            start := add_backends_to_node_views(self._table, state, entry_ids, nodes, start, now_ps)
-        ) < len(nodes):
-            entry_id = int(entry_ids[start])
-            end = start + int((entry_ids[start:] == entry_id).sum())
-            if not self._is_entry_delivered(entry_id, nodes[start:end].tolist()):
-                self.deliver_entry(entry_id, nodes[start:end])
+        state, start = self.members.state, 0
+        while start < len(nodes):
+            end = add_backends_to_node_views(self._table, state, entry_ids, nodes, start)
+            if end == start:
+                entry_id = int(entry_ids[start])
+                end += int((entry_ids[start:] == entry_id).sum())
+                if not self._is_added_on_all(entry_id, nodes[start:end]):
+                    self.deliver_entry(entry_id, nodes[start:end])
+            elif self.on_backend_change:
+                starts = (start + np.flatnonzero(np.diff(entry_ids[start:end], prepend=0))).tolist()
+                for first, last in zip(starts, [*starts[1:], end], strict=True):
+                    task_id = int(entry_ids[first])
+                    self._report_change(CommandKind.BACKEND_ADD, task_id, nodes[first:last])
             start = end
 
     def deliver_entry(
@@ -250,9 +241,16 @@ class PerNodeLoadBalancerBackends(SwarmComponent):
         network. `is_query_reply` means that the nodes asked Serf for the entry, so the usual delay
         of Serf events does not apply.
         """
-        kind, times_ps = self._latest_entries[entry_id]
-        task, receivers = self._tasks.get(entry_id), np.asarray(nodes, np.int64)
-        if task is not None and kind == CommandKind.BACKEND_ADD:
+        receivers = np.asarray(nodes, np.int64)
+        if entry := self._endpoint_entries.get(entry_id):
+            if entry.event_delay_ps and not is_query_reply:
+                apply = partial(self._apply_endpoint_entry, entry, receivers)
+                self.env.call_later(entry.event_delay_ps, apply)
+            else:
+                self._apply_endpoint_entry(entry, receivers)
+            return
+        kind, task = self._latest_entry_kinds[entry_id], self._tasks[entry_id]
+        if kind == CommandKind.BACKEND_ADD:
             assert task.node is not None
             state = self.members.state
             accepts = np.array(
@@ -264,23 +262,19 @@ class PerNodeLoadBalancerBackends(SwarmComponent):
             receivers = self.select_ready_nodes(task, receivers)
             if len(receivers) < len(nodes):
                 self._table.needs_networkdb_entry_redelivery[entry_id] = True
-        delay_ps = 0 if is_query_reply else self._event_delays_ps.get(entry_id, 0)
-        times_ps[receivers] = np.minimum(times_ps[receivers], self.env.now_ps + delay_ps)
-        if task is not None and kind != CommandKind.BACKEND_WEIGHT:
+        if kind == CommandKind.BACKEND_WEIGHT:
+            self._report_change(kind, entry_id, receivers)
+        else:
             self._update_backend_presence_on_nodes(kind, task, receivers)
-            if kind == CommandKind.BACKEND_REMOVE:
-                for node in receivers.tolist():
-                    for callback in self.on_backend_removed:
-                        callback(node, task)
+        if kind == CommandKind.BACKEND_REMOVE:
+            for node in receivers.tolist():
+                for callback in self.on_backend_removed:
+                    callback(node, task)
 
-    def _is_entry_delivered(self, entry_id: int, nodes: list[int]) -> bool:
-        """Return whether delivering an entry to these nodes again would change nothing."""
-        (kind, times_ps), now_ps = self._latest_entries[entry_id], self.env.now_ps
-        if entry_id not in self._tasks or kind == CommandKind.BACKEND_WEIGHT:
-            return all(times_ps[node] <= now_ps for node in nodes)
-        is_missing = self._table.is_missing_on_node[entry_id]
-        is_added = kind == CommandKind.BACKEND_ADD
-        return all(times_ps[node] <= now_ps and is_missing[node] != is_added for node in nodes)
+    def _is_added_on_all(self, entry_id: int, nodes: Int64Array) -> bool:
+        """Return whether an entry adds a backend that all of the given nodes already have."""
+        is_addition = self._latest_entry_kinds.get(entry_id) == CommandKind.BACKEND_ADD
+        return is_addition and not self._table.is_missing_on_node[entry_id, nodes].any()
 
     def find_entries_needing_redelivery(self, entry_ids: Int64Array) -> Bools:
         """Return a boolean mask of the NetworkDB entries that a bulk sync should deliver again.
@@ -296,25 +290,25 @@ class PerNodeLoadBalancerBackends(SwarmComponent):
         """Return whether a node has a task as a backend."""
         return task.id in self._tasks and not self._table.is_missing_on_node[task.id, node]
 
+    def find_nodes_with_backend(self, task: StoredTask) -> Bools:
+        """Return a boolean mask of the nodes that have a started task as a backend."""
+        has_backend: Bools = ~self._table.is_missing_on_node[task.id]
+        return has_backend
+
     def remove_backends_of_dead_node(self, observers: Int64Array, dead_node: int) -> None:
         """Remove the tasks of `dead_node` from the load balancers of the nodes in `observers`."""
-        tasks, start = self.journal.tasks_by_node.get(dead_node, []), 0
-        task_ids = np.array([task.id for task in tasks], np.int64)
-        while (
-            start := remove_backends_from_node_views(
-                self._table, task_ids, observers, start, self.env.now_ps
-            )
-        ) < len(tasks):
-            holders = observers[~self._table.is_missing_on_node[task_ids[start], observers]]
-            self._change_backend_without_gossip(CommandKind.BACKEND_REMOVE, tasks[start], holders)
-            start += 1
+        task_ids = [task.id for task in self.channel.tasks_by_node.get(dead_node, ())]
+        for task_id in task_ids if self.on_backend_change else ():
+            holders = observers[~self._table.is_missing_on_node[task_id, observers]]
+            self._report_change(CommandKind.BACKEND_REMOVE, task_id, holders)
+        remove_backends_from_node_views(self._table, np.array(task_ids, np.int64), observers)
 
     def restore_backends_of_revived_node(self, observer: int, owner: int) -> None:
         """Restore the backends on node `owner` in the load balancers of node `observer`.
 
         The observer removed these backends when it declared the owner dead.
         """
-        for task in self.journal.tasks_by_node.get(owner, ()):
+        for task in self.channel.tasks_by_node.get(owner, ()):
             if self._table.is_missing_on_node[task.id, observer] and self._is_serving(task):
                 self._change_backend_without_gossip(CommandKind.BACKEND_ADD, task, observer)
 
@@ -328,11 +322,10 @@ class PerNodeLoadBalancerBackends(SwarmComponent):
         for task in self._tasks.values():
             is_missing = self._table.is_missing_on_node[task.id]
             if task.node == node and not task.is_published_as_backend:
-                if self._latest_entries.get(task.id, (None,))[0] != CommandKind.BACKEND_REMOVE:
-                    for observer in np.flatnonzero(~is_missing).tolist():
-                        self._change_backend_without_gossip(
-                            CommandKind.BACKEND_REMOVE, task, observer
-                        )
+                holders = np.flatnonzero(~is_missing)
+                is_spreading = self._latest_entry_kinds.get(task.id) == CommandKind.BACKEND_REMOVE
+                if len(holders) and not is_spreading:
+                    self._change_backend_without_gossip(CommandKind.BACKEND_REMOVE, task, holders)
             elif self._is_serving(task) == is_missing[node]:
                 self._change_backend_without_gossip(
                     CommandKind.BACKEND_ADD if is_missing[node] else CommandKind.BACKEND_REMOVE,
@@ -346,18 +339,12 @@ class PerNodeLoadBalancerBackends(SwarmComponent):
 
     def release_withheld_backend(self, node: int, task: StoredTask) -> None:
         """Let a node use a backend that was held back, if the task is still serving."""
-        if not self._table.is_missing_on_node[task.id, node] or not self._is_serving(task):
-            return
-        kind, times_ps = self._latest_entries.get(task.id, (None, None))
-        if kind == CommandKind.BACKEND_ADD and times_ps is not None and times_ps[node] == NEVER_PS:
-            times_ps[node] = self.env.now_ps
-            self._update_backend_presence_on_nodes(CommandKind.BACKEND_ADD, task, node)
-        else:
+        if self._table.is_missing_on_node[task.id, node] and self._is_serving(task):
             self._change_backend_without_gossip(CommandKind.BACKEND_ADD, task, node)
 
     def has_serving_tasks(self, node: int) -> bool:
         """Return whether a node runs any task that other nodes should have as a backend."""
-        return any(self._is_serving(task) for task in self.journal.tasks_by_node.get(node, ()))
+        return any(self._is_serving(task) for task in self.channel.tasks_by_node.get(node, ()))
 
     def _is_serving(self, task: StoredTask) -> bool:
         if task.node is None or not task.is_published_as_backend or task in self._draining_tasks:
@@ -367,30 +354,9 @@ class PerNodeLoadBalancerBackends(SwarmComponent):
     def _change_backend_without_gossip(
         self, kind: CommandKind, task: StoredTask, nodes: int | Int64Array
     ) -> None:
-        """Add or remove a backend on the given nodes immediately, without waiting for gossip.
-
-        `kind` says whether the task is added or removed. To keep the journal short, the previous
-        such command for the task is reused if it has not been applied on any of these nodes.
-        """
-        times_ps = self._local_changes.get((kind, task))
-        if times_ps is None or (times_ps[nodes] != NEVER_PS).any():
-            times_ps = self._local_changes[kind, task] = self._add_backend_command(kind, task)
-            if kind == CommandKind.BACKEND_REMOVE:
-                self._table.backend_removal_times_array_address[task.id] = times_ps.ctypes.data
-        times_ps[nodes] = self.env.now_ps
+        """Add or remove a backend on the given nodes immediately, without waiting for gossip."""
         self._table.needs_networkdb_entry_redelivery[task.id] = True
         self._update_backend_presence_on_nodes(kind, task, nodes)
-
-    def _add_backend_command(self, kind: CommandKind, task: StoredTask) -> Int64Array:
-        """Append a data plane command that adds, drains or removes a task as a backend.
-
-        Returns the command's array of times at which each node applies the change. All times start
-        as `NEVER_PS`, and the caller fills them in.
-        """
-        times_ps = np.full(self._node_count, NEVER_PS, np.int64)
-        name, weight = self.journal.task_names[task], int(kind == CommandKind.BACKEND_ADD)
-        self.journal.commands.append(DataPlaneCommand(kind, name, value=weight, times_ps=times_ps))
-        return times_ps
 
     def _update_backend_presence_on_nodes(
         self, kind: CommandKind, task: StoredTask, nodes: int | Int64Array
@@ -401,3 +367,24 @@ class PerNodeLoadBalancerBackends(SwarmComponent):
         changed = indices[is_missing[indices] == is_added]
         is_missing[changed] = not is_added
         self.backend_counts[task.service][changed] += 1 if is_added else -1
+        self._report_change(kind, task.id, changed)
+
+    def _report_change(self, kind: CommandKind, task_id: int, nodes: Int64Array) -> None:
+        """Queue a change for `on_backend_change`, if there is any such callback."""
+        if self.on_backend_change and len(nodes):
+            if not self._unreported_changes:
+                self.env.call_later(0, self._flush_changes, AFTER_OTHER_EVENTS)
+            self._unreported_changes.append((kind, task_id, nodes))
+
+    def _flush_changes(self) -> None:
+        """Report the changes of the current instant, merging those of the same kind and task.
+
+        The order in which backends are added affects IPVS. Changes that reach a node at the same
+        time apply in the order in which their entries were written.
+        """
+        changes, self._unreported_changes = self._unreported_changes, []
+        changes.sort(key=lambda change: (self._write_numbers.get(change[1], 0), change[1]))
+        for (kind, task_id), group in groupby(changes, itemgetter(0, 1)):
+            nodes = np.concatenate([change[2] for change in group])
+            for callback in self.on_backend_change:
+                callback(kind, self._tasks[task_id], nodes)

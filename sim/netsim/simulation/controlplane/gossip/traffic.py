@@ -142,7 +142,7 @@ class GossipTraffic(SwarmComponent):
         has_changed = np.abs(rates_bps - self._reported_bps) >= self._thresholds_bps
         for group in np.flatnonzero(has_changed | is_idle_again).tolist():
             self._reported_bps[group] = rates_bps[group]
-            self.journal.record_background_traffic_rate(
+            self.channel.record_background_traffic_rate(
                 "gossip", group, round(float(rates_bps[group]))
             )
         self._is_reported_idle = not np.count_nonzero(self._reported_bps != self._idle_bps)

@@ -45,7 +45,7 @@ class Orchestrator(SwarmComponent):
             task.slot > service.replicas
             and len(service.group_runnable_tasks_by_slot()) >= service.replicas
         ):
-            self.journal.record_slot_removal(service.name, task.slot)
+            self.channel.record_slot_removal(service.name, task.slot)
             return
         if has_exited:
             if not self.should_restart(service, task):
@@ -123,7 +123,7 @@ class Orchestrator(SwarmComponent):
             for task in slots.pop(slot):
                 per_node[task.node] -= 1
                 self.tasks.shut_down_task(task)
-            self.journal.record_slot_removal(name, slot)
+            self.channel.record_slot_removal(name, slot)
 
 
 def _is_restart_excluded_by_condition(condition: str, task: StoredTask) -> bool:

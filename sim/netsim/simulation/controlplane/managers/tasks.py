@@ -148,7 +148,7 @@ class TaskLifecycle(SwarmComponent):
             self._handle_exit(task)
         elif state == task.desired_state == TaskState.RUNNING:
             self.store.services[task.service].running_tasks.add(task)
-            self.journal.record_api_task_listing(task, is_running=True)
+            self.channel.record_api_task_listing(task, is_running=True)
             self._log_state(task)
         self.failovers.update_replacement_milestones()
 
@@ -173,7 +173,7 @@ class TaskLifecycle(SwarmComponent):
 
     def _remove_from_running_tasks(self, task: StoredTask) -> None:
         self.store.services[task.service].running_tasks.discard(task)
-        self.journal.record_api_task_listing(task, is_running=False)
+        self.channel.record_api_task_listing(task, is_running=False)
 
     def _release_addresses(self, task: StoredTask) -> None:
         for unblocked in self.allocator.release(task):

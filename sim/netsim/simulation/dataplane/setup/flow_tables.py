@@ -366,12 +366,11 @@ class FlowTableRegistry:
             return
         if command.network and command.network != group.reach.network:
             return
-        times = command.times_ps
-        due_ps = (
-            np.full(len(group.backend_list_ids), command.at_ps)
-            if times is None
-            else times[group.owner_node_indexes]
-        )
+        due_ps = np.full(len(group.backend_list_ids), command.at_ps)
+        if command.nodes is not None:
+            is_notified = np.zeros(len(self.node_ids), np.bool_)
+            is_notified[command.nodes] = True
+            due_ps[~is_notified[group.owner_node_indexes]] = NEVER_PS
         if key in self._poll_schedules:
             every, first = self._poll_schedules[key]
             is_initial = (

@@ -1,8 +1,8 @@
-"""The commands that the control plane issues to the data plane during a run."""
+"""The channel through which the control plane sends commands to the data plane."""
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 
 import numpy as np
 
@@ -17,27 +17,31 @@ from netsim.simulation.environment import PicosecondEnvironment
 #: CPU steal is capped just below 100%, in parts per million, so that all work eventually ends.
 MAX_STEAL_PPM = 999_999
 
+CommandSink = Callable[[DataPlaneCommand], None]
 
-class DataPlaneCommandJournal:
-    """Records data plane commands in the order in which the control plane issues them.
+
+class CommandChannel:
+    """Passes each command to its subscribers at the moment when the control plane issues it.
 
     Attributes:
-        commands: The commands so far.
         runtime_tasks: The tasks that were started during the run.
         task_names: The data plane's name for each task that has been started.
         tasks_by_node: The tasks that have been started on each node.
-        vip_holders: The time (ps) and node name of each move of the VRRP address. An empty name
-            means that no node holds the address.
+        on_task_start: Callbacks that receive each task that starts during the run.
     """
 
     def __init__(self, env: PicosecondEnvironment, underlay: Underlay, scenario: Scenario) -> None:
         self.env = env
         self.underlay = underlay
-        self.commands: list[DataPlaneCommand] = []
+        self._subscribers: dict[CommandKind, list[CommandSink]] = {}
+        self._start_ps = env.now_ps
+        self._initial_commands: list[DataPlaneCommand] = []
         self.runtime_tasks: list[TaskAddedDuringRun] = []
         self.task_names: dict[StoredTask, str] = {}
         self.tasks_by_node: dict[int, list[StoredTask]] = {}
-        self.vip_holders: list[tuple[int, str]] = []
+        self.on_task_start: list[Callable[[StoredTask, TaskAddedDuringRun], None]] = []
+        self._last_vip_holder = ""
+        self._external_rtt_ps = scenario.outside.rtt
         self._live_tasks_by_slot: dict[tuple[str, int], set[StoredTask]] = {}
         self._removed_slots: set[tuple[str, int]] = set()
         self._link_states: dict[tuple[int, str], LinkState] = {}
@@ -47,6 +51,26 @@ class DataPlaneCommandJournal:
         self._listed: set[StoredTask] | None = (
             set() if has_calls_using_service_discovery(scenario) else None
         )
+
+    def subscribe(self, sink: CommandSink, *kinds: CommandKind) -> None:
+        """Call `sink` with every command of the given kinds, or of any kind if none is given.
+
+        The sink first receives the commands that set up the initial state, because components issue
+        them while the control plane is still being built. No other commands are stored.
+        """
+        for kind in kinds or CommandKind:
+            self._subscribers.setdefault(kind, []).append(sink)
+        for command in self._initial_commands.copy():
+            if not kinds or command.kind in kinds:
+                sink(command)
+
+    def send(self, command: DataPlaneCommand) -> None:
+        """Issue a command, which must take effect now or later."""
+        assert command.at_ps >= self.env.now_ps, "a command cannot change the past"
+        if self.env.now_ps == self._start_ps:
+            self._initial_commands.append(command)
+        for sink in self._subscribers.get(command.kind, ()):
+            sink(command)
 
     def adopt_initial_tasks(self, tasks: Sequence[StoredTask], names: Iterable[str]) -> None:
         """Register tasks that are already running when the simulation starts."""
@@ -63,10 +87,11 @@ class DataPlaneCommandJournal:
         assert task.node is not None
         name, node = f"{task.name}.{task.id}", self.underlay.names[task.node]
         self._register_task(task, name)
-        self.runtime_tasks.append(
-            TaskAddedDuringRun(task.service, name, task.slot, node, task.spec, addresses)
-        )
+        added = TaskAddedDuringRun(task.service, name, task.slot, node, task.spec, addresses)
+        self.runtime_tasks.append(added)
         self.record_container_event(CommandKind.TASK_LISTENING, name, task.spec.image.startup_time)
+        for callback in self.on_task_start:
+            callback(task, added)
 
     def _register_task(self, task: StoredTask, name: str) -> None:
         assert task.node is not None
@@ -88,7 +113,7 @@ class DataPlaneCommandJournal:
             else CommandKind.DISCOVERED_BACKEND_REMOVE
         )
         name = self.task_names[task]
-        self.commands.append(DataPlaneCommand(kind, name, self.env.now_ps, value=int(is_running)))
+        self.send(DataPlaneCommand(kind, name, self.env.now_ps, value=int(is_running)))
 
     def record_task_event(self, kind: CommandKind, task: StoredTask) -> None:
         """Record a data plane command, such as an exit, for a task that has been started."""
@@ -102,7 +127,7 @@ class DataPlaneCommandJournal:
 
         The command takes effect `delay_ps` from now.
         """
-        self.commands.append(DataPlaneCommand(kind, name, self.env.now_ps + delay_ps))
+        self.send(DataPlaneCommand(kind, name, self.env.now_ps + delay_ps))
 
     def record_slot_removal(self, service: str, slot: int) -> None:
         """Record that scaling down has removed replica number `slot` of a service.
@@ -119,7 +144,7 @@ class DataPlaneCommandJournal:
     def _emit_slot_removal_if_no_live_tasks(self, service: str, slot: int) -> None:
         key = service, slot
         if key in self._removed_slots and not self._live_tasks_by_slot.get(key):
-            self.commands.append(
+            self.send(
                 DataPlaneCommand(CommandKind.SLOT_REMOVED, service, self.env.now_ps, value=slot)
             )
 
@@ -131,7 +156,7 @@ class DataPlaneCommandJournal:
         The meaning of `value` and `link` depends on `kind`.
         """
         name = self.underlay.names[node]
-        self.commands.append(DataPlaneCommand(kind, name, self.env.now_ps, value=value, link=link))
+        self.send(DataPlaneCommand(kind, name, self.env.now_ps, value=value, link=link))
         if kind == CommandKind.NODE_DOWN:
             for task in self.tasks_by_node.get(node, ()):
                 self._record_exit(task)
@@ -149,9 +174,27 @@ class DataPlaneCommandJournal:
         """
         rates_bps = self._background_bps.setdefault(group, {})
         rates_bps[source] = rate_bps
-        self.commands += self.underlay.transmitters.build_background_traffic_commands(
+        for command in self.underlay.transmitters.build_background_traffic_commands(
             group, sum(rates_bps.values()), self.env.now_ps
-        )
+        ):
+            self.send(command)
+
+    def record_floating_vip_move(self, holder: str) -> None:
+        """Record that the VRRP address has moved to the node `holder`, or to no node if it is "".
+
+        In reality, the router picks the node when a packet arrives. The data plane picks it when
+        the client sends, half a round trip earlier. The nodes therefore see the move half a round
+        trip after the clients, so that no packet in flight is lost to the wrong node.
+        """
+        now_ps, previous = self.env.now_ps, self._last_vip_holder
+        delay_ps = 0 if now_ps == self._start_ps else self._external_rtt_ps // 2
+        self.send(DataPlaneCommand(CommandKind.FLOATING_VIP_MOVED, holder, now_ps + delay_ps))
+        if holder and holder != previous:
+            self._last_vip_holder = holder
+            self.send(DataPlaneCommand(CommandKind.EXTERNAL_LB_ADD, holder, now_ps))
+            for other in [previous] if previous else self.underlay.names:
+                if other != holder:
+                    self.send(DataPlaneCommand(CommandKind.EXTERNAL_LB_REMOVE, other, now_ps))
 
     def record_topology_changes(self) -> None:
         """Record the links and partitions that have changed since the previous call."""
@@ -178,6 +221,6 @@ class DataPlaneCommandJournal:
         partition = groups if len(groups) > 1 else ()
         if partition != self._partition:
             self._partition = partition
-            self.commands.append(
+            self.send(
                 DataPlaneCommand(CommandKind.PARTITION, "", self.env.now_ps, groups=partition)
             )

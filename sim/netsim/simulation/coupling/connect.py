@@ -1,0 +1,23 @@
+"""Connects a control plane to the receiver of its commands."""
+
+from __future__ import annotations
+
+from netsim.simulation.controlplane.channel import CommandSink
+from netsim.simulation.controlplane.swarm import SwarmCluster
+from netsim.simulation.coupling.address_reuse import AddressReuse
+from netsim.simulation.coupling.host_ports import ExternalHostPorts, LocalhostPorts
+from netsim.simulation.coupling.lb_health_checks import LoadBalancerHealthChecks
+from netsim.simulation.coupling.network_changes import ClientNetworks
+
+
+def connect_data_plane(swarm: SwarmCluster, sink: CommandSink) -> None:
+    """Send all commands of a control plane to `sink`, each at the moment when it is issued.
+
+    This also creates the components that matter only to traffic. They react to the control plane's
+    events, and schedule none of their own while nothing changes. Call it before the clock runs.
+    """
+    swarm.channel.subscribe(sink)
+    AddressReuse(swarm.views)
+    ClientNetworks(swarm.views)
+    LocalhostPorts(swarm.context)
+    ExternalHostPorts(LoadBalancerHealthChecks(swarm.context))

@@ -1,0 +1,124 @@
+"""The external load balancer's health checks, and when they take a target out of rotation."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from functools import partial
+
+from netsim.simulation.controlplane.context import SwarmComponent, SwarmContext
+from netsim.simulation.dataplane.commands import CommandKind, DataPlaneCommand
+from netsim.simulation.environment import AFTER_OTHER_EVENTS, SimpyProcessGenerator
+
+
+class HealthCheckTarget:
+    """An address behind the external load balancer.
+
+    Attributes:
+        node: The node that has the address.
+        on_rotation_change: Called after the load balancer has set `is_in_rotation`.
+        is_listening: Whether a process listens on the address.
+        is_healthy: The verdict of the checks sent so far, including one that is still under way.
+        is_in_rotation: Whether the load balancer sends new connections to the address.
+        is_being_checked: Whether its checks are being simulated.
+    """
+
+    def __init__(
+        self, node: str, on_rotation_change: Callable[[], None], *, is_healthy: bool
+    ) -> None:
+        self.node = node
+        self.on_rotation_change = on_rotation_change
+        self.is_listening = self.is_healthy = self.is_in_rotation = is_healthy
+        self.is_being_checked = False
+
+
+class LoadBalancerHealthChecks(SwarmComponent):
+    """Checks the ingress nodes and the targets passed to `add_target` at a fixed interval.
+
+    One successful check adds a target, and `failures` consecutive failures remove it. A refused
+    check fails after a round trip, and an unanswered check after its timeout. A node is silent
+    while it is off, is frozen or has a link direction down. Packet loss and delay have no effect.
+
+    Checks that would only confirm a target's status are not simulated.
+    """
+
+    def __init__(self, context: SwarmContext) -> None:
+        super().__init__(context)
+        self._check = self.scenario.outside.load_balancer.healthcheck
+        self._targets: dict[str, list[HealthCheckTarget]] = {}
+        self._ingress_targets: dict[str, HealthCheckTarget] = {}
+        self._outage_causes: dict[str, set[str]] = {n: set() for n in self.model.entry_nodes()}
+        self.channel.subscribe(
+            self._on_node_change,
+            CommandKind.NODE_DOWN,
+            CommandKind.NODE_UP,
+            CommandKind.CPU_STEAL,
+            CommandKind.LINK_STATE,
+        )
+
+    def add_target(self, target: HealthCheckTarget) -> None:
+        """Start checking a target."""
+        self._targets.setdefault(target.node, []).append(target)
+        self.resume_checks(target)
+
+    def resume_checks(self, target: HealthCheckTarget) -> None:
+        """Simulate the checks of a target if its status no longer matches its condition."""
+        if (
+            self._check
+            and not target.is_being_checked
+            and self._passes(target) != target.is_healthy
+        ):
+            target.is_being_checked = True
+            self.env.process(self._run_checks(target))
+
+    def _passes(self, target: HealthCheckTarget) -> bool:
+        return target.is_listening and not self._outage_causes.get(target.node)
+
+    def _on_node_change(self, command: DataPlaneCommand) -> None:
+        node = command.subject
+        if node not in self._outage_causes:
+            return
+        if command.link is not None:
+            cause, is_broken = command.link.direction, not command.link.up
+        elif command.kind == CommandKind.CPU_STEAL:
+            cause, is_broken = "cpu", self.constants.is_machine_frozen(command.value / 1e6)
+        else:
+            cause, is_broken = "power", command.kind == CommandKind.NODE_DOWN
+        causes = self._outage_causes[node]
+        (causes.add if is_broken else causes.discard)(cause)
+        if node not in self._ingress_targets and self.scenario.outside.load_balancer.vrrp is None:
+            send = partial(self._send_ingress_rotation, node)
+            self._ingress_targets[node] = HealthCheckTarget(node, send, is_healthy=True)
+            self.add_target(self._ingress_targets[node])
+        for target in self._targets.get(node, ()):
+            self.resume_checks(target)
+
+    def _send_ingress_rotation(self, node: str) -> None:
+        is_added = self._ingress_targets[node].is_in_rotation
+        kind = CommandKind.EXTERNAL_LB_ADD if is_added else CommandKind.EXTERNAL_LB_REMOVE
+        self.channel.send(DataPlaneCommand(kind, node, self.env.now_ps))
+
+    def _run_checks(self, target: HealthCheckTarget) -> SimpyProcessGenerator:
+        check, failures = self._check, 0
+        assert check is not None
+        # The first check is at the start of the warm-up. It sees changes made at the same instant.
+        delay_ps = (-self.scenario.warmup_ps - self.env.now_ps) % check.interval
+        while True:
+            yield self.env.timeout_ps(delay_ps, AFTER_OTHER_EVENTS)
+            passes, delay_ps = self._passes(target), check.interval
+            if passes == target.is_healthy:
+                break
+            failures += 1
+            if passes or failures == check.failures:
+                target.is_healthy, failures = passes, 0
+                is_silent = self._outage_causes.get(target.node)
+                self.env.call_later(
+                    check.timeout if is_silent else self.scenario.outside.rtt,
+                    partial(self._apply_verdict, target),
+                )
+        target.is_being_checked = False
+
+    def _apply_verdict(self, target: HealthCheckTarget) -> None:
+        # A later check may have passed while this one was waiting for its timeout.
+        if target.is_in_rotation != target.is_healthy:
+            target.is_in_rotation = target.is_healthy
+            target.on_rotation_change()
