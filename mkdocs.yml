@@ -32,6 +32,7 @@ markdown_extensions:
   - toc: {permalink: true}
   - pymdownx.superfences
   - pymdownx.highlight
+not_in_nav: /findings/*.md # The index links to the page of each code.
 validation:
   nav: {omitted_files: warn}
   links: {not_found: warn, anchors: warn, unrecognized_links: warn}
@@ -53,6 +54,7 @@ nav:
       - commands.md
       - Scenario keys: scenario.md
       - thresholds.md
+      - findings/index.md
       - result.md
       - report.md
       - api.md

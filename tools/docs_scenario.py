@@ -126,6 +126,7 @@ containers:
             "ScaleTarget": "Autoscaling target",
             "Ipvs": "IPVS",
             "ContainerSpec": "Container",
+            "ExtensionSpec": "x-netsim",
         },
     ),
     ReferenceSection(

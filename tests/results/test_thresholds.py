@@ -120,7 +120,7 @@ def test_unknown_resource_is_a_scenario_error_with_a_suggestion() -> None:
         check_threshold_resources(model)
 
     (problem,) = caught.value.problems
-    assert (problem.code, problem.path, problem.line) == ("UNKNOWN_STATION", "thresholds[0]", 19)
+    assert (problem.code, problem.path, problem.line) == ("UNKNOWN_RESOURCE", "thresholds[0]", 19)
     assert "worker-1/eth0.tx" in problem.help
 
 

@@ -12,7 +12,8 @@ from netsim.analysis.result_base import AnalysisModel, get_hostnames
 from netsim.core.messages import Message
 from netsim.network.build import build_model
 from netsim.network.limits import Limit, check_limits
-from netsim.scenario.findings import FINDING_WILL_NOT_DEPLOY, Finding
+from netsim.results.findings import collect_findings
+from netsim.scenario.findings import FINDING_DEPRECATED_KEY, FINDING_WILL_NOT_DEPLOY, Finding
 from netsim.scenario.overrides import Overrides
 from netsim.scenario.problems import Problem, ScenarioError
 from netsim.scenario.schema.root import Scenario
@@ -32,8 +33,8 @@ class CheckData(AnalysisModel):
         workloads: Number of workloads.
         thresholds: Number of thresholds.
         limits: The usage of every limit, worst first.
-        findings: Problems in the scenario's stack files.
-        warnings: Deprecated keys in the scenario.
+        findings: The problems in the input and its limits, the most serious first.
+        not_modelled: The settings that can affect the result but are not simulated.
         hostnames: The user's hostnames by node name.
     """
 
@@ -46,7 +47,7 @@ class CheckData(AnalysisModel):
     thresholds: int = 0
     limits: tuple[Limit, ...] = ()
     findings: tuple[Finding, ...] = ()
-    warnings: tuple[Message, ...] = ()
+    not_modelled: tuple[Finding, ...] = ()
     hostnames: dict[str, str] = Field(default_factory=dict)
 
     @computed_field  # type: ignore[prop-decorator]
@@ -59,8 +60,18 @@ class CheckData(AnalysisModel):
 
     @property
     def exceeded(self) -> list[Limit]:
-        """The hard limits that are exceeded."""
-        return [limit for limit in self.limits if limit.status == "exceeded"]
+        """The hard limits that are exceeded, unless their findings are ignored."""
+        reported = {finding.detail for finding in self.findings}
+        return [
+            limit
+            for limit in self.limits
+            if limit.status == "exceeded" and limit.detail in reported
+        ]
+
+    @property
+    def warnings(self) -> tuple[Message, ...]:
+        """One warning for each deprecated key in the scenario."""
+        return tuple(each.detail for each in self.findings if each.code == FINDING_DEPRECATED_KEY)
 
 
 def check(
@@ -87,7 +98,7 @@ def check(
         workloads=len(scenario.load),
         thresholds=len(scenario.thresholds),
         limits=tuple(check_limits(model)),
-        findings=scenario.findings,
-        warnings=scenario.warnings,
+        findings=tuple(collect_findings(model)),
+        not_modelled=scenario.not_modeled,
         hostnames=get_hostnames(scenario),
     )

@@ -19,6 +19,7 @@ from netsim.core.messages import message
 from netsim.network.build import build_model
 from netsim.network.model.entities import Model
 from netsim.results.build import build_result
+from netsim.results.findings import collect_findings
 from netsim.results.io import load_result
 from netsim.results.result import ResultData
 from netsim.results.schema.manifest import RunCommand
@@ -157,15 +158,19 @@ def run(
         ),
     )
 
-    warnings = list(result.warnings)
+    warnings = []
     if interrupted:
-        warnings.insert(
-            0, message("run_warning.interrupted", completed=len(records), planned=rule.planned_runs)
+        warnings.append(
+            message("run_warning.interrupted", completed=len(records), planned=rule.planned_runs)
         )
     else:
         on_progress(1.0)
     if not is_summary_complete:
         warnings.append(message("run_warning.advice_interrupted"))
+    result = result.model_copy(
+        update={"findings": collect_findings(model, [*warnings, *result.warnings])}
+    )
+    summary = summary.model_copy(update={"not_modelled": scenario.not_modeled})
     overrides = scenario.overrides
     command = RunCommand(
         file=scenario.source,
@@ -180,7 +185,6 @@ def run(
     )
     manifest = result.manifest.model_copy(
         update={
-            "warnings": warnings,
             "interrupted": interrupted,
             "command": command,
             "precision": None if interrupted else rule.build_report(),

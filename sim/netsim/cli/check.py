@@ -47,7 +47,7 @@ def check_scenario(
         quiet=quiet,
         file=out,
     )
-    if (quiet or out or not is_text) and (errors := render_check_errors(report, str(file))):
+    if (quiet or out or not is_text) and (errors := render_check_errors(report)):
         print_stderr(errors)
     if not report.valid:
         raise typer.Exit(ExitCode.INVALID_INPUT)

@@ -146,7 +146,7 @@ def run_scenario(
     print_warnings(scenario.warnings)
     stopping = _parse_stopping_rule(scenario, precision, max_runs, max_time)
     stack = None if override_file is None else _read_stack(scenario)
-    model = _build_model_within_limits(file, scenario, ignore_limits=ignore_limits)
+    model = _build_model_within_limits(scenario, ignore_limits=ignore_limits)
     create_output_directory(out)
     with show_progress(quiet=quiet) as progress:
         result = run(
@@ -193,12 +193,13 @@ def _parse_stopping_rule(
     )
 
 
-def _build_model_within_limits(file: Path, scenario: Scenario, *, ignore_limits: bool) -> Model:
+def _build_model_within_limits(scenario: Scenario, *, ignore_limits: bool) -> Model:
     """Build the model, or print the exceeded hard limits and exit unless they are ignored."""
     from netsim.analysis.result_base import get_hostnames
     from netsim.network.build import ModelError, build_model
     from netsim.network.limits import check_limits
-    from netsim.report.text.check import render_exceeded_or_at_risk_limits
+    from netsim.report.text.check import render_findings
+    from netsim.results.findings import convert_limit_to_finding
 
     try:
         model, is_complete = build_model(scenario), True
@@ -213,9 +214,8 @@ def _build_model_within_limits(file: Path, scenario: Scenario, *, ignore_limits:
                 f"no IP address is left for {tasks}: {join_with_conjunction(names, limit=3)}"
             )
     elif exceeded := [limit for limit in check_limits(model) if limit.blocks_simulation]:
-        print_stderr(
-            render_exceeded_or_at_risk_limits(str(file), exceeded, get_hostnames(scenario))
-        )
+        findings = [convert_limit_to_finding(limit, scenario) for limit in exceeded]
+        print_stderr(render_findings(findings, get_hostnames(scenario)))
         print_stderr(
             f"error: {format_count(len(exceeded), 'hard limit')} exceeded; "
             "pass --ignore-limits to simulate anyway"

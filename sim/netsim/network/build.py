@@ -241,7 +241,7 @@ def _assign_published_ports(
             if published is None:
                 problems.report(
                     ("services", name, "ports", i),
-                    "PORTS_FULL",
+                    "PORTS_EXHAUSTED",
                     f"cannot assign a published port: all ports from {FIRST_DYNAMIC_PORT} to "
                     f"{LAST_DYNAMIC_PORT} are in use",
                     'set "published" to a port outside this range',

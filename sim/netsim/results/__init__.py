@@ -6,7 +6,8 @@ Read it in this order:
 2. `schema` and `result`: the models that define `result.json`.
 3. `metrics`: the statistics that turn records into estimates.
 4. `thresholds`: the verdict on each threshold of the scenario.
-5. `build`: assembles the result, with the setup from `scenario_summary` and `assumptions`.
+5. `build`: assembles the result, with its `findings`, and the setup from `scenario_summary` and
+   `assumptions`.
 6. `io`: reads result files and formats the CSV tables.
 
 Results contain no prose. `netsim.report` words their messages and saves them.

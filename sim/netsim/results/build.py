@@ -2,14 +2,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Sequence
 from itertools import islice
 
-from netsim.core.messages import Message
 from netsim.core.stats.intervals import CONFIDENCE_LEVEL
 from netsim.core.time_units import PS_PER_S
 from netsim.network.limits import check_limits
 from netsim.network.model.entities import Model
+from netsim.results.findings import collect_findings
 from netsim.results.metrics.burst_credit import compute_nic_burst_credit_metrics
 from netsim.results.metrics.failovers import compute_failover_metrics
 from netsim.results.metrics.failure_domains import compute_failure_domain_metrics
@@ -83,7 +83,7 @@ def build_result(
             *evaluate_thresholds(scenario, metrics, baseline_samples),
             *evaluate_implicit_thresholds(metrics, failovers),
         ],
-        findings=list(scenario.findings),
+        findings=collect_findings(model, warnings),
         workloads=metrics.workloads,
         bottleneck=_add_source_position_to_bottleneck(metrics),
         nodes=metrics.nodes,
@@ -106,7 +106,6 @@ def build_result(
             wall_s=wall_s,
             simulated_s=sum(record.simulated_ps for record in records) / PS_PER_S,
             events=sum(record.events for record in records),
-            warnings=_deduplicate_warnings(warnings),
             confidence_level=CONFIDENCE_LEVEL,
             interval_method="t_interval" if len(records) > 1 else "batch_means",
         ),
@@ -118,18 +117,6 @@ def build_result(
     all_resources = ColumnarResourceMetrics(metrics.resources.build_resources_csv_columns)
     result = result.with_verdict()
     return result.with_tables(all_resources, compute_timeseries(records), scenario.source)
-
-
-def _deduplicate_warnings(warnings: Iterable[Message]) -> list[Message]:
-    """Remove repeated warnings, keeping the first of each.
-
-    Warnings that differ only in their numbers count as repeats, because each run reports its own.
-    """
-    first_by_subject: dict[tuple[object, ...], Message] = {}
-    for warning in warnings:
-        names = (value for value in warning.params.values() if type(value) not in (int, float))
-        first_by_subject.setdefault((warning.code, *names), warning)
-    return list(first_by_subject.values())
 
 
 def _add_source_position_to_bottleneck(metrics: RunMetrics) -> Bottleneck:

@@ -59,7 +59,7 @@ class ResultData(ResultModel):
     thresholds: list[ThresholdResult] = []
     """The verdict on each threshold, in the order of the scenario, then the implicit ones."""
     findings: list[Finding] = []
-    """The problems found in the scenario's stack files, the worst first."""
+    """The problems in the input, its limits and the simulation, the most serious first."""
     workload_metrics: dict[str, WorkloadMetrics] = Field(alias="workloads")
     """The metrics of each workload, by name."""
     bottleneck: Bottleneck
@@ -170,7 +170,7 @@ class ResultData(ResultModel):
     @property
     def warnings(self) -> list[Message]:
         """Problems that affect how far the numbers can be trusted."""
-        return self.manifest.warnings
+        return [each.detail for each in self.findings if each.kind.group == "simulation"]
 
     @property
     def price_per_h(self) -> float | None:

@@ -1,37 +1,141 @@
-"""Findings: problems in a stack file that do not prevent the simulation."""
+"""Findings: everything that netsim has to say about an input that it can simulate.
+
+Stack file checks, limits, deprecated keys and simulation warnings all become a `Finding`. Settings
+that are not modeled do too, but results list them separately. `data/findings.yaml` is the registry
+of codes.
+"""
 
 from __future__ import annotations
 
-from typing import Literal
+from collections.abc import Iterable, Sequence
+from functools import cache
+from typing import Literal, NamedTuple, get_args
 
 from pydantic import BaseModel, ConfigDict, Field, SerializationInfo, field_serializer
 
+from netsim.core.data_files import load_data_table
 from netsim.core.messages import Message
+from netsim.scenario.yaml_tree import YamlNode
 
+#: Ordered from worst to best.
 Severity = Literal["error", "warning", "note"]
+#: Where a finding comes from. Exceeding a `limit` makes requests or tasks fail. A `risk` needs a
+#: fault, an update or more load to do harm. A `known_issue` is a defect that a run does not show.
+FindingGroup = Literal[
+    "stack", "scenario", "limit", "risk", "known_issue", "simulation", "not_modeled"
+]
+#: A YAML value, or a file name and a line number.
+SourceLocation = YamlNode | tuple[str, int]
 
 #: Code of a finding for which `docker stack deploy` rejects the file.
-FINDING_REFUSED_BY_DOCKER = "REFUSED"
+FINDING_REFUSED_BY_DOCKER = "deploy-error"
 #: Code of the one finding that summarizes all `FINDING_REFUSED_BY_DOCKER` findings.
-FINDING_WILL_NOT_DEPLOY = "WILL_NOT_DEPLOY"
+FINDING_WILL_NOT_DEPLOY = "stack-rejected"
+FINDING_DEPRECATED_KEY = "deprecated-key"
+#: The message parameters that name what a finding is about, in order of preference.
+_SUBJECT_PARAMETERS = ("service", "caller", "services", "workload")
+
+
+class FindingKind(NamedTuple):
+    """An entry of the registry. `data/findings.yaml` describes the fields."""
+
+    group: FindingGroup
+    title: str
+    why: str
+    fix: str
+    severity: Severity = "warning"
+    messages: Sequence[str] = ()
+
+
+@cache
+def load_finding_kinds() -> dict[str, FindingKind]:
+    """Return the registry of findings by code."""
+    return {
+        code: FindingKind(group, **({"severity": "note"} if group == "not_modeled" else {}) | entry)
+        for group in get_args(FindingGroup)
+        for code, entry in load_data_table("findings.yaml")[group].items()
+    }
+
+
+def get_finding_kind(code: str) -> FindingKind:
+    """Return the registry entry of a code. A result from another release can have unknown codes."""
+    return load_finding_kinds().get(code) or FindingKind("stack", code, "", "")
 
 
 class Finding(BaseModel):
-    """A problem in a stack file, with its location and a suggested fix."""
+    """A problem in the input or in a simulation, with its location and a suggested fix."""
 
     model_config = ConfigDict(frozen=True, extra="forbid")
 
-    code: str = Field(description="The kind of problem, such as LOCAL_DATA.")
+    code: str = Field(description="The kind of problem, such as local-data.")
     severity: Severity = Field(
-        description="error: the stack does not deploy or start. warning: it can lose data or "
-        "requests. note: anything else."
+        description="error: something cannot deploy, start or finish. warning: it can lose data or "
+        "requests, or the result can be inaccurate. note: anything else."
     )
     file: str = Field(description="The file that contains the problem.")
     line: int = Field(description="The line number, counted from 1, or 0 for the whole file.")
-    detail: Message = Field(description="What is wrong.")
-    fix: Message | None = Field(default=None, description="What to do about it.")
-    text: str = Field(default="", description="The text of `detail`.")
+    text: str = Field(default="", description="What is wrong, in English.")
+    fix: str = Field(default="", description="What to do about it, in English.")
+    subjects: tuple[str, ...] = Field(
+        default=(), description="The services, network, node group or workload that it is about."
+    )
+    is_exceeded_limit: bool = Field(
+        default=False, description="Whether a limit is exceeded so that requests or tasks fail."
+    )
+    detail: Message = Field(description="The message behind `text`, with its names and numbers.")
+    remedy: Message | None = Field(
+        default=None, description="The message behind `fix`. Null if the fix is a general one."
+    )
 
     @field_serializer("text")
     def _render_text(self, text: str, info: SerializationInfo) -> str:
         return info.context(self.detail) if callable(info.context) else text
+
+    @field_serializer("fix")
+    def _render_fix(self, fix: str, info: SerializationInfo) -> str:
+        if not callable(info.context):
+            return fix
+        return info.context(self.remedy) if self.remedy else self.kind.fix
+
+    @property
+    def kind(self) -> FindingKind:
+        """The registry entry of the code."""
+        return get_finding_kind(self.code)
+
+    @property
+    def keys(self) -> frozenset[tuple[str, str]]:
+        """The code paired with each subject: an identity that survives edits to the file."""
+        return frozenset((self.code, subject) for subject in self.subjects or ("",))
+
+    @property
+    def rank(self) -> tuple[int, bool]:
+        """A sort key that puts the most serious finding first."""
+        return get_args(Severity).index(self.severity), not self.is_exceeded_limit
+
+
+def make_finding(
+    code: str, location: SourceLocation, detail: Message, fix: Message | None = None
+) -> Finding:
+    """Create a finding. The code determines its severity, and `detail` names its subjects."""
+    file, line = location if isinstance(location, tuple) else (location.file, location.line)
+    named = next(filter(None, map(detail.params.get, _SUBJECT_PARAMETERS)), ())
+    return Finding(
+        code=code,
+        severity=get_finding_kind(code).severity,
+        file=file,
+        line=line,
+        subjects=tuple(map(str, named if isinstance(named, tuple) else (named,))),
+        detail=detail,
+        remedy=fix,
+    )
+
+
+def find_new_findings(before: Sequence[Finding], after: Iterable[Finding]) -> list[Finding]:
+    """Return the findings in `after` that `before` lacks, or has only in a less serious form."""
+    worst_last = sorted(before, key=lambda finding: finding.rank, reverse=True)
+    ranks = {key: finding.rank for finding in worst_last for key in finding.keys}
+    return [
+        finding
+        for finding in after
+        if any(key not in ranks or finding.rank < ranks[key] for key in finding.keys)
+    ]

@@ -5,7 +5,7 @@ from __future__ import annotations
 import hashlib
 from collections.abc import Callable, Mapping
 from dataclasses import replace
-from typing import Protocol
+from typing import Protocol, cast
 
 from pydantic import ValidationError
 
@@ -14,11 +14,13 @@ from netsim.scenario.assumptions import Assumption
 from netsim.scenario.call_graph import resolve_node_port_targets
 from netsim.scenario.default_network import attach_default_network
 from netsim.scenario.engine_versions import convert_float_to_release_string
-from netsim.scenario.findings import Finding
+from netsim.scenario.findings import FINDING_DEPRECATED_KEY, Finding, make_finding
 from netsim.scenario.hostnames import replace_hostnames_with_node_names
+from netsim.scenario.ignore_rules import IgnoreRule, drop_ignored_findings, read_ignore_rules
 from netsim.scenario.key_paths import apply_overrides
 from netsim.scenario.load_factor import scale_scenario_load_and_duration
 from netsim.scenario.load_series import inline_csv_rates
+from netsim.scenario.not_modeled import find_unmodeled_features
 from netsim.scenario.overrides import Overrides
 from netsim.scenario.problems import Problem, ScenarioError, format_yaml_value
 from netsim.scenario.queues import point_publish_calls_at_brokers
@@ -50,6 +52,10 @@ class IncludedStack(Protocol):
     @property
     def findings(self) -> tuple[Finding, ...]:
         """The findings about the stack files."""
+
+    @property
+    def ignore_rules(self) -> tuple[IgnoreRule, ...]:
+        """The `x-netsim` rules in the stack files."""
 
     @property
     def assumptions(self) -> tuple[Assumption, ...]:
@@ -119,14 +125,21 @@ def parse_scenario(
 
     all_text = text + (stack.text if stack else "") + csv_text + overrides.format_for_hash()
     scenario._sha256 = hashlib.sha256(all_text.encode("utf-8", "surrogatepass")).hexdigest()
-    scenario._warnings = tuple(renamer.warnings.values())
     scenario._source = source
     scenario._tree = tree
     scenario._overrides = replace(
         overrides, load=1.0
     )  # scale_scenario_load_and_duration records the factor.
+    rules, findings = read_ignore_rules(tree)
+    findings += find_unmodeled_features(scenario)
+    for warning in renamer.warnings.values():
+        location = str(warning.params["file"]), cast("int", warning.params["line"])
+        findings.append(make_finding(FINDING_DEPRECATED_KEY, location, warning))
     if stack is not None:
-        scenario._findings, scenario._assumptions = stack.findings, stack.assumptions
+        scenario._assumptions = stack.assumptions
+        rules, findings = [*stack.ignore_rules, *rules], [*stack.findings, *findings]
+    scenario._ignore_rules = tuple(rules)
+    scenario._findings = tuple(drop_ignored_findings(findings, rules))
     return (
         scenario
         if overrides.load == 1

@@ -159,9 +159,7 @@ def _parse_unquoted_threshold(text: str, workloads: list[str], nodes: list[str])
     if not (match["metric"] and match["op"] and limit):
         missing = "metric" if not match["metric"] else "limit" if match["op"] else "comparison"
         help = 'write METRIC < LIMIT, with <, <=, > or >=, as in "users.latency.p99 < 50ms"'
-        raise ThresholdSyntaxError(
-            "BAD_EXPECTATION", f"the threshold has no {missing}", help, column
-        )
+        raise ThresholdSyntaxError("BAD_THRESHOLD", f"the threshold has no {missing}", help, column)
     parser = _MetricNameParser(match["metric"], match.start("metric") + 1)
     kind, name, metric, detail = parser.parse(workloads, nodes)
     relative = _BASELINE_RELATIVE_LIMIT_PATTERN.fullmatch(limit)
@@ -173,7 +171,7 @@ def _parse_unquoted_threshold(text: str, workloads: list[str], nodes: list[str])
             raise ThresholdSyntaxError(error.code, reason, error.help, column) from None
     elif kind in ("bottleneck", "failover") or metric == "drops":
         reason = f"{match['metric']} cannot be compared with a baseline"
-        raise ThresholdSyntaxError("BAD_EXPECTATION", reason, "use an absolute limit", column)
+        raise ThresholdSyntaxError("BAD_THRESHOLD", reason, "use an absolute limit", column)
     else:
         change = (
             _parse_percent_change(relative["change"], column + relative.start("change"))
@@ -217,7 +215,7 @@ class _MetricNameParser:
                 self._require_valid_name_part(2, detail, _QUANTILES_ACROSS_RUNS)
             elif detail:
                 reason, hint = f'"{metric}" has no statistics', f'remove ".{detail}"'
-                raise ThresholdSyntaxError("BAD_EXPECTATION", reason, hint, self._get_column(2))
+                raise ThresholdSyntaxError("BAD_THRESHOLD", reason, hint, self._get_column(2))
             return "workload", head, metric, detail
         section = self._rename_deprecated_part(head)
         if section not in _METRICS_BY_SECTION:
@@ -264,7 +262,7 @@ class _MetricNameParser:
             )
             reason = format_expected_vs_found_message(expected, name or "nothing")
             help = suggest_closest_name(name, options)
-            raise ThresholdSyntaxError("BAD_EXPECTATION", reason, help, self._get_column(index))
+            raise ThresholdSyntaxError("BAD_THRESHOLD", reason, help, self._get_column(index))
 
     def _get_column(self, index: int) -> int:
         return min(self.column + sum(len(part) + 1 for part in self.parts[:index]), self.end_column)

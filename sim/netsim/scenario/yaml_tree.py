@@ -138,6 +138,13 @@ class YamlNode:
             if pattern[0] in ("*", key):
                 yield from (((key, *path), node) for path, node in child.find_all(*pattern[1:]))
 
+    def iter_leaves(self) -> Iterator[tuple[PathTuple, YamlNode]]:
+        """Yield the scalars below this node, with their paths."""
+        if not isinstance(self.value, dict | list):
+            yield (), self
+        for key, child in self.get_children().items():
+            yield from (((key, *path), leaf) for path, leaf in child.iter_leaves())
+
     def get_position(self, path: PathTuple, *, of_key: bool = False) -> tuple[str, int, int]:
         """Return the file, line and column of the YAML value at a key path.
 

@@ -37,8 +37,8 @@ volumes: {files: {}, data: {}}
 
 
 def test_second_replica_is_suggested_only_for_stateless_services() -> None:
-    (finding,) = find_by_code(BLOG_STACK, "SINGLE_TASK")
-    assert finding.fix.params == {
+    (finding,) = find_by_code(BLOG_STACK, "single-replica")
+    assert finding.remedy.params == {
         "stateless": ("web", "streaming", "pool"),
         "stateful": ("uploads", "postgres", "redis"),
     }
@@ -59,7 +59,8 @@ def test_second_replica_is_suggested_only_for_stateless_services() -> None:
 def test_replicas_with_separate_data_are_reported(service: str, expected: list[str]) -> None:
     volumes = "volumes: {disk: {}, shared: {driver_opts: {type: nfs, device: ':/x'}}}"
     findings = find_by_code(
-        f"services:\n  one: {{{service}, deploy: {{replicas: 2}}}}\n{volumes}\n", "COPIED_DATA"
+        f"services:\n  one: {{{service}, deploy: {{replicas: 2}}}}\n{volumes}\n",
+        "unreplicated-data",
     )
     assert [finding.detail.code for finding in findings] == expected
 
@@ -68,11 +69,11 @@ def test_two_database_servers_on_one_directory_are_reported() -> None:
     deploy = "{replicas: 2, placement: {constraints: [node.hostname == ant]}}"
     service = f"{{image: postgres, volumes: ['disk:/var/lib/postgresql/data'], deploy: {deploy}}}"
     (finding,) = find_by_code(
-        f"services: {{db: {service}}}\nvolumes: {{disk: {{}}}}\n", "COPIED_DATA"
+        f"services: {{db: {service}}}\nvolumes: {{disk: {{}}}}\n", "unreplicated-data"
     )
     assert finding.detail.code == "stack.replicas_share_directory"
     assert finding.detail.params["is_data_store"]
-    assert finding.fix.code == "stack_fix.one_replica"
+    assert finding.remedy.code == "stack_fix.one_replica"
 
 
 REJECTED_STACK = """\
@@ -113,14 +114,17 @@ def test_empty_secrets_and_external_networks_are_reported() -> None:
         "services: {web: {image: a, environment: {S: $OTP_SECRET, T: $TITLE}, networks: [out]}}\n"
         "networks: {out: {external: true, name: traefik-net}}\n"
     )
-    (secret,), (network,) = find_by_code(text, "EMPTY_SECRET"), find_by_code(text, "NEEDED_BEFORE")
+    (secret,), (network,) = (
+        find_by_code(text, "empty-secret"),
+        find_by_code(text, "external-resource"),
+    )
     assert secret.detail.params == {"variables": ("OTP_SECRET",), "services": ("web",)}
-    assert network.fix.params == {"kind": "network", "name": "traefik-net"}
+    assert network.remedy.params == {"kind": "network", "name": "traefik-net"}
 
 
 def get_assumed_inputs(scenario: netsim.Scenario) -> dict[str, dict]:
     """Return the parameters of each input in the summary of assumptions, by message code."""
-    summaries = [finding.detail for finding in scenario.findings if finding.code == "ASSUMED"]
+    summaries = [finding.detail for finding in scenario.findings if finding.code == "assumed-input"]
     return {item.code: item.params for summary in summaries for item in summary.params["inputs"]}
 
 
@@ -136,7 +140,7 @@ def test_suggested_import_command_replaces_assumed_nodes_and_load(
         "stack.assumed_cpu": {"cpu_s": 0.01, "services": ("web",)},
     }
 
-    command = render(scenario.findings[-1].fix).split("`")[1]
+    command = render(scenario.findings[-1].remedy).split("`")[1]
     assert main([*command.split()[1:], "--quiet"]) == 0
     out = Path("swarm.yaml")
     assert set(get_assumed_inputs(netsim.load(out))) == {"stack.assumed_cpu"}
@@ -177,12 +181,12 @@ networks: {inside: {}, out: {external: true, name: traefik-net}}
 @pytest.mark.parametrize(
     ("code", "params"),
     [
-        ("LOCAL_DATA", {"service": "db", "source": "data", "is_volume": True, "label": None}),
-        ("SHARED_VOLUME", {"services": ("web", "worker"), "volume": "system"}),
-        ("UPDATE_DOWNTIME", {"services": ("web", "db")}),
-        ("NOT_READY", {"services": ("worker",)}),
-        ("SLOW_START", {"service": "web", "command": "db:migrate"}),
-        ("TRAEFIK_NETWORK", {"service": "web", "network_count": 2}),
+        ("local-data", {"service": "db", "source": "data", "is_volume": True, "label": None}),
+        ("shared-local-volume", {"services": ("web", "worker"), "volume": "system"}),
+        ("update-downtime", {"services": ("web", "db")}),
+        ("missing-healthcheck", {"services": ("worker",)}),
+        ("missing-start-period", {"service": "web", "command": "db:migrate"}),
+        ("traefik-network", {"service": "web", "network_count": 2}),
     ],
 )
 def test_runtime_problem_names_the_affected_services(code: str, params: dict) -> None:
@@ -197,7 +201,7 @@ def test_wording_of_findings_in_real_stack_files(
     texts: dict[str, str] = {}
     for file in sorted((REPO_ROOT / "tests/data/stack/files").glob("*.yml")):
         for finding in netsim.import_stack(file).findings:
-            for part in filter(None, (finding.detail, finding.fix)):
+            for part in filter(None, (finding.detail, finding.remedy)):
                 texts.setdefault(part.code, render(part))
     assert texts == snapshot
 
@@ -206,7 +210,7 @@ def test_fixed_problems_are_not_reported() -> None:
     text = RISKY_STACK.replace("curl localhost}", "curl localhost, start_period: 5m}")
     text = text.replace("labels: [", "labels: [traefik.swarm.network=traefik-net, ")
     text = text.replace("system: {}, data: {}", "system: {driver: nfs}, data: {driver: nfs}")
-    for code in ("LOCAL_DATA", "SHARED_VOLUME", "SLOW_START", "TRAEFIK_NETWORK"):
+    for code in ("local-data", "shared-local-volume", "missing-start-period", "traefik-network"):
         assert not find_by_code(text, code)
 
 

@@ -77,8 +77,8 @@ def test_imported_scenario_cites_evidence_for_calls_and_assumptions(shop: Path) 
         "db",
     }
     codes = {finding.code: finding.line for finding in scenario.findings}
-    assert codes["HEALTH_OWN_NAME"] == 10
-    assert codes["LOCAL_DATA"] == 9
+    assert codes["healthcheck-own-name"] == 10
+    assert codes["local-data"] == 9
 
 
 def test_second_import_preserves_user_edits(shop: Path) -> None:
@@ -126,7 +126,7 @@ def test_stack_file_run_gives_capacity_range_and_key_assumption(shop: Path) -> N
     assert first["path"] == "services.shop.work.cpu.exponential.mean"
     assert 4 < first["at_low_per_s"] / first["at_high_per_s"] < 60
     assert first["at_high_per_s"] == pytest.approx(40, rel=0.3)
-    assert result.to_dict()["findings"][0]["code"] == "HEALTH_OWN_NAME"
+    assert result.to_dict()["findings"][0]["code"] == "healthcheck-own-name"
 
 
 @pytest.mark.parametrize(
@@ -143,7 +143,7 @@ def test_other_kind_of_file_is_named_in_the_error(text: str, kind: str, tmp_path
     with pytest.raises(ScenarioError) as raised:
         netsim.load(tmp_path / "file")
     (problem,) = raised.value.problems
-    assert problem.code == "ANOTHER_KIND"
+    assert problem.code == "WRONG_FILE_TYPE"
     assert kind.lower() in problem.message.lower()
     assert problem.help
 

@@ -62,17 +62,19 @@ def test_stack_services_and_networks_are_merged_into_scenario(tmp_path: Path) ->
     assert scenario.networks["front"].encrypted
     assert scenario.networks["front"].driver == "overlay"
     params = {(finding.code, finding.line): finding.detail.params for finding in scenario.findings}
-    assert "NEEDS_LABEL" not in {code for code, _ in params}  # The scenario's nodes have the label.
-    assert params["OVERRIDDEN", 7] == {
+    assert "missing-node-label" not in {
+        code for code, _ in params
+    }  # The scenario's nodes have the label.
+    assert params["overridden-value", 7] == {
         "path": "services.web.replicas",
         "value": "2",
         "stack_value": "3",
         "file": "stack.yml",
         "line": 7,
     }
-    assert params["REFUSED", 10] == {"service": "db.main"}
-    assert params["REFUSED", 12] == {"service": "db.main", "other": "web", "port": 80}
-    assert params["REFUSED", 15] == {"driver": "bridge", "network": "front"}
+    assert params["deploy-error", 10] == {"service": "db.main"}
+    assert params["deploy-error", 12] == {"service": "db.main", "other": "web", "port": 80}
+    assert params["deploy-error", 15] == {"driver": "bridge", "network": "front"}
 
 
 def test_editing_stack_file_changes_scenario_hash(tmp_path: Path) -> None:
@@ -85,7 +87,7 @@ def test_editing_stack_file_changes_scenario_hash(tmp_path: Path) -> None:
     (tmp_path / "other.yml").write_text(STACK.replace("replicas: 3", "replicas: 5"))
     other = netsim.load(tmp_path / "s.yaml", {"stack": "other.yml"})
     assert other.stack == ("other.yml",)
-    (override,) = [finding for finding in other.findings if finding.code == "OVERRIDDEN"]
+    (override,) = [finding for finding in other.findings if finding.code == "overridden-value"]
     assert override.detail.params["stack_value"] == "5"
 
 
@@ -107,5 +109,7 @@ def test_errors_point_to_lines_in_the_stack_file(tmp_path: Path) -> None:
 
 def test_misspelled_service_name_gets_a_suggestion(tmp_path: Path) -> None:
     scenario = netsim.load(write_files(tmp_path, SCENARIO.replace("  web:", "  wbe:")))
-    (finding,) = [finding for finding in scenario.findings if finding.code == "NOT_IN_STACK"]
-    assert finding.fix.params == {"name": "web"}
+    (finding,) = [
+        finding for finding in scenario.findings if finding.code == "service-not-in-stack"
+    ]
+    assert finding.remedy.params == {"name": "web"}

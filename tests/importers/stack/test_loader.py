@@ -210,7 +210,9 @@ def test_settings_that_docker_ignores_are_reported(tmp_path: Path) -> None:
     (tmp_path / "stack.yml").write_text(text)
     findings = read_stack([str(tmp_path / "stack.yml")], {}).findings
     assert {
-        finding.line: finding.detail.code for finding in findings if finding.code == "IGNORED"
+        finding.line: finding.detail.code
+        for finding in findings
+        if finding.code == "ignored-setting"
     } == {
         4: "stack.ignored_key",
         5: "stack.ignored_port_address",

@@ -122,7 +122,7 @@ services: {web: {replicas: 4, networks: [shop], ports: ["8080:80"]}}
 load: {pooled: {from: outside, to: "web:8080", rate: 100/s, connection: {pool: %d}}}
 """
 
-    limits = find_limits(text % pool, "balance.first-tasks")
+    limits = find_limits(text % pool, "uneven-balancing")
     resources = netsim.run(loads("netsim: 1\n" + text % pool)).all_resources
 
     assert list(map(usage, limits)) == ([(4, reached, "risk")] if reached < 4 else [])

@@ -39,7 +39,7 @@ services: {web: {replicas: 1023, networks: [shop], ports: [%s]}}
 
 def test_neighbor_table_holds_all_endpoints_on_other_nodes() -> None:
     # shop has 10 containers and 8 load balancers. The emptiest node has one of each.
-    assert find_limit(SHOP % 1, "neighbours", "shop").used == 10 + 8 - 2
+    assert find_limit(SHOP % 1, "neighbors", "shop").used == 10 + 8 - 2
 
 
 @pytest.mark.parametrize(

@@ -31,7 +31,7 @@ def test_guests_that_can_send_more_than_the_hypervisor_nic_are_a_risk() -> None:
 hypervisors: {h: {cores: 8, nodes: [m-*], nic: {rate: 25Gbit}}}
 """
 
-    assert usage(find_limit(text, "hypervisor.card", "h")) == (30, 25, "risk")
+    assert usage(find_limit(text, "hypervisor.nic", "h")) == (30, 25, "risk")
 
 
 @pytest.mark.parametrize(

@@ -18,7 +18,7 @@ def test_estimated_bandwidth_matches_the_simulation() -> None:
     limits = check_limits(build_model(scenario, audit=True))
     result = netsim.run(scenario)
 
-    (limit,) = (limit for limit in limits if limit.id == "card.baseline")
+    (limit,) = (limit for limit in limits if limit.id == "nic.baseline")
     simulated_mbps = max(nic.baseline_ratio.value for nic in result.burst_credit) * baseline_mbps
     # 9,000 Poisson arrivals have a standard deviation of 1%.
     assert limit.used == pytest.approx(simulated_mbps, rel=0.04)
@@ -41,6 +41,6 @@ load: {u: {from: outside, to: "web:80", rate: 1000/s, request_size: 100B, respon
 """
 
     # For each request, w-1 also receives two responses of three packets from db.
-    assert usage(find_limit(text, "card.packets", "w-1")) == (1000 + 2 * 3 * 1000, 5000, "risk")
+    assert usage(find_limit(text, "nic.packets", "w-1")) == (1000 + 2 * 3 * 1000, 5000, "risk")
     # The entry node receives each request from outside and each response from web.
-    assert find_limit(text, "card.packets", "e-1").used == 2000
+    assert find_limit(text, "nic.packets", "e-1").used == 2000

@@ -13,7 +13,7 @@ services: {web: {replicas: 6, networks: [app], resources: {reservations: {memory
 
 
 def test_tasks_are_stranded_if_other_nodes_lack_memory() -> None:
-    limit = find_limit(RESERVATIONS % "8G", "single-point.place")
+    limit = find_limit(RESERVATIONS % "8G", "single-point.placement")
 
     assert usage(limit) == (2, None, "risk")
     assert limit.detail.params["nodes"] == ("node-1", "node-2", "node-3")
@@ -23,7 +23,7 @@ def test_tasks_are_stranded_if_other_nodes_lack_memory() -> None:
 
 
 def test_no_task_is_stranded_if_other_nodes_have_enough_memory() -> None:
-    assert find_limits(RESERVATIONS % "9G", "single-point.place") == []
+    assert find_limits(RESERVATIONS % "9G", "single-point.placement") == []
 
 
 def test_constraints_and_host_ports_strand_tasks() -> None:
@@ -34,7 +34,7 @@ services:
   free: {replicas: 9, networks: [app]}
 """
 
-    limits = find_limits(NETWORK + text, "single-point.place")
+    limits = find_limits(NETWORK + text, "single-point.placement")
 
     assert {limit.path for limit in limits} == {"services.db", "services.log"}
     assert [limit.where for limit in limits if limit.path == "services.db"] == ["w-1"]

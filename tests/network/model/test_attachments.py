@@ -131,7 +131,7 @@ def test_ports_of_containers_are_published_on_their_node() -> None:
 
 def test_exhausting_the_dynamic_port_range_is_an_error() -> None:
     ports = ", ".join(["{target: 80}"] * 2769)
-    with pytest.raises(ModelError, match=r"PORTS_FULL services\.a\.ports\[2768\]"):
+    with pytest.raises(ModelError, match=r"PORTS_EXHAUSTED services\.a\.ports\[2768\]"):
         build_with(f"services: {{a: {{networks: [ov], ports: [{ports}]}}}}\n")
 
 

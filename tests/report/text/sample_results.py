@@ -123,7 +123,6 @@ def make_result(summary: dict[str, Any] | None = None, **sections: Any) -> Resul
         "wall_s": 1.5,
         "simulated_s": 150,
         "events": 1_160_038,
-        "warnings": [],
         "confidence_level": 0.95,
         "interval_method": "t_interval",
         "interrupted": False,
@@ -272,7 +271,7 @@ def make_stack_estimate() -> ResultData:
 
     def find(code: str, severity: str, line: int, detail: Message, fix: str) -> Finding:
         place = {"file": "deploy/stack.yml", "line": line}
-        return Finding(code=code, severity=severity, detail=detail, fix=fixed_text(fix), **place)
+        return Finding(code=code, severity=severity, detail=detail, remedy=fixed_text(fix), **place)
 
     summary = {
         "load_status": "ok",
@@ -297,20 +296,22 @@ def make_stack_estimate() -> ResultData:
     }
     findings = [
         find(
-            "LOCAL_DATA",
+            "local-data",
             "warning",
             75,
             fixed_text("api has a local volume.", service="api"),
             "Pin it.",
         ),
         find(
-            "LOCAL_DATA",
+            "local-data",
             "warning",
             88,
             fixed_text("db has a local volume.", service="db"),
             "Pin it.",
         ),
-        find("NEEDED_BEFORE", "note", 97, fixed_text("Network public must exist."), "Create it."),
+        find(
+            "external-resource", "note", 97, fixed_text("Network public must exist."), "Create it."
+        ),
     ]
     return make_result(summary, findings=findings)
 

@@ -87,7 +87,7 @@ def import_swarm(
         assumption for assumption in draft.assumptions if assumption.path[0] != "nodes"
     ]
     # The labels of the nodes are known.
-    plain.findings = [finding for finding in plain.findings if finding.code != "NEEDS_LABEL"]
+    plain.findings = [finding for finding in plain.findings if finding.code != "missing-node-label"]
     draft.header_comment_sentences = [*swarm.missing, *remarks, *draft.header_comment_sentences]
     engine = find_most_common_engine_release(swarm)
     if is_known_engine_release(engine):

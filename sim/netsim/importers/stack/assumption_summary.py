@@ -13,10 +13,9 @@ from netsim.core.time_units import PS_PER_S
 from netsim.core.units import UnitError, parse_duration
 from netsim.importers.stack.assumption_comments import get_value_text_at_path
 from netsim.importers.stack.draft import EXTERNAL_PROXY_SERVICE_NAME
-from netsim.importers.stack.finding_log import make_finding
 from netsim.importers.stack.normalize import get_mapping_entries
 from netsim.scenario.assumptions import Assumption
-from netsim.scenario.findings import Finding
+from netsim.scenario.findings import Finding, make_finding
 from netsim.scenario.yaml_tree import YamlNode
 
 
@@ -64,7 +63,7 @@ def summarize_assumptions(
         fix = message("stack_fix.import_command", files=names, rate_per_s=rate_per_s or 50)
     else:
         fix = message("stack_fix.replace_assumptions", file=os.path.basename(source))
-    yield make_finding("ASSUMED", (source, 0), message("stack.assumed", inputs=inputs), fix)
+    yield make_finding("assumed-input", (source, 0), message("stack.assumed", inputs=inputs), fix)
 
 
 def _describe_largest_cpu_time(assumptions: Sequence[Assumption]) -> Iterator[Message]:

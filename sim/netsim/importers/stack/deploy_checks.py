@@ -7,17 +7,21 @@ import re
 from collections.abc import Iterator, Sequence
 
 from netsim.core.messages import Message, message
-from netsim.importers.stack.finding_log import make_finding
 from netsim.importers.stack.interpolation import read_env_file
 from netsim.importers.stack.loader import Stack
-from netsim.scenario.findings import FINDING_REFUSED_BY_DOCKER, FINDING_WILL_NOT_DEPLOY, Finding
+from netsim.scenario.findings import (
+    FINDING_REFUSED_BY_DOCKER,
+    FINDING_WILL_NOT_DEPLOY,
+    Finding,
+    make_finding,
+)
 
 #: An image reference, following Docker's reference grammar.
 _IMAGE_REFERENCE_PATTERN = re.compile(
     r"([\w.-]+(:\d+)?/)?[a-z0-9]+([._/-]+[a-z0-9]+)*(:\w[\w.-]{0,127})?(@[\w+.-]+:[0-9a-fA-F]+)?"
 )
 _SECRET_NAME_PATTERN = re.compile(r"SECRET|PASS|TOKEN|KEY|SALT|CREDENTIAL", re.IGNORECASE)
-FINDING_EMPTY_SECRET = "EMPTY_SECRET"
+FINDING_EMPTY_SECRET = "empty-secret"
 
 
 def find_deploy_errors(stack: Stack) -> Iterator[Finding]:
@@ -64,7 +68,7 @@ def summarize_deploy_errors(stack: Stack, findings: Sequence[Finding]) -> Iterat
         *stack.missing_required_variables,
         *(name for name in stack.unset_variables if name in in_images),
     ]
-    unset = [item for item in refused if item.fix and item.fix.code == "stack_fix.export"]
+    unset = [item for item in refused if item.remedy and item.remedy.code == "stack_fix.export"]
     missing = [item for item in refused if item.detail.code == "stack.missing_file"]
     others = [item for item in refused if item not in unset and item not in missing]
     first = (others or refused)[0]

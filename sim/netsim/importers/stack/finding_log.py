@@ -1,48 +1,17 @@
-"""Creates and collects the findings about a stack file."""
+"""Collects the findings about a stack file."""
 
 from __future__ import annotations
 
 from netsim.core.messages import Message, message
 from netsim.scenario.findings import (
     FINDING_REFUSED_BY_DOCKER,
-    FINDING_WILL_NOT_DEPLOY,
     Finding,
-    Severity,
+    SourceLocation,
+    make_finding,
 )
-from netsim.scenario.yaml_tree import YamlNode
-
-#: A YAML value, or a file name and a line number.
-SourceLocation = YamlNode | tuple[str, int]
 
 #: Code of a finding about a setting that `docker stack deploy` accepts but ignores.
-FINDING_IGNORED_SETTING = "IGNORED"
-
-#: Findings whose code is not listed are warnings.
-_SEVERITY_BY_FINDING_CODE: dict[str, Severity] = {
-    **dict.fromkeys(
-        (FINDING_REFUSED_BY_DOCKER, FINDING_WILL_NOT_DEPLOY, "HEALTH_OWN_NAME", "NO_NODE"), "error"
-    ),
-    **dict.fromkeys(
-        (
-            FINDING_IGNORED_SETTING,
-            "ASSUMED",
-            "DEVICES",
-            "NEEDED_BEFORE",
-            "NEEDS_LABEL",
-            "OVERRIDDEN",
-        ),
-        "note",
-    ),
-}
-
-
-def make_finding(
-    code: str, location: SourceLocation, detail: Message, fix: Message | None = None
-) -> Finding:
-    """Create a `Finding` about a problem in a stack file. The code determines the severity."""
-    file, line = location if isinstance(location, tuple) else (location.file, location.line)
-    severity = _SEVERITY_BY_FINDING_CODE.get(code, "warning")
-    return Finding(code=code, severity=severity, file=file, line=line, detail=detail, fix=fix)
+FINDING_IGNORED_SETTING = "ignored-setting"
 
 
 class FindingLog(list[Finding]):

@@ -34,7 +34,8 @@ class ImportedStack:
         stack: The parsed stack files.
         service_calls: The calls between the services.
         draft: The scenario to write.
-        findings: What Docker rejects or ignores, then what can go wrong, the worst first.
+        findings: What Docker rejects or ignores, then what can go wrong, then what is not
+            modeled.
         env_files: The files from which variables were read.
         names: The name in the scenario of each service in the stack.
         services: The scenario settings of each service.
@@ -56,6 +57,11 @@ class ImportedStack:
     def assumptions(self) -> list[Assumption]:
         """The scenario values that the stack file does not give and the importer estimated."""
         return self.draft.assumptions
+
+    def split_findings(self) -> tuple[list[Finding], list[Finding]]:
+        """Return the problems in the stack and the settings that are not modeled."""
+        unmodeled = [each for each in self.findings if each.kind.group == "not_modeled"]
+        return [each for each in self.findings if each.kind.group != "not_modeled"], unmodeled
 
     def to_yaml(self, folder: str = "", previous: str | None = None) -> tuple[str, list[str]]:
         """Format the scenario as YAML.
@@ -105,9 +111,12 @@ class ImportedStack:
             }
         return {
             "services": services,
-            "findings": [
-                finding.model_dump(mode="json", context=render) for finding in self.findings
-            ],
+            **{
+                key: [finding.model_dump(mode="json", context=render) for finding in findings]
+                for key, findings in zip(
+                    ("findings", "not_modelled"), self.split_findings(), strict=True
+                )
+            },
             "assumptions": [
                 assumption._asdict() | {"path": format_key_path(assumption.path)}
                 for assumption in self.assumptions

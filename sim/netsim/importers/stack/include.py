@@ -17,6 +17,7 @@ from netsim.importers.stack.normalize import get_list_items, get_mapping_entries
 from netsim.importers.stack.translate import StackTranslator
 from netsim.scenario.assumptions import Assumption
 from netsim.scenario.findings import Finding
+from netsim.scenario.ignore_rules import IgnoreRule, read_ignore_rules
 from netsim.scenario.problems import (
     Problem,
     ScenarioError,
@@ -38,6 +39,7 @@ class IncludedStackMetadata:
         assumptions: The assumed values in the scenario.
         files: The paths of the stack files.
         source: The path of the scenario.
+        ignore_rules: The `x-netsim` rules in the stack files.
     """
 
     text: str = ""
@@ -45,6 +47,7 @@ class IncludedStackMetadata:
     assumptions: tuple[Assumption, ...] = ()
     files: tuple[str, ...] = ()
     source: str = ""
+    ignore_rules: tuple[IgnoreRule, ...] = ()
 
     def update_assumptions(self, tree: YamlNode) -> IncludedStackMetadata:
         """Return a copy whose `assumptions` lists only the estimated values that are still in use.
@@ -65,7 +68,9 @@ class IncludedStackMetadata:
         findings = self.findings
         if not any(assumption.path[:1] == ("nodes",) for assumption in assumptions):
             # The user has described the nodes, so their labels are known.
-            findings = tuple(finding for finding in findings if finding.code != "NEEDS_LABEL")
+            findings = tuple(
+                finding for finding in findings if finding.code != "missing-node-label"
+            )
         return replace(self, findings=findings + summary, assumptions=assumptions)
 
 
@@ -106,10 +111,18 @@ def merge_stack_into_scenario(
         if close:
             detail = message("stack.not_in_stack", service=name)
             fix = message("stack_fix.did_you_mean", name=close)
-            findings.add("NOT_IN_STACK", (entry.value.file, entry.line), detail, fix)
-    summary = tuple(collect_findings(stack, infer_calls(stack), findings))
+            findings.add("service-not-in-stack", (entry.value.file, entry.line), detail, fix)
+    all_rules = [*stack.ignore_rules, *read_ignore_rules(tree)[0]]
+    summary = tuple(
+        collect_findings(replace(stack, ignore_rules=all_rules), infer_calls(stack), findings)
+    )
     return IncludedStackMetadata(
-        "".join(text for _, text in texts), summary, assumptions, tuple(files), source
+        "".join(text for _, text in texts),
+        summary,
+        assumptions,
+        tuple(files),
+        source,
+        tuple(stack.ignore_rules),
     )
 
 
@@ -195,5 +208,5 @@ def _merge_settings(
                     file=os.path.basename(first.value.file),
                     line=first.value.line,
                 )
-                findings.add("OVERRIDDEN", (entry.value.file, entry.line), detail)
+                findings.add("overridden-value", (entry.value.file, entry.line), detail)
     return entries

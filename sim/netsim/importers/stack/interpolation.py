@@ -90,7 +90,10 @@ class VariableInterpolator:
         if others:
             detail = message("stack.unset_variables", variables=others)
             self.findings.add(
-                "UNSET", self.unset_variables[others[0]], detail, message("stack_fix.set_variables")
+                "unset-variable",
+                self.unset_variables[others[0]],
+                detail,
+                message("stack_fix.set_variables"),
             )
 
     def _interpolate_text(self, node: YamlNode, path: PathTuple) -> str:

@@ -19,8 +19,8 @@ from netsim.importers.stack.deploy_checks import (
     find_empty_secrets,
     summarize_deploy_errors,
 )
-from netsim.importers.stack.finding_log import make_finding
 from netsim.importers.stack.loader import Stack
+from netsim.importers.stack.not_modeled import find_unmodeled_settings
 from netsim.importers.stack.roles import (
     DATA_STORE_ROLES,
     MONITORING_ROLES,
@@ -29,7 +29,8 @@ from netsim.importers.stack.roles import (
     is_stateful_service,
 )
 from netsim.importers.stack.service import StackService, VolumeMount
-from netsim.scenario.findings import FINDING_REFUSED_BY_DOCKER, Finding
+from netsim.scenario.findings import FINDING_REFUSED_BY_DOCKER, Finding, make_finding
+from netsim.scenario.ignore_rules import drop_ignored_findings
 from netsim.scenario.schema.services import parse_constraint
 
 #: Mount targets that hold persistent data.
@@ -68,12 +69,15 @@ def collect_findings(
 ) -> list[Finding]:
     """Run all checks on a stack, and combine their findings with the ones given.
 
-    Errors that prevent deployment come first in the result.
+    Errors that prevent deployment come first in the result. Ignored findings are left out.
     """
     unique = list(dict.fromkeys([*findings, *find_deploy_errors(stack), *lint_stack(stack, calls)]))
-    first = {FINDING_REFUSED_BY_DOCKER: 0, FINDING_EMPTY_SECRET: 1, "NEEDED_BEFORE": 2}
+    unique = list(
+        drop_ignored_findings([*unique, *find_unmodeled_settings(stack)], stack.ignore_rules)
+    )
+    first = {FINDING_REFUSED_BY_DOCKER: 0, FINDING_EMPTY_SECRET: 1, "external-resource": 2}
     return [
-        *summarize_deploy_errors(stack, unique),
+        *drop_ignored_findings(summarize_deploy_errors(stack, unique), stack.ignore_rules),
         *sorted(unique, key=lambda finding: first.get(finding.code, 3)),
     ]
 
@@ -146,7 +150,9 @@ def _find_self_referencing_health_checks(stack: Stack) -> Iterator[Finding]:
             if names.get(host.lower().removeprefix("tasks.")) == name and host.lower() != own:
                 detail = message("stack.health_check_own_name", service=name, host=host)
                 fix = message("stack_fix.check_localhost")
-                yield _make_service_finding("HEALTH_OWN_NAME", service, test[-1].line, detail, fix)
+                yield _make_service_finding(
+                    "healthcheck-own-name", service, test[-1].line, detail, fix
+                )
                 break
 
 
@@ -168,12 +174,16 @@ def _find_unmet_constraints(stack: Stack) -> Iterator[Finding]:
                     second=value,
                 )
                 yield _make_service_finding(
-                    "NO_NODE", service, line, detail, message("stack_fix.remove_constraint")
+                    "impossible-constraint",
+                    service,
+                    line,
+                    detail,
+                    message("stack_fix.remove_constraint"),
                 )
             elif key == "node.platform.arch" and value == "amd64":
                 detail = message("stack.amd64_constraint", service=name)
                 yield _make_service_finding(
-                    "NO_NODE", service, line, detail, message("stack_fix.use_x86_64")
+                    "impossible-constraint", service, line, detail, message("stack_fix.use_x86_64")
                 )
             elif key.startswith(("node.labels.", "engine.labels.")):
                 labels.setdefault((key, value), []).append((service, line))
@@ -182,7 +192,7 @@ def _find_unmet_constraints(stack: Stack) -> Iterator[Finding]:
         detail = message("stack.needs_label", services=names, key=key, value=value)
         fix = message("stack_fix.add_label", label=key.partition("labels.")[2], value=value)
         yield _make_service_finding(
-            "NEEDS_LABEL", *services[0], detail, fix if key.startswith("node.") else None
+            "missing-node-label", *services[0], detail, fix if key.startswith("node.") else None
         )
 
 
@@ -194,7 +204,7 @@ def _find_unreachable_callees(stack: Stack, calls: Sequence[StackCall]) -> Itera
             detail = message("stack.no_common_network", caller=call.source, callee=call.to)
             networks = list(stack.services[call.source].networks)
             fix = message("stack_fix.attach_network", service=call.to, networks=networks)
-            yield make_finding("NO_COMMON_NETWORK", (call.file, call.line), detail, fix)
+            yield make_finding("no-common-network", (call.file, call.line), detail, fix)
 
 
 def _find_data_on_node_local_disks(stack: Stack) -> Iterator[Finding]:
@@ -220,7 +230,7 @@ def _find_data_on_node_local_disks(stack: Stack) -> Iterator[Finding]:
         if find_pinning_constraint(service):
             detail = message("stack.pinned_data", service=name, source=mount.source)
             yield _make_service_finding(
-                "PINNED_DATA",
+                "pinned-data",
                 service,
                 mount.node.line,
                 detail,
@@ -241,7 +251,7 @@ def _find_data_on_node_local_disks(stack: Stack) -> Iterator[Finding]:
                 label=label,
             )
             fix = message("stack_fix.pin_data", service=name)
-            yield _make_service_finding("LOCAL_DATA", service, mount.node.line, detail, fix)
+            yield _make_service_finding("local-data", service, mount.node.line, detail, fix)
 
 
 def _find_shared_local_volumes(stack: Stack) -> Iterator[Finding]:
@@ -250,7 +260,7 @@ def _find_shared_local_volumes(stack: Stack) -> Iterator[Finding]:
     The services do not share any data if they are scheduled on different nodes.
     """
     users: dict[str, list[tuple[StackService, VolumeMount]]] = {}
-    for service in stack.services.values():
+    for service in stack.list_services_to_check("shared-local-volume"):
         for mount in service.mounts:
             if mount.kind == "volume" and mount.source and _is_node_local_mount(stack, mount):
                 users.setdefault(mount.source, []).append((service, mount))
@@ -261,25 +271,34 @@ def _find_shared_local_volumes(stack: Stack) -> Iterator[Finding]:
             detail = message("stack.shared_volume", services=names, volume=volume)
             fix = message("stack_fix.pin_or_share", services=names)
             yield _make_service_finding(
-                "SHARED_VOLUME", mounts[0][0], mounts[0][1].node.line, detail, fix
+                "shared-local-volume", mounts[0][0], mounts[0][1].node.line, detail, fix
             )
+
+
+def _get_update_order(service: StackService) -> str | None:
+    """Return a service's update order, or None if its updates do not matter to clients."""
+    if (
+        service.mode != "replicated"
+        or not service.task_count
+        or infer_service_role(service) in MONITORING_ROLES
+    ):
+        return None
+    return service.get_text_at_path("deploy", "update_config", "order") or "stop-first"
 
 
 def _find_rolling_update_downtime(stack: Stack) -> Iterator[Finding]:
     """Find services whose rolling update makes requests fail."""
-    with_downtime, without_health_check = list[StackService](), list[StackService]()
-    for service in stack.services.values():
-        if (
-            service.mode != "replicated"
-            or not service.task_count
-            or infer_service_role(service) in MONITORING_ROLES
-        ):
-            continue
-        first = service.get_text_at_path("deploy", "update_config", "order") == "start-first"
-        if service.task_count == 1 and not first:
-            with_downtime.append(service)
-        elif first and service.get_yaml_node_at_path("healthcheck") is None:
-            without_health_check.append(service)
+    with_downtime = [
+        service
+        for service in stack.list_services_to_check("update-downtime")
+        if _get_update_order(service) == "stop-first" and service.task_count == 1
+    ]
+    without_health_check = [
+        service
+        for service in stack.list_services_to_check("missing-healthcheck")
+        if _get_update_order(service) == "start-first"
+        and service.get_yaml_node_at_path("healthcheck") is None
+    ]
     if with_downtime:
         detail = message("stack.update_downtime", services=[item.name for item in with_downtime])
         stateless = [
@@ -290,12 +309,12 @@ def _find_rolling_update_downtime(stack: Stack) -> Iterator[Finding]:
         stateful = [item.name for item in with_downtime if item.name not in stateless]
         fix = message("stack_fix.start_first", stateless=stateless, stateful=stateful)
         yield _make_service_finding(
-            "UPDATE_DOWNTIME", with_downtime[0], with_downtime[0].entry.line, detail, fix
+            "update-downtime", with_downtime[0], with_downtime[0].entry.line, detail, fix
         )
     if without_health_check:
         detail = message("stack.not_ready", services=[item.name for item in without_health_check])
         yield _make_service_finding(
-            "NOT_READY",
+            "missing-healthcheck",
             without_health_check[0],
             without_health_check[0].entry.line,
             detail,
@@ -324,7 +343,11 @@ def _find_slow_starts_without_start_period(stack: Stack) -> Iterator[Finding]:
         ):
             detail = message("stack.slow_start", service=name, command=work[0])
             yield _make_service_finding(
-                "SLOW_START", service, check.line, detail, message("stack_fix.add_start_period")
+                "missing-start-period",
+                service,
+                check.line,
+                detail,
+                message("stack_fix.add_start_period"),
             )
 
 
@@ -346,7 +369,7 @@ def _find_ambiguous_traefik_networks(stack: Stack) -> Iterator[Finding]:
                 "stack.traefik_network", service=name, network_count=len(service.networks)
             )
             fix = message("stack_fix.traefik_label", network=network)
-            yield _make_service_finding("TRAEFIK_NETWORK", service, routed.line, detail, fix)
+            yield _make_service_finding("traefik-network", service, routed.line, detail, fix)
 
 
 def _is_local_data_mount(stack: Stack, service: StackService, mount: VolumeMount) -> bool:
@@ -421,7 +444,7 @@ def _find_replicas_with_conflicting_data(stack: Stack) -> Iterator[Finding]:
                 source=mount.source,
             )
             fix = message("stack_fix.share_or_one_replica", service=name)
-        yield _make_service_finding("COPIED_DATA", service, line, detail, fix)
+        yield _make_service_finding("unreplicated-data", service, line, detail, fix)
 
 
 def _has_clustered_replicas(stack: Stack, service: StackService) -> bool:
@@ -456,7 +479,7 @@ def _find_single_replica_services(stack: Stack) -> Iterator[Finding]:
     """
     single_replica = [
         service
-        for service in stack.services.values()
+        for service in stack.list_services_to_check("single-replica")
         if service.mode == "replicated"
         and service.task_count == 1
         and not find_pinning_constraint(service)
@@ -473,7 +496,7 @@ def _find_single_replica_services(stack: Stack) -> Iterator[Finding]:
     detail = message("stack.single_replica", services=[item.name for item in single_replica])
     fix = message("stack_fix.add_replicas", stateless=stateless, stateful=stateful)
     yield _make_service_finding(
-        "SINGLE_TASK", single_replica[0], single_replica[0].entry.line, detail, fix
+        "single-replica", single_replica[0], single_replica[0].entry.line, detail, fix
     )
 
 
@@ -490,7 +513,7 @@ def _find_exposed_ports(stack: Stack) -> Iterator[Finding]:
                 "stack.open_port", service=name, ports=[port.published for port in ports], role=role
             )
             fix = message("stack_fix.unpublish_port", service=name, port=ports[0].target)
-            yield _make_service_finding("OPEN_PORT", service, ports[0].node.line, detail, fix)
+            yield _make_service_finding("exposed-port", service, ports[0].node.line, detail, fix)
 
 
 def _find_swarm_api_clients_on_workers(stack: Stack) -> Iterator[Finding]:
@@ -511,7 +534,7 @@ def _find_swarm_api_clients_on_workers(stack: Stack) -> Iterator[Finding]:
         if not on_managers and not find_pinning_constraint(service):
             detail = message("stack.socket_on_worker", service=name)
             yield _make_service_finding(
-                "SOCKET_ON_WORKER",
+                "swarm-api-on-worker",
                 service,
                 socket.node.line,
                 detail,
@@ -526,7 +549,7 @@ def _find_relative_bind_mounts(stack: Stack) -> Iterator[Finding]:
     """
     mounts = [
         (service, mount)
-        for service in stack.services.values()
+        for service in stack.list_services_to_check("relative-bind-mount")
         for mount in service.mounts
         if mount.kind == "bind"
         and mount.source.startswith(".")
@@ -536,7 +559,7 @@ def _find_relative_bind_mounts(stack: Stack) -> Iterator[Finding]:
         names = list(dict.fromkeys(service.name for service, _ in mounts))
         detail = message("stack.relative_bind_mount", services=names, source=mounts[0][1].source)
         yield _make_service_finding(
-            "FOLDER_ON_NODES",
+            "relative-bind-mount",
             mounts[0][0],
             mounts[0][1].node.line,
             detail,
@@ -555,4 +578,4 @@ def _find_external_resources(stack: Stack) -> Iterator[Finding]:
             names = [stack.get_external_name(section, name) for name in outer]
             detail = message("stack.external_resources", kind=section[:-1], names=names)
             fix = message("stack_fix.create_external", kind=section[:-1], name=names[0])
-            yield make_finding("NEEDED_BEFORE", (entry.value.file, entry.line), detail, fix)
+            yield make_finding("external-resource", (entry.value.file, entry.line), detail, fix)

@@ -25,6 +25,7 @@ from netsim.importers.stack.normalize import (
 from netsim.importers.stack.scalars import DOCKER_YAML_DIALECT, format_scalar
 from netsim.importers.stack.service import StackService
 from netsim.scenario.findings import Finding
+from netsim.scenario.ignore_rules import IgnoreRule, read_ignore_rules
 from netsim.scenario.problems import PathTuple, Problem, ScenarioError
 from netsim.scenario.yaml_tree import YamlEntry, YamlNode, decode_text, parse_yaml, read_text
 
@@ -44,6 +45,8 @@ class Stack:
         version: The `version` of the first file, as written.
         unset_variable_paths: The paths of all uses of the variables that have no value.
         missing_required_variables: The missing variables that the files mark as required.
+        ignore_rules: The `x-netsim` rules of all files.
+        unread_settings: The other top-level keys, and the `profiles` of skipped services.
     """
 
     files: tuple[str, ...]
@@ -54,11 +57,18 @@ class Stack:
     version: str = ""
     unset_variable_paths: Mapping[str, Sequence[PathTuple]] = field(default_factory=dict)
     missing_required_variables: Sequence[str] = ()
+    ignore_rules: Sequence[IgnoreRule] = ()
+    unread_settings: Sequence[tuple[str, YamlNode]] = ()
 
     @property
     def folder(self) -> str:
         """The directory of the first file. Relative paths in all files start there."""
         return os.path.dirname(self.files[0])
+
+    def list_services_to_check(self, code: str) -> list[StackService]:
+        """Return the services that do not silence a finding, for checks that name several."""
+        silent = {rule.service for rule in self.ignore_rules if rule.code == code}
+        return [service for name, service in self.services.items() if name not in silent]
 
     def is_external(self, section: str, name: str) -> bool:
         """Return whether a network, volume, config or secret is declared as external."""
@@ -121,6 +131,8 @@ def parse_stack(
         section: {} for section in TOP_LEVEL_RESOURCE_SECTIONS
     }
     version, written = None, ""
+    ignore_rules: list[IgnoreRule] = []
+    unread: list[tuple[str, YamlNode]] = []
     for file, text in texts:
         tree = _parse_yaml(file, text, findings)
         declared_text = tree.get_child("version")
@@ -135,12 +147,21 @@ def parse_stack(
         tree = interpolator.interpolate(tree)
         _log_schema_violations(tree, version, findings)
         _log_ignored_keys(tree, findings)
+        rules, invalid_rules = read_ignore_rules(tree)
+        ignore_rules += rules
+        findings += invalid_rules
         own = {
             name: replace(entry, value=normalizer.normalize_service(entry.value))
             for name, entry in get_mapping_entries(tree.get_child("services")).items()
             if isinstance(entry.value.value, dict)
-            and not _has_compose_profile(name, entry, findings)
+            and not get_list_items(entry.value.get_child("profiles"))
         }
+        unread += [("profiles", node) for _, node in tree.find_all("services", "*", "profiles")]
+        unread += [
+            (key, entry.value)
+            for key, entry in get_mapping_entries(tree).items()
+            if key not in ("services", *TOP_LEVEL_RESOURCE_SECTIONS)
+        ]
         services = merge_services(services, own) if services else own
         for section in TOP_LEVEL_RESOURCE_SECTIONS:
             sections[section] |= get_mapping_entries(tree.get_child(section))
@@ -155,6 +176,8 @@ def parse_stack(
         written,
         interpolator.unset_variable_paths,
         interpolator.missing_required_variables,
+        ignore_rules,
+        unread,
     )
 
 
@@ -248,11 +271,3 @@ def _log_ignored_keys(tree: YamlNode, findings: FindingLog) -> None:
                 detail,
                 message("stack_fix.move_labels"),
             )
-
-
-def _has_compose_profile(name: str, entry: YamlEntry, findings: FindingLog) -> bool:
-    profiles = entry.value.get_child("profiles")
-    if profiles is None or not get_list_items(profiles):
-        return False
-    findings.add(FINDING_IGNORED_SETTING, profiles, message("stack.has_profile", service=name))
-    return True

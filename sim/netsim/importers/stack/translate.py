@@ -265,9 +265,6 @@ class StackTranslator:
                     )
                 elif key == "pids" and text not in ("", "0"):
                     settings[key] = entry
-                elif key in ("devices", "generic_resources"):
-                    detail = message("stack.devices", service=service.name)
-                    self.findings.add("DEVICES", (entry.value.file, entry.line), detail)
             if settings and given is not None:
                 yield part, YamlEntry(given.line, given.col, copy_node_with_value(given, settings))
 

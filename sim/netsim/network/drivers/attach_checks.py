@@ -73,7 +73,9 @@ def _check_attachable(
 
 def _report_exclusive_network(collector: ProblemCollector, path: PathTuple, name: str) -> None:
     problem = f'network "{name}" cannot be combined with other networks'
-    collector.report(path, "NETWORK_ALONE", problem, f'use either "{name}" or the other networks')
+    collector.report(
+        path, "EXCLUSIVE_NETWORK", problem, f'use either "{name}" or the other networks'
+    )
 
 
 def _check_connect_operations(collector: ProblemCollector) -> None:

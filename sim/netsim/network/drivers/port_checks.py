@@ -56,7 +56,7 @@ def _check_host_mode_port(
     if driver is None or not (driver.publishes_ports or driver.is_on_underlay):
         collector.report(
             path,
-            "NOT_CARRIED",
+            "CANNOT_PUBLISH",
             f"cannot publish a port, because no attached network ({', '.join(networks)}) has "
             "external access",
             "attach a network that is not internal",
@@ -64,7 +64,7 @@ def _check_host_mode_port(
     elif not driver.publishes_ports and port.published not in (None, port.target):
         collector.report(
             path,
-            "NOT_CARRIED",
+            "CANNOT_PUBLISH",
             f'cannot map port {port.published} to {port.target}, because network "{gateway}" does '
             "not translate ports",
             f"publish port {port.target}",

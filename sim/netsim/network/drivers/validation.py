@@ -99,7 +99,7 @@ def _check_network(collector: ProblemCollector, name: str, network: NetworkSpec)
             supporting = [other.name for other in drivers.values() if key in other.scenario_keys]
             collector.report(
                 (*path, key),
-                "NOT_FOR_DRIVER",
+                "UNSUPPORTED_OPTION",
                 f'the {network.driver} driver does not support "{key}"',
                 f"remove it, or use the {' or '.join(supporting)} driver",
             )

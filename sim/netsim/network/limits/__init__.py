@@ -5,7 +5,7 @@ Read `base` first. It defines `Limit` and `check_limits`, which runs every funct
 connection rates that the rules in `dns`, `nic_rates` and `open_files` use.
 
 To add a limit, write a rule in a module that is imported below, and add its title and messages to
-`netsim/report/messages/limit.yaml`.
+`netsim/report/messages/limit.yaml`. Register its ID as a code in `netsim/data/findings.yaml`.
 """
 
 from netsim.network.limits import (  # noqa: F401 (importing a module registers its rules)
@@ -23,6 +23,7 @@ from netsim.network.limits import (  # noqa: F401 (importing a module registers 
     ports,
     racks,
     single_points,
+    updates,
 )
 from netsim.network.limits.base import Limit, check_limits
 

@@ -371,7 +371,7 @@ def check_tasks_without_connections(model: Model) -> Iterator[Limit]:
         is_round_robin = model.scenario.services[service].ipvs.scheduler in ("rr", "wrr")
         if is_round_robin and connection.requests is None and reached < tasks:
             yield make_limit(
-                "balance.first-tasks",
+                "uneven-balancing",
                 f"{name} -> {service}",
                 tasks,
                 reached,

@@ -125,7 +125,7 @@ def check_neighbor_and_fdb_table_sizes(model: Model) -> Iterator[Limit]:
             fdb_entries.update(remote)
             node, used = remote.most_common(1)[0]
             yield make_limit(
-                "neighbours",
+                "neighbors",
                 f"{name} on {node}",
                 used,
                 VxlanTunnel.max_neighbor_entries,

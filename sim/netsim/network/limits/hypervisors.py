@@ -45,7 +45,7 @@ def check_vcpu_and_bandwidth_overcommit(model: Model) -> Iterator[Limit]:
         if spec.nic is not None:
             guest_bps = sum(node.nic.rate for node in guests)
             yield make_limit(
-                "hypervisor.card",
+                "hypervisor.nic",
                 name,
                 round(guest_bps / BPS_PER_GBPS, 3),
                 round(spec.nic.rate / BPS_PER_GBPS, 3),

@@ -120,7 +120,7 @@ def check_nic_rate_limits(model: Model) -> Iterator[Limit]:
         if members and nic.pps is not None:
             used, node = max((traffic.packets_per_s, node) for traffic, node in members)
             yield make_limit(
-                "card.packets",
+                "nic.packets",
                 node,
                 round(used),
                 round(nic.pps),
@@ -131,7 +131,7 @@ def check_nic_rate_limits(model: Model) -> Iterator[Limit]:
         if members and nic.burst is not None:
             used_bps, node = max((traffic.bytes_per_s * 8, node) for traffic, node in members)
             yield make_limit(
-                "card.baseline",
+                "nic.baseline",
                 node,
                 round(used_bps / BPS_PER_MBPS, 1),
                 round(nic.burst.baseline / BPS_PER_MBPS, 1),

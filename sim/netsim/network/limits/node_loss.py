@@ -53,7 +53,7 @@ def check_tasks_fit_after_node_loss(model: Model) -> Iterator[Limit]:
         nodes_by_outcome[tasks] += [node.name for node in nodes]
     for tasks, names in nodes_by_outcome.items():
         yield make_limit(
-            "single-point.place",
+            "single-point.placement",
             names[0] if len(names) == 1 else f"{names[0]} (+{len(names) - 1})",
             tasks.unreschedulable_task_count,
             None,

@@ -27,8 +27,8 @@ def check_manager_quorum(model: Model) -> Iterator[Limit]:
 
 @limit_rule
 def check_key_value_store_redundancy(model: Model) -> Iterator[Limit]:
-    """Report a key-value store without redundancy, and store failures that are not simulated."""
-    store, node_count = model.scenario.cluster_store, len(model.scenario.list_cluster_store_nodes())
+    """Report a key-value store without redundancy."""
+    node_count = len(model.scenario.list_cluster_store_nodes())
     if node_count in (1, 2):
         yield make_limit(
             "single-point.store",
@@ -38,16 +38,6 @@ def check_key_value_store_redundancy(model: Model) -> Iterator[Limit]:
             ("cluster_store", "nodes"),
             message("limit.store_quorum", nodes=node_count),
             message("limit.fix_store_quorum"),
-        )
-    if store is not None:
-        yield make_limit(
-            "not-modelled.store",
-            store.kind,
-            0,
-            None,
-            ("cluster_store", "kind"),
-            message("limit.store_not_modeled", kind=store.kind),
-            message("limit.fix_zookeeper") if store.kind == "zookeeper" else None,
         )
 
 

@@ -80,7 +80,7 @@ def create_networks_with_subnets(
                 )
                 problems.report(
                     path,
-                    "POOL_EMPTY",
+                    "ADDRESS_POOL_EXHAUSTED",
                     f'the address pool has no free subnet for network "{name}"',
                     'set "subnet" on the network, or enlarge swarm.default_addr_pool',
                 )

@@ -19,7 +19,7 @@ def check_reachability(model: Model, problems: ModelProblems) -> None:
                 determine_how_target_is_reached(model, name, target)
             except UnreachableError as error:
                 problem = f'"{source}" cannot reach "{format_target_for_display(target)}"'
-                problems.report(path, "NO_WAY", problem, str(error))
+                problems.report(path, "UNREACHABLE", problem, str(error))
                 break
 
 

@@ -16,14 +16,15 @@ from netsim.report.hostnames import copy_result_with_node_hostnames
 from netsim.report.messages import render
 from netsim.report.presentation.verdict import format_measured_threshold_value, format_threshold
 from netsim.results.result import ResultData
-from netsim.scenario.findings import Severity
+from netsim.scenario.findings import Severity, get_finding_kind
 
 ANNOTATION_RULE_DESCRIPTIONS = {
     "threshold-failed": "The entire 95% confidence interval violates the threshold.",
     "threshold-inconclusive": "The runs cannot decide whether the threshold is met.",
     "bottleneck": "The busiest of the resources that can limit the load.",
-    "stack-file": "A problem in a stack file.",
 }
+#: Names the address at which the documentation is published, for links to the pages of findings.
+DOCS_URL_VARIABLE = "NETSIM_DOCS_URL"
 # SARIF reads this as the start of an embedded link (SARIF 2.1.0, section 3.11.6).
 _SARIF_LINK_START_PATTERN = re.compile(r"\[(?=[^\]]*\]\()")
 
@@ -55,9 +56,10 @@ def _list_annotations(result: ResultData) -> Iterator[SourceAnnotation]:
         yield SourceAnnotation(
             "bottleneck", "note", text, result.source, busiest.line, busiest.column
         )
-    for finding in result.findings:
-        text = " ".join(render(part) for part in (finding.detail, finding.fix) if part)
-        yield SourceAnnotation("stack-file", finding.severity, text, finding.file, finding.line)
+    for finding in (*result.findings, *result.summary.not_modelled):
+        text = " ".join(render(part) for part in (finding.detail, finding.remedy) if part)
+        file = finding.file or None
+        yield SourceAnnotation(finding.code, finding.severity, text, file, finding.line)
 
 
 def render_github_annotations(result: ResultData) -> list[str]:
@@ -120,12 +122,11 @@ def to_relative_path(file: str) -> str:
 
 def render_sarif(result: ResultData) -> str:
     """Return a result's annotations as a SARIF 2.1.0 log, which code scanning views can show."""
-    rules = [
-        {"id": rule, "shortDescription": {"text": text}}
-        for rule, text in ANNOTATION_RULE_DESCRIPTIONS.items()
-    ]
+    annotations = list(_list_annotations(result))
+    ids = list(dict.fromkeys([*ANNOTATION_RULE_DESCRIPTIONS, *(each.rule for each in annotations)]))
+    rules = [_to_sarif_rule(rule) for rule in ids]
     driver = {"name": "netsim", "version": result.manifest.versions["netsim"], "rules": rules}
-    results = [_to_sarif_result(annotation) for annotation in _list_annotations(result)]
+    results = [_to_sarif_result(each, ids.index(each.rule)) for each in annotations]
     log = {
         "$schema": "https://json.schemastore.org/sarif-2.1.0.json",
         "version": "2.1.0",
@@ -136,10 +137,26 @@ def render_sarif(result: ResultData) -> str:
     return json.dumps(log, indent=1, ensure_ascii=False) + "\n"
 
 
-def _to_sarif_result(annotation: SourceAnnotation) -> dict[str, Any]:
+def _to_sarif_rule(rule: str) -> dict[str, Any]:
+    """Describe a rule. A finding's help is embedded, so it needs no published documentation."""
+    if rule in ANNOTATION_RULE_DESCRIPTIONS:
+        return {"id": rule, "shortDescription": {"text": ANNOTATION_RULE_DESCRIPTIONS[rule]}}
+    kind = get_finding_kind(rule)
+    entry = {
+        "id": rule,
+        "shortDescription": {"text": kind.title},
+        "fullDescription": {"text": kind.why},
+        "help": {"text": f"{kind.why} {kind.fix}"},
+    }
+    if docs_url := os.environ.get(DOCS_URL_VARIABLE):
+        entry["helpUri"] = f"{docs_url.rstrip('/')}/findings/{rule}/"
+    return entry
+
+
+def _to_sarif_result(annotation: SourceAnnotation, rule_index: int) -> dict[str, Any]:
     entry: dict[str, Any] = {
         "ruleId": annotation.rule,
-        "ruleIndex": list(ANNOTATION_RULE_DESCRIPTIONS).index(annotation.rule),
+        "ruleIndex": rule_index,
         "level": annotation.severity,
         "message": {"text": _SARIF_LINK_START_PATTERN.sub(r"\\[", annotation.text)},
     }

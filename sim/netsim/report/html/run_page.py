@@ -30,10 +30,6 @@ def render_run(result: ResultData) -> str:
     """
     view = build_run_view(result)
     result = copy_result_with_node_hostnames(result)
-    if not any(path.startswith("fabric") for path in result.inputs):
-        # The single switch is netsim's default, not a risk in the user's network.
-        findings = [row for row in view.findings if row.code != "single-point.switch"]
-        view = view._replace(findings=findings)
     node_rows = [
         (name, metrics.cpu.value, metrics.nic_tx.value, metrics.nic_rx.value, metrics.tasks)
         for name, metrics in result.node_metrics.items()

@@ -8,10 +8,10 @@ title: >-
     "addresses.scale": "IP addresses after scaling",
     "addresses.lost": "IP addresses after faults",
     "arp": "ARP broadcast backlog",
-    "balance.first-tasks": "Uneven load balancing",
+    "uneven-balancing": "Uneven load balancing",
     "bridge-ports": "Bridge ports",
-    "card.baseline": "NIC baseline (Mbit/s)",
-    "card.packets": "NIC packets per second",
+    "nic.baseline": "NIC baseline (Mbit/s)",
+    "nic.packets": "NIC packets per second",
     "client-ports": "Ephemeral ports",
     "connections": "Server connections",
     "conntrack": "Conntrack entries",
@@ -21,7 +21,7 @@ title: >-
     "fdb": "VXLAN forwarding entries",
     "fragments": "IP fragmentation (bytes)",
     "heartbeats": "Heartbeats under CPU load",
-    "hypervisor.card": "Hypervisor NIC (Gbit/s)",
+    "hypervisor.nic": "Hypervisor NIC (Gbit/s)",
     "hypervisor.cores": "Hypervisor CPUs",
     "invalid-packets": "Late packets through NAT",
     "ipvs-idle": "Keep-alive idle time (s)",
@@ -30,8 +30,7 @@ title: >-
     "memory.node": "Node memory (MiB)",
     "memory.unknown": "Reserved memory (MiB)",
     "mtu": "Packet size (bytes)",
-    "neighbours": "Neighbor table entries",
-    "not-modelled.store": "Key-value store failures",
+    "neighbors": "Neighbor table entries",
     "open-files": "Open files",
     "oversubscription": "Rack uplinks (Gbit/s)",
     "passthru": "Macvlan passthru containers",
@@ -43,7 +42,7 @@ title: >-
     "single-point.hypervisor-quorum": "Managers per hypervisor",
     "single-point.hypervisor-replicas": "Replicas per hypervisor",
     "single-point.managers": "Manager quorum",
-    "single-point.place": "Tasks with no fallback node",
+    "single-point.placement": "Tasks with no fallback node",
     "single-point.rack-quorum": "Managers per rack",
     "single-point.rack-replicas": "Replicas per rack",
     "single-point.service": "Service on a single node",
@@ -53,6 +52,7 @@ title: >-
     "single-point.switch": "Single switch",
     "snat-ports": "Routing mesh SNAT ports",
     "udp-before-service": "Stale UDP conntrack entries",
+    "update-stuck": "Room for a start-first update",
   }.get(id, id) }}
 
 # IP addresses
@@ -245,6 +245,18 @@ dynamic_ports: >-
   Services use {{ used | number }} of the {{ max | number }} ports that the swarm can assign
   automatically.
 
+# Rolling updates
+update_stuck: >-
+  {% if assumed_nodes %}With the {{ assumed_nodes | plural("node") }} that netsim assumes, a
+  {%- else %}A{% endif %} start-first update of {{ service }} can never finish. The new task must
+  start while the old one still runs, and stays pending: {{ scheduler_error }}.
+fix_update_stuck: >-
+  Set update_config.order to stop-first, or {{ {
+    "PORT": "publish the port through the routing mesh",
+    "REPLICAS": "raise max_replicas_per_node",
+    "RESOURCES": "lower the reservations"}[reason] }}
+  {{- ", or add a node that can run " ~ service if can_add_node }}.
+
 # Single points of failure
 manager_quorum: >-
   The swarm has {{ managers | plural("manager") }}. If {{ "it" if managers == 1 else "either" }}
@@ -279,11 +291,3 @@ store_quorum: >-
   The key-value store has {{ nodes | plural("node") }}. If {{ "it" if nodes == 1 else "either" }}
   fails, no container can join or leave an overlay network.
 fix_store_quorum: Run the store on 3 or 5 nodes.
-store_not_modeled: >-
-  {% if kind == "zookeeper" %}Docker Engine 17.05 to 20.10 cannot reliably run containers on overlay
-  networks with ZooKeeper. {% elif kind == "etcd" %}etcd needs --enable-v2, and while it has no
-  quorum, docker run takes 46 s on any network (not simulated). {% endif %}These real failures are not
-  simulated: a store that restarts empty, daemons that start in the same second and never discover
-  each other, a blocked port 7946, names and addresses that leak while the store is down, and a
-  dockerd that hangs for a minute if it starts during that time.
-fix_zookeeper: Use etcd or Consul.

@@ -33,15 +33,11 @@ ignored_restart: >-
   Swarm ignores "restart: no" for {{ service }} and replaces every task that exits.
 ignored_labels: >-
   Traefik does not see the labels of {{ service }}. In Swarm mode it reads deploy.labels.
-has_profile: >-
-  {{ service }} has a Compose profile and is not simulated.
 dotenv_not_read: >-
   docker stack does not read .env, so {{ variables | listed(limit=3) }} will be empty.
 unset_variables: >-
   {{ variables | listed(limit=3) }} {{ "is" if variables | length == 1 else "are" }} not set in the
   environment and will be empty.
-devices: >-
-  {{ service }} reserves devices. The simulation assumes that every node has them.
 
 # Problems after deployment.
 empty_secrets: >-

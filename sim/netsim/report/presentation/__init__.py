@@ -63,5 +63,6 @@ def build_run_view(result: ResultData) -> RunView:
         recommendations=list_recommendations(result),
         assumptions=[capacity.describe_assumption(each) for each in summary.assumptions],
         next_step=capacity.describe_next_step(summary),
-        findings=list_findings(result),
+        findings=list_findings(result.findings),
+        not_modeled=list_findings(result.summary.not_modelled),
     )

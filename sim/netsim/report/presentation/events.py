@@ -174,7 +174,7 @@ def _describe_node_failure(result: ResultData, failure: NodeFailure) -> EventsVi
     has_local_data = {
         finding.detail.params.get("service")
         for finding in result.findings
-        if finding.code == "LOCAL_DATA"
+        if finding.code == "local-data"
     }
     moved = (name for name in failure.services if name not in failure.stranded_services)
     if emptied := [name for name in moved if name in has_local_data]:

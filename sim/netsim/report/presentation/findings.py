@@ -1,68 +1,63 @@
-"""Merges stack file findings, limits at risk and simulation warnings into one list."""
+"""Words findings and the settings that are not modeled."""
 
 from __future__ import annotations
 
 import os
-from typing import get_args
+from collections.abc import Iterable
 
-from netsim.network.limits import Limit
+from netsim.core.formatting import join_with_conjunction
 from netsim.report.messages import render
 from netsim.report.presentation.view import FindingRow
-from netsim.results.result import ResultData
-from netsim.scenario.findings import FINDING_REFUSED_BY_DOCKER, Finding, Severity
+from netsim.scenario.findings import FINDING_REFUSED_BY_DOCKER, Finding
 
-# Risks that a run does not show or cannot explain. The others are left to `netsim check`.
-RISKS_NOT_VISIBLE_IN_A_RUN = (
-    "heartbeats",
-    "arp",
-    "udp-before-service",
-    "invalid-packets",
-    "dns-lookups",
-    "encrypted-gso",
-    "not-modelled.store",
-)
+#: The one-line summary of what is not modeled names at most this many kinds of settings.
+MAX_NOT_MODELED_KINDS = 3
 
 
-def list_findings(result: ResultData) -> list[FindingRow]:
-    """Return a result's stack file problems, limits at risk and warnings, most severe first."""
-    rows = [
-        # The table of assumptions replaces the finding about them.
-        *(
-            _convert_finding_to_row(finding)
-            for finding in result.findings
-            if finding.code != "ASSUMED"
-        ),
-        *(_convert_limit_to_finding_row(limit) for limit in result.limits if limit.status != "ok"),
-        # The command line prints these warnings on standard error.
-        *(
-            FindingRow("warning", "simulation", "", render(warning), "", is_prominent=False)
-            for warning in result.manifest.warnings
-        ),
+def list_findings(findings: Iterable[Finding]) -> list[FindingRow]:
+    """Return the rows for the findings of a run."""
+    return [
+        FindingRow(
+            finding.severity,
+            finding.code,
+            _format_location(finding),
+            render(finding.detail),
+            render(finding.remedy) if finding.remedy else "",
+            _is_prominent(finding),
+        )
+        for finding in findings
+        if finding.code != "assumed-input"  # The table of assumptions replaces it.
     ]
-    return sorted(rows, key=lambda row: get_args(Severity).index(row.severity))
 
 
-def _convert_finding_to_row(finding: Finding) -> FindingRow:
-    return FindingRow(
-        finding.severity,
-        finding.code.lower().replace("_", "-"),
-        f"{os.path.basename(finding.file)}:{finding.line}" if finding.line else "",
-        render(finding.detail),
-        render(finding.fix) if finding.fix else "",
-        is_prominent=finding.severity != "note" and finding.code != FINDING_REFUSED_BY_DOCKER,
-    )
+def summarize_not_modeled(findings: Iterable[Finding]) -> str:
+    """Name the first setting of each kind that is not modeled. Return "" if there is none."""
+    by_code: dict[str, list[Finding]] = {}
+    for finding in findings:
+        by_code.setdefault(finding.code, []).append(finding)
+    kinds = [
+        f"{code} ({_format_location(first) or os.path.basename(first.file)}"
+        + (f", +{len(others)} more)" if others else ")")
+        for code, (first, *others) in by_code.items()
+    ]
+    return join_with_conjunction(kinds, limit=MAX_NOT_MODELED_KINDS) if kinds else ""
 
 
-def _convert_limit_to_finding_row(limit: Limit) -> FindingRow:
-    is_prominent = limit.status == "exceeded" or (
-        limit.status == "risk" and limit.id in RISKS_NOT_VISIBLE_IN_A_RUN
-    )
-    severity: Severity = "warning" if is_prominent or limit.status == "near" else "note"
-    return FindingRow(
-        "error" if limit.status == "exceeded" else severity,
-        limit.id,
-        "",
-        render(limit.detail),
-        render(limit.fix) if limit.fix else "",
-        is_prominent,
+def _format_location(finding: Finding) -> str:
+    return f"{os.path.basename(finding.file)}:{finding.line}" if finding.line else ""
+
+
+def _is_prominent(finding: Finding) -> bool:
+    """Return whether a short report shows a finding.
+
+    It leaves out the risks that the failure simulations show better, limits that are only close,
+    simulation warnings, which go to standard error, and errors that have a summary.
+    """
+    if finding.severity == "note" or finding.code == FINDING_REFUSED_BY_DOCKER:
+        return False
+    return (
+        finding.severity == "error"
+        or finding.is_exceeded_limit
+        or finding.code == "update-stuck"
+        or finding.kind.group in ("stack", "scenario", "known_issue")
     )

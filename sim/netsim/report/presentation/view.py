@@ -178,6 +178,7 @@ class RunView(NamedTuple):
         assumptions: The assumed inputs, the most influential first.
         next_step: How to replace the most influential assumption, or an empty string.
         findings: The findings by decreasing severity.
+        not_modeled: The settings that the simulation leaves out.
     """
 
     name: str
@@ -195,3 +196,4 @@ class RunView(NamedTuple):
     assumptions: list[AssumptionRow]
     next_step: str
     findings: list[FindingRow]
+    not_modeled: list[FindingRow]

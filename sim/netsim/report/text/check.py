@@ -2,21 +2,20 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
-from typing import get_args
+from collections import Counter
+from collections.abc import Iterable, Mapping, Sequence
 
 from netsim.analysis.check import CheckData
 from netsim.core.formatting import format_count, format_number
-from netsim.core.messages import Message
 from netsim.network.limits import Limit
 from netsim.report.messages import render
 from netsim.report.text.layout import format_section, wrap
 from netsim.report.text.page import FormattedTable, format_command_output, replace_node_names
-from netsim.scenario.findings import FINDING_WILL_NOT_DEPLOY, Finding, Severity
-
-_SEVERITY_BY_LIMIT_STATUS = {"exceeded": "error", "risk": "warning", "near": "warning"}
-#: A scenario has one switch unless it describes a fabric, so this says nothing about the cluster.
-_SINGLE_SWITCH_LIMIT_ID = "single-point.switch"
+from netsim.scenario.findings import (
+    FINDING_DEPRECATED_KEY,
+    FINDING_WILL_NOT_DEPLOY,
+    Finding,
+)
 
 
 def render_check(report: CheckData, file: str, *, verbose: bool = False) -> str:
@@ -31,86 +30,63 @@ def render_check(report: CheckData, file: str, *, verbose: bool = False) -> str:
         format_count(getattr(report, f"{noun}s"), noun)
         for noun in ("node", "network", "service", "task", "workload", "threshold")
     )
-    hidden = {_SINGLE_SWITCH_LIMIT_ID}
-    if any(finding.code == "SINGLE_TASK" for finding in report.findings):
-        hidden.add("single-point.service")  # The finding says the same.
-    concerns = [
-        limit
-        for limit in report.limits
-        if limit.status != "ok" and (verbose or limit.id not in hidden)
-    ]
+    # Deprecated keys are printed on standard error.
+    findings = [finding for finding in report.findings if finding.code != FINDING_DEPRECATED_KEY]
     others = [limit for limit in report.limits if limit.status == "ok"]
-    count = format_count(len(others), "other limit" if concerns else "limit")
+    has_limit_findings = any(finding.kind.group == "limit" for finding in findings)
+    count = format_count(len(others), "other limit" if has_limit_findings else "limit")
     return format_command_output(
         f"{file}: {', '.join(counts)}",
-        format_section("FINDINGS", render_findings(report.findings)),
+        format_section("FINDINGS", render_findings(findings, report.hostnames)),
+        render_not_modeled(report.not_modelled, verbose=verbose),
         format_section(
             "LIMITS",
-            render_exceeded_or_at_risk_limits(file, concerns, report.hostnames),
             f"  {count} OK{':' if verbose else ' (-v lists them)'}" if others else "",
             _build_limit_table(others, report.hostnames).format(right=(2, 3)) if verbose else "",
         ),
-        verdict=_describe_verdict(report, len(concerns) - len(report.exceeded)),
+        verdict=_describe_verdict(report),
     )
 
 
-def render_check_errors(report: CheckData, file: str) -> str:
+def render_check_errors(report: CheckData) -> str:
     """Render only what makes a check fail. Return an empty string if it passes."""
-    findings = [finding for finding in report.findings if finding.severity == "error"]
-    parts = (
-        render_findings(findings),
-        render_exceeded_or_at_risk_limits(file, report.exceeded, report.hostnames),
-    )
-    return "\n".join(filter(None, parts)) if report.exceeded or not report.valid else ""
+    errors = [finding for finding in report.findings if finding.severity == "error"]
+    return render_findings(errors, report.hostnames) if report.exceeded or not report.valid else ""
 
 
-def render_findings(findings: Iterable[Finding]) -> str:
-    """Render findings about stack files, most severe first, each with its location and fix."""
-    # WILL_NOT_DEPLOY only summarizes the other errors.
-    shown = [finding for finding in findings if finding.code != FINDING_WILL_NOT_DEPLOY]
-    shown.sort(key=lambda finding: get_args(Severity).index(finding.severity))
-    return "\n".join(
-        _format_diagnostic(
-            f"{f.severity}[{f.code.lower().replace('_', '-')}]", f.file, f.line, f.detail, f.fix, {}
-        )
-        for f in shown
-    )
-
-
-def render_exceeded_or_at_risk_limits(
-    file: str, limits: Iterable[Limit], hostnames: Mapping[str, str]
-) -> str:
-    """Render limits that are exceeded or at risk, each with its location and fix."""
-    return "\n".join(
-        _format_diagnostic(
-            f"{_SEVERITY_BY_LIMIT_STATUS[limit.status]}[{limit.id}]",
-            file,
-            limit.line,
-            limit.detail,
-            limit.fix,
-            hostnames,
-        )
-        for limit in limits
-    )
-
-
-def _format_diagnostic(
-    label: str,
-    file: str,
-    line: int | None,
-    detail: Message,
-    fix: Message | None,
-    hostnames: Mapping[str, str],
-) -> str:
-    lines = [
-        f"  {label} {file}" + (f":{line}" if line else ""),
-        wrap(replace_node_names(render(detail), hostnames), "    "),
-    ]
-    if fix is not None:
-        text = replace_node_names(render(fix), hostnames)
+def render_findings(findings: Iterable[Finding], hostnames: Mapping[str, str]) -> str:
+    """Render findings, the most serious first, each with its location and fix."""
+    lines = []
+    for finding in sorted(findings, key=lambda finding: finding.rank):
+        if finding.code == FINDING_WILL_NOT_DEPLOY:
+            continue  # It only summarizes the other errors.
+        lines += [
+            f"  {finding.severity}[{finding.code}] {_format_location(finding)}",
+            wrap(replace_node_names(render(finding.detail), hostnames), "    "),
+        ]
+        fix = render(finding.remedy) if finding.remedy else finding.kind.fix
+        fix = replace_node_names(fix, hostnames)
         # Backticks mark a command, which must stay on one line to be copied.
-        lines.append(f"    Fix: {text}" if "`" in text else wrap(text, "    Fix: "))
+        lines.append(f"    Fix: {fix}" if "`" in fix else wrap(fix, "    Fix: "))
     return "\n".join(lines)
+
+
+def render_not_modeled(findings: Sequence[Finding], *, verbose: bool) -> str:
+    """Render the section on settings that are not modeled, by default with one of each kind."""
+    counts = Counter(finding.code for finding in findings)
+    lines = []
+    for finding in findings:
+        if count := 1 if verbose else counts.pop(finding.code, 0):
+            similar = f" (+{count - 1} similar; -v lists them)" if count > 1 else ""
+            lines += [
+                f"  [{finding.code}] {_format_location(finding)}{similar}",
+                wrap(render(finding.detail), "    "),
+            ]
+    return format_section("NOT MODELED", "\n".join(lines))
+
+
+def _format_location(finding: Finding) -> str:
+    return f"{finding.file}:{finding.line}" if finding.line else finding.file
 
 
 def _build_limit_table(limits: Iterable[Limit], hostnames: Mapping[str, str]) -> FormattedTable:
@@ -128,11 +104,13 @@ def _build_limit_table(limits: Iterable[Limit], hostnames: Mapping[str, str]) ->
     )
 
 
-def _describe_verdict(report: CheckData, limit_warnings: int) -> tuple[str, str]:
+def _describe_verdict(report: CheckData) -> tuple[str, str]:
     if not report.valid:
         return "FAIL", "docker stack deploy would reject this stack (exit code 3)."
     if report.exceeded:
         return "FAIL", f"{format_count(len(report.exceeded), 'hard limit')} exceeded (exit code 4)."
-    warnings = limit_warnings + sum(finding.severity != "note" for finding in report.findings)
-    suffix = f" {format_count(warnings, 'warning')}." if warnings else ""
+    counts = Counter(finding.severity for finding in report.findings)
+    suffix = "".join(
+        f" {format_count(counts[name], name)}." for name in ("error", "warning") if counts[name]
+    )
     return "PASS", f"The scenario is valid and within all hard limits.{suffix}"

@@ -6,7 +6,7 @@ from collections.abc import Sequence
 
 from netsim.core.formatting import format_count, join_with_conjunction
 from netsim.importers.stack.importer import ImportedStack
-from netsim.report.text.check import render_findings
+from netsim.report.text.check import render_findings, render_not_modeled
 from netsim.report.text.layout import format_section, wrap
 from netsim.report.text.page import FormattedTable, format_command_output, shorten_value
 from netsim.scenario.problems import format_key_path
@@ -38,11 +38,12 @@ def render_import(
             for item in assumptions
         ],
     )
+    problems, not_modeled = imported.split_findings()
     # `netsim check` can repeat the findings only if the scenario refers to stack files.
-    if verbose or imported.is_standalone or not imported.findings:
-        findings = render_findings(imported.findings)
+    if verbose or imported.is_standalone or not problems:
+        findings = render_findings(problems, {})
     else:
-        findings = f"  {format_count(len(imported.findings), 'finding')}; see netsim check {file}"
+        findings = f"  {format_count(len(problems), 'finding')}; see netsim check {file}"
     services = format_count(len(imported.stack.services), "service")
     count = format_count(len(imported.assumptions), "assumed input")
     return format_command_output(
@@ -53,6 +54,7 @@ def render_import(
             f"  {hidden_count} more, marked with a comment in {file}" if hidden_count else "",
         ),
         format_section("FINDINGS", findings),
+        render_not_modeled(not_modeled, verbose=verbose),
         wrap(f"Kept your edits to {join_with_conjunction(edited)}.", "") if edited else "",
         f"Next: simulate the scenario.\n  netsim run {file}",
         verdict=("DONE", f"Wrote {file} with {count}."),

@@ -6,6 +6,7 @@ import re
 from collections.abc import Collection, Sequence
 
 from netsim.report.hostnames import copy_result_with_node_hostnames
+from netsim.report.messages import render
 from netsim.report.presentation import build_run_view
 from netsim.report.text.run_sections import (
     ListEntry,
@@ -37,7 +38,7 @@ def render_run_markdown(result: ResultData) -> str:
     for title, scope, blocks in build_sections(result, view, verbose=False):
         paragraphs.append(f"### {title} ({scope})" if scope else f"### {title}")
         paragraphs += map(_format_block, blocks)
-    notes = [("Warning", row.problem) for row in view.findings if row.code == "simulation"]
+    notes = [("Warning", render(warning)) for warning in result.warnings]
     notes.append(("Next", view.next_step))
     paragraphs += [f"**{label}:** {escape_markdown(text)}" for label, text in notes if text]
     return "\n\n".join(paragraphs) + "\n"

@@ -16,6 +16,7 @@ from netsim.core.formatting import (
     format_rps,
 )
 from netsim.report.messages import render
+from netsim.report.presentation.findings import list_findings, summarize_not_modeled
 from netsim.report.presentation.phrases import format_seconds
 from netsim.report.presentation.verdict import explain_differing_throughput_figures
 from netsim.report.presentation.view import EventsView, FindingRow, RunView
@@ -146,6 +147,7 @@ def build_sections(result: ResultData, view: RunView, *, verbose: bool) -> list[
             list(_list_recommendations(view, result.summary, verbose=verbose)),
         ),
         TextSection("Findings", "", list(_list_findings(view.findings, verbose=verbose))),
+        TextSection("Not modeled", "", _list_not_modeled(result, verbose=verbose)),
         TextSection("Simulation", "", list(_list_run_details(result, verbose=verbose))),
     ]
     return [section for section in sections if section.blocks]
@@ -387,6 +389,13 @@ def _list_findings(
         )
         yield ListEntry("", " ".join(filter(None, parts)), details)
     yield from _truncate_table((), [], hidden=len(findings) - len(shown) if shown else 0)
+
+
+def _list_not_modeled(result: ResultData, *, verbose: bool) -> list[SectionContentBlock]:
+    if verbose:
+        return list(_list_findings(list_findings(result.summary.not_modelled), verbose=True))
+    summary = summarize_not_modeled(result.summary.not_modelled)
+    return [f"{summary}; -v explains them."] if summary else []
 
 
 def _list_run_details(result: ResultData, *, verbose: bool) -> Iterator[SectionContentBlock]:

@@ -5,7 +5,6 @@ from __future__ import annotations
 import shlex
 from typing import Any, Literal
 
-from netsim.core.messages import Message
 from netsim.core.stats.intervals import RoundedFloat
 from netsim.results.schema.base import ResultModel
 
@@ -87,8 +86,6 @@ class Manifest(ResultModel):
     """The simulated time, summed over all runs."""
     events: int
     """The number of times that a packet or job used a resource, summed over all runs."""
-    warnings: list[Message]
-    """Problems that affect how far the numbers can be trusted."""
     confidence_level: float
     """The level of all confidence intervals, from 0 to 1."""
     interval_method: Literal["t_interval", "batch_means"]

@@ -11,6 +11,7 @@ from netsim.results.schema.base import ResultModel
 from netsim.results.schema.failovers import RecoveryState
 from netsim.results.schema.failure_matrix import FailureCase, FailureImpact
 from netsim.results.schema.thresholds import OverallResult
+from netsim.scenario.findings import Finding
 
 LoadStatus = Literal["ok", "near_capacity", "overloaded", "failing", "idle", "unknown"]
 
@@ -217,6 +218,9 @@ class Summary(ResultModel):
     """Null if no input is assumed."""
     assumptions: tuple[AssumedInput, ...] = ()
     """The assumed inputs, the most influential first."""
+    not_modelled: tuple[Finding, ...] = ()
+    """The settings in the input that can affect performance or availability but are not
+    simulated."""
     hostnames: dict[str, str] = {}
     """Hostnames from the scenario by node name. All other parts of the result call a node GROUP-
     NUMBER."""

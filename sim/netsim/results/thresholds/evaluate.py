@@ -73,7 +73,7 @@ def check_threshold_resources(model: Model) -> None:
                 Problem(
                     scenario.source or "<scenario>",
                     *scenario.get_position(("thresholds", index)),
-                    "UNKNOWN_STATION",
+                    "UNKNOWN_RESOURCE",
                     f"thresholds[{index}]",
                     f'no resource {relation} "{threshold.name}"',
                     suggest_valid_names(threshold.name, names, "resources"),

@@ -2,6 +2,7 @@
 
 import fnmatch
 import math
+import os
 from typing import Annotated, Any
 
 from pydantic import BeforeValidator, Field, PrivateAttr, WithJsonSchema, model_validator
@@ -11,7 +12,8 @@ from netsim.core.time_units import PS_PER_S
 from netsim.core.units import UnitError
 from netsim.scenario.assumptions import Assumption
 from netsim.scenario.engine_versions import get_default_release, list_releases
-from netsim.scenario.findings import Finding
+from netsim.scenario.findings import FINDING_DEPRECATED_KEY, Finding
+from netsim.scenario.ignore_rules import IgnoreRule
 from netsim.scenario.overrides import Overrides
 from netsim.scenario.problems import PathTuple
 from netsim.scenario.schema.events import OperationSpec
@@ -27,7 +29,7 @@ from netsim.scenario.schema.nodes import (
     SwarmSpec,
 )
 from netsim.scenario.schema.queues import QueueSpec
-from netsim.scenario.schema.services import ContainerSpec, EndpointSpec, ServiceSpec
+from netsim.scenario.schema.services import ContainerSpec, EndpointSpec, ExtensionSpec, ServiceSpec
 from netsim.scenario.schema.software import AppliedPreset
 from netsim.scenario.schema.types import (
     NONEMPTY_STRING_SCHEMA,
@@ -166,12 +168,17 @@ class Scenario(SchemaModel):
         description="Pass/fail criteria, such as `users.latency.p99 < 50ms`. An empty list also "
         "turns off the implicit thresholds.",
     )
+    extension: ExtensionSpec = Field(
+        default=ExtensionSpec.defaults(),
+        alias="x-netsim",
+        description="Findings to silence.",
+    )
 
     _source: str | None = PrivateAttr(default=None)
     _sha256: str = PrivateAttr(default="")
     _tree: YamlNode | None = PrivateAttr(default=None)
     _overrides: Overrides = PrivateAttr(default=Overrides())
-    _warnings: tuple[Message, ...] = PrivateAttr(default=())
+    _ignore_rules: tuple[IgnoreRule, ...] = PrivateAttr(default=())
     _ignores_limits: bool = PrivateAttr(default=False)
     _findings: tuple[Finding, ...] = PrivateAttr(default=())
     _assumptions: tuple[Assumption, ...] = PrivateAttr(default=())
@@ -195,12 +202,22 @@ class Scenario(SchemaModel):
     @property
     def warnings(self) -> tuple[Message, ...]:
         """One warning for each deprecated spelling in the file or its overrides."""
-        return self._warnings
+        return tuple(each.detail for each in self._findings if each.code == FINDING_DEPRECATED_KEY)
 
     @property
     def findings(self) -> tuple[Finding, ...]:
-        """The problems that were found in the Docker stack files that the scenario includes."""
-        return self._findings
+        """The problems that were found while loading the scenario and its stack files."""
+        return tuple(each for each in self._findings if each.kind.group != "not_modeled")
+
+    @property
+    def not_modeled(self) -> tuple[Finding, ...]:
+        """The settings that can affect performance or availability but are not simulated."""
+        return tuple(each for each in self._findings if each.kind.group == "not_modeled")
+
+    @property
+    def ignore_rules(self) -> tuple[IgnoreRule, ...]:
+        """The `x-netsim` rules of the scenario and its stack files."""
+        return self._ignore_rules
 
     @property
     def assumptions(self) -> tuple[Assumption, ...]:
@@ -362,6 +379,21 @@ class Scenario(SchemaModel):
         Returns None if the scenario was not loaded from YAML.
         """
         return None if self._tree is None else self._tree.to_python()
+
+    def get_location(self, path: PathTuple) -> tuple[str, int]:
+        """Return the scenario or stack file, and the line in it, that is closest to a key path.
+
+        The line is 0 if no file has the value, as for an assumed one or a `--set` option.
+        """
+        folder = os.path.dirname(self._source or "")
+        files = {self._source, *(os.path.join(folder, name) for name in self.stack)}
+        if self._tree is not None:
+            # A stack file's service always has networks, located at the name of the service.
+            for candidate in (path, (*path[:2], "networks")):
+                file, line, _ = self._tree.get_position(candidate)
+                if file in files or (self._source is None and line):
+                    return file, line
+        return self._source or "", 0
 
     def get_position(self, path: PathTuple) -> tuple[int, int]:
         """Return the line and column in the scenario file of the value at a key path.

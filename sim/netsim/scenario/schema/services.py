@@ -356,6 +356,14 @@ class Autoscale(SchemaModel):
     expected_description = "an autoscaling rule such as {target: {requests: 50/s}, min: 2, max: 10}"
 
 
+class ExtensionSpec(SchemaModel):
+    """Settings for netsim's own reports. Stack files accept the same key."""
+
+    ignore: tuple[NonEmptyText, ...] = Field(
+        default=(), description="Codes of the findings to silence, such as `single-replica`."
+    )
+
+
 class ServiceSpec(SchemaModel):
     """A swarm service: its deployment settings and the work that its tasks do per request."""
 
@@ -447,6 +455,11 @@ class ServiceSpec(SchemaModel):
         description="Request types with different work or calls, by path. A workload or call can "
         "select one, as in `to: web:8080/search`.",
     )
+    extension: ExtensionSpec = Field(
+        default=ExtensionSpec.defaults(),
+        alias="x-netsim",
+        description="Findings to silence for this service.",
+    )
 
     expected_description = "a service such as {replicas: 2, networks: [shop]}"
 
@@ -514,6 +527,11 @@ class ContainerSpec(SchemaModel):
     calls: tuple[CallSpec, ...] = Field(
         default=(),
         description="Calls to other services or containers that each request makes, in order.",
+    )
+    extension: ExtensionSpec = Field(
+        default=ExtensionSpec.defaults(),
+        alias="x-netsim",
+        description="Findings to silence for this container.",
     )
 
 

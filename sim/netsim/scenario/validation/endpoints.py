@@ -58,7 +58,7 @@ def _check_container_links(
         elif link in containers and link not in local:
             text = f"{link} runs on {containers[link].node}, but links work only within one node"
             help = f"move it to {container.node}, or use an overlay network"
-            collector.report(path, "OTHER_NODE", text, help)
+            collector.report(path, "LINK_ACROSS_NODES", text, help)
         elif collector.check_reference(path, link, local, "container"):
             linked = containers[link]
             if name in linked.links and order.index(link) > order.index(name):

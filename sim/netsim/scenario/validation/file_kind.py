@@ -51,4 +51,4 @@ def reject_non_scenario_file(text: str, file: str) -> None:
     for patterns, description, help in _NON_SCENARIO_FILE_SIGNATURES:
         if all(re.search(pattern, text, re.MULTILINE) for pattern in patterns):
             reason = f"this looks like {description}, not a scenario or a stack file"
-            raise ScenarioError([Problem(file, 1, 1, "ANOTHER_KIND", "", reason, help)])
+            raise ScenarioError([Problem(file, 1, 1, "WRONG_FILE_TYPE", "", reason, help)])

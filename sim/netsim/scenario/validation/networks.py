@@ -70,7 +70,9 @@ def check_shared_network(
             f'"{source}" cannot resolve "{target}": the built-in network "{shared[0]}" has no DNS'
         )
         link = f", or set containers.{source}.links: [{target}]" if container else ""
-        collector.report(path, "NO_NAME", text, f"attach both to a user-defined network{link}")
+        collector.report(
+            path, "NAME_NOT_RESOLVED", text, f"attach both to a user-defined network{link}"
+        )
     elif not shared and target_networks != ("host",):  # On "host", the node's address works.
         collector.report(
             path,

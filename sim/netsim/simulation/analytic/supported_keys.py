@@ -20,7 +20,7 @@ SUPPORTED_FIELDS_BY_SECTION: dict[type, str] = {
     Scenario: (
         "netsim name description stack env_file seed duration warmup runs precision "
         "max_runs max_time swarm nodes hypervisors cluster_store fabric outside networks "
-        "services containers load thresholds"
+        "services containers load thresholds extension"
     ),
     nodes.SwarmSpec: (
         "engine dispatcher_heartbeat task_history_limit snapshot_interval max_snapshots "
@@ -47,11 +47,12 @@ SUPPORTED_FIELDS_BY_SECTION: dict[type, str] = {
     services.ServiceSpec: (
         "mode replicas networks endpoint_mode ipvs ports placement resources memory restart_policy "
         "update_config rollback_config healthcheck stop_grace_period software image work calls "
-        "routes"
+        "routes extension"
     ),
     services.ContainerSpec: (
-        "node networks links ports resources memory restart software image work"
+        "node networks links ports resources memory restart software image work extension"
     ),
+    services.ExtensionSpec: "ignore",
     services.Ipvs: "scheduler flags persistence persistence_prefix",
     services.Placement: "constraints preferences max_replicas_per_node",
     services.Resources: "limits reservations",

@@ -113,7 +113,7 @@ def compute_backend_shares(result: dict[str, Any]) -> list[float]:
 
 
 def list_warnings(result: dict[str, Any], code: str) -> list[dict[str, Any]]:
-    return [warning for warning in result["manifest"]["warnings"] if warning["code"] == code]
+    return [each["detail"] for each in result["findings"] if each["detail"]["code"] == code]
 
 
 @pytest.mark.slow

@@ -9,7 +9,6 @@ import pytest
 
 from netsim.core.time_units import PS_PER_S
 from netsim.network.build import build_model
-from netsim.network.limits import check_limits
 from netsim.results.records.run_record import REQUEST_OUTCOMES, RunRecord
 from netsim.scenario.problems import ScenarioError
 from netsim.simulation.controlplane.outcomes import evaluate_recovery_outcomes
@@ -345,6 +344,5 @@ def test_overlay_container_stays_exited_after_power_loss_until_daemon_restart(
 @pytest.mark.parametrize("kind", ["zookeeper", "etcd", "consul"])
 def test_check_lists_store_failures_that_are_not_simulated(kind: str, tmp_path: Path) -> None:
     text = SCENARIO_YAML.format(kind=kind, rest="", hosts=2, duration="9s")
-    limits = check_limits(build_model(load_scenario_text(text, tmp_path), audit=True))
-    (limit,) = (limit for limit in limits if limit.id == "not-modelled.store")
-    assert limit.detail.params == {"kind": kind}
+    (entry,) = load_scenario_text(text, tmp_path).not_modeled
+    assert (entry.code, entry.detail.params) == ("cluster-store", {"kind": kind})

@@ -1,0 +1,418 @@
+# Every code that a finding can have. `python -m tools.docs_findings` generates docs/findings from
+# this file, and SARIF logs quote it.
+#
+# The top-level keys are the groups of `netsim.scenario.findings.FindingGroup`. Each code has:
+#   title     A short name.
+#   severity  error, warning (the default) or note. An exceeded hard limit is always an error.
+#   why       What happens, and when.
+#   fix       What to do. It is used for findings that have no more specific fix.
+#   messages  For simulation warnings: the codes of the messages that the engines emit.
+
+stack:
+  stack-rejected:
+    title: Docker rejects the stack
+    severity: error
+    why: Summarizes the `deploy-error` findings. `netsim check` exits with code 3, but the stack can still be simulated.
+    fix: Correct the errors that `netsim check` lists.
+  deploy-error:
+    title: Error in the stack file
+    severity: error
+    why: "`docker stack deploy` stops at this line. It accepts fewer keys than `docker compose`, does not read `.env`, and needs the files of all configs and secrets."
+    fix: Correct the line, and confirm with `docker stack config -c FILE`.
+  ignored-setting:
+    title: Docker ignores a setting
+    severity: note
+    why: "`docker stack deploy` accepts the setting, but it has no effect in a swarm. Most of these settings work only with `docker compose`."
+    fix: Remove the setting, and make sure that the service works without it.
+  unset-variable:
+    title: Variable is not set
+    why: Docker replaces a variable that is not set with an empty string and continues.
+    fix: Export the variable, or give it a default with `${NAME:-default}`.
+  empty-secret:
+    title: Password or key is empty
+    why: A variable whose name suggests a password, token or key is not set. Many images refuse to start without it, and others start without authentication.
+    fix: Export the variable before you deploy, or use a Docker secret.
+  external-resource:
+    title: External resource must exist
+    severity: note
+    why: Docker does not create networks, configs or secrets that are marked as external. The deployment fails if one is missing.
+    fix: Create the resource before the first deployment.
+  healthcheck-own-name:
+    title: Health check uses its own service name
+    severity: error
+    why: Swarm adds a task to DNS only after it is healthy. A health check that connects to its own service by name cannot pass on the first start.
+    fix: Connect to localhost in the health check.
+  impossible-constraint:
+    title: No node can meet a constraint
+    severity: error
+    why: The placement constraints contradict each other or name a value that no node reports, so the tasks stay pending.
+    fix: Correct or remove the constraint.
+  missing-node-label:
+    title: Constraint needs a node label
+    severity: note
+    why: The tasks stay pending until a node has the label. netsim reports this only while it does not know your nodes.
+    fix: Add the label to a node, or to the engine's configuration for an engine label.
+  no-common-network:
+    title: Caller and callee share no network
+    why: A service resolves and reaches another service only through a network that both are attached to.
+    fix: Attach both services to the same overlay network.
+  local-data:
+    title: Data stays on one node
+    why: Local volumes do not follow a task. If Swarm reschedules the task on another node, it starts there with an empty volume.
+    fix: Pin the service to one node, or use shared storage.
+  pinned-data:
+    title: Service and data depend on one node
+    why: The constraint keeps the service with its data, so Swarm cannot move it when that node fails.
+    fix: Replicate the data to a second node, or use shared storage.
+  unreplicated-data:
+    title: Replicas do not share their data
+    why: Swarm starts copies of a container but does not replicate their data. The replicas either diverge or write to the same directory.
+    fix: Run one replica, use the software's own replication, or use shared storage.
+  shared-local-volume:
+    title: Services share a local volume
+    why: Each node has its own copy of a local volume, so services on different nodes do not see each other's files.
+    fix: Pin the services to the same node, or use shared storage.
+  relative-bind-mount:
+    title: Bind mount has a relative path
+    why: The path is resolved on the machine that deploys the stack and is not copied to the nodes. A task fails on every node that lacks it.
+    fix: Use configs, or pin the service to one node.
+  single-replica:
+    title: Service has one replica
+    why: If the task or its node fails, the service is down until Swarm has noticed the failure and started a replacement.
+    fix: Run at least two replicas of a stateless service. Use the software's own replication for a data store.
+  update-downtime:
+    title: Update causes downtime
+    why: With the default order, stop-first, Swarm stops the only replica before it starts the new one.
+    fix: Set update_config.order to start-first and add a health check, or run more replicas.
+  missing-healthcheck:
+    title: Start-first update without a health check
+    why: Without a health check, a task receives traffic as soon as its process starts, and Swarm stops the old task before the new one can serve. netsim cannot see a health check that is part of the image.
+    fix: Add a healthcheck, unless the image has one.
+  missing-start-period:
+    title: Slow startup without start_period
+    why: The command runs a migration, build or installation. Failed health checks count from the start, so Swarm can kill the task before it is ready.
+    fix: Add start_period to the healthcheck.
+  traefik-network:
+    title: Traefik can pick the wrong network
+    why: If a service is on several networks, Traefik can use an address that it cannot reach and return 504 Gateway Timeout.
+    fix: Name the network in the label traefik.swarm.network, or in Traefik's provider settings.
+  exposed-port:
+    title: Internal service is published
+    why: A published port is open on every node, and Docker's rules bypass host firewalls such as ufw.
+    fix: Remove the published port. Services on the same network do not need it.
+  swarm-api-on-worker:
+    title: Swarm API client can run on a worker
+    why: The service reads the swarm's state through the Docker socket, which works only on managers.
+    fix: Add the placement constraint node.role == manager.
+
+scenario:
+  assumed-input:
+    title: Inputs are assumed
+    severity: note
+    why: A stack file does not give the nodes, the load or the CPU time per request. netsim assumes them, so the result is an estimate.
+    fix: Replace the values that are marked as assumed.
+  overridden-value:
+    title: Scenario overrides the stack file
+    severity: note
+    why: The scenario takes precedence over the stack file, so the simulation differs from what you deploy.
+    fix: Remove the value from the scenario, or copy it to the stack file.
+  service-not-in-stack:
+    title: Service name looks misspelled
+    why: The scenario defines a service whose name is close to one in the stack file. netsim simulates both.
+    fix: Use the name from the stack file.
+  deprecated-key:
+    title: Key is deprecated
+    severity: note
+    why: The key was renamed. The old spelling still works and has the same meaning.
+    fix: Use the new spelling.
+  invalid-ignore:
+    title: Invalid x-netsim setting
+    why: An entry of `x-netsim` is not a known code or not in the expected form, so it silences nothing.
+    fix: "Write x-netsim: {ignore: [CODE, ...]} with the codes that netsim check prints."
+
+limit:
+  addresses:
+    title: Subnet runs out of IP addresses
+    why: Each task, each VIP and each node's load balancer takes an address. A /24 network has 254, and a task without one never starts.
+    fix: Give the network a larger subnet.
+  arp:
+    title: ARP broadcasts overflow the backlog
+    why: A bridge copies each ARP request to all of its ports. Copies beyond net.core.netdev_max_backlog are dropped, so some containers become unreachable.
+    fix: Raise net.core.netdev_max_backlog, or split the network.
+  bridge-ports:
+    title: Bridge runs out of ports
+    why: A Linux bridge has at most 1,023 ports, and each container on the node takes one.
+    fix: Spread the tasks over more nodes.
+  client-ports:
+    title: Client runs out of ephemeral ports
+    why: Each connection to one destination needs its own source port, and a closed connection keeps it during TIME_WAIT.
+    fix: Use keep-alive connections, or widen net.ipv4.ip_local_port_range.
+  connections:
+    title: Server runs out of connections
+    why: The pools of all calling tasks add up to more than the server accepts, such as max_connections in PostgreSQL.
+    fix: Use smaller pools, add a connection pooler, or raise the server's limit.
+  conntrack:
+    title: Conntrack table fills up
+    why: Each connection through the routing mesh, a VIP or NAT takes conntrack entries, which outlive it. The kernel drops new connections when the table is full.
+    fix: Raise nf_conntrack_max, add entry nodes or use keep-alive connections.
+  dns-lookups:
+    title: Too many concurrent DNS lookups
+    why: Docker's embedded DNS server forwards a limited number of external queries at a time for each container. The others wait and are then refused.
+    fix: Use keep-alive connections, or cache DNS in the container.
+  dynamic-ports:
+    title: Swarm runs out of automatic ports
+    why: Swarm assigns a port from 30000 to 32767 to each published port that has no number.
+    fix: Give the published ports explicit numbers.
+  ipvs-idle:
+    title: IPVS drops idle connections
+    why: IPVS forgets a connection after 900 s without traffic. The next request on that connection gets a TCP reset.
+    fix: Close idle connections sooner, enable TCP keepalive, or use endpoint_mode dnsrr.
+  masqueraded-ports:
+    title: Node runs out of NAT ports
+    why: All containers of a node share its IP address for outbound connections, and so share its source ports for each destination.
+    fix: Use smaller connection pools, or spread the containers over more nodes.
+  memory.limit:
+    title: Task exceeds its memory limit
+    why: The kernel kills a task that uses more memory than its limit (exit code 137), and Swarm restarts it.
+    fix: Raise resources.limits.memory.
+  memory.node:
+    title: Node runs out of memory
+    why: The scheduler counts only reservations, so the tasks on a node can use more memory than it has. The kernel then kills the largest process.
+    fix: Add memory or nodes, and set memory reservations.
+  mtu:
+    title: Packets exceed the MTU
+    why: VXLAN and encryption add headers. If full-size packets no longer fit the physical network, small requests work and large responses hang.
+    fix: Lower the MTU of the overlay network.
+  neighbors:
+    title: Neighbor table fills up
+    why: A node keeps a neighbor (ARP) entry for each container that it talks to. The kernel cannot add entries beyond gc_thresh3.
+    fix: Raise net.ipv4.neigh.default.gc_thresh3, or attach fewer tasks to the network.
+  nic.packets:
+    title: NIC exceeds its packet rate
+    why: Cloud providers limit the packets per second of an instance and drop the excess, even if bandwidth is left.
+    fix: Use a larger instance type, or add nodes.
+  open-files:
+    title: Task runs out of file descriptors
+    why: Each connection takes a file descriptor. Since Docker Engine 29, the default soft limit is 1,024, and a process at its limit cannot accept connections.
+    fix: Raise ulimits.nofile for the service.
+  passthru:
+    title: Macvlan passthru allows one container
+    why: In passthru mode, one container takes over the parent interface.
+    fix: Run one container per node, or use macvlan bridge mode.
+  published-port:
+    title: Port is published twice
+    why: Only one service or container can publish a port on a node.
+    fix: Publish a different port.
+  published-ports:
+    title: Node runs out of published ports
+    why: A node has 65,535 ports for each protocol.
+    fix: Publish fewer ports, for example behind a reverse proxy.
+  reserved-port:
+    title: Port is reserved by Docker
+    why: The swarm uses port 2377 for management, 7946 for gossip and 4789 for VXLAN.
+    fix: Publish a different port.
+  snat-ports:
+    title: Routing mesh runs out of SNAT ports
+    why: The routing mesh replaces each client's address with the entry node's, so all clients share that node's source ports for each task.
+    fix: Add entry nodes or replicas, or use keep-alive connections.
+
+risk:
+  update-stuck:
+    title: Start-first update can never finish
+    why: >-
+      A start-first update starts each new task while the old one still holds its host-mode ports, its reservations and its place
+      under max_replicas_per_node. If no node that meets the constraints has room for one more task, the new task stays pending
+      and Swarm waits forever. The old version keeps running. This is an error if netsim knows your nodes.
+    fix: Use the order stop-first, or make room for one more task.
+  addresses.update:
+    title: Update runs out of IP addresses
+    why: During a start-first update, each new task needs an address while the old task still has one.
+    fix: Give the network a larger subnet.
+  addresses.scale:
+    title: Scaling runs out of IP addresses
+    why: The tasks that an operation or the autoscaler adds need more addresses than the subnet has left.
+    fix: Give the network a larger subnet.
+  addresses.lost:
+    title: Faults exhaust the IP addresses
+    why: Tasks on a failed node keep their addresses, so their replacements need new ones.
+    fix: Give the network a larger subnet.
+  fdb:
+    title: Many VXLAN forwarding entries
+    why: Each node keeps an entry for every remote task on its overlay networks. Users have reported stale entries in very large tables.
+    fix: Attach fewer tasks to the overlay networks.
+  fragments:
+    title: Packets are fragmented
+    why: Encapsulated packets exceed the MTU and are fragmented. This costs CPU time, and one lost fragment loses the packet.
+    fix: Lower the MTU of the overlay network.
+  hypervisor.cores:
+    title: Hypervisor CPUs are overcommitted
+    why: The nodes on a hypervisor have more vCPUs than it has CPUs, so busy nodes slow each other down.
+    fix: Add CPUs to the hypervisor, or run fewer nodes on it.
+  hypervisor.nic:
+    title: Hypervisor NIC is oversubscribed
+    why: The nodes on a hypervisor can send more than its physical NIC carries.
+    fix: Use a faster NIC, or run fewer nodes on the hypervisor.
+  memory.unknown:
+    title: Node memory is unknown
+    why: Tasks reserve memory on a node whose size is not set. The simulation assumes that they fit.
+    fix: Set the memory of the node group.
+  nic.baseline:
+    title: Traffic exceeds the baseline bandwidth
+    why: A burstable NIC is throttled to its baseline once its credit runs out, which can take longer than the simulation.
+    fix: Use a larger instance type, or add nodes.
+  oversubscription:
+    title: Rack uplinks are oversubscribed
+    why: The nodes of a rack can send more than its uplinks carry.
+    fix: Add spines, use faster uplinks, or put fewer nodes in the rack.
+  uneven-balancing:
+    title: Some tasks receive no traffic
+    why: IPVS balances connections, not requests, and round robin starts at the same task on every node. A few keep-alive connections reach only the first tasks.
+    fix: Use more connections, or reconnect regularly.
+  single-point.addresses:
+    title: No spare IP addresses for a node failure
+    why: Tasks on a failed node keep their addresses, and the subnet has too few left for their replacements.
+    fix: Give the network a larger subnet.
+  single-point.entry:
+    title: One node receives all traffic
+    why: Clients cannot reach any service while that node is down, even if all tasks run elsewhere.
+    fix: Put a load balancer or a floating IP address in front of several nodes.
+  single-point.managers:
+    title: One manager failure loses the quorum
+    why: Raft needs a majority of the managers. Without it, running tasks continue, but Swarm cannot replace or update any.
+    fix: Run 3 or 5 managers.
+  single-point.placement:
+    title: Tasks have no fallback node
+    why: If their node fails, no other node meets the constraints and has room for the tasks, so they stay pending.
+    fix: Add a node that can run the service.
+  single-point.service:
+    title: Service runs on one node
+    why: All tasks of the service are on one node, so it is down from that node's failure until Swarm has rescheduled it.
+    fix: Run replicas on at least two nodes.
+  single-point.store:
+    title: Key-value store has no redundancy
+    why: Without a quorum in the store, no container can join or leave an overlay network.
+    fix: Run the store on 3 or 5 nodes.
+  single-point.switch:
+    title: One spine connects all racks
+    why: The racks cannot reach each other while the only spine switch is down.
+    fix: Add a second spine.
+  single-point.hypervisor-quorum:
+    title: One hypervisor holds the quorum
+    why: So many managers share a hypervisor that its failure leaves no majority.
+    fix: Spread the managers over more hypervisors.
+  single-point.hypervisor-replicas:
+    title: Replicas share a hypervisor
+    why: Swarm spreads tasks over nodes and does not know which nodes share a physical host.
+    fix: Label the nodes with their hypervisor, and add a placement preference on that label.
+  single-point.rack-quorum:
+    title: One rack holds the quorum
+    why: So many managers share a rack that its failure leaves no majority.
+    fix: Spread the managers over more racks.
+  single-point.rack-replicas:
+    title: Replicas share a rack
+    why: Swarm spreads tasks over nodes, not racks, unless the service has a placement preference.
+    fix: Add a placement preference on the label that names the rack.
+  single-point.site-quorum:
+    title: One site holds the quorum
+    why: So many managers share a site that its failure leaves no majority. Two sites cannot avoid this.
+    fix: Spread the managers over at least three sites.
+  single-point.site-replicas:
+    title: Replicas share a site
+    why: Swarm spreads tasks over nodes, not sites, unless the service has a placement preference.
+    fix: Add a placement preference on the label that names the site.
+
+known_issue:
+  encrypted-gso:
+    title: Kernel bug slows encrypted overlays
+    why: Some kernels before Linux 4.14 drop large (GSO) packets on encrypted overlay networks. The simulation does not include this.
+    fix: Upgrade to Linux 4.14 or later.
+  heartbeats:
+    title: CPU load can starve dockerd
+    why: Operators report that nodes whose CPUs are all busy miss heartbeats and have their tasks replaced. The simulation does not show this.
+    fix: Set CPU limits that leave one CPU for dockerd.
+  invalid-packets:
+    title: Late packets reset connections
+    why: Before Linux 6.1, conntrack marks late packets as INVALID and skips NAT, so the node answers them with a TCP reset.
+    fix: Upgrade to Linux 6.1 or later, or set net.netfilter.nf_conntrack_tcp_be_liberal=1.
+  udp-before-service:
+    title: Stale UDP conntrack entries
+    why: Datagrams that arrive before the service has a task create conntrack entries without NAT, which last as long as the sender continues.
+    fix: Delete the entries with `conntrack -D`, or make the senders open new sockets.
+
+simulation:
+  interrupted:
+    title: Simulation was interrupted
+    messages: [run_warning.interrupted, run_warning.advice_interrupted]
+    why: The result covers only the work that had finished.
+    fix: Run the scenario again.
+  short-warmup:
+    title: Warm-up is too short
+    messages: [run_warning.short_warmup]
+    why: Latency was still changing when the measurement began, which biases the result.
+    fix: Set a longer warmup.
+  ipvs-reset:
+    title: IPVS reset open connections
+    messages: [run_warning.ipvs_backend_removed, run_warning.ipvs_entry_expired]
+    why: A packet on an open connection gets a TCP reset if its backend was removed or its IPVS entry has expired.
+    fix: Make clients reconnect and retry, and close idle connections within 900 s.
+  scheduler-plugin:
+    title: IPVS scheduler plug-in has a problem
+    messages: [run_warning.scheduler_interpreted, run_warning.scheduler_failed]
+    why: A third-party scheduler could not be compiled, or raised an exception.
+    fix: Run the contract tests in netsim.testing on the scheduler.
+  flow-accuracy:
+    title: Flow engine may be inaccurate
+    messages: [flow.same_node, flow.several_bottlenecks, flow.queued_acks, flow.saturated_cpu]
+    why: The flow engine assumes that transfers share links fairly, and TCP deviates from that in this scenario.
+    fix: Check the transfer rates with --engine fast.
+  control-plane-accuracy:
+    title: Control plane may be inaccurate
+    messages: [swarm.false_failures_ignored, swarm.not_converged, swarm.control_traffic_delayed]
+    why: The load affects heartbeats, gossip or scaling in a way that the simulation only approximates.
+    fix: Treat the timing of the control plane in this result as approximate.
+
+not_modeled:
+  logging-driver:
+    title: Logging driver
+    why: Docker's logging drivers block by default. If the log server is slow or down, the container stalls as soon as it writes a line, and some drivers keep it from starting or stopping. netsim treats logging as free.
+    fix: Set the logging option mode to non-blocking, or log to json-file and ship the files with a collector.
+  network-volume:
+    title: Network volume or volume plug-in
+    why: Every task that mounts the volume depends on the storage server and slows down with it. netsim simulates neither disk I/O nor that dependency.
+    fix: Include the I/O time in the service's work, and plan for the storage server's failure separately.
+  proxy-label:
+    title: Proxy label
+    why: netsim reads the labels that route requests. It does not apply rate limits, retries, health checks, sticky sessions or other proxy behavior from labels.
+    fix: Describe retries, timeouts and pools in the proxy's calls in a scenario.
+  controller-label:
+    title: Label for an external controller
+    why: Tools such as autoscalers, cron schedulers and image updaters act on labels. netsim does not run them.
+    fix: Describe the effect with autoscale or operations in a scenario.
+  ipv6:
+    title: IPv6
+    why: netsim simulates only IPv4. The routing mesh accepts IPv6 connections but does not answer them, which also affects clients that resolve localhost to ::1.
+    fix: Connect over IPv4, or publish the port in host mode.
+  kernel-setting:
+    title: Sysctl or ulimit
+    why: netsim uses the defaults of the node's host profile instead of the container's own kernel settings.
+    fix: Set the corresponding values in a host profile, if it has them.
+  runtime-setting:
+    title: Concurrency setting of the application
+    why: The variable or option appears to set a number of workers, threads or connections, which netsim does not read from the stack file.
+    fix: Set work.workers or the connection pool of the service in a scenario.
+  device:
+    title: GPU or other device
+    why: The simulation assumes that every node has the device and that it is never a bottleneck.
+    fix: Add a constraint on a label that marks the nodes with the device.
+  compose-feature:
+    title: Compose extends, include or profile
+    why: "`docker stack deploy` does not support these keys, and netsim does not read the services and settings that they bring in."
+    fix: Resolve the file with `docker compose config`, and pass the output to netsim.
+  cluster-store:
+    title: Failures of the key-value store
+    why: netsim simulates the quorum of Consul, etcd or ZooKeeper, but not their load or the defects of Docker's integration with them.
+    fix: Use swarm mode, which needs no external store.
+  other-setting:
+    title: Other setting
+    why: The key is neither simulated nor known to be irrelevant to performance and availability.
+    fix: Check whether the setting matters for your question. If not, ignore this code for the service.

@@ -1,0 +1,73 @@
+"""Lists the settings of a stack that can affect performance or availability but are not simulated.
+
+Every value in the stack is matched against the allow-list in `data/modeled_keys.yaml`, so a key
+that netsim has never heard of is reported instead of being dropped.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator
+from functools import cache
+
+from netsim.core.data_files import load_data_table
+from netsim.core.messages import message
+from netsim.importers.stack.loader import Stack
+from netsim.importers.stack.scalars import format_scalar
+from netsim.scenario.findings import Finding, make_finding
+from netsim.scenario.yaml_tree import YamlNode
+
+#: The classes of `data/modeled_keys.yaml` that are not reported.
+_ALLOWED_CLASSES = ("modeled", "irrelevant")
+#: Only this much of a setting is matched, which bounds the time for a very long value.
+_MAX_SETTING_CHARS = 2000
+
+
+def find_unmodeled_settings(stack: Stack) -> Iterator[Finding]:
+    """Yield a finding for each setting of the merged stack files that is not on the allow-list."""
+    reported = set()
+    for section, name, node in _iter_definitions(stack):
+        for path, leaf in node.iter_leaves():
+            if leaf.value is None:
+                continue
+            key = ".".join(part for part in path if isinstance(part, str))
+            # The long syntax of a port has lost the address, but the original text has it.
+            value = leaf.text if key.startswith("ports.") else format_scalar(leaf.value)
+            code, shown = _classify(f"{section}.{key}".rstrip(".") + f"={value}")
+            shown = shown or key or section
+            if code in _ALLOWED_CLASSES or (section, name, shown) in reported:
+                continue
+            reported.add((section, name, shown))
+            detail = message(
+                "not_modeled.setting",
+                kind=code,
+                setting=shown,
+                service=name if section == "services" else None,
+                owner=name if section == "services" else name and f"{section[:-1]} {name}",
+            )
+            yield make_finding(code, leaf, detail)
+
+
+def _iter_definitions(stack: Stack) -> Iterator[tuple[str, str, YamlNode]]:
+    """Yield the top-level key, the name (if any) and the value of everything in a stack."""
+    for name, service in stack.services.items():
+        yield "services", name, service.node
+    for section, entries in stack.resources_by_section.items():
+        yield from ((section, name, entry.value) for name, entry in entries.items())
+    yield from ((key, "", node) for key, node in stack.unread_settings)
+
+
+def _classify(setting: str) -> tuple[str, str | None]:
+    """Return the class of the first rule that matches `PATH=VALUE`, and its captured text."""
+    for name, pattern in _load_rules():
+        if match := pattern.match(setting[:_MAX_SETTING_CHARS]):
+            return name, next(filter(None, match.groups()), None)
+    return "other-setting", None
+
+
+@cache
+def _load_rules() -> list[tuple[str, re.Pattern[str]]]:
+    return [
+        (rule["class"], re.compile("|".join(rule["match"]), re.IGNORECASE | re.DOTALL))
+        for rule in load_data_table("modeled_keys.yaml")["rules"]
+    ]

@@ -1,0 +1,81 @@
+"""Combines a scenario's own findings, its limits and simulation warnings into one list."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator
+
+from netsim.core.messages import Message
+from netsim.network.limits import Limit, check_limits
+from netsim.network.model.entities import Model
+from netsim.scenario.findings import Finding, load_finding_kinds, make_finding
+from netsim.scenario.ignore_rules import drop_ignored_findings
+from netsim.scenario.schema.root import Scenario
+
+#: The sections of a scenario whose entries have names.
+_NAMED_SECTIONS = ("services", "containers", "networks", "nodes", "load", "hypervisors")
+
+
+def collect_findings(model: Model, warnings: Iterable[Message] = ()) -> list[Finding]:
+    """Return all findings that are not ignored, the most serious first.
+
+    A hard limit that keeps the swarm from starting cannot be ignored.
+
+    Args:
+        model: The model whose scenario and limits are reported.
+        warnings: The warnings of a simulation of the model.
+    """
+    scenario = model.scenario
+    findings = [*scenario.findings]
+    for limit in check_limits(model):
+        if limit.status != "ok" and not _is_redundant(limit, scenario):
+            rules = () if limit.blocks_simulation else scenario.ignore_rules
+            findings += drop_ignored_findings([convert_limit_to_finding(limit, scenario)], rules)
+    findings += drop_ignored_findings(convert_warnings(warnings, scenario), scenario.ignore_rules)
+    return sorted(findings, key=lambda finding: finding.rank)
+
+
+def _is_redundant(limit: Limit, scenario: Scenario) -> bool:
+    """Return whether a limit repeats a stack file finding or describes only a default of netsim."""
+    if limit.id == "single-point.service":
+        return any(
+            ("single-replica", limit.where) in finding.keys for finding in scenario.findings
+        ) or (
+            scenario.services[limit.where].replicas == 1
+            and any(
+                rule.code == "single-replica" and rule.service in (None, limit.where)
+                for rule in scenario.ignore_rules
+            )
+        )
+    return limit.detail.code == "limit.single_switch"
+
+
+def convert_limit_to_finding(limit: Limit, scenario: Scenario) -> Finding:
+    """Return the finding for a limit whose status is not "ok"."""
+    path = limit.key_path
+    finding = make_finding(limit.id, scenario.get_location(path), limit.detail, limit.fix)
+    is_over = limit.max is not None and limit.used > limit.max
+    # A count that rests on an assumed pool size is no proof that the limit is exceeded.
+    is_certain = not limit.detail.params.get("assumed_pool")
+    return finding.model_copy(
+        update={
+            "severity": "error" if limit.status == "exceeded" else finding.severity,
+            "subjects": path[1:2] if path[0] in _NAMED_SECTIONS else (),
+            "is_exceeded_limit": finding.kind.group == "limit" and is_over and is_certain,
+        }
+    )
+
+
+def convert_warnings(warnings: Iterable[Message], scenario: Scenario) -> Iterator[Finding]:
+    """Yield a finding for each distinct warning of a simulation.
+
+    Warnings that differ only in their numbers count as repeats, because each run reports its own.
+    """
+    first_by_subject: dict[tuple[object, ...], Message] = {}
+    for warning in warnings:
+        names = (value for value in warning.params.values() if type(value) not in (int, float))
+        first_by_subject.setdefault((warning.code, *names), warning)
+    for warning in first_by_subject.values():
+        codes = (
+            code for code, kind in load_finding_kinds().items() if warning.code in kind.messages
+        )
+        yield make_finding(next(codes, warning.code), (scenario.source or "", 0), warning)

@@ -1,0 +1,75 @@
+"""`x-netsim: {ignore: [CODE, ...]}`, which silences findings in scenarios and stack files."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator
+from typing import NamedTuple
+
+from netsim.core.messages import message
+from netsim.scenario.findings import Finding, load_finding_kinds, make_finding
+from netsim.scenario.problems import find_closest_name
+from netsim.scenario.yaml_tree import YamlNode
+
+EXTENSION_KEY = "x-netsim"
+
+
+class IgnoreRule(NamedTuple):
+    """One code in an `ignore` list.
+
+    Attributes:
+        code: The code to silence.
+        service: The service or container that has the list, or None at the top level.
+        lines: The file and line of each setting of that service.
+    """
+
+    code: str
+    service: str | None = None
+    lines: frozenset[tuple[str, int]] = frozenset()
+
+
+def read_ignore_rules(tree: YamlNode) -> tuple[list[IgnoreRule], list[Finding]]:
+    """Return the rules in a scenario or stack file, and a finding for each invalid entry."""
+    rules, findings = [], []
+    owners = [((), tree), *tree.find_all("services", "*"), *tree.find_all("containers", "*")]
+    for path, owner in owners:
+        if (settings := owner.get_child(EXTENSION_KEY)) is None or settings.value is None:
+            continue
+        codes = settings.get_child("ignore")
+        if list(settings.get_children()) != ["ignore"] or not isinstance(
+            codes and codes.value, list
+        ):
+            findings.append(
+                make_finding("invalid-ignore", settings, message("scenario.ignore_form"))
+            )
+        lines = frozenset((leaf.file, leaf.line) for _, leaf in owner.iter_leaves() if path)
+        for _, item in settings.find_all("ignore", "*"):
+            code = str(item.to_python())
+            if code in load_finding_kinds():
+                rules.append(IgnoreRule(code, str(path[1]) if path else None, lines))
+                continue
+            closest = find_closest_name(code, load_finding_kinds())
+            fix = message("stack_fix.did_you_mean", name=closest) if closest else None
+            detail = message("scenario.unknown_code", name=code)
+            findings.append(make_finding("invalid-ignore", item, detail, fix))
+    return rules, findings
+
+
+def drop_ignored_findings(
+    findings: Iterable[Finding], rules: Iterable[IgnoreRule]
+) -> Iterator[Finding]:
+    """Yield the findings that the rules do not silence.
+
+    A service's rule applies to findings about that service, and to findings without a subject that
+    point at one of its lines. A finding about several services needs a rule for each of them.
+    """
+    rules = list(rules)
+    for finding in findings:
+        matching = [rule for rule in rules if rule.code == finding.code]
+        services = {rule.service for rule in matching}
+        is_ignored_by_service = (
+            services.issuperset(finding.subjects)
+            if finding.subjects
+            else any((finding.file, finding.line) in rule.lines for rule in matching)
+        )
+        if None not in services and not is_ignored_by_service:
+            yield finding

@@ -1,0 +1,33 @@
+"""The parts of a valid scenario that are simulated only in part.
+
+The schema is the allow-list of a scenario: an unknown key is an error, and so is a combination that
+`validation.unsupported` lists. This module covers the few settings that are accepted anyway.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from netsim.core.messages import message
+from netsim.scenario.findings import Finding, make_finding
+from netsim.scenario.schema.root import Scenario
+from netsim.scenario.schema.work import LOCALHOST
+
+
+def find_unmodeled_features(scenario: Scenario) -> Iterator[Finding]:
+    """Yield a finding for each setting whose real behavior the simulation leaves out."""
+    if (store := scenario.cluster_store) is not None:
+        detail = message("not_modeled.cluster_store", kind=store.kind)
+        yield make_finding(
+            "cluster-store", scenario.get_location(("cluster_store", "kind")), detail
+        )
+    mesh_addresses = {
+        f"{LOCALHOST}:{port.published}"
+        for service in scenario.services.values()
+        for port in service.ports
+        if port.mode == "ingress"
+    }
+    for name, workload in scenario.load.items():
+        if workload.to.partition("/")[0] in mesh_addresses:
+            detail = message("not_modeled.localhost", workload=name, address=workload.to)
+            yield make_finding("ipv6", scenario.get_location(("load", name, "to")), detail)
