@@ -20,13 +20,14 @@ from netsim.network.model.mtu_checks import check_packet_sizes
 from netsim.network.model.nodes import build_nodes
 from netsim.network.model.placement import InitialTaskPlacer
 from netsim.network.model.problems import ModelError, ModelProblems
+from netsim.network.path.reachability import update_cached_reachability
 from netsim.network.path.reachability_checks import check_reachability
 from netsim.network.path.udp_checks import check_datagram_sizes
 from netsim.scenario.schema.attachments import get_gateway_priority
 from netsim.scenario.schema.root import Scenario
 from netsim.scenario.schema.services import ServiceSpec
 
-__all__ = ["ModelError", "build_model", "copy_model_with_runtime_tasks"]
+__all__ = ["ModelError", "add_runtime_task", "build_model", "copy_model_with_runtime_tasks"]
 
 # The range from which the swarm assigns published ports (manager/allocator/portallocator.go).
 FIRST_DYNAMIC_PORT, LAST_DYNAMIC_PORT = 30000, 32767
@@ -144,35 +145,35 @@ def build_model(scenario: Scenario, *, audit: bool = False) -> Model:
 
 
 def copy_model_with_runtime_tasks(
-    model: Model, runtime_tasks: Sequence[TaskAddedDuringRun]
+    model: Model, runtime_tasks: Sequence[TaskAddedDuringRun] = ()
 ) -> Model:
-    """Return a copy of a model that also has the tasks created during a simulation.
+    """Return a copy of a model for one run, to which `add_runtime_task` can add more tasks.
 
     Args:
-        model: The initial model.
-        runtime_tasks: The additional tasks. They may reuse the addresses of earlier tasks.
+        model: The initial model, which is not changed.
+        runtime_tasks: Tasks to add at once. They may reuse the addresses of earlier tasks.
     """
     services = {name: list(tasks) for name, tasks in model.services.items()}
+    copy = replace(
+        model, services=services, tasks=dict(model.tasks), containers=dict(model.containers)
+    )
     for task in runtime_tasks:
-        networks, egress = find_new_task_networks(model, task.service, task.spec)
-        addresses = {name: task.addresses[name] for name in networks}
-        node = model.nodes[task.node]
-        services[task.service].append(
-            Task(
-                task.name,
-                task.service,
-                task.slot,
-                node,
-                task.spec,
-                task.spec.networks,
-                egress,
-                addresses,
-            )
-        )
-    tasks = {
-        task.name: task for replicas in services.values() for task in replicas
-    } | model.containers
-    return replace(model, services=services, tasks=tasks)
+        add_runtime_task(copy, task)
+    return copy
+
+
+def add_runtime_task(model: Model, new: TaskAddedDuringRun) -> Task:
+    """Add a task to a model from `copy_model_with_runtime_tasks`, and return the model's task."""
+    networks, egress = find_new_task_networks(model, new.service, new.spec)
+    addresses = {name: new.addresses[name] for name in networks}
+    node = model.nodes[new.node]
+    task = Task(
+        new.name, new.service, new.slot, node, new.spec, new.spec.networks, egress, addresses
+    )
+    model.tasks[task.name] = task
+    model.services[new.service].append(task)
+    update_cached_reachability(model, task)
+    return task
 
 
 def find_new_task_networks(

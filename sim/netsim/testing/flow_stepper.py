@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from netsim.core.arrays import Int64Array
 from netsim.core.jit.compiled import entry_point
-from netsim.network.linux.conntrack import datagrams, steps, timers
+from netsim.network.linux.conntrack import datagrams, destinations, steps, timers
 from netsim.network.linux.conntrack.layout import (
     CLOSED_BY_CLIENT,
     CLOSED_BY_SERVER,
@@ -82,7 +82,7 @@ def _run_conntrack_step(
     else:
         steps.expire_entries(tables, now_ps)
         if record_id >= 0:
-            steps.apply_due_destination_changes(tables, record_id, now_ps)
+            destinations.apply_due_destination_changes(tables, record_id, now_ps)
             expire_persistence_templates(tables, record_id, now_ps)
     return 0
 

@@ -18,8 +18,9 @@ from typing import Any
 
 from netsim.core.time_units import PS_PER_S
 from netsim.network.linux.conntrack import layout as y
+from netsim.network.linux.conntrack.names import get_destination_at
 from netsim.network.linux.conntrack.table import PersistenceSettings
-from netsim.network.linux.ipvs.layout import Destination, dest_at
+from netsim.network.linux.ipvs.layout import dest_at
 from netsim.network.linux.sysctl import IPVS_DROP_ENTRY_ALWAYS
 from netsim.testing.flow_stepper import FlowStepper
 
@@ -187,11 +188,8 @@ class TimedTraceReplayer:
         """Return the weight and the active and inactive connections of each backend."""
         self.table.expire_entries(self.now_ps, self.balancer)
         memory = self.table.memory
-        first = y.balancer_at(memory, self.balancer).first_dest_id
-        dests = {
-            n: dest_at(memory, first + index * Destination.WIDTH)
-            for n, index in self.indexes.items()
-        }
+        balancer = y.balancer_at(memory, self.balancer)
+        dests = {n: get_destination_at(memory, balancer, i) for n, i in self.indexes.items()}
         return {n: (dest.weight, dest.activeconns, dest.inactconns) for n, dest in dests.items()}
 
 

@@ -7,8 +7,8 @@ import math
 import pytest
 
 from netsim.network.linux.conntrack import layout
+from netsim.network.linux.conntrack.names import get_destination_at
 from netsim.network.linux.conntrack.table import PersistenceSettings
-from netsim.network.linux.ipvs.layout import Destination, dest_at
 from netsim.testing.flow_stepper import FlowStepper
 
 SECOND_PS = 10**12
@@ -82,11 +82,8 @@ class TcpBalancerNode:
 
     def read_counters(self, name: str) -> list[int]:
         """Return the value of an IPVS destination counter for each of the two backends."""
-        first = layout.balancer_at(self.stepper.memory, self.balancer).first_dest_id
-        dests = [
-            dest_at(self.stepper.memory, first + backend * Destination.WIDTH)
-            for backend in range(2)
-        ]
+        balancer = layout.balancer_at(self.stepper.memory, self.balancer)
+        dests = [get_destination_at(self.stepper.memory, balancer, backend) for backend in range(2)]
         return [getattr(dest, name) for dest in dests]
 
 

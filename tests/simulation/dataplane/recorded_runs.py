@@ -37,7 +37,7 @@ from netsim.simulation.dataplane.commands import (
 from netsim.simulation.dataplane.engine import DataPlane, run_to_completion
 from netsim.simulation.dataplane.setup.topology import Topology
 from tests.helpers import REPO_ROOT, SECOND_PS, load_scenario_text
-from tests.simulation.dataplane.late_tasks import add_task
+from tests.simulation.dataplane.late_tasks import create_task_like
 from tests.simulation.dataplane.random_scenarios import Step
 
 DATA_DIR = REPO_ROOT / "tests/data/dataplane"
@@ -108,8 +108,10 @@ def apply_step(plane: DataPlane, step: Step) -> None:
     if "begin" in step:
         old, new = model.tasks.get(step["begin"]), f"{step['begin']}x"
         if old is not None and new not in model.tasks:
-            last_node = list(model.nodes.values())[-1]
-            add_task(plane, replace(old, name=new, node=last_node, addresses=dict(old.addresses)))
+            # In the recorded runs, the task sends its share of the load but does not listen.
+            create_task_like(plane, old.name, new, list(model.nodes)[-1])
+            plane.memory.builder.workload_sources.activate_task_clients(new)
+            plane.memory.sync_from_builder()
     elif "control" in step:
         for name, node in model.nodes.items():
             rate_bps = round(step["control"].get(name, 0)) * len(node.tx_queue_names_per_link)

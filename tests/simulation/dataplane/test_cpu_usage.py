@@ -11,6 +11,7 @@ from netsim.simulation.dataplane.commands import CommandKind, DataPlaneCommand
 from netsim.simulation.dataplane.engine import DataPlane, MeasurementArray
 from netsim.simulation.dataplane.setup.topology import Topology
 from tests.helpers import SECOND_PS, load_scenario_text
+from tests.simulation.dataplane.late_tasks import create_task_like
 
 SCENARIO = """netsim: 1
 duration: 4s
@@ -95,10 +96,10 @@ def test_background_threads_start_on_separate_cores(tmp_path: Path) -> None:
     """If both started on the same core, the other core would be partly idle."""
     for seed in range(12):
         scenario = load_scenario_text(SCENARIO, tmp_path)
-        topology = Topology(scenario, build_model(scenario), seed, 0)
-        topology.servers["job.1"].starts_later = True
-        plane = DataPlane(topology)
-        plane.apply([DataPlaneCommand(CommandKind.TASK_LISTENING, "job.1", SECOND_PS)])
+        plane = DataPlane(Topology(scenario, build_model(scenario), seed, 0))
+        create_task_like(plane, "job.1", "job.1.new")
+        plane.apply([DataPlaneCommand(CommandKind.TASK_EXITED, "job.1")])
+        plane.apply([DataPlaneCommand(CommandKind.TASK_LISTENING, "job.1.new", SECOND_PS)])
         plane.advance(SECOND_PS)
         before = plane.sample_cpu_usage()
         plane.advance(3 * SECOND_PS)

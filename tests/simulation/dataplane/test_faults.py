@@ -14,12 +14,11 @@ from pathlib import Path
 import numpy as np
 import pytest
 
-from netsim.network.model.entities import Task
 from netsim.results.records.run_record import RequestLog, RunRecord
 from netsim.simulation.dataplane.commands import CommandKind, DataPlaneCommand, LinkState
 from netsim.simulation.dataplane.engine import DataPlane, run_to_completion
 from tests.helpers import SECOND_PS
-from tests.simulation.dataplane.late_tasks import add_task
+from tests.simulation.dataplane.late_tasks import create_task_like
 from tests.simulation.dataplane.planes import build_plane, list_outcomes
 
 MS_PS = SECOND_PS // 1000
@@ -241,21 +240,17 @@ def test_replacement_task_takes_over_share_of_workload(tmp_path: Path) -> None:
     plane = build_web_plane(
         tmp_path, web=WEB_100_MS, load=text, duration="3s", extra_service=extra_service
     )
-    old = plane.topology.model.tasks["asks.1"]
     plane.advance(SECOND_PS)
     plane.apply([DataPlaneCommand(CommandKind.TASK_EXITED, "asks.1")])
     plane.advance(2 * SECOND_PS)
-    add_task(plane, copy_task(old, "asks.1.new"))
+    create_task_like(plane, "asks.1", "asks.1.new")
+    plane.apply([DataPlaneCommand(CommandKind.TASK_LISTENING, "asks.1.new")])
     starts_ps = get_checked_log(run_to_completion(plane), "inner").start_ps
     sent = [
         int(((starts_ps >= k * SECOND_PS) & (starts_ps < (k + 1) * SECOND_PS)).sum())
         for k in range(3)
     ]
     assert sent == [9, 5, 10]  # The first request comes after one gap.
-
-
-def copy_task(task: Task, name: str) -> Task:
-    return replace(task, name=name, addresses=dict(task.addresses))
 
 
 def link_rates_bps(plane: DataPlane) -> tuple[int, ...]:

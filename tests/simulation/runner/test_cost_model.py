@@ -230,7 +230,7 @@ def test_setup_work_grows_linearly_with_swarm_size() -> None:
             model = build_model(scenario)
             check_limits(model)
             builder = TableBuilder(Topology(scenario, model, 1, 0))
-        return sum(entry.callcount for entry in profile.getstats()), len(builder.int_lists)
+        return sum(entry.callcount for entry in profile.getstats()), len(builder.int_lists.cells)
 
     _, small, large = map(count_calls_and_lists, (5, 25, 100))  # The first call imports modules.
     assert large[0] < 4.4 * small[0]

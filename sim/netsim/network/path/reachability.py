@@ -469,6 +469,23 @@ def _reachability_cache(model: Model) -> dict[tuple[str, str, bool, str], Reacha
     return {}
 
 
+def update_cached_reachability(model: Model, task: Task) -> None:
+    """Update a model's caches after a task has been added to it or has joined a network."""
+    known = _reachability_cache(model)
+    for key in [key for key in known if key[0] == task.endpoint]:
+        del known[key]
+    if task.service is not None:
+        _networks_of_services(model)[task.service].update(task.networks)
+
+
+def depends_on_source_node(model: Model, network: str) -> bool:
+    """Return whether the containers that a source can reach on a network depend on its node."""
+    near, far = (
+        _isolation_reason(model, model.networks[network], same_node=same) for same in (True, False)
+    )
+    return near != far
+
+
 def is_on_host_network(model: Model, source: Task, name: str) -> bool:
     """Return whether the named target uses only the host network while the source does not."""
     tasks = _tasks_named(model, name)

@@ -89,6 +89,7 @@ class CommandChannel:
         self._register_task(task, name)
         added = TaskAddedDuringRun(task.service, name, task.slot, node, task.spec, addresses)
         self.runtime_tasks.append(added)
+        self.send(DataPlaneCommand(CommandKind.TASK_CREATED, name, self.env.now_ps, task=added))
         self.record_container_event(CommandKind.TASK_LISTENING, name, task.spec.image.startup_time)
         for callback in self.on_task_start:
             callback(task, added)

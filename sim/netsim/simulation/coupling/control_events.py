@@ -2,17 +2,11 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
 from dataclasses import dataclass, field, replace
 
 from netsim.network.build import TaskAddedDuringRun, copy_model_with_runtime_tasks
 from netsim.network.model.entities import Model
-from netsim.network.path.network_choices import (
-    NetworkSelectionMethod,
-    get_network_selection_method,
-    list_networks_reaching_target,
-)
-from netsim.network.path.reachability import shared_networks, strip_tasks_prefix
 from netsim.results.records.resource_table import ResourceTable
 from netsim.results.records.run_record import RecoveryOutcome, RunRecord
 from netsim.simulation.controlplane.agents.cpu_bound_tasks import CpuBoundThreadScheduler
@@ -30,9 +24,7 @@ from netsim.simulation.controlplane.simulate import (
     collect_failovers,
 )
 from netsim.simulation.coupling.connect import connect_data_plane
-from netsim.simulation.coupling.host_ports import find_host_port_routes
-from netsim.simulation.coupling.network_changes import list_client_and_target_pairs
-from netsim.simulation.dataplane.commands import CommandKind, DataPlaneCommand
+from netsim.simulation.dataplane.commands import DataPlaneCommand
 from netsim.simulation.dataplane.engine import MAX_REQUEST_DRAIN_TIME_PS
 
 
@@ -87,7 +79,7 @@ def run_control_plane(
     cpu_usage: CpuUsageTrace | None = None,
 ) -> ControlPlaneTrace:
     """Run the control plane from start to end. The arguments are those of `build_swarm`."""
-    scenario, start_ps = model.scenario, -model.scenario.warmup_ps
+    scenario = model.scenario
     swarm = build_swarm(model, seed, replication, reactions, link_load, cpu_usage)
     commands: list[DataPlaneCommand] = []
     connect_data_plane(swarm, commands.append)
@@ -102,7 +94,7 @@ def run_control_plane(
     full_model = copy_model_with_runtime_tasks(model, runtime_tasks)
     return ControlPlaneTrace(
         model=full_model,
-        commands=[*_hide_runtime_tasks(model, full_model, start_ps), *commands],
+        commands=commands,
         runtime_tasks=runtime_tasks,
         timeline=timeline,
         failovers=failovers,
@@ -128,34 +120,10 @@ class ControlPlaneCache:
             return self._trace
         services = model.scenario.services
         tasks = [task._replace(spec=services[task.service]) for task in self._trace.runtime_tasks]
-        return replace(
-            self._trace, model=copy_model_with_runtime_tasks(model, tasks), runtime_tasks=tasks
-        )
-
-
-def _hide_runtime_tasks(initial: Model, full: Model, start_ps: int) -> Iterator[DataPlaneCommand]:
-    """Yield start-of-run commands that hide the tasks, and their networks, that do not exist yet.
-
-    The data plane is built with every task that will ever exist.
-    """
-    with_host_port = {
-        name for route in find_host_port_routes(full).values() for name in route.candidates
-    }
-    for name in full.tasks:
-        if name not in initial.tasks:
-            yield DataPlaneCommand(CommandKind.BACKEND_REMOVE, name, start_ps)
-            yield DataPlaneCommand(CommandKind.DISCOVERED_BACKEND_REMOVE, name, start_ps)
-            if name in with_host_port:
-                yield DataPlaneCommand(CommandKind.HOST_PORT_REMOVE, name, start_ps)
-    if not any(operation.list_network_updates() for operation in full.scenario.operations):
-        return
-    for source, target in list_client_and_target_pairs(full, full.tasks):
-        if get_network_selection_method(full, source, target) == NetworkSelectionMethod.DNS_NAME:
-            name = strip_tasks_prefix(full, target.partition(":")[0])
-            present = shared_networks(initial, full.tasks[source], name)
-            usable = [
-                n for n in list_networks_reaching_target(full, source, target) if n in present
-            ]
-            for network in usable[:1]:
-                kind, groups = CommandKind.CHANGE_CLIENT_NETWORK, ((target,),)
-                yield DataPlaneCommand(kind, source, start_ps, network=network, groups=groups)
+        by_name = {task.name: task for task in tasks}
+        commands = [
+            c if c.task is None else replace(c, task=by_name[c.subject])
+            for c in self._trace.commands
+        ]
+        full_model = copy_model_with_runtime_tasks(model, tasks)
+        return replace(self._trace, model=full_model, commands=commands, runtime_tasks=tasks)

@@ -178,16 +178,11 @@ class ControlAndDataPlaneFixedPointSolver:
         """
         world = Topology(
             self.scenario,
-            trace.model,
+            self.model,
             self.seed,
             self.replication,
             keep_requests=self.keep_requests,
         )
-        for task in trace.runtime_tasks:
-            world.servers[task.name].listens_at_start, world.servers[task.name].starts_later = (
-                False,
-                True,
-            )
         plane = self.create_plane(world, self.progress)
         may_pull = self.scenario.has_task_changes and _may_pull_images(self.scenario)
         links = LinkLoadRecorder(

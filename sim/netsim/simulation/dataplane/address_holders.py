@@ -6,6 +6,7 @@ either refuses connections or ignores them.
 
 from __future__ import annotations
 
+from collections.abc import Container
 from typing import TYPE_CHECKING
 
 from netsim.core.jit.records import NULL_ROW_INDEX
@@ -15,6 +16,7 @@ from netsim.simulation.dataplane.handlers.route_cache import CACHE_ENTRY_INVALID
 
 if TYPE_CHECKING:
     from netsim.simulation.dataplane.engine import DataPlane
+    from netsim.simulation.dataplane.memory import DataPlaneMemory
 
 
 @register_handler(CommandKind.ADDRESS_REUSED)
@@ -26,9 +28,8 @@ def _apply_address_reuse(plane: DataPlane, command: DataPlaneCommand) -> None:
     memory, nodes = plane.memory, plane.find_nodes_aware_of_command(command)
     builder, kind = memory.builder, AddressHolder(command.value)
     holder_name = command.groups[0][0] if kind == AddressHolder.TASK else command.subject
-    builder.address_holders |= {
-        (node, command.network, command.subject): (holder_name, kind) for node in nodes
-    }
+    holders = builder.address_holders.setdefault((command.network, command.subject), {})
+    holders |= dict.fromkeys(nodes, (holder_name, kind))
     if kind != AddressHolder.TASK and kind not in builder.placeholder_server_ids:
         builder.placeholder_server_ids[kind] = builder.servers.add(
             newest_worker_id=NULL_ROW_INDEX,
@@ -38,14 +39,24 @@ def _apply_address_reuse(plane: DataPlane, command: DataPlaneCommand) -> None:
             is_unreachable=kind == AddressHolder.UNUSED,
         )
         memory.sync_from_builder()
-    for row, (client, network) in enumerate(builder.client_and_network_by_row):
-        reach = client.get_reachability(network)
-        if reach.network == command.network and command.subject in reach.candidates:
-            for ingress_node_index, node_name in enumerate(reach.entry_nodes or (client.node,)):
-                if node_name in nodes:
-                    memory.cache_routes(
-                        row,
-                        ingress_node_index,
-                        reach.candidates.index(command.subject),
-                        CACHE_ENTRY_INVALIDATED,
-                    )
+    for backends in plane.topology.backend_sets.find_containing(command.subject):
+        for row in backends.client_rows:
+            invalidate_cached_routes(memory, row, (command.network, command.subject), nodes)
+
+
+def invalidate_cached_routes(
+    memory: DataPlaneMemory, client_row: int, address: tuple[str, str], nodes: Container[str]
+) -> None:
+    """Make a client row ask Python who answers at a reused address when it connects from `nodes`.
+
+    `address` is the network and the name of the task that had the address first.
+    """
+    client, network = memory.builder.client_and_network_by_row[client_row]
+    reach, number = (
+        client.get_reachability(network),
+        client.get_backends(network).numbers.get(address[1]),
+    )
+    if reach.network == address[0] and number is not None:
+        for ingress_node_index, node in enumerate(reach.entry_nodes or (client.node,)):
+            if node in nodes:
+                memory.cache_routes(client_row, ingress_node_index, number, CACHE_ENTRY_INVALIDATED)

@@ -43,7 +43,6 @@ def _start_task(plane: DataPlane, command: DataPlaneCommand) -> None:
     server = get_server_row(memory, command.subject)
     if not has_exited(server.process_epoch):
         server.is_listening = 1
-        memory.topology.servers[command.subject].starts_later = False
         memory.start_background_threads(command.subject)
         memory.builder.workload_sources.activate_task_clients(command.subject)
         if memory.builder.pending_updates:
@@ -143,9 +142,8 @@ def _power_off_node(plane: DataPlane, command: DataPlaneCommand) -> None:
     plane.link_conditions.down_nodes.add(node)
     memory.call(handlers.power_off_node, row)
     memory.call(cpu.kill_threads, row, NULL_ROW_INDEX)
-    for server in memory.topology.servers.values():
-        if server.node == node and not server.starts_later:
-            _remove_sandbox(plane, DataPlaneCommand(CommandKind.SANDBOX_REMOVED, server.name))
+    for task in sorted(s.name for s in memory.topology.servers.values() if s.node == node):
+        _remove_sandbox(plane, DataPlaneCommand(CommandKind.SANDBOX_REMOVED, task))
     for client in memory.builder.workload_sources.clients_by_node.get(node, ()):
         memory.call_handler_until_done(handlers.stop_client, memory.builder.client_ids[client])
     for resource in memory.topology.model.nodes[node].tx_queue_names_per_link:

@@ -11,6 +11,7 @@ from dataclasses import dataclass
 from enum import IntEnum
 
 from netsim.core.arrays import Int64Array
+from netsim.network.build import TaskAddedDuringRun
 
 #: The time of something that never happens.
 NEVER_PS = 1 << 62
@@ -43,6 +44,7 @@ class CommandKind(IntEnum):
     DISCOVERED_BACKEND_REMOVE = 44
 
     # Tasks. `subject` is the task.
+    TASK_CREATED = 17  # `task` is the new task. It does not listen yet, and no list has it.
     TASK_LISTENING = 10
     TASK_STOPPING = 11  # After SIGTERM, it stops listening but serves its open connections.
     TASK_EXITED = 12  # Its kernel resets open connections and refuses new ones.
@@ -108,3 +110,4 @@ class DataPlaneCommand:
     link: LinkState | None = None
     groups: tuple[tuple[str, ...], ...] = ()
     network: str = ""
+    task: TaskAddedDuringRun | None = None

@@ -7,12 +7,15 @@ the change. Old connections stay dead after a reconnect, because the address is 
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
+from dataclasses import replace
+from itertools import product
 from typing import TYPE_CHECKING
 
 from netsim.network.path.dns import is_resolved_by_name
-from netsim.network.path.reachability import uses_node_address
+from netsim.network.path.reachability import update_cached_reachability, uses_node_address
 from netsim.simulation.dataplane import tables
+from netsim.simulation.dataplane.address_holders import invalidate_cached_routes
 from netsim.simulation.dataplane.command_registry import register_handler
 from netsim.simulation.dataplane.commands import CommandKind, DataPlaneCommand
 from netsim.simulation.dataplane.handlers.changes import break_connections_of_detached_endpoints
@@ -79,19 +82,60 @@ def _get_target_disconnect_flag(client: SimulatedClient, network: str) -> int:
     )
 
 
+def load_new_client_rows(plane: DataPlane) -> None:
+    """Copy the builder's new rows into memory, and apply earlier commands to new clients."""
+    memory, first_row = plane.memory, plane.memory.run.clients.rows
+    memory.sync_from_builder()
+    for row in range(first_row, memory.run.clients.rows):
+        client, network = memory.builder.client_and_network_by_row[row]
+        target, missing = client.settings.target.partition(":")[0], plane.missing_endpoint_state
+        flags = missing.get((client.source, network, ""), 0)
+        if target != client.source:
+            flags |= missing.get((target, network, client.node), 0)
+            if missing.get((target, network, "")):
+                flags |= _get_target_disconnect_flag(client, network)
+        memory.run.clients[row].disconnect_flags = flags
+        for address, holders in memory.builder.address_holders.items():
+            invalidate_cached_routes(memory, row, address, holders)
+
+
+def _remember_endpoint_change(
+    plane: DataPlane,
+    command: DataPlaneCommand,
+    nodes: Iterable[str],
+    flag: int,
+    *,
+    is_missing: bool,
+) -> None:
+    """Record a command's effect for the client rows that are created later."""
+    state = plane.missing_endpoint_state
+    for network, node in product(
+        [command.network] if command.network else plane.topology.model.networks, nodes
+    ):
+        flags = state.get(key := (command.subject, network, node), 0)
+        state[key] = flags | flag if is_missing else flags & ~flag
+
+
 @register_handler(CommandKind.NETWORK_CONNECT, CommandKind.NETWORK_DISCONNECT)
 def _apply_network_connect_or_disconnect(plane: DataPlane, command: DataPlaneCommand) -> None:
     """Apply a `docker network connect` or `docker network disconnect` command to a container.
 
     After a disconnect, the container's open connections on that network stall.
     """
+    model, is_detached = plane.topology.model, command.kind == CommandKind.NETWORK_DISCONNECT
+    _remember_endpoint_change(
+        plane, command, [""], DisconnectFlag.CLIENT_ENDPOINT, is_missing=is_detached
+    )
+    task = model.containers.get(command.subject)
+    if task is not None and not is_detached and command.network not in ("", *task.networks):
+        task = replace(task, networks=(*task.networks, command.network))
+        model.tasks[task.name] = model.containers[task.name] = task
+        update_cached_reachability(model, task)
     for _, row, flag in _iter_affected_clients(plane, command):
         row.disconnect_flags = (
-            row.disconnect_flags | flag
-            if command.kind == CommandKind.NETWORK_DISCONNECT
-            else row.disconnect_flags & ~flag
+            row.disconnect_flags | flag if is_detached else row.disconnect_flags & ~flag
         )
-    if command.kind == CommandKind.NETWORK_DISCONNECT:
+    if is_detached:
         plane.memory.call(break_connections_of_detached_endpoints)
 
 
@@ -105,6 +149,9 @@ def _switch_client_network(plane: DataPlane, command: DataPlaneCommand) -> None:
     for client in plane.topology.clients:
         if client.source != command.subject or client.settings.target not in command.groups[0]:
             continue
+        if new and new not in client.networks:
+            builder.add_client_network(client, new)
+            load_new_client_rows(plane)
         row = _get_client_row(plane, client, client.networks[0])
         _, old = builder.client_and_network_by_row[row.client_row_id_after_next_dns_lookup]
         port = (
@@ -126,10 +173,10 @@ def _update_dns_record_or_fdb_entry(plane: DataPlane, command: DataPlaneCommand)
     """Add or remove a container's DNS record or its VXLAN forwarding (FDB) entry."""
     notified_nodes = plane.find_nodes_aware_of_command(command)
     flag = DISCONNECT_FLAG_BY_COMMAND[command.kind]
+    is_missing = command.kind in DNS_AND_FDB_REMOVAL_COMMANDS
+    _remember_endpoint_change(plane, command, notified_nodes, flag, is_missing=is_missing)
     for client, row, endpoint_flag in _iter_affected_clients(plane, command):
         if endpoint_flag != DisconnectFlag.CLIENT_ENDPOINT and client.node in notified_nodes:
             row.disconnect_flags = (
-                row.disconnect_flags | flag
-                if command.kind in DNS_AND_FDB_REMOVAL_COMMANDS
-                else row.disconnect_flags & ~flag
+                row.disconnect_flags | flag if is_missing else row.disconnect_flags & ~flag
             )

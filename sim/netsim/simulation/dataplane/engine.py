@@ -15,8 +15,8 @@ from netsim.network.model.entities import Model
 from netsim.results.records.run_record import RunRecord
 from netsim.scenario.schema.root import Scenario
 
-# Importing these three modules registers their command handlers.
-from netsim.simulation.dataplane import address_holders, apply_commands, endpoints  # noqa: F401
+# Importing these modules registers their command handlers.
+from netsim.simulation.dataplane import address_holders, apply_commands, endpoints, runtime_tasks  # noqa: F401
 from netsim.simulation.dataplane.collect import collect_run_record
 from netsim.simulation.dataplane.command_registry import COMMAND_HANDLERS
 from netsim.simulation.dataplane.commands import DataPlaneCommand
@@ -59,6 +59,9 @@ class DataPlane:
         self.progress: StopCallback = progress or (lambda now_ps: False)
         self.stopped = False
         self.dockerd_job_count = 0
+        #: By container, network and node: the `DisconnectFlag`s for the DNS record and FDB entry
+        #: that the node lacks. The node "" has `CLIENT_ENDPOINT` while the container is detached.
+        self.missing_endpoint_state: dict[tuple[str, str, str], int] = {}
         self._pending_commands: list[tuple[int, int, DataPlaneCommand]] = []
         self._command_count = 0
         self.memory = DataPlaneMemory(topology, interpreter=interpreter)

@@ -120,7 +120,6 @@ class DataPlaneMemory:
         first = max(1024, 4 * self.reserve_rows)
         self.pool_capacities = dict.fromkeys(FREE_LIST_LINK_OFFSET_BY_TABLE, 2 * first)
         self.max_finished = FINISHED_REQUEST_BUFFER_ROWS + self.reserve_rows
-        self.stack_rows = 4 * first
         #: The tables that both the builder and compiled code append to during the run.
         self.route_tables = {
             "routes": builder.route_tables.routes,
@@ -133,9 +132,7 @@ class DataPlaneMemory:
             MIN_ROUTE_CACHE_ENTRIES,
             ROUTE_CACHE_ENTRIES_PER_NODE << len(topology.model.nodes).bit_length(),
         )
-        self.histograms: npt.NDArray[np.int32] = np.zeros(
-            len(builder.resources.rows) * BUCKET_COUNT, np.int32
-        )
+        self.histograms: npt.NDArray[np.int32] = np.zeros(0, np.int32)
         topology.flow_tables.table.reserve_records(2 * self.reserve_rows)
         self.used_cells: dict[str, int] = {}  # By table.
         self.capacity_cells: dict[str, int] = {}  # By table.
@@ -267,7 +264,7 @@ class DataPlaneMemory:
             "switch_buffers": builder.switch_buffers.rows,
             "flow_departures_ps": builder.flow_departures_ps,
             "fq_departures_ps": builder.fq_departures_ps,
-            "int_lists": builder.int_lists,
+            "int_lists": builder.int_lists.cells,
             "timeout_queues": [pack_int64_row((NULL_ROW_INDEX, NULL_ROW_INDEX, tables.NEVER, 0))]
             * len(builder.timeout_queue_ids),
             **{name: table.rows for name, table in self.route_tables.items()},
@@ -289,7 +286,7 @@ class DataPlaneMemory:
             "tied_events_buffer": 4 * tables.MAX_SIMULTANEOUS_EVENTS + 3 * tables.SIMD_WIDTH,
             "prefetch_queue": tables.MAX_PREFETCH_ITEMS,
             "finished_requests": self.max_finished,
-            "operation_stack": self.stack_rows,
+            "operation_stack": 16 * self.reserve_rows,
             "route_cache": self.route_cache_size,
         }
 
@@ -405,13 +402,26 @@ class DataPlaneMemory:
         self.max_finished = max(self.max_finished, FINISHED_REQUEST_BUFFER_ROWS + self.reserve_rows)
         if len(builder.floats) > len(self.floats):
             self.floats = np.concatenate([self.floats, builder.floats[len(self.floats) :]])
-        if missing_cells := len(builder.resources.rows) * BUCKET_COUNT - len(self.histograms):
-            self.histograms = np.concatenate([self.histograms, np.zeros(missing_cells, np.int32)])
+        if len(builder.resources.rows) * BUCKET_COUNT > len(self.histograms):
+            self._grow_histograms()
         self._resize_tables()
+        int_lists = self.cells[self.run.int_lists.first :]
+        for part in builder.int_lists.overwritten:
+            int_lists[part] = builder.int_lists.cells[part]
+        builder.int_lists.overwritten.clear()
         for table, row, fields in builder.pending_updates:
             for name, value in fields.items():
                 setattr(getattr(self.run, table)[row], name, value)
         builder.pending_updates.clear()
+
+    def _grow_histograms(self) -> None:
+        """Make room for the wait histograms of twice as many resources as there are now."""
+        old = self.histograms.reshape(-1, BUCKET_COUNT)
+        new = np.zeros((2 * len(self.builder.resources.rows), BUCKET_COUNT), np.int32)
+        # Most histograms are empty, and pages that are never written use no memory.
+        for row in np.flatnonzero(old.any(axis=1)).tolist():
+            new[row] = old[row]
+        self.histograms = new.ravel()
 
     def _pad_builder_route_tables(self) -> None:
         """Pad the Python copies of the route tables to the length of the tables in memory.
@@ -450,9 +460,9 @@ class DataPlaneMemory:
         requester, network = builder.client_and_network_by_row[client_id]
         reach = requester.get_reachability(network)
         entry = reach.entry_nodes[ingress_node_index] if reach.entry_nodes else None
-        name = reach.candidates[backend_index]
-        name, holder = builder.address_holders.get(
-            (entry or requester.node, reach.network, name), (name, AddressHolder.TASK)
+        name = requester.get_backends(network).names[backend_index]
+        name, holder = builder.address_holders.get((reach.network, name), {}).get(
+            entry or requester.node, (name, AddressHolder.TASK)
         )
         target = builder.encode_destination_name_as_int(name)
         while (
@@ -496,7 +506,7 @@ class DataPlaneMemory:
         self._grow_route_tables()
         requester, network = self.builder.client_and_network_by_row[client_id]
         target = self.builder.encode_destination_name_as_int(
-            requester.get_reachability(network).candidates[backend_index]
+            requester.get_backends(network).names[backend_index]
         )
         self.call(
             route_cache.store_in_route_cache,
@@ -552,7 +562,7 @@ class DataPlaneMemory:
     def start_workloads(self) -> None:
         """Start the tasks' background threads, and schedule each workload's first requests."""
         for server in self.topology.servers.values():
-            if server.work.background_threads and not server.starts_later:
+            if server.work.background_threads:
                 self.start_background_threads(server.name)
         for number, name in enumerate(sorted(self.topology.scenario.load)):
             load = self.topology.scenario.load[name]

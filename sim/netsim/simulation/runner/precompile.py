@@ -55,7 +55,7 @@ JIT_ENTRY_POINTS_USED_BY_EVERY_RUN = (
 )
 #: The entry points that most scenarios call, including the simulated node failure.
 JIT_ENTRY_POINTS_USED_BY_MOST_RUNS = (
-    table._schedule_destination_changes,
+    table._change_destinations,
     table._rehash_records,
     meters.write_link_queue_samples,
     meters.write_core_usage_samples,
@@ -89,7 +89,7 @@ JIT_TYPE_BY_PARAMETER_NAME: dict[str, jit_types.JitType] = {
     "run": jit_types.get_record_type(RunState),
     "time_factor": jit_types.FLOAT,
     **dict.fromkeys(
-        ("memory", "old_entries", "table", "chunks", "balancers", "dues", "weights"),
+        ("memory", "old_entries", "table", "chunks", "balancers", "changes", "dues", "weights"),
         jit_types.get_array_type("i64", 1),
     ),
     **dict.fromkeys(("requests", "samples"), jit_types.get_array_type("i64", 2)),

@@ -9,6 +9,6 @@ A TCP connection goes through these steps:
    starts TIME_WAIT.
 5. `timers` and `steps.expire_entries` time entries out. `scan` and `boot` remove them early.
 
-`datagrams` does the same for UDP, `names` answers DNS queries from the same lists, and `table`
-allocates the records and wraps the steps for Python callers.
+`datagrams` does the same for UDP. `destinations` changes the lists of backends, and `names` answers
+DNS queries from them. `table` allocates the records and wraps the steps for Python callers.
 """

@@ -9,6 +9,7 @@ again. Since Linux 5.9, such entries expire one jiffy after the destination is r
 from __future__ import annotations
 
 from netsim.core.jit.records import NULL_ROW_INDEX
+from netsim.network.linux.conntrack.destinations import apply_due_destination_changes
 from netsim.network.linux.conntrack.layout import (
     RESULT_ACCEPTED,
     RESULT_DESTINATION_REMOVED,
@@ -21,7 +22,6 @@ from netsim.network.linux.conntrack.layout import (
     tracked_flow_at,
 )
 from netsim.network.linux.conntrack.steps import (
-    apply_due_destination_changes,
     create_conntrack_entries_for_syn,
     expire_entries,
 )

@@ -115,7 +115,7 @@ class DestinationChange(RecordWithDueTime, line=False):
     """A scheduled addition, removal or weight change of one backend of an IPVS virtual service."""
 
     kind: int  # One of the CHANGE_* constants.
-    dest_id: int
+    dest_number: int
     weight: int
 
 
@@ -145,7 +145,10 @@ class IpvsBalancer(Row, line=False):
 
     random_key: int  # The key for its random numbers.
     virtual_service_id: int
-    first_dest_id: int  # The first of its consecutive destinations, or NO_ROW if they are lazy.
+    #: The offset of the IDs of its destinations, in the order of DNS answers. It includes those
+    #: that are not in the virtual service now. NO_ROW if destinations are allocated on first use.
+    dest_list_offset: int
+    dest_count: int  # The length of that list.
     vip: int  # 32 bits in host order.
     conn_reuse_mode: int
     drops_reused_syn: int  # 1 if the kernel drops a SYN that matches an old entry.

@@ -8,8 +8,12 @@ weight 0 and no record. The VIP has its record as long as any task is in the lis
 
 from __future__ import annotations
 
-from netsim.network.linux.conntrack.layout import ConntrackState, balancer_at
-from netsim.network.linux.conntrack.steps import apply_due_destination_changes
+from netsim.core.jit.records import view_ints_at
+from netsim.network.linux.conntrack.destinations import (
+    apply_due_destination_changes,
+    get_destination_id,
+)
+from netsim.network.linux.conntrack.layout import ConntrackState, IpvsBalancer, balancer_at
 from netsim.network.linux.ipvs.layout import (
     DEST_FLAG_AVAILABLE,
     Destination,
@@ -17,52 +21,51 @@ from netsim.network.linux.ipvs.layout import (
     virtual_service_at,
 )
 
-INTEGERS_PER_DESTINATION_RECORD = Destination.WIDTH
+
+def get_destination_at(
+    tables: ConntrackState, balancer: IpvsBalancer, position: int
+) -> Destination:
+    """Return the destination at a position below `balancer.dest_count`."""
+    return dest_at(tables, view_ints_at(tables, balancer.dest_list_offset)[position])
 
 
-def has_dns_record(tables: ConntrackState, first: int, index: int) -> bool:
-    """Return whether a backend has a DNS record, which requires a positive weight.
-
-    `index` is the backend's position, and `first` is the record ID of the service's first backend.
-    """
-    dest = dest_at(tables, first + index * INTEGERS_PER_DESTINATION_RECORD)
+def has_dns_record(dest: Destination) -> bool:
+    """Return whether a backend has a DNS record, which requires a positive weight."""
     return dest.flags & DEST_FLAG_AVAILABLE != 0 and dest.weight > 0
 
 
-def count_dns_records(
-    tables: ConntrackState, balancer_id: int, dest_count: int, now_ps: int
-) -> int:
-    """Return how many of a service's `dest_count` backends a DNS response currently lists."""
+def count_dns_records(tables: ConntrackState, balancer_id: int, now_ps: int) -> int:
+    """Return how many of a service's backends a DNS response currently lists."""
     apply_due_destination_changes(tables, balancer_id, now_ps)
-    first, count = balancer_at(tables, balancer_id).first_dest_id, 0
-    for index in range(dest_count):
-        if has_dns_record(tables, first, index):
+    balancer, count = balancer_at(tables, balancer_id), 0
+    for position in range(balancer.dest_count):
+        if has_dns_record(get_destination_at(tables, balancer, position)):
             count += 1
     return count
 
 
-def find_nth_dns_record(
-    tables: ConntrackState, balancer_id: int, dest_count: int, which: int
-) -> int:
-    """Return the index of the backend at position `which` in a service's DNS response.
+def find_nth_dns_record(tables: ConntrackState, balancer_id: int, which: int) -> int:
+    """Return the number of the backend at position `which` in a service's DNS response.
 
     Positions start at 0. Returns -1 if the response has too few addresses.
     """
-    first = balancer_at(tables, balancer_id).first_dest_id
-    for index in range(dest_count):
-        if has_dns_record(tables, first, index):
+    balancer = balancer_at(tables, balancer_id)
+    for position in range(balancer.dest_count):
+        dest = get_destination_at(tables, balancer, position)
+        if has_dns_record(dest):
             if which == 0:
-                return index
+                return dest.number
             which -= 1
     return -1
 
 
 def is_destination_available(
-    tables: ConntrackState, balancer_id: int, index: int, now_ps: int
+    tables: ConntrackState, balancer_id: int, number: int, now_ps: int
 ) -> int:
-    """Return 1 if the destination at an index can receive new connections, otherwise 0."""
+    """Return 1 if the destination with this number can receive new connections, otherwise 0."""
     apply_due_destination_changes(tables, balancer_id, now_ps)
-    return 1 if has_dns_record(tables, balancer_at(tables, balancer_id).first_dest_id, index) else 0
+    dest_id = get_destination_id(tables, balancer_at(tables, balancer_id), number)
+    return 1 if has_dns_record(dest_at(tables, dest_id)) else 0
 
 
 def has_vip_record(tables: ConntrackState, balancer_id: int, now_ps: int) -> int:

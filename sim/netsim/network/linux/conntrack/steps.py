@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 from netsim.core.jit.records import NULL_ROW_INDEX, view_ints_at
-from netsim.network.linux.conntrack.free_rows import allocate_record, free_record
+from netsim.network.linux.conntrack.destinations import apply_due_destination_changes
+from netsim.network.linux.conntrack.free_rows import allocate_record
 from netsim.network.linux.conntrack.keys import (
     find_flow_by_port,
     hash_pair,
@@ -12,8 +13,6 @@ from netsim.network.linux.conntrack.keys import (
     make_nat_tuple_key,
 )
 from netsim.network.linux.conntrack.layout import (
-    CHANGE_ADD_DESTINATION,
-    CHANGE_SET_WEIGHT,
     CLOSED_BY_SERVER,
     MAX_NAMESPACES_PER_FLOW,
     NAT_SPACE_PER_DESTINATION,
@@ -35,7 +34,6 @@ from netsim.network.linux.conntrack.layout import (
     ConntrackState,
     TrackedFlow,
     balancer_at,
-    destination_change_at,
     flow_expiry_queue_at,
     namespace_at,
     persistence_template_at,
@@ -53,7 +51,6 @@ from netsim.network.linux.conntrack.templates import (
     expire_persistence_templates,
     find_valid_persistence_template,
     init_persistence_template,
-    insert_by_due_time,
 )
 from netsim.network.linux.conntrack.timers import (
     cancel_flow_timeout,
@@ -71,23 +68,15 @@ from netsim.network.linux.ipvs.layout import (
     DEST_FLAG_AVAILABLE,
     dest_at,
     first_packet_at,
-    virtual_service_at,
 )
-from netsim.network.linux.ipvs.lazy_destinations import find_destination
 from netsim.network.linux.ipvs.service import (
-    add_destination,
     bind_connection,
-    remove_destination,
     unbind_connection,
-    update_destination,
 )
-from netsim.network.linux.linked_list import remove_from_list
 from netsim.network.linux.nat import choose_nat_port
 
 #: The client packets that IPVS counts for a handshake, and for a request.
 HANDSHAKE_PACKETS, REQUEST_PACKETS = 2, 2
-#: A change to a lazy list can allocate the records of its destination and of the next one.
-RECORDS_PER_DESTINATION_CHANGE = 2
 
 
 def expire_entries(tables: ConntrackState, now_ps: int) -> None:
@@ -211,41 +200,6 @@ def begin_connection(
     return flow_id
 
 
-def apply_due_destination_changes(tables: ConntrackState, balancer_id: int, now_ps: int) -> None:
-    """Apply an IPVS balancer's backend additions, removals and weight changes due by `now_ps`."""
-    balancer = balancer_at(tables, balancer_id)
-    while (
-        balancer.changes.head != NULL_ROW_INDEX
-        and destination_change_at(tables, balancer.changes.head).due_ps <= now_ps
-    ):
-        change_id = balancer.changes.head
-        remove_from_list(tables, balancer.changes, change_id)
-        change_record = destination_change_at(tables, change_id)
-        dest_id = destination_change_at(tables, change_id).dest_id
-        virtual_service_id = balancer.virtual_service_id
-        if balancer.first_dest_id == NULL_ROW_INDEX:
-            tables.free_record_count += RECORDS_PER_DESTINATION_CHANGE
-            dest_id = find_destination(
-                tables, virtual_service_at(tables, virtual_service_id), dest_id
-            )
-        dest = dest_at(tables, dest_id)
-        is_available = dest.flags & DEST_FLAG_AVAILABLE
-        upper, lower = dest.u_threshold, dest.l_threshold
-        if change_record.kind == CHANGE_ADD_DESTINATION:
-            if not is_available:
-                add_destination(
-                    tables, virtual_service_id, dest_id, change_record.weight, upper, lower
-                )
-        elif is_available:
-            if change_record.kind == CHANGE_SET_WEIGHT:
-                update_destination(
-                    tables, virtual_service_id, dest_id, change_record.weight, upper, lower
-                )
-            else:
-                remove_destination(tables, virtual_service_id, dest_id)
-        free_record(tables, change_id)
-
-
 def _handle_port_reuse(tables: ConntrackState, flow: TrackedFlow, old_id: int) -> None:
     """Handle a SYN that matches the TIME_WAIT entry of an earlier connection.
 
@@ -286,24 +240,6 @@ def _unbind_replaced_ipvs_entry(tables: ConntrackState, flow: TrackedFlow) -> No
     if flow.replaced_entry_dest_id:
         unbind_connection(dest_at(tables, flow.replaced_entry_dest_id), 0)
         flow.replaced_entry_dest_id = 0
-
-
-def schedule_destination_change(
-    tables: ConntrackState, balancer_id: int, dest_id: int, kind: int, weight: int, due_ps: int
-) -> None:
-    """Schedule the addition, removal or weight change of an IPVS backend for time `due_ps`.
-
-    `dest_id` is the backend's record ID. If the service allocates backend records only on first
-    use, it is the backend's number instead.
-    """
-    change_id = allocate_record(tables)
-    if balancer_at(tables, balancer_id).first_dest_id == NULL_ROW_INDEX:
-        tables.free_record_count -= RECORDS_PER_DESTINATION_CHANGE
-    change_record = destination_change_at(tables, change_id)
-    change_record.kind = kind
-    change_record.dest_id = dest_id
-    change_record.weight = weight
-    insert_by_due_time(tables, balancer_at(tables, balancer_id).changes, change_id, due_ps)
 
 
 def choose_destination(tables: ConntrackState, flow_id: int, now_ps: int) -> int:

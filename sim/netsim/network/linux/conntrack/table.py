@@ -9,8 +9,9 @@ import numpy as np
 
 from netsim.core.arrays import Int64Array
 from netsim.core.jit.compiled import entry_point
+from netsim.core.jit.records import NULL_ROW_INDEX
 from netsim.core.time_units import PS_PER_S
-from netsim.network.linux.conntrack import boot, layout, steps
+from netsim.network.linux.conntrack import boot, destinations, layout, steps
 from netsim.network.linux.conntrack.keys import (
     insert_into_hash_table,
     make_client_port_key,
@@ -80,15 +81,26 @@ def _clear_node_connections(
 
 
 @entry_point
+def _change_destinations(table: Int64Array, balancers: Int64Array, changes: Int64Array) -> None:
+    """Apply changes to each balancer. A change is a destination's number, a kind and a weight."""
+    tables = layout.conntrack_state_at(table)
+    for i in range(len(balancers)):
+        for k in range(0, len(changes), 3):
+            destinations.change_destination(
+                tables, balancers[i], changes[k], changes[k + 1], changes[k + 2]
+            )
+
+
+@entry_point
 def _schedule_destination_changes(
-    table: Int64Array, balancers: Int64Array, dues: Int64Array, index: int, kind: int, weight: int
+    table: Int64Array, balancers: Int64Array, dues: Int64Array, number: int, kind: int, weight: int
 ) -> None:
     tables = layout.conntrack_state_at(table)
     for i in range(len(balancers)):
         if dues[i] < layout.NEVER_PS:
-            dest = layout.balancer_at(tables, balancers[i]).first_dest_id
-            dest = index if dest < 0 else dest + index * DESTINATION_RECORD_WIDTH
-            steps.schedule_destination_change(tables, balancers[i], dest, kind, weight, dues[i])
+            destinations.schedule_destination_change(
+                tables, balancers[i], number, kind, weight, dues[i]
+            )
 
 
 @entry_point
@@ -110,6 +122,10 @@ def _rehash_records(table: Int64Array, first: int, rows: int) -> None:
             insert_into_hash_table(
                 tables, make_nat_tuple_key(flow.nat_space, flow.nat_source_port), flow_id
             )
+
+
+def _round_up_to_power_of_two(count: int) -> int:
+    return 1 << max(0, count - 1).bit_length()
 
 
 class PersistenceSettings(NamedTuple):
@@ -145,9 +161,7 @@ class FlowTable:
     """
 
     def __init__(self, clients: int) -> None:
-        cursors = 1
-        while cursors < min(clients, MAX_EPHEMERAL_PORT_CURSORS):
-            cursors *= 2
+        cursors = _round_up_to_power_of_two(min(clients, MAX_EPHEMERAL_PORT_CURSORS))
         self.memory: Int64Array = np.zeros(INITIAL_TABLE_MEMORY_INTEGERS, np.int64)
         self._used = (
             layout.ConntrackState.WIDTH
@@ -233,6 +247,17 @@ class FlowTable:
         for first, rows in zip(self._chunks[::2], self._chunks[1::2], strict=True):
             _rehash_records(self.memory, first, rows)
 
+    def reserve_port_cursors(self, clients: int) -> None:
+        """Keep as many ephemeral port cursors as clients. Every client keeps its position."""
+        count = self.tables.port_cursor_index_mask + 1
+        if count < min(clients, MAX_EPHEMERAL_PORT_CURSORS):
+            first = self._allocate_zeroed_integers(4 * count)
+            tables = self.tables
+            old = self.memory[tables.port_cursors_offset :][:count]
+            self.memory[first : first + 2 * count] = np.tile(old, 2)
+            tables.port_cursors_offset, tables.port_cursor_index_mask = first, 2 * count - 1
+            tables.failed_port_search_cache_offset = first + 2 * count
+
     def add_node(self) -> int:
         """Add a node and return its ID."""
         node_id = self._allocate_zeroed_integers(layout.ConntrackNode.WIDTH)
@@ -287,6 +312,7 @@ class FlowTable:
         randomly_dropped_ipvs_entry_count: bool = False,
         node: int = 0,
         keeps_entries_of_removed_backends: bool = False,
+        order: Sequence[int] | None = None,
     ) -> int:
         """Add a virtual service on a node and return its balancer ID.
 
@@ -305,26 +331,24 @@ class FlowTable:
             randomly_dropped_ipvs_entry_count: Whether the drop_entry sysctl is 3.
             node: The ID of the node.
             keeps_entries_of_removed_backends: Whether entries outlive their destination until a
-                packet hits
-                them.
+                packet hits them.
+            order: The destinations' numbers in the order of DNS answers. By default, ascending.
         """
         listed = (
             np.zeros((0, 2), np.int64)
             if isinstance(dests, int)
             else np.array(dests, np.int64).reshape(-1, 2)
         )
-        own = count_scheduler_state_integers(scheduler, len(listed))
+        capacity = _round_up_to_power_of_two(len(listed))
+        own = count_scheduler_state_integers(scheduler, capacity)
         balancer_id = self._allocate_zeroed_integers(layout.IpvsBalancer.WIDTH)
         virtual_service_id = self._allocate_zeroed_integers(VirtualService.WIDTH)
         sched_data = self._allocate_zeroed_integers(own)
         first = self._allocate_zeroed_integers(len(listed) * DESTINATION_RECORD_WIDTH)
+        dest_list = self._allocate_zeroed_integers(capacity)
         balancer = layout.balancer_at(self.memory, balancer_id)
-        balancer.random_key, balancer.virtual_service_id, balancer.first_dest_id, balancer.vip = (
-            key,
-            virtual_service_id,
-            first,
-            target,
-        )
+        balancer.random_key, balancer.vip = key, target
+        balancer.virtual_service_id = virtual_service_id
         balancer.conn_reuse_mode, balancer.drops_reused_syn = reuse_mode, drops_reused_syn
         (
             balancer.expire_nodest_conn,
@@ -354,16 +378,13 @@ class FlowTable:
             )
         init_virtual_service(self.memory, virtual_service_id, scheduler, flags, sched_data, own)
         if isinstance(dests, int):
-            service, balancer.first_dest_id = (
-                virtual_service_at(self.memory, virtual_service_id),
-                -1,
-            )
-            service.has_lazy_destinations, service.unallocated_count, service.num_dests = (
-                1,
-                dests,
-                dests,
-            )
+            service = virtual_service_at(self.memory, virtual_service_id)
+            service.unallocated_count = service.num_dests = dests
+            balancer.dest_list_offset = NULL_ROW_INDEX
             return balancer_id
+        balancer.dest_list_offset, balancer.dest_count = dest_list, len(listed)
+        numbers = np.arange(len(listed)) if order is None else np.array(order, np.int64)
+        self.memory[dest_list:][: len(listed)] = first + numbers * DESTINATION_RECORD_WIDTH
         rows = self.memory[first : first + len(listed) * DESTINATION_RECORD_WIDTH].view(
             Destination.DTYPE
         )
@@ -391,6 +412,49 @@ class FlowTable:
             len(rows),
         )
 
+    def append_destination(
+        self, balancers: Int64Array, scheduler: str, address: int, position: int
+    ) -> None:
+        """Give balancers with equally long lists another destination, which is not added yet.
+
+        Its number is the previous length of the lists. Lazy lists need no such call.
+
+        Args:
+            balancers: The IDs of the balancers.
+            scheduler: The name of their scheduler.
+            address: The destination's address, 32 bits in host order.
+            position: Its position in DNS answers.
+        """
+        fields = layout.IpvsBalancer.PLACES
+        count = int(layout.balancer_at(self.memory, int(balancers[0])).dest_count)
+        if count == _round_up_to_power_of_two(count):  # The lists are full.
+            self._move_to_larger_blocks(balancers + fields["dest_list_offset"], count, 2 * count)
+            size, new_size = (count_scheduler_state_integers(scheduler, n * count) for n in (1, 2))
+            if new_size > size:
+                services = self.memory[balancers + fields["virtual_service_id"]]
+                state_fields = services + VirtualService.PLACES["sched_data"]
+                self._move_to_larger_blocks(state_fields, size, new_size)
+                self.memory[services + VirtualService.PLACES["sched_data_size"]] = new_size
+        dest_ids = self._allocate_blocks(len(balancers), DESTINATION_RECORD_WIDTH)
+        self.memory[dest_ids + Destination.PLACES["number"]] = count
+        self.memory[dest_ids + Destination.PLACES["addr"]] = address
+        lists = self.memory[balancers + fields["dest_list_offset"]]
+        later = lists[:, None] + np.arange(position, count)
+        self.memory[later + 1] = self.memory[later]
+        self.memory[lists + position] = dest_ids
+        self.memory[balancers + fields["dest_count"]] = count + 1
+
+    def _allocate_blocks(self, count: int, size: int) -> Int64Array:
+        """Reserve `count` zeroed blocks of `size` integers each, and return their offsets."""
+        return self._allocate_zeroed_integers(count * size) + size * np.arange(count)
+
+    def _move_to_larger_blocks(self, offset_fields: Int64Array, size: int, new_size: int) -> None:
+        """Enlarge the blocks whose offsets are stored at `offset_fields`, and keep their data."""
+        blocks, cells = self._allocate_blocks(len(offset_fields), new_size), np.arange(size)
+        old_blocks = self.memory[offset_fields]
+        self.memory[blocks[:, None] + cells] = self.memory[old_blocks[:, None] + cells]
+        self.memory[offset_fields] = blocks
+
     def grow(self) -> None:
         """Double the number of flow records, and enlarge the hash table if necessary."""
         self._add_free_flow_records(self.record_count)
@@ -404,10 +468,21 @@ class FlowTable:
         while self.tables.free_record_count < rows:
             self.grow()
 
+    def change_backends(
+        self, balancers: Int64Array, changes: Sequence[tuple[int, int, int]]
+    ) -> None:
+        """Apply changes to each of the balancers now.
+
+        A change is the number of a destination, a `CHANGE_*` constant and a weight.
+        """
+        records = destinations.RECORDS_PER_DESTINATION_CHANGE * len(changes)
+        self.reserve_records(records * len(balancers))
+        _change_destinations(self.memory, balancers, np.array(changes, np.int64).ravel())
+
     def schedule_backend_change(
         self,
         balancers: int | Int64Array,
-        index: int,
+        number: int,
         kind: int,
         weight: int,
         due_ps: int | Int64Array,
@@ -418,8 +493,8 @@ class FlowTable:
         """
         lists = np.atleast_1d(np.asarray(balancers, np.int64))
         dues = np.atleast_1d(np.asarray(due_ps, np.int64))
-        self.reserve_records(8 + (1 + steps.RECORDS_PER_DESTINATION_CHANGE) * len(lists))
-        _schedule_destination_changes(self.memory, lists, dues, index, kind, weight)
+        self.reserve_records(8 + (1 + destinations.RECORDS_PER_DESTINATION_CHANGE) * len(lists))
+        _schedule_destination_changes(self.memory, lists, dues, number, kind, weight)
 
     def remove_entries_of_node(self, node: int, balancers: Sequence[int], now_ps: int) -> None:
         """Remove all conntrack entries, IPVS entries and sticky sessions of a rebooted node."""

@@ -12,6 +12,7 @@ from netsim.core.jit.records import (
     MemoryBlockReference,
     Row,
     make_row_accessor,
+    view_ints_at,
 )
 from netsim.network.linux.ipvs.hashing import hash_32
 from netsim.network.linux.ipvs.layout import FirstPacket, VirtualService, view_scheduler_state
@@ -22,20 +23,25 @@ CACHE_ENTRY_LIFETIME_PS = 86_400 * 10**12  # net.ipv4.vs.lblc_expiration and lbl
 
 
 class LocalityCacheEntry(Row, line=False):
-    """The cache entry of one address (struct ip_vs_lblcr_entry), followed by its servers."""
+    """The cache entry of one address (struct ip_vs_lblcr_entry)."""
 
     next: int  # The next entry in the same bucket, or NO_ROW.
     addr: int  # 32 bits in host order.
     last_used_ps: int
     last_modified_ps: int  # When the set of servers last changed.
     server_count: int
+    servers_offset: int  # Where its first server is in the scheduler's state.
 
 
 cache_entry_at = make_row_accessor(LocalityCacheEntry)
 
 
 def compute_cache_size_in_integers(entry_count: int, servers: int) -> int:
-    """Return the size, in integers, of a cache of `entry_count` addresses with `servers` each."""
+    """Return the size, in integers, of a cache of `entry_count` addresses with `servers` each.
+
+    The buckets come first, then the entries, then the first server of every entry, then the second
+    one, and so on. The cache therefore only grows at its end when the service gets more servers.
+    """
     return BUCKET_COUNT + entry_count * (LocalityCacheEntry.WIDTH + servers)
 
 
@@ -50,15 +56,19 @@ def init_locality_cache(
     for bucket in range(BUCKET_COUNT):
         buckets[bucket] = NULL_ROW_INDEX
     for row in range(entry_count):
-        entry_id = (
-            service.sched_data
-            + BUCKET_COUNT
-            + row * ((service.sched_data_size - BUCKET_COUNT) // entry_count)
-        )
+        entry_id = service.sched_data + BUCKET_COUNT + row * LocalityCacheEntry.WIDTH
         entry = cache_entry_at(tables, entry_id)
+        entry.servers_offset = BUCKET_COUNT + entry_count * LocalityCacheEntry.WIDTH + row
         entry.last_used_ps = -CACHE_ENTRY_LIFETIME_PS
         entry.next = buckets[0]
         buckets[0] = entry_id
+
+
+def view_servers(
+    tables: MemoryBlockReference, service: VirtualService, entry: LocalityCacheEntry
+) -> IntView:
+    """Return an entry's servers. Server `i` is at index `i` times the number of entries."""
+    return view_ints_at(tables, service.sched_data + entry.servers_offset)
 
 
 def get_or_create_cache_entry(

@@ -30,8 +30,6 @@ class VirtualService(Row, line=False):
     sched_data_size: int  # The number of those integers.
     schedule: int  # The address of the scheduler's `schedule` function, or 0 for rr.
     changed: int  # The address of its `changed` function, or 0 if it has none.
-    #: 1 if destination records are allocated on first use (`lazy_destinations`).
-    has_lazy_destinations: int
     unallocated_count: int  # The number of destinations without a record at the head of the list.
     last_removed_id: int  # The most recently removed destination. `next_removed` links the others.
 

@@ -8,7 +8,7 @@ supports this, because the other schedulers look at every destination.
 from __future__ import annotations
 
 from netsim.core.jit.records import NULL_ROW_INDEX, MemoryBlockReference, clear_row
-from netsim.network.linux.conntrack.free_rows import allocate_record
+from netsim.network.linux.conntrack.free_rows import allocate_record, free_record
 from netsim.network.linux.conntrack.layout import conntrack_state_at
 from netsim.network.linux.ipvs.layout import (
     DEST_FLAG_AVAILABLE,
@@ -17,6 +17,15 @@ from netsim.network.linux.ipvs.layout import (
     dest_at,
 )
 from netsim.network.linux.linked_list import insert_after
+
+
+def create_destination(tables: MemoryBlockReference, number: int) -> int:
+    """Allocate the record of a destination that is in no list yet, and return its ID."""
+    dest_id = allocate_record(conntrack_state_at(tables))
+    dest = dest_at(tables, dest_id)
+    clear_row(dest)
+    dest.number = number
+    return dest_id
 
 
 def allocate_destination(
@@ -30,11 +39,9 @@ def allocate_destination(
         before_id: The record that precedes the unallocated run, or `NO_ROW` for the list head.
         skipped: The position of the destination in that run.
     """
-    dest_id = allocate_record(conntrack_state_at(tables))
+    dest_id = create_destination(tables, skipped)
     dest = dest_at(tables, dest_id)
-    clear_row(dest)
     if before_id == NULL_ROW_INDEX:
-        dest.number = skipped
         dest.unallocated_count = service.unallocated_count - skipped - 1
         service.unallocated_count = skipped
     else:
@@ -52,7 +59,8 @@ def allocate_destination(
 def find_destination(tables: MemoryBlockReference, service: VirtualService, number: int) -> int:
     """Return the record ID of a service's backend, given the backend's number.
 
-    Backend records are created on first use, so this call may allocate the record.
+    Backend records are created on first use, so this call may allocate the record. Returns
+    `NO_ROW` if the service neither has the backend nor remembers it.
     """
     dest_id = service.last_removed_id
     while dest_id != NULL_ROW_INDEX and dest_at(tables, dest_id).number != number:
@@ -87,12 +95,19 @@ def allocate_next_destination(
         allocate_destination(tables, service, dest_id, 0)
 
 
-def remember_removed_destination(
+def release_removed_destination(
     tables: MemoryBlockReference, service: VirtualService, dest_id: int
 ) -> None:
-    """Remember a removed destination, so that it can still be found by its number."""
+    """Free the record of a removed destination, or remember it if connections still use it.
+
+    The kernel keeps such destinations in its trash list, where adding them again finds them.
+    """
     dest = dest_at(tables, dest_id)
-    if service.has_lazy_destinations and not dest.flags & DEST_FLAG_IN_REMOVED_LIST:
+    if dest.flags & DEST_FLAG_IN_REMOVED_LIST:
+        return
+    if dest.activeconns + dest.inactconns + dest.persistconns == 0:
+        free_record(conntrack_state_at(tables), dest_id)
+    else:
         dest.flags |= DEST_FLAG_IN_REMOVED_LIST
         dest.next_removed = service.last_removed_id
         service.last_removed_id = dest_id

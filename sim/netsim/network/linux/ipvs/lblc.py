@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from netsim.core.jit.records import NULL_ROW_INDEX, MemoryBlockReference, view_int64s_after_row
+from netsim.core.jit.records import NULL_ROW_INDEX, MemoryBlockReference
 from netsim.network.linux.ipvs import cache
 from netsim.network.linux.ipvs.layout import (
     DEST_FLAG_AVAILABLE,
@@ -34,7 +34,7 @@ def schedule(tables: MemoryBlockReference, service: VirtualService, packet: Firs
     If that backend is missing or overloaded, the least loaded backend is cached and returned.
     """
     entry = cache.get_or_create_cache_entry(tables, service, packet)
-    server = view_int64s_after_row(entry)
+    server = cache.view_servers(tables, service, entry)
     if entry.server_count:
         dest = dest_at(tables, server[0])
         if (

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from functools import partial
 
-from netsim.core.jit.records import NULL_ROW_INDEX, MemoryBlockReference, view_int64s_after_row
+from netsim.core.jit.records import NULL_ROW_INDEX, IntView, MemoryBlockReference
 from netsim.network.linux.ipvs import cache
 from netsim.network.linux.ipvs.cache import LocalityCacheEntry
 from netsim.network.linux.ipvs.layout import (
@@ -40,24 +40,31 @@ def changed(
         cache.init_locality_cache(tables, service, MAX_CACHE_ENTRIES)
 
 
-def _find_least_loaded(tables: MemoryBlockReference, entry: LocalityCacheEntry) -> int:
+def _find_least_loaded(
+    tables: MemoryBlockReference, entry: LocalityCacheEntry, servers: IntView
+) -> int:
     """Return the least loaded available backend among those cached for an address, or `NO_ROW`."""
-    servers, best_id, lowest_load = view_int64s_after_row(entry), NULL_ROW_INDEX, 0
+    best_id, lowest_load = NULL_ROW_INDEX, 0
     for index in range(entry.server_count - 1, -1, -1):
-        dest = dest_at(tables, servers[index])
+        dest = dest_at(tables, servers[index * MAX_CACHE_ENTRIES])
         available = accepts_new_connections(dest) and dest.flags & DEST_FLAG_AVAILABLE
         if available and is_less_loaded(
             tables, dest, compute_connection_overhead(dest), best_id, lowest_load
         ):
-            best_id, lowest_load = servers[index], compute_connection_overhead(dest)
+            best_id, lowest_load = (
+                servers[index * MAX_CACHE_ENTRIES],
+                compute_connection_overhead(dest),
+            )
     return best_id
 
 
-def _remove_most_loaded(tables: MemoryBlockReference, entry: LocalityCacheEntry) -> None:
+def _remove_most_loaded(
+    tables: MemoryBlockReference, entry: LocalityCacheEntry, servers: IntView
+) -> None:
     """Remove the most loaded backend with a positive weight from those cached for an address."""
-    servers, worst, highest_load, weight = view_int64s_after_row(entry), -1, 0, 0
+    worst, highest_load, weight = -1, 0, 0
     for index in range(entry.server_count - 1, -1, -1):
-        dest = dest_at(tables, servers[index])
+        dest = dest_at(tables, servers[index * MAX_CACHE_ENTRIES])
         if dest.weight > 0 and (
             worst < 0 or highest_load * dest.weight < compute_connection_overhead(dest) * weight
         ):
@@ -65,16 +72,15 @@ def _remove_most_loaded(tables: MemoryBlockReference, entry: LocalityCacheEntry)
     if worst >= 0:
         entry.server_count -= 1
         for index in range(worst, entry.server_count):
-            servers[index] = servers[index + 1]
+            servers[index * MAX_CACHE_ENTRIES] = servers[(index + 1) * MAX_CACHE_ENTRIES]
         entry.last_modified_ps = entry.last_used_ps
 
 
-def _add_server(entry: LocalityCacheEntry, dest_id: int) -> None:
-    servers = view_int64s_after_row(entry)
+def _add_server(entry: LocalityCacheEntry, servers: IntView, dest_id: int) -> None:
     for index in range(entry.server_count):
-        if servers[index] == dest_id:
+        if servers[index * MAX_CACHE_ENTRIES] == dest_id:
             return
-    servers[entry.server_count] = dest_id
+    servers[entry.server_count * MAX_CACHE_ENTRIES] = dest_id
     entry.server_count += 1
     entry.last_modified_ps = entry.last_used_ps
 
@@ -86,17 +92,18 @@ def schedule(tables: MemoryBlockReference, service: VirtualService, packet: Firs
     returned.
     """
     entry = cache.get_or_create_cache_entry(tables, service, packet)
-    dest_id = _find_least_loaded(tables, entry)
+    servers = cache.view_servers(tables, service, entry)
+    dest_id = _find_least_loaded(tables, entry, servers)
     if (
         entry.server_count > 1
         and packet.now_ps - entry.last_modified_ps > cache.CACHE_ENTRY_LIFETIME_PS
     ):
-        _remove_most_loaded(tables, entry)
+        _remove_most_loaded(tables, entry, servers)
     if dest_id != NULL_ROW_INDEX and not should_rebalance_from_destination(
         tables, service, dest_at(tables, dest_id)
     ):
         return dest_id
     dest_id = find_least_loaded_destination(tables, service)
     if dest_id != NULL_ROW_INDEX:
-        _add_server(entry, dest_id)
+        _add_server(entry, servers, dest_id)
     return dest_id

@@ -126,7 +126,9 @@ class AutoscaleAndOomKillDetector:
         Returns the decision to scale, or None if there is no new decision.
         """
         rule, replicas = self.rules[name], self.replicas[name]
-        counters = [plane.get_worker_counters(task.name) for task in self.model.services[name]]
+        counters = [
+            plane.get_worker_counters(task.name) for task in plane.topology.model.services[name]
+        ]
         arrivals, busy_ps = sum(n for n, _ in counters), sum(ps for _, ps in counters)
         previous = self._previous_counters.get(name)
         self._previous_counters[name] = arrivals, busy_ps

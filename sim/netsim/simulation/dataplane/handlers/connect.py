@@ -62,7 +62,7 @@ def choose_ingress_node(
     listed_count = (
         count
         if dns_address_list_id == NULL_ROW_INDEX
-        else count_dns_records(tables, dns_address_list_id, count, run.now_ps)
+        else count_dns_records(tables, dns_address_list_id, run.now_ps)
     )
     for i in range(listed_count):
         available_count += is_node_in_external_lb_rotation(
@@ -70,7 +70,7 @@ def choose_ingress_node(
             nodes_offset,
             i
             if dns_address_list_id == NULL_ROW_INDEX
-            else find_nth_dns_record(tables, dns_address_list_id, count, i),
+            else find_nth_dns_record(tables, dns_address_list_id, i),
         )
     remaining = (
         pick_node_index_by_lb_policy(run, available_count, machine_index) if available_count else 0
@@ -79,7 +79,7 @@ def choose_ingress_node(
         index = (
             i
             if dns_address_list_id == NULL_ROW_INDEX
-            else find_nth_dns_record(tables, dns_address_list_id, count, i)
+            else find_nth_dns_record(tables, dns_address_list_id, i)
         )
         remaining -= is_node_in_external_lb_rotation(run, nodes_offset, index)
         if remaining < 0:

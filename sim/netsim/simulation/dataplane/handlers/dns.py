@@ -56,10 +56,7 @@ def count_dns_answer_addresses(run: RunState, requester: ClientRow) -> int:
             conntrack_state_at(run.flow_tables_address), client.dns_address_list_id, run.now_ps
         )
     return count_dns_records(
-        conntrack_state_at(run.flow_tables_address),
-        client.dns_address_list_id,
-        client.backend_count,
-        run.now_ps,
+        conntrack_state_at(run.flow_tables_address), client.dns_address_list_id, run.now_ps
     )
 
 
@@ -201,7 +198,6 @@ def pick_dns_address(run: RunState, attempt_id: int) -> bool:
             index = find_nth_dns_record(
                 conntrack_state_at(run.flow_tables_address),
                 network_row.dns_address_list_id,
-                network_row.backend_count,
                 index,
             )
         client.resolved_backend_index = index

@@ -7,12 +7,11 @@ module is compiled only for scenarios that need it; see `lazy_units`.
 from netsim.core.jit.records import NULL_ROW_INDEX
 from netsim.network.linux.conntrack.layout import balancer_at, conntrack_state_at
 from netsim.network.linux.conntrack.names import (
-    INTEGERS_PER_DESTINATION_RECORD,
     count_dns_records,
     find_nth_dns_record,
+    get_destination_at,
     has_dns_record,
 )
-from netsim.network.linux.ipvs.layout import dest_at
 from netsim.results.records.run_record import RequestOutcome
 from netsim.simulation.dataplane.handlers.attempt import draw_uniform
 from netsim.simulation.dataplane.handlers.requests import start_downstream_call
@@ -72,15 +71,12 @@ def select_discovered_backend(run: RunState, request_id: int) -> int:
         and get_backend_policy(run, client).retries_same_backend
     ):
         return request.last_tried_backend_client_id
-    listed_count = count_dns_records(
-        tables, client.dns_address_list_id, client.backend_count, run.now_ps
-    )
+    listed_count = count_dns_records(tables, client.dns_address_list_id, run.now_ps)
     for _ in range(listed_count):
         client.round_robin_counter += 1
         index = find_nth_dns_record(
             tables,
             client.dns_address_list_id,
-            client.backend_count,
             client.round_robin_counter % listed_count,
         )
         last_tried_backend_client_id = run.int_lists[client.backend_client_list_offset + index]
@@ -145,7 +141,6 @@ def update_health_and_get_retry_limit(run: RunState, attempt_id: int, outcome: i
         count_dns_records(
             conntrack_state_at(run.flow_tables_address),
             client.dns_address_list_id,
-            client.backend_count,
             run.now_ps,
         )
         - 1
@@ -167,7 +162,7 @@ def select_nearest_address(run: RunState, attempt_id: int, default_index: int) -
         or network_row.source_address == 0
     ):
         return default_index
-    first_dest_id = balancer_at(tables, network_row.dns_address_list_id).first_dest_id
+    records = balancer_at(tables, network_row.dns_address_list_id)
     best_suffix_bits = NEVER
     tied_event_count = 0
     for scan in range(2):
@@ -178,15 +173,11 @@ def select_nearest_address(run: RunState, attempt_id: int, default_index: int) -
                 * tied_event_count
                 // PROBABILITY_FIXED_POINT_SCALE
             )
-        for backend_index in range(network_row.backend_count):
-            if not has_dns_record(tables, first_dest_id, backend_index):
+        for position in range(records.dest_count):
+            dest = get_destination_at(tables, records, position)
+            if not has_dns_record(dest):
                 continue
-            bits = (
-                dest_at(
-                    tables, first_dest_id + backend_index * INTEGERS_PER_DESTINATION_RECORD
-                ).addr
-                ^ network_row.source_address
-            ).bit_length()
+            bits = (dest.addr ^ network_row.source_address).bit_length()
             if scan == 0:
                 if bits < best_suffix_bits:
                     best_suffix_bits, tied_event_count = bits, 0

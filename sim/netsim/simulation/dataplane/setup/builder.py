@@ -1,8 +1,8 @@
-"""Builds the initial rows of the data plane's tables, especially those of servers and clients."""
+"""Builds the rows of the data plane's tables, especially those of servers and clients."""
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Sequence
 from dataclasses import replace
 from itertools import accumulate
 from typing import Any
@@ -37,20 +37,26 @@ from netsim.simulation.dataplane.random_streams import (
     DistributionKind,
     make_random_stream_key,
 )
+from netsim.simulation.dataplane.setup.backend_sets import BackendSet
 from netsim.simulation.dataplane.setup.client import RequestSettings, SimulatedClient
 from netsim.simulation.dataplane.setup.machine_rows import add_links, add_nodes
 from netsim.simulation.dataplane.setup.packet_stream import PacketStream
 from netsim.simulation.dataplane.setup.resources import SimulatedResource
 from netsim.simulation.dataplane.setup.route_rows import RouteTables
 from netsim.simulation.dataplane.setup.route_templates import RouteTemplateBuilder
-from netsim.simulation.dataplane.setup.row_buffer import RowBuffer, RowCells, encode_none_as_unset
+from netsim.simulation.dataplane.setup.row_buffer import (
+    IntLists,
+    RowBuffer,
+    RowCells,
+    encode_none_as_unset,
+)
 from netsim.simulation.dataplane.setup.server import SimulatedServer
 from netsim.simulation.dataplane.setup.topology import Topology
 from netsim.simulation.dataplane.setup.workloads import WorkloadSources
 
 
 class TableBuilder:
-    """Collects the initial rows of a run's tables, and maps names to row IDs.
+    """Collects the rows of a run's tables, and maps names to row IDs.
 
     Each table attribute has the name of the `RunState` table that it fills.
     """
@@ -65,9 +71,9 @@ class TableBuilder:
         self.route_sets = RowBuffer(tables.ConnectionRoutesRow)
         self.clients = RowBuffer(tables.ClientRow)
         self.backend_policies = RowBuffer(tables.BackendPolicy)
-        self.int_lists: list[int] = []
-        #: By node, network and old task: what answers at the task's address since it was reused.
-        self.address_holders: dict[tuple[str, str, str], tuple[str, AddressHolder]] = {}
+        self.int_lists = IntLists()
+        #: By network and old task, then by node: what answers at the task's reused address.
+        self.address_holders: dict[tuple[str, str], dict[str, tuple[str, AddressHolder]]] = {}
         self.placeholder_server_ids: dict[AddressHolder, int] = {}
         self.servers = RowBuffer(tables.ServerRow)
         self.task_limits = RowBuffer(tables.TaskConnectionAndDnsLimits)
@@ -95,13 +101,11 @@ class TableBuilder:
         self.link_ids: dict[str, int] = {}
         self.route_tables = RouteTables(self.node_ids, self.link_ids)
         self.templates = RouteTemplateBuilder(proxy(self))  # A proxy avoids a reference cycle.
-        self._shared_list_offsets: dict[tuple[str, tuple[str, ...]], int] = {}
         self.client_and_network_by_row: list[tuple[SimulatedClient, str]] = []
         self.client_ids_by_network: dict[tuple[SimulatedClient, str], int] = {}
         self.client_ids: dict[SimulatedClient, int] = {}
         self.pending_updates: list[tuple[str, int, dict[str, int]]] = []
         self.max_calls_per_request = 1
-        self._completed_client_count = 0  # Clients that have rows for all their networks.
         self._add_resources(list(topology.resources.by_name.values()))
         add_links(self)
         add_nodes(self)
@@ -117,17 +121,20 @@ class TableBuilder:
                 end_ps=stream.until_ps,
             )
         self.workload_sources = WorkloadSources(proxy(self))
-        self._add_secondary_network_rows()
+
+    def add_runtime_server(self, server: SimulatedServer, grown_sets: Sequence[BackendSet]) -> None:
+        """Add the rows for the result of `Topology.add_task`."""
+        self._add_resources([server.worker_pool])
+        self.server_ids[server.name] = len(self.servers.rows)
+        self._add_servers([server])
+        self.workload_sources.create_task_clients(server.task)
+        for backends in grown_sets:
+            for client in self.topology.discovering_clients.get(backends, ()):
+                self._add_discovered_backend_rows(client)
 
     def enqueue_row_update(self, table: str, row: int, **fields: int) -> None:
         """Queue an update of some fields of a row that may already be in memory."""
         self.pending_updates.append((table, row, fields))
-
-    def add_int_list(self, values: Iterable[int]) -> int:
-        """Store a list of integers in the shared `int_lists` table, and return its start offset."""
-        first = len(self.int_lists)
-        self.int_lists += values
-        return first
 
     def _add_resources(self, resources: Sequence[SimulatedResource]) -> None:
         kinds = {resource.kind for resource in resources}
@@ -173,29 +180,39 @@ class TableBuilder:
                 for server in servers
             ],
             counters_id=[server.worker_pool.row_id for server in servers],
-            is_listening=[server.listens_at_start for server in servers],
+            is_listening=[server.name not in self.topology.runtime_tasks for server in servers],
             task_limits_id=[
                 self.task_limit_ids.get(server.name, NULL_ROW_INDEX) for server in servers
             ],
         )
         for server in servers:
-            for client, backends in server.backend_clients.items():
-                rows = [self.add_client(backend) for backend in backends]
-                self.clients.set(
-                    self.client_ids[client], backend_client_list_offset=self.add_int_list(rows)
-                )
+            for client in server.backend_clients:
+                self._add_discovered_backend_rows(client)
         for queue_key, clients in self.topology.deliveries.items():
-            rows = [
-                self.client_ids[server] if server in self.client_ids else self.add_client(server)
-                for server in clients
-            ]
-            first = self.add_int_list(rows)
-            self.enqueue_row_update(
-                "message_queues",
-                self.queue_ids[queue_key],
-                consumer_list_offset=first,
-                consumer_count=len(rows),
-            )
+            key = "consumers", queue_key
+            if len(clients) > self.int_lists.get_length(key):
+                rows = [self._get_or_add_client(client) for client in clients]
+                self.enqueue_row_update(
+                    "message_queues",
+                    self.queue_ids[queue_key],
+                    consumer_list_offset=self.int_lists.store(key, rows),
+                    consumer_count=len(rows),
+                )
+
+    def _add_discovered_backend_rows(self, client: SimulatedClient) -> None:
+        """Add the client rows for the new backends of a call with API discovery."""
+        start = self.int_lists.get_length(client)
+        rows = [
+            NULL_ROW_INDEX if backend is None else self.add_client(backend)
+            for backend in self.topology.servers[client.source].backend_clients[client][start:]
+        ]
+        offset = self.int_lists.store(client, rows, start)
+        self.enqueue_row_update(
+            "clients", self.client_ids[client], backend_client_list_offset=offset
+        )
+
+    def _get_or_add_client(self, client: SimulatedClient) -> int:
+        return self.client_ids[client] if client in self.client_ids else self.add_client(client)
 
     def _add_message_queue(self, name: str, server: SimulatedServer) -> int:
         """Add the row of a message queue at a broker task, and return its ID."""
@@ -356,7 +373,7 @@ class TableBuilder:
                     client.settings.route
                 ),
             }
-        shares = self.add_int_list(
+        shares = self.int_lists.add(
             round(share * PROBABILITY_FIXED_POINT_SCALE)
             for share in accumulate(handler.share for handler in works)
         )
@@ -365,8 +382,8 @@ class TableBuilder:
     def add_client(self, client: SimulatedClient) -> int:
         """Add the table row for a client, and return the row's ID.
 
-        The row covers the first network over which the client reaches its target. Rows for any
-        other networks are added separately.
+        The row covers the first network over which the client reaches its target. See also
+        `add_client_network`.
         """
         settings = client.settings
         spec = client.settings.connection
@@ -446,41 +463,40 @@ class TableBuilder:
             last_health_check_at_ps=-tables.NEVER,
         )
 
-    def _add_secondary_network_rows(self) -> None:
-        """Add extra table rows for clients that can reach their target over several networks.
-
-        Each network after the first gets one row. Clients handled by an earlier call are skipped.
-        """
-        for client in self.topology.clients[self._completed_client_count :]:
-            for network in client.networks[1:]:
-                self._reserve_client_id(client, network)
-                self.clients.add(
-                    self.clients.rows[self.client_ids[client]],
-                    **self._build_reachability_fields(client, network),
-                )
-        self._completed_client_count = len(self.topology.clients)
+    def add_client_network(self, client: SimulatedClient, network: str) -> None:
+        """Add the extra row with which a client reaches its target over another network."""
+        client.add_network(network)
+        self._reserve_client_id(client, network)
+        self.clients.add(
+            self.clients.rows[self.client_ids[client]],
+            **self._build_reachability_fields(client, network),
+        )
 
     def _reserve_client_id(self, client: SimulatedClient, network: str) -> int:
         """Reserve the ID of the next client row for a client and network."""
         row = self.client_ids_by_network[client, network] = len(self.client_and_network_by_row)
         self.client_and_network_by_row.append((client, network))
+        client.get_backends(network).client_rows.append(row)
         return row
 
     def _build_reachability_fields(self, client: SimulatedClient, network: str) -> dict[str, int]:
         """Return the client fields that describe how it reaches its target over a network."""
         settings, topology, reach = client.settings, self.topology, client.get_reachability(network)
         flow_tables, nodes = topology.flow_tables, reach.entry_nodes or (client.node,)
-        balancers = self.add_int_list(
-            flow_tables.get_or_create_ipvs_service_id(name, settings.target, reach)
-            for name in nodes
+        backends = client.get_backends(network)
+        balancers = self.int_lists.add(
+            flow_tables.get_or_create_ipvs_service_id(name, backends, reach) for name in nodes
         )
-        destinations = self.add_int_list(
+        destinations = self.int_lists.add(
             flow_tables.hash_connection_destination(name, settings.target, reach, "")
             for name in nodes
         )
-        entries = self._add_deduplicated_int_list(
-            self._get_node_id, reach.entry_nodes or reach.candidates
-        )
+        backend_fields = self.build_backend_list_fields(backends)
+        if reach.entry_nodes:
+            start = self.int_lists.get_length(nodes)
+            backend_fields["ingress_node_list_offset"] = self.int_lists.store(
+                nodes, [self.node_ids[name] for name in nodes[start:]], start
+            )
         balanced, dns_lookup = reach.balancer is not None, client.dns_lookup is not None
         dns = (
             tables.DNS_MODE_NONE
@@ -490,7 +506,7 @@ class TableBuilder:
             else tables.DNS_MODE_ROUND_ROBIN
         )
         names = (
-            flow_tables.get_or_create_dns_backend_list_id(client.node, settings.target, reach)
+            flow_tables.get_or_create_dns_backend_list_id(client.node, backends, reach)
             if dns_lookup
             else NULL_ROW_INDEX
         )
@@ -505,31 +521,38 @@ class TableBuilder:
             )
             dns = tables.DNS_MODE_API_DISCOVERY
             names = flow_tables.get_or_create_api_discovery_list_id(
-                client.source, settings.target, reach, settings.discovery_interval_ps, first
+                client.source, backends, reach, settings.discovery_interval_ps, first
             )
         if client.source == OUTSIDE_ENDPOINT:
-            names = flow_tables.get_host_port_backend_list_id(settings.target, reach)
+            names = flow_tables.get_host_port_backend_list_id(backends, reach)
         is_mesh = balanced and reach.network == topology.model.ingress_network
         return {
             "ipvs_mode": tables.IPVS_MODE_ROUTING_MESH if is_mesh else balanced,
             "is_backend_chosen_by_sender": not balanced or reach.kind == "vip",
             "ingress_node_count": len(reach.entry_nodes),
-            "backend_count": len(reach.candidates),
             "route_equivalence_class": self.templates.get_route_equivalence_class(
                 client.node, reach, udp=settings.is_udp
             ),
-            "backend_list_offset": self._add_deduplicated_int_list(
-                self.encode_destination_name_as_int, reach.candidates
-            ),
+            **backend_fields,
             "ipvs_service_list_offset": balancers,
             "destination_key_list_offset": destinations,
-            "ingress_node_list_offset": entries,
             "dns_mode": dns,
             "source_address": flow_tables.get_source_address(client.source, reach.network),
             "uses_host_port": reach.kind == "host" and not balanced,
             "dns_address_list_id": names,
             "connects_to_node_address": uses_node_address(topology.model, reach),
         }
+
+    def build_backend_list_fields(self, backends: BackendSet) -> dict[str, int]:
+        """Store the new backends of a set, and return the client fields that refer to the set."""
+        fields = {"backend_count": len(backends.names)}
+        for field, encode in (
+            ("backend_list_offset", self.encode_destination_name_as_int),
+            ("ingress_node_list_offset", self._get_node_id),
+        ):
+            start = self.int_lists.get_length(key := (field, backends))
+            fields[field] = self.int_lists.store(key, [*map(encode, backends.names[start:])], start)
+        return fields
 
     def encode_destination_name_as_int(self, name: str) -> int:
         """Encode the name of a request's destination as one integer for compiled code.
@@ -544,17 +567,6 @@ class TableBuilder:
     def _get_node_id(self, name: str) -> int:
         tasks = self.topology.model.tasks
         return self.node_ids.get(tasks[name].node.name if name in tasks else name, NULL_ROW_INDEX)
-
-    def _add_deduplicated_int_list(
-        self, encode: Callable[[str], int], names: tuple[str, ...]
-    ) -> int:
-        """Convert names to integers with `encode`, and store the list in the `int_lists` table.
-
-        Returns the list's start offset. A list that was stored before is reused.
-        """
-        if (first := self._shared_list_offsets.get(key := (encode.__name__, names))) is None:
-            first = self._shared_list_offsets[key] = self.add_int_list(map(encode, names))
-        return first
 
     def _add_dns_cost(self, lookup: DnsLookup) -> int:
         """Store the CPU times and delays of a DNS lookup in a table row, and return the row's ID.

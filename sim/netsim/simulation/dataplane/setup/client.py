@@ -7,9 +7,9 @@ from typing import TYPE_CHECKING
 from weakref import proxy
 
 from netsim.network.path.dns import DnsLookup, plan_dns_lookup
-from netsim.network.path.network_choices import list_networks_reaching_target
 from netsim.network.path.reachability import Reachability
 from netsim.scenario.schema.work import DnsSpec
+from netsim.simulation.dataplane.setup.backend_sets import BackendSet, resolve_target
 
 if TYPE_CHECKING:
     from netsim.scenario.schema.work import ConnectionPolicy, PassiveCheck, RetrySpec
@@ -73,18 +73,31 @@ class SimulatedClient:
         self.is_discovered_backend = False
         self.delivered_queue: str | None = None  # The queue whose messages it delivers.
         self.flow_hash_key = topology.make_stream_key(name, "flow")
+        #: The networks that it has used so far. It starts on the first one.
+        self.networks: list[str] = []
+        self._targets: dict[str, tuple[Reachability, BackendSet]] = {}  # By network.
+        reach = self.add_network(None)
         self.dns_lookup: DnsLookup | None = None
         if settings.discovery_interval_ps is None:
-            self.dns_lookup = plan_dns_lookup(
-                topology.model,
-                topology.resolve_target(source, settings.target, None),
-                source,
-                settings.target,
-            )
-        self.networks = list_networks_reaching_target(topology.model, source, settings.target)
+            self.dns_lookup = plan_dns_lookup(topology.model, reach, source, settings.target)
         topology.clients.append(self)
 
+    def add_network(self, network: str | None) -> Reachability:
+        """Work out how the client reaches its target over a network, or over its default one."""
+        source, target = self.source, self.settings.target
+        reach = resolve_target(self.topology.model, source, target, network)
+        self.networks.append(network or reach.network)
+        backends = self.topology.backend_sets.get_or_create(source, target, reach)
+        self._targets[self.networks[-1]] = reach, backends
+        return reach
+
     def get_reachability(self, network: str) -> Reachability:
-        """Return how the client reaches its target over one of its networks."""
-        by = None if network == self.networks[0] else network
-        return self.topology.resolve_target(self.source, self.settings.target, by)
+        """Return how the client reaches its target over one of its networks.
+
+        Its `candidates` lack the tasks that were created later; see `get_backends`.
+        """
+        return self._targets[network][0]
+
+    def get_backends(self, network: str) -> BackendSet:
+        """Return the possible backends of the client's target on one of its networks."""
+        return self._targets[network][1]

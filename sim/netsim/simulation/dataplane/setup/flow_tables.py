@@ -2,7 +2,10 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass, replace
+from array import array
+from collections.abc import Collection, Sequence
+from dataclasses import dataclass, field
+from enum import Enum, auto
 from typing import NamedTuple
 
 import numpy as np
@@ -16,32 +19,44 @@ from netsim.network.linux.conntrack import layout
 from netsim.network.linux.conntrack.table import FlowTable, PersistenceSettings
 from netsim.network.linux.ipvs.layout import SCHEDULER_FLAG_FALLBACK, SCHEDULER_FLAG_HASH_PORT
 from netsim.network.linux.ipvs.plugin_abi import collect_plugin_warnings
-from netsim.network.model.entities import OUTSIDE_ENDPOINT, Model
+from netsim.network.model.entities import OUTSIDE_ENDPOINT, Model, Task
 from netsim.network.path.reachability import Reachability, strip_tasks_prefix
 from netsim.network.stage import PacketPath
 from netsim.scenario.schema.services import ServiceSpec
 from netsim.scenario.schema.work import DISCOVERY_ONLY_AT_STARTUP
 from netsim.simulation.dataplane.commands import NEVER_PS, CommandKind, DataPlaneCommand
 from netsim.simulation.dataplane.keys import hash_name
+from netsim.simulation.dataplane.setup.backend_sets import BackendSet
 
 #: The address of the first external client, from the benchmarking range of RFC 2544.
 FIRST_EXTERNAL_ADDRESS = address_to_int("198.18.0.0")
 HOST_NETNS, SANDBOX_NETNS, TASK_NETNS = "host", "sandbox", "task"
-BACKEND_LIST_OPERATION_BY_COMMAND = {
-    CommandKind.BACKEND_ADD: layout.CHANGE_ADD_DESTINATION,
-    CommandKind.BACKEND_WEIGHT: layout.CHANGE_SET_WEIGHT,
-    CommandKind.BACKEND_REMOVE: layout.CHANGE_REMOVE_DESTINATION,
-    CommandKind.HOST_PORT_ADD: layout.CHANGE_ADD_DESTINATION,
-    CommandKind.HOST_PORT_REMOVE: layout.CHANGE_REMOVE_DESTINATION,
-    CommandKind.DISCOVERED_BACKEND_ADD: layout.CHANGE_ADD_DESTINATION,
-    CommandKind.DISCOVERED_BACKEND_REMOVE: layout.CHANGE_REMOVE_DESTINATION,
+
+
+class BackendListKind(Enum):
+    """Who keeps a list of backends. Each kind has its own commands."""
+
+    NODE = auto()  # IPVS or the embedded DNS server.
+    HOST_PORT = auto()  # The external load balancer.
+    DISCOVERY = auto()  # A caller that polls the Swarm API.
+
+
+LIST_KIND_AND_CHANGE_BY_COMMAND = {
+    CommandKind.BACKEND_ADD: (BackendListKind.NODE, layout.CHANGE_ADD_DESTINATION),
+    CommandKind.BACKEND_WEIGHT: (BackendListKind.NODE, layout.CHANGE_SET_WEIGHT),
+    CommandKind.BACKEND_REMOVE: (BackendListKind.NODE, layout.CHANGE_REMOVE_DESTINATION),
+    CommandKind.HOST_PORT_ADD: (BackendListKind.HOST_PORT, layout.CHANGE_ADD_DESTINATION),
+    CommandKind.HOST_PORT_REMOVE: (BackendListKind.HOST_PORT, layout.CHANGE_REMOVE_DESTINATION),
+    CommandKind.DISCOVERED_BACKEND_ADD: (BackendListKind.DISCOVERY, layout.CHANGE_ADD_DESTINATION),
+    CommandKind.DISCOVERED_BACKEND_REMOVE: (
+        BackendListKind.DISCOVERY,
+        layout.CHANGE_REMOVE_DESTINATION,
+    ),
 }
-HOST_PORT_COMMANDS = (CommandKind.HOST_PORT_ADD, CommandKind.HOST_PORT_REMOVE)
-DISCOVERY_COMMANDS = (CommandKind.DISCOVERED_BACKEND_ADD, CommandKind.DISCOVERED_BACKEND_REMOVE)
 _IPVS_FLAGS = {"fallback": SCHEDULER_FLAG_FALLBACK, "port": SCHEDULER_FLAG_HASH_PORT}
 
 
-#: Identifies a backend list: its owner, the target, and the network if it is not the default.
+#: Identifies a backend list: its owner, the target and the network.
 BackendListKey = tuple[str, str, str]
 
 
@@ -80,46 +95,70 @@ def find_conntrack_path(path: PacketPath) -> ConntrackPath:
     )
 
 
+class BackendChange(NamedTuple):
+    """A change of a task in the lists of one kind, on one network or on all if `network` is ""."""
+
+    list_kind: BackendListKind
+    change: int
+    task: str
+    weight: int
+    network: str
+
+
 @dataclass(slots=True)
-class PerNodeBackendListCopies:
+class BackendListCopies:
     """The copies of a target's backend list, which differ only in when changes reach them.
 
     Attributes:
+        kind: Who keeps the lists.
+        backends: The tasks that can be in them.
         reach: How the target is reached.
-        index_by_task: The position of each task in the list.
-        backend_list_ids: The record of each copy in the flow tables.
-        owner_node_indexes: The node that owns each copy.
+        scheduler: The IPVS scheduler, or None for lists whose records are allocated on first use.
+        list_ids: The record of each copy in the flow tables.
+        node_indexes: The node that owns each copy.
+        poll_schedules: For API discovery, each copy's interval and first time of polling (ps).
+        addresses_and_weights: The backends' addresses and initial weights, once they were needed.
+        initial_count: How many of those backends were in the list at the start.
     """
 
+    kind: BackendListKind
+    backends: BackendSet
     reach: Reachability
-    index_by_task: dict[str, int]
-    backend_list_ids: list[int]
-    owner_node_indexes: list[int]
+    scheduler: str | None
+    list_ids: array[int] = field(default_factory=lambda: array("q"))
+    node_indexes: array[int] = field(default_factory=lambda: array("q"))
+    poll_schedules: list[tuple[int, int]] = field(default_factory=list)
+    addresses_and_weights: Int64Array | None = None
+    initial_count: int = 0
 
-    def has_same_backends(self, reach: Reachability) -> bool:
-        """Return whether this group is for the same network and backend tasks as `reach`."""
-        other = self.reach
-        return other is reach or (
-            other.network == reach.network and other.candidates == reach.candidates
-        )
+
+def _compute_next_poll_times(schedules: Sequence[tuple[int, int]], at_ps: int) -> Int64Array:
+    """Return the first poll at or after `at_ps` for each interval and time of a first poll."""
+    every_ps, first_ps = np.array(schedules, np.int64).T
+    period_ps = np.maximum(every_ps, 1)
+    next_ps = first_ps - (first_ps - at_ps) // period_ps * period_ps
+    return np.where(every_ps == DISCOVERY_ONLY_AT_STARTUP, NEVER_PS, next_ps)
 
 
 class FlowTableRegistry:
     """Manages the conntrack, IPVS and DNS records of one run, and looks them up by name.
 
     The records are stored in a `FlowTable`. Backend lists are created when first needed.
+
+    Args:
+        model: The run's own model.
+        runtime_tasks: The names of the tasks that have been added to that model so far.
     """
 
-    def __init__(self, model: Model) -> None:
-        self.model = model
+    def __init__(self, model: Model, runtime_tasks: Collection[str]) -> None:
+        self.model, self.runtime_tasks = model, runtime_tasks
         self.table = FlowTable(model.outside.clients + len(model.tasks))
         self.node_ids = {name: self.table.add_node() for name in model.nodes}
         self._balancer_ids: dict[BackendListKey, int] = {}
-        self._list_groups: dict[BackendListKey, list[PerNodeBackendListCopies]] = {}
-        self._past_commands: list[DataPlaneCommand] = []
-        # For API discovery: the interval between polls and the time of the first one.
-        self._poll_schedules: dict[BackendListKey, tuple[int, int]] = {}
-        self._backend_arrays: dict[tuple[str, tuple[str, ...]], Int64Array] = {}
+        # By service, then by kind, backend set and network.
+        self._copies: dict[str, dict[tuple[object, ...], BackendListCopies]] = {}
+        # By node: the changes so far, for the lists of callers that start there later.
+        self._past_changes: list[list[BackendChange]] = [[] for _ in model.nodes]
 
     def get_kernel_setting(self, node: str, name: str) -> float:
         """Return a kernel setting of a node. External clients have the defaults."""
@@ -155,28 +194,32 @@ class FlowTableRegistry:
             _make_backend_list_name(owner, target, reach) if reach.balancer is not None else dst
         )
 
-    def get_or_create_ipvs_service_id(self, owner: str, target: str, reach: Reachability) -> int:
+    def get_or_create_ipvs_service_id(
+        self, owner: str, backends: BackendSet, reach: Reachability
+    ) -> int:
         """Return the ID of the IPVS service with which node `owner` balances traffic to a target.
 
         The service is created on first use. Returns `NO_ROW` if the target is not load balanced.
         """
         if reach.balancer is None:
             return NULL_ROW_INDEX
-        key = (owner, target, reach.requested_network)
+        target = backends.target
+        key = (owner, target, reach.network)
         if key not in self._balancer_ids:
             endpoint = target.partition(":")[0]
             service = self.model.scenario.services.get(endpoint)
             scheduler = "rr" if service is None else service.ipvs.scheduler
             flags = 0 if service is None else sum(_IPVS_FLAGS[flag] for flag in service.ipvs.flags)
             vip = self.model.networks[reach.network].vips.get(endpoint, "")
+            copies = self._get_or_create_copies(
+                BackendListKind.NODE, backends, reach, None if scheduler == "rr" else scheduler
+            )
             row = self.table.add_balancer(
                 hash_name(_make_backend_list_name(owner, target, reach)),
                 scheduler,
                 flags,
                 address_to_int(vip) if vip else 0,
-                len(reach.candidates)
-                if scheduler == "rr"
-                else self._get_backend_addresses_and_weights(reach),
+                self._get_initial_destinations(copies),
                 reuse_mode=int(self.get_kernel_setting(owner, "conn_reuse_mode")),
                 drops_reused_syn=sysctls.drops_syn_on_port_reuse(
                     self.get_kernel_setting(owner, "version")
@@ -190,11 +233,11 @@ class FlowTableRegistry:
                     self.get_kernel_setting(owner, "version")
                 ),
             )
-            self._register_backend_list(key, row, reach)
+            self._register_backend_list(key, row, copies, owner)
         return self._balancer_ids[key]
 
     def get_or_create_dns_backend_list_id(
-        self, owner: str, target: str, reach: Reachability
+        self, owner: str, backends: BackendSet, reach: Reachability
     ) -> int:
         """Return the ID of the backend list from which node `owner` answers DNS for a target.
 
@@ -202,8 +245,8 @@ class FlowTableRegistry:
         target is a standalone container or an external host.
         """
         if reach.kind == "vip":
-            return self.get_or_create_ipvs_service_id(owner, target, reach)
-        name = target.partition(":")[0]
+            return self.get_or_create_ipvs_service_id(owner, backends, reach)
+        name = backends.target.partition(":")[0]
         service = (
             self.model.tasks[name].service
             if name in self.model.tasks
@@ -215,84 +258,124 @@ class FlowTableRegistry:
             or owner not in self.node_ids
         ):
             return NULL_ROW_INDEX
-        return self._get_or_create_address_list_id(owner, target, reach)
+        return self._get_or_create_address_list_id(BackendListKind.NODE, owner, backends, reach)
 
-    def get_host_port_backend_list_id(self, target: str, reach: Reachability) -> int:
+    def get_host_port_backend_list_id(self, backends: BackendSet, reach: Reachability) -> int:
         """Return the ID of the list of tasks that publish the target's port in host mode.
 
         Returns `NO_ROW` if the target is not a host-mode port of a service.
         """
-        if reach.kind != "host" or target.partition(":")[0] not in self.model.services:
+        if reach.kind != "host" or backends.target.partition(":")[0] not in self.model.services:
             return NULL_ROW_INDEX
-        return self._get_or_create_address_list_id(OUTSIDE_ENDPOINT, target, reach)
+        return self._get_or_create_address_list_id(
+            BackendListKind.HOST_PORT, OUTSIDE_ENDPOINT, backends, reach
+        )
 
     def get_or_create_api_discovery_list_id(
-        self, source: str, target: str, reach: Reachability, every_ps: int, first_ps: int
+        self, source: str, backends: BackendSet, reach: Reachability, every_ps: int, first_ps: int
     ) -> int:
         """Return the ID of the task list that a caller polls from the Swarm API.
 
         It polls at `first_ps` plus multiples of `every_ps`, or only at its start for
         `DISCOVERY_ONLY_AT_STARTUP`.
         """
-        self._poll_schedules[source, target, reach.requested_network] = every_ps, first_ps
-        return self._get_or_create_address_list_id(source, target, reach)
+        kind = BackendListKind.DISCOVERY
+        row = self._get_or_create_address_list_id(kind, source, backends, reach)
+        copies = self._get_or_create_copies(kind, backends, reach, "rr")
+        # A caller's calls to one target share a list, which follows the schedule of the last call.
+        index = copies.list_ids.index(row)
+        copies.poll_schedules[index : index + 1] = [(every_ps, first_ps)]
+        return row
 
-    def _get_or_create_address_list_id(self, owner: str, target: str, reach: Reachability) -> int:
-        key = (owner, target, reach.requested_network)
+    def _get_or_create_address_list_id(
+        self, kind: BackendListKind, owner: str, backends: BackendSet, reach: Reachability
+    ) -> int:
+        key = (owner, backends.target, reach.network)
         if key not in self._balancer_ids:
+            copies = self._get_or_create_copies(kind, backends, reach, "rr")
             row = self.table.add_balancer(
-                hash_name(_make_backend_list_name(owner, target, reach)),
+                hash_name(_make_backend_list_name(owner, backends.target, reach)),
                 "rr",
                 0,
                 0,
-                self._get_backend_addresses_and_weights(reach),
+                self._get_initial_destinations(copies),
                 reuse_mode=0,
                 drops_reused_syn=False,
                 expire_nodest=False,
                 node=self.node_ids.get(owner, 0),
+                order=backends.order if self.runtime_tasks else None,
             )
-            self._register_backend_list(key, row, reach)
+            self._register_backend_list(key, row, copies, owner)
         return self._balancer_ids[key]
 
-    def _register_backend_list(self, key: BackendListKey, row: int, reach: Reachability) -> None:
-        """Register a newly created backend list so that it receives future backend changes.
+    def _get_or_create_copies(
+        self,
+        kind: BackendListKind,
+        backends: BackendSet,
+        reach: Reachability,
+        scheduler: str | None,
+    ) -> BackendListCopies:
+        copies = self._copies.setdefault(backends.endpoint, {})
+        if (key := (kind, backends, reach.network)) not in copies:
+            copies[key] = BackendListCopies(kind, backends, reach, scheduler)
+        return copies[key]
 
-        Backend changes that were issued before the list existed are applied to it too.
-        """
-        owner, target, network = key
-        group_key = (
-            owner if key in self._poll_schedules or owner not in self.node_ids else "",
-            target,
-            network,
+    def can_be_listed(self, task: str, reach: Reachability) -> bool:
+        """Return whether a task of a backend set is on the network that `reach` uses."""
+        return (
+            reach.balancer is None
+            or reach.network == self.model.ingress_network
+            or reach.network in self.model.tasks[task].networks
         )
-        groups = self._list_groups.setdefault(group_key, [])
-        group = next(
-            (candidate for candidate in groups if candidate.has_same_backends(reach)), None
-        )
-        if group is None:
-            group = PerNodeBackendListCopies(
-                reach, {name: place for place, name in enumerate(reach.candidates)}, [], []
-            )
-            groups.append(group)
+
+    def _get_initial_destinations(self, copies: BackendListCopies) -> Int64Array | int:
+        """Return the `dests` of `FlowTable.add_balancer` for a list as it was at the start."""
+        names, reach = copies.backends.names, copies.reach
+        if copies.addresses_and_weights is None:
+            copies.addresses_and_weights = np.array(
+                [
+                    (
+                        self.get_source_address(name, reach.network) if copies.scheduler else 0,
+                        1
+                        if name not in self.runtime_tasks and self.can_be_listed(name, reach)
+                        else -1,
+                    )
+                    for name in names
+                ],
+                np.int64,
+            ).reshape(-1, 2)
+            copies.initial_count = int((copies.addresses_and_weights[:, 1] > 0).sum())
+        return copies.addresses_and_weights if copies.scheduler else copies.initial_count
+
+    def _register_backend_list(
+        self, key: BackendListKey, row: int, copies: BackendListCopies, owner: str
+    ) -> None:
+        """Bring a new list up to date with its node, and let it receive future changes."""
+        tasks, nodes = self.model.tasks, self.model.nodes
+        node = tasks[owner].node if owner in tasks else nodes.get(owner)
+        index = 0 if node is None else node.index
         self._balancer_ids[key] = row
-        index = self.model.nodes[owner].index if owner in self.node_ids else 0
-        for command in self._past_commands:
-            self._schedule_backend_change(
-                group_key,
-                replace(group, backend_list_ids=[row], owner_node_indexes=[index]),
-                command,
-                is_replay=True,
-            )
-        group.backend_list_ids.append(row)
-        group.owner_node_indexes.append(index)
+        copies.list_ids.append(row)
+        copies.node_indexes.append(index)
+        if changes := [
+            (copies.backends.numbers[change.task], change.change, change.weight)
+            for change in self._past_changes[index]
+            if self._is_affected(copies, change)
+        ]:
+            self.table.change_backends(np.array([row]), changes)
 
-    def _get_backend_addresses_and_weights(self, reach: Reachability) -> Int64Array:
-        """Return the IP address and IPVS weight of each backend of a target, as a cached array."""
-        key = (reach.network, reach.candidates)
-        if key not in self._backend_arrays:
-            dests = [(self.get_source_address(name, reach.network), 1) for name in reach.candidates]
-            self._backend_arrays[key] = np.array(dests, np.int64)
-        return self._backend_arrays[key]
+    def add_task(self, task: Task, grown_sets: Sequence[BackendSet]) -> None:
+        """Make room for a new task in the lists of the backend sets that it has joined."""
+        self.table.reserve_port_cursors(self.model.outside.clients + len(self.model.tasks))
+        for copies in self._copies.get(task.endpoint, {}).values():
+            if copies.scheduler is not None and copies.backends in grown_sets:
+                copies.addresses_and_weights = None
+                self.table.append_destination(
+                    np.array(copies.list_ids, np.int64),
+                    copies.scheduler,
+                    self.get_source_address(task.name, copies.reach.network),
+                    copies.backends.order.index(copies.backends.numbers[task.name]),
+                )
 
     def _build_persistence_settings(
         self, owner: str, service: ServiceSpec | None
@@ -305,31 +388,34 @@ class FlowTableRegistry:
         )
 
     def apply_backend_command(self, command: DataPlaneCommand) -> None:
-        """Schedule a command that adds, removes or reweights a task in the lists of backends.
+        """Add, remove or reweight a task in the lists of backends on the command's nodes.
 
-        Each node has its own lists, which change at the time when that node learns of the command.
-
-        Raises:
-            ValueError: If the task did not exist when the lists were created.
+        A caller with API discovery sees the change at its next poll.
         """
-        task = self.model.tasks[command.subject]
-        groups = [(key, group) for key, groups in self._list_groups.items() for group in groups]
-        for key, group in groups:
-            is_affected = self._is_backend_list_affected(key, command) and group.reach.network in (
-                *task.networks,
-                self.model.ingress_network,
-            )
-            if (
-                key[1].partition(":")[0] == task.endpoint
-                and command.subject not in group.index_by_task
-                and is_affected
-            ):
-                raise ValueError(
-                    f"{command.subject} was created during the run and is not a backend of {key[1]}"
+        kind, operation = LIST_KIND_AND_CHANGE_BY_COMMAND[command.kind]
+        change = BackendChange(kind, operation, command.subject, command.value, command.network)
+        nodes = np.arange(len(self.model.nodes)) if command.nodes is None else command.nodes
+        for node in nodes.tolist():
+            self._past_changes[node].append(change)
+        has_learned = np.zeros(len(self.model.nodes), np.bool_)
+        has_learned[nodes] = True
+        for copies in self._copies.get(self.model.tasks[change.task].endpoint, {}).values():
+            if self._is_affected(copies, change):
+                list_ids, number = (
+                    np.array(copies.list_ids, np.int64),
+                    copies.backends.numbers[change.task],
                 )
-        self._past_commands.append(command)
-        for key, group in groups:
-            self._schedule_backend_change(key, group, command)
+                # The initial state needs no poll.
+                if copies.poll_schedules and command.at_ps > -self.model.scenario.warmup_ps:
+                    due_ps = _compute_next_poll_times(copies.poll_schedules, command.at_ps)
+                    self.table.schedule_backend_change(
+                        list_ids, number, operation, change.weight, due_ps
+                    )
+                else:
+                    self.table.change_backends(
+                        list_ids[has_learned[np.array(copies.node_indexes)]],
+                        [(number, operation, change.weight)],
+                    )
 
     def clear_node_connection_entries(self, node: str, now_ps: int) -> None:
         """Clear the conntrack and IPVS connection entries of a node that has rebooted."""
@@ -338,55 +424,12 @@ class FlowTableRegistry:
         ]
         self.table.remove_entries_of_node(self.node_ids[node], balancers, now_ps)
 
-    def _is_backend_list_affected(self, key: BackendListKey, command: DataPlaneCommand) -> bool:
-        """Return whether a command applies to the kind of backend list that `key` identifies.
-
-        IPVS lists, host-port lists and API discovery lists each have their own commands.
-        """
-        if key in self._poll_schedules or command.kind in DISCOVERY_COMMANDS:
-            return key in self._poll_schedules and command.kind in DISCOVERY_COMMANDS
-        return (key[0] == OUTSIDE_ENDPOINT) == (command.kind in HOST_PORT_COMMANDS)
-
-    def _schedule_backend_change(
-        self,
-        key: BackendListKey,
-        group: PerNodeBackendListCopies,
-        command: DataPlaneCommand,
-        *,
-        is_replay: bool = False,
-    ) -> None:
-        """Schedule a command's backend change in every node's copy of one backend list.
-
-        Each copy changes when its owner learns of the command. `is_replay` is True if the command
-        was issued before the list was created.
-        """
-        if command.subject not in group.index_by_task or not self._is_backend_list_affected(
-            key, command
-        ):
-            return
-        if command.network and command.network != group.reach.network:
-            return
-        due_ps = np.full(len(group.backend_list_ids), command.at_ps)
-        if command.nodes is not None:
-            is_notified = np.zeros(len(self.node_ids), np.bool_)
-            is_notified[command.nodes] = True
-            due_ps[~is_notified[group.owner_node_indexes]] = NEVER_PS
-        if key in self._poll_schedules:
-            every, first = self._poll_schedules[key]
-            is_initial = (
-                due_ps <= -self.model.scenario.warmup_ps
-            )  # The initial state needs no poll.
-            if every == DISCOVERY_ONLY_AT_STARTUP and not is_replay:
-                seen_at_ps = np.full_like(due_ps, NEVER_PS)
-            else:
-                seen_at_ps = first - (first - due_ps) // (every or 1) * (every or 1)
-            due_ps = np.where(is_initial | (due_ps >= NEVER_PS), due_ps, seen_at_ps)
-        self.table.schedule_backend_change(
-            np.array(group.backend_list_ids),
-            group.index_by_task[command.subject],
-            BACKEND_LIST_OPERATION_BY_COMMAND[command.kind],
-            command.value,
-            due_ps,
+    def _is_affected(self, copies: BackendListCopies, change: BackendChange) -> bool:
+        return (
+            change.task in copies.backends.numbers
+            and change.list_kind == copies.kind
+            and change.network in ("", copies.reach.network)
+            and self.can_be_listed(change.task, copies.reach)
         )
 
     def get_conntrack_limits(self, node: str) -> dict[str, int]:

@@ -64,7 +64,7 @@ def add_links(builder: TableBuilder) -> None:
             assert builder.link_ids[name] == first + index
             builder.links.set(first + index, failover_parallel_link_offset=index)
     for memory in resources.switch_buffers:
-        ports = builder.add_int_list(builder.link_ids[name] for name in memory.links)
+        ports = builder.int_lists.add(builder.link_ids[name] for name in memory.links)
         builder.switch_buffers.add(
             size_bytes=memory.size_bytes,
             alpha_permille=memory.alpha_permille,

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from array import array
-from collections.abc import Iterable, Sequence
+from collections.abc import Hashable, Iterable, Sequence
 from typing import TypeAlias
 
 import numpy as np
@@ -75,3 +75,43 @@ class RowBuffer:
     def get(self, row_id: int, name: str) -> int:
         """Return one field of a row."""
         return self.rows[row_id][self.row_class.PLACES[name]]
+
+
+class IntLists:
+    """The contents of `RunState.int_lists`: lists of integers, stored one after the other.
+
+    Attributes:
+        cells: All integers.
+        overwritten: The parts of `cells` that have changed since they were copied into memory.
+    """
+
+    def __init__(self) -> None:
+        self.cells: list[int] = []
+        self.overwritten: list[slice] = []
+        self._blocks: dict[Hashable, tuple[int, int, int]] = {}  # Offset, length and capacity.
+
+    def add(self, values: Iterable[int]) -> int:
+        """Store a list that never changes, and return its offset."""
+        offset = len(self.cells)
+        self.cells += values
+        return offset
+
+    def get_length(self, key: Hashable) -> int:
+        """Return the length of the list that `store` keeps for a key, or 0 if there is none."""
+        return self._blocks[key][1] if key in self._blocks else 0
+
+    def store(self, key: Hashable, values: Sequence[int], start: int = 0) -> int:
+        """Replace the items from `start` on in the list for a key, and return the list's offset.
+
+        A list that outgrows its space moves to one that is twice as large.
+        """
+        (offset, _, capacity), length = self._blocks.get(key, (0, 0, 0)), start + len(values)
+        if length > capacity:
+            capacity = max(length, 2 * capacity)
+            kept = self.cells[offset : offset + start]
+            offset = self.add([*kept, *values, *[0] * (capacity - length)])
+        elif values:
+            self.overwritten.append(slice(offset + start, offset + length))
+            self.cells[self.overwritten[-1]] = values
+        self._blocks[key] = offset, length, capacity
+        return offset

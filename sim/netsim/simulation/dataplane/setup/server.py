@@ -20,8 +20,6 @@ class SimulatedServer:
     Attributes:
         call_clients: The clients for its downstream calls.
         other_clients: Its clients for workloads, discovered backends and queue deliveries.
-        listens_at_start: Whether it accepts connections when the run begins.
-        starts_later: Whether it has yet to start. Faults of its node do not affect it until then.
         exited_at_ps: When its process last exited.
     """
 
@@ -42,9 +40,9 @@ class SimulatedServer:
         self.latency_meter = resources.by_name.get(meter) or resources.add(meter, "meter", "")
         self.call_clients: list[SimulatedClient] = []
         self.other_clients: list[SimulatedClient] = []
-        #: For each call with API discovery, one client for each backend.
-        self.backend_clients: dict[SimulatedClient, list[SimulatedClient]] = {}
-        self.listens_at_start, self.starts_later = True, False
+        #: For each call with API discovery, one client for each backend, by backend number.
+        #: A backend on another network has None.
+        self.backend_clients: dict[SimulatedClient, list[SimulatedClient | None]] = {}
         self.exited_at_ps = -NEVER_PS
 
     def check_restart_delay(self, now_ps: int) -> None:

@@ -2,17 +2,18 @@
 
 from __future__ import annotations
 
+from bisect import insort
 from dataclasses import replace
-from functools import cache, partial
 
+from netsim.network.build import TaskAddedDuringRun, add_runtime_task, copy_model_with_runtime_tasks
 from netsim.network.linux.tcp import load_tcp_constants
 from netsim.network.model.entities import Model
-from netsim.network.path.reachability import determine_how_target_is_reached
 from netsim.scenario.call_graph import iter_calls, list_workload_url_routes
 from netsim.scenario.schema.root import Scenario
 from netsim.scenario.schema.work import CallSpec, ConnectionPolicy, RetrySpec
 from netsim.simulation.dataplane.random_streams import make_random_stream_key
 from netsim.simulation.dataplane.request_stats import RequestAggregator
+from netsim.simulation.dataplane.setup.backend_sets import BackendSet, BackendSets
 from netsim.simulation.dataplane.setup.client import RequestSettings, SimulatedClient
 from netsim.simulation.dataplane.setup.flow_tables import FlowTableRegistry
 from netsim.simulation.dataplane.setup.resources import ResourceInventory
@@ -29,7 +30,7 @@ class Topology:
 
     Args:
         scenario: The validated scenario.
-        model: The network model built from it.
+        model: The network model built from it. The run adds its tasks to a copy.
         seed: The random seed.
         replication: The number of the run, which selects independent random streams.
         keep_requests: Also record every individual request.
@@ -46,8 +47,9 @@ class Topology:
     ) -> None:
         self.scenario = scenario
         self.resources = ResourceInventory(model)
-        # Copy the tasks, because this run may add some.
-        self.model = model = replace(model, tasks=dict(model.tasks))
+        self.model = model = copy_model_with_runtime_tasks(model)
+        #: The tasks that have been created during the run so far, by name.
+        self.runtime_tasks: dict[str, TaskAddedDuringRun] = {}
         names = sorted(scenario.load)
         names += [
             f"{name} {route}"
@@ -58,11 +60,12 @@ class Topology:
         self.slice_ps = self.request_stats.slice_ps
         self.tcp = load_tcp_constants()
         self.seed, self.replication = seed, replication
-        #: A cached `resolve_target(source, target, network)`.
-        self.resolve_target = cache(partial(determine_how_target_is_reached, model))
+        self.backend_sets = BackendSets(model, self.runtime_tasks)
         #: All clients, in order of creation.
         self.clients: list[SimulatedClient] = []
-        self.flow_tables = FlowTableRegistry(model)
+        self.flow_tables = FlowTableRegistry(model, self.runtime_tasks)
+        #: The calls with API discovery, which have a client for each backend of their set.
+        self.discovering_clients: dict[BackendSet, list[SimulatedClient]] = {}
         self._calls_by_spec: dict[int, list[CallSpec]] = {}  # By the `id` of a service's spec.
         self.servers = {
             name: SimulatedServer(self.resources, model.tasks[name]) for name in sorted(model.tasks)
@@ -75,10 +78,30 @@ class Topology:
                 queue.at,
             )
             self.resources.add(name, "queue", node_name, queue.size or UNBOUNDED_QUEUE_SIZE)
-        #: By queue and broker task: one delivering client for each consumer task.
+        #: By queue and broker task: one delivering client for each consumer task, in name order.
         self.deliveries: dict[tuple[str, str], list[SimulatedClient]] = {}
         for server in self.servers.values():
-            self.add_queue_delivery_clients(server)
+            self._add_queue_delivery_clients(server)
+
+    def add_task(self, new: TaskAddedDuringRun) -> tuple[SimulatedServer, list[BackendSet]]:
+        """Add a task with its clients, and return its server and the backend sets that have grown.
+
+        Raises:
+            ValueError: A task of that name exists already.
+        """
+        if new.name in self.model.tasks:
+            raise ValueError(f"there is already a task named {new.name}")
+        task = add_runtime_task(self.model, new)
+        self.runtime_tasks[new.name] = new
+        server = self.servers[new.name] = SimulatedServer(self.resources, task)
+        grown_sets = self.backend_sets.add_task(task)
+        self.flow_tables.add_task(task, grown_sets)
+        for backends in grown_sets:
+            for client in self.discovering_clients.get(backends, ()):
+                self._add_backend_client(client, task.name)
+        self._add_downstream_call_clients(server)
+        self._add_queue_delivery_clients(server)
+        return server, grown_sets
 
     def make_stream_key(self, name: str, purpose: str) -> int:
         """Return the key of a random stream in this run, as a signed 64-bit integer."""
@@ -91,32 +114,33 @@ class Topology:
             self._calls_by_spec[id(spec)] = [call for _, call in iter_calls(spec)]
         for number, call in enumerate(self._calls_by_spec[id(spec)]):
             server.call_clients.append(self._create_downstream_call_client(server, number, call))
-        for number, client in enumerate(server.call_clients):
+        for client in server.call_clients:
             if client.settings.discovery_interval_ps is not None:
-                tasks = client.get_reachability(client.networks[0]).candidates
-                server.backend_clients[client] = [
-                    self._create_backend_client(client, number, task) for task in tasks
-                ]
-                server.other_clients += server.backend_clients[client]
+                backends = client.get_backends(client.networks[0])
+                self.discovering_clients.setdefault(backends, []).append(client)
+                server.backend_clients[client] = []
+                for task in backends.names:
+                    self._add_backend_client(client, task)
 
-    def _create_backend_client(
-        self, client: SimulatedClient, number: int, task: str
-    ) -> SimulatedClient:
+    def _add_backend_client(self, client: SimulatedClient, task: str) -> None:
         """Create a client with its own connection pool that sends requests directly to one task.
 
         A caller that discovers its backends through the Swarm API has one such client per backend.
-        `number` is the position of the call among the caller's calls.
         """
-        settings = replace(client.settings, target=task, discovery_interval_ps=None)
+        server, reach = self.servers[client.source], client.get_reachability(client.networks[0])
+        if not self.flow_tables.can_be_listed(task, reach):
+            server.backend_clients[client].append(None)
+            return
         backend_client = SimulatedClient(
             self,
-            f"{client.source}/{number}>{task}",
+            f"{client.source}/{server.call_clients.index(client)}>{task}",
             client.source,
-            settings,
+            replace(client.settings, target=task, discovery_interval_ps=None),
             pool=client.max_connections,
         )
         backend_client.dns_lookup, backend_client.is_discovered_backend = None, True
-        return backend_client
+        server.backend_clients[client].append(backend_client)
+        server.other_clients.append(backend_client)
 
     def _create_downstream_call_client(
         self, server: SimulatedServer, number: int, call: CallSpec
@@ -147,7 +171,7 @@ class Topology:
             waits=call.wait,
         )
 
-    def add_queue_delivery_clients(self, server: SimulatedServer) -> None:
+    def _add_queue_delivery_clients(self, server: SimulatedServer) -> None:
         """Create the clients that deliver queue messages from broker tasks to consumer tasks.
 
         If `server` is a broker, it gets a client for each consumer. If it is a consumer, each
@@ -195,4 +219,4 @@ class Topology:
         )
         client.delivered_queue, client.dns_lookup = queue, None
         broker.other_clients.append(client)
-        self.deliveries[queue, broker.name].append(client)
+        insort(self.deliveries[queue, broker.name], client, key=lambda c: c.settings.target)

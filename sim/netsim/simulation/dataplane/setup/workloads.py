@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING
 
 from netsim.core.jit.records import NULL_ROW_INDEX
 from netsim.network.linux.udp import compute_truesize_bytes
-from netsim.network.model.entities import OUTSIDE_ENDPOINT
+from netsim.network.model.entities import OUTSIDE_ENDPOINT, Task
 from netsim.scenario.call_graph import list_workload_url_routes
 from netsim.simulation.dataplane.arrival_process import PiecewiseLinearRate
 from netsim.simulation.dataplane.keys import hash_name
@@ -33,6 +33,7 @@ class WorkloadSources:
         self.clients_by_node: dict[str, list[SimulatedClient]] = {}
         #: By task that has yet to start: its workloads and their clients.
         self._future_clients: dict[str, list[tuple[str, SimulatedClient]]] = {}
+        self._pool_sizes: dict[str, int] = {}  # By workload, for each of its clients.
         self._socket_ids: dict[str, list[int]] = {}  # By UDP workload, one for each flow.
         for name in self.names:
             self._create_initial_clients(name)
@@ -90,28 +91,22 @@ class WorkloadSources:
             ]
 
     def _create_initial_clients(self, workload: str) -> None:
-        """Create a client for each task or host that sends a workload's requests.
-
-        The clients of tasks that start later in the run stay inactive until
-        `activate_task_clients`.
-        """
-        load, servers = self.topology.scenario.load[workload], self.topology.servers
+        """Create a client for each task or host that sends a workload's requests."""
+        load = self.topology.scenario.load[workload]
         tasks = self.topology.model.services.get(load.from_)
         names = [load.from_] if tasks is None else [task.name for task in tasks]
-        future_tasks = {name for name in names if name in servers and servers[name].starts_later}
-        pool_size = max(1, -(-load.connection.pool // max(1, len(names) - len(future_tasks))))
-        self.clients[workload] = [
-            self._create_client(workload, name, pool_size)
-            for name in names
-            if name not in future_tasks
-        ]
-        for name in names:
-            if name in future_tasks:
-                self._future_clients.setdefault(name, []).append(
-                    (workload, self._create_client(workload, name, pool_size))
-                )
+        self._pool_sizes[workload] = max(1, -(-load.connection.pool // max(1, len(names))))
+        self.clients[workload] = [self._create_client(workload, name) for name in names]
 
-    def _create_client(self, workload: str, source: str, pool_size: int) -> SimulatedClient:
+    def create_task_clients(self, task: Task) -> None:
+        """Create a new task's clients, which stay inactive until `activate_task_clients`."""
+        self._future_clients[task.name] = [
+            (workload, self._create_client(workload, task.name))
+            for workload in self.names
+            if self.topology.scenario.load[workload].from_ == task.service
+        ]
+
+    def _create_client(self, workload: str, source: str) -> SimulatedClient:
         """Create and register the client that sends a workload's requests from one task or host."""
         load = self.topology.scenario.load[workload]
         settings = RequestSettings(
@@ -126,7 +121,9 @@ class WorkloadSources:
             connect_timeout_ps=load.connect_timeout,
         )
         name = workload if source == OUTSIDE_ENDPOINT else f"{workload}@{source}"
-        client = SimulatedClient(self.topology, name, source, settings, pool=pool_size)
+        client = SimulatedClient(
+            self.topology, name, source, settings, pool=self._pool_sizes[workload]
+        )
         if source in self.topology.servers:
             self.topology.servers[source].other_clients.append(client)
         else:
@@ -157,12 +154,12 @@ class WorkloadSources:
                         same_node_skb_truesize_bytes=compute_truesize_bytes(size, via_nic=False),
                         via_nic_skb_truesize_bytes=compute_truesize_bytes(size, via_nic=True),
                     )
-            sockets = builder.add_int_list(flows)
+            sockets = builder.int_lists.store(("sockets", workload), flows)
         number = self.names.index(workload)
         builder.enqueue_row_update(
             "workloads",
             number,
-            client_list_offset=builder.add_int_list(rows),
+            client_list_offset=builder.int_lists.store(("senders", workload), rows),
             client_count=len(rows),
             socket_list_offset=sockets,
         )
@@ -178,13 +175,9 @@ class WorkloadSources:
         It replaces the client of the task's predecessor, which had the same replica number (or the
         same node, in a global service). Without a predecessor, it joins the existing clients.
         """
-        clients = self.clients[workload]
+        clients, slot = self.clients[workload], self._get_client_replica_slot(new)
         index = next(
-            (
-                i
-                for i, old in enumerate(clients)
-                if self._get_client_replica_slot(old) == self._get_client_replica_slot(new)
-            ),
+            (i for i, old in enumerate(clients) if self._get_client_replica_slot(old) == slot),
             len(clients),
         )
         clients[index : index + 1] = [new]

@@ -1,0 +1,100 @@
+"""Adds, removes and reweights the destinations of a balancer, at once or at a later time.
+
+Callers identify a destination by its number, which stays the same while the list grows.
+"""
+
+from __future__ import annotations
+
+from netsim.core.jit.records import NULL_ROW_INDEX, view_ints_at
+from netsim.network.linux.conntrack.free_rows import allocate_record, free_record
+from netsim.network.linux.conntrack.layout import (
+    CHANGE_ADD_DESTINATION,
+    CHANGE_SET_WEIGHT,
+    ConntrackState,
+    IpvsBalancer,
+    balancer_at,
+    destination_change_at,
+)
+from netsim.network.linux.conntrack.templates import insert_by_due_time
+from netsim.network.linux.ipvs.layout import DEST_FLAG_AVAILABLE, dest_at, virtual_service_at
+from netsim.network.linux.ipvs.lazy_destinations import (
+    create_destination,
+    find_destination,
+    release_removed_destination,
+)
+from netsim.network.linux.ipvs.service import (
+    add_destination,
+    remove_destination,
+    update_destination,
+)
+from netsim.network.linux.linked_list import remove_from_list
+
+#: A change to a lazy list can allocate the records of its destination and of the next one.
+RECORDS_PER_DESTINATION_CHANGE = 2
+
+
+def get_destination_id(tables: ConntrackState, balancer: IpvsBalancer, number: int) -> int:
+    """Return the record ID of a destination, or `NO_ROW` if a lazy list does not know it."""
+    if balancer.dest_list_offset == NULL_ROW_INDEX:
+        return find_destination(
+            tables, virtual_service_at(tables, balancer.virtual_service_id), number
+        )
+    # In most lists, the position of a destination is its number.
+    dest_ids, position = view_ints_at(tables, balancer.dest_list_offset), number
+    while dest_at(tables, dest_ids[position]).number != number:
+        position = (position + 1) % balancer.dest_count
+    return dest_ids[position]
+
+
+def change_destination(
+    tables: ConntrackState, balancer_id: int, number: int, kind: int, weight: int
+) -> None:
+    """Add, reweight or remove a destination now. `kind` is a `CHANGE_*` constant.
+
+    Adding a destination that the virtual service has, or changing one that it lacks, does nothing.
+    """
+    balancer = balancer_at(tables, balancer_id)
+    service_id, dest_id = balancer.virtual_service_id, get_destination_id(tables, balancer, number)
+    if dest_id == NULL_ROW_INDEX:
+        if kind != CHANGE_ADD_DESTINATION:
+            return
+        dest_id = create_destination(tables, number)
+    dest = dest_at(tables, dest_id)
+    upper, lower = dest.u_threshold, dest.l_threshold
+    if not dest.flags & DEST_FLAG_AVAILABLE:
+        if kind == CHANGE_ADD_DESTINATION:
+            add_destination(tables, service_id, dest_id, weight, upper, lower)
+    elif kind == CHANGE_SET_WEIGHT:
+        update_destination(tables, service_id, dest_id, weight, upper, lower)
+    elif kind != CHANGE_ADD_DESTINATION:
+        remove_destination(tables, service_id, dest_id)
+        if balancer.dest_list_offset == NULL_ROW_INDEX:
+            release_removed_destination(tables, virtual_service_at(tables, service_id), dest_id)
+
+
+def schedule_destination_change(
+    tables: ConntrackState, balancer_id: int, number: int, kind: int, weight: int, due_ps: int
+) -> None:
+    """Schedule a call of `change_destination` for time `due_ps`."""
+    change_id = allocate_record(tables)
+    tables.free_record_count -= RECORDS_PER_DESTINATION_CHANGE
+    change = destination_change_at(tables, change_id)
+    change.kind = kind
+    change.dest_number = number
+    change.weight = weight
+    insert_by_due_time(tables, balancer_at(tables, balancer_id).changes, change_id, due_ps)
+
+
+def apply_due_destination_changes(tables: ConntrackState, balancer_id: int, now_ps: int) -> None:
+    """Apply an IPVS balancer's backend additions, removals and weight changes due by `now_ps`."""
+    changes = balancer_at(tables, balancer_id).changes
+    while (
+        changes.head != NULL_ROW_INDEX
+        and destination_change_at(tables, changes.head).due_ps <= now_ps
+    ):
+        change_id = changes.head
+        remove_from_list(tables, changes, change_id)
+        change = destination_change_at(tables, change_id)
+        tables.free_record_count += RECORDS_PER_DESTINATION_CHANGE
+        change_destination(tables, balancer_id, change.dest_number, change.kind, change.weight)
+        free_record(tables, change_id)

@@ -1,0 +1,49 @@
+"""Adds a task to the data plane while the clock runs."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+import numpy as np
+
+from netsim.simulation.dataplane import tables
+from netsim.simulation.dataplane.command_registry import register_handler
+from netsim.simulation.dataplane.commands import CommandKind, DataPlaneCommand
+from netsim.simulation.dataplane.endpoints import load_new_client_rows
+from netsim.simulation.dataplane.memory import DataPlaneMemory
+from netsim.simulation.dataplane.setup.backend_sets import BackendSet
+
+if TYPE_CHECKING:
+    from netsim.simulation.dataplane.engine import DataPlane
+
+
+@register_handler(CommandKind.TASK_CREATED)
+def _create_task(plane: DataPlane, command: DataPlaneCommand) -> None:
+    """Add a task's rows as a server and as a client, and make it known to its possible callers."""
+    assert command.task is not None
+    server, grown_sets = plane.topology.add_task(command.task)
+    plane.memory.builder.add_runtime_server(server, grown_sets)
+    fields = [plane.memory.builder.build_backend_list_fields(backends) for backends in grown_sets]
+    load_new_client_rows(plane)
+    for backends, values in zip(grown_sets, fields, strict=True):
+        _update_clients_of_backend_set(plane.memory, backends, values)
+    _keep_turn_of_queue_consumers(plane.memory, server.name)
+
+
+def _update_clients_of_backend_set(
+    memory: DataPlaneMemory, backends: BackendSet, fields: dict[str, int]
+) -> None:
+    clients, rows = memory.view_table("clients", tables.ClientRow), np.array(backends.client_rows)
+    for name, value in fields.items():
+        # The nodes of a client that enters through the routing mesh are not those of the backends.
+        keeps_list = name == "ingress_node_list_offset" and clients["ingress_node_count"][rows] > 0
+        clients[name][rows] = np.where(keeps_list, clients[name][rows], value)
+
+
+def _keep_turn_of_queue_consumers(memory: DataPlaneMemory, task: str) -> None:
+    """Keep the round-robin position of each queue whose list of consumers has gained a task."""
+    for key, clients in memory.topology.deliveries.items():
+        queue = memory.run.message_queues[memory.builder.queue_ids[key]]
+        queue.next_consumer_index += any(
+            client.settings.target == task for client in clients[: queue.next_consumer_index]
+        )

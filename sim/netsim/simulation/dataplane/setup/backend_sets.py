@@ -1,0 +1,163 @@
+"""The tasks that can answer a client's connections, including those created during the run."""
+
+from __future__ import annotations
+
+from array import array
+from collections.abc import Collection, Iterator
+from contextlib import suppress
+from dataclasses import replace
+
+from netsim.network.build import find_new_task_networks
+from netsim.network.model.entities import OUTSIDE_ENDPOINT, Model, Task
+from netsim.network.path.reachability import (
+    Reachability,
+    UnreachableError,
+    depends_on_source_node,
+    determine_how_target_is_reached,
+    uses_node_address,
+)
+from netsim.scenario.call_graph import find_endpoint_publishing_port, resolve_target_to_endpoint
+
+
+def _view_model_with_only(model: Model, service: str, tasks: list[Task]) -> Model:
+    """Return a model in which a service has only these tasks, and the other services have none."""
+    return replace(model, services={name: [] for name in model.services} | {service: tasks})
+
+
+def _find_target_service(model: Model, target: str) -> str | None:
+    """Return the service that a target stands for, or None if it is one task, node or container."""
+    name = target.partition(":")[0]
+    endpoint = (
+        find_endpoint_publishing_port(model.scenario, target)
+        if name in model.nodes
+        else resolve_target_to_endpoint(model.scenario, target)
+    )
+    return endpoint if endpoint in model.services and name not in model.tasks else None
+
+
+def resolve_target(model: Model, source: str, target: str, network: str | None) -> Reachability:
+    """Return how a source reaches a target, even if no task of the target is within reach yet.
+
+    The arguments are those of `determine_how_target_is_reached`.
+    """
+    try:
+        reach = determine_how_target_is_reached(model, source, target, network)
+    except UnreachableError:
+        if (service := _find_target_service(model, target)) is None:
+            raise
+        empty = _view_model_with_only(model, service, [])
+        return determine_how_target_is_reached(empty, source, target, network)
+    if source == OUTSIDE_ENDPOINT and reach.kind == "host" and not reach.candidates:
+        # The network of a host-mode port is that of the task, so ask about a task that may come.
+        service = target.partition(":")[0]
+        spec = model.scenario.endpoints[service]
+        gateway = find_new_task_networks(model, service, spec)[1]
+        task = Task("", service, 0, next(iter(model.nodes.values())), spec, spec.networks, gateway)
+        with suppress(UnreachableError):
+            view = _view_model_with_only(model, service, [task])
+            network = determine_how_target_is_reached(view, source, target).network
+            return replace(reach, network=network)
+    return reach
+
+
+class BackendSet:
+    """Every task that is or was a possible backend of a target, for the clients that share them.
+
+    The set only grows, so connections and caches can refer to a backend by its number. Whether a
+    backend gets new connections is up to the lists in `flow_tables`.
+
+    Attributes:
+        source: One of the clients' sources.
+        target: The target as written in the scenario.
+        endpoint: The service or container that the backends belong to, if any.
+        reach: How that source reaches the target.
+        names: The backends by number. A target that is not a task has its own name here.
+        numbers: The number of each backend.
+        order: The numbers in the order in which DNS and the external load balancer list them.
+        client_rows: The rows of `RunState.clients` that use the set.
+    """
+
+    def __init__(
+        self, source: str, target: str, endpoint: str, reach: Reachability, names: list[str]
+    ) -> None:
+        self.endpoint = endpoint
+        self.source, self.target, self.reach, self.names = source, target, reach, names
+        self.numbers = {name: number for number, name in enumerate(names)}
+        self.order = list(range(len(names)))
+        self.client_rows = array("q")
+
+    def add_if_reachable(self, model: Model, task: Task) -> bool:
+        """Add a new task of the target's service, unless the clients cannot reach it."""
+        if self.reach.balancer is None and not self._can_reach(model, task):
+            return False
+        self.order.insert(self._find_position(model, task), len(self.names))
+        self.numbers[task.name] = len(self.names)
+        self.names.append(task.name)
+        return True
+
+    def _can_reach(self, model: Model, task: Task) -> bool:
+        view = _view_model_with_only(model, task.endpoint, [task])
+        network = self.reach.network if self.reach.kind == "direct" else None
+        with suppress(UnreachableError):
+            reach = determine_how_target_is_reached(view, self.source, self.target, network)
+            return reach.kind == self.reach.kind and task.name in reach.candidates
+        return False
+
+    def _find_position(self, model: Model, task: Task) -> int:
+        """Return where a new task is listed, by the rules of `Reachability.candidates`."""
+        if self.reach.balancer is not None:
+            return 0
+        if uses_node_address(model, self.reach):
+            for position in range(len(self.order), 0, -1):
+                if model.tasks[self.names[self.order[position - 1]]].node is task.node:
+                    return position
+        return len(self.order)
+
+
+class BackendSets:
+    """The backend sets of one run.
+
+    Args:
+        model: The run's own model.
+        runtime_tasks: The names of the tasks that have been added to that model so far.
+    """
+
+    def __init__(self, model: Model, runtime_tasks: Collection[str]) -> None:
+        self.model, self.runtime_tasks = model, runtime_tasks
+        self._sets: dict[tuple[object, ...], BackendSet] = {}
+        self._sets_by_service: dict[str | None, list[BackendSet]] = {}
+
+    def get_or_create(self, source: str, target: str, reach: Reachability) -> BackendSet:
+        """Return the set of the backends that a source reaches as `reach` describes."""
+        key: tuple[object, ...] = (target,)
+        if reach.balancer is None:
+            origin = source
+            if source in self.model.tasks:
+                is_local = depends_on_source_node(self.model, reach.network)
+                origin = self.model.tasks[source].node.name if is_local else ""
+            key += (reach.kind, reach.network, origin)
+        if key not in self._sets:
+            service = _find_target_service(self.model, target)
+            task = self.model.tasks.get(target.partition(":")[0])
+            endpoint = service or ("" if task is None else task.endpoint)
+            if reach.balancer is None:
+                backends = BackendSet(source, target, endpoint, reach, list(reach.candidates))
+            else:
+                # All IPVS services of a target number its tasks alike, whatever their network.
+                tasks = self.model.tasks_of(endpoint)
+                initial = [task.name for task in tasks if task.name not in self.runtime_tasks]
+                backends = BackendSet(source, target, endpoint, reach, initial[::-1])
+                for task in tasks[len(initial) :]:
+                    backends.add_if_reachable(self.model, task)
+            self._sets[key] = backends
+            self._sets_by_service.setdefault(service, []).append(backends)
+        return self._sets[key]
+
+    def add_task(self, task: Task) -> list[BackendSet]:
+        """Add a new task to the sets of its service, and return those that have grown."""
+        sets = self._sets_by_service.get(task.endpoint, ())
+        return [backends for backends in sets if backends.add_if_reachable(self.model, task)]
+
+    def find_containing(self, name: str) -> Iterator[BackendSet]:
+        """Yield the sets that have a task as a backend."""
+        return (backends for backends in self._sets.values() if name in backends.numbers)
