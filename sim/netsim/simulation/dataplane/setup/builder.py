@@ -41,7 +41,6 @@ from netsim.simulation.dataplane.setup.backend_sets import BackendSet
 from netsim.simulation.dataplane.setup.client import RequestSettings, SimulatedClient
 from netsim.simulation.dataplane.setup.machine_rows import add_links, add_nodes
 from netsim.simulation.dataplane.setup.packet_stream import PacketStream
-from netsim.simulation.dataplane.setup.resources import SimulatedResource
 from netsim.simulation.dataplane.setup.route_rows import RouteTables
 from netsim.simulation.dataplane.setup.route_templates import RouteTemplateBuilder
 from netsim.simulation.dataplane.setup.row_buffer import (
@@ -106,7 +105,7 @@ class TableBuilder:
         self.client_ids: dict[SimulatedClient, int] = {}
         self.pending_updates: list[tuple[str, int, dict[str, int]]] = []
         self.max_calls_per_request = 1
-        self._add_resources(list(topology.resources.by_name.values()))
+        self._add_new_resources()
         add_links(self)
         add_nodes(self)
         self._add_servers(list(topology.servers.values()))
@@ -124,7 +123,7 @@ class TableBuilder:
 
     def add_runtime_server(self, server: SimulatedServer, grown_sets: Sequence[BackendSet]) -> None:
         """Add the rows for the result of `Topology.add_task`."""
-        self._add_resources([server.worker_pool])
+        self._add_new_resources()
         self.server_ids[server.name] = len(self.servers.rows)
         self._add_servers([server])
         self.workload_sources.create_task_clients(server.task)
@@ -136,7 +135,8 @@ class TableBuilder:
         """Queue an update of some fields of a row that may already be in memory."""
         self.pending_updates.append((table, row, fields))
 
-    def _add_resources(self, resources: Sequence[SimulatedResource]) -> None:
+    def _add_new_resources(self) -> None:
+        resources = list(self.topology.resources.by_name.values())[len(self.resources.rows) :]
         kinds = {resource.kind for resource in resources}
         rows = {
             kind: self.resources.make_template(
