@@ -146,7 +146,10 @@ class BackendSets:
                 # All IPVS services of a target number its tasks alike, whatever their network.
                 tasks = self.model.tasks_of(endpoint)
                 initial = [task.name for task in tasks if task.name not in self.runtime_tasks]
-                backends = BackendSet(source, target, endpoint, reach, initial[::-1])
+                # A first packet follows the route to backend 0 until IPVS has chosen a backend. If
+                # the service starts without tasks, a node stands in, and no list ever has it.
+                names = initial[::-1] or [next(iter(self.model.nodes))]
+                backends = BackendSet(source, target, endpoint, reach, names)
                 for task in tasks[len(initial) :]:
                     backends.add_if_reachable(self.model, task)
             self._sets[key] = backends

@@ -321,11 +321,10 @@ class FlowTableRegistry:
         return copies[key]
 
     def can_be_listed(self, task: str, reach: Reachability) -> bool:
-        """Return whether a task of a backend set is on the network that `reach` uses."""
-        return (
-            reach.balancer is None
-            or reach.network == self.model.ingress_network
-            or reach.network in self.model.tasks[task].networks
+        """Return whether a member of a backend set is a task on the network that `reach` uses."""
+        return reach.balancer is None or (
+            task in self.model.tasks
+            and reach.network in (self.model.ingress_network, *self.model.tasks[task].networks)
         )
 
     def _get_initial_destinations(self, copies: BackendListCopies) -> Int64Array | int:
