@@ -92,3 +92,11 @@ def test_driver_without_an_entry_point_is_unknown(package: Path) -> None:
     process = run_netsim(package, "check", str(package / "s.yaml"))
     assert process.returncode == 3
     assert "UNKNOWN_DRIVER" in process.stderr
+
+
+@pytest.mark.slow
+def test_driver_that_returns_stage_names_is_rejected(package: Path) -> None:
+    (package / "weave_driver.py").write_text(DRIVER_SOURCE.replace("local_devices", "local_stages"))
+    process = run_netsim(package, "check", str(package / "s.yaml"))
+    assert process.returncode != 0
+    assert "local_stages" in process.stderr

@@ -26,7 +26,7 @@ class LinkCounters(NamedTuple):
     """The counters of a NIC's transmit queue or of a switch port.
 
     Attributes:
-        packets: The frames that it has accepted for transmission.
+        packets: The frames that it has sent or started to send.
         bytes: Their size on the wire, including Ethernet framing.
         drops: The packet buffers (skbs) that it has dropped because it was full or down.
         queue_delay_s: The time that it needs to send its current backlog.

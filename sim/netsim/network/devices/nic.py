@@ -26,8 +26,8 @@ TUNNEL_TSO_OFFLOAD = "udp-tunnel-tso"
 class Nic:
     """The network interface of one node, which can be a bond of several links.
 
-    Byte counts are sizes on the wire, including `header_bytes`. A frame counts as sent when it
-    enters the transmit queue, and as received when it enters the switch port that leads to the NIC.
+    Byte counts are sizes on the wire, including `header_bytes`. A frame counts as sent when its
+    transmission starts, and as received when the switch starts to transmit it to the NIC.
     """
 
     #: Preamble 8, Ethernet header 14, FCS 4, inter-frame gap 12 (IEEE 802.3).

@@ -88,6 +88,11 @@ def _load_plugin_drivers() -> dict[str, Driver]:
                 f'cannot load network driver "{point.name}": {point.value} must implement '
                 "netsim.network.plugins.Driver"
             )
+        if unused := [name for name in dir(driver) if name.endswith("_stages")]:
+            raise DriverError(
+                f'cannot load network driver "{point.name}": netsim does not call {unused[0]}. '
+                "Return devices from methods such as underlay_devices instead."
+            )
         by_name[point.name] = driver
     return by_name
 

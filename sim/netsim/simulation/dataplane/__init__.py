@@ -4,7 +4,8 @@
 `commands`, and samples links and cores. `tables` defines all state as rows in one integer array,
 `setup` fills the rows from the network model, and `memory` lays them out and grows them. The
 `handlers` process the `events`. They are compiled to machine code; `--engine reference` runs the
-same functions as plain Python, where breakpoints work.
+same functions as plain Python, where breakpoints work. `device_counters` reads the tables for the
+live counters of `netsim.network.devices`.
 
 A request passes through these modules of `handlers`:
 

@@ -138,6 +138,7 @@ class ConntrackNode(Row, line=False):
     peak: int
     previously_added_node_id: int  # The node that was added before this one, or 0.
     next_gc_scan_ps: int  # The next garbage collector scan, or NEVER_PS if no table is full.
+    scheduled_connection_count: int  # By its IPVS services, in the measured period.
 
 
 class IpvsBalancer(Row, line=False):

@@ -23,6 +23,7 @@ from netsim.simulation.dataplane.handlers.skb import (
     add_skb_time_to_breakdown,
     compute_contended_hop_ps,
     compute_hop_processing_time_ps,
+    count_passed_skb,
     forward_skb,
 )
 from netsim.simulation.dataplane.tables import (
@@ -216,6 +217,7 @@ def receive_skb(run: RunState, skb_id: int, hop: HopRow) -> bool:
         hash_to_concurrent_flow_bucket(skb.flow_hash),
     )
     ring.backlog_packets += ring_slots
+    count_passed_skb(run, hop, skb)
     record_busy_time(run, counters_id, start_ps, start_ps + cost_ps)
     record_queueing_delay(run, counters_id, now_ps, start_ps - now_ps)
     if skb.accounting:

@@ -337,6 +337,7 @@ def enqueue_at_link(
     resource = run.resources[counters_id]
     if 0 <= start_ps < run.duration_ps:
         resource.sent_bytes += wire_bytes
+        resource.sent_packet_count += packets * fragments
     if skb.accounting == tables.SKB_TRACKS_LATENCY_AND_TSQ:
         record_nic_departure(run, skb_id, finish_ps)
     if loss_probability > 0:

@@ -338,7 +338,7 @@ def instantiate_route(
     run: RunState, route_id: int, source_node_id: int, entry_node_id: int, target_node_id: int
 ) -> int:
     """Copy one route of a template with specific nodes filled in, and return the copy's ID."""
-    hop_count = run.routes[route_id].hop_count
+    hop_count = run.routes[route_id].hop_count + 1  # Including the sender's hop.
     new_route_id = append_rows(run.routes, 1 + (hop_count + RouteRow.WIDTH - 1) // RouteRow.WIDTH)
     old = view_as_int64_array(run.routes[route_id])
     new = view_as_int64_array(run.routes[new_route_id])

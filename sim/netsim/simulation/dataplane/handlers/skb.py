@@ -9,6 +9,7 @@ from netsim.network.stage import StageExecutionContext
 from netsim.simulation.dataplane.handlers.opcodes import Opcode, PacketKind
 from netsim.simulation.dataplane.handlers.primitives import (
     clear_latency_breakdown,
+    is_in_measured_period,
     release_attempt,
     release_connection,
     release_transfer,
@@ -244,11 +245,20 @@ def add_hop_stage_times_to_breakdown(
     skb.accounted_until_ps = accounted_until_ps
 
 
+def count_passed_skb(run: RunState, hop: HopRow, skb: Skb) -> None:
+    """Count an skb that has passed the devices of a hop."""
+    if is_in_measured_period(run):
+        hop.passed_packet_count += skb.packet_count
+        hop.passed_payload_bytes += skb.payload_bytes
+
+
 def forward_skb(run: RunState, skb_id: int, first_packet_at_ps: int) -> None:
     """Move an skb along its route, and schedule its arrival at the next queue or its end."""
     skb = run.skbs[skb_id]
     route = run.routes[skb.route_id]
     payload_bytes, packets = skb.payload_bytes, skb.packet_count
+    if skb.next_hop_index == 0:
+        count_passed_skb(run, get_hop(run, route, route.hop_count), skb)
     while skb.next_hop_index < route.hop_count:
         hop_id = view_int64s_after_row(route)[skb.next_hop_index]
         hop = run.hops[hop_id]

@@ -8,7 +8,10 @@ from netsim.network.linux.conntrack.layout import (
     RESULT_NO_DESTINATION,
     RESULT_NO_NAT_PORT,
     RESULT_TABLE_FULL,
+    balancer_at,
+    conntrack_node_at,
     conntrack_state_at,
+    tracked_flow_at,
 )
 from netsim.results.records.latency_components import COMPONENT_COUNT, LatencyComponent
 from netsim.results.records.run_record import RequestOutcome
@@ -27,6 +30,7 @@ from netsim.simulation.dataplane.handlers.opcodes import (
 )
 from netsim.simulation.dataplane.handlers.primitives import (
     copy_ints,
+    is_in_measured_period,
     push_operation,
     schedule_event,
 )
@@ -81,12 +85,16 @@ def select_backend(run: RunState, conn_id: int) -> int:
     conn = run.connections[conn_id]
     client = run.clients[conn.client_id]
     if client.ipvs_mode:
-        backend_index = steps.choose_destination(
-            conntrack_state_at(run.flow_tables_address), conn.flow_id, run.now_ps
-        )
+        tables = conntrack_state_at(run.flow_tables_address)
+        flow = tracked_flow_at(tables, conn.flow_id)
+        previous_dest_id = flow.dest_id
+        backend_index = steps.choose_destination(tables, conn.flow_id, run.now_ps)
         if backend_index < 0:
             conn.last_conntrack_verdict = backend_index
             return backend_index
+        if flow.dest_id != previous_dest_id and is_in_measured_period(run):
+            node = conntrack_node_at(tables, balancer_at(tables, flow.balancer_id).node_id)
+            node.scheduled_connection_count += 1
         route_set_id = find_or_create_connection_routes(
             run, conn.client_id, conn.ingress_node_index, backend_index
         )

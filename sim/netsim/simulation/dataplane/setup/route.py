@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
+from netsim.network.node import OUTSIDE_ENDPOINT
 from netsim.network.stage import (
     PacketPath,
     PacketStage,
@@ -17,6 +18,8 @@ UNLIMITED_BYTES = 1 << 62
 #: The overhead of each further fragment: an IPv4 header (RFC 791) and Ethernet framing.
 FRAGMENT_OVERHEAD_BYTES = 20 + 38
 MIN_FRAME_BYTES = 84  # A 64-byte frame, the preamble and the interframe gap (IEEE 802.3).
+#: Stands for the sending thread on routes that have none, such as those of external clients.
+NO_SENDER_STAGE = PacketStage("wire", OUTSIDE_ENDPOINT, StageExecutionContext.DELAY, None)
 
 StageCosts = list[tuple[str, int]]
 
@@ -162,6 +165,13 @@ class PacketRoute:
             overhead += stage.bytes_added
             if not (self.hops and self.hops[-1].try_merge_stage(stage, overhead)):
                 self.hops.append(RouteHop(stage, overhead, path.mss_bytes))
+
+    def list_hops_and_sender(self) -> list[RouteHop]:
+        """Return the hops, followed by one that stands for the sending thread; see `RouteRow`."""
+        first, *others = self.send_stages or (NO_SENDER_STAGE,)
+        sender = RouteHop(first, 0, self.mss_bytes)
+        sender.stages += others
+        return [*self.hops, sender]
 
     def count_packets(self, payload_bytes: int) -> int:
         """Return the number of packets in an skb of this size."""

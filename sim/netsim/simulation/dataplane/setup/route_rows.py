@@ -6,7 +6,7 @@ from collections.abc import Mapping, Sequence
 from typing import Any
 
 from netsim.core.jit.records import NULL_ROW_INDEX
-from netsim.network.stage import PacketStage, StageExecutionContext
+from netsim.network.stage import DeviceCounterKey, PacketStage, StageExecutionContext
 from netsim.results.records.latency_components import COLUMN_BY_LATENCY_COMPONENT
 from netsim.simulation.dataplane import tables
 from netsim.simulation.dataplane.setup.route import PacketRoute, RouteHop
@@ -19,6 +19,9 @@ class RouteTables:
     Args:
         node_index: The row ID of each node, by name.
         link_index: The row ID of each link, by name.
+
+    Attributes:
+        device_counters: The counters that a hop's traffic belongs to, by the ID of its first stage.
     """
 
     def __init__(self, node_index: Mapping[str, int], link_index: Mapping[str, int]) -> None:
@@ -27,6 +30,7 @@ class RouteTables:
         self.routes = RowBuffer(tables.RouteRow)
         self.hops = RowBuffer(tables.HopRow)
         self.stages = RowBuffer(tables.StageRow)
+        self.device_counters: dict[int, tuple[DeviceCounterKey, ...]] = {}
         self._route_ids: dict[Any, int] = {}
         self._hop_ids: dict[tuple[int, ...], int] = {}
         self._stage_ids: dict[Any, int] = {}
@@ -34,7 +38,7 @@ class RouteTables:
     def add_route(self, route: PacketRoute) -> int:
         """Add a route with its hops and stages, and return its ID."""
         return self.add_route_row(
-            tuple(self.add_hop_row(self.build_hop_fields(v)) for v in route.hops),
+            tuple(self.add_hop_row(self.build_hop_fields(v)) for v in route.list_hops_and_sender()),
             self.build_route_fields(route),
         )
 
@@ -55,13 +59,14 @@ class RouteTables:
     def add_route_row(self, hops: tuple[int, ...], other_fields: tuple[int, ...]) -> int:
         """Store a route and return its row ID. An identical existing route is reused.
 
-        `hops` are the IDs of its hops, and `other_fields` comes from `build_route_fields`.
+        `hops` are the IDs of its hops and of the sender's hop. `other_fields` comes from
+        `build_route_fields`.
         """
         row = self._route_ids.get((hops, other_fields))
         if row is None:
             rows = self.routes.rows
             row = self._route_ids[hops, other_fields] = len(rows)
-            rows.append(pack_int64_row((len(hops), *other_fields)))
+            rows.append(pack_int64_row((len(hops) - 1, *other_fields)))
             for first in range(0, len(hops), tables.RouteRow.WIDTH):
                 chunk = hops[first : first + tables.RouteRow.WIDTH]
                 rows.append(pack_int64_row((*chunk, *[0] * (tables.RouteRow.WIDTH - len(chunk)))))
@@ -127,9 +132,11 @@ class RouteTables:
             )
             for s in stages
         )
-        first = self._stage_ids.get(key)
+        counters = tuple(stage.counter for stage in stages if stage.counter)
+        first = self._stage_ids.get((key, counters))
         if first is None:
-            first = self._stage_ids[key] = len(self.stages.rows)
+            first = self._stage_ids[key, counters] = len(self.stages.rows)
+            self.device_counters[first] = counters
             self.stages.rows += [
                 pack_int64_row((*row, *[0] * (tables.StageRow.WIDTH - len(row)))) for row in key
             ]

@@ -171,7 +171,7 @@ class RouteTemplateBuilder:
             is_node_specific |= any(
                 self._get_hop_link_or_node_name(hop) not in locations for hop in route.hops
             )
-            hops = tuple(self._encode_hop(hop, locations) for hop in route.hops)
+            hops = tuple(self._encode_hop(hop, locations) for hop in route.list_hops_and_sender())
             self.rows.set(row, **{field: rows.add_route_row(hops, rows.build_route_fields(route))})
         for number, (node, kind) in enumerate(routes.conntrack_path.entries):
             is_node_specific |= node not in nodes

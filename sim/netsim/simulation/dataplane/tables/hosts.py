@@ -20,7 +20,8 @@ class ResourceCounters(Row):
     wait_count: int
     arrival_count: int  # Since the start of the warm-up, like the next field.
     served_count: int
-    sent_bytes: int  # In the measured period.
+    sent_bytes: int  # In the measured period, like the next field.
+    sent_packet_count: int
     wait_latency_component: int  # The latency component that waiting here is attributed to.
     busy_ps_flushed_to_timeline: int  # The part of `busy_ps` that the time slices already contain.
     measured_drop_count: int

@@ -12,7 +12,8 @@ NO_SNAT_PORT_POOL, SNAT_PORT_POOL_PER_DESTINATION, SNAT_PORT_POOL_PER_NODE_BASE_
 class RouteRow(Row):
     """The one-way route that packets take from a sender to a receiver.
 
-    The IDs of the route's hops are stored directly after this row.
+    The IDs of the route's hops are stored directly after this row. One more ID follows them: a hop
+    that stands for the sending thread, and only counts the traffic through its devices.
     """
 
     hop_count: int
@@ -44,6 +45,9 @@ class HopRow(Row):
     cached_payload_bytes: int  # The last arguments and result of `compute_hop_ps`.
     cached_packet_count: int
     cached_cost_ps: int
+    # The traffic through a hop on a node's CPUs in the measured period, for `device_counters`.
+    passed_packet_count: int
+    passed_payload_bytes: int
 
 
 class StageRow(Row):

@@ -1,0 +1,159 @@
+"""Connects the devices of `netsim.network.devices` to the counters of a running data plane."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterator, Mapping
+from dataclasses import replace
+from itertools import pairwise
+
+import numpy as np
+
+from netsim.core.jit.records import NULL_ROW_INDEX, view_table_rows_as_numpy
+from netsim.core.time_units import PS_PER_S
+from netsim.network.devices import Host, Switch
+from netsim.network.devices.counters import CpuCounters, LinkCounters, Traffic
+from netsim.network.linux.conntrack.layout import (
+    ConntrackNode,
+    IpvsBalancer,
+    TrackedFlow,
+    conntrack_node_at,
+)
+from netsim.network.stage import StageExecutionContext
+from netsim.simulation.dataplane import tables
+from netsim.simulation.dataplane.engine import DataPlane
+from netsim.simulation.dataplane.handlers.eevdf import compute_cpu_time_since_dispatch_ps
+from netsim.simulation.dataplane.handlers.run_queue import compute_load_score, get_core
+
+CPU_CONTEXTS = (StageExecutionContext.THREAD, StageExecutionContext.SOFTIRQ)
+
+
+def attach_hosts(plane: DataPlane) -> Mapping[str, Host]:
+    """Return the hosts of a run by node name, with live counters. Each is created on first use."""
+    return _Hosts(plane)
+
+
+def attach_switch(plane: DataPlane) -> Switch:
+    """Return the switch of a run, with live counters."""
+    return replace(plane.topology.model.switch, source=DataPlaneCounters(plane))
+
+
+class _Hosts(Mapping[str, Host]):
+    def __init__(self, plane: DataPlane) -> None:
+        model = plane.topology.model
+        self._nodes = model.nodes
+        self._bridged_networks = [name for name, each in model.networks.items() if each.has_bridge]
+        self._source = DataPlaneCounters(plane)
+        self._hosts: dict[str, Host] = {}
+
+    def __getitem__(self, name: str) -> Host:
+        if name not in self._hosts:
+            self._hosts[name] = Host(self._nodes[name], self._source, self._bridged_networks)
+        return self._hosts[name]
+
+    def __iter__(self) -> Iterator[str]:
+        return iter(self._nodes)
+
+    def __len__(self) -> int:
+        return len(self._nodes)
+
+
+class DataPlaneCounters:
+    """Implements `CounterSource` by reading the data plane's tables. It never writes to them."""
+
+    def __init__(self, plane: DataPlane) -> None:
+        self._memory = plane.memory
+
+    def read_traffic(self, node: str, device: str, network: str, direction: str) -> Traffic:
+        """Add up the traffic of the node's hops that pass the device."""
+        memory, packets, size_bytes = self._memory, 0, 0
+        # Compiled code appends hops, so `free` is the number of rows in use.
+        rows = view_table_rows_as_numpy(memory.cells, memory.run.hops, 0, memory.run.hops.free)
+        hops = rows.ravel().view(tables.HopRow.DTYPE)
+        hops = hops[hops["link_or_node_id"] == memory.builder.node_ids[node]]
+        columns = ["context", "first_stage_id", "passed_packet_count", "passed_payload_bytes"]
+        for context, first_stage_id, count, payload_bytes in hops[columns].tolist():
+            if context not in CPU_CONTEXTS:
+                continue
+            for key in memory.builder.route_tables.device_counters[first_stage_id]:
+                is_selected = network in ("", key.network) and direction in ("", key.direction)
+                if key.device == device and is_selected:
+                    packets += count
+                    size_bytes += payload_bytes + count * key.header_bytes
+        return Traffic(packets, size_bytes)
+
+    def read_link(self, resource: str) -> LinkCounters:
+        """Return the counters of a transmit queue or a switch port."""
+        run = self._memory.run
+        link = run.links[self._memory.builder.link_ids[resource]]
+        row = run.resources[link.counters_id]
+        packets, size_bytes = row.sent_packet_count, row.sent_bytes
+        # The row counts an skb when it is queued. Each one starts when its predecessor has left.
+        for (start_ps, _, _), (_, skb_bytes, skb_packets) in pairwise(self._iter_queued_skbs(link)):
+            if start_ps > run.now_ps and 0 <= start_ps < run.duration_ps:
+                packets, size_bytes = packets - skb_packets, size_bytes - skb_bytes
+        delay_s = max(0, link.busy_until_ps - run.now_ps) / PS_PER_S
+        return LinkCounters(packets, size_bytes, row.measured_drop_count, delay_s)
+
+    def _iter_queued_skbs(self, link: tables.Transmitter) -> Iterator[tuple[int, int, int]]:
+        """Yield the departure time, bytes and packets of each skb in a link's queue."""
+        entry_id = link.queued_skbs_before_newest.head
+        while entry_id != NULL_ROW_INDEX:
+            entry = self._memory.run.queue_entries[entry_id]
+            yield entry.first, entry.second, entry.third
+            entry_id = entry.next_id
+        yield link.busy_until_ps, link.newest_skb_bytes, link.newest_skb_packet_count
+
+    def read_receive_drops(self, node: str) -> int:
+        """Return the drops of the node's NIC rings and RPS backlogs."""
+        rings = self._memory.topology.resources.rings_by_node[node]
+        resources = self._memory.run.resources
+        return sum(resources[ring.resource.row_id].measured_drop_count for ring in rings)
+
+    def read_cpu(self, node: str) -> CpuCounters:
+        """Return the counters of the node's cores, including the work that is in progress."""
+        run, node_id = self._memory.run, self._memory.builder.node_ids[node]
+        cores = [get_core(run, node_id, index) for index in range(run.nodes[node_id].core_count)]
+        elapsed_ps = min(max(0, run.now_ps), run.duration_ps)
+        busy_ps = sum(run.resources[core.counters_id].busy_ps for core in cores)
+        if run.now_ps < run.duration_ps:  # From then on, `finalize_counters` may have added this.
+            busy_ps += sum(
+                min(elapsed_ps, compute_cpu_time_since_dispatch_ps(run, core)) for core in cores
+            )
+        threads = sum(compute_load_score(run, core) // 2 for core in cores)
+        return CpuCounters(busy_ps / PS_PER_S, len(cores) * elapsed_ps / PS_PER_S, threads)
+
+    def read_conntrack_entries(self, node: str) -> int:
+        """Return the node's conntrack entries."""
+        return self._get_conntrack_node(node).count
+
+    def read_scheduled_connections(self, node: str) -> int:
+        """Return the connections that the node's IPVS services have scheduled."""
+        return self._get_conntrack_node(node).scheduled_connection_count
+
+    def read_active_connections(self, node: str) -> dict[str, int]:
+        """Count the open connections that have an active entry in the node's IPVS, by task."""
+        memory, flow_tables = self._memory, self._memory.topology.flow_tables
+        rows, cells = (
+            memory.view_table("connections", tables.ConnectionRow),
+            flow_tables.table.memory,
+        )
+        rows = rows[
+            (rows["reference_count"] > 0) & (rows["is_closed"] == 0) & (rows["flow_id"] >= 0)
+        ]
+        flow_ids, fields = rows["flow_id"], TrackedFlow.PLACES
+        has_backend = cells[flow_ids + fields["dest_id"]] != NULL_ROW_INDEX
+        active = np.flatnonzero(has_backend & (cells[flow_ids + fields["active"]] == 1))
+        balancer_ids = cells[flow_ids[active] + fields["balancer_id"]]
+        is_here = cells[balancer_ids + IpvsBalancer.PLACES["node_id"]] == flow_tables.node_ids[node]
+        counts = Counter(
+            memory.run.route_sets[route_set_id].server_id
+            for route_set_id in rows["route_set_id"][active[is_here]].tolist()
+        )
+        return {
+            task: counts[row] for task, row in memory.builder.server_ids.items() if row in counts
+        }
+
+    def _get_conntrack_node(self, node: str) -> ConntrackNode:
+        flow_tables = self._memory.topology.flow_tables
+        return conntrack_node_at(flow_tables.table.memory, flow_tables.node_ids[node])
