@@ -176,6 +176,14 @@ def add_runtime_task(model: Model, new: TaskAddedDuringRun) -> Task:
     return task
 
 
+def add_container_network(model: Model, container: str, network: str) -> None:
+    """Give a container another network in a model from `copy_model_with_runtime_tasks`."""
+    task = model.containers[container]
+    task = replace(task, networks=(*task.networks, network))
+    model.tasks[container] = model.containers[container] = task
+    update_cached_reachability(model, task)
+
+
 def find_new_task_networks(
     model: Model, service: str, spec: ServiceSpec
 ) -> tuple[tuple[str, ...], str | None]:

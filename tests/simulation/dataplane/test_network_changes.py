@@ -12,13 +12,16 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 
 import numpy as np
+import pytest
 
 from netsim.network.build import build_model
-from netsim.network.path.network_choices import list_networks_reaching_target
 from netsim.results.records.run_record import REQUEST_OUTCOMES, RequestLog, RunRecord
+from netsim.simulation.controlplane.simulate import build_swarm
 from netsim.simulation.coupling.fixed_point import simulate_with_control_plane
+from netsim.simulation.dataplane.commands import CommandKind
 from netsim.simulation.dataplane.engine import DataPlane
 from tests.helpers import SECOND_PS, load_scenario_text
+from tests.simulation.controlplane.swarms import record_commands
 
 CHANGING_NETWORKS = """netsim: 1
 duration: 3s
@@ -103,17 +106,29 @@ def test_lookup_fails_after_last_shared_network_is_disconnected() -> None:
     assert group_failures_by_time("near_new") == {LEAVE_MM_S: {"dns"}, LEAVE_OW_S: {"dns"}}
 
 
-def test_candidate_networks_include_every_network_a_pair_uses() -> None:
-    with TemporaryDirectory() as folder:
-        model = build_model(load_scenario_text(CHANGING_NETWORKS, Path(folder)))
-    assert list_networks_reaching_target(model, "box", "far") == ("ov", "ow")
-    assert list_networks_reaching_target(model, "box", "near") == ("kk", "mm")
-    assert list_networks_reaching_target(model, "box", "outside") == ("mm", "kk", "docker_gwbridge")
-    assert list_networks_reaching_target(model, "outside", "box:8080") == (
-        "mm",
-        "kk",
-        "docker_gwbridge",
-    )
+@pytest.mark.parametrize("is_planned", [True, False])
+def test_clients_change_networks_whether_or_not_operations_are_planned(
+    tmp_path: Path, *, is_planned: bool
+) -> None:
+    text = CHANGING_NETWORKS if is_planned else CHANGING_NETWORKS.partition("operations:")[0]
+    swarm = build_swarm(build_model(load_scenario_text(text, tmp_path)), 3, 0)
+    commands = record_commands(swarm)
+    steps = [(0.5, "kk", True), (1, "ov", True), (1.5, "kk", False), (2, "mm", False)]
+    for at_s, network, attached in () if is_planned else steps:
+        swarm.env.run(until=at_s)
+        swarm.env.process(swarm.set_network_attachment("box", network, attached=attached))
+    swarm.env.run(until=2.4)
+    moves: dict[str, list[tuple[float, str]]] = {}
+    for c in commands:
+        if c.kind == CommandKind.CHANGE_CLIENT_NETWORK and c.at_ps > 0:
+            moves.setdefault(c.groups[0][0], []).append((c.at_ps / SECOND_PS, c.network))
+    default_routes = [(0.5, "kk"), (1.5, "mm"), (2, "docker_gwbridge")]
+    assert moves == {
+        "far": [(1, "ov")],
+        "near": [(0.5, "kk"), (1.5, "mm")],
+        "outside": default_routes,
+        "box:8080": default_routes,
+    }
 
 
 def test_network_with_lower_gateway_priority_does_not_take_default_route() -> None:
@@ -126,9 +141,6 @@ def test_network_with_lower_gateway_priority_does_not_take_default_route() -> No
     # Only the five pooled connections fail, when mm is disconnected.
     assert len(failed_starts_s) == 5
     assert (failed_starts_s >= LEAVE_MM_S).all()
-    with TemporaryDirectory() as folder:
-        model = build_model(load_scenario_text(text, Path(folder)))
-    assert list_networks_reaching_target(model, "outside", "box:8080") == ("mm", "docker_gwbridge")
 
 
 LAST_NETWORK_REMOVED = (

@@ -39,7 +39,7 @@ class CommandChannel:
         self.runtime_tasks: list[TaskAddedDuringRun] = []
         self.task_names: dict[StoredTask, str] = {}
         self.tasks_by_node: dict[int, list[StoredTask]] = {}
-        self.on_task_start: list[Callable[[StoredTask, TaskAddedDuringRun], None]] = []
+        self.on_task_start: list[Callable[[StoredTask, TaskAddedDuringRun], object]] = []
         self._last_vip_holder = ""
         self._external_rtt_ps = scenario.outside.rtt
         self._live_tasks_by_slot: dict[tuple[str, int], set[StoredTask]] = {}

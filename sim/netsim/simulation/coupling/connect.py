@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from netsim.network.build import add_runtime_task, copy_model_with_runtime_tasks
 from netsim.simulation.controlplane.channel import CommandSink
 from netsim.simulation.controlplane.swarm import SwarmCluster
 from netsim.simulation.coupling.address_reuse import AddressReuse
@@ -17,7 +18,9 @@ def connect_data_plane(swarm: SwarmCluster, sink: CommandSink) -> None:
     events, and schedule none of their own while nothing changes. Call it before the clock runs.
     """
     swarm.channel.subscribe(sink)
+    model = copy_model_with_runtime_tasks(swarm.model)
+    swarm.channel.on_task_start.append(lambda _, added: add_runtime_task(model, added))
     AddressReuse(swarm.views)
-    ClientNetworks(swarm.views)
+    ClientNetworks(swarm.views, model)
     LocalhostPorts(swarm.context)
-    ExternalHostPorts(LoadBalancerHealthChecks(swarm.context))
+    ExternalHostPorts(LoadBalancerHealthChecks(swarm.context), model)

@@ -14,7 +14,7 @@ from functools import partial
 
 import numpy as np
 
-from netsim.network.build import TaskAddedDuringRun, copy_model_with_runtime_tasks
+from netsim.network.build import TaskAddedDuringRun
 from netsim.network.model.entities import OUTSIDE_ENDPOINT, Model, Task
 from netsim.network.path.reachability import (
     Reachability,
@@ -28,7 +28,7 @@ from netsim.simulation.coupling.lb_health_checks import HealthCheckTarget, LoadB
 from netsim.simulation.dataplane.commands import AddressHolder, CommandKind, DataPlaneCommand
 
 
-def find_host_port_routes(model: Model) -> dict[str, Reachability]:
+def _find_host_port_routes(model: Model) -> dict[str, Reachability]:
     """Return how external clients reach each service that they use through a host-mode port."""
     routes: dict[str, Reachability] = {}
     for load in model.scenario.load.values():
@@ -60,12 +60,13 @@ class HostPort:
 class ExternalHostPorts(SwarmComponent):
     """Lists the task that has a host-mode port while the load balancer uses the port's address."""
 
-    def __init__(self, checks: LoadBalancerHealthChecks) -> None:
+    def __init__(self, checks: LoadBalancerHealthChecks, growing_model: Model) -> None:
         super().__init__(checks.context)
         self.checks = checks
+        self._growing_model = growing_model
         self._ports: dict[tuple[str, str], HostPort] = {}  # By service, and node or task.
         self._live_task_keys: dict[str, tuple[str, str]] = {}
-        self._routes = find_host_port_routes(self.model)
+        self._routes = _find_host_port_routes(self.model)
         for route in self._routes.values():
             for name in route.candidates:
                 port = self._ports[self._add_task(self.model.tasks[name], route)]
@@ -94,8 +95,8 @@ class ExternalHostPorts(SwarmComponent):
 
     def _on_task_start(self, task: StoredTask, added: TaskAddedDuringRun) -> None:
         if task.service in self._routes:
-            model = copy_model_with_runtime_tasks(self.model, [added])
-            route = find_host_port_routes(model).get(task.service)
+            model = self._growing_model
+            route = _find_host_port_routes(model).get(task.service)
             if route is not None and added.name in route.candidates:
                 key = self._add_task(model.tasks[added.name], route)
                 take_over = partial(self._take_over_port, key, added.name)

@@ -8,16 +8,21 @@ from dataclasses import dataclass
 import numpy as np
 
 from netsim.core.arrays import Int64Array
-from netsim.network.build import TaskAddedDuringRun, copy_model_with_runtime_tasks
+from netsim.network.build import TaskAddedDuringRun, add_container_network
 from netsim.network.model.entities import DEFAULT_BRIDGE_NAME, Model
 from netsim.network.path.network_choices import (
     NetworkSelectionMethod,
     find_default_route_network,
     get_network_selection_method,
     initial_networks,
-    list_networks_reaching_target,
+    is_reachable_through,
 )
-from netsim.network.path.reachability import can_publish_ports, strip_tasks_prefix
+from netsim.network.path.reachability import (
+    can_publish_ports,
+    determine_how_target_is_reached,
+    shared_networks,
+    strip_tasks_prefix,
+)
 from netsim.scenario.call_graph import iter_calls
 from netsim.simulation.controlplane.context import SwarmComponent
 from netsim.simulation.controlplane.gossip.backend_views import PerNodeLoadBalancerBackends
@@ -27,7 +32,9 @@ from netsim.simulation.dataplane.commands import CommandKind, DataPlaneCommand
 from netsim.simulation.environment import AFTER_OTHER_EVENTS
 
 
-def list_client_and_target_pairs(model: Model, sources: Iterable[str]) -> Iterator[tuple[str, str]]:
+def _list_client_and_target_pairs(
+    model: Model, sources: Iterable[str]
+) -> Iterator[tuple[str, str]]:
     """Yield each of the given sources with each target of its workloads and calls."""
     for source in sources:
         task = model.tasks.get(source)
@@ -42,7 +49,7 @@ class NetworkChoice:
 
     Attributes:
         name: The container, task or service on whose networks the choice depends.
-        candidates: The networks that can reach the target, in order of preference.
+        candidates: For a choice by DNS, the networks that can reach the target, in search order.
         current: The network in use. None means that the data plane has not been sent a choice.
     """
 
@@ -50,8 +57,8 @@ class NetworkChoice:
     target: str
     method: NetworkSelectionMethod
     name: str
-    candidates: tuple[str, ...]
-    current: str | None
+    candidates: tuple[str, ...] = ()
+    current: str | None = None
 
 
 class ClientNetworks(SwarmComponent):
@@ -60,8 +67,9 @@ class ClientNetworks(SwarmComponent):
     It is idle until a container joins or leaves a network, or a service gets a new network.
     """
 
-    def __init__(self, views: PerNodeLoadBalancerBackends) -> None:
+    def __init__(self, views: PerNodeLoadBalancerBackends, growing_model: Model) -> None:
         super().__init__(views.context)
+        self.model = growing_model
         self.views = views
         self._is_active = False
         self._service_networks = {n: set(s.networks) for n, s in self.scenario.services.items()}
@@ -106,23 +114,26 @@ class ClientNetworks(SwarmComponent):
             self._tasks_by_name.setdefault(task.service, []).append(task)
             if len(task.spec.networks) > 1:
                 sources.append(name)
-        if not sources:
-            return
-        model = copy_model_with_runtime_tasks(self.model, self.channel.runtime_tasks)
-        for source, target in list_client_and_target_pairs(model, sources):
-            method = get_network_selection_method(model, source, target)
-            if method == NetworkSelectionMethod.FIXED:
-                continue
-            candidates = list_networks_reaching_target(model, source, target)
-            name = strip_tasks_prefix(model, target.partition(":")[0])
-            if method != NetworkSelectionMethod.DNS_NAME:
-                name = source if method == NetworkSelectionMethod.DEFAULT_ROUTE else name
-                choice = NetworkChoice(source, target, method, name, candidates, candidates[0])
-                self._choices.setdefault((source, target), choice)
-            elif len(candidates) > 1:
-                choice = NetworkChoice(source, target, method, name, candidates, None)
+        for source, target in _list_client_and_target_pairs(self.model, sources):
+            self._add_choice(source, target)
+
+    def _add_choice(self, source: str, target: str) -> None:
+        model, method = self.model, get_network_selection_method(self.model, source, target)
+        name = strip_tasks_prefix(model, target.partition(":")[0])
+        name = source if method == NetworkSelectionMethod.DEFAULT_ROUTE else name
+        choice = self._choices.get((source, target)) or NetworkChoice(source, target, method, name)
+        if method == NetworkSelectionMethod.DNS_NAME:
+            shared = shared_networks(model, model.tasks[source], name)
+            if len(shared) > 1:
+                usable = (n for n in shared if is_reachable_through(model, source, target, n))
+                choice.candidates = tuple(usable)
                 self._choices[source, target] = choice
                 self._note_change(source)
+        elif method != NetworkSelectionMethod.FIXED and choice.current is None:
+            choice.current = determine_how_target_is_reached(model, source, target).network
+            is_outbound = method == NetworkSelectionMethod.DEFAULT_ROUTE
+            if is_outbound or model.networks[choice.current].driver.publishes_ports:
+                self._choices[source, target] = choice
 
     def _on_task_start(self, task: StoredTask, _: TaskAddedDuringRun) -> None:
         networks = self._service_networks[task.service]
@@ -135,9 +146,12 @@ class ClientNetworks(SwarmComponent):
             self._find_all_choices()
 
     def _on_attachment(self, command: DataPlaneCommand) -> None:
-        if not self._is_active:
-            self._find_all_choices()
         name, before = command.subject, self._attached[command.subject]
+        if command.network not in self.model.tasks[name].networks:
+            add_container_network(self.model, name, command.network)
+            self._find_all_choices()
+        elif not self._is_active:
+            self._find_all_choices()
         is_connect = command.kind == CommandKind.NETWORK_CONNECT
         after = before | {command.network} if is_connect else before - {command.network}
         self._attached[name] = after
@@ -153,7 +167,11 @@ class ClientNetworks(SwarmComponent):
         """
         is_port = choice.method == NetworkSelectionMethod.PUBLISHED_PORT
         route = find_default_route_network(self.model, choice.name, self._attached[choice.name])
-        if route in choice.candidates and (not is_port or can_publish_ports(self.model, route)):
+        if (
+            route is not None
+            and (not is_port or can_publish_ports(self.model, route))
+            and is_reachable_through(self.model, choice.source, choice.target, route)
+        ):
             self._switch_network(choice, route)
         elif is_port:
             self._switch_network(choice, "")

@@ -8,12 +8,12 @@ the change. Old connections stay dead after a reconnect, because the address is 
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
-from dataclasses import replace
 from itertools import product
 from typing import TYPE_CHECKING
 
+from netsim.network.build import add_container_network
 from netsim.network.path.dns import is_resolved_by_name
-from netsim.network.path.reachability import update_cached_reachability, uses_node_address
+from netsim.network.path.reachability import uses_node_address
 from netsim.simulation.dataplane import tables
 from netsim.simulation.dataplane.address_holders import invalidate_cached_routes
 from netsim.simulation.dataplane.command_registry import register_handler
@@ -128,9 +128,7 @@ def _apply_network_connect_or_disconnect(plane: DataPlane, command: DataPlaneCom
     )
     task = model.containers.get(command.subject)
     if task is not None and not is_detached and command.network not in ("", *task.networks):
-        task = replace(task, networks=(*task.networks, command.network))
-        model.tasks[task.name] = model.containers[task.name] = task
-        update_cached_reachability(model, task)
+        add_container_network(model, task.name, command.network)
     for _, row, flag in _iter_affected_clients(plane, command):
         row.disconnect_flags = (
             row.disconnect_flags | flag if is_detached else row.disconnect_flags & ~flag
