@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
+from functools import partial
 from pathlib import Path
 
 import netsim
@@ -10,13 +11,15 @@ from netsim.analysis.loading import load
 from netsim.network.build import build_model
 from netsim.results.records.run_record import RunRecord
 from netsim.scenario import Scenario
-from netsim.simulation.dataplane.engine import simulate
+from netsim.simulation.run import simulate
 
 REPO_ROOT = Path(__file__).parents[1]
 #: The directory from which netsim is imported, for the PYTHONPATH of subprocesses. An installed
 #: package has cached bytecode, which the source tree may lack.
 NETSIM_IMPORT_DIR = str(Path(netsim.__file__).parents[1])
 SECOND_PS = 10**12
+#: Simulates a run in which the load has the links to itself.
+simulate_data_plane = partial(simulate, ideal_swarm=True)
 
 #: Profiles that the text passed to `load_scenario_text` can refer to, by file name.
 PROFILE_YAML_BY_FILE = {
@@ -73,4 +76,6 @@ def load_scenario_text(
 
 def simulate_with_log(scenario: Scenario, replication: int = 0, seed: int = 1) -> RunRecord:
     """Simulate one run of the data plane and keep the log of every request."""
-    return simulate(scenario, build_model(scenario), seed, replication, keep_requests=True)
+    return simulate_data_plane(
+        scenario, build_model(scenario), seed, replication, keep_requests=True
+    )

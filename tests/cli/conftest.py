@@ -29,7 +29,7 @@ def workspace(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
 def simulator(monkeypatch: pytest.MonkeyPatch) -> FakeSimulator:
     """Replace the simulation engine with one that returns prepared records at once."""
     fake = FakeSimulator()
-    monkeypatch.setattr(runner, "get_simulator", lambda *_: fake)
+    monkeypatch.setattr(runner, "get_simulator", lambda *_, **__: fake)
     return fake
 
 

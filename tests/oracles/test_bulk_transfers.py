@@ -14,9 +14,10 @@ import pytest
 from netsim.network.build import build_model
 from netsim.results.records.run_record import RunRecord
 from netsim.simulation.dataplane.commands import CommandKind, DataPlaneCommand, LinkState
-from netsim.simulation.dataplane.engine import DataPlane, run_to_completion
+from netsim.simulation.dataplane.engine import DataPlane
 from netsim.simulation.dataplane.setup.topology import Topology
 from tests.helpers import load_scenario_text
+from tests.simulation.dataplane.planes import run_to_completion
 
 MSS = 1398  # The overlay MTU of 1450 minus 52 bytes of IP and TCP headers.
 FRAME_BYTES = 1538  # A full frame with preamble and interframe gap.

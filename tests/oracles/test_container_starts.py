@@ -13,8 +13,7 @@ from netsim.analysis.loading import loads
 from netsim.network.build import build_model
 from netsim.network.model.swarm_constants import load_swarm_constants
 from netsim.scenario.engine_versions import get_engine_behavior_value
-from netsim.simulation.coupling.fixed_point import simulate_with_control_plane
-from netsim.simulation.dataplane.engine import DataPlane
+from netsim.simulation.run import simulate
 from tests.helpers import REPO_ROOT
 
 SCENARIO_TEMPLATE = """
@@ -45,9 +44,7 @@ def simulate_container_starts(count: int) -> tuple[float, float]:
     samples = []
     with patch("netsim.simulation.controlplane.swarm.load_swarm_constants", lambda: table):
         for number in range(10):
-            record = simulate_with_control_plane(
-                DataPlane, scenario, model, 1, number, keep_requests=True
-            )
+            record = simulate(scenario, model, 1, number, keep_requests=True)
             last = max(
                 float(str(row["t_s"])) for row in record.timeline if row["what"] == "running"
             )

@@ -12,9 +12,10 @@ import pytest
 from netsim.core.time_units import PS_PER_S
 from netsim.network.build import build_model
 from netsim.network.linux.gro import count_merged_packets, load_napi_poll_budget
-from netsim.simulation.dataplane.engine import DataPlane, run_to_completion
+from netsim.simulation.dataplane.engine import DataPlane
 from netsim.simulation.dataplane.setup.topology import Topology
 from tests.helpers import REPO_ROOT, load_scenario_text
+from tests.simulation.dataplane.planes import run_to_completion
 
 DURATION_S = 0.02
 LONG_POLL_INTERVAL_PS = PS_PER_S  # Long enough that a poll finds all packets queued.

@@ -9,10 +9,11 @@ import pytest
 
 from netsim.network.build import build_model
 from netsim.results.records.run_record import REQUEST_OUTCOMES, RunRecord
-from netsim.simulation.coupling.fixed_point import simulate_with_control_plane
-from netsim.simulation.dataplane.engine import DataPlane, run_to_completion
+from netsim.simulation.dataplane.engine import DataPlane
 from netsim.simulation.dataplane.setup.topology import Topology
+from netsim.simulation.run import simulate
 from tests.helpers import load_scenario_text
+from tests.simulation.dataplane.planes import run_to_completion
 
 SCENARIO_TEMPLATE = """netsim: 1
 duration: {duration}
@@ -67,9 +68,7 @@ def test_link_failure_delays_connections_until_next_miimon_check(
         bond=f", bond: {{links: 2, mode: {mode}, miimon: 2s}}", load=load, duration="12s"
     )
     scenario = load_scenario_text(text + "faults: [{at: 4s, link_down: m-1, cable: 1}]\n", tmp_path)
-    record = simulate_with_control_plane(
-        DataPlane, scenario, build_model(scenario), 3, 0, keep_requests=True
-    )
+    record = simulate(scenario, build_model(scenario), 3, 0, keep_requests=True)
     detected_s = next(float(str(line["t_s"])) for line in record.timeline if line["what"] == "bond")
     assert 4 < detected_s <= 6
     log = record.workloads["users"].log

@@ -10,10 +10,11 @@ from netsim.core.time_units import PS_PER_S
 from netsim.network.build import build_model
 from netsim.network.stage import PacketStage, StageExecutionContext
 from netsim.results.records.run_record import RunRecord
-from netsim.simulation.dataplane.engine import DataPlane, run_to_completion
+from netsim.simulation.dataplane.engine import DataPlane
 from netsim.simulation.dataplane.setup.topology import Topology
 from tests.helpers import REPO_ROOT, load_scenario_text
 from tests.packets import PacketHarness
+from tests.simulation.dataplane.planes import run_to_completion
 
 DURATION_S = 0.05
 

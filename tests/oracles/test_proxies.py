@@ -13,9 +13,10 @@ import pytest
 
 from netsim.network.build import build_model
 from netsim.simulation.dataplane.commands import CommandKind, DataPlaneCommand
-from netsim.simulation.dataplane.engine import DataPlane, run_to_completion
+from netsim.simulation.dataplane.engine import DataPlane
 from netsim.simulation.dataplane.setup.topology import Topology
 from tests.helpers import REPO_ROOT, SECOND_PS, load_scenario_text
+from tests.simulation.dataplane.planes import run_to_completion
 
 MEASUREMENTS = json.loads((REPO_ROOT / "tests/data/lab/proxies.json").read_text())
 SCENARIO_TEMPLATE = """

@@ -16,9 +16,10 @@ import numpy.typing as npt
 import pytest
 
 from netsim.network.build import build_model
-from netsim.simulation.dataplane.engine import DataPlane, run_to_completion
+from netsim.simulation.dataplane.engine import DataPlane
 from netsim.simulation.dataplane.setup.topology import Topology
 from tests.helpers import REPO_ROOT, load_scenario_text
+from tests.simulation.dataplane.planes import run_to_completion
 
 NS3_RESULTS = json.loads(
     (REPO_ROOT / "tests/data/ns3/request_beside_bulk.json").read_text(encoding="utf-8")

@@ -17,9 +17,8 @@ from netsim.core.time_units import PS_PER_S
 from netsim.network.build import build_model
 from netsim.results.records.run_record import RunRecord
 from netsim.scenario.schema.load import ArrivalRate
-from netsim.simulation.dataplane.engine import simulate
 from netsim.simulation.dataplane.random_streams import make_interarrival_sampler
-from tests.helpers import load_scenario_text
+from tests.helpers import load_scenario_text, simulate_data_plane
 
 SEED = 1
 RUNS = 20
@@ -47,7 +46,7 @@ def simulate_runs(
     )
     scenario = load_scenario_text(text, folder)
     model = build_model(scenario)
-    return [simulate(scenario, model, SEED, replication) for replication in range(runs)]
+    return [simulate_data_plane(scenario, model, SEED, replication) for replication in range(runs)]
 
 
 def estimate_mean(samples: list[float]) -> tuple[float, float]:

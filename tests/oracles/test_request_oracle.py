@@ -19,8 +19,7 @@ from netsim.network.build import build_model
 from netsim.network.model.entities import Model
 from netsim.results.records.run_record import RequestLog, RunRecord
 from netsim.scenario import Scenario
-from netsim.simulation.dataplane.engine import simulate
-from tests.helpers import SECOND_PS, load_scenario_text
+from tests.helpers import SECOND_PS, load_scenario_text, simulate_data_plane
 from tests.oracles.request_oracle import OracleSimulation, RequestOutcomes
 
 PS_PER_NS = 1000
@@ -97,7 +96,7 @@ def run_engine_and_oracle(
     scenario: Scenario, model: Model, replication: int
 ) -> tuple[RunRecord, OracleSimulation]:
     """Run the engine and then the oracle, which replays the engine's open-loop arrivals."""
-    record = simulate(scenario, model, 1, replication, keep_requests=True)
+    record = simulate_data_plane(scenario, model, 1, replication, keep_requests=True)
     replayed = {}
     for name, load in scenario.load.items():
         log = record.workloads[name].log

@@ -13,10 +13,11 @@ from netsim.network.build import build_model
 from netsim.network.linux.shaping import count_packets_fitting_in_queue
 from netsim.network.stage import PacketStage, StageExecutionContext
 from netsim.results.records.run_record import RunRecord
-from netsim.simulation.dataplane.engine import DataPlane, run_to_completion
+from netsim.simulation.dataplane.engine import DataPlane
 from netsim.simulation.dataplane.setup.topology import Topology
 from tests.helpers import load_scenario_text
 from tests.packets import PacketHarness
+from tests.simulation.dataplane.planes import run_to_completion
 
 SECOND_PS = 10**12
 

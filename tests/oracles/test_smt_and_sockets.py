@@ -20,9 +20,10 @@ from netsim.network.linux.cpu_speed import (
 from netsim.network.linux.host_profile import load_profile
 from netsim.results.metrics.resources import ResourceStatistics, find_bottleneck
 from netsim.results.records.run_record import RunRecord
-from netsim.simulation.dataplane.engine import DataPlane, run_to_completion
+from netsim.simulation.dataplane.engine import DataPlane
 from netsim.simulation.dataplane.setup.topology import Topology
 from tests.helpers import load_scenario_text
+from tests.simulation.dataplane.planes import run_to_completion
 
 SCENARIO_TEMPLATE = """netsim: 1
 duration: 5s

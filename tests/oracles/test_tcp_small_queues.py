@@ -13,10 +13,11 @@ import pytest
 from netsim.network.build import build_model
 from netsim.network.linux.congestion.bbr_model import RATE_FIXED_POINT_BITS, SKB_PACING_TIME_NS
 from netsim.results.records.run_record import RunRecord
-from netsim.simulation.dataplane.engine import DataPlane, run_to_completion
+from netsim.simulation.dataplane.engine import DataPlane
 from netsim.simulation.dataplane.setup.topology import Topology
 from tests.helpers import load_scenario_text
 from tests.network.linux.congestion_harness import CongestionHarness
+from tests.simulation.dataplane.planes import run_to_completion
 
 MILLISECOND_PS = 10**9
 MSS = 1398  # For an overlay MTU of 1450.

@@ -7,7 +7,7 @@ import pytest
 
 from netsim.analysis.loading import loads
 from netsim.network.build import build_model
-from netsim.simulation.dataplane.engine import simulate
+from tests.helpers import simulate_data_plane
 from tests.scenario.helpers import (
     collect_codes_and_paths,
     collect_problems,
@@ -54,7 +54,7 @@ def test_requests_by_alias_finish_at_same_times_as_by_name() -> None:
     scenarios = loads(make_text("database", "cache")), loads(make_text("db", "box"))
 
     logs = [
-        simulate(scenario, build_model(scenario), 1, 0, keep_requests=True).workloads
+        simulate_data_plane(scenario, build_model(scenario), 1, 0, keep_requests=True).workloads
         for scenario in scenarios
     ]
 

@@ -10,8 +10,7 @@ import pytest
 import netsim
 from netsim.network.build import build_model
 from netsim.network.limits import check_limits
-from netsim.simulation.dataplane.engine import simulate
-from tests.helpers import REPO_ROOT, SECOND_PS
+from tests.helpers import REPO_ROOT, SECOND_PS, simulate_data_plane
 from tests.scenarios.shipped_runs import get_first_run, load_shipped
 from tools.record_baselines import (
     EXCEEDED_LIMIT_BY_SCENARIO,
@@ -76,7 +75,7 @@ def test_confidence_intervals_match_their_baseline(name: str) -> None:
 def test_every_packet_and_request_is_accounted_for(name: str) -> None:
     scenario = load_shortened(name)
 
-    record = simulate(scenario, build_model(scenario), 7, 3)
+    record = simulate_data_plane(scenario, build_model(scenario), 7, 3)
 
     for resource in record.resources.values():
         assert resource.arrived == resource.served + resource.dropped + resource.in_progress

@@ -9,7 +9,7 @@ import pytest
 from netsim.network.build import build_model
 from netsim.results.records.run_record import RunRecord
 from netsim.scenario.call_graph import count_requests_by_endpoint
-from netsim.simulation.dataplane.engine import simulate
+from tests.helpers import simulate_data_plane
 from tests.scenarios.shipped_runs import load_shipped
 
 LOAD_RPS = 300
@@ -34,7 +34,7 @@ CPU_PER_REQUEST_MS = (
 def simulate_shop(duration: str) -> RunRecord:
     """Return one run of the web shop."""
     scenario = load_shipped("web-shop", {"duration": duration})
-    return simulate(scenario, build_model(scenario), 1, 0)
+    return simulate_data_plane(scenario, build_model(scenario), 1, 0)
 
 
 def measure_per_request(

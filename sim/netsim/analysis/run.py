@@ -148,8 +148,7 @@ def run(
         progress.on_progress and (lambda fraction: on_progress(fraction * run_fraction)),
     )
     wall_s = time.perf_counter() - rule.started_at_s
-    engine_used = work.engine.removesuffix("-swarm")
-    result = build_result(model, records, engine_used, wall_s, baseline=baseline)
+    result = build_result(model, records, work.engine, wall_s, baseline=baseline)
     summary, is_summary_complete = _build_summary_unless_interrupted(
         CompletedSimulation(scenario, model, records, work.engine),
         "none" if interrupted else level,
@@ -179,7 +178,7 @@ def run(
         load=None if overrides.load == 1 else f"{overrides.load:.9g}x",
         seed=seed,
         runs=rule.planned_runs if interrupted else len(records),
-        engine=engine_used if engine == "auto" and scenario.load else engine,
+        engine=work.engine if engine == "auto" and scenario.load else engine,
         advice=level,
         ignore_limits=scenario.ignores_limits,
     )

@@ -82,10 +82,6 @@ network_entry_bytes: {value: 42, unit: B, source: "see member_state_bytes; Moby 
 control_packet_bytes: {value: 200, unit: B on the wire, source: "typical size of an encrypted memberlist ping, or of a gRPC heartbeat on an open TLS connection", confidence: low}
 queue_delay_step_s: {value: 0.01, unit: s, source: "assumed: queueing delays of control messages are rounded down to multiples of this, which is 2% of the probe timeout", confidence: low}
 min_link_fraction: {value: 0.01, unit: fraction of the link rate, source: "assumed: control traffic that uses less of a link is not passed to the data plane", confidence: low}
-start_tolerance_s: {value: 1, unit: s, source: "assumed: a run is not repeated if the load delays container starts and stops by less than this. A start takes 0.25 to 1 s, depending on other work on the machine", confidence: low}
-start_tolerance_fraction: {value: 0.5, unit: fraction of the duration, source: "assumed: the relative counterpart of start_tolerance_s. On a saturated node, start times vary this much with the number of queued requests", confidence: low}
-job_tolerance_s: {value: 0.25, unit: s, source: "assumed: a run is not repeated if the load delays the end of jobs by less than this. A status report takes as long to reach the managers", confidence: low}
-job_tolerance_fraction: {value: 0.03, unit: fraction of the duration, source: "assumed: the relative counterpart of job_tolerance_s", confidence: low}
 pull_link_fraction: {value: 0.5, unit: fraction of the link rate, source: "assumed: a node's image pulls and its load each get half of a link that both saturate, like two long TCP transfers", confidence: low}
 stream_rto_s: {value: 0.2, unit: s, source: "TCP_RTO_MIN; doubled for each retransmission (RFC 6298)", confidence: high}
 stream_probe_s: {value: 0.5, unit: s, source: "TCP_RESOURCE_PROBE_INTERVAL in include/net/tcp.h: the retry interval when the local kernel cannot send", confidence: high}

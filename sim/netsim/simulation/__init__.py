@@ -3,7 +3,8 @@
 The packages, from the caller down:
 
 - `runner` chooses the engine and runs the replications, in parallel if requested.
-- `coupling` runs the control plane and the data plane together.
+- `run` is one run: it puts both planes on one SimPy environment.
+- `coupling` derives further data plane commands from those of the control plane.
 - `controlplane` models managers, agents, gossip and faults as SimPy processes.
 - `dataplane` simulates requests and packets event by event (the `fast` and `reference` engines).
 - `analytic` treats bulk transfers as fluids (the `flow` engine).

@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 import math
-from collections.abc import Callable, Generator
-from heapq import heappop, heappush
+from collections.abc import Callable, Generator, Iterator
+from contextlib import contextmanager
+from heapq import heapify, heappop, heappush
 
 import simpy
 from simpy.core import EmptySchedule, StopSimulation
@@ -16,6 +17,8 @@ from netsim.core.time_units import PS_PER_S
 SimpyProcessGenerator = Generator[simpy.Event, object, None]
 #: The priority of an event that waits for all ordinary events at the same time.
 AFTER_OTHER_EVENTS = EventPriority(NORMAL + 1)
+#: Samples come before all other events of an instant, so that all processes see the same values.
+SAMPLE_PRIORITY = EventPriority(-2)
 
 
 class PicosecondEnvironment(simpy.Environment):
@@ -59,6 +62,10 @@ class PicosecondEnvironment(simpy.Environment):
         heappush(self._queue, (self.now_ps + delay_ps, priority, next(self._eid), event))
         return event
 
+    def next_sample(self, interval_ps: int) -> simpy.Event:
+        """Return the first event of the next instant that is a multiple of `interval_ps`."""
+        return self.timeout_ps(interval_ps - self.now_ps % interval_ps, SAMPLE_PRIORITY)
+
     def call_later(
         self, delay_ps: int, callback: Callable[[], None], priority: EventPriority = NORMAL
     ) -> None:
@@ -74,6 +81,25 @@ class PicosecondEnvironment(simpy.Environment):
         if self._before_advance is None:
             self._before_advance = simpy.Event(self)
         return self._before_advance
+
+    @contextmanager
+    def catch_up_from(self, start_ps: int) -> Iterator[None]:
+        """Start processes at an earlier time, and then run them alone up to the current time.
+
+        This creates a part of the model only when it is needed. The result is the same as if it had
+        existed from `start_ps`, provided that it has not interacted with the other parts so far.
+        """
+        now_ps, queue = self.now_ps, self._queue
+        suspended = self._before_advance, self._active_proc
+        self.now_ps, self._queue, self._before_advance, self._active_proc = start_ps, [], None, None
+        try:
+            yield
+            self.run_until_ps(now_ps)
+            queue += self._queue
+            heapify(queue)
+        finally:
+            self.now_ps, self._queue = now_ps, queue
+            self._before_advance, self._active_proc = suspended
 
     def peek(self) -> float:
         """Return the time of the next scheduled event in seconds, or infinity if there is none."""
@@ -93,18 +119,17 @@ class PicosecondEnvironment(simpy.Environment):
         if self._before_advance is not None and self._queue[0][0] > self.now_ps:
             event, self._before_advance = self._before_advance, None
             event._ok, event._value = True, self._queue[0][0]
-            self._run_callbacks(event)
+            callbacks, event.callbacks = event.callbacks, None  # type: ignore[assignment]
+            for callback in callbacks:
+                callback(event)
         self.now_ps, _, _, event = heappop(self._queue)  # type: ignore[assignment]
-        self._run_callbacks(event)
-
-    def _run_callbacks(self, event: simpy.Event) -> None:
-        callbacks, event.callbacks = iter(event.callbacks), None  # type: ignore[assignment]
+        callbacks, event.callbacks = event.callbacks, None  # type: ignore[assignment]
         try:
             for callback in callbacks:
                 callback(event)
         except StopSimulation:
             # As in SimPy, the remaining callbacks run first when the simulation continues.
-            if remaining := list(callbacks):
+            if remaining := callbacks[callbacks.index(callback) + 1 :]:
                 event.callbacks = remaining
                 self.schedule(event, EventPriority(-1))
             raise

@@ -9,8 +9,8 @@ from netsim.network.path.routes import build_request_packet_path
 from netsim.network.plugins import Bridge, Device, Devices, OverlayDriver, Veth, VxlanTunnel
 from netsim.network.stage import StageExecutionContext
 from netsim.scenario.schema.networks import NetworkSpec
-from netsim.simulation.dataplane.engine import simulate
 from netsim.testing import installed
+from tests.helpers import simulate_data_plane
 
 
 class UserSpaceRouter(Device):
@@ -45,7 +45,7 @@ def test_wakeup_stage_of_a_driver_is_a_delay_without_cpu_time() -> None:
         path = build_request_packet_path(
             model, determine_how_target_is_reached(model, "a", "b"), "a", "b", None
         )
-        log = simulate(scenario, model, 3, 1, keep_requests=True).workloads["x"].log
+        log = simulate_data_plane(scenario, model, 3, 1, keep_requests=True).workloads["x"].log
     wakes = [stage for stage in path.stages if stage.stage == "core.wake"]
     assert [(stage.node, stage.context, stage.resource) for stage in wakes] == [
         ("m-1", StageExecutionContext.DELAY, None),

@@ -9,8 +9,7 @@ import pytest
 from netsim.network.build import build_model
 from netsim.network.linux.contention import compute_cpu_time_with_contention_ps
 from netsim.network.linux.host_profile import load_profile
-from netsim.simulation.dataplane.engine import simulate
-from tests.helpers import load_scenario_text
+from tests.helpers import load_scenario_text, simulate_data_plane
 
 CONNTRACK_ENTRIES = 3 * 40  # 40 connections, each tracked in the host, sandbox and task namespaces.
 
@@ -56,7 +55,7 @@ def test_lookups_take_longer_in_table_with_few_buckets(tmp_path: Path) -> None:
         )
         scenario = load_scenario_text(SCENARIO_YAML, tmp_path)
         log = (
-            simulate(scenario, build_model(scenario), 1, 0, keep_requests=True)
+            simulate_data_plane(scenario, build_model(scenario), 1, 0, keep_requests=True)
             .workloads["users"]
             .log
         )

@@ -19,10 +19,11 @@ from netsim.network.path.routes import build_reply_packet_path, build_request_pa
 from netsim.network.stage import PacketPath, StageExecutionContext
 from netsim.results.records.run_record import RunRecord
 from netsim.simulation.dataplane.commands import CommandKind, DataPlaneCommand, LinkState
-from netsim.simulation.dataplane.engine import DataPlane, run_to_completion, simulate
+from netsim.simulation.dataplane.engine import DataPlane
 from netsim.simulation.dataplane.setup.route import PacketRoute
 from netsim.simulation.dataplane.setup.topology import Topology
-from tests.helpers import load_scenario_text
+from tests.helpers import load_scenario_text, simulate_data_plane
+from tests.simulation.dataplane.planes import run_to_completion
 
 SCENARIO_TEMPLATE = """netsim: 1
 duration: 2s
@@ -181,7 +182,7 @@ def test_receiver_with_smaller_mtu_than_sender_drops_fragments(folder: Path) -> 
 
 def simulate_with_mtu(mtu: int, folder: Path, *, encrypted: bool) -> RunRecord:
     scenario = load_scenario_text(make_scenario_yaml(mtu, encrypted=encrypted), folder)
-    return simulate(scenario, build_model(scenario), 3, 0, keep_requests=True)
+    return simulate_data_plane(scenario, build_model(scenario), 3, 0, keep_requests=True)
 
 
 @pytest.mark.parametrize("encrypted", [False, True])

@@ -7,8 +7,7 @@ from pathlib import Path
 from netsim.core.time_units import PS_PER_S
 from netsim.network.build import build_model
 from netsim.results.records.run_record import RequestLog, RunRecord
-from netsim.simulation.coupling.fixed_point import simulate_with_control_plane
-from netsim.simulation.dataplane.engine import DataPlane
+from netsim.simulation.run import simulate
 from tests.helpers import load_scenario_text
 
 WEB_SCENARIO_YAML = """netsim: 1
@@ -44,9 +43,7 @@ def web_scenario_yaml(
 def simulate_with_load(text: str, folder: Path, replication: int = 0) -> RunRecord:
     """Simulate one run of a YAML scenario with a fixed seed, and keep its request logs."""
     scenario = load_scenario_text(text, folder)
-    return simulate_with_control_plane(
-        DataPlane, scenario, build_model(scenario), 3, replication, keep_requests=True
-    )
+    return simulate(scenario, build_model(scenario), 3, replication, keep_requests=True)
 
 
 def failed_request_times_s(log: RequestLog) -> list[float]:

@@ -20,10 +20,11 @@ from netsim.network.model.swarm_constants import (
     load_swarm_constants,
 )
 from netsim.results.records.run_record import RunRecord
-from netsim.simulation.controlplane.simulate import build_swarm, simulate_control_plane
+from netsim.simulation.controlplane.simulate import build_swarm
 from netsim.simulation.controlplane.swarm import SwarmCluster
 from netsim.simulation.coupling.connect import connect_data_plane
 from netsim.simulation.dataplane.commands import CommandKind, DataPlaneCommand
+from netsim.simulation.run import simulate
 
 ValueT = TypeVar("ValueT")
 #: Milestones that depend on gossip. The others are identical without gossip, which takes most of
@@ -62,7 +63,7 @@ def scenario_yaml(
 def simulate_runs(scenario: str, count: int, seed: int = 1) -> list[RunRecord]:
     """Simulate the control plane of a YAML scenario `count` times, each for its full duration."""
     model = build_model(loads(scenario))
-    return [simulate_control_plane(model.scenario, model, seed, k) for k in range(count)]
+    return [simulate(model.scenario, model, seed, k) for k in range(count)]
 
 
 @dataclass(frozen=True)

@@ -12,11 +12,9 @@ from netsim.network.build import build_model
 from netsim.results.records.run_record import RunRecord
 from netsim.scenario.schema.services import Autoscale
 from netsim.simulation.controlplane.managers.autoscale import (
-    ScalingDecision,
     compute_desired_replicas,
 )
-from netsim.simulation.coupling.fixed_point import ControlAndDataPlaneFixedPointSolver
-from netsim.simulation.dataplane.engine import DataPlane, drain_requests
+from netsim.simulation.run import SimulationRun
 from tests.helpers import load_scenario_text
 from tests.simulation.controlplane.loaded_swarms import simulate_with_load
 
@@ -141,29 +139,28 @@ def test_autoscaler_follows_load_up_and_down_and_respects_cooldown(tmp_path: Pat
 
 
 def test_scaling_decision_does_not_change_earlier_requests(tmp_path: Path) -> None:
-    """Requests that finish before a decision have identical times in every iteration."""
-    scenario = load_scenario_text(
-        autoscale_scenario_yaml(arrivals="{poisson: 150/s}", duration=20), tmp_path
-    )
-    model = build_model(scenario)
-
-    def run(decisions: list[ScalingDecision]) -> RunRecord | ScalingDecision:
-        iteration = ControlAndDataPlaneFixedPointSolver(
-            DataPlane, model, 3, 0, lambda now_ps: False, keep_requests=True
+    """Requests that finish before the decision at 15 s are the same as without any decision."""
+    logs = [
+        simulate_with_load(
+            autoscale_scenario_yaml(target, "{poisson: 150/s}", interval=15, duration=20), tmp_path
         )
-        iteration.reactions = [*decisions]
-        plane, *_, decision = iteration.run_data_plane(iteration.run_control_plane())
-        return decision or drain_requests(plane)
-
-    first = run([])
-    assert isinstance(first, ScalingDecision)
-    assert (first.at_ps, first.timeline_detail.params["before"]) == (5 * PS_PER_S, 2)
-    results = [run([ScalingDecision(15 * PS_PER_S, "web", count)]) for count in (2, 12)]
-    logs = [run.workloads["users"].log for run in results if isinstance(run, RunRecord)]
+        .workloads["users"]
+        .log
+        for target in ("requests: 20/s", "requests: 200/s")
+    ]
     early = logs[0].finish_ps < 15 * PS_PER_S
     assert early.sum() > 1500
     assert (logs[0].finish_ps[early] == logs[1].finish_ps[early]).all()
     assert not np.array_equal(logs[0].finish_ps, logs[1].finish_ps)
+
+
+def test_autoscaler_corrects_a_manual_change_of_the_replicas(tmp_path: Path) -> None:
+    model = build_model(load_scenario_text(autoscale_scenario_yaml(duration=12), tmp_path))
+    run = SimulationRun(model, 3, 0)
+    run.env.run(until=7)
+    run.env.process(run.swarm.orchestrator.scale("web", 9))
+    steps = list_scaling_steps(run.run())
+    assert steps == [(5.0, "2 to 5"), (10.0, "9 to 5")]
 
 
 def test_two_services_can_scale_at_the_same_time(tmp_path: Path) -> None:

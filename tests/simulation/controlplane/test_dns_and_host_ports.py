@@ -15,9 +15,8 @@ from netsim.core.time_units import PS_PER_S
 from netsim.network.build import build_model
 from netsim.results.records.run_record import REQUEST_OUTCOMES, RequestLog, RunRecord
 from netsim.simulation.controlplane.simulate import build_swarm
-from netsim.simulation.coupling.fixed_point import simulate_with_control_plane
 from netsim.simulation.dataplane.commands import CommandKind
-from netsim.simulation.dataplane.engine import DataPlane
+from netsim.simulation.run import simulate
 from tests.helpers import load_scenario_text
 from tests.simulation.controlplane.swarms import record_commands
 
@@ -57,9 +56,7 @@ HEALTHCHECK_YAML = "{interval: 2s, failures: 3, timeout: 1s}"
 
 def simulate_at_rate(text: str, folder: Path, rate: int = 50, seed: int = 3) -> RunRecord:
     scenario = load_scenario_text(text.replace("RATE", str(rate)), folder)
-    return simulate_with_control_plane(
-        DataPlane, scenario, build_model(scenario), seed, 0, keep_requests=True
-    )
+    return simulate(scenario, build_model(scenario), seed, 0, keep_requests=True)
 
 
 def host_port_scenario_yaml(event: str, replicas: int = 3, check: str = HEALTHCHECK_YAML) -> str:

@@ -114,7 +114,7 @@ def test_idle_gossip_reduces_available_link_rate() -> None:
     model = build_model(loads(TWO_SITE_NODES_YAML + WAN_YAML))
     groups = ParallelLinkGroups(model)
     plane = DataPlane(Topology(model.scenario, model, 1, 0))
-    plane.apply(list(build_idle_gossip_commands(model, groups, CONSTANTS, plane.now_ps)))
+    plane.apply(list(build_idle_gossip_commands(model, groups, plane.now_ps)))
     steady = steady_gossip_bps(model, CONSTANTS)
     rates = groups.compute_traffic_bps_by_link_group(steady, steady)
     for group, names in enumerate(groups.resources):

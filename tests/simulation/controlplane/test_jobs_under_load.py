@@ -9,8 +9,7 @@ import pytest
 
 from netsim.core.time_units import PS_PER_S
 from netsim.network.build import build_model
-from netsim.simulation.coupling.fixed_point import simulate_with_control_plane
-from netsim.simulation.dataplane.engine import DataPlane
+from netsim.simulation.run import simulate
 from tests.helpers import load_scenario_text
 
 SCENARIO_YAML = """
@@ -33,9 +32,7 @@ operations: [{at: 4s, scale: {job: 1}}]
 
 def test_requests_are_slower_only_while_job_runs(tmp_path: Path) -> None:
     scenario = load_scenario_text(SCENARIO_YAML, tmp_path)
-    record = simulate_with_control_plane(
-        DataPlane, scenario, build_model(scenario), 3, 0, keep_requests=True
-    )
+    record = simulate(scenario, build_model(scenario), 3, 0, keep_requests=True)
     log = record.workloads["users"].log
     latency_s = (log.finish_ps - log.start_ps) / PS_PER_S
 

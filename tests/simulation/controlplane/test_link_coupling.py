@@ -16,23 +16,17 @@ from netsim.core.time_units import PS_PER_S
 from netsim.network.build import build_model
 from netsim.network.model.resource_labels import resource_label
 from netsim.results.records.run_record import RunRecord
-from netsim.simulation.controlplane.link_feedback import LinkLoadRecorder, LinkLoadTrace
+from netsim.simulation.controlplane.link_feedback import LinkMonitor
 from netsim.simulation.controlplane.simulate import build_swarm, collect_failovers
 from netsim.simulation.controlplane.swarm import SwarmCluster
-from netsim.simulation.controlplane.transmitters import ParallelLinkGroups
-from netsim.simulation.coupling.fixed_point import (
-    ControlAndDataPlaneFixedPointSolver,
-    find_first_command_difference,
-)
-from netsim.simulation.dataplane.commands import CommandKind
-from netsim.simulation.dataplane.engine import DataPlane
+from netsim.simulation.dataplane.commands import CommandKind, DataPlaneCommand
+from netsim.simulation.run import SimulationRun
 from tests.helpers import load_scenario_text
 from tests.simulation.controlplane.loaded_swarms import simulate_with_load
 from tests.simulation.controlplane.messages import assert_contains_message
 from tests.simulation.controlplane.swarms import get_member_states, scenario_yaml, swarm_from_yaml
 
 PS_PER_MS = PS_PER_S // 1000
-TICK_PS = 200 * PS_PER_MS
 
 
 def build_congested_cluster(
@@ -43,12 +37,12 @@ def build_congested_cluster(
     replication: int = 0,
 ) -> SwarmCluster:
     """Build a cluster with constant queueing delay and loss at the given transmitter groups."""
-    model = build_model(loads(scenario))
-    count = len(ParallelLinkGroups(model).resources)
-    steps, loss = np.zeros(count, np.int32), np.zeros(count, np.int8)
-    steps[groups], loss[groups] = wait_ms // 10, loss_tenths
-    load = LinkLoadTrace(10 * PS_PER_MS, TICK_PS, [(-model.scenario.warmup_ps, steps, loss)])
-    return build_swarm(model, 1, replication, link_load=load)
+    cluster = build_swarm(build_model(loads(scenario)), 1, replication)
+    delay_ps = np.zeros_like(cluster.underlay.queue_delay_ps)
+    drop_rate = np.zeros(len(delay_ps))
+    delay_ps[groups], drop_rate[groups] = wait_ms * PS_PER_MS, loss_tenths / 10
+    cluster.on_congestion(delay_ps, drop_rate)
+    return cluster
 
 
 def run_until_first_heartbeat(cluster: SwarmCluster, node: int) -> int:
@@ -74,14 +68,15 @@ def test_heartbeat_is_delayed_by_each_queue_on_its_path() -> None:
 
 
 def test_queue_delay_is_capped_by_time_until_link_recovers() -> None:
-    """12 MB would take a day at 1 kbit/s, but the rate recovers at 3 s and the queue drains."""
-    waits, no_loss = (8_640_000, 8_640_000, 1, 0), np.zeros(1, np.int8)
-    changes = [
-        (at * PS_PER_S, np.array([steps], np.int32), no_loss)
-        for at, steps in zip((0, 2, 3, 4), waits, strict=True)
-    ]
-    trace = LinkLoadTrace(10 * PS_PER_MS, TICK_PS, changes).cap_delays_to_keep_fifo_order()
-    assert [int(steps[0]) for _, steps, _ in trace.congestion_changes] == [301, 101, 1, 0]
+    """A day's backlog at 1 kbit/s takes 86 ms at 1 Gbit/s, once the limit has ended at 3 s."""
+    cluster = swarm_from_yaml(
+        "netsim: 1\nnodes: {m: {role: manager, nic: {rate: 1Gbit}}, w: {}}\n"
+        "faults: [{at: 0s, link: m-1, rate: 1kbit, for: 3s}]"
+    )
+    cluster.env.run(until=1)
+    cluster.on_congestion(np.array([86_400, 86_400, 1, 0]) * PS_PER_S, np.zeros(4))
+    delays_s = (cluster.underlay.queue_delay_ps / PS_PER_S).tolist()
+    assert delays_s == pytest.approx([2.0864, 86_400, 1, 0], abs=1e-4)
 
 
 def test_node_is_marked_down_if_heartbeat_delay_exceeds_5_s() -> None:
@@ -179,13 +174,6 @@ UPLOAD_YAML = "  up: {from: outside, to: 'store:9000', bulk: 20GiB, flows: 16}\n
 KILL_TASK_YAML = "faults: [{at: 40s, kill_task: web.1}]\n"
 
 
-def build_iteration(source: str, folder: Path) -> ControlAndDataPlaneFixedPointSolver:
-    model = build_model(load_scenario_text(source, folder))
-    return ControlAndDataPlaneFixedPointSolver(
-        DataPlane, model, 3, 0, lambda now_ps: False, keep_requests=True
-    )
-
-
 def list_down_nodes(result: RunRecord) -> list[object]:
     return [row["who"] for row in result.timeline if row["what"] == "node down"]
 
@@ -224,11 +212,7 @@ def test_recording_light_link_load_does_not_change_results(
         + "faults: [{at: 5s, crash: w-2}]\n"
     )
     recorded = simulate_with_load(source, tmp_path)
-    monkeypatch.setattr(
-        LinkLoadRecorder,
-        "advance_and_sample",
-        lambda self, plane, until_ps: plane.advance(until_ps),
-    )
+    monkeypatch.setattr(LinkMonitor, "_run", lambda self: (event for event in ()))
     unrecorded = simulate_with_load(source, tmp_path)
     assert recorded.timeline == unrecorded.timeline
     assert recorded.failovers == unrecorded.failovers
@@ -237,37 +221,6 @@ def test_recording_light_link_load_does_not_change_results(
     a, b = recorded.workloads["users"].log, unrecorded.workloads["users"].log
     assert np.array_equal(a.outcome, b.outcome)
     assert np.array_equal(a.finish_ps, b.finish_ps)
-
-
-def test_iterations_agree_up_to_first_differing_command(tmp_path: Path) -> None:
-    """Each iteration reproduces the previous one up to that time, which only moves forward."""
-    iteration = build_iteration(
-        SLOW_EDGE_YAML.replace("RATE", "20Mbit") + UPLOAD_YAML + KILL_TASK_YAML, tmp_path
-    )
-    first = iteration.run_control_plane()
-    plane, iteration.link_load, *_ = iteration.run_data_plane(first)
-    second = iteration.run_control_plane()
-    first_difference_ps = find_first_command_difference(
-        first.commands, second.commands, -PS_PER_S, 45 * PS_PER_S
-    )
-    assert first_difference_ps is not None
-    assert 5 * PS_PER_S < first_difference_ps < 40 * PS_PER_S
-    second_plane, second_load, *_ = iteration.run_data_plane(second)
-    early = [
-        [moment for moment in load.congestion_changes if moment[0] <= first_difference_ps]
-        for load in (iteration.link_load, second_load)
-    ]
-    assert len(early[0]) == len(early[1]) > 10
-    assert all((a[1] == b[1]).all() for a, b in zip(*early, strict=True))
-    assert all((a[2] == b[2]).all() for a, b in zip(*early, strict=True))
-    logs = [plane.topology.request_stats for plane in (plane, second_plane)]
-    assert logs[0] is not logs[1]
-    iteration.link_load = second_load
-    third = iteration.run_control_plane()
-    next_difference_ps = find_first_command_difference(
-        second.commands, third.commands, -PS_PER_S, 45 * PS_PER_S
-    )
-    assert next_difference_ps is None or next_difference_ps > first_difference_ps
 
 
 IMAGE_PULL_YAML = """netsim: 1
@@ -297,22 +250,14 @@ def test_image_pull_and_requests_share_link_bandwidth(
     requests queue.
     """
     scenario = load_scenario_text(IMAGE_PULL_YAML.replace("SIZE", size), tmp_path)
-    iteration = ControlAndDataPlaneFixedPointSolver(
-        DataPlane, build_model(scenario), 3, 0, lambda now_ps: False, keep_requests=True
-    )
-    result = iteration.run()
-    background = [
-        change
-        for change in iteration.run_control_plane().commands
-        if change.kind == CommandKind.BACKGROUND_TRAFFIC
-    ]
-    shares = [change for change in background if change.at_ps > -PS_PER_S]
-    gossip = {
-        (c.subject, c.link.direction): c.value
-        for c in background
-        if c.at_ps == -PS_PER_S and c.link is not None
-    }
-    assert [c.value - gossip["w-1", "receives"] for c in shares] == [50_000_000, 0]
+    run = SimulationRun(build_model(scenario), 3, 0, keep_requests=True)
+    commands: list[DataPlaneCommand] = []
+    run.swarm.channel.subscribe(commands.append, CommandKind.BACKGROUND_TRAFFIC)
+    result = run.run()
+    shares = [command for command in commands if command.at_ps > 0]
+    assert len(shares) == 2
+    assert shares[0].value - shares[1].value == 50_000_000
+    assert shares[1].value < 10_000  # Only gossip remains.
     assert {c.subject for c in shares} == {"w-1"}
     pull_s = (shares[1].at_ps - shares[0].at_ps) / PS_PER_S
     assert min_s <= pull_s <= max_s

@@ -16,8 +16,7 @@ import pytest
 from netsim.core.time_units import PS_PER_S
 from netsim.network.build import build_model
 from netsim.results.records.run_record import REQUEST_OUTCOMES, RunRecord
-from netsim.simulation.coupling.fixed_point import simulate_with_control_plane
-from netsim.simulation.dataplane.engine import DataPlane
+from netsim.simulation.run import simulate
 from tests.helpers import load_scenario_text
 
 TRAEFIK_YAML = """
@@ -91,9 +90,7 @@ def simulate_traefik(
             "    replicas: 4\n", f"    replicas: 4\n    update_config: {update_config}\n"
         )
     scenario = load_scenario_text(text + event, folder)
-    return simulate_with_control_plane(
-        DataPlane, scenario, build_model(scenario), 1, replication, keep_requests=True
-    )
+    return simulate(scenario, build_model(scenario), 1, replication, keep_requests=True)
 
 
 @pytest.mark.slow

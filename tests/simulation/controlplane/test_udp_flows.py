@@ -17,10 +17,11 @@ from netsim.core.time_units import PS_PER_S
 from netsim.network.build import build_model
 from netsim.results.records.run_record import REQUEST_OUTCOMES, RequestLog, RunRecord
 from netsim.simulation.dataplane.commands import CommandKind, DataPlaneCommand
-from netsim.simulation.dataplane.engine import DataPlane, run_to_completion
+from netsim.simulation.dataplane.engine import DataPlane
 from netsim.simulation.dataplane.setup.topology import Topology
 from tests.helpers import load_scenario_text
 from tests.simulation.controlplane.loaded_swarms import simulate_with_load
+from tests.simulation.dataplane.planes import run_to_completion
 
 UDP_FLOWS_YAML = """netsim: 1
 duration: 40s

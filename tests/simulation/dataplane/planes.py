@@ -7,9 +7,13 @@ from collections.abc import Sequence
 from pathlib import Path
 
 from netsim.network.build import build_model
-from netsim.results.records.run_record import REQUEST_OUTCOMES, RequestLog
+from netsim.results.records.run_record import REQUEST_OUTCOMES, RequestLog, RunRecord
 from netsim.simulation.dataplane.commands import DataPlaneCommand
-from netsim.simulation.dataplane.engine import DataPlane
+from netsim.simulation.dataplane.engine import (
+    MAX_REQUEST_DRAIN_TIME_PS,
+    REQUEST_DRAIN_STEP_PS,
+    DataPlane,
+)
 from netsim.simulation.dataplane.setup.topology import Topology
 from tests.helpers import load_scenario_text
 
@@ -29,6 +33,16 @@ def build_plane(
     plane = DataPlane(Topology(scenario, build_model(scenario), 1, replication, keep_requests=True))
     plane.apply(commands)
     return plane
+
+
+def run_to_completion(plane: DataPlane) -> RunRecord:
+    """Drive a data plane without SimPy until the requests of the measured period have finished."""
+    end_ps = plane.topology.scenario.duration
+    for until_ps in range(end_ps, end_ps + MAX_REQUEST_DRAIN_TIME_PS + 1, REQUEST_DRAIN_STEP_PS):
+        plane.advance(until_ps)
+        if plane.stopped or not plane.count_open_requests():
+            break
+    return plane.collect_run_statistics(complete=not plane.stopped)
 
 
 def list_outcomes(log: RequestLog) -> list[str]:

@@ -27,17 +27,18 @@ from netsim.network.model.entities import Model
 from netsim.results.records.run_record import REQUEST_OUTCOMES, RunRecord, WorkloadRecord
 from netsim.scenario import Scenario
 from netsim.scenario.load_factor import scale_scenario_load_and_duration
-from netsim.simulation.coupling.fixed_point import simulate_with_control_plane
 from netsim.simulation.dataplane.commands import (
     AddressHolder,
     CommandKind,
     DataPlaneCommand,
     LinkState,
 )
-from netsim.simulation.dataplane.engine import DataPlane, run_to_completion
+from netsim.simulation.dataplane.engine import DataPlane, create_interpreter
 from netsim.simulation.dataplane.setup.topology import Topology
+from netsim.simulation.run import simulate
 from tests.helpers import REPO_ROOT, SECOND_PS, load_scenario_text
 from tests.simulation.dataplane.late_tasks import create_task_like
+from tests.simulation.dataplane.planes import run_to_completion
 from tests.simulation.dataplane.random_scenarios import Step
 
 DATA_DIR = REPO_ROOT / "tests/data/dataplane"
@@ -51,7 +52,6 @@ MIN_RESTART_DELAY_PS = 100 * 10**9
 #: Lives as long as the process, because profiles are read again when a swarm creates tasks.
 SCENARIO_DIR = tempfile.TemporaryDirectory()
 
-PlaneFactory = Callable[[Topology], DataPlane]
 RunSummary = dict[str, Any]
 
 
@@ -78,13 +78,13 @@ class ScriptedCase:
         scenario.ignore_limits()
         return Topology(scenario, build_model(scenario), scenario.seed, 1, keep_requests=True)
 
-    def run_and_summarize(self, create_plane: PlaneFactory = DataPlane) -> RunSummary:
+    def run_and_summarize(self, engine: str = "fast") -> RunSummary:
         """Run the case and return the summary that is compared with the recording."""
-        return summarize_run(*self.run(create_plane))
+        return summarize_run(*self.run(engine))
 
-    def run(self, create_plane: PlaneFactory = DataPlane) -> tuple[RunRecord, list[object]]:
+    def run(self, engine: str = "fast") -> tuple[RunRecord, list[object]]:
         """Run the case and return its record and the link samples taken before each step."""
-        plane = create_plane(self.build_topology())
+        plane = DataPlane(self.build_topology(), None, create_interpreter(engine))
         samples: list[object] = []
         links = sorted(plane.topology.resources.links)
         for at_ps, step in sorted(map(parse_step_time, self.steps), key=lambda pair: pair[0]):
@@ -282,11 +282,9 @@ class SwarmCase:
 
     load_inputs: Callable[[], tuple[Scenario, Model]]
 
-    def run_and_summarize(self, create_plane: type[DataPlane] = DataPlane) -> RunSummary:
+    def run_and_summarize(self, engine: str = "fast") -> RunSummary:
         """Run the case and return the summary that is compared with the recording."""
-        return summarize_run(
-            simulate_with_control_plane(create_plane, *self.load_inputs(), 3, 1, keep_requests=True)
-        )
+        return summarize_run(simulate(*self.load_inputs(), 3, 1, engine=engine, keep_requests=True))
 
 
 def iter_swarm_cases() -> Iterator[tuple[str, SwarmCase]]:

@@ -9,9 +9,8 @@ import pytest
 
 from netsim.results.records.run_record import RunRecord
 from netsim.simulation.dataplane.commands import CommandKind, DataPlaneCommand
-from netsim.simulation.dataplane.engine import run_to_completion
 from tests.helpers import SECOND_PS
-from tests.simulation.dataplane.planes import build_plane, count_outcomes
+from tests.simulation.dataplane.planes import build_plane, count_outcomes, run_to_completion
 
 SCENARIO = """netsim: 1
 duration: 4s

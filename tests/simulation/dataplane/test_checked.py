@@ -9,7 +9,7 @@ import pytest
 import netsim
 from netsim.core.jit.checked.build import CheckError
 from netsim.core.jit.checked.runtime import Violation
-from netsim.simulation.dataplane.engine import create_checked_data_plane
+from netsim.simulation.dataplane.engine import DataPlane, create_interpreter
 from netsim.simulation.dataplane.handlers.primitives import release_attempt
 from tests.helpers import REPO_ROOT
 from tests.simulation.dataplane.recorded_runs import load_all_cases, load_recorded_results
@@ -36,11 +36,11 @@ def test_shipped_scenario_gives_the_same_result_as_without_checks(name: str) -> 
 
 @pytest.mark.parametrize("name", list(RESULTS)[::CASE_STRIDE])
 def test_recorded_run_is_reproduced(name: str) -> None:
-    assert CASES[name].run_and_summarize(create_checked_data_plane) == RESULTS[name]
+    assert CASES[name].run_and_summarize("checked") == RESULTS[name]
 
 
 def test_planted_row_id_is_reported() -> None:
-    plane = create_checked_data_plane(CASES["random-31"].build_topology())
+    plane = DataPlane(CASES["random-31"].build_topology(), None, create_interpreter("checked"))
     run = plane.memory.run
     for workload_id in range(run.workloads.rows):
         run.workloads[workload_id].client_list_offset = run.int_lists.rows + 1000
@@ -50,7 +50,7 @@ def test_planted_row_id_is_reported() -> None:
 
 
 def test_planted_extra_release_is_reported() -> None:
-    plane = create_checked_data_plane(CASES["random-31"].build_topology())
+    plane = DataPlane(CASES["random-31"].build_topology(), None, create_interpreter("checked"))
     plane.advance(plane.topology.scenario.duration)
     freed_id = plane.memory.run.attempts.free
     with pytest.raises(CheckError) as raised:

@@ -15,11 +15,10 @@ import pytest
 
 from netsim.network.build import build_model
 from netsim.results.records.run_record import REQUEST_OUTCOMES, RequestLog
-from netsim.simulation.coupling.fixed_point import simulate_with_control_plane
 from netsim.simulation.dataplane.commands import CommandKind, DataPlaneCommand
-from netsim.simulation.dataplane.engine import DataPlane, run_to_completion
+from netsim.simulation.run import simulate
 from tests.helpers import SECOND_PS, load_scenario_text
-from tests.simulation.dataplane.planes import build_plane
+from tests.simulation.dataplane.planes import build_plane, run_to_completion
 
 SCENARIO = """
 netsim: 1
@@ -140,9 +139,7 @@ load:
 operations: [{at: 3s, scale: {collector: 1}}]
 """
     scenario = load_scenario_text(text, tmp_path)
-    record = simulate_with_control_plane(
-        DataPlane, scenario, build_model(scenario), 1, 0, keep_requests=True
-    )
+    record = simulate(scenario, build_model(scenario), 1, 0, keep_requests=True)
     assert set(record.workloads["before"].log.outcome) == {REQUEST_OUTCOMES.index("no_backend")}
     assert set(record.workloads["behind"].log.outcome) == {0}
 

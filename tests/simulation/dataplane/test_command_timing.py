@@ -9,9 +9,9 @@ import pytest
 
 from netsim.simulation.dataplane.command_registry import COMMAND_HANDLERS
 from netsim.simulation.dataplane.commands import CommandKind, DataPlaneCommand, LinkState
-from netsim.simulation.dataplane.engine import DataPlane, run_to_completion
+from netsim.simulation.dataplane.engine import DataPlane
 from tests.helpers import SECOND_PS
-from tests.simulation.dataplane.planes import build_plane, list_outcomes
+from tests.simulation.dataplane.planes import build_plane, list_outcomes, run_to_completion
 
 SCENARIO = """
 netsim: 1

@@ -15,9 +15,9 @@ import pytest
 from netsim.network.devices import Host
 from netsim.simulation.dataplane.commands import CommandKind, DataPlaneCommand
 from netsim.simulation.dataplane.device_counters import attach_hosts, attach_switch
-from netsim.simulation.dataplane.engine import DataPlane, run_to_completion
+from netsim.simulation.dataplane.engine import DataPlane
 from tests.helpers import SECOND_PS
-from tests.simulation.dataplane.planes import build_plane
+from tests.simulation.dataplane.planes import build_plane, run_to_completion
 
 SCENARIO = """
 netsim: 1

@@ -10,8 +10,7 @@ from scipy.stats import chisquare
 
 from netsim.network.build import build_model
 from netsim.results.records.run_record import REQUEST_OUTCOMES, RunRecord
-from netsim.simulation.dataplane.engine import simulate
-from tests.helpers import SECOND_PS, load_scenario_text, simulate_with_log
+from tests.helpers import SECOND_PS, load_scenario_text, simulate_data_plane, simulate_with_log
 
 SCENARIO = """
 netsim: 1
@@ -46,7 +45,7 @@ def run_scenario(
         connection=connection,
     )
     scenario = load_scenario_text(text, folder)
-    return simulate(scenario, build_model(scenario), seed, 0, keep_requests=True)
+    return simulate_data_plane(scenario, build_model(scenario), seed, 0, keep_requests=True)
 
 
 def count_served_by_task(record: RunRecord, replicas: int = 5) -> list[int]:
@@ -83,7 +82,9 @@ def test_vip_uses_round_robin_and_tasks_name_is_random(tmp_path: Path) -> None:
             "connection": "new",
         }
         scenario = load_scenario_text(text.format(target=target, **placeholders), tmp_path)
-        counts[target] = count_served_by_task(simulate(scenario, build_model(scenario), 1, 0))
+        counts[target] = count_served_by_task(
+            simulate_data_plane(scenario, build_model(scenario), 1, 0)
+        )
     assert counts["rr"] == [399, 400, 400, 400, 400]
     assert counts["tasks.rr"] != counts["rr"]
     assert chisquare(counts["tasks.rr"]).pvalue > 1e-6
@@ -104,7 +105,11 @@ def test_cached_answer_expires_after_ttl(tmp_path: Path) -> None:
     scenario = load_scenario_text(
         text.format(more=", dns: {cache: true}", **placeholders), tmp_path
     )
-    log = simulate(scenario, build_model(scenario), 1, 0, keep_requests=True).workloads["asks"].log
+    log = (
+        simulate_data_plane(scenario, build_model(scenario), 1, 0, keep_requests=True)
+        .workloads["asks"]
+        .log
+    )
     query_minutes = [
         start_ps // (60 * 10**12)
         for start_ps, split in zip(log.start_ps, log.split, strict=True)
@@ -153,7 +158,11 @@ def test_query_lost_to_race_is_retried_once_after_5_s(
         profile="race.yaml", replicas=5, target="rr", rate=100, more="", connection="new"
     )
     scenario = load_scenario_text(text.replace("duration: 4s", "duration: 16s"), tmp_path)
-    log = simulate(scenario, build_model(scenario), 1, 0, keep_requests=True).workloads["asks"].log
+    log = (
+        simulate_data_plane(scenario, build_model(scenario), 1, 0, keep_requests=True)
+        .workloads["asks"]
+        .log
+    )
     early = [i for i, start_ps in enumerate(log.start_ps) if start_ps < 5 * SECOND_PS]
     latencies_s = [int(log.finish_ps[i] - log.start_ps[i]) // SECOND_PS for i in early]
     outcomes = [REQUEST_OUTCOMES[log.outcome[i]] for i in early]

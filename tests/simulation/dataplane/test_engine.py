@@ -13,11 +13,11 @@ import pytest
 from netsim.network.build import build_model
 from netsim.simulation.dataplane import engine
 from netsim.simulation.dataplane.commands import CommandKind, DataPlaneCommand
-from netsim.simulation.dataplane.engine import DataPlane, run_to_completion
+from netsim.simulation.dataplane.engine import DataPlane
 from netsim.simulation.dataplane.setup.topology import Topology
 from netsim.simulation.dataplane.tables import NEVER
 from tests.helpers import SECOND_PS, load_scenario_text
-from tests.simulation.dataplane.planes import build_plane
+from tests.simulation.dataplane.planes import build_plane, run_to_completion
 
 SCENARIO = """
 netsim: 1

@@ -16,10 +16,10 @@ import pytest
 
 from netsim.results.records.run_record import RequestLog, RunRecord
 from netsim.simulation.dataplane.commands import CommandKind, DataPlaneCommand, LinkState
-from netsim.simulation.dataplane.engine import DataPlane, run_to_completion
+from netsim.simulation.dataplane.engine import DataPlane
 from tests.helpers import SECOND_PS
 from tests.simulation.dataplane.late_tasks import create_task_like
-from tests.simulation.dataplane.planes import build_plane, list_outcomes
+from tests.simulation.dataplane.planes import build_plane, list_outcomes, run_to_completion
 
 MS_PS = SECOND_PS // 1000
 SCENARIO = """

@@ -11,10 +11,9 @@ import netsim
 from netsim.network.build import build_model
 from netsim.results.records.run_record import RunRecord
 from netsim.simulation.controlplane.faults.targets import resolve_nodes
-from netsim.simulation.controlplane.swarm import SwarmCluster
+from netsim.simulation.controlplane.simulate import build_swarm
 from netsim.simulation.dataplane.commands import CommandKind, DataPlaneCommand
-from netsim.simulation.dataplane.engine import run_to_completion
-from tests.simulation.dataplane.planes import build_plane
+from tests.simulation.dataplane.planes import build_plane, run_to_completion
 
 #: Two nodes that serve requests of 8 ms at a constant rate. The placeholders are each node's cores,
 #: the hypervisors and each node's request rate.
@@ -98,6 +97,6 @@ def test_failed_node_frees_shared_core(tmp_path: Path) -> None:
 def test_hypervisor_name_resolves_to_all_its_nodes() -> None:
     scenario = netsim.load(Path(__file__).parents[3] / "scenarios" / "hypervisor.yaml")
     model = build_model(scenario)
-    swarm = SwarmCluster(model, 1, 1)
+    swarm = build_swarm(model, 1, 1)
     names = [list(model.nodes)[k] for k in resolve_nodes(swarm, "hv-b")]
     assert names == ["manager-2", "worker-2", "worker-5", "worker-8"]

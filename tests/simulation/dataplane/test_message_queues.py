@@ -12,9 +12,8 @@ from netsim.network.build import build_model
 from netsim.results.records.run_record import RunRecord
 from netsim.scenario import Scenario
 from netsim.scenario.problems import ScenarioError
-from netsim.simulation.coupling.fixed_point import simulate_with_control_plane
-from netsim.simulation.dataplane.engine import DataPlane, simulate
-from tests.helpers import load_scenario_text, simulate_with_log
+from netsim.simulation.run import simulate
+from tests.helpers import load_scenario_text, simulate_data_plane, simulate_with_log
 
 SCENARIO = """
 netsim: 1
@@ -43,11 +42,11 @@ def compute_mmc_queue_length(rate_per_s: float, service_s: float, servers: int) 
 
 def run_with_control_plane(text: str, folder: Path) -> RunRecord:
     scenario = load_scenario_text(text, folder)
-    return simulate_with_control_plane(DataPlane, scenario, build_model(scenario), 1, 0)
+    return simulate(scenario, build_model(scenario), 1, 0)
 
 
 def run_without_log(scenario: Scenario, replication: int) -> RunRecord:
-    return simulate(scenario, build_model(scenario), 1, replication)
+    return simulate_data_plane(scenario, build_model(scenario), 1, replication)
 
 
 def is_message_count_conserved(record: RunRecord) -> bool:

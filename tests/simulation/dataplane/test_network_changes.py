@@ -17,9 +17,8 @@ import pytest
 from netsim.network.build import build_model
 from netsim.results.records.run_record import REQUEST_OUTCOMES, RequestLog, RunRecord
 from netsim.simulation.controlplane.simulate import build_swarm
-from netsim.simulation.coupling.fixed_point import simulate_with_control_plane
 from netsim.simulation.dataplane.commands import CommandKind
-from netsim.simulation.dataplane.engine import DataPlane
+from netsim.simulation.run import simulate
 from tests.helpers import SECOND_PS, load_scenario_text
 from tests.simulation.controlplane.swarms import record_commands
 
@@ -57,9 +56,7 @@ CONNECT_KK_S, CONNECT_OV_S, LEAVE_KK_S, LEAVE_MM_S, LEAVE_OW_S = 0.5, 1.0, 1.5, 
 def run_scenario(text: str = CHANGING_NETWORKS) -> RunRecord:
     with TemporaryDirectory() as folder:
         scenario = load_scenario_text(text, Path(folder))
-        return simulate_with_control_plane(
-            DataPlane, scenario, build_model(scenario), 3, 0, keep_requests=True
-        )
+        return simulate(scenario, build_model(scenario), 3, 0, keep_requests=True)
 
 
 def get_log(workload: str) -> RequestLog:

@@ -8,9 +8,8 @@ import pytest
 
 from netsim.results.records.run_record import RunRecord
 from netsim.simulation.dataplane.commands import CommandKind, DataPlaneCommand, LinkState
-from netsim.simulation.dataplane.engine import run_to_completion
 from tests.helpers import SECOND_PS
-from tests.simulation.dataplane.planes import build_plane
+from tests.simulation.dataplane.planes import build_plane, run_to_completion
 
 #: The only cost is either 1 s of CPU work or 1 s of transmission (10 MB at 80 Mbit/s).
 ONE_REQUEST = """netsim: 1

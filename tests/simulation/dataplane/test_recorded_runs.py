@@ -14,7 +14,6 @@ import os
 
 import pytest
 
-from netsim.simulation.dataplane.engine import create_pure_python_data_plane
 from netsim.simulation.dataplane.handlers import lazy_units
 from tests.simulation.dataplane.random_scenarios import generate_case
 from tests.simulation.dataplane.recorded_runs import (
@@ -60,11 +59,11 @@ def test_prefetching_does_not_change_results(name: str, monkeypatch: pytest.Monk
 
 @pytest.mark.parametrize("name", RESULTS if CASE_STRIDE == 1 else INTERPRETED_CASES)
 def test_interpreted_engine_matches_recording(name: str) -> None:
-    assert CASES[name].run_and_summarize(create_pure_python_data_plane) == RESULTS[name]
+    assert CASES[name].run_and_summarize("reference") == RESULTS[name]
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("seed", range(2000, 2300) if CASE_STRIDE == 1 else (2000, 2009))
 def test_interpreted_engine_matches_compiled_engine_on_new_random_case(seed: int) -> None:
     case = ScriptedCase(*generate_case(seed))
-    assert case.run_and_summarize(create_pure_python_data_plane) == case.run_and_summarize()
+    assert case.run_and_summarize("reference") == case.run_and_summarize()

@@ -13,8 +13,7 @@ from netsim.network.build import build_model
 from netsim.network.limits import check_limits
 from netsim.results.records.run_record import REQUEST_OUTCOMES, RunRecord
 from netsim.scenario import Scenario
-from netsim.simulation.coupling.fixed_point import simulate_with_control_plane
-from netsim.simulation.dataplane.engine import DataPlane
+from netsim.simulation.run import simulate
 from tests.helpers import REPO_ROOT, load_scenario_text
 
 REPORTS: dict[str, dict[str, Any]] = yaml.safe_load(
@@ -65,7 +64,7 @@ def test_simulation_matches_user_report(name: str, variant: str, tmp_path: Path)
     if expected.keys() <= {"limits"}:
         return
     scenario.ignore_limits()
-    record = simulate_with_control_plane(DataPlane, scenario, build_model(scenario), 1, 0)
+    record = simulate(scenario, build_model(scenario), 1, 0)
     for workload, causes in expected.get("failed", {}).items():
         assert compute_failure_fractions(record, workload) == pytest.approx(causes, abs=0.06)
     for workload, per_s in expected.get("per_s", {}).items():

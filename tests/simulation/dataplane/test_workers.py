@@ -12,11 +12,12 @@ import netsim
 from netsim.analysis.loading import loads
 from netsim.core.jit.interpreted import Interpreter
 from netsim.network.build import build_model
-from netsim.simulation.dataplane.engine import DataPlane, run_to_completion
+from netsim.simulation.dataplane.engine import DataPlane
 from netsim.simulation.dataplane.handlers import cpu, server
 from netsim.simulation.dataplane.handlers.opcodes import Opcode
 from netsim.simulation.dataplane.memory import DataPlaneMemory
 from netsim.simulation.dataplane.setup.topology import Topology
+from tests.simulation.dataplane.planes import run_to_completion
 
 #: A proxy on two managers, in front of services with explicit worker limits.
 SHOP = """

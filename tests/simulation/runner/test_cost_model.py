@@ -132,10 +132,10 @@ def test_fault_adds_cost_of_heartbeats() -> None:
 @pytest.mark.parametrize(
     ("text", "engine"),
     [
-        (write_busy_scenario("bulk: 1GiB"), "fast-swarm"),
+        (write_busy_scenario("bulk: 1GiB"), "fast"),
         (write_busy_scenario("bulk: 30TiB"), "flow"),
-        (write_busy_scenario("bulk: 30TiB") + "faults: [{at: 1s, crash: worker-2}]", "fast-swarm"),
-        (write_busy_scenario("rate: 20000/s, connection: {pool: 400}", "4h"), "fast-swarm"),
+        (write_busy_scenario("bulk: 30TiB") + "faults: [{at: 1s, crash: worker-2}]", "fast"),
+        (write_busy_scenario("rate: 20000/s, connection: {pool: 400}", "4h"), "fast"),
     ],
     ids=["small-transfer", "large-transfer", "large-transfer-with-fault", "many-requests"],
 )

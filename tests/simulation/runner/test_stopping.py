@@ -25,7 +25,7 @@ def simulated_indices(monkeypatch: pytest.MonkeyPatch) -> list[int]:
         indices.append(index)
         return make_run_record(index)
 
-    monkeypatch.setattr(runner, "get_simulator", lambda name: simulate)
+    monkeypatch.setattr(runner, "get_simulator", lambda *_, **__: simulate)
     return indices
 
 

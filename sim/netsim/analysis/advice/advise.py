@@ -61,7 +61,6 @@ from netsim.results.schema.summary import (
     Summary,
 )
 from netsim.scenario.schema.root import Scenario
-from netsim.simulation.coupling.control_events import ControlPlaneCache
 
 AdviceLevel = Literal["none", "quick", "full"]
 ADVICE_LEVELS: tuple[AdviceLevel, ...] = ("none", "quick", "full")
@@ -124,8 +123,7 @@ def build_capacity_and_advice_summary(
     """
     # The compiled engine gives the same numbers as the reference engine, 100 times as fast.
     run = run._replace(engine=run.engine.replace("reference", "fast"))
-    engine = run.engine.removesuffix("-swarm")
-    with TrialRunner(engine, run.records[0].seed, [1], 1, stop, on_trial) as runner:
+    with TrialRunner(run.engine, run.records[0].seed, [1], 1, stop, on_trial) as runner:
         events = sum(record.events for record in run.records)
         runner.event_budget = _LIMITS_BY_ADVICE_LEVEL[level].trial_to_original_events_ratio * max(
             MIN_BASE_EVENT_COUNT_FOR_TRIAL_BUDGET, events
@@ -192,11 +190,10 @@ class _SummaryBuilder:
         ]
         node_failure = None
         if has_budget and not has_events and findings.capacity_search is not None:
-            engine, cache = f"{runner.engine}-swarm", ControlPlaneCache()
             node_failure = simulate_node_failure(
                 run.model,
                 run.records[0],
-                lambda variant: runner.simulate(variant, engine, 0, cache),
+                lambda variant: runner.simulate(variant, runner.engine, 0),
             )
         changes = [
             self._build_recommendation(*each, findings.main_workload)

@@ -14,7 +14,6 @@ from netsim.network.build import build_model
 from netsim.results.records.run_record import RunRecord
 from netsim.scenario.problems import ScenarioError
 from netsim.scenario.schema.root import Scenario
-from netsim.simulation.coupling.control_events import ControlPlaneCache
 from netsim.simulation.runner.executor import WorkerPool
 from netsim.simulation.runner.run import (
     SimulationJob,
@@ -113,7 +112,7 @@ class TrialRunner:
         except ScenarioError as error:
             reason = message("overload.invalid", problem=error.problems[0].summary)
             return TrialOutcome("fail", reason=reason)
-        job = SimulationJob(model, check_engine(self.engine, scenario), self.seed)
+        job = SimulationJob(model, check_engine(self.engine, scenario), self.seed, ideal_swarm=True)
         use_intervals = self.checkpoints[-1] > 1
         records: list[RunRecord] = []
         outcome = TrialOutcome("inconclusive")
@@ -140,7 +139,6 @@ class TrialRunner:
         scenario: Scenario,
         engine: str,
         run_index: int,
-        cache: ControlPlaneCache | None = None,
     ) -> RunRecord | None:
         """Simulate one run, including its faults and operations.
 
@@ -148,7 +146,6 @@ class TrialRunner:
             scenario: The variant.
             engine: An engine name that `get_simulator` accepts.
             run_index: Selects the random streams, as in the original runs.
-            cache: Shares the control plane's events between variants that differ only in calls.
 
         Returns:
             The record, or None if the run was interrupted.
@@ -156,7 +153,7 @@ class TrialRunner:
         Raises:
             ScenarioError: The variant is invalid.
         """
-        simulate = get_simulator(engine, cache)
+        simulate = get_simulator(engine)
         record = simulate(scenario, build_model(scenario), self.seed, run_index, None, self.stop)
         self._update_run_and_event_counts([record])
         return record if record.complete else None

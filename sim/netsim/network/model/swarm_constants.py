@@ -95,10 +95,6 @@ class SwarmConstants:
     control_packet_bytes: int
     queue_delay_step_ps: int
     min_link_fraction: float
-    start_tolerance_ps: int
-    start_tolerance_fraction: float
-    job_tolerance_ps: int
-    job_tolerance_fraction: float
     pull_link_fraction: float
     stream_rto_ps: int
     stream_probe_ps: int

@@ -26,6 +26,3 @@ control_traffic_delayed: >-
 false_failures_ignored: >-
   Congested links would cause healthy nodes to be marked down. The effect on the load was not
   simulated, because {{ key }} does not support changes to the swarm during a run.
-not_converged: >-
-  The load and the swarm's reaction to it did not converge within {{ passes }} passes in run
-  {{ run }}. Results after {{ since_s | duration }} show one of several possible outcomes.

@@ -1,8 +1,8 @@
 """The Swarm control plane as SimPy processes: managers, agents, gossip and fault injection.
 
 Start with `swarm`, which creates the components and connects them, and `context`, the state that
-they share. `simulate` runs a swarm without load. Under load, `netsim.simulation.coupling` passes
-the commands from the `channel` to the data plane.
+they share. `simulate` adds the faults and operations and collects the results.
+`netsim.simulation.run` passes the commands from the `channel` to the data plane.
 
 A node failure moves through the package in this order:
 

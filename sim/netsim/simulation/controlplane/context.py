@@ -29,12 +29,17 @@ class SwarmContext:
     """
 
     def __init__(
-        self, model: Model, constants: SwarmConstants, seed: int, replication: int
+        self,
+        model: Model,
+        constants: SwarmConstants,
+        seed: int,
+        replication: int,
+        env: PicosecondEnvironment,
     ) -> None:
         scenario, nodes = model.scenario, model.nodes.values()
         self.model = model
         self.constants = constants
-        self.env = PicosecondEnvironment(initial_time_ps=-scenario.warmup_ps)
+        self.env = env
         self.rng = SwarmRandomStreams(seed, replication)
         self.underlay = Underlay(model)
         self.tcp = TcpDelayModel(self.underlay, self.rng)

@@ -2,24 +2,12 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
-
 from netsim.core.time_units import PS_PER_S
-from netsim.simulation.controlplane.managers.autoscale import (
-    ScalingDecision,
-    ScalingDecisionOrOomKills,
-)
 from netsim.simulation.controlplane.swarm import SwarmCluster
 
 
-def collect_service_counters(
-    swarm: SwarmCluster, reactions: Sequence[ScalingDecisionOrOomKills] = ()
-) -> dict[str, dict[str, float | None]]:
+def collect_service_counters(swarm: SwarmCluster) -> dict[str, dict[str, float | None]]:
     """Return the current counters of all jobs and autoscaled services.
-
-    Args:
-        swarm: The control plane.
-        reactions: The scaling decisions and OOM kills that the load has caused.
 
     Returns:
         Counters by service name. A job has `completed` and `failed` tasks in its current
@@ -39,7 +27,7 @@ def collect_service_counters(
             }
         elif service.spec.autoscale is not None:
             duration_ps = swarm.scenario.duration
-            steps = [r for r in reactions if isinstance(r, ScalingDecision) and r.service == name]
+            steps = [step for step in swarm.autoscaler.decisions if step.service == name]
             edges_ps = [0, *(step.at_ps for step in steps), duration_ps]
             replicas = [swarm.scenario.services[name].replicas, *(step.replicas for step in steps)]
             replica_ps = sum(n * (edges_ps[k + 1] - edges_ps[k]) for k, n in enumerate(replicas))

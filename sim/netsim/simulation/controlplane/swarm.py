@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from netsim.core.arrays import Int64Array
+from netsim.core.arrays import Float64Array, Int64Array
 from netsim.core.messages import message
 from netsim.network.model.entities import Model
 from netsim.network.model.swarm_constants import SwarmConstants, load_swarm_constants
@@ -15,6 +15,7 @@ from netsim.simulation.controlplane.agents.standalone import (
     StandaloneContainers,
 )
 from netsim.simulation.controlplane.context import SwarmComponent, SwarmContext
+from netsim.simulation.controlplane.cpu_feedback import CpuMonitor
 from netsim.simulation.controlplane.failover_timeline import FailoverTimeline
 from netsim.simulation.controlplane.faults.vrrp import VrrpGroup
 from netsim.simulation.controlplane.gossip.backend_views import PerNodeLoadBalancerBackends
@@ -22,7 +23,9 @@ from netsim.simulation.controlplane.gossip.loop import MembershipLoop
 from netsim.simulation.controlplane.gossip.memberlist import Memberlist
 from netsim.simulation.controlplane.gossip.networkdb import NetworkDB
 from netsim.simulation.controlplane.gossip.traffic import GossipTraffic
+from netsim.simulation.controlplane.link_feedback import LinkMonitor
 from netsim.simulation.controlplane.managers.allocator import AddressAllocator
+from netsim.simulation.controlplane.managers.autoscale import Autoscaler
 from netsim.simulation.controlplane.managers.dispatcher import Dispatcher, SessionTracker
 from netsim.simulation.controlplane.managers.jobs import JobOrchestrator
 from netsim.simulation.controlplane.managers.orchestrator import Orchestrator
@@ -32,7 +35,8 @@ from netsim.simulation.controlplane.managers.store import StoredService, StoredT
 from netsim.simulation.controlplane.managers.tasks import TaskLifecycle
 from netsim.simulation.controlplane.managers.updates import ServiceUpdater
 from netsim.simulation.controlplane.pending_reasons import RecoveryBlockerTracker
-from netsim.simulation.environment import SimpyProcessGenerator
+from netsim.simulation.dataplane.engine import DataPlane
+from netsim.simulation.environment import PicosecondEnvironment, SimpyProcessGenerator
 
 
 class SwarmCluster(SwarmComponent):
@@ -43,9 +47,14 @@ class SwarmCluster(SwarmComponent):
     """
 
     def __init__(
-        self, model: Model, seed: int, replication: int, constants: SwarmConstants | None = None
+        self,
+        model: Model,
+        seed: int,
+        replication: int,
+        env: PicosecondEnvironment,
+        constants: SwarmConstants | None = None,
     ) -> None:
-        context = SwarmContext(model, constants or load_swarm_constants(), seed, replication)
+        context = SwarmContext(model, constants or load_swarm_constants(), seed, replication, env)
         super().__init__(context)
         self.timeline = context.timeline
         self._endpoint_ids: dict[tuple[str, str], int] = {}
@@ -78,6 +87,7 @@ class SwarmCluster(SwarmComponent):
         self.orchestrator = Orchestrator(context, self.raft, self.tasks, self.blockers)
         self.jobs = JobOrchestrator(context, self.orchestrator, self.failovers)
         self.updater = ServiceUpdater(context, self.jobs, self.blockers, self.failovers)
+        self.autoscaler = Autoscaler(context, self.orchestrator)
 
         self.cpus = NodeCpus(context, on_daemon_slow=self.membership.resume_gossip)
         self.oom_killer = OomKiller(context)
@@ -124,6 +134,23 @@ class SwarmCluster(SwarmComponent):
                 service_name, _, slot = task_name.rpartition(".")
                 if service_name == name:
                     self.tasks.create_task(service, int(slot))
+
+    def observe_load(
+        self, plane: DataPlane, links: LinkMonitor | None, cpus: CpuMonitor | None
+    ) -> None:
+        """Let the load affect autoscaling, memory usage, image pulls and the speed of dockerd."""
+        self.env.process(self.oom_killer.watch_request_memory(plane))
+        self.autoscaler.observe_load(plane)
+        if links is not None:
+            self.agents.pulls.observe_load(links)
+        if cpus is not None:
+            self.cpus.observe_load(cpus)
+
+    def on_congestion(self, queue_delay_ps: Int64Array, drop_rate: Float64Array) -> None:
+        """Delay and drop control messages as the queues of each group of links now do."""
+        self.underlay.shorten_delays_for_ending_rate_limits(queue_delay_ps, self.env.now_ps)
+        if self.underlay.set_congestion(queue_delay_ps, drop_rate):
+            self.on_connectivity_change()
 
     def on_task_scheduled(self, task: StoredTask) -> None:
         """Send a task to the agent of the node that the scheduler has chosen."""

@@ -1,7 +1,7 @@
 """The physical network as control messages see it: power, links, loss, delay and partitions.
 
 Control messages do not pass through the data plane. A message is either lost or arrives after a
-fixed delay, plus the queueing delay that was measured in the data plane.
+fixed delay, plus the queueing delay that the latest sample of the data plane found.
 """
 
 from __future__ import annotations
@@ -16,6 +16,7 @@ from netsim.network.model.fabric import rack_of, site_of
 from netsim.simulation.controlplane import reachability
 from netsim.simulation.controlplane.reachability import Bools, FabricState, UnderlayArrays
 from netsim.simulation.controlplane.transmitters import ParallelLinkGroups, assign_ids_to_names
+from netsim.simulation.dataplane.commands import NEVER_PS
 
 #: One-way delay through the network stacks of two idle hosts: half of an 80 us round trip.
 HOST_STACK_DELAY_PS = 40_000_000
@@ -39,6 +40,7 @@ class Underlay:
         loss_rate: Packet loss, by direction (`DIRECTION_TX`, `DIRECTION_RX`) and node.
         link_delay_ps: Added delay, by direction and node.
         rate_limit_bps: Reduced bandwidth, by direction and node; 0 means the NIC's full rate.
+        rate_limit_end_ps: When the reduced bandwidth ends, by direction and node.
         daemon_delay_ps: Time that a message waits for a busy dockerd.
         partition_side: Nodes with different values cannot reach each other.
         queue_delay_ps: Time that a message waits behind data, by transmitter group.
@@ -60,6 +62,7 @@ class Underlay:
         self.loss_rate = np.zeros((2, count))
         self.link_delay_ps = np.zeros((2, count), np.int64)
         self.rate_limit_bps = np.zeros((2, count), np.int64)
+        self.rate_limit_end_ps = np.full((2, count), NEVER_PS)
         self.daemon_delay_ps = np.zeros(count, np.int64)
         self.partition_side = np.zeros(count, np.int64)
         self.transmitters = ParallelLinkGroups(model)
@@ -108,6 +111,17 @@ class Underlay:
         self.live[node] = self._live_list[node] = bool(
             self.is_daemon_up(node) and self.joined[node] and not self.frozen[node]
         )
+
+    def shorten_delays_for_ending_rate_limits(self, delay_ps: Int64Array, now_ps: int) -> None:
+        """Correct queueing delays, in place, for links that regain their rate in the meantime.
+
+        The delay of each group of links was measured at the current rate. Whatever is still queued
+        when a rate limit ends leaves at the full rate.
+        """
+        for group in np.flatnonzero(self.rate_limit_bps).tolist():
+            late_ps = now_ps + int(delay_ps[group]) - int(self.rate_limit_end_ps.flat[group])
+            slowdown = self.rate_limit_bps.flat[group] / self.transmitters.rates_bps[group]
+            delay_ps[group] -= round(max(0, late_ps) * max(0, 1 - slowdown))
 
     def set_congestion(self, queue_delay_ps: Int64Array, queue_drop_rate: Float64Array) -> bool:
         """Set the queueing delay and the drop rate of every NIC and switch port.

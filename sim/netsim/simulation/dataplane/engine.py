@@ -1,4 +1,4 @@
-"""The data plane's public class, and functions that simulate a run without a control plane."""
+"""The data plane's public class."""
 
 from __future__ import annotations
 
@@ -11,9 +11,7 @@ import numpy.typing as npt
 from netsim.core.jit.checked.build import CheckedBuild
 from netsim.core.jit.interpreted import Interpreter
 from netsim.core.time_units import PS_PER_S
-from netsim.network.model.entities import Model
 from netsim.results.records.run_record import RunRecord
-from netsim.scenario.schema.root import Scenario
 
 # Importing these modules registers their command handlers.
 from netsim.simulation.dataplane import address_holders, apply_commands, endpoints, runtime_tasks  # noqa: F401
@@ -157,80 +155,11 @@ class DataPlane:
         return collect_run_record(self.memory, complete=complete)
 
 
-def run_to_completion(plane: DataPlane) -> RunRecord:
-    """Simulate the measured period, let its requests finish, and return the statistics."""
-    plane.advance(plane.topology.scenario.duration)
-    return drain_requests(plane)
+def create_interpreter(engine: str) -> Interpreter | CheckedBuild | None:
+    """Return what runs the handlers for an engine, or None for ordinary machine code.
 
-
-def drain_requests(plane: DataPlane) -> RunRecord:
-    """Continue for up to 30 s until all measured requests have finished, and return the statistics.
-
-    Resource counters cover only the measured period, so this time does not change them.
+    `reference` is plain Python. `checked` raises `CheckError` at an invalid access or an overflow.
     """
-    end = last = plane.topology.scenario.duration
-    while (
-        not plane.stopped and end < last + MAX_REQUEST_DRAIN_TIME_PS and plane.count_open_requests()
-    ):
-        end += REQUEST_DRAIN_STEP_PS
-        plane.advance(end)
-    return plane.collect_run_statistics(complete=not plane.stopped)
-
-
-def combine_progress_and_stop_callbacks(
-    on_progress: Callable[[int], None] | None, stop: Callable[[], bool] | None
-) -> StopCallback:
-    """Combine a progress callback and a stop check into the one callback of `DataPlane`."""
-
-    def progress(now_ps: int) -> bool:
-        if on_progress is not None:
-            on_progress(now_ps)
-        return stop is not None and stop()
-
-    return progress
-
-
-def create_pure_python_data_plane(
-    topology: Topology, progress: StopCallback | None = None
-) -> DataPlane:
-    """Create a data plane that runs as plain Python instead of machine code, for debugging."""
-    return DataPlane(topology, progress, Interpreter())
-
-
-def create_checked_data_plane(
-    topology: Topology, progress: StopCallback | None = None
-) -> DataPlane:
-    """Create a data plane that raises `CheckError` at an invalid memory access or an overflow."""
-    return DataPlane(topology, progress, CheckedBuild())
-
-
-def simulate(
-    scenario: Scenario,
-    model: Model,
-    seed: int,
-    replication: int,
-    on_progress: Callable[[int], None] | None = None,
-    stop: Callable[[], bool] | None = None,
-    *,
-    keep_requests: bool = False,
-    create_plane: Callable[[Topology, StopCallback | None], DataPlane] = DataPlane,
-) -> RunRecord:
-    """Simulate one run without a control plane, from the warm-up until its requests have finished.
-
-    Args:
-        scenario: The validated scenario.
-        model: The network model built from it.
-        seed: The random seed.
-        replication: The number of the run, which selects independent random streams.
-        on_progress: Called periodically with the simulation time in picoseconds.
-        stop: Ends the run early by returning True. The record is then marked as incomplete.
-        keep_requests: Also record every individual request.
-        create_plane: `DataPlane`, or `create_pure_python_data_plane` for the reference engine.
-
-    Returns:
-        The statistics of the run.
-    """
-    topology = Topology(scenario, model, seed, replication, keep_requests=keep_requests)
-    return run_to_completion(
-        create_plane(topology, combine_progress_and_stop_callbacks(on_progress, stop))
-    )
+    if engine == "checked":
+        return CheckedBuild()
+    return Interpreter() if engine == "reference" else None

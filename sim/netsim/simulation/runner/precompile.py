@@ -18,7 +18,6 @@ from netsim.network.drivers.validation import NetworkDriverValidator
 from netsim.network.linux.conntrack import table
 from netsim.scenario.loader import parse_scenario
 from netsim.scenario.schema.root import Scenario
-from netsim.simulation.controlplane.simulate import simulate_control_plane
 from netsim.simulation.dataplane.handlers import (
     arrivals,
     bulk,
@@ -35,6 +34,7 @@ from netsim.simulation.dataplane.handlers import (
 )
 from netsim.simulation.dataplane.request_stats import aggregate_requests
 from netsim.simulation.dataplane.tables import RunState
+from netsim.simulation.run import simulate
 
 #: A scenario that uses every compiled function of the control plane.
 NODE_CRASH_SCENARIO = """netsim: 1
@@ -52,13 +52,13 @@ JIT_ENTRY_POINTS_USED_BY_EVERY_RUN = (
     requests.schedule_closed_loop_user_request,
     arrivals.schedule_arrival,
     meters.finalize_counters,
+    meters.write_core_usage_samples,
 )
 #: The entry points that most scenarios call, including the simulated node failure.
 JIT_ENTRY_POINTS_USED_BY_MOST_RUNS = (
     table._change_destinations,
     table._rehash_records,
     meters.write_link_queue_samples,
-    meters.write_core_usage_samples,
     changes.power_off_node,
     cpu.kill_threads,
     changes.break_server_connections,
@@ -139,7 +139,7 @@ def precompile_engine(
 def _compile_control_plane() -> None:
     """Compile the control plane's loops by running them, which reveals their argument types."""
     scenario = parse_scenario(NODE_CRASH_SCENARIO, driver_checks=NetworkDriverValidator)
-    simulate_control_plane(scenario, build_model(scenario), 1, 0)
+    simulate(scenario, build_model(scenario), 1, 0)
 
 
 def _list_entry_points(*modules: ModuleType) -> list[CompiledFunction]:

@@ -10,7 +10,7 @@ import time
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from functools import lru_cache, partial
-from typing import NamedTuple, Protocol
+from typing import Any, NamedTuple, Protocol
 
 from netsim.core.errors import EngineError, Interrupted
 from netsim.network.build import build_model
@@ -19,15 +19,7 @@ from netsim.results.records.run_record import RunRecord
 from netsim.scenario.schema.root import Scenario
 from netsim.simulation.analytic.simulate import simulate as simulate_fluid
 from netsim.simulation.analytic.supported_keys import find_unsupported_scenario_setting
-from netsim.simulation.controlplane.simulate import simulate_control_plane as simulate_control_plane
-from netsim.simulation.coupling.control_events import ControlPlaneCache
-from netsim.simulation.coupling.fixed_point import simulate_with_control_plane as simulate_coupled
-from netsim.simulation.dataplane.engine import (
-    DataPlane,
-    create_checked_data_plane,
-    create_pure_python_data_plane,
-    simulate,
-)
+from netsim.simulation.run import simulate
 from netsim.simulation.runner.cost_model import (
     RunTimeAndMemoryEstimate,
     check_fits_in_memory,
@@ -41,11 +33,6 @@ from netsim.simulation.runner.workload_size import estimate_workload_size
 #: Receives the fraction of the work that is done, from 0 to 1.
 ProgressCallback = Callable[[float], None]
 ENGINE_NAMES = ("fast", "checked", "reference", "flow", "auto")
-DATA_PLANE_FACTORY_BY_ENGINE: dict[str, Callable[..., DataPlane]] = {
-    "fast": DataPlane,
-    "checked": create_checked_data_plane,
-    "reference": create_pure_python_data_plane,
-}
 #: `auto` prefers the exact engine unless its estimated run time exceeds this.
 MAX_RUN_TIME_TO_AUTO_PICK_FAST_ENGINE_S = 300
 #: Garbage collection between replications may take at most this fraction of the run time.
@@ -61,12 +48,14 @@ class SimulationJob(NamedTuple):
         seed: The random seed.
         setup_time_fraction: The fraction of a replication's run time that passes before its clock
             starts. It is used only to report progress.
+        ideal_swarm: Whether to leave out control traffic, as `SimulationRun` explains.
     """
 
     model: Model
     engine: str
     seed: int
     setup_time_fraction: float = 0.0
+    ideal_swarm: bool = False
 
 
 class Simulator(Protocol):
@@ -119,22 +108,14 @@ def check_engine(engine: str, scenario: Scenario) -> str:
     return engine
 
 
-def get_simulator(engine: str, control_plane_cache: ControlPlaneCache | None = None) -> Simulator:
-    """Return the function that simulates one replication.
+def get_simulator(engine: str, *, ideal_swarm: bool = False) -> Simulator:
+    """Return the function that simulates one replication with an engine from `check_engine`.
 
-    Args:
-        engine: `fast`, `checked`, `reference` or `flow` for the data plane alone, `swarm` for the
-            control plane alone, or a name such as `fast-swarm` for both together.
-        control_plane_cache: Shares one control plane run between similar scenarios.
+    `SimulationRun` explains `ideal_swarm`.
     """
-    if engine == "swarm":
-        return simulate_control_plane
     if engine == "flow":
         return simulate_fluid
-    create_plane = DATA_PLANE_FACTORY_BY_ENGINE[engine.removesuffix("-swarm")]
-    if engine.endswith("-swarm"):
-        return partial(simulate_coupled, create_plane, cache=control_plane_cache)
-    return partial(simulate, create_plane=create_plane)
+    return partial(simulate, engine=engine, ideal_swarm=ideal_swarm)
 
 
 def select_and_compile_engine(
@@ -173,11 +154,6 @@ def select_and_compile_engine(
     check_fits_in_memory(model, cost, runs, local_jobs)
     if engine == "fast":
         precompile_engine(on_compile, scenario)
-    # Even without faults, a saturated link can delay heartbeats until a healthy node is marked
-    # Down. Any swarm of several nodes therefore runs with its control plane.
-    is_cluster = sum(group.count for group in scenario.nodes.values()) > 1 and scenario.services
-    if scenario.load and engine != "flow" and (scenario.has_task_changes or is_cluster):
-        engine += "-swarm"
     return SimulationJob(model, engine, seed, cost.setup_time_fraction), cost
 
 
@@ -267,7 +243,7 @@ def simulate_replication_batch(
             running = (pool.channel.progress_by_task[k] for k in replications if k not in records)
             on_progress(len(records) + sum(running))
 
-        shared = (pickle.dumps(job.model.scenario), job.engine, job.seed, job.setup_time_fraction)
+        shared = (pickle.dumps(job.model.scenario), job[1:])
         arguments = {index: (*shared, index) for index in replications}
         for index, record in pool.run_tasks(_simulate_in_worker, arguments, stop, report_progress):
             records[index] = record
@@ -281,11 +257,9 @@ def _build_cached_model_from_pickle(pickled_scenario: bytes) -> Model:
 
 
 def _simulate_in_worker(
-    pickled_scenario: bytes, engine: str, seed: int, setup_fraction: float, index: int
+    pickled_scenario: bytes, settings: tuple[Any, ...], index: int
 ) -> RunRecord:
-    job = SimulationJob(
-        _build_cached_model_from_pickle(pickled_scenario), engine, seed, setup_fraction
-    )
+    job = SimulationJob(_build_cached_model_from_pickle(pickled_scenario), *settings)
     report_progress = partial(worker_channel.progress_by_task.__setitem__, index)
     return _simulate_replication(job, index, report_progress, worker_channel.should_stop)
 
@@ -302,9 +276,10 @@ def _simulate_replication(
             simulated = min((now_ps + warmup_ps) / span_ps, 1.0)
             on_progress(job.setup_time_fraction + (1 - job.setup_time_fraction) * simulated)
 
-    if index and job.engine.endswith("swarm"):
+    if index and not job.ideal_swarm:
         _free_previous_control_plane()
-    return get_simulator(job.engine)(scenario, job.model, job.seed, index, report_clock, stop)
+    simulator = get_simulator(job.engine, ideal_swarm=job.ideal_swarm)
+    return simulator(scenario, job.model, job.seed, index, report_clock, stop)
 
 
 _next_gc_time_s = 0.0

@@ -12,10 +12,9 @@ from netsim.network.build import build_model
 from netsim.results.records.run_record import REQUEST_OUTCOMES, RunRecord
 from netsim.scenario.problems import ScenarioError
 from netsim.simulation.controlplane.outcomes import evaluate_recovery_outcomes
-from netsim.simulation.controlplane.simulate import build_swarm, simulate_control_plane
-from netsim.simulation.coupling.fixed_point import simulate_with_control_plane
+from netsim.simulation.controlplane.simulate import build_swarm
 from netsim.simulation.dataplane.commands import CommandKind
-from netsim.simulation.dataplane.engine import DataPlane
+from netsim.simulation.run import simulate
 from tests.helpers import load_scenario_text
 from tests.simulation.controlplane.swarms import (
     find_arrival_times_s,
@@ -46,7 +45,7 @@ def simulate_store_runs(
         SCENARIO_YAML.format(kind=kind, rest=events, hosts=4, duration=duration), tmp_path
     )
     model = build_model(scenario)
-    return [simulate_control_plane(scenario, model, 1, k) for k in range(count)]
+    return [simulate(scenario, model, 1, k) for k in range(count)]
 
 
 def sample_crash_milestone_s(kind: str, target: str, milestone: str) -> list[float]:
@@ -146,11 +145,7 @@ def test_first_connections_to_new_container_wait_for_syn_retransmission(
     )
     scenario = load_scenario_text(text, tmp_path)
     model = build_model(scenario)
-    log = (
-        simulate_with_control_plane(DataPlane, scenario, model, seed, 0, keep_requests=True)
-        .workloads["users"]
-        .log
-    )
+    log = simulate(scenario, model, seed, 0, keep_requests=True).workloads["users"].log
     starts_s, latencies_s = log.start_ps / PS_PER_S, (log.finish_ps - log.start_ps) / PS_PER_S
     outcomes = [REQUEST_OUTCOMES[int(outcome)] for outcome in log.outcome]
     early = [outcome for outcome, at in zip(outcomes, starts_s, strict=True) if at < 1.9]
@@ -337,7 +332,7 @@ def test_overlay_container_stays_exited_after_power_loss_until_daemon_restart(
     for faults, expected in cases.items():
         text = always.format(kind="etcd", rest=f"faults: [{faults}]", hosts=4, duration="60s")
         scenario = load_scenario_text(text, tmp_path)
-        record = simulate_control_plane(scenario, build_model(scenario), 1, 0)
+        record = simulate(scenario, build_model(scenario), 1, 0)
         assert [line["what"] for line in record.timeline if line["who"] == "web"] == expected
 
 

@@ -10,18 +10,17 @@ the cores, `netsim.simulation.controlplane.cpu_feedback` reduces all shares.
 from __future__ import annotations
 
 import math
-from bisect import bisect_left, bisect_right
-from collections.abc import Callable, Iterator
+from collections.abc import Callable
 
-import numpy as np
 import simpy
 
-from netsim.core.arrays import Float64Array
 from netsim.scenario.schema.services import ContainerSpec, ServiceSpec
 from netsim.simulation.controlplane.agents.dockerd_cpu import MachineCpu
 from netsim.simulation.controlplane.agents.fair_share import FairShareJob, compute_fair_share
-from netsim.simulation.controlplane.cpu_feedback import MIN_GRANTED_CPU_FRACTION
-from netsim.simulation.dataplane.commands import NEVER_PS
+from netsim.simulation.controlplane.cpu_feedback import (
+    CPU_SAMPLE_INTERVAL_PS,
+    MIN_GRANTED_CPU_FRACTION,
+)
 from netsim.simulation.environment import PicosecondEnvironment, SimpyProcessGenerator
 
 
@@ -30,7 +29,6 @@ class CpuBoundThreadScheduler(MachineCpu):
 
     Attributes:
         node_cores: The number of cores of each node on the machine, by node index.
-        run_periods_ps: The start and end time of each task that computes until it is done.
     """
 
     def __init__(
@@ -38,7 +36,9 @@ class CpuBoundThreadScheduler(MachineCpu):
     ) -> None:
         super().__init__(env, cores)
         self.node_cores = node_cores
-        self.run_periods_ps: list[list[int]] = []
+        # The CPU time that the threads have asked for and been credited with since the last sample.
+        self._demanded_ps = self._credited_ps = 0.0
+        self._measured_fraction: float | None = None
 
     def start_threads(
         self,
@@ -80,72 +80,51 @@ class CpuBoundThreadScheduler(MachineCpu):
     def _run_threads(
         self, job: FairShareJob, on_done: Callable[[], None] | None, delay_ps: int
     ) -> SimpyProcessGenerator:
-        period_ps = [self.env.now_ps + delay_ps, NEVER_PS]
-        if job.remaining_work < math.inf:
-            self.run_periods_ps.append(period_ps)
         try:
             if delay_ps:
                 yield self.env.timeout_ps(delay_ps)
             yield from self.run_job(job)
         except simpy.Interrupt:
-            period_ps[1] = 0  # A killed task has no completion time that could be delayed.
             return
-        period_ps[1] = self.env.now_ps
         if on_done is not None:
             on_done()
 
-    def get_time_to_rate_change_ps(self) -> float:
-        """Return the time until the CPU capacity available to CPU-bound threads next changes.
+    @property
+    def has_recent_work(self) -> bool:
+        """Whether threads have run since the last sample of the load but one."""
+        return bool(self._demanded_ps) or self._measured_fraction is not None
 
-        Returns infinity if all threads run forever, because their speed then affects no event.
+    def on_load_sample(self) -> None:
+        """Correct the threads' progress to the CPU time that they got in the data plane.
+
+        Until the next sample, they are expected to get the same fraction of their demand.
         """
-        has_finite_job = any(job.remaining_work < math.inf for job in self.jobs.values())
-        return super().get_time_to_rate_change_ps() if has_finite_job else math.inf
+        self._update_remaining_work()
+        received_ps, self._measured_fraction = self.get_load().job_cpu_ps, None
+        if received_ps is not None and self._credited_ps:
+            received = min(self._demanded_ps, received_ps)
+            for job in self.jobs.values():
+                job.remaining_work += job.recent_work * (1 - received / self._credited_ps)
+            # A few time slices at the end of an interval say little about the next one.
+            if self._demanded_ps >= self.demand_cores * CPU_SAMPLE_INTERVAL_PS / 2:
+                self._measured_fraction = received / self._demanded_ps
+        self._demanded_ps = self._credited_ps = 0.0
+        for job in self.jobs.values():
+            job.recent_work = 0.0
+        self._allocate_rates_and_set_timer()
 
-    def compute_cumulative_cpu_demand_ps(
-        self, times_ps: list[int], *, granted_only: bool = False
-    ) -> Float64Array:
-        """Return the total CPU time that CPU-bound threads had asked for by each of `times_ps`.
+    def get_granted_fraction(self) -> float:
+        """Return the fraction of `demand_cores` that the threads are expected to get."""
+        if self._measured_fraction is None:
+            return super().get_granted_fraction()
+        return max(MIN_GRANTED_CPU_FRACTION, self._measured_fraction)
 
-        With `granted_only`, only the CPU time that the threads were actually given is counted.
-        """
-        end_ps = max(times_ps[-1], self.env.now_ps)
-        edges_ps = np.array([*(at_ps for at_ps, _, _ in self.demand_history), end_ps], np.float64)
-        rates = [
-            cores * granted if granted_only else cores for _, cores, granted in self.demand_history
-        ]
-        cumulative_ps = np.append(0.0, np.cumsum(np.diff(edges_ps) * np.array(rates)))
-        return np.asarray(np.interp(times_ps, edges_ps, cumulative_ps), np.float64)
-
-    def estimate_completion_delays(
-        self, edges_ps: list[int], measured_ps: Float64Array
-    ) -> Iterator[tuple[int, float]]:
-        """Estimate how much later CPU-bound tasks would finish with the measured CPU time.
-
-        Args:
-            edges_ps: The times at which the data plane was sampled.
-            measured_ps: The CPU time that all busy threads had received by each of these times.
-
-        Yields:
-            After each task, the total run time so far and the total additional time (ps).
-        """
-        if not self.run_periods_ps:
-            return
-        granted_ps = self.compute_cumulative_cpu_demand_ps(edges_ps, granted_only=True)
-        total_ps = 0
-        delay_ps = 0.0
-        for start_ps, finish_ps in self.run_periods_ps:
-            end_ps = min(finish_ps, edges_ps[-1])
-            first, last = bisect_right(edges_ps, start_ps) - 1, bisect_left(edges_ps, end_ps)
-            if start_ps < end_ps:
-                ratio = (measured_ps[last] - measured_ps[first]) / (
-                    granted_ps[last] - granted_ps[first]
-                )
-                total_ps += end_ps - start_ps
-                delay_ps += (end_ps - start_ps) * (
-                    1 / max(MIN_GRANTED_CPU_FRACTION, float(ratio)) - 1
-                )
-                yield total_ps, delay_ps
+    def _update_remaining_work(self) -> None:
+        if self.jobs:
+            demanded_ps = (self.env.now_ps - self._updated_at_ps) * self.demand_cores
+            self._demanded_ps += demanded_ps
+            self._credited_ps += demanded_ps * self.granted_fraction
+        super()._update_remaining_work()
 
     def allocate_rates(self) -> None:
         """Divide the cores max-min fairly between nodes, and then between their containers."""
@@ -162,10 +141,4 @@ class CpuBoundThreadScheduler(MachineCpu):
             container_share = compute_fair_share(available, [(1.0, job.max_rate) for job in jobs])
             for job in jobs:
                 job.rate = min(container_share, job.max_rate)
-        total = min(self.total_cores, sum(demands.values()))
-        granted = (
-            1.0
-            if self.spare is None
-            else self.spare.get_granted_job_cpu_fraction(self.env.now_ps, total)
-        )
-        self.slow_jobs_for_cpu_contention(total, granted)
+        self.slow_jobs_for_cpu_contention(min(self.total_cores, sum(demands.values())))

@@ -4,9 +4,8 @@ from __future__ import annotations
 
 import math
 from collections import Counter
-from collections.abc import Callable, Iterator
+from collections.abc import Callable
 from functools import cached_property
-from itertools import pairwise
 
 import numpy as np
 
@@ -15,7 +14,7 @@ from netsim.simulation.controlplane.agents.fair_share import (
     FairShareResource,
     compute_fair_share,
 )
-from netsim.simulation.controlplane.cpu_feedback import SpareCpuCapacityTimeline
+from netsim.simulation.controlplane.cpu_feedback import CpuLoad
 from netsim.simulation.environment import PicosecondEnvironment, SimpyProcessGenerator
 
 #: How often the background threads are sampled per expected change of their number.
@@ -88,45 +87,37 @@ class MachineCpu(FairShareResource):
     Attributes:
         total_cores: The number of cores that the machine has.
         cores: The number of cores that CPU steal currently leaves.
-        spare: The CPU that the load leaves unused, if an earlier pass has measured it.
-        demand_history: An entry for each reallocation: its time (ps), the cores that the jobs
-            would get without the load, and the fraction of those that they were granted.
+        get_load: Returns the latest sample of the CPU usage of requests.
+        demand_cores: The cores that the jobs would get without the load.
+        granted_fraction: The fraction of those cores that they get.
     """
 
     def __init__(self, env: PicosecondEnvironment, cores: float) -> None:
         super().__init__(env)
         self.cores = self.total_cores = cores
-        self.spare: SpareCpuCapacityTimeline | None = None
-        self.demand_history: list[tuple[int, float, float]] = [(env.now_ps, 0.0, 1.0)]
+        self.get_load: Callable[[], CpuLoad] = CpuLoad
+        self.demand_cores, self.granted_fraction = 0.0, 1.0
 
     def set_cores(self, cores: float) -> None:
         """Change the number of available cores from now on."""
         self.cores = cores
         self.reallocate_rates()
 
-    def get_time_to_rate_change_ps(self) -> float:
-        """Return the time until the CPU usage of request processing next changes."""
-        return (
-            math.inf
-            if self.spare is None
-            else self.spare.get_time_to_next_interval_ps(self.env.now_ps)
-        )
+    def on_load_sample(self) -> None:
+        """Adjust the speed of the running jobs to a new sample of the load."""
+        if self.get_granted_fraction() != self.granted_fraction:
+            self.reallocate_rates()
 
-    def slow_jobs_for_cpu_contention(self, demand_cores: float, granted_fraction: float) -> None:
-        """Slow down all CPU jobs on the machine because they compete with request processing.
+    def get_granted_fraction(self) -> float:
+        """Return the fraction of `demand_cores` that the load leaves."""
+        return self.get_load().get_granted_fraction(self.demand_cores, self.total_cores)
 
-        The jobs together ask for `demand_cores` cores and get `granted_fraction` of that. Both
-        values are also appended to `demand_history`.
-        """
-        self.demand_history.append((self.env.now_ps, demand_cores, granted_fraction))
-        if granted_fraction < 1:
-            for job in self.jobs.values():
-                job.rate *= granted_fraction
-
-    def _allocate_rates_and_set_timer(self) -> None:
-        if not self.jobs:
-            self.demand_history.append((self.env.now_ps, 0.0, 1.0))
-        super()._allocate_rates_and_set_timer()
+    def slow_jobs_for_cpu_contention(self, demand_cores: float) -> None:
+        """Slow down the jobs, which together ask for `demand_cores`, as much as the load does."""
+        self.demand_cores = demand_cores
+        self.granted_fraction = self.get_granted_fraction()
+        for job in self.jobs.values():
+            job.rate *= self.granted_fraction
 
 
 class DockerdCpu(MachineCpu):
@@ -160,26 +151,6 @@ class DockerdCpu(MachineCpu):
         """Wait until a node's dockerd has used `work_ps` of CPU time on at most `max_cores`."""
         yield from self.run_job(FairShareJob(node, float(work_ps), max_cores))
 
-    def estimate_contention_delays(
-        self, spare: SpareCpuCapacityTimeline
-    ) -> Iterator[tuple[float, float]]:
-        """Estimate how much longer dockerd's work takes on the CPU that requests leave unused.
-
-        For each period in which dockerd was busy, yields the length of the period and the
-        additional time that the work would take, both in ps.
-        """
-        busy_ps = delay_ps = 0.0
-        history = [*self.demand_history, (self.env.now_ps, 0.0, 1.0)]
-        for (start_ps, demand, granted), (end_ps, _, _) in pairwise(history):
-            if demand:
-                available = spare.get_granted_dockerd_cpu_fraction(start_ps, demand)
-                busy_ps += end_ps - start_ps
-                delay_ps += (end_ps - start_ps) * (granted / available - 1)
-            elif busy_ps:
-                yield busy_ps, delay_ps
-                busy_ps = delay_ps = 0.0
-        yield busy_ps, delay_ps
-
     def allocate_rates(self) -> None:
         """Divide the machine's cores among the running dockerd operations.
 
@@ -195,18 +166,12 @@ class DockerdCpu(MachineCpu):
         share = compute_fair_share(self.cores, groups)
         for job in self.jobs.values():
             job.rate = job.max_rate * min(1.0, share / demands[job.node])
-        total = sum(job.rate for job in self.jobs.values())
-        granted = (
-            1.0
-            if self.spare is None
-            else self.spare.get_granted_dockerd_cpu_fraction(self.env.now_ps, total)
-        )
-        self.slow_jobs_for_cpu_contention(total, granted)
+        self.slow_jobs_for_cpu_contention(sum(job.rate for job in self.jobs.values()))
         # A message competes with the other threads of its daemon.
         threads = Counter(job.node for job in self.jobs.values())
         self._on_slowdown(
             {
-                node: threads[node] / (min(share, demand) * granted)
+                node: threads[node] / (min(share, demand) * self.granted_fraction)
                 for node, demand in demands.items()
             }
         )
@@ -217,8 +182,5 @@ class DockerdCpu(MachineCpu):
             self._on_slowdown({})
 
     def get_time_to_rate_change_ps(self) -> float:
-        """Return the time until the CPU usage of requests or of unrelated threads may change."""
-        sample_ps = (
-            math.inf if self.background is None else self.background.get_sample_interval_ps()
-        )
-        return min(super().get_time_to_rate_change_ps(), sample_ps)
+        """Return the time until the number of unrelated threads may change."""
+        return math.inf if self.background is None else self.background.get_sample_interval_ps()

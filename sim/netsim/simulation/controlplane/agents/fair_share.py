@@ -42,12 +42,14 @@ class FairShareJob:
         remaining_work: The work left, in the unit of the rates times ps; infinite if it never ends.
         max_rate: The most capacity that the job can use at once.
         rate: The capacity that the job currently gets.
+        recent_work: The work done since a subclass last reset this value.
     """
 
     node: int
     remaining_work: float
     max_rate: float
     rate: float = 0.0
+    recent_work: float = 0.0
 
 
 class FairShareResource(ABC):
@@ -66,9 +68,9 @@ class FairShareResource(ABC):
     def allocate_rates(self) -> None:
         """Divide the capacity among the running jobs, giving each job a positive `rate`."""
 
-    @abstractmethod
     def get_time_to_rate_change_ps(self) -> float:
         """Return how long each job's share of the resource stays valid if no job starts or ends."""
+        return math.inf
 
     def run_job(self, job: FairShareJob) -> SimpyProcessGenerator:
         """Add a job to the shared resource, and wait until its work is done."""
@@ -95,6 +97,7 @@ class FairShareResource(ABC):
         elapsed_ps, self._updated_at_ps = self.env.now_ps - self._updated_at_ps, self.env.now_ps
         for job in self.jobs.values():
             job.remaining_work -= elapsed_ps * job.rate
+            job.recent_work += elapsed_ps * job.rate
 
     def _allocate_rates_and_set_timer(self) -> None:
         """Divide the capacity among the running jobs, and schedule the next reallocation.

@@ -2,37 +2,33 @@
 
 The kernel kills a process that exceeds its container's limit. On a node without free memory it
 kills the largest process, because dockerd leaves `oom_score_adj` at 0 (mm/oom_kill.c,
-oom_badness). There is no swap. Memory used by requests is known only in the data plane, so those
-kills are found in passes, like the decisions of the autoscaler.
+oom_badness). There is no swap. The memory that requests use is sampled once per second.
 """
 
 from __future__ import annotations
 
 import math
 from collections import defaultdict
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass
-from typing import NamedTuple
 
 from netsim.core.messages import Message, message
 from netsim.core.time_units import PS_PER_S
 from netsim.network.model.entities import Model
 from netsim.scenario.schema.services import ContainerSpec, ServiceSpec
 from netsim.simulation.controlplane.context import SwarmComponent, SwarmContext
-from netsim.simulation.dataplane.commands import NEVER_PS
 from netsim.simulation.dataplane.engine import DataPlane
 from netsim.simulation.environment import SimpyProcessGenerator
 
 MEMORY_SAMPLE_INTERVAL_PS = PS_PER_S
-#: The most rounds of kills caused by requests that are simulated. Each costs one more pass.
-MAX_OOM_KILL_ROUNDS = 12
 
 
 @dataclass(eq=False, slots=True)
 class ContainerMemoryAccountingEntry:
     """A container's process as the out-of-memory killer tracks it.
 
-    `name` is the name that the process has in the data plane.
+    `name` is the name that the process has in the data plane. `worker_busy_ps` is the total busy
+    time of its workers at the latest sample.
     """
 
     name: str
@@ -40,17 +36,7 @@ class ContainerMemoryAccountingEntry:
     spec: ServiceSpec | ContainerSpec
     started_at_ps: int
     on_oom_kill: Callable[[Message], None]
-    ended_at_ps: int = NEVER_PS
-
-
-class OomKills(NamedTuple):
-    """The processes killed at one instant because their requests used too much memory.
-
-    `victims` has the name of each process and the reason for killing it.
-    """
-
-    at_ps: int
-    victims: tuple[tuple[str, Message], ...]
+    worker_busy_ps: int | None = None
 
 
 def select_oom_victims(
@@ -91,18 +77,11 @@ def select_oom_victims(
 
 
 class OomKiller(SwarmComponent):
-    """Models the kernel's out-of-memory killer for the containers on all nodes.
-
-    It checks only the base memory of each process. `MemoryUsageMonitor` finds the kills caused by
-    the additional memory that requests use.
-
-    Attributes:
-        processes: All processes that have used memory during the run.
-    """
+    """Models the kernel's out-of-memory killer for the containers on all nodes."""
 
     def __init__(self, context: SwarmContext) -> None:
         super().__init__(context)
-        self.processes: list[ContainerMemoryAccountingEntry] = []
+        self._uses_memory_per_request = False
         self._running_by_node: dict[int, list[ContainerMemoryAccountingEntry]] = defaultdict(list)
 
     def add_process(
@@ -122,7 +101,7 @@ class OomKiller(SwarmComponent):
         if not (spec.memory.base or spec.memory.per_request):
             return None
         process = ContainerMemoryAccountingEntry(name, node, spec, self.env.now_ps, on_oom_kill)
-        self.processes.append(process)
+        self._uses_memory_per_request |= bool(spec.memory.per_request)
         self._running_by_node[node].append(process)
         if self.env.now_ps > -self.scenario.warmup_ps:
             self._check_node_memory(node)
@@ -132,17 +111,22 @@ class OomKiller(SwarmComponent):
 
     def remove_process(self, process: ContainerMemoryAccountingEntry | None) -> None:
         """Free the memory of a process, unless it has already ended."""
-        if process is not None and process.ended_at_ps == NEVER_PS:
-            process.ended_at_ps = self.env.now_ps
+        if process is not None and process in self._running_by_node[process.node]:
             self._running_by_node[process.node].remove(process)
 
-    def replay_oom_kills(self, kills: OomKills) -> None:
-        """Repeat the out-of-memory kills that an earlier simulation of the requests found."""
-        for name, reason in kills.victims:
-            for process in [
-                p for p in self.processes if p.name == name and p.ended_at_ps == NEVER_PS
-            ]:
-                self._kill(process, reason)
+    def watch_request_memory(self, plane: DataPlane) -> SimpyProcessGenerator:
+        """Kill the processes whose requests in progress use too much memory."""
+        while self.env.now_ps + MEMORY_SAMPLE_INTERVAL_PS < self.scenario.duration:
+            yield self.env.next_sample(MEMORY_SAMPLE_INTERVAL_PS)
+            if self._uses_memory_per_request and self.env.now_ps >= 0:
+                usage_bytes = {
+                    process: _sample_memory_usage_bytes(plane, process)
+                    for processes in self._running_by_node.values()
+                    for process in processes
+                }
+                victims = select_oom_victims(self.model, usage_bytes, under_load=True)
+                for process, reason in list(victims):
+                    self._kill(process, reason)
 
     def _check_memory_after_warmup(self, node: int) -> SimpyProcessGenerator:
         yield self.env.timeout_ps(max(0, -self.env.now_ps))
@@ -158,48 +142,13 @@ class OomKiller(SwarmComponent):
         process.on_oom_kill(reason)
 
 
-class MemoryUsageMonitor:
-    """Finds the out-of-memory kills that are caused by the memory use of in-flight requests.
-
-    It periodically samples how many requests each container is handling in the data plane.
-    """
-
-    def __init__(
-        self,
-        model: Model,
-        processes: Sequence[ContainerMemoryAccountingEntry],
-        known_kills: Sequence[OomKills],
-    ) -> None:
-        self.model = model
-        self.processes = processes
-        self.known_kills = known_kills
-        self._previous_busy_ps: dict[str, int] = {}
-
-    def list_sample_times(self, duration_ps: int) -> range:
-        """Return the times (ps) at which to sample memory usage; empty if requests use none."""
-        is_needed = any(process.spec.memory.per_request for process in self.processes)
-        can_kill = len(self.known_kills) < MAX_OOM_KILL_ROUNDS
-        return range(0, duration_ps if is_needed and can_kill else 0, MEMORY_SAMPLE_INTERVAL_PS)
-
-    def measure_memory_and_find_oom_kills(self, plane: DataPlane, at_ps: int) -> OomKills | None:
-        """Measure memory usage at `at_ps`, and return the out-of-memory kills that it causes.
-
-        Returns None if no process is killed. It also returns None if `at_ps` is not later than the
-        kills that are already known from an earlier simulation pass.
-        """
-        usage_bytes = {}
-        for process in self.processes:
-            if process.started_at_ps <= at_ps < process.ended_at_ps:
-                memory, concurrency = process.spec.memory, 0.0
-                if memory.per_request:
-                    # By Little's law, busy time per elapsed time is the mean concurrency.
-                    _, busy_ps = plane.get_worker_counters(process.name)
-                    previous_ps = self._previous_busy_ps.get(process.name, busy_ps)
-                    concurrency = (busy_ps - previous_ps) / MEMORY_SAMPLE_INTERVAL_PS
-                    self._previous_busy_ps[process.name] = busy_ps
-                usage_bytes[process] = memory.base + concurrency * memory.per_request
-        if any(at_ps <= kills.at_ps for kills in self.known_kills):
-            return None
-        selected = select_oom_victims(self.model, usage_bytes, under_load=True)
-        victims = tuple((process.name, reason) for process, reason in selected)
-        return OomKills(at_ps, victims) if victims else None
+def _sample_memory_usage_bytes(plane: DataPlane, process: ContainerMemoryAccountingEntry) -> float:
+    """Return the mean memory usage of a process since its previous sample."""
+    memory, previous_ps = process.spec.memory, process.worker_busy_ps
+    if not memory.per_request:
+        return memory.base
+    _, busy_ps = plane.get_worker_counters(process.name)
+    process.worker_busy_ps = busy_ps
+    # By Little's law, busy time per elapsed time is the mean concurrency.
+    concurrency = 0 if previous_ps is None else (busy_ps - previous_ps) / MEMORY_SAMPLE_INTERVAL_PS
+    return memory.base + concurrency * memory.per_request

@@ -8,7 +8,7 @@ from functools import partial
 from netsim.simulation.controlplane.agents.cpu_bound_tasks import CpuBoundThreadScheduler
 from netsim.simulation.controlplane.agents.dockerd_cpu import CompetingBackgroundThreads, DockerdCpu
 from netsim.simulation.controlplane.context import SwarmComponent, SwarmContext
-from netsim.simulation.controlplane.cpu_feedback import CpuUsageTrace, SpareCpuCapacityTimeline
+from netsim.simulation.controlplane.cpu_feedback import CpuMonitor
 from netsim.simulation.dataplane.commands import CommandKind
 from netsim.simulation.environment import SimpyProcessGenerator
 
@@ -68,12 +68,18 @@ class NodeCpus(SwarmComponent):
                 if not was_delayed:
                     self._on_daemon_slow()
 
-    def apply_measured_cpu_usage(self, usage: CpuUsageTrace) -> None:
-        """Limit dockerd and CPU-bound tasks to the measured CPU that requests leave idle."""
+    def observe_load(self, monitor: CpuMonitor) -> None:
+        """Limit dockerd and CPU-bound tasks to the CPU that requests leave, from now on."""
         for machine, (dockerd, threads) in enumerate(self.machines):
-            dockerd.spare = threads.spare = SpareCpuCapacityTimeline(
-                usage, machine, threads.total_cores
-            )
+            dockerd.get_load = threads.get_load = partial(monitor.get_load, machine)
+        monitor.on_sample = self._on_load_sample
+
+    def _on_load_sample(self) -> None:
+        for dockerd, threads in self.machines:
+            if dockerd.jobs:
+                dockerd.on_load_sample()
+            if threads.jobs or threads.has_recent_work:
+                threads.on_load_sample()
 
     def draw_cpu_time_ps(self, node: int, purpose: str, mean_ps: int) -> int:
         """Draw the CPU time of a dockerd operation, scaled by the speed of the node's CPU."""

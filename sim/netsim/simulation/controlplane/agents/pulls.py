@@ -2,10 +2,8 @@
 
 from __future__ import annotations
 
-import math
 from collections import Counter, defaultdict
-from collections.abc import Generator
-from itertools import pairwise
+from collections.abc import Callable, Generator
 
 import simpy
 
@@ -16,7 +14,7 @@ from netsim.simulation.controlplane.agents.fair_share import (
     compute_fair_share,
 )
 from netsim.simulation.controlplane.context import SwarmContext
-from netsim.simulation.controlplane.link_feedback import LinkLoadTrace
+from netsim.simulation.controlplane.link_feedback import LinkMonitor
 from netsim.simulation.controlplane.reachability import DIRECTION_RX
 
 
@@ -25,10 +23,6 @@ class ImagePulls(FairShareResource):
 
     The downloads of one node are also limited by the bandwidth of its link, which faults and
     application traffic can reduce.
-
-    Attributes:
-        link_load: The load on the links, if an earlier data plane pass has measured it.
-        rate_history: The time (ps) and new value (bit/s) of each change of a node's pull rate.
     """
 
     def __init__(self, context: SwarmContext) -> None:
@@ -37,8 +31,8 @@ class ImagePulls(FairShareResource):
         self.underlay = context.underlay
         self.channel = context.channel
         self.nic_rates_bps = [node.nic.rate for node in context.model.nodes.values()]
-        self.link_load: LinkLoadTrace | None = None
-        self.rate_history: dict[int, list[tuple[int, int]]] = defaultdict(list)
+        self._get_received_bps: Callable[[int], float] = lambda node: 0.0
+        self._available_bps: dict[int, int] = {}  # By node, at the latest allocation.
         self._reported_bps: dict[int, int] = {}
         self._in_progress: dict[tuple[int, str], simpy.Event] = {}
 
@@ -61,6 +55,17 @@ class ImagePulls(FairShareResource):
             del self._in_progress[node, image]
             ended.succeed(succeeded)
 
+    def observe_load(self, monitor: LinkMonitor) -> None:
+        """Limit pulls to the bandwidth that the load leaves, from now on."""
+        self._get_received_bps = monitor.get_received_bps
+        monitor.on_rates_measured = self._on_rates_measured
+
+    def _on_rates_measured(self) -> None:
+        if self.jobs and any(
+            self._get_available_bps(node) != bps for node, bps in self._available_bps.items()
+        ):
+            self.reallocate_rates()
+
     def _get_link_bps(self, node: int) -> int:
         limit_bps = int(self.underlay.rate_limit_bps[DIRECTION_RX, node])
         return min(self.nic_rates_bps[node], limit_bps) if limit_bps else self.nic_rates_bps[node]
@@ -70,32 +75,19 @@ class ImagePulls(FairShareResource):
         return max(1, round(self._get_link_bps(node) * self.constants.pull_link_fraction))
 
     def _get_available_bps(self, node: int) -> int:
-        load_bps = (
-            None if self.link_load is None else self.link_load.get_received_bps(self.env.now_ps)
-        )
-        if load_bps is None:
-            return self._get_link_bps(node)
-        return max(self._get_link_bps(node) - int(load_bps[node]), self._get_guaranteed_bps(node))
+        link_bps, load_bps = self._get_link_bps(node), int(self._get_received_bps(node))
+        if load_bps < link_bps * self.constants.min_link_fraction:
+            return link_bps
+        return max(link_bps - load_bps, self._get_guaranteed_bps(node))
 
     def allocate_rates(self) -> None:
         """Divide the registry's bandwidth max-min fairly between the pulls."""
         counts = Counter(job.node for job in self.jobs.values())
-        groups = [(float(n), float(self._get_available_bps(node))) for node, n in counts.items()]
+        available_bps = self._available_bps = {n: self._get_available_bps(n) for n in counts}
+        groups = [(float(count), float(available_bps[node])) for node, count in counts.items()]
         share_bps = compute_fair_share(self.constants.registry_rate_bps, groups)
         for job in self.jobs.values():
-            job.rate = min(share_bps, self._get_available_bps(job.node) / counts[job.node])
-
-    def get_time_to_rate_change_ps(self) -> float:
-        """Return the time until the bandwidth left for image pulls may next change.
-
-        That is at the next sample of application traffic. Returns infinity if no traffic was
-        measured.
-        """
-        if self.link_load is None or not self.link_load.received_bps:
-            return math.inf
-        return float(
-            self.link_load.gossip_interval_ps - self.env.now_ps % self.link_load.gossip_interval_ps
-        )
+            job.rate = min(share_bps, available_bps[job.node] / counts[job.node])
 
     def _allocate_rates_and_set_timer(self) -> None:
         super()._allocate_rates_and_set_timer()
@@ -112,7 +104,6 @@ class ImagePulls(FairShareResource):
         new_bps = round(exact_bps) if exact_bps >= threshold_bps else 0
         if new_bps == old_bps or (new_bps and old_bps and abs(new_bps - old_bps) < threshold_bps):
             return
-        self.rate_history[node].append((self.env.now_ps, new_bps))
         # The load keeps its own fair share of the link, whatever the pulls would like to use.
         cap_bps = self._get_guaranteed_bps(node)
         if min(new_bps, cap_bps) != min(old_bps, cap_bps):
@@ -122,14 +113,3 @@ class ImagePulls(FairShareResource):
             self._reported_bps[node] = new_bps
         else:
             del self._reported_bps[node]
-
-    def is_slowed_by_link_load(self, link_load: LinkLoadTrace) -> bool:
-        """Return whether the measured application traffic would have slowed any image pull."""
-        for node, history in self.rate_history.items():
-            nic_bps = self.nic_rates_bps[node]
-            max_bps = nic_bps + nic_bps * self.constants.min_link_fraction
-            for (start_ps, pull_bps), (end_ps, _) in pairwise([*history, (self.env.now_ps, 0)]):
-                samples = link_load.list_received_bps(start_ps, end_ps)
-                if pull_bps and any(pull_bps + float(load[node]) > max_bps for load in samples):
-                    return True
-        return False

@@ -18,6 +18,7 @@ from netsim.simulation.controlplane.faults.targets import resolve_nodes, resolve
 from netsim.simulation.controlplane.managers.store import StoredTask
 from netsim.simulation.controlplane.reachability import DIRECTION_RX, DIRECTION_TX
 from netsim.simulation.controlplane.swarm import SwarmCluster
+from netsim.simulation.dataplane.commands import NEVER_PS
 from netsim.simulation.environment import SimpyProcessGenerator
 
 DEFAULT_FLAP_CYCLES = 5
@@ -112,19 +113,22 @@ class FaultInjector(SwarmComponent):
         underlay = self.underlay
         self._start_failover_record(fault.label, nodes)
         links = np.ix_([DIRECTION_TX] if fault.one_way else [DIRECTION_TX, DIRECTION_RX], nodes)
-        saved = [
-            column[links].copy()
-            for column in (underlay.loss_rate, underlay.link_delay_ps, underlay.rate_limit_bps)
-        ]
+        columns = (
+            underlay.loss_rate,
+            underlay.link_delay_ps,
+            underlay.rate_limit_bps,
+            underlay.rate_limit_end_ps,
+        )
+        saved = [column[links].copy() for column in columns]
         underlay.loss_rate[links] = fault.loss or 0.0
         underlay.link_delay_ps[links] += fault.delay or 0
         if fault.rate is not None:
             underlay.rate_limit_bps[links] = fault.rate
+            underlay.rate_limit_end_ps[links] = self.env.now_ps + (fault.for_ or NEVER_PS // 2)
         self.swarm.on_topology_change()
         yield from self._wait_for_fault_end(fault)
-        underlay.loss_rate[links], underlay.link_delay_ps[links], underlay.rate_limit_bps[links] = (
-            saved
-        )
+        for column, values in zip(columns, saved, strict=True):
+            column[links] = values
         self.swarm.on_topology_change()
 
     def partition(self, fault: FaultSpec) -> SimpyProcessGenerator:

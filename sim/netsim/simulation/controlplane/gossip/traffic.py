@@ -15,7 +15,7 @@ from netsim.core.arrays import Float64Array
 from netsim.core.time_units import PS_PER_S
 from netsim.network.model.entities import Model
 from netsim.network.model.gossip_load import BITS_PER_BYTE, NetworkDbSizes, steady_gossip_bps
-from netsim.network.model.swarm_constants import SwarmConstants
+from netsim.network.model.swarm_constants import load_swarm_constants
 from netsim.simulation.controlplane.context import SwarmComponent, SwarmContext
 from netsim.simulation.controlplane.transmitters import ParallelLinkGroups
 from netsim.simulation.dataplane.commands import DataPlaneCommand
@@ -23,10 +23,10 @@ from netsim.simulation.environment import SimpyProcessGenerator
 
 
 def build_idle_gossip_commands(
-    model: Model, transmitters: ParallelLinkGroups, constants: SwarmConstants, at_ps: int
+    model: Model, transmitters: ParallelLinkGroups, at_ps: int
 ) -> Iterator[DataPlaneCommand]:
     """Yield the commands that set the gossip traffic of a swarm in which nothing changes."""
-    node_bps = steady_gossip_bps(model, constants)
+    node_bps = steady_gossip_bps(model, load_swarm_constants())
     group_bps = np.rint(transmitters.compute_traffic_bps_by_link_group(node_bps, node_bps)).astype(
         np.int64
     )

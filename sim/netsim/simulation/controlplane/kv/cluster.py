@@ -23,7 +23,7 @@ from netsim.simulation.controlplane.kv.discovery import KvDiscovery
 from netsim.simulation.controlplane.kv.stale_state import KvStoreWatchConnections, OverlayAddresses
 from netsim.simulation.controlplane.pending_reasons import prepend_consequence_to_cause_message
 from netsim.simulation.controlplane.swarm import SwarmCluster
-from netsim.simulation.environment import SimpyProcessGenerator
+from netsim.simulation.environment import PicosecondEnvironment, SimpyProcessGenerator
 
 
 class KvCluster(SwarmCluster):
@@ -32,7 +32,9 @@ class KvCluster(SwarmCluster):
     The nodes of the key-value store form the Raft group.
     """
 
-    def __init__(self, model: Model, seed: int, replication: int) -> None:
+    def __init__(
+        self, model: Model, seed: int, replication: int, env: PicosecondEnvironment
+    ) -> None:
         assert model.scenario.cluster_store is not None
         self.store_spec = model.scenario.cluster_store
         kv = self.kv_constants = load_kv_constants(self.store_spec.kind)
@@ -44,7 +46,7 @@ class KvCluster(SwarmCluster):
             campaign_ticks=kv.campaign_ticks,
             lease_ticks=kv.lease_ticks,
         )
-        super().__init__(model, seed, replication, constants)
+        super().__init__(model, seed, replication, env, constants)
         self.addresses = OverlayAddresses(self.context)
         self.watches = KvStoreWatchConnections(
             self.context, self.sessions, self.store_spec.heartbeat

@@ -1,0 +1,271 @@
+"""One run of a scenario: the control plane and the data plane on one SimPy environment."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from dataclasses import replace
+from functools import cached_property
+from typing import Any
+
+from simpy.core import StopSimulation
+from simpy.events import URGENT
+
+from netsim.core.arrays import Float64Array, Int64Array
+from netsim.core.messages import Message, message
+from netsim.core.time_units import PS_PER_S
+from netsim.network.model.entities import Model
+from netsim.results.records.resource_table import ResourceTable
+from netsim.results.records.run_record import RunRecord
+from netsim.scenario.problems import format_key_path
+from netsim.scenario.schema.root import Scenario
+from netsim.scenario.validation.unsupported import iter_features_unsupported_with_task_changes
+from netsim.simulation.controlplane.cpu_feedback import CpuMonitor
+from netsim.simulation.controlplane.faults.injection import FaultInjector
+from netsim.simulation.controlplane.faults.operations import OperationRunner
+from netsim.simulation.controlplane.gossip.traffic import build_idle_gossip_commands
+from netsim.simulation.controlplane.link_feedback import LinkMonitor
+from netsim.simulation.controlplane.simulate import (
+    ControlPlane,
+    build_control_plane,
+    collect_control_plane_results,
+)
+from netsim.simulation.controlplane.swarm import SwarmCluster
+from netsim.simulation.controlplane.transmitters import ParallelLinkGroups
+from netsim.simulation.coupling.connect import connect_data_plane
+from netsim.simulation.dataplane.commands import CommandKind, DataPlaneCommand
+from netsim.simulation.dataplane.engine import (
+    MAX_REQUEST_DRAIN_TIME_PS,
+    REQUEST_DRAIN_STEP_PS,
+    DataPlane,
+    StopCallback,
+    create_interpreter,
+)
+from netsim.simulation.dataplane.setup.topology import Topology
+from netsim.simulation.environment import PicosecondEnvironment, SimpyProcessGenerator
+
+#: The number of intervals in the time series of a run without a data plane.
+TIME_SERIES_INTERVALS_PER_RUN = 60
+
+
+class SimulationRun:
+    """One run (replication), from the start of the warm-up until its requests have finished.
+
+    The data plane is a process that simulates up to the next SimPy event just before the clock
+    moves there. Every other process therefore finds it at `env.now`, before its events of that
+    instant. Pausing it changes no result.
+
+    Args:
+        model: The network model, which includes the scenario.
+        seed: The random seed.
+        replication: The index of the run, which selects its random streams.
+        engine: How the data plane runs: "fast", "checked" or "reference".
+        keep_requests: Whether to keep a record of every request.
+        progress: Receives the simulated time (ps) regularly, and returns True to stop the run.
+        ideal_swarm: Whether to assume that control traffic needs no bandwidth and is never delayed
+            by the load. A search for the maximum load does, because it overloads links on purpose.
+
+    Attributes:
+        data_plane: None if the scenario has faults or operations but no load.
+        on_data_plane_pause: Called after each batch of the data plane, at the time that it has
+            reached. A batch ends early when a request finishes that a process waits for.
+        record: The result, once the run has ended.
+    """
+
+    def __init__(
+        self,
+        model: Model,
+        seed: int,
+        replication: int,
+        *,
+        engine: str = "fast",
+        keep_requests: bool = False,
+        progress: StopCallback | None = None,
+        ideal_swarm: bool = False,
+    ) -> None:
+        scenario = self.scenario = model.scenario
+        self.model, self.seed, self.replication = model, seed, replication
+        self.env = PicosecondEnvironment(-scenario.warmup_ps)
+        self.data_plane: DataPlane | None = None
+        self.on_data_plane_pause: list[Callable[[], None]] = []
+        self.record: RunRecord | None = None
+        self._progress = progress or (lambda now_ps: False)
+        self._links: LinkMonitor | None = None
+        self._cpus: CpuMonitor | None = None
+        self._warnings: list[Message] = []
+        self._is_catching_up = False
+        self._ended = self.env.event()
+        self._ended.callbacks.append(StopSimulation.callback)
+        if scenario.load or not scenario.has_task_changes:
+            topology = Topology(scenario, model, seed, replication, keep_requests=keep_requests)
+            interpreter = create_interpreter(engine)
+            self.data_plane = DataPlane(topology, self._progress, interpreter)
+            self.env.process(self._advance_data_plane(self.data_plane))
+            if not ideal_swarm:
+                self._start_monitors(self.data_plane)
+        # The control plane accounts for the CPU time of background threads from their start.
+        has_threads = any(spec.work.background_threads for spec in scenario.endpoints.values())
+        if scenario.has_task_changes or (has_threads and not ideal_swarm):
+            _ = self._control_plane
+        self.env.process(self._measure_and_drain())
+
+    @property
+    def swarm(self) -> SwarmCluster:
+        """The managers, agents and gossip of the run."""
+        return self._control_plane.swarm
+
+    @property
+    def fault_injector(self) -> FaultInjector:
+        """The component that starts faults."""
+        return self._control_plane.fault_injector
+
+    @property
+    def operations(self) -> OperationRunner:
+        """The component that starts operations, such as updates."""
+        return self._control_plane.operations
+
+    def run(self) -> RunRecord:
+        """Simulate from the current time to the end, and return the record of the run."""
+        while self.record is None:
+            self.env.run()
+        return self.record
+
+    def _start_monitors(self, plane: DataPlane) -> None:
+        self._cpus = CpuMonitor(self.env, plane)
+        # Even without faults, a full link can delay heartbeats until a healthy node is marked Down.
+        is_cluster = len(self.model.nodes) > 1 and self.scenario.services and self.scenario.load
+        if is_cluster or self.scenario.has_task_changes:
+            transmitters = ParallelLinkGroups(self.model)
+            self._links = LinkMonitor(self.env, plane, transmitters, self._on_congestion)
+            plane.apply(list(build_idle_gossip_commands(self.model, transmitters, plane.now_ps)))
+
+    def _on_congestion(self, queue_delay_ps: Int64Array, drop_rate: Float64Array) -> None:
+        self.swarm.on_congestion(queue_delay_ps, drop_rate)
+
+    @cached_property
+    def _control_plane(self) -> ControlPlane:
+        """The control plane, which is created when something first disturbs or inspects it.
+
+        An undisturbed swarm only exchanges heartbeats, which affect no request, and would add half
+        to the cost of a large run. It is created at the start time and catches up, so its state is
+        the same as if it had been running all along.
+        """
+        self._is_catching_up = True
+        with self.env.catch_up_from(-self.scenario.warmup_ps):
+            control = build_control_plane(self.model, self.seed, self.replication, self.env)
+            if self.data_plane is not None:
+                connect_data_plane(control.swarm, self._apply_command)
+        self._is_catching_up = False
+        if self.data_plane is not None:
+            control.swarm.observe_load(self.data_plane, self._links, self._cpus)
+        return control
+
+    def _apply_command(self, command: DataPlaneCommand) -> None:
+        assert self.data_plane is not None
+        if self._is_catching_up:
+            if command.kind != CommandKind.BACKGROUND_TRAFFIC:  # Idle gossip is already there.
+                self.data_plane.apply([command])
+        elif self._key_that_prevents_changes is None:
+            self.data_plane.apply([command])
+        else:
+            key = self._key_that_prevents_changes
+            self._warnings = [message("swarm.false_failures_ignored", key=key)]
+
+    @cached_property
+    def _key_that_prevents_changes(self) -> str | None:
+        """The scenario key whose traffic cannot be simulated if tasks change, if there is one."""
+        problem = next(iter_features_unsupported_with_task_changes(self.scenario), None)
+        return None if problem is None else format_key_path(problem[0])
+
+    def _advance_data_plane(self, plane: DataPlane) -> SimpyProcessGenerator:
+        env = self.env
+        while self.record is None:
+            next_event_ps = yield env.before_clock_advances()
+            assert isinstance(next_event_ps, int)
+            reached_ps = plane.advance(next_event_ps)
+            if plane.stopped:
+                self._end(self._collect_swarm_results(), complete=False)
+                return
+            for callback in self.on_data_plane_pause:
+                env.call_later(reached_ps - env.now_ps, callback)
+
+    def _measure_and_drain(self) -> SimpyProcessGenerator:
+        """Wait for the end of the measured period, and then up to 30 s for its requests."""
+        env, plane, end_ps = self.env, self.data_plane, self.scenario.duration
+        # The data plane reports the progress if there is one.
+        step_ps = PS_PER_S if plane is None else end_ps - env.now_ps
+        while env.now_ps < end_ps:
+            yield env.timeout_ps(min(step_ps, end_ps - env.now_ps), URGENT)
+            if plane is None and self._progress(env.now_ps):
+                break
+        swarm_results = self._collect_swarm_results()
+        drain_end_ps = end_ps + MAX_REQUEST_DRAIN_TIME_PS
+        while plane is not None and plane.count_open_requests() and env.now_ps < drain_end_ps:
+            yield env.timeout_ps(REQUEST_DRAIN_STEP_PS, URGENT)
+        self._end(swarm_results, complete=env.now_ps >= end_ps)
+
+    def _collect_swarm_results(self) -> dict[str, Any]:
+        """Return the fields of the record that the control plane provides."""
+        if "_control_plane" not in vars(self):
+            return {}
+        warnings = [*(self._links.list_warnings() if self._links else ()), *self._warnings]
+        return collect_control_plane_results(self.swarm) | {"warnings": warnings}
+
+    def _end(self, swarm_results: dict[str, Any], *, complete: bool) -> None:
+        if self.record is not None:
+            return
+        if self.data_plane is None:
+            duration_ps = self.scenario.duration
+            record = RunRecord(
+                seed=self.seed,
+                replication=self.replication,
+                duration_ps=duration_ps,
+                complete=complete,
+                simulated_ps=self.env.now_ps + self.scenario.warmup_ps,
+                events=0,
+                slice_ps=max(1, duration_ps // TIME_SERIES_INTERVALS_PER_RUN),
+                workloads={},
+                resources={},
+            )
+        else:
+            record = self.data_plane.collect_run_statistics(complete=complete)
+            if swarm_results:
+                # The worker pools of new tasks are left out, because they differ from run to run.
+                pools = {f"{task.name}/workers" for task in self.swarm.channel.runtime_tasks}
+                record.resources = ResourceTable.from_records(record.resources).without(pools)
+                swarm_results["warnings"][:0] = record.warnings
+        self.record = replace(record, **swarm_results)
+        self._ended.succeed()
+
+
+def simulate(
+    scenario: Scenario,
+    model: Model,
+    seed: int,
+    replication: int,
+    on_progress: Callable[[int], None] | None = None,
+    stop: Callable[[], bool] | None = None,
+    **options: Any,
+) -> RunRecord:
+    """Simulate one run and return its record.
+
+    Args:
+        scenario: The scenario.
+        model: The model built from the scenario.
+        seed: The random seed.
+        replication: The index of the run, which selects its random streams.
+        on_progress: Called regularly with the simulated time (ps).
+        stop: Ends the run early by returning True. The record is then marked as incomplete.
+        **options: The keyword arguments of `SimulationRun`.
+    """
+
+    def progress(now_ps: int) -> bool:
+        if on_progress is not None:
+            on_progress(now_ps)
+        return stop is not None and stop()
+
+    run = SimulationRun(model, seed, replication, progress=progress, **options)
+    record = run.run()
+    if run.data_plane is not None:
+        # SimPy processes form reference cycles, which would keep the large tables alive.
+        del run.data_plane.memory
+    return record

@@ -1,0 +1,93 @@
+"""Other processes see the data plane live and do not disturb it."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+import numpy as np
+import pytest
+
+from netsim.network.build import build_model
+from netsim.simulation.run import SimulationRun
+from tests.helpers import load_scenario_text
+from tests.simulation.dataplane.recorded_runs import summarize_run
+
+QUIET_YAML = """netsim: 1
+duration: 30s
+warmup: 2s
+nodes: {m: {role: manager, count: 3}, w: {count: 2}}
+networks: {shop: {}}
+services:
+  web: {replicas: 4, networks: [shop], ports: ['8080:80'], work: {cpu: 2ms}}
+load:
+  users: {from: outside, to: 'web:8080', rate: {poisson: 40/s}, timeout: 1s, connection: new}
+"""
+VRRP_YAML = QUIET_YAML + "outside: {load_balancer: {nodes: [m-1, m-2], vrrp: {}}}\n"
+CRASH_YAML = "faults: [{at: 10s, crash: m-2}]\n"
+
+
+def build_run(source: str, folder: Path, **options) -> SimulationRun:
+    model = build_model(load_scenario_text(source, folder))
+    return SimulationRun(model, 1, 0, keep_requests=True, **options)
+
+
+def finish(run: SimulationRun):
+    record = run.run()
+    return summarize_run(record, []), record.timeline, record.failovers
+
+
+@pytest.mark.parametrize(
+    "source", [QUIET_YAML, VRRP_YAML, QUIET_YAML + CRASH_YAML], ids=["quiet", "vrrp", "crash"]
+)
+def test_an_observer_finds_the_data_plane_at_its_own_time_and_changes_nothing(source, tmp_path):
+    run, rng = build_run(source, tmp_path), np.random.default_rng(1)
+
+    def observe(env):
+        while True:
+            yield env.timeout(rng.exponential(0.3))
+            assert run.data_plane.now_ps == env.now_ps
+            if env.now > 5:
+                assert len(run.swarm.store.services["web"].running_tasks) >= 3
+
+    run.env.process(observe(run.env))
+    assert finish(run) == finish(build_run(source, tmp_path))
+
+
+def test_run_until_and_step_advance_the_packets(tmp_path):
+    run = build_run(QUIET_YAML, tmp_path)
+    run.env.run(until=10)
+    arrivals = sum(run.data_plane.get_worker_counters(f"web.{k}")[0] for k in range(1, 5))
+    assert arrivals == pytest.approx(12 * 40, abs=4 * 480**0.5)
+    while run.env.now < 11:
+        run.env.step()
+        assert run.data_plane.now_ps == run.env.now_ps
+    run.env.run()
+    assert run.record.complete
+
+
+def test_a_swarm_that_is_created_late_has_the_state_of_one_that_always_ran(tmp_path):
+    deadlines_ps = []
+    for created_s in (-1.9, 17):
+        run = build_run(QUIET_YAML, tmp_path)
+        run.env.run(until=created_s)
+        sessions = run.swarm.sessions.sessions
+        run.env.run(until=25)
+        deadlines_ps.append([session.heartbeat_deadline_ps for session in sessions])
+    assert deadlines_ps[0] == deadlines_ps[1]
+    assert min(deadlines_ps[0]) > run.env.now_ps
+
+
+@pytest.mark.parametrize("source", [QUIET_YAML, VRRP_YAML], ids=["plain", "vrrp"])
+def test_a_fault_that_is_injected_during_the_run_equals_a_planned_one(source, tmp_path):
+    planned, run = build_run(source + CRASH_YAML, tmp_path), build_run(source, tmp_path)
+    run.env.run(until=10)
+    run.env.process(run.fault_injector._inject(planned.scenario.faults[0]))
+    assert finish(run) == finish(planned)
+    assert run.record.failovers[0]["node_down_s"] > 0
+
+
+@pytest.mark.parametrize("source", [QUIET_YAML, QUIET_YAML.partition("load:")[0] + CRASH_YAML])
+def test_a_stopped_run_is_incomplete(source, tmp_path):
+    run = build_run(source, tmp_path, progress=lambda now_ps: now_ps >= 3 * 10**12)
+    assert not run.run().complete
+    assert run.env.now == 3
