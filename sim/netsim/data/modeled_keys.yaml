@@ -38,6 +38,7 @@ rules:
     match:
       - 'services\.(?:image|command|entrypoint|depends_on|links|restart|stop_grace_period|env_file)[.=]'
       - 'services\.(?:environment\.|networks\.[^=]*\.aliases=)'
+      - 'services\.ulimits\.nofile[.=]'
       - 'services\.ports\.(?:target|published|protocol|mode)='
       - 'services\.healthcheck\.(?:test|interval|timeout|retries|start_period|start_interval|disable)='
       - 'services\.deploy\.(?:mode|replicas|endpoint_mode)='
@@ -71,9 +72,10 @@ rules:
       - 'services\.logging\.(?:driver=(?:json-file|local|none|journald|)$|options\.)'
       - '(?:configs|secrets)\.(?:name|file|external|labels|template_driver)[.=]'
       - 'volumes\.(?:name|driver|driver_opts|external|labels)[.=]'
-      - 'networks\.(?:labels\.|ipam\.driver=default$|enable_ipv6=false)'
+      - 'networks\.(?:labels\.|ipam\.driver=default$|enable_ipv6=false|driver_opts\.com\.docker\.network\.bridge\.name=)'
+      - 'services\.(?:deploy\.)?labels\.traefik\.[^=]*(?:sticky|stickiness|swarm)=false$'
       # Traefik labels that only rewrite or filter requests, or configure certificates.
-      - 'services\.(?:deploy\.)?labels\.traefik\.(?:constraint-label|tags|[\w.-]*(?:protocol|passhostheader|priority|server\.scheme))='
+      - 'services\.(?:deploy\.)?labels\.traefik\.(?:constraint(?:-label)?|tags|[\w.-]*(?:protocol|passhostheader|priority|server\.scheme))='
       - 'services\.(?:deploy\.)?labels\.traefik\.(?:http|tcp)\.routers\.[^=]*\.(?:tls|middlewares|observability)[.=]'
       - 'services\.(?:deploy\.)?labels\.traefik\.(?:http|tcp)\.middlewares\.[^.=]+\.(?:redirect\w+|headers|(?:add|strip)prefix\w*|replacepath\w*|ip(?:allow|white)list|(?:basic|digest)auth|chain|contenttype)[.=]'
       - 'services\.(?:deploy\.)?labels\.traefik\.(?:[\w-]+\.)?frontend\.(?:redirect|headers|auth\.basic|whitelist)'

@@ -139,7 +139,7 @@ def parse_scenario(
         scenario._assumptions = stack.assumptions
         rules, findings = [*stack.ignore_rules, *rules], [*stack.findings, *findings]
     scenario._ignore_rules = tuple(rules)
-    scenario._findings = tuple(drop_ignored_findings(findings, rules))
+    scenario._findings = tuple(drop_ignored_findings(dict.fromkeys(findings), rules))
     return (
         scenario
         if overrides.load == 1

@@ -21,6 +21,17 @@ def find_unmodeled_features(scenario: Scenario) -> Iterator[Finding]:
         yield make_finding(
             "cluster-store", scenario.get_location(("cluster_store", "kind")), detail
         )
+    for name, spec in scenario.endpoints.items():
+        if spec.resources.limits.pids is not None:
+            path = (*scenario.get_endpoint_path(name), "resources", "limits", "pids")
+            detail = message(
+                "not_modeled.setting",
+                kind="kernel-setting",
+                setting="limits.pids",
+                service=name,
+                owner=name,
+            )
+            yield make_finding("kernel-setting", scenario.get_location(path), detail)
     mesh_addresses = {
         f"{LOCALHOST}:{port.published}"
         for service in scenario.services.values()

@@ -15,7 +15,11 @@ from netsim.analysis.advice.bisection import (
     SearchSpace,
     find_pass_fail_boundary,
 )
-from netsim.analysis.advice.objectives import ServiceLevelObjectives, parse_objectives
+from netsim.analysis.advice.objectives import (
+    ServiceLevelObjectives,
+    parse_objectives,
+    parse_scenario_threshold,
+)
 from netsim.analysis.advice.steady_state import TrialDurationPolicy, to_steady_state
 from netsim.analysis.advice.sustainability import TrialOutcome
 from netsim.analysis.advice.trial_runner import (
@@ -34,8 +38,14 @@ from netsim.analysis.plan.result import (
     PlanStatus,
     PlanSummary,
 )
+from netsim.analysis.plan.scheduling import (
+    build_runnable_variant,
+    find_pending_tasks,
+)
 from netsim.analysis.plan.variants import (
-    explain_unrecoverable_node_loss,
+    add_nodes,
+    choose_nodes_to_remove,
+    explain_dependency_on_nodes,
     list_failed_node_combinations,
     map_surviving_nodes_to_new_names,
     remove_nodes,
@@ -45,11 +55,13 @@ from netsim.analysis.result_base import get_hostnames
 from netsim.analysis.run import Execution, ProgressCallbacks
 from netsim.core.errors import EngineError
 from netsim.core.messages import Message, message
+from netsim.network.build import build_model
 from netsim.results.schema.manifest import ScenarioIdentity
 from netsim.scenario.load_factor import scale_scenario_load_and_duration
 from netsim.scenario.overrides import Overrides
 from netsim.scenario.problems import ScenarioError, suggest_valid_names
 from netsim.scenario.schema.root import Scenario
+from netsim.scenario.thresholds import ThresholdSyntaxError
 from netsim.simulation.runner.precompile import precompile_engine
 from netsim.simulation.runner.run import catch_first_ctrl_c, resolve_engine
 
@@ -102,13 +114,17 @@ def plan(
         )
     if growth is not None and question.max_load is None:
         raise EngineError("--growth requires --max-load WORKLOAD")
-    engine, base = resolve_engine(search.engine), Overrides.coerce(overrides)
-    original = load(file, base)
+    engine, original = resolve_engine(search.engine), load(file, overrides)
     _require_known_name("workload", question.max_load, original.load)
     _require_known_name("node group", question.min_nodes, original.nodes)
     objectives = parse_objectives(original, thresholds, question.max_load)
-    base = base.with_values({"thresholds": objectives.threshold_texts})
-    scenario = objectives.apply_to(original)
+    scenario = to_steady_state(objectives.apply_to(original))
+    if question.min_nodes is None or not find_pending_tasks(original):
+        build_model(original, audit=True)  # An invalid scenario is an error, not an answer.
+    if question.min_nodes is None and question.n_plus >= (size := len(scenario.node_names())):
+        raise EngineError(
+            f"--n-plus {question.n_plus} must be less than the number of nodes ({size})"
+        )
     if engine == "fast":
         precompile_engine(progress.on_compile, scenario)
     seed = scenario.seed if search.seed is None else search.seed
@@ -124,14 +140,12 @@ def plan(
         if question.max_load is not None:
             summary = planner.find_max_load(scenario, question.max_load)
         elif question.min_nodes is not None:
-            summary = planner.find_min_nodes(
-                scenario, question.min_nodes, lambda values: load(file, base.with_values(values))
-            )
+            summary = planner.find_min_nodes(scenario, question.min_nodes)
         else:
             summary = planner.check_node_failure_tolerance(scenario)
         is_interrupted = interrupt.is_set()
-    if question.n_plus:
-        planner.notes.append(message("analysis.steady_state_only"))
+    if planner.status not in ("fail", "impossible"):
+        planner.notes += _list_caveats(scenario, question, summary)
     return PlanData(
         scenario=ScenarioIdentity(name=scenario.name, sha256=scenario.sha256),
         question=question,
@@ -172,15 +186,17 @@ class _CapacityPlanner:
     evaluated_points: list[PlanPoint] = field(default_factory=list)
     non_monotonic_pairs: list[tuple[float, float]] = field(default_factory=list)
     notes: list[Message] = field(default_factory=list)
+    #: The notes about pending tasks, by load or node count and by service.
+    pending_notes: dict[float | None, dict[str, Message]] = field(default_factory=dict)
 
     def find_max_load(self, scenario: Scenario, name: str) -> PlanSummary:
         """Find the highest rate or user count of workload `name` that meets all thresholds."""
         workload, tolerance = scenario.load[name], self.options.tolerance
-        steady_scenario, length = to_steady_state(scenario), None
+        length = None
         if workload.rate is not None:
             current = max(rate for _, rate in workload.rate.points)
             low, high = current / MAX_LOAD_FACTOR, min(current * MAX_LOAD_FACTOR, 1e9)
-            length = TrialDurationPolicy.from_rates(steady_scenario, MIN_REQUESTS_PER_RUN)
+            length = TrialDurationPolicy.from_rates(scenario, MIN_REQUESTS_PER_RUN)
         elif workload.users is not None:
             current, low, high = workload.users, 1.0, 1e6
         else:
@@ -189,13 +205,13 @@ class _CapacityPlanner:
             )
 
         def evaluate(value: float) -> SearchPointVerdict:
-            variant = scale_scenario_load_and_duration(steady_scenario, value / current, {name})
+            variant = scale_scenario_load_and_duration(scenario, value / current, {name})
             variant = (
                 variant
                 if length is None
                 else length.copy_scenario_with_trial_duration(variant, value / current)
             )
-            outcome = self._evaluate_load_or_node_count(value, lambda: variant)
+            outcome = self._evaluate_load_or_node_count(value, variant)
             return outcome.to_search_point_verdict(outcome.predict_capacity(value))
 
         is_closed_loop = workload.rate is None
@@ -221,20 +237,27 @@ class _CapacityPlanner:
             high=edge.failing_bound,
         )
 
-    def find_min_nodes(
-        self, scenario: Scenario, group: str, reload: Callable[[dict[str, int]], Scenario]
-    ) -> PlanSummary:
-        """Find the smallest number of nodes in a node group that meets all thresholds.
-
-        `reload` loads the scenario again with the given overrides.
-        """
+    def find_min_nodes(self, scenario: Scenario, group: str) -> PlanSummary:
+        """Find the smallest number of nodes in a node group that meets all thresholds."""
         current = scenario.nodes[group].count
 
-        def evaluate(count: float) -> SearchPointVerdict:
-            override = {f"nodes.{group}.count": round(count)}
-            return self._evaluate_load_or_node_count(
-                count, lambda: reload(override)
-            ).to_search_point_verdict()
+        def evaluate(at: float) -> SearchPointVerdict:
+            removed = choose_nodes_to_remove(scenario, group, round(at))
+            if reason := explain_dependency_on_nodes(scenario, removed):
+                outcome = TrialOutcome("fail", reason=reason)
+                self._record_evaluated_plan_point(at, outcome, (), {})
+            elif removed:
+                new_names = map_surviving_nodes_to_new_names(scenario, removed)
+                outcome = self._evaluate_load_or_node_count(
+                    at,
+                    remove_nodes(scenario, removed),
+                    {new: old for old, new in new_names.items()},
+                )
+            else:
+                outcome = self._evaluate_load_or_node_count(
+                    at, add_nodes(scenario, group, round(at))
+                )
+            return outcome.to_search_point_verdict()
 
         space = SearchSpace(
             1,
@@ -248,10 +271,10 @@ class _CapacityPlanner:
             self.status = "found"
         if edge.end_reason == "all_fail":
             # The largest sizes exceed limits such as the subnet size. The largest one that could
-            # be simulated shows the problem that more nodes do not solve.
+            # be simulated, or else the current size, shows what more nodes do not solve.
             simulated = [point for point in self.evaluated_points if point.runs]
             self.limiting_point = max(
-                simulated, key=lambda p: p.at or 0.0, default=self.limiting_point
+                simulated, key=lambda p: p.at or 0.0, default=self.evaluated_points[0]
             )
         low = None if edge.passing_bound is None else (edge.failing_bound or 0) + 1
         return PlanSummary(
@@ -267,9 +290,10 @@ class _CapacityPlanner:
 
         The number of failed nodes is `tolerated_node_failures`. The verdict is stored in `status`.
         """
-        self._evaluate_load_or_node_count(None, lambda: scenario)
+        self._evaluate_load_or_node_count(None, scenario)
         self.limiting_point = self.evaluated_points[0]
         self.status = self.limiting_point.status
+        self._add_notes_about_points(None)
         return PlanSummary(unit="nodes")
 
     def _bisect(
@@ -299,44 +323,53 @@ class _CapacityPlanner:
             and edge.passing_bound is not None
         ):
             self.notes.append(message("analysis.too_few_runs", runs=self.options.max_runs))
-        reasons = (
-            point.reason for point in self.evaluated_points if point.status == "inconclusive"
-        )
-        if reason := next(filter(None, reasons), None):
-            self.notes.append(message("analysis.undecided_point", reason=reason))
+        self._add_notes_about_points(edge.passing_bound)
         return edge
 
+    def _add_notes_about_points(self, answer: float | None) -> None:
+        """Note the tasks that stay pending at the answer, and why a point is inconclusive."""
+        self.notes += self.pending_notes.get(answer, {}).values()
+        for point in self.evaluated_points:
+            reason, threshold = point.reason, point.worst_threshold
+            if reason is None and threshold is not None:
+                reason = message("analysis.undecided_threshold", threshold=threshold.text)
+            if point.status == "inconclusive" and reason is not None:
+                self.notes.append(message("analysis.undecided_point", reason=reason))
+                break
+
     def _evaluate_load_or_node_count(
-        self, at: float | None, build_variant: Callable[[], Scenario]
+        self, at: float | None, scenario: Scenario, original_names: Mapping[str, str] | None = None
     ) -> TrialOutcome:
         """Simulate the scenario at one load or node count, `at`, and record the outcome.
 
         If the plan must tolerate node failures, each combination of failed nodes is simulated too,
-        and the worst outcome counts.
+        and the worst outcome counts. Nothing is simulated if one of them is certain to fail.
+        `original_names` gives the user's name for each node if the scenario has been shrunk.
         """
-        try:
-            scenario = build_variant()
-        except ScenarioError as error:
-            rejected = TrialOutcome("fail", reason=describe_invalid_scenario(error))
-            self._record_evaluated_plan_point(at, rejected, (), {})
-            return rejected
-        outcomes = {}
-        for nodes_down in [
-            (),
-            *(
-                list_failed_node_combinations(scenario, self.tolerated_node_failures)
-                if self.tolerated_node_failures
-                else ()
-            ),
-        ]:
-            outcomes[nodes_down] = self._simulate_without_nodes(scenario, nodes_down)
+        failures = self.tolerated_node_failures
+        cases = [(), *(list_failed_node_combinations(scenario, failures) if failures else ())]
+        variants, outcomes = {}, {}
+        for nodes_down in cases:
+            variant, notes = build_runnable_variant(scenario, nodes_down)
+            self.pending_notes[at] = notes | self.pending_notes.get(at, {})
+            if isinstance(variant, Message):
+                variants, outcomes = {}, {nodes_down: TrialOutcome("fail", reason=variant)}
+                break
+            variants[nodes_down] = variant
+        for nodes_down, variant in variants.items():
+            outcomes[nodes_down] = self._simulate(variant)
             if outcomes[nodes_down].status == "fail" or self.runner.stop():
                 break
         nodes_down = max(outcomes, key=lambda nodes: _get_severity_sort_key(outcomes[nodes]))
-        hostnames = get_hostnames(scenario)
-        new_names = map_surviving_nodes_to_new_names(scenario, nodes_down)
-        renumbered = {new: hostnames.get(old, old) for old, new in new_names.items() if old != new}
-        self._record_evaluated_plan_point(at, outcomes[nodes_down], nodes_down, renumbered)
+        original_names = original_names or {}
+        names = {**original_names, **get_hostnames(scenario)}
+        renumbered = {
+            new: names.get(old, old)
+            for old, new in map_surviving_nodes_to_new_names(scenario, nodes_down).items()
+            if original_names.get(old, old) != new
+        }
+        reported = tuple(original_names.get(name, name) for name in nodes_down)
+        self._record_evaluated_plan_point(at, outcomes[nodes_down], reported, renumbered)
         return outcomes[nodes_down]
 
     def _record_evaluated_plan_point(
@@ -366,20 +399,37 @@ class _CapacityPlanner:
         if self.options.on_point is not None:
             self.options.on_point(point)
 
-    def _simulate_without_nodes(
-        self, scenario: Scenario, nodes_down: tuple[str, ...]
-    ) -> TrialOutcome:
-        if nodes_down:
-            if reason := explain_unrecoverable_node_loss(scenario, nodes_down):
-                return TrialOutcome("fail", reason=reason)
-            scenario = remove_nodes(scenario, nodes_down)
+    def _simulate(self, scenario: Scenario) -> TrialOutcome:
+        """Judge a variant. If netsim cannot simulate it, that says nothing about the swarm."""
         try:
+            for text in scenario.thresholds:
+                parse_scenario_threshold(scenario, text)
             reason = describe_first_exceeded_hard_limit(scenario)
+        except ThresholdSyntaxError:
+            raise EngineError(
+                f"threshold '{text}' names a node that the plan removes: use a wildcard, as in "
+                "worker-*"
+            ) from None
         except ScenarioError as error:
-            reason = describe_invalid_scenario(error)
+            return TrialOutcome("inconclusive", reason=describe_invalid_scenario(error))
         if reason is not None:
             return TrialOutcome("fail", reason=reason)
         return self.runner.evaluate(scenario, self.objectives)
+
+
+def _list_caveats(
+    scenario: Scenario, question: PlanQuestion, summary: PlanSummary
+) -> list[Message]:
+    """Return what a plan's answer does not say about node failures."""
+    if question.n_plus:
+        stateful = [
+            name for f in scenario.findings if f.code == "local-data" for name in f.subjects
+        ]
+        data_loss = [message("analysis.data_stays_behind", services=stateful)] if stateful else []
+        return [*data_loss, message("analysis.steady_state_only")]
+    if question.min_nodes and summary.value and summary.value < (summary.current or 0):
+        return [message("analysis.no_redundancy")]
+    return []
 
 
 def _get_severity_sort_key(outcome: TrialOutcome) -> tuple[int, float]:

@@ -1,4 +1,4 @@
-"""Variants of a scenario in which some nodes are down."""
+"""Variants of a scenario with more or fewer nodes, or with some nodes down."""
 
 from __future__ import annotations
 
@@ -8,6 +8,7 @@ from collections.abc import Collection, Mapping
 
 from netsim.core.errors import EngineError
 from netsim.core.messages import Message, message
+from netsim.scenario.call_graph import TARGET_NODE_SEPARATOR
 from netsim.scenario.schema.root import Scenario
 
 #: The maximum number of different sets of failed nodes. Each one is simulated at every point.
@@ -18,15 +19,13 @@ def list_failed_node_combinations(scenario: Scenario, size: int) -> list[tuple[s
     """List the sets of `size` nodes that can fail, with one representative for equivalent sets.
 
     Nodes are equivalent if they have the same group and labels, and the scenario does not refer
-    to them by name.
+    to them by name. If the scenario has no more than `size` nodes, all of them fail.
 
     Raises:
-        EngineError: No node would be left, or there are more than `MAX_FAILED_NODE_COMBINATIONS`
-            sets.
+        EngineError: There are more than `MAX_FAILED_NODE_COMBINATIONS` sets.
     """
-    node_count = sum(spec.count for spec in scenario.nodes.values())
-    if size >= node_count:
-        raise EngineError(f"--n-plus {size} must be less than the number of nodes ({node_count})")
+    if size >= len(scenario.node_names()):
+        return [tuple(scenario.node_names())]
     referenced = _list_nodes_named_in_scenario(scenario)
     nodes_by_class = defaultdict(list)
     for group, spec in scenario.nodes.items():
@@ -53,13 +52,78 @@ def list_failed_node_combinations(scenario: Scenario, size: int) -> list[tuple[s
 
 
 def _list_nodes_named_in_scenario(scenario: Scenario) -> set[str]:
-    names = {container.node for container in scenario.containers.values()}
+    names = set(_map_nodes_to_fixed_users(scenario))
     if scenario.outside.load_balancer.nodes != "all":
         names.update(scenario.outside.load_balancer.nodes)
     for service in scenario.services.values():
         for constraint in service.placement.constraints:
             names.update(constraint.split())
     return names
+
+
+def _map_nodes_to_fixed_users(scenario: Scenario) -> dict[str, Message]:
+    """Map each node that a container or workload cannot do without to the effect of its loss."""
+    effects = {
+        node: message("analysis.workload_lost", workload=name)
+        for name, workload in scenario.load.items()
+        for node in (workload.from_, workload.to.partition(TARGET_NODE_SEPARATOR)[2])
+    }
+    return effects | {
+        container.node: message("analysis.container_lost", container=name)
+        for name, container in scenario.containers.items()
+    }
+
+
+def choose_nodes_to_remove(scenario: Scenario, group: str, count: int) -> list[str]:
+    """Return the nodes to remove from a group so that `count` are left.
+
+    Nodes that a constraint, container or workload depends on go last. Among the others, those with
+    the most common labels go first, so that every zone keeps a node for as long as possible.
+    """
+    spec = scenario.nodes[group]
+    required = {
+        (key, value.casefold())
+        for service in scenario.services.values()
+        for key, operator, value in (rule.split(" ", 2) for rule in service.placement.constraints)
+        if operator == "=="
+    }
+    fixed, referenced = _map_nodes_to_fixed_users(scenario), _list_nodes_named_in_scenario(scenario)
+    seen: Counter[frozenset[tuple[str, str]]] = Counter()
+    priorities = {}
+    for index in range(spec.count):
+        name = f"{group}-{index + 1}"
+        labels = frozenset(
+            (f"node.labels.{key}", str(spec.label(key, index)).casefold()) for key in spec.labels
+        )
+        is_pinned = ("node.hostname", spec.hostname(group, index).casefold()) in required
+        is_needed = name in fixed or is_pinned or bool(labels & required and not seen[labels])
+        priorities[name] = (not is_needed, name not in referenced, seen[labels], index)
+        seen[labels] += 1
+    return sorted(priorities, key=priorities.__getitem__)[count:]
+
+
+def add_nodes(scenario: Scenario, group: str, count: int) -> Scenario:
+    """Return a copy of the scenario in which a group has grown to `count` nodes.
+
+    New nodes repeat the group's labels. The exception is a label that ties a single-replica service
+    to one node, because it usually marks the node that holds the service's data.
+    """
+    spec = scenario.nodes[group]
+    pins = {
+        constraint.casefold()
+        for service in scenario.services.values()
+        if service.replicas == 1 and not service.is_global
+        for constraint in service.placement.constraints
+    }
+    labels = {}
+    for key in spec.labels:
+        values = [str(spec.label(key, index)) for index in range(count)]
+        unique = {value for value, n in Counter(values[: spec.count]).items() if n == 1}
+        pinned = {value for value in unique if f"node.labels.{key} == {value}".casefold() in pins}
+        added = ("" if value in pinned else value for value in values[spec.count :])
+        labels[key] = (*values[: spec.count], *added)
+    grown = spec.model_copy(update={"count": count, "labels": labels})
+    return scenario.model_copy(update={"nodes": {**scenario.nodes, group: grown}})
 
 
 def explain_unrecoverable_node_loss(
@@ -74,9 +138,14 @@ def explain_unrecoverable_node_loss(
     remaining = len(set(managers).difference(nodes_down))
     if remaining < len(managers) and remaining <= len(managers) // 2:
         return message("analysis.quorum_lost", remaining=remaining, managers=len(managers))
-    for name, container in scenario.containers.items():
-        if container.node in nodes_down:
-            return message("analysis.container_lost", container=name)
+    return explain_dependency_on_nodes(scenario, nodes_down)
+
+
+def explain_dependency_on_nodes(scenario: Scenario, nodes_down: Collection[str]) -> Message | None:
+    """Return what cannot move away from these nodes, apart from services, or None if nothing."""
+    for node, effect in _map_nodes_to_fixed_users(scenario).items():
+        if node in nodes_down:
+            return effect
     ingress_nodes = scenario.outside.load_balancer.nodes
     if ingress_nodes != "all" and set(ingress_nodes) <= set(nodes_down):
         return message("analysis.ingress_lost")
@@ -105,7 +174,7 @@ def remove_nodes(scenario: Scenario, nodes_down: Collection[str]) -> Scenario:
 
     Args:
         scenario: The scenario with all nodes.
-        nodes_down: Names of nodes for which `explain_unrecoverable_node_loss` returns None.
+        nodes_down: Names of nodes for which `explain_dependency_on_nodes` returns None.
     """
     groups, new_names = {}, map_surviving_nodes_to_new_names(scenario, nodes_down)
     for group, spec in scenario.nodes.items():
@@ -120,6 +189,20 @@ def remove_nodes(scenario: Scenario, nodes_down: Collection[str]) -> Scenario:
     if balancer.nodes != "all":
         ingress_nodes = tuple(new_names[name] for name in balancer.nodes if name in new_names)
         balancer = balancer.model_copy(update={"nodes": ingress_nodes})
+    hosts = scenario.map_nodes_to_hypervisors()
+    hypervisors = {
+        name: spec.model_copy(update={"nodes": guests})
+        for name, spec in scenario.hypervisors.items()
+        if (guests := tuple(new for old, new in new_names.items() if hosts.get(old) == name))
+    }
+    load = {}
+    for name, workload in scenario.load.items():
+        target, separator, node = workload.to.partition(TARGET_NODE_SEPARATOR)
+        ends = {
+            "from_": new_names.get(workload.from_, workload.from_),
+            "to": target + separator + new_names.get(node, node),
+        }
+        load[name] = workload.model_copy(update=ends)
     new_names |= dict.fromkeys(nodes_down, "-")  # No node has this name.
     services = {}
     for name, service in scenario.services.items():
@@ -131,6 +214,8 @@ def remove_nodes(scenario: Scenario, nodes_down: Collection[str]) -> Scenario:
     return scenario.model_copy(
         update={
             "nodes": groups,
+            "hypervisors": hypervisors,
+            "load": load,
             "outside": scenario.outside.model_copy(update={"load_balancer": balancer}),
             "services": services,
             "containers": {

@@ -8,8 +8,21 @@ quorum_lost: >-
   the managers lose quorum ({{ remaining }} of {{ managers }} left), so tasks are not rescheduled
 container_lost: "standalone container {{ container }} is not restarted on another node"
 ingress_lost: the load balancer has no node left to send external traffic to
+workload_lost: "the workload {{ workload }} loses the node that it sends from or to"
+no_node_left: no node is left
+pending_tasks: >-
+  {% if running %}only {{ running }} of the {{ wanted }} replicas of {{ service }} can run
+  {%- else %}{{ service }} cannot run{% endif %}: {{ error }}
 
 # Notes on a plan
+pending_note: >-
+  With {{ nodes | listed }} down, {{ effect }}.
+  {%- if is_down %} No workload uses this service, so the thresholds do not show its outage.{% endif %}
+data_stays_behind: >-
+  The plan lets {{ services | listed(limit=3) }} move to another node, but the data in local volumes
+  stays behind.
+no_redundancy: This size has no reserve for a node failure. Add --n-plus 1 to plan for one.
+undecided_threshold: the confidence interval of {{ threshold }} includes the limit
 steady_state_only: >-
   This result describes the cluster after it has rescheduled the tasks of the failed nodes. To see
   the errors during the failover, add a crash under "faults" and use netsim run.

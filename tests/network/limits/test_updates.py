@@ -1,0 +1,79 @@
+"""Compares the static check for stuck start-first updates with a simulation of the update."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+import pytest
+
+import netsim
+from netsim.analysis.loading import loads
+from netsim.network.build import build_model
+from netsim.simulation.controlplane.simulate import simulate_control_plane
+
+SCENARIO = """netsim: 1
+duration: 90s
+nodes: {{node: {{count: 3, role: manager, cores: 4, memory: 4GiB, labels: {{ssd: [a, a, b]}}}}}}
+services:
+  other: {{mode: global, resources: {{reservations: {{cpus: 1}}}}}}
+  web: {{update_config: {{order: {order}, parallelism: 2}}, {settings}}}
+operations: [{{at: 1s, update: {{web: {{image: {{name: new}}}}}}}}]
+"""
+HOST_PORT = "ports: [{published: 80, target: 80, mode: host}]"
+ON_TWO_NODES = "constraints: [node.labels.ssd == a]"
+
+
+@pytest.mark.parametrize(
+    ("settings", "order", "is_stuck"),
+    [
+        ("replicas: 3, placement: {max_replicas_per_node: 1}", "start-first", True),
+        ("replicas: 3, placement: {max_replicas_per_node: 1}", "stop-first", False),
+        ("replicas: 2, placement: {max_replicas_per_node: 1}", "start-first", False),
+        (
+            f"replicas: 4, placement: {{max_replicas_per_node: 2, {ON_TWO_NODES}}}",
+            "start-first",
+            True,
+        ),
+        (f"replicas: 3, {HOST_PORT}", "start-first", True),
+        (f"replicas: 2, {HOST_PORT}", "start-first", False),
+        (
+            f"placement: {{constraints: [node.hostname == node-2]}}, {HOST_PORT}",
+            "start-first",
+            True,
+        ),
+        (f"mode: global, {HOST_PORT}", "start-first", True),
+        ("mode: global, ports: ['80:80']", "start-first", False),
+        ("replicas: 3, resources: {reservations: {cpus: 2}}", "start-first", True),
+        ("replicas: 3, resources: {reservations: {cpus: 1.5}}", "start-first", False),
+        ("mode: global, resources: {reservations: {memory: 3GiB}}", "start-first", True),
+    ],
+)
+def test_check_agrees_with_the_simulated_update(
+    settings: str, order: str, *, is_stuck: bool
+) -> None:
+    scenario = loads(SCENARIO.format(settings=settings, order=order))
+
+    severities = [f.severity for f in netsim.check(scenario).findings if f.code == "update-stuck"]
+    timeline = simulate_control_plane(scenario, build_model(scenario), 1, 0).timeline
+
+    assert severities == ["error"] * is_stuck
+    assert any(event["what"] == "update completed" for event in timeline) != is_stuck
+
+
+def test_stuck_update_on_assumed_nodes_is_a_warning_at_its_line(tmp_path: Path) -> None:
+    file = tmp_path / "stack.yml"
+    file.write_text("""\
+services:
+  web:
+    image: nginx:1.27
+    deploy:
+      replicas: 3
+      placement: {max_replicas_per_node: 1}
+      update_config: {order: start-first}
+""")
+
+    report = netsim.check(file)
+
+    (finding,) = (finding for finding in report.findings if finding.code == "update-stuck")
+    assert (finding.severity, finding.file, finding.line) == ("warning", str(file), 7)
+    assert not report.exceeded
