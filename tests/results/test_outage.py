@@ -49,8 +49,8 @@ def test_outage_is_the_length_of_the_failing_windows(
     assert measure_outage_s(requests, failures) == pytest.approx(outage_s)
 
 
-def test_requests_in_flight_at_the_end_are_no_outage() -> None:
-    assert measure_outage_s([20] * 3, {1: 20}, outcome=IN_FLIGHT) == 0
+def test_requests_that_never_get_a_response_are_an_outage() -> None:
+    assert measure_outage_s([20] * 3, {1: 20}, outcome=IN_FLIGHT) == 0.1
 
 
 def test_workload_without_requests_has_no_outage() -> None:

@@ -10,7 +10,7 @@ import netsim
 from netsim.core.cause import Cause
 from netsim.core.messages import Message
 from netsim.report.messages import render
-from netsim.results.metrics.recovery import classify_recovery, count_failed_requests
+from netsim.results.metrics.recovery import measure_client_impact
 from netsim.results.records.run_record import (
     FAILOVER_MILESTONES,
     RecoveryOutcome,
@@ -132,28 +132,41 @@ def test_most_frequent_cause_is_reported_with_the_counts_of_the_others() -> None
 def test_failed_requests_exclude_the_usual_error_rate(outage: range, expected: float) -> None:
     outcomes = [RequestOutcome.TIMEOUT * (n % 10 == 0 or n in outage) for n in range(1000)]
 
-    assert count_failed_requests(make_loaded_crash_run(outcomes), 0) == pytest.approx(
-        expected, abs=2
-    )
+    assert measure_client_impact(
+        make_loaded_crash_run(outcomes), 0
+    ).failed_requests == pytest.approx(expected, abs=2)
 
 
 def test_hung_requests_count_as_failed_but_do_not_prevent_recovery() -> None:
     record = make_loaded_crash_run([IN_FLIGHT * (400 <= n < 600) for n in range(3000)])
 
-    assert count_failed_requests(record, 0) == 200
-    assert classify_recovery(record, 0).state == "recovered"
+    assert measure_client_impact(record, 0).failed_requests == 200
+    assert measure_client_impact(record, 0).outcome.state == "recovered"
 
 
-def test_requests_in_a_growing_queue_do_not_count_as_failed() -> None:
-    record = make_loaded_crash_run([IN_FLIGHT * (n >= 400) for n in range(3000)])
+@pytest.mark.parametrize(("requests", "state"), [(3000, "degraded"), (9000, "not_recovered")])
+def test_requests_that_are_still_waiting_prevent_recovery(requests: int, state: str) -> None:
+    record = make_loaded_crash_run([IN_FLIGHT * (n >= 400) for n in range(requests)])
 
-    assert count_failed_requests(record, 0) == 0
+    impact = measure_client_impact(record, 0)
+
+    assert (impact.outcome.state, impact.recovered_s) == (state, None)
+    assert impact.failed_requests == requests - 400
+    assert impact.outages_s == [pytest.approx((requests - 400) / 100)]
+
+
+def test_recovery_time_lasts_until_the_errors_end() -> None:
+    """All tasks run after 2.2 s. Requests fail for 8 s, and again briefly 15 s after that."""
+    failing = {*range(400, 1200), 2700}
+    record = make_loaded_crash_run([RequestOutcome.TIMEOUT * (n in failing) for n in range(5000)])
+
+    assert measure_client_impact(record, 0).recovered_s == pytest.approx(8)
 
 
 def test_recovery_is_degraded_if_requests_keep_failing() -> None:
     record = make_loaded_crash_run([RequestOutcome.TIMEOUT * (n >= 400) for n in range(1000)])
 
-    outcome = classify_recovery(record, 0)
+    outcome = measure_client_impact(record, 0).outcome
 
     assert (outcome.state, outcome.cause.code) == ("degraded", "unserved")
 

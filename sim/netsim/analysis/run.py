@@ -13,6 +13,7 @@ from netsim.analysis.advice.advise import (
     CompletedSimulation,
     build_capacity_and_advice_summary,
 )
+from netsim.analysis.failure_matrix.build import add_failure_matrix
 from netsim.analysis.loading import load
 from netsim.core.errors import EngineError
 from netsim.core.messages import message
@@ -24,7 +25,10 @@ from netsim.results.io import load_result
 from netsim.results.result import ResultData
 from netsim.results.schema.manifest import RunCommand
 from netsim.results.schema.summary import Summary
-from netsim.results.thresholds.evaluate import check_threshold_resources
+from netsim.results.thresholds.evaluate import (
+    check_threshold_resources,
+    reevaluate_matrix_thresholds,
+)
 from netsim.scenario.schema.root import Scenario
 from netsim.simulation.runner.run import (
     catch_first_ctrl_c,
@@ -35,6 +39,8 @@ from netsim.simulation.runner.stopping import build_stopping_rule
 
 #: The fraction of the total time that the runs take if advice trials follow them.
 PROGRESS_BAR_FRACTION_BEFORE_ADVICE = 0.5
+#: The fraction of the total time that the failure matrix takes.
+PROGRESS_BAR_FRACTION_OF_MATRIX = 0.5
 #: The number of advice trials is not known in advance, so each one shrinks the remaining part of
 #: the progress bar by this factor.
 _REMAINING_PROGRESS_DECAY_PER_TRIAL = 0.85
@@ -109,6 +115,7 @@ def run(
     runs: int | None = None,
     engine: str = "auto",
     advice: str | None = None,
+    failure_matrix: bool = True,
     baseline: ResultData | str | os.PathLike[str] | None = None,
     stopping: Stopping | None = None,
     execution: Execution | None = None,
@@ -137,7 +144,8 @@ def run(
         model, engine, seed, rule.planned_runs, local_jobs, progress.on_compile
     )
 
-    run_fraction = 1.0 if level == "none" else PROGRESS_BAR_FRACTION_BEFORE_ADVICE
+    matrix_start = 1 - PROGRESS_BAR_FRACTION_OF_MATRIX * (failure_matrix and level != "none")
+    run_fraction = 1.0 if level == "none" else PROGRESS_BAR_FRACTION_BEFORE_ADVICE * matrix_start
     on_progress = progress.on_progress or (lambda fraction: None)
     if progress.on_forecast is not None:
         progress.on_forecast(cost.total_time_s(rule.planned_runs, execution.jobs) / run_fraction)
@@ -149,13 +157,24 @@ def run(
     )
     wall_s = time.perf_counter() - rule.started_at_s
     result = build_result(model, records, work.engine, wall_s, baseline=baseline)
+    completed = CompletedSimulation(scenario, model, records, work.engine)
     summary, is_summary_complete = _build_summary_unless_interrupted(
-        CompletedSimulation(scenario, model, records, work.engine),
+        completed,
         "none" if interrupted else level,
         lambda trials: on_progress(
-            1 - (1 - run_fraction) * _REMAINING_PROGRESS_DECAY_PER_TRIAL**trials
+            matrix_start
+            - (matrix_start - run_fraction) * _REMAINING_PROGRESS_DECAY_PER_TRIAL**trials
         ),
     )
+    if matrix_start < 1:
+        with catch_first_ctrl_c() as flag:
+            summary = add_failure_matrix(
+                summary,
+                completed,
+                level,
+                lambda: interrupted or not is_summary_complete or flag.is_set(),
+                lambda done: on_progress(matrix_start + (1 - matrix_start) * done),
+            )
 
     warnings = []
     if interrupted:
@@ -180,6 +199,7 @@ def run(
         runs=rule.planned_runs if interrupted else len(records),
         engine=work.engine if engine == "auto" and scenario.load else engine,
         advice=level,
+        failure_matrix=failure_matrix,
         ignore_limits=scenario.ignores_limits,
     )
     manifest = result.manifest.model_copy(
@@ -189,7 +209,9 @@ def run(
             "precision": None if interrupted else rule.build_report(),
         }
     )
-    return result.model_copy(update={"summary": summary, "manifest": manifest}).with_verdict()
+    thresholds = reevaluate_matrix_thresholds(scenario, result.thresholds, summary)
+    update = {"summary": summary, "manifest": manifest, "thresholds": thresholds}
+    return result.model_copy(update=update).with_verdict()
 
 
 def _build_summary_unless_interrupted(

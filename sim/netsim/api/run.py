@@ -20,6 +20,7 @@ def run(
     runs: int | None = None,
     engine: str = "auto",
     advice: str | None = None,
+    failure_matrix: bool = True,
     baseline: ResultData | str | os.PathLike[str] | None = None,
     stopping: Stopping | None = None,
     execution: Execution | None = None,
@@ -36,6 +37,8 @@ def run(
             for bulk transfers only) or "auto".
         advice: The effort spent on the capacity search and recommendations: "none", "quick" or
             "full". As on the command line, defaults to `$NETSIM_ADVICE` and then to "quick".
+        failure_matrix: Whether to simulate the loss of each distinct node and a rolling update of
+            each service. The advice level "none" also turns this off.
         baseline: An earlier result, or its path, for thresholds that are relative to a baseline.
         stopping: A rule that adds runs until a target precision is reached.
         execution: The number of processes or a Dask address. By default, the runs are simulated in
@@ -69,6 +72,7 @@ def run(
         runs=replications if runs is None else runs,
         engine=engine,
         advice=advice,
+        failure_matrix=failure_matrix,
         baseline=baseline,
         stopping=stopping,
         execution=execution,

@@ -61,6 +61,15 @@ def run_scenario(
             ANALYSIS_HELP_HEADING,
         ),
     ] = None,
+    failure_matrix: Annotated[
+        bool,
+        declare_option(
+            "--failure-matrix/--no-failure-matrix",
+            "Simulate the loss of each distinct node and a rolling update of each service. "
+            "Default: on, except with --advice none.",
+            ANALYSIS_HELP_HEADING,
+        ),
+    ] = True,
     baseline: Annotated[
         Path | None,
         declare_option(
@@ -155,6 +164,7 @@ def run_scenario(
             runs=runs,
             engine=engine,
             advice=advice,
+            failure_matrix=failure_matrix,
             baseline=baseline,
             stopping=stopping,
             execution=options.build_execution_settings(jobs, dask),

@@ -463,3 +463,12 @@ def count_requests_by_endpoint(
     `RequestFanOut` for the arguments.
     """
     return RequestFanOut(scenario, target, source, route).count_requests_by_endpoint()
+
+
+def list_used_endpoints(scenario: Scenario) -> list[str]:
+    """Return the services and containers that the workloads reach, callers before callees."""
+    reached = (
+        count_requests_by_endpoint(scenario, load.to, load.from_, load.route)
+        for load in scenario.load.values()
+    )
+    return list(dict.fromkeys(name for names in reached for name in names))

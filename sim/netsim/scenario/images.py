@@ -34,6 +34,17 @@ def look_up_image(image: str) -> tuple[dict[str, Any], str]:
     return {}, ""
 
 
+def infer_role(image: str, service_name: str) -> str:
+    """Return a service's role, such as "database", by its image or name. The default is "app"."""
+    if entry := look_up_image(image)[0]:
+        return str(entry["role"])
+    name = service_name.lower()
+    for entry in load_image_catalog()["names"]:
+        if name in entry.get("whole", ()) or any(part in name for part in entry.get("part", ())):
+            return str(entry["role"])
+    return "app"
+
+
 def find_well_known_image_name(image: str) -> str:
     """Return the well-known part of an image name, such as "postgres", or "" if it has none."""
     return look_up_image(image)[1]

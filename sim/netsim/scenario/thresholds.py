@@ -46,6 +46,7 @@ _METRICS_BY_SECTION = {
     "nodes": ("cpu", "nic_tx", "nic_rx"),
     "bottleneck": ("utilization", "headroom"),
     "failover": FAILOVER_METRICS,
+    "failure_matrix": ("errors_for", "failed_requests"),
 }
 #: Quantiles over the runs, for metrics that have one value per run.
 _QUANTILES_ACROSS_RUNS = ("p50", "p95", "max")
@@ -63,9 +64,10 @@ class Threshold:
 
     Attributes:
         text: The threshold as it was written.
-        kind: "workload", "resource", "node", "bottleneck", "failover", or "baseline" for a limit on
-            the regression of every compared metric.
-        name: The workload, resource or node. With the wildcards `*` and `?`, all matches must pass.
+        kind: "workload", "resource", "node", "bottleneck", "failover", "failure_matrix", or
+            "baseline" for a limit on the regression of every compared metric.
+        name: The workload, resource or node, or cases of the failure matrix as `KIND[.TARGET]`.
+            With the wildcards `*` and `?`, all matches must pass.
         metric: The metric, such as "latency" or "utilization".
         detail: The statistic of the metric, such as "p99". Empty if there is none.
         op: "<", "<=", ">" or ">=".
@@ -169,7 +171,7 @@ def _parse_unquoted_threshold(text: str, workloads: list[str], nodes: list[str])
         except units.UnitError as error:
             reason = format_expected_vs_found_message(error.expected, limit)
             raise ThresholdSyntaxError(error.code, reason, error.help, column) from None
-    elif kind in ("bottleneck", "failover") or metric == "drops":
+    elif kind in ("bottleneck", "failover", "failure_matrix") or metric == "drops":
         reason = f"{match['metric']} cannot be compared with a baseline"
         raise ThresholdSyntaxError("BAD_THRESHOLD", reason, "use an absolute limit", column)
     else:
@@ -179,6 +181,9 @@ def _parse_unquoted_threshold(text: str, workloads: list[str], nodes: list[str])
             else 0.0
         )
         value = -change if relative["sign"] == "-" else change
+    if kind == "failure_matrix" and match["op"].startswith(">"):
+        reason = f"{match['metric']} takes an upper limit"
+        raise ThresholdSyntaxError("BAD_EXPECTATION", reason, "use < or <=", match.start("op") + 1)
     renamed = tuple(parser.renamed)
     return Threshold(text, kind, name, metric, detail, match["op"], value, bool(relative), renamed)
 
@@ -230,9 +235,13 @@ class _MetricNameParser:
                     2, detail, _QUANTILES_ACROSS_RUNS if section == "failover" else ()
                 )
             return section, "", metric, detail
+        if section == "failure_matrix":
+            self._require_valid_name_part(1, "".join(self.parts[1:2]), ("node", "update", "*"))
         name = ".".join(self.parts[1:-1])  # The name of a resource can contain dots.
         metric = self._read_metric(
-            max(1, len(self.parts) - 1), section, _METRICS_BY_SECTION[section]
+            max(1 + (section == "failure_matrix"), len(self.parts) - 1),
+            section,
+            _METRICS_BY_SECTION[section],
         )
         if section == "nodes" and not any(fnmatchcase(node, name) for node in nodes):
             reason = f'no node matches "{name}"'
@@ -249,7 +258,7 @@ class _MetricNameParser:
     def _read_metric(self, index: int, section: str, options: Collection[str]) -> str:
         name = "".join(self.parts[index : index + 1])
         metric = self._rename_deprecated_part(
-            name.removesuffix("_s") if section == "failover" else name, section
+            name.removesuffix("_s") if section.startswith("fail") else name, section
         )
         self._require_valid_name_part(index, metric, options)
         return metric
@@ -274,7 +283,7 @@ def _parse_threshold_limit_value(kind: str, metric: str, text: str) -> float:
     The unit depends on the metric: seconds, req/s, bit/s, a fraction or a count. Raises `UnitError`
     if the text is not valid for the metric.
     """
-    if kind == "failover" or metric in ("latency", "jitter", "outage", "wait"):
+    if kind == "failover" or metric in ("latency", "jitter", "outage", "wait", "errors_for"):
         return units.parse_duration(text) / PS_PER_S
     if metric == "throughput":
         return units.parse_events_per_second(text)

@@ -43,7 +43,7 @@ ADVICE_LEVELS = {
 def test_applying_a_recommendation_gives_its_figures(name: str) -> None:
     """Checks every fifth scenario, or all of them with NETSIM_EVERY=1."""
     file = SCENARIOS / f"{name}.yaml"
-    summary = netsim.run(file, advice=ADVICE_LEVELS[name]).summary
+    summary = netsim.run(file, advice=ADVICE_LEVELS[name], failure_matrix=False).summary
 
     assert summary.recommendations
     for recommendation in summary.recommendations:
@@ -53,7 +53,7 @@ def test_applying_a_recommendation_gives_its_figures(name: str) -> None:
 
 def check_capacity_change(file: Path, recommendation: Recommendation, workload: str) -> None:
     promised = recommendation.after
-    result = netsim.run(netsim.load(file, recommendation.set), advice="quick")
+    result = netsim.run(netsim.load(file, recommendation.set), advice="quick", failure_matrix=False)
     factor = result.summary.capacity.factor
 
     if promised.factor.value is None:

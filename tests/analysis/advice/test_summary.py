@@ -52,7 +52,7 @@ NEW_CONNECTION_PER_CALL = (
 
 
 def run(text: str, overrides: dict[str, Any] | None = None, advice: str = "quick") -> netsim.Result:
-    return netsim.run(loads(text, overrides=overrides or {}), advice=advice)
+    return netsim.run(loads(text, overrides=overrides or {}), advice=advice, failure_matrix=False)
 
 
 def summarize_at(rps: int, text: str = SMALL) -> Summary:
@@ -274,23 +274,6 @@ load: {users: {from: outside, to: "web:80", rate: 600/s}}
     assert all(each.after.factor.value >= 1 for each in summary.recommendations)
 
 
-def test_node_failure_is_degraded_if_the_other_nodes_are_too_small() -> None:
-    """The load needs 3.5 CPUs, and 2 remain."""
-    failure = summarize_at(700).node_failure
-
-    assert (failure.outcome, failure.cause.code) == ("degraded", "unserved")
-    assert failure.recovered_s > 10
-    assert failure.series[-1].completed_per_s < 0.6 * 700
-
-
-def test_node_failure_names_the_services_that_no_other_node_can_run() -> None:
-    pinned = {"services.web.placement.constraints": "[node.hostname == worker-2]"}
-
-    failure = run(SMALL, pinned).summary.node_failure
-
-    assert (failure.node, failure.stranded_services) == ("worker-2", ("web",))
-
-
 @pytest.mark.parametrize(
     ("rps", "duration", "outcome"), [(300, "26s", "recovered"), (700, "40s", "degraded")]
 )
@@ -356,7 +339,6 @@ def test_recommended_timeout_is_above_the_response_time() -> None:
     assert (summary.capacity.factor.value, summary.capacity.cause.code) == (0, "timeout")
     assert recommendation.set == {"load.users.timeout": "0.128s"}
     assert recommendation.after.error_rate == 0
-    assert summary.node_failure is None
 
 
 def test_search_does_not_go_far_beyond_port_exhaustion() -> None:

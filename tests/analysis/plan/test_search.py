@@ -294,7 +294,9 @@ def test_long_run_sustains_the_max_load_found_with_short_runs() -> None:
         file, max_load="shoppers", overrides=overrides, execution=netsim.Execution(jobs=2)
     )
     overrides |= {"duration": "20s", "load.shoppers.rate": f"{{poisson: {plan.summary.value}/s}}"}
-    summary = netsim.run(loads(file.read_text(), overrides=overrides), advice="quick").summary
+    summary = netsim.run(
+        loads(file.read_text(), overrides=overrides), advice="quick", failure_matrix=False
+    ).summary
 
     assert plan.status == "found"
     assert plan.summary.value == pytest.approx(1380, rel=0.1)

@@ -118,7 +118,9 @@ def test_json_output_has_services_findings_and_assumptions(
 
 
 def test_stack_file_run_gives_capacity_range_and_key_assumption(shop: Path) -> None:
-    result = netsim.run(netsim.load(shop, {"duration": "5s"}), runs=1, advice="quick")
+    result = netsim.run(
+        netsim.load(shop, {"duration": "5s"}), runs=1, advice="quick", failure_matrix=False
+    )
     response = result.to_dict()["summary"]
     assert response["range_per_s"]["low"] < response["range_per_s"]["high"]
     # Two tasks with one CPU each sustain 2 / 50 ms = 40 req/s at the high end.

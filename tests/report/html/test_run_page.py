@@ -52,7 +52,7 @@ def test_no_chart_is_all_zero(kind: str) -> None:
 @pytest.mark.parametrize(
     ("kind", "present_ids", "absent_ids"),
     [
-        ("steady", {"services", "timeline", "network", "latency", "nodes"}, set()),
+        ("steady", {"services", "matrix", "network", "latency", "nodes"}, set()),
         ("fault", {"timeline", "network"}, set()),
         ("no_advice", {"network", "latency"}, {"timeline"}),
         ("no_load", {"services", "nodes"}, {"network", "latency"}),

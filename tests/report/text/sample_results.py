@@ -93,17 +93,20 @@ def make_capacity(factor: float | None, load_rps: float = 240, **fields: Any) ->
     } | fields
 
 
-def make_node_failure(**fields: Any) -> dict[str, Any]:
+def make_matrix_row(
+    target: str, errors_for_s: float, failed: float, **fields: Any
+) -> dict[str, Any]:
+    figures = {"errors_for_s": errors_for_s, "failed_requests": failed}
     return {
-        "node": "worker-3",
-        "services": ["api", "web"],
-        "at_s": 1,
-        "observed_s": 25,
-        "outcome": "recovered",
-        "failed_requests": 158,
-        "errors_for_s": 5.0,
-        "replaced_s": 16.1,
-        "recovered_s": 16.6,
+        "kind": "node",
+        "target": target,
+        "outcome": "recovered" if failed else "unaffected",
+        **{
+            name: {"value": value, "low": 0.8 * value, "high": 1.2 * value, "samples": [value] * 3}
+            for name, value in figures.items()
+        },
+        "observed_s": 60,
+        "error_rates": [min(1.0, failed / 100), 0.0],
     } | fields
 
 
@@ -162,7 +165,8 @@ def make_result(summary: dict[str, Any] | None = None, **sections: Any) -> Resul
 def make_near_capacity(**summary: Any) -> ResultData:
     """Return a result like the quickstart's: thresholds met, but little headroom."""
     timeouts = {
-        "goal": "node_failure",
+        "goal": "failure_matrix",
+        "failure_matrix_index": 0,
         "title": message("change.call_timeouts", callers=["web", "api"], timeout_s=1),
         "notes": [message("change.callers_hang")],
         "set": {"services.web.calls[0].timeout": "1s", "services.api.calls[0].timeout": "1s"},
@@ -177,20 +181,25 @@ def make_near_capacity(**summary: Any) -> ResultData:
         "after": {"rps": estimate(534), "p99_s": 0.182, "error_rate": 0},
         "price_per_h": 1.1,
     }
-    unserved = Cause(code="unserved", where="worker-3", message=fixed_text("requests still fail"))
+    hang = Cause(code="dead_connection", where="calls", message=fixed_text("calls hang"))
     limit = message("overload.threshold", threshold="users.latency.p99 < 500ms")
     return make_result(
         {
             "load_status": "near_capacity",
             "capacity": make_capacity(1.2, limit=limit),
-            "recommendations": [cores],
-            "node_failure": make_node_failure(
-                outcome="degraded",
-                cause=unserved,
-                failed_requests=5129,
-                errors_for_s=25,
-                recommendation=timeouts,
-            ),
+            "recommendations": [cores, timeouts],
+            "failure_matrix": [
+                make_matrix_row(
+                    "worker-3",
+                    35,
+                    5129,
+                    equivalent=["worker-4"],
+                    services=["api", "web"],
+                    cause=hang,
+                ),
+                make_matrix_row("leader", 0.9, 20, equivalent=["manager-1", "manager-2"]),
+                make_matrix_row("db", 0, 0, kind="update"),
+            ],
         }
         | summary,
         thresholds=[
@@ -290,9 +299,20 @@ def make_stack_estimate() -> ResultData:
             assume("services.api.work.cpu.exponential.mean", "cpu_time", "1ms"),
             assume("load.users.rate", "load", "240/s"),
         ],
-        "node_failure": make_node_failure(
-            services=["api", "db"], stranded_services=["db"], outcome=None, errors_for_s=25
-        ),
+        "failure_matrix": [
+            make_matrix_row(
+                "worker-3",
+                60,
+                14400,
+                services=["api", "db"],
+                outcome="not_recovered",
+                is_ongoing=True,
+                cause=Cause(code="no_suitable_node", where="db", message=fixed_text("db is down")),
+            ),
+            make_matrix_row("worker-1", 5, 158, services=["api"]),
+        ],
+        "failure_matrix_skipped": [{"kind": "update", "target": "api"}],
+        "failure_matrix_note": message("matrix.over_budget", skipped=1, total=3),
     }
     findings = [
         find(

@@ -94,16 +94,9 @@ def test_worst_event_comes_first() -> None:
     assert [row.tone for row in rows] == ["bad", "good"]
 
 
-def test_unfinished_node_failure_offers_a_longer_simulation() -> None:
-    events = build_run_view(samples.make_near_capacity()).events
-
-    assert "crash: worker-3" in events.flags
-    assert events.rows[0].tone != "bad"
-
-
 def test_flags_of_a_recommendation_survive_the_shell() -> None:
     result = samples.make_near_capacity()
-    overrides = result.summary.node_failure.recommendation.set
+    overrides = result.summary.recommendations[-1].set
 
     arguments = shlex.split(build_run_view(result).recommendations[0].flags)
 

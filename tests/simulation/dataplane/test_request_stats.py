@@ -16,5 +16,5 @@ def test_request_starting_outside_measured_period_is_not_counted() -> None:
     )
     assert aggregator.outcomes[0].sum() == 1
     assert not aggregator.outcomes[1].any()
-    assert aggregator.outage[0].sum() == 1
+    assert aggregator.outage[0, :, 0].sum() == 1
     assert not aggregator.outage[1].any()

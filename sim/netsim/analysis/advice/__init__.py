@@ -13,6 +13,6 @@ Start with `advise`, which calls the other modules in this order:
 3. `root_cause` relieves the candidates from `bottlenecks` one at a time to find the bottleneck.
 4. `recommendations` simulates each `change` that the bottleneck suggests, and `assumption_ranges`
    varies the inputs that a stack file does not give.
-5. `fault_impact` tries `remedies` for the scenario's faults and operations. If there are none,
-   `node_failure` crashes one node.
+5. `fault_impact` tries `remedies` for the scenario's faults and operations. `crash_causes`
+   explains long outages after a node crash.
 """

@@ -1,4 +1,4 @@
-"""Builds the summary of a result: maximum load, bottleneck, recommendations and node failure."""
+"""Builds the summary of a result: maximum load, bottleneck and recommendations."""
 
 from __future__ import annotations
 
@@ -20,7 +20,6 @@ from netsim.analysis.advice.fault_impact import (
     find_harmful_faults_and_operations,
     measure_p99_latency_and_error_rate,
 )
-from netsim.analysis.advice.node_failure import simulate_node_failure
 from netsim.analysis.advice.objectives import (
     is_threshold_of_workload,
     remove_workloads,
@@ -179,7 +178,6 @@ class _SummaryBuilder:
         run, runner = self.run, self.runner
         findings = self._analyze_steady_state(run.scenario)
         has_budget = self.level != "none" and not runner.is_over_event_budget
-        has_events = bool(run.records[0].failovers)
         events = find_harmful_faults_and_operations(run.scenario, run.records) if has_budget else {}
         experiment = FaultRemedyExperiment(
             run.scenario, run.records, findings.main_workload, self._simulate_variant
@@ -188,13 +186,6 @@ class _SummaryBuilder:
             experiment.find_remedy(cause, index, self.effort.max_remedies_tried)
             for cause, index in events.items()
         ]
-        node_failure = None
-        if has_budget and not has_events and findings.capacity_search is not None:
-            node_failure = simulate_node_failure(
-                run.model,
-                run.records[0],
-                lambda variant: runner.simulate(variant, runner.engine, 0),
-            )
         changes = [
             self._build_recommendation(*each, findings.main_workload)
             for each in findings.helpful_changes_with_load_rps
@@ -213,7 +204,6 @@ class _SummaryBuilder:
             causes=(*findings.causes, *events),
             recommendations=(*filter(None, remedies), *changes),
             curve=curve,
-            node_failure=node_failure,
             range_per_s=findings.capacity_range_rps,
             assumptions=tuple(
                 list_assumed_inputs(run.scenario, findings.max_rps_range_by_assumption)

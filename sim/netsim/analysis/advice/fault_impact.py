@@ -7,6 +7,7 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace
 
 from netsim.analysis.advice.change import ScenarioChange
+from netsim.analysis.advice.crash_causes import explain_long_outage_after_crash
 from netsim.analysis.advice.remedies import (
     REMEDY_PROPOSERS_BY_CAUSE,
     find_services_discovered_by_polling,
@@ -68,6 +69,8 @@ def explain_failed_requests(scenario: Scenario, event: FailoverMetrics) -> Cause
 
     Return None if no cause is known.
     """
+    if cause := explain_long_outage_after_crash(scenario, event):
+        return cause
     if polled := find_services_discovered_by_polling(scenario):
         targets = re.findall(r"[\w.-]+", event.fault)
         service = next((name for name in polled if name in targets), next(iter(polled)))

@@ -15,7 +15,9 @@ from netsim.analysis.advice.change import ScenarioChange, round_up_to_odd
 from netsim.core.messages import message
 from netsim.core.time_units import PS_PER_S
 from netsim.core.units import parse_duration
+from netsim.importers.stack.roles import DATA_STORE_ROLES
 from netsim.scenario.call_graph import iter_calls, resolve_target_to_endpoint
+from netsim.scenario.images import infer_role
 from netsim.scenario.problems import PathTuple, format_key_path
 from netsim.scenario.schema.root import Scenario
 from netsim.scenario.schema.work import RetrySpec
@@ -253,6 +255,26 @@ def propose_call_timeouts(scenario: Scenario, where: str = "") -> Iterator[Scena
         )
 
 
+def propose_second_replica(scenario: Scenario, where: str) -> Iterator[ScenarioChange]:
+    """Propose a second replica, unless the service is a data store, which would need a cluster."""
+    service = scenario.services.get(where)
+    if service is None or service.replicas != 1 or service.is_global:
+        return
+    if infer_role(service.software or service.image.name, where) not in DATA_STORE_ROLES:
+        step = message("change.replicas", service=where, old=1, new=2)
+        note = message("change.must_be_stateless", service=where)
+        yield ScenarioChange.from_keys_and_value(
+            [("services", where, "replicas")], 2, step, None, note
+        )
+
+
+def propose_timeouts_or_another_node(scenario: Scenario, where: str) -> Iterator[ScenarioChange]:
+    """Propose fixes for clients that stay unserved: blocked callers, or too little capacity."""
+    yield from propose_call_timeouts(scenario)
+    if scenario.faults:
+        yield from propose_fixes_for_unschedulable_tasks(scenario, "")
+
+
 REMEDY_PROPOSERS_BY_CAUSE: dict[str, Callable[[Scenario, str], Iterator[ScenarioChange]]] = {
     "no_majority": propose_more_managers,
     "no_suitable_node": propose_fewer_placement_constraints,
@@ -262,6 +284,10 @@ REMEDY_PROPOSERS_BY_CAUSE: dict[str, Callable[[Scenario, str], Iterator[Scenario
     "unhealthy": propose_longer_healthcheck_start_period,
     "grace_period": propose_longer_stop_grace_period,
     "undetected_node": propose_client_retries,
-    "unserved": propose_call_timeouts,
+    "unserved": propose_timeouts_or_another_node,
+    "backlog": propose_timeouts_or_another_node,
+    "low_throughput": propose_timeouts_or_another_node,
+    "dead_connection": propose_call_timeouts,
+    "single_replica": propose_second_replica,
     "old_list": propose_fixes_for_stale_proxy_backends,
 }

@@ -112,6 +112,15 @@ def estimate_mean(samples: Iterable[float | None]) -> Estimate:
     return Estimate(mean, mean - half_width, mean + half_width)
 
 
+def compute_poisson_interval(count: float) -> tuple[float, float]:
+    """Return the exact confidence interval of a Poisson mean (Garwood, Biometrika 28, 1936)."""
+    from scipy.special import gammaincinv
+
+    tail = (1 - CONFIDENCE_LEVEL) / 2
+    low = float(gammaincinv(count, tail)) if count else 0.0
+    return low, float(gammaincinv(count + 1, 1 - tail))
+
+
 def estimate_by_batch_means(value: float | None, batches: Sequence[float | None]) -> Estimate:
     """Attach an interval to a metric of a single long run, by the method of batch means.
 

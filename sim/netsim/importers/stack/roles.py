@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from netsim.scenario.images import load_image_catalog, look_up_image
+from netsim.scenario.images import infer_role, load_image_catalog, look_up_image
 
 if TYPE_CHECKING:
     from netsim.importers.stack.service import StackService
@@ -29,13 +29,7 @@ def infer_service_role(service: StackService) -> str:
 
     Returns "app" if neither the image nor the name is recognized.
     """
-    if entry := look_up_image(service.image)[0]:
-        return str(entry["role"])
-    name = service.name.lower()
-    for entry in load_image_catalog()["names"]:
-        if name in entry.get("whole", ()) or any(part in name for part in entry.get("part", ())):
-            return str(entry["role"])
-    return "app"
+    return infer_role(service.image, service.name)
 
 
 def infer_product_name(service: StackService) -> str:

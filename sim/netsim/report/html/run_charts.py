@@ -135,26 +135,6 @@ def build_request_rate_chart(result: ResultData) -> Figure:
     return _add_success_and_failure_rate_areas(_create_time_figure(result, "/s", "req/s"), rates)
 
 
-def build_node_failure_chart(result: ResultData) -> Figure:
-    """Plot the successful and failed requests per second around the simulated node failure."""
-    figure = charts.create_figure(
-        xaxis=charts.build_axis("s", "Time"),
-        yaxis=charts.build_axis("/s", "req/s"),
-        hovermode="x unified",
-    )
-    if failure := result.summary.node_failure:
-        rates = [(row.t_s, row.completed_per_s, row.failed_per_s) for row in failure.series]
-        _add_success_and_failure_rate_areas(figure, rates)
-        charts.add_labeled_vertical_line(
-            figure, failure.at_s, f"{failure.node} crashes", anchor="left"
-        )
-        if failure.replaced_s:
-            charts.add_labeled_vertical_line(
-                figure, failure.at_s + failure.replaced_s, "Tasks replaced", anchor="right"
-            )
-    return figure
-
-
 def _add_success_and_failure_rate_areas(
     figure: Figure, rates: list[tuple[float, float, float]]
 ) -> Figure:
@@ -349,7 +329,6 @@ FIGURE_BUILDERS: dict[str, Callable[[ResultData], Figure]] = {
     "errors": build_error_rate_chart,
     "latency": build_latency_over_time,
     "failover": build_recovery_time_chart,
-    "node_failure": build_node_failure_chart,
     "attribution": partial(_build_for_main_workload, build_latency_breakdown),
     "network": partial(_build_for_main_workload, build_network_breakdown),
     "distribution": lambda result: build_latency_distribution(select_workloads_to_chart(result)),

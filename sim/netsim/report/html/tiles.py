@@ -15,6 +15,11 @@ from netsim.core.formatting import (
     format_quantity,
     format_rps,
 )
+from netsim.report.presentation.failure_matrix import (
+    describe_client_impact,
+    find_worst_node_failure,
+    name_case,
+)
 from netsim.report.presentation.recommendations import HOURS_PER_MONTH
 from netsim.report.presentation.verdict import MIN_ERROR_RATE_IN_VERDICT
 from netsim.report.presentation.view import EventsView, RunView
@@ -77,6 +82,8 @@ def list_run_tiles(result: ResultData, view: RunView) -> Iterator[StatTile]:
         yield from _list_workload_tiles(result, main_workload)
     if view.events:
         yield _build_event_tile(result, view.events)
+    if result.workload_metrics or not view.events:
+        yield _build_node_failure_tile(result)
     if result.price_per_h is not None:
         cost = format_number(result.price_per_h * HOURS_PER_MONTH)
         yield StatTile("Cost per month", cost, format_count(len(result.node_metrics), "node"))
@@ -117,12 +124,21 @@ def _build_event_tile(result: ResultData, events: EventsView) -> StatTile:
     worst = events.rows[0]
     if not result.workload_metrics:
         return StatTile(worst.event, worst.result, tone=worst.tone)
-    label = worst.event if result.failovers else "If a node fails"
+    label = worst.event
     if worst.failed_requests == "0":
         return StatTile(label, "no errors", worst.result, worst.tone)
     is_bad = worst.tone == "bad"
     value = worst.result if is_bad else f"{worst.errors_for} of errors"
     detail = f"{worst.failed_requests} failed request{'' if worst.failed_requests == '1' else 's'}"
-    if failure := result.summary.node_failure:
-        detail += f" in the first {format_duration(failure.observed_s)}"
     return StatTile(label, value, detail, "bad" if is_bad else "warning")
+
+
+def _build_node_failure_tile(result: ResultData) -> StatTile:
+    label, row = "If a node fails", find_worst_node_failure(result)
+    if row is None:
+        is_off = result.summary.failure_matrix_note is None
+        return StatTile(label, "not simulated", "the failure matrix is off" if is_off else "")
+    failed = format_count(round(row.failed_requests.value or 0), "failed request")
+    detail = row.outcome.replace("_", " ") if row.outcome != "recovered" else failed
+    tone = "bad" if row.is_ongoing else "good" if row.outcome == "unaffected" else "warning"
+    return StatTile(label, describe_client_impact(row), f"{name_case(row)}: {detail}", tone)

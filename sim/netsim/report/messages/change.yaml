@@ -7,6 +7,7 @@ nodes: >-
   run {{ new }} {{ group ~ " " if group not in ("node", "nodes") }}nodes instead of {{ old }}
 managers: run {{ new }} managers instead of {{ old }}
 replicas: scale {{ service }} from {{ old }} to {{ new }} replicas
+must_be_stateless: This only works if {{ service }} keeps no state of its own.
 workers: >-
   raise {{ service }}'s concurrency from {{ old }} to {{ new }} worker threads per replica
 backlog: raise the listen backlog of {{ service }} from {{ old }} to {{ new }}

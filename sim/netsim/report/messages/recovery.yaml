@@ -1,5 +1,14 @@
 # Causes that are found when the recovery from a fault is evaluated over all runs.
 unserved: all tasks are running again, but only {{ success_rate | percent }} of requests succeed
+low_throughput: >-
+  all tasks are running again, but "{{ workload }}" has only {{ fraction | percent }} of its
+  earlier throughput
+request_backlog: >-
+  all tasks are running again, but {{ count | plural("request") }} of "{{ workload }}" are still
+  queued
+message_backlog: >-
+  all tasks are running again, but {{ count | plural("message") }} are still waiting in the queue
+  "{{ queue }}"
 in_some_runs: >-
   {{ cause }} (in {{ count }} of {{ runs }} runs){% for other, other_count in others %};
   {{ other }} (in {{ other_count | plural("run") }}){% endfor %}

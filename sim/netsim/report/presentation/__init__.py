@@ -1,7 +1,8 @@
 """Describes the result of a run in English, for the terminal, Markdown and HTML reports alike.
 
 `build_run_view` returns a `RunView`, which `view` defines. The other modules each write one part of
-it: `verdict`, `capacity`, `events`, `recommendations` and `findings`. `phrases` has shared helpers.
+it: `verdict`, `capacity`, `events`, `failure_matrix`, `recommendations` and `findings`.
+`phrases` has shared helpers.
 """
 
 from __future__ import annotations
@@ -9,7 +10,8 @@ from __future__ import annotations
 from netsim.core.formatting import format_count, format_duration, format_rps
 from netsim.report.hostnames import copy_result_with_node_hostnames
 from netsim.report.presentation import capacity
-from netsim.report.presentation.events import describe_events, explain_missing_node_failure
+from netsim.report.presentation.events import describe_events
+from netsim.report.presentation.failure_matrix import describe_failure_matrix
 from netsim.report.presentation.findings import list_findings
 from netsim.report.presentation.recommendations import list_recommendations
 from netsim.report.presentation.verdict import (
@@ -59,7 +61,7 @@ def build_run_view(result: ResultData) -> RunView:
         bottleneck=capacity.describe_bottleneck(result),
         capacity_notes=list(capacity.list_capacity_notes(result)),
         events=describe_events(result),
-        node_failure_note=explain_missing_node_failure(result),
+        matrix=describe_failure_matrix(result),
         recommendations=list_recommendations(result),
         assumptions=[capacity.describe_assumption(each) for each in summary.assumptions],
         next_step=capacity.describe_next_step(summary),

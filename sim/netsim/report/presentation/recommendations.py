@@ -9,6 +9,7 @@ from netsim.core.formatting import format_count, format_duration, format_number,
 from netsim.report.messages import render
 from netsim.report.presentation.capacity import choose_max_load_significant_digits
 from netsim.report.presentation.events import format_event, format_recovery_outcome
+from netsim.report.presentation.failure_matrix import name_case
 from netsim.report.presentation.phrases import format_max_load, to_sentence
 from netsim.report.presentation.view import RecommendationEffect, RecommendationView
 from netsim.results.result import ResultData
@@ -22,10 +23,13 @@ MIN_REPORTED_P99_SLOWDOWN_FACTOR = 1.5
 
 
 def list_recommendations(result: ResultData) -> list[RecommendationView]:
-    """Describe all recommended changes, including any that mitigates a node failure."""
-    failure = result.summary.node_failure
-    recommendations = (failure and failure.recommendation, *result.summary.recommendations)
-    return [describe_recommendation(result, each) for each in recommendations if each]
+    """Describe all recommended changes. While the load is sustained, failures matter most."""
+    summary = result.summary
+    is_sustained = summary.load_status in ("ok", "near_capacity")
+    ordered = sorted(
+        summary.recommendations, key=lambda each: is_sustained and each.goal == "capacity"
+    )
+    return [describe_recommendation(result, each) for each in ordered]
 
 
 def describe_recommendation(
@@ -65,7 +69,6 @@ def _iter_recommendation_effects(
 ) -> Iterator[RecommendationEffect]:
     before = recommendation.before
     after = recommendation.after
-    failure = result.summary.node_failure
     if before.rps is not None and after.rps is not None:
         digits = choose_max_load_significant_digits(result.summary)
         max_loads = [format_max_load(rps, digits) for rps in (before.rps, after.rps)]
@@ -77,18 +80,18 @@ def _iter_recommendation_effects(
             format_percent(after.error_rate),
             _is_clearly_higher(after.error_rate, before.error_rate),
         )
-    label = "Failed requests"
+    label, event = "Failed requests", ""
     if recommendation.failover_index is not None:
         event = format_event(result.failovers[recommendation.failover_index])
-        if before.outcome != after.outcome:
-            old, new = (
-                format_recovery_outcome(each.outcome, each.recovered_s) for each in (before, after)
-            )
-            yield RecommendationEffect(f"After {event}", old, new)
-        else:
-            label += f" after {event}"
-    elif recommendation.goal == "node_failure" and failure is not None:
-        label += f" in the {format_duration(failure.observed_s)} after {failure.node} crashes"
+    elif recommendation.failure_matrix_index is not None:
+        event = name_case(result.summary.failure_matrix[recommendation.failure_matrix_index])
+    if event and before.outcome != after.outcome:
+        old, new = (
+            format_recovery_outcome(each.outcome, each.recovered_s) for each in (before, after)
+        )
+        yield RecommendationEffect(f"After {event}", old, new)
+    elif event:
+        label += f" after {event}"
     if before.failed_requests is not None and after.failed_requests is not None:
         yield RecommendationEffect(
             label,

@@ -12,10 +12,15 @@ from netsim.core.formatting import (
     format_percent,
     format_quantity,
     format_signed_percent,
-    join_with_conjunction,
 )
 from netsim.report.messages import render
-from netsim.report.presentation.events import describe_node_outage, format_event
+from netsim.report.presentation.events import format_event
+from netsim.report.presentation.failure_matrix import (
+    describe_client_impact,
+    find_worst_node_failure,
+    name_case,
+)
+from netsim.report.presentation.phrases import to_sentence
 from netsim.report.presentation.view import Verdict
 from netsim.results.result import ResultData
 from netsim.results.schema.thresholds import ThresholdResult
@@ -157,15 +162,7 @@ def _iter_run_problem_sentences(result: ResultData) -> Iterator[str]:
 
 
 def _describe_node_failure_risk(result: ResultData) -> str | None:
-    failure = result.summary.node_failure
-    if failure is None:
+    row = find_worst_node_failure(result)
+    if row is None or row.outcome == "unaffected":
         return None
-    if failure.stranded_services:
-        services = join_with_conjunction(failure.stranded_services, limit=3)
-        return f"Losing {failure.node} takes down {services}."
-    if failure.errors_for_s and round(failure.failed_requests):
-        return f"Losing {failure.node} causes {describe_node_outage(failure)} of errors."
-    if round(failure.failed_requests):
-        failed = format_count(failure.failed_requests, "failed request")
-        return f"Losing {failure.node} causes {failed}."
-    return None
+    return to_sentence(f"{name_case(row)} causes {describe_client_impact(row)}")

@@ -47,7 +47,7 @@ class ThresholdRow(NamedTuple):
 
 
 class EventRow(NamedTuple):
-    """The impact of a fault, an operation or the simulated node failure.
+    """The impact of a fault or an operation.
 
     Attributes:
         event: What happened, such as "crash worker-3 at 5 s".
@@ -69,21 +69,50 @@ class EventRow(NamedTuple):
 class EventsView(NamedTuple):
     """The section of a report that shows the impact of faults and operations.
 
-    If the scenario has none, the section shows the node failure that netsim simulates by itself.
-
     Attributes:
-        title: "Node failure" or "Faults and operations".
         scope: What was simulated, to be shown next to the title.
         rows: The events, the worst first.
         notes: Sentences to show below the rows.
-        flags: Options of `netsim run` that the last note refers to, or an empty string.
     """
 
-    title: str
     scope: str
     rows: list[EventRow]
     notes: list[str]
-    flags: str = ""
+
+
+class MatrixRow(NamedTuple):
+    """A row of the failure matrix.
+
+    Attributes:
+        label: The case, such as "worker-1 +5 (api, web)" or "update web".
+        errors_for: How long clients saw errors, with its confidence interval.
+        failed_requests: The number of failed requests, with its confidence interval.
+        result: The outcome, such as "recovered".
+        short_cause: The cause in a few words, or an empty string.
+        cause: The cause as a sentence, or an empty string.
+        equivalent: The other nodes that the row stands for.
+        tone: How to color the result.
+        error_rates: The error rate in equal steps after the event, from 0 to 1.
+        observed: The time that those steps cover.
+    """
+
+    label: str
+    errors_for: str
+    failed_requests: str
+    result: str
+    short_cause: str
+    cause: str
+    equivalent: str
+    tone: Tone
+    error_rates: tuple[float, ...]
+    observed: str
+
+
+class MatrixView(NamedTuple):
+    """The rows of the failure matrix, worst first, and sentences about what is missing."""
+
+    rows: list[MatrixRow]
+    notes: list[str]
 
 
 class RecommendationEffect(NamedTuple):
@@ -172,8 +201,8 @@ class RunView(NamedTuple):
         max_load: The maximum load with its headroom. None if there are no requests.
         bottleneck: The resource that limits the load, with its utilization. None if it is unknown.
         capacity_notes: Sentences that qualify the maximum load or explain an overload.
-        events: Faults and operations, or the node failure. None if neither was simulated.
-        node_failure_note: Why no node failure was simulated, or an empty string.
+        events: Faults and operations. None if the scenario has none.
+        matrix: The failure matrix.
         recommendations: The simulated changes, those against failures first.
         assumptions: The assumed inputs, the most influential first.
         next_step: How to replace the most influential assumption, or an empty string.
@@ -191,7 +220,7 @@ class RunView(NamedTuple):
     bottleneck: KeyFigure | None
     capacity_notes: list[str]
     events: EventsView | None
-    node_failure_note: str
+    matrix: MatrixView
     recommendations: list[RecommendationView]
     assumptions: list[AssumptionRow]
     next_step: str

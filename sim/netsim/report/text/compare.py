@@ -15,6 +15,7 @@ from netsim.core.formatting import (
 )
 from netsim.core.metrics import WORKLOAD_METRICS
 from netsim.report.messages import render
+from netsim.report.presentation.failure_matrix import find_worst_node_failure
 from netsim.report.text.layout import format_section, format_table
 from netsim.report.text.markdown import escape_markdown, format_markdown_table
 from netsim.report.text.page import (
@@ -202,7 +203,10 @@ def _iter_capacity_and_node_failure_rows(comparison: ComparisonData) -> Iterator
     """
     summaries = [result.summary for result in comparison.results]
     max_loads = [s.capacity.rps.value if s.capacity else None for s in summaries]
-    failed = [round(s.node_failure.failed_requests) if s.node_failure else None for s in summaries]
+    failed = [
+        row.failed_requests.value if row else None
+        for row in map(find_worst_node_failure, comparison.results)
+    ]
     for label, unit, (a, b) in (
         ("max load", "/s", max_loads),
         ("failed requests if a node fails", "", failed),

@@ -19,7 +19,7 @@ from netsim.report.messages import render
 from netsim.report.presentation.findings import list_findings, summarize_not_modeled
 from netsim.report.presentation.phrases import format_seconds
 from netsim.report.presentation.verdict import explain_differing_throughput_figures
-from netsim.report.presentation.view import EventsView, FindingRow, RunView
+from netsim.report.presentation.view import EventsView, FindingRow, MatrixView, RunView
 from netsim.results.result import ResultData
 from netsim.results.schema.base import SampledEstimate
 from netsim.results.schema.services import AutoscalingMetrics, JobMetrics
@@ -133,13 +133,17 @@ def build_sections(result: ResultData, view: RunView, *, verbose: bool) -> list[
         TextSection("Services", "", _list_service_load_table(result, verbose=verbose)),
         TextSection("Jobs, autoscaling and queues", "per run", list(list_service_tables(result))),
         *([_build_events_section(view.events, limit)] if view.events else []),
-        TextSection("Node failure", "", [view.node_failure_note] if view.node_failure_note else []),
         TextSection(
             "Recovery timeline",
             "time after the event",
             list(_list_recovery_milestones(result, limit))
             if verbose or not result.workload_metrics
             else [],
+        ),
+        *(
+            [_build_matrix_section(view.matrix, verbose=verbose)]
+            if view.matrix.rows or (result.summary.failure_matrix_note and result.summary.load_rps)
+            else []
         ),
         TextSection(
             "Recommendations",
@@ -303,18 +307,23 @@ def list_service_tables(result: ResultData) -> Iterator[SectionContentBlock]:
 
 
 def _build_events_section(events: EventsView, limit: int | None) -> TextSection:
-    subject = "Node (services)" if events.title == "Node failure" else "Event"
     rows = [(row.event, row.errors_for, row.failed_requests, row.result) for row in events.rows]
     blocks = _truncate_table(
-        (subject, "Error duration", "Failed requests", "Result"), rows, limit, (1, 2)
+        ("Event", "Error duration", "Failed requests", "Result"), rows, limit, (1, 2)
     )
     if all(row.failed_requests == MISSING_VALUE_TEXT for row in events.rows):  # There is no load.
-        blocks = _truncate_table((subject, "Result"), [row[:2] for row in events.rows], limit)
+        blocks = _truncate_table(("Event", "Result"), [row[:2] for row in events.rows], limit)
     blocks += [row.cause for row in events.rows[:limit] if row.cause]
-    blocks += events.notes
-    if events.flags:
-        blocks.append(UnwrappedCommandText(events.flags))
-    return TextSection(events.title, events.scope, blocks)
+    return TextSection("Faults and operations", events.scope, [*blocks, *events.notes])
+
+
+def _build_matrix_section(matrix: MatrixView, *, verbose: bool) -> TextSection:
+    header = ("Node or update", "Errors for", "Failed requests", "Result", "Cause")
+    limit = None if verbose else MAX_TABLE_ROWS_SHOWN
+    blocks = _truncate_table(header, [row[:5] for row in matrix.rows], limit)
+    blocks += [row.cause for row in matrix.rows[: None if verbose else 1] if row.cause]
+    scope = "worst first, with 95% CI; +N counts equivalent nodes" if matrix.rows else ""
+    return TextSection("Failure matrix", scope, [*blocks, *matrix.notes])
 
 
 def _list_recovery_milestones(

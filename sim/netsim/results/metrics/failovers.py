@@ -6,16 +6,15 @@ An event is a fault or an operation. `RunRecord.failovers` has one entry for eac
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from typing import NamedTuple
 
 import numpy as np
 
 from netsim.core.time_units import PS_PER_S
-from netsim.results.metrics.outage import compute_outage_s
+from netsim.results.metrics.outage import ServiceHistory
 from netsim.results.metrics.recovery import (
-    classify_recovery,
-    count_failed_requests,
+    ClientImpact,
     get_fault_and_next_fault_times_ps,
+    measure_client_impact,
     merge_recovery_outcomes,
 )
 from netsim.results.records.run_record import FAILOVER_MILESTONES, RunRecord
@@ -52,18 +51,20 @@ def _compute_metrics_of_one_failover(records: Sequence[RunRecord], index: int) -
         if index < len(record.failovers)
         and all(record.failovers[index][key] == first[key] for key in ("fault", "at_s"))
     ]
+    impacts = [measure_client_impact(run, index) for run in runs]
     milestones = {
         name: SampledEstimate.from_samples(
-            [_get_milestone_time_s(run, index, name) for run in runs]
+            [
+                _get_time_s(run.failovers[index], impact, name)
+                for run, impact in zip(runs, impacts, strict=True)
+            ]
         )
-        for name in FAILOVER_MILESTONES
-        if name in first  # takeover_s exists only with VRRP.
+        for name in (*FAILOVER_MILESTONES, "outage_s")
+        if name in first or name != "takeover_s"  # takeover_s exists only with VRRP.
     }
-    failed_requests = sum(count_failed_requests(run, index) for run in runs) / len(runs)
-    outcome, cause = merge_recovery_outcomes(
-        [classify_recovery(run, index) for run in runs if index < len(run.outcomes)]
-    )
-    impacts = [_measure_client_impact(run, index) for run in runs]
+    failed_requests = sum(impact.failed_requests for impact in impacts) / len(runs)
+    outcome, cause = merge_recovery_outcomes([impact.outcome for impact in impacts])
+    failures, budgets_min = zip(*(_measure_error_budget(run, index) for run in runs), strict=True)
     views = records[0].removed_by_node_s
     return FailoverMetrics(
         fault=str(first["fault"]),
@@ -73,11 +74,8 @@ def _compute_metrics_of_one_failover(records: Sequence[RunRecord], index: int) -
         # A cause that cost neither the recovery nor a request is not worth reporting.
         cause=None if outcome == "recovered" and not failed_requests else cause,
         failed_requests=failed_requests,
-        total_failures=sum(impact.failed_requests for impact in impacts),
-        outage_s=SampledEstimate.from_samples([impact.outage_s for impact in impacts]),
-        error_budget_min=SampledEstimate.from_samples(
-            [impact.error_budget_minutes for impact in impacts]
-        ),
+        total_failures=sum(failures),
+        error_budget_min=SampledEstimate.from_samples(budgets_min),
         removed_by_node_s=_downsample_per_node_removal_times(views[index])
         if index < len(views)
         else {},
@@ -97,36 +95,23 @@ def _downsample_per_node_removal_times(time_by_node_s: Mapping[str, float]) -> d
     )
 
 
-class _ClientImpact(NamedTuple):
-    """The outage and the failed requests that a fault or operation caused in one run.
+def _measure_error_budget(record: RunRecord, index: int) -> tuple[int, float | None]:
+    """Return the failed requests and the error budget that was used after the event at `index`.
 
-    The times are None if the scenario has no load.
-    """
-
-    outage_s: float | None
-    failed_requests: int
-    error_budget_minutes: float | None
-
-
-def _measure_client_impact(record: RunRecord, index: int) -> _ClientImpact:
-    """Measure the outage and the failed requests after the fault or operation at `index`.
-
-    Requests count if they started before the next fault or operation. The error budget weights time
-    by the error rate: a minute in which half of the requests fail counts as half a minute.
+    Requests count if they started before the next event. The error budget, in minutes, weights time
+    by the error rate: a minute in which half of the requests fail counts as half a minute. It is
+    None if the scenario has no load.
     """
     start_ps, next_ps = get_fault_and_next_fault_times_ps(record, index)
     end_ps = record.duration_ps if next_ps is None else next_ps
-    outages_s, budgets_min, failures = [], [], 0
+    budgets_min, failures = [], 0
     for workload in record.workloads.values():
-        bucket_ps = workload.outage_bucket_duration_ps
-        started, failed = workload.started_and_failed_by_outage_bucket[
-            start_ps // bucket_ps : -(-end_ps // bucket_ps)
-        ].T
-        failures += int(failed.sum())
-        outages_s.append(compute_outage_s(workload, record.duration_ps, start_ps, end_ps))
-        budget_ps = bucket_ps * float((failed / np.maximum(1, started)).sum())
-        budgets_min.append(budget_ps / (60 * PS_PER_S))
-    return _ClientImpact(max(outages_s, default=None), failures, max(budgets_min, default=None))
+        bucket_ps, _, demand, unserved = ServiceHistory.from_record(workload)
+        period = slice(start_ps // bucket_ps, -(-end_ps // bucket_ps))
+        failures += int(workload.started_and_failed_by_outage_bucket[period, 1].sum())
+        rates = unserved[period] / np.where(demand[period] > 0, demand[period], 1)
+        budgets_min.append(bucket_ps * float(rates.sum()) / (60 * PS_PER_S))
+    return failures, max(budgets_min, default=None)
 
 
 def collect_longest_recovery_step_times_s(
@@ -142,12 +127,12 @@ def collect_longest_recovery_step_times_s(
         event["fault"]
         for record in records
         for event in record.failovers
-        if event.get(milestone) is not None
+        if event.get(milestone) is not None or milestone == "outage_s"
     }
     worst_s = []
     for record in records:
         times_s = [
-            _get_milestone_time_s(record, index, milestone)
+            _get_time_s(event, measure_client_impact(record, index), milestone)
             for index, event in enumerate(record.failovers)
             if event["fault"] in relevant_faults
         ]
@@ -156,6 +141,11 @@ def collect_longest_recovery_step_times_s(
     return worst_s
 
 
-def _get_milestone_time_s(record: RunRecord, index: int, milestone: str) -> float | None:
-    time_s = record.failovers[index].get(milestone)
+def _get_time_s(
+    event: Mapping[str, str | float | None], impact: ClientImpact, name: str
+) -> float | None:
+    """Return the time of a milestone, or `outage_s`. Two of them depend on what clients saw."""
+    if name == "outage_s":
+        return None if impact.outages_s is None else sum(impact.outages_s)
+    time_s = impact.recovered_s if name == "recovered_s" else event.get(name)
     return None if time_s is None else float(time_s)

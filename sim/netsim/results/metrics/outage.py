@@ -1,57 +1,120 @@
-"""Measures outages: the time during which more than 1% of a workload's requests failed."""
+"""Measures outages: the time during which more than 1% of a workload's requests were not served.
+
+A request is *unserved* if it fails or never gets a response. In a closed loop, a user who waits for
+a stalled request sends no further ones, so the requests that were not sent are unserved too.
+"""
 
 from __future__ import annotations
 
+import math
 from itertools import pairwise
+from typing import NamedTuple
 
+import numpy as np
+
+from netsim.core.arrays import Float64Array
 from netsim.core.time_units import PS_PER_S
-from netsim.results.records.run_record import WorkloadRecord
+from netsim.results.records.run_record import STALLED_REQUEST_AGE_PS, RequestOutcome, WorkloadRecord
 
 #: An error rate is only computed for a window with at least this many requests.
 MIN_REQUESTS_PER_ERROR_RATE_WINDOW = 20
 OUTAGE_ERROR_THRESHOLD_PERCENT = 1
+#: A request is slow rather than stalled unless it waits this many times the usual latency.
+MIN_STALL_TO_LATENCY_RATIO = 10
+#: A count differs significantly from its expected value by this many standard deviations.
+MIN_Z_SCORE = 3.0
 
 
-def compute_outage_s(
-    record: WorkloadRecord, duration_ps: int, since_ps: int = 0, until_ps: int | None = None
-) -> float:
-    """Return the total length of the time windows in which more than 1% of the requests failed.
+class ServiceHistory(NamedTuple):
+    """How well the clients of one workload were served in one run.
 
-    The record counts requests by their start, in buckets of 100 ms (wider in runs longer than 1.8
-    hours). Consecutive buckets are merged into windows of at least 20 requests. Requests that are
-    still in flight at the end do not count as failed.
+    The arrays have an item for each time bucket, and count requests by their start.
 
-    Args:
-        record: One run of a workload.
-        duration_ps: The length of the measured period.
-        since_ps: Outage before this time is not counted.
-        until_ps: Outage after this time is not counted. Defaults to the end of the period.
+    Attributes:
+        bucket_ps: The length of a bucket: 100 ms, or more in runs longer than 1.8 hours.
+        usual_latency_ps: The mean latency in the best part of the run. None if nothing succeeded.
+        demand: The requests that clients sent, or would have sent if they had not been blocked.
+        unserved: The part of the demand that failed, got no response or was not sent.
     """
-    started = record.started_and_failed_by_outage_bucket[:, 0]
-    failed = record.started_and_failed_by_outage_bucket[:, 1]
-    total_ps = 0
-    for first, end in _merge_time_buckets_into_windows(started.tolist()):
-        if (
-            failed[first:end].sum() * 100
-            > OUTAGE_ERROR_THRESHOLD_PERCENT * started[first:end].sum()
-        ):
-            end_ps = min(
-                end * record.outage_bucket_duration_ps,
-                duration_ps if until_ps is None else until_ps,
-            )
-            total_ps += max(0, end_ps - max(first * record.outage_bucket_duration_ps, since_ps))
-    return total_ps / PS_PER_S
+
+    bucket_ps: int
+    usual_latency_ps: float | None
+    demand: Float64Array
+    unserved: Float64Array
+
+    @classmethod
+    def from_record(cls, record: WorkloadRecord) -> ServiceHistory:
+        """Derive the history from the record of a workload."""
+        bucket_ps = record.outage_bucket_duration_ps
+        started, failed = record.started_and_failed_by_outage_bucket.T.astype(np.float64)
+        usual_ps = _find_usual_latency_ps(record)
+        # Without any response, a stalled request cannot be told from a long transfer.
+        min_stall_ps = MIN_STALL_TO_LATENCY_RATIO * (math.inf if usual_ps is None else usual_ps)
+        in_flight, stall_changes = record.stalls_by_outage_bucket.T
+        # The run goes on for longer than this after its last bucket if a request is in flight.
+        ages_ps = np.arange(len(started))[::-1] * float(bucket_ps) + STALLED_REQUEST_AGE_PS
+        hung = in_flight * (ages_ps >= min_stall_ps)
+        unsent = np.zeros(len(started))
+        if record.users and started.any():
+            blocked = np.cumsum(hung + stall_changes * (min_stall_ps <= STALLED_REQUEST_AGE_PS))
+            active = (record.users - blocked)[np.flatnonzero(started)[0] :]
+            unsent = blocked * started.sum() / max(1, active.sum())
+        return cls(bucket_ps, usual_ps, started + unsent, failed + hung + unsent)
+
+    def sum_period(self, since_ps: int, until_ps: int | None) -> tuple[float, float]:
+        """Return the demand and the unserved requests of a period. None is the end of the run."""
+        period = slice(
+            max(0, since_ps) // self.bucket_ps,
+            None if until_ps is None else max(0, until_ps) // self.bucket_ps,
+        )
+        return float(self.demand[period].sum()), float(self.unserved[period].sum())
+
+    def list_outages_ps(
+        self, since_ps: int, until_ps: int, usual_error_rate: float = 0.0
+    ) -> list[tuple[int, int]]:
+        """Return the start and end of each outage within a period, in time order.
+
+        Consecutive buckets are merged into windows of at least 20 requests. A window is an outage
+        if its error rate exceeds `usual_error_rate` and its sampling noise by more than 1%.
+        """
+        outages: list[tuple[int, int]] = []
+        for first, end in _merge_time_buckets_into_windows(self.demand.tolist()):
+            demand, unserved = self.demand[first:end].sum(), self.unserved[first:end].sum()
+            usual = usual_error_rate * demand
+            excess = unserved - usual - MIN_Z_SCORE * math.sqrt(usual * (1 - usual_error_rate))
+            start_ps = max(first * self.bucket_ps, since_ps)
+            end_ps = min(end * self.bucket_ps, until_ps)
+            if excess * 100 > OUTAGE_ERROR_THRESHOLD_PERCENT * demand and start_ps < end_ps:
+                if outages and outages[-1][1] == start_ps:
+                    start_ps = outages.pop()[0]
+                outages.append((start_ps, end_ps))
+        return outages
 
 
-def _merge_time_buckets_into_windows(started: list[int]) -> list[tuple[int, int]]:
+def compute_outage_s(record: WorkloadRecord, duration_ps: int) -> float:
+    """Return the total length of a workload's outages in a measured period of this length."""
+    outages = ServiceHistory.from_record(record).list_outages_ps(0, duration_ps)
+    return sum(end_ps - start_ps for start_ps, end_ps in outages) / PS_PER_S
+
+
+def _find_usual_latency_ps(record: WorkloadRecord) -> float | None:
+    """Return the lowest mean latency of any time slice that has enough successful requests."""
+    counts = record.outcome_counts_by_start_slice[:, RequestOutcome.COMPLETED]
+    seconds, remainders_ps, _ = record.latency_sum_and_max_by_start_slice.T
+    is_used = counts >= np.clip(counts.max(), 1, MIN_REQUESTS_PER_ERROR_RATE_WINDOW)
+    sums_ps = seconds * float(PS_PER_S) + remainders_ps
+    return min((sums_ps[is_used] / counts[is_used]).tolist(), default=None)
+
+
+def _merge_time_buckets_into_windows(demand: list[float]) -> list[tuple[int, int]]:
     """Merge consecutive time buckets into windows with enough requests for an error rate.
 
     Return the start and end bucket index of each window. Leftover buckets join the last window.
     """
-    ends, requests = [], 0
-    for bucket, count in enumerate(started):
+    ends, requests = [], 0.0
+    for bucket, count in enumerate(demand):
         requests += count
         if requests >= MIN_REQUESTS_PER_ERROR_RATE_WINDOW:
             ends.append(bucket + 1)
-            requests = 0
-    return list(pairwise([0, *ends[:-1], len(started)]))
+            requests = 0.0
+    return list(pairwise([0, *ends[:-1], len(demand)]))

@@ -1,35 +1,64 @@
-"""Decides whether the cluster recovered from a fault, as seen by its clients."""
+"""Measures what a fault or operation cost the clients, and whether they recovered from it.
+
+The control plane knows when all tasks run again. That is not recovery if requests still fail or
+hang, if a closed loop has lost throughput, or if a backlog of requests or messages remains.
+"""
 
 from __future__ import annotations
 
 import math
 from collections import Counter
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from dataclasses import replace
+from typing import NamedTuple
 
 import numpy as np
 
 from netsim.core.cause import Cause
 from netsim.core.messages import message
 from netsim.core.time_units import PS_PER_S
-from netsim.results.metrics.latency import compute_mean_latency_ps
-from netsim.results.records.run_record import (
-    RecoveryOutcome,
-    RunRecord,
-    WorkloadRecord,
+from netsim.results.metrics.outage import (
+    MIN_STALL_TO_LATENCY_RATIO,
+    MIN_Z_SCORE,
+    OUTAGE_ERROR_THRESHOLD_PERCENT,
+    ServiceHistory,
 )
+from netsim.results.records.run_record import RecoveryOutcome, RunRecord, WorkloadRecord
 from netsim.results.schema.failovers import RecoveryState
 
 #: None (still in progress) is last, so that it is only reported if no run has a definite outcome.
 RECOVERY_STATES_WORST_FIRST = ("not_recovered", "degraded", "recovered", None)
-#: Clients are underserved if more than this fraction of their requests gets no response...
-MAX_UNANSWERED_FRACTION = 0.05
-#: ...and the shortfall exceeds this many standard deviations of a Poisson count.
-MIN_UNANSWERED_Z_SCORE = 3.0
-#: A request counts as hung if it has waited this long when the run ends...
-MIN_HUNG_REQUEST_AGE_PS = 10 * PS_PER_S
-#: ...and this many times the mean latency.
-MIN_HUNG_AGE_TO_LATENCY_RATIO = 10
+#: The state of the clients is judged from the end of the observation: from this much time, or from
+#: this many requests if that is longer. Outages that are this far apart count as separate.
+FINAL_PERIOD_PS = 10 * PS_PER_S
+FINAL_PERIOD_REQUESTS = 100
+#: Clients have not recovered if most of their requests are unserved this long after all tasks run.
+MIN_TIME_TO_DECLARE_NOT_RECOVERED_PS = 60 * PS_PER_S
+#: A closed loop is degraded below this fraction of its earlier throughput.
+MIN_RECOVERED_THROUGHPUT_FRACTION = 0.85
+#: Waiting requests or messages are a backlog if they exceed the arrivals of this many seconds...
+MIN_REQUEST_BACKLOG_S, MIN_MESSAGE_BACKLOG_S = 1, 5
+#: ...and this count.
+MIN_BACKLOG = 20
+
+
+class ClientImpact(NamedTuple):
+    """What a fault or operation cost the clients in one run, up to the next one.
+
+    Attributes:
+        outcome: The state of the recovery, of both the swarm and its clients.
+        recovered_s: The time until both had recovered. None if they did not.
+        failed_requests: The unserved requests, minus those expected at the earlier error rate.
+        outages_s: The length of each outage of the workload whose outages are longest in total.
+            None if the scenario has no load.
+        problem: What was still wrong for clients at the end, whatever the state of the swarm.
+    """
+
+    outcome: RecoveryOutcome
+    recovered_s: float | None
+    failed_requests: float
+    outages_s: list[float] | None
+    problem: Cause | None
 
 
 def get_fault_and_next_fault_times_ps(record: RunRecord, index: int) -> tuple[int, int | None]:
@@ -73,105 +102,113 @@ def merge_recovery_outcomes(
     return state, Cause(code=cause.code, where=cause.where, message=explanation)
 
 
-def count_hung_requests(workload: WorkloadRecord, first_slice: int, end_slice: int | None) -> int:
-    """Count the requests that were still waiting when the run ended and appear to be stuck.
-
-    Only requests that started from time slice `first_slice` up to `end_slice` count. A request
-    appears stuck if it has waited a long time and most requests of some later slice have finished.
-    """
-    started = workload.outcome_counts_by_start_slice.sum(axis=1)
-    in_flight = workload.outcome_counts_by_start_slice[:, -1]
-    mostly_finished = np.flatnonzero(2 * in_flight < started)
-    mean_ps = compute_mean_latency_ps(workload) or 0.0
-    hung_ps = max(MIN_HUNG_REQUEST_AGE_PS, MIN_HUNG_AGE_TO_LATENCY_RATIO * mean_ps)
-    end = min(
-        int(mostly_finished.max(initial=0)),
-        len(started) - math.ceil(hung_ps / workload.slice_ps),
-        len(started) if end_slice is None else end_slice,
-    )
-    return int(in_flight[first_slice : max(0, end)].sum())
-
-
-def count_failed_requests(record: RunRecord, index: int) -> float:
-    """Count the requests of one run that failed or hung because of the event at `index`.
-
-    These are the failures up to the next event, minus the number expected at the error rate before
-    the first event.
-    """
+def measure_client_impact(record: RunRecord, index: int) -> ClientImpact:
+    """Measure the impact of the fault or operation at `index` in one run."""
+    event = record.failovers[index]
     start_ps, next_ps = get_fault_and_next_fault_times_ps(record, index)
-    first_event_ps = max(0, get_fault_and_next_fault_times_ps(record, 0)[0])
-    total = 0.0
-    for workload in record.workloads.values():
-        slice_ps, ended = (
-            workload.slice_ps,
-            workload.request_totals_by_end_slice[:, :2],
-        )  # Completed and failed.
-        before = ended[: first_event_ps // slice_ps].sum(axis=0)
-        usual_error_rate = before[1] / max(1, before.sum())
-        first, end = start_ps // slice_ps, None if next_ps is None else next_ps // slice_ps
-        completed, failed = ended[first:end].sum(axis=0).tolist()
-        if next_ps is None:  # Failures after the measured period belong to the last event.
-            failed += int(workload.outcome_counts_by_start_slice[:, 1:-1].sum() - ended[:, 1].sum())
-        excess = max(0.0, failed - usual_error_rate * (completed + failed))
-        total += excess + count_hung_requests(workload, first, end)
-    return float(total)
+    until_ps = record.duration_ps if next_ps is None else next_ps
+    swarm_s = event.get("recovered_s")
+    swarm_ps = start_ps + round(float(swarm_s or 0) * PS_PER_S)
+    # Requests to lost tasks need time to fail, so only the second half of the rest is judged.
+    final_ps = (swarm_ps + until_ps) // 2
+    clients = [_Clients(workload, record) for workload in record.workloads.values()]
+    outages = [each.list_outages_ps(start_ps, until_ps) for each in clients]
+    where = str(event["fault"]).rpartition(" ")[2]
+    problems = [each.find_problem(final_ps, until_ps, where) for each in clients]
+    problems += find_message_backlogs(record) if next_ps is None else ()
+    problem = min(filter(None, problems), key=_get_success_rate, default=None)
 
-
-def count_requests_and_responses(
-    record: RunRecord, since_s: float = 0.0, until_s: float | None = None
-) -> tuple[int, int]:
-    """Count the requests and the successful responses of all workloads in a part of a run.
-
-    Args:
-        record: The run.
-        since_s: The start of the period.
-        until_s: The end of the period. None means the end of the run.
-
-    Returns:
-        The requests, including earlier ones that are still queued but not hung, and the responses.
-    """
-    requests = responses = 0
-    for workload in record.workloads.values():
-        first = math.ceil(since_s * PS_PER_S / workload.slice_ps)
-        end = None if until_s is None else int(until_s * PS_PER_S / workload.slice_ps)
-        queued = workload.outcome_counts_by_start_slice[:first, -1].sum() - count_hung_requests(
-            workload, 0, first
+    outcome = record.outcomes[index] if index < len(record.outcomes) else RecoveryOutcome(None)
+    recovered_ps = swarm_ps
+    for begin_ps, end_ps in sorted(outage for each in outages for outage in each):
+        if begin_ps < recovered_ps + FINAL_PERIOD_PS:
+            recovered_ps = max(recovered_ps, end_ps)
+    recovered_s = None if swarm_s is None else float(swarm_s) + (recovered_ps - swarm_ps) / PS_PER_S
+    if problem and outcome.state == "recovered":
+        is_lasting = until_ps - swarm_ps >= MIN_TIME_TO_DECLARE_NOT_RECOVERED_PS
+        state: RecoveryState = (
+            "not_recovered" if is_lasting and _get_success_rate(problem) < 0.5 else "degraded"
         )
-        requests += int(workload.outcome_counts_by_start_slice[first:end].sum() + queued)
-        responses += int(workload.request_totals_by_end_slice[first:end, 0].sum())
-    return requests, responses
-
-
-def is_success_rate_degraded(
-    requests: int, responses: int, usual_success_rate: float = 1.0
-) -> bool:
-    """Return whether significantly fewer requests succeed than at the usual success rate."""
-    missing = usual_success_rate * requests - responses
-    noise = MIN_UNANSWERED_Z_SCORE * math.sqrt(requests)
-    return missing > max(MAX_UNANSWERED_FRACTION * requests, noise)
-
-
-def classify_recovery(record: RunRecord, index: int) -> RecoveryOutcome:
-    """Return how well the swarm recovered from the fault or operation at `index` in one run.
-
-    Clients are checked in the second half of the time between the recovery and the next event,
-    when the requests to lost tasks have timed out.
-    """
-    outcome, recovered_s = record.outcomes[index], record.failovers[index].get("recovered_s")
-    if outcome.state != "recovered" or recovered_s is None:
-        return outcome
-    times_s = [float(event["at_s"] or 0) for event in record.failovers]
-    since_s = times_s[index] + float(recovered_s)
-    later_s = (time_s for time_s in times_s[index:] if time_s > times_s[index])
-    until_s = min(later_s, default=record.duration_ps / PS_PER_S)
-    requests_before, responses_before = count_requests_and_responses(record, 0.0, min(times_s))
-    usual_rate = min(1.0, responses_before / requests_before) if requests_before else 1.0
-    requests, responses = count_requests_and_responses(record, (since_s + until_s) / 2, until_s)
-    if since_s >= until_s or not is_success_rate_degraded(requests, responses, usual_rate):
-        return outcome
-    cause = Cause(
-        code="unserved",
-        where=str(record.failovers[index]["fault"]).rpartition(" ")[2],
-        message=message("recovery.unserved", success_rate=responses / requests),
+        missed = outcome.missed_milestones | {"recovered_s"}
+        outcome = replace(outcome, state=state, cause=problem, missed_milestones=missed)
+        recovered_s = None
+    lengths_s = [[(end - begin) / PS_PER_S for begin, end in each] for each in outages]
+    failed = sum(each.count_failed_requests(start_ps, next_ps) for each in clients)
+    return ClientImpact(
+        outcome, recovered_s, failed, max(lengths_s, key=sum, default=None), problem
     )
-    return replace(outcome, state="degraded", cause=cause)
+
+
+def find_message_backlogs(record: RunRecord) -> Iterator[Cause]:
+    """Yield a cause for each message queue that has a backlog at the end of a run."""
+    for name, queue in record.queues.items():
+        rate_per_s = queue.published / (record.duration_ps / PS_PER_S)
+        if queue.depth_at_end_of_run > max(MIN_BACKLOG, MIN_MESSAGE_BACKLOG_S * rate_per_s):
+            text = message("recovery.message_backlog", queue=name, count=queue.depth_at_end_of_run)
+            yield Cause(code="backlog", where=name, message=text)
+
+
+def _get_success_rate(problem: Cause) -> float:
+    rate = problem.message.params.get("success_rate")
+    return rate if isinstance(rate, float) else 1.0
+
+
+class _Clients:
+    """The clients of one workload in one run, compared with the time before the first event."""
+
+    def __init__(self, workload: WorkloadRecord, record: RunRecord) -> None:
+        self.workload = workload
+        self.history = history = ServiceHistory.from_record(workload)
+        self.first_event_ps = max(0, get_fault_and_next_fault_times_ps(record, 0)[0])
+        self.slow_request_ps = round(MIN_STALL_TO_LATENCY_RATIO * (history.usual_latency_ps or 0))
+        # An event also hits the requests that started shortly before it.
+        self.lead_ps = min(self.slow_request_ps, self.first_event_ps // 2)
+        demand, unserved = history.sum_period(0, self.first_event_ps - self.lead_ps)
+        self.usual_error_rate = unserved / max(1.0, demand)
+
+    def list_outages_ps(self, since_ps: int, until_ps: int) -> list[tuple[int, int]]:
+        return self.history.list_outages_ps(since_ps, until_ps, self.usual_error_rate)
+
+    def count_failed_requests(self, since_ps: int, until_ps: int | None) -> float:
+        demand, unserved = self.history.sum_period(
+            since_ps - self.lead_ps, None if until_ps is None else until_ps - self.lead_ps
+        )
+        return max(0.0, unserved - self.usual_error_rate * demand)
+
+    def find_problem(self, since_ps: int, until_ps: int, where: str) -> Cause | None:
+        """Return what is wrong for the clients at the end of a period, if anything is."""
+        history = self.history
+        demand, _ = history.sum_period(since_ps, until_ps)
+        if not demand:
+            return None
+        period_ps = round((until_ps - since_ps) * FINAL_PERIOD_REQUESTS / demand)
+        since_ps = max(since_ps, until_ps - max(FINAL_PERIOD_PS, period_ps))
+        demand, unserved = history.sum_period(since_ps, until_ps)
+        allowed = demand * (self.usual_error_rate + OUTAGE_ERROR_THRESHOLD_PERCENT / 100)
+        if unserved > allowed + MIN_Z_SCORE * math.sqrt(allowed):
+            text = message("recovery.unserved", success_rate=1 - unserved / demand)
+            return Cause(code="unserved", where=where, message=text)
+        name, rate_per_ps = self.workload.name, demand / (until_ps - since_ps)
+        before, _ = history.sum_period(0, self.first_event_ps)
+        if self.workload.users and before:
+            fraction = rate_per_ps * self.first_event_ps / before
+            noise = MIN_Z_SCORE * math.sqrt(1 / before + fraction / max(1.0, demand))
+            if fraction < min(MIN_RECOVERED_THROUGHPUT_FRACTION, 1 - noise):
+                text = message("recovery.low_throughput", workload=name, fraction=fraction)
+                return Cause(code="low_throughput", where=where, message=text)
+        usual = rate_per_ps * max(MIN_REQUEST_BACKLOG_S * PS_PER_S, self.slow_request_ps)
+        waiting = self._count_waiting_requests(until_ps)
+        if waiting > max(MIN_BACKLOG, usual) + 2 * self._count_waiting_requests(
+            self.first_event_ps
+        ):
+            text = message("recovery.request_backlog", workload=name, count=waiting)
+            return Cause(code="backlog", where=where, message=text)
+        return None
+
+    def _count_waiting_requests(self, at_ps: int) -> int:
+        """Count the requests that were in progress at a time and ended later in the run."""
+        workload = self.workload
+        is_end = at_ps >= len(self.history.demand) * self.history.bucket_ps
+        slices = slice(None if is_end else at_ps // workload.slice_ps)
+        started = np.sum(workload.outcome_counts_by_start_slice[slices, :-1])
+        return int(started - np.sum(workload.request_totals_by_end_slice[slices, :2]))

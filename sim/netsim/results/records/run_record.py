@@ -17,6 +17,7 @@ import numpy.typing as npt
 from netsim.core.arrays import Float64Array, Int64Array
 from netsim.core.cause import Cause
 from netsim.core.messages import Message
+from netsim.core.time_units import PS_PER_S
 from netsim.results.records.latency_components import LATENCY_COMPONENTS
 from netsim.results.schema.failovers import RecoveryState
 
@@ -43,6 +44,8 @@ REQUEST_OUTCOMES = (
 RequestOutcome = SimpleNamespace(
     **{name.upper(): code for code, name in enumerate(REQUEST_OUTCOMES)}
 )
+#: A request that takes this long is counted in `WorkloadRecord.stalls_by_outage_bucket`.
+STALLED_REQUEST_AGE_PS = 10 * PS_PER_S
 #: The steps of the recovery from a fault or operation. `FailoverMetrics` describes each one.
 FAILOVER_MILESTONES = (
     "exit_detected_s",
@@ -113,6 +116,9 @@ class WorkloadRecord:
             a column per latency component.
         started_and_failed_by_outage_bucket: A row per outage bucket: the requests that started, and
             how many failed.
+        stalls_by_outage_bucket: A row per outage bucket: the requests that started in it and were
+            still in flight at the end, and the change in the number of waiting requests that ended
+            after `STALLED_REQUEST_AGE_PS` or more.
         completed_in_measured_period: The requests that completed in the measured period, including
             those
             that started in the warm-up.
@@ -121,6 +127,7 @@ class WorkloadRecord:
         jitter_sum_ps: The summed latency differences between consecutive datagrams of a socket.
         jitter_count: The number of differences in that sum.
         routes: A record for each route, if the workload spreads its requests over several.
+        users: The number of users of a closed loop. None for any other workload.
     """
 
     name: str
@@ -132,12 +139,14 @@ class WorkloadRecord:
     histogram: npt.NDArray[np.int32]
     components_ps: Float64Array
     started_and_failed_by_outage_bucket: Int64Array
+    stalls_by_outage_bucket: Int64Array
     completed_in_measured_period: int
     goodput_bytes_in_period: int
     requests: RequestLog | None = None
     jitter_sum_ps: int = 0
     jitter_count: int = 0
     routes: dict[str, WorkloadRecord] = field(default_factory=dict)
+    users: int | None = None
 
     @property
     def log(self) -> RequestLog:

@@ -30,20 +30,22 @@ class FailoverMetrics(ResultModel):
     replaced_s: SampledEstimate
     """The time until the replacement tasks were running."""
     recovered_s: SampledEstimate
-    """The time until the cluster had fully recovered."""
+    """The time until the cluster had fully recovered and its clients were served again."""
     node_back_s: SampledEstimate
     """The time until the node was Ready again."""
     takeover_s: SampledEstimate | None = None
     """The time until another node received the traffic of the VRRP address. Null without VRRP."""
     outcome: RecoveryState | None
     """The worst state at the end of any run. `degraded` means that all tasks run, but clients are
-    not served as before, the cluster lost redundancy or an update was rolled back. Null if
-    recovery was still in progress."""
+    not served as before, the cluster lost redundancy or an update was rolled back.
+    `not_recovered` means that tasks are missing, or that most requests are unserved a minute or
+    more after all tasks run. Null if recovery was still in progress."""
     cause: Cause | None
     """What prevented or delayed recovery. Null if nothing did."""
     failed_requests: RoundedFloat
     """The number of requests per run that failed because of the event: the failures until the
-    next event, minus those expected at the earlier error rate, plus requests that hang."""
+    next event, minus those expected at the earlier error rate, plus requests that never get a
+    response and those that blocked users of a closed loop did not send."""
     total_failures: int
     """All failed requests that started between this event and the next, summed over all runs."""
     outage_s: SampledEstimate

@@ -37,6 +37,8 @@ class RunCommand(ResultModel):
     """The value of `--engine`."""
     advice: str
     """The value of `--advice`."""
+    failure_matrix: bool = True
+    """False if `--no-failure-matrix` was given."""
     ignore_limits: bool
     """Whether `--ignore-limits` was given."""
 
@@ -49,6 +51,8 @@ class RunCommand(ResultModel):
         for option in ("load", "seed", "runs", "engine", "advice"):
             if (setting := getattr(self, option)) is not None:
                 args += [f"--{option}", str(setting)]
+        if not self.failure_matrix:
+            args.append("--no-failure-matrix")
         if self.ignore_limits:
             args.append("--ignore-limits")
         return shlex.join(args)

@@ -1,4 +1,4 @@
-"""The `summary` of `result.json`: capacity, bottleneck, recommendations and node failure."""
+"""The `summary` of `result.json`: capacity, bottleneck, recommendations and failure matrix."""
 
 from __future__ import annotations
 
@@ -73,9 +73,9 @@ class Performance(ResultModel):
 class Recommendation(ResultModel):
     """A change to the scenario that helped when it was simulated."""
 
-    goal: Literal["capacity", "fault", "node_failure"]
+    goal: Literal["capacity", "fault", "failure_matrix"]
     """What it improves: the maximum load, the impact of one of the scenario's faults or operations,
-    or the impact of the simulated node failure."""
+    or a row of the failure matrix."""
     title: Message
     """The change, as an instruction."""
     notes: tuple[Message, ...] = ()
@@ -97,48 +97,6 @@ class Recommendation(ResultModel):
     duration_s: RoundedFloat | None = None
     """The duration of the runs before and after the change, if both were extended to see the
     recovery. Otherwise the figures before the change are those of the result."""
-
-
-class RequestRates(ResultModel):
-    """Requests of all workloads that ended in one time slice."""
-
-    t_s: RoundedFloat
-    """Start of the slice, from the end of the warm-up."""
-    completed_per_s: RoundedFloat
-    """Requests completed per second."""
-    failed_per_s: RoundedFloat
-    """Requests failed per second."""
-
-
-class NodeFailure(ResultModel):
-    """One simulated crash of one node, observed for a limited time."""
-
-    node: str
-    """The node that crashed."""
-    services: tuple[str, ...]
-    """The services with a task on that node."""
-    stranded_services: tuple[str, ...] = ()
-    """The services that no other node can run, so that they are down until the node returns."""
-    at_s: RoundedFloat
-    """Time of the crash, from the end of the warm-up."""
-    observed_s: RoundedFloat
-    """How long the simulation went on after the crash."""
-    outcome: RecoveryState | None
-    """The state when the observation ended. Null if tasks were still starting."""
-    cause: Cause | None = None
-    """Why the swarm had not recovered by then."""
-    failed_requests: RoundedFloat
-    """Requests that failed because of the crash."""
-    errors_for_s: RoundedFloat | None
-    """How long clients saw errors."""
-    replaced_s: RoundedFloat | None
-    """Time until all tasks were replaced."""
-    recovered_s: RoundedFloat | None
-    """Time until the new tasks received traffic."""
-    series: tuple[RequestRates, ...] = ()
-    """Request rates over time."""
-    recommendation: Recommendation | None = None
-    """A change that at least halves the failed requests."""
 
 
 class CapacityRange(ResultModel):
@@ -202,11 +160,9 @@ class Summary(ResultModel):
     causes: tuple[Cause, ...] = ()
     """Causes of problems at the current load and after faults or operations."""
     recommendations: tuple[Recommendation, ...] = ()
-    """Changes that helped: first against faults, then for capacity."""
+    """Changes that helped: against faults, for capacity, and for the failure matrix."""
     curve: tuple[CurvePoint, ...] = ()
     """Latency and errors by increasing load."""
-    node_failure: NodeFailure | None = None
-    """Simulated only if the scenario has no faults or operations."""
     failure_matrix: tuple[FailureImpact, ...] = ()
     """The loss of each distinct node and a rolling update of each service, worst first. Empty if
     the matrix was not simulated."""

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Mapping, Sequence
 
 from netsim.core.messages import message
 from netsim.core.stats.intervals import (
@@ -15,6 +15,8 @@ from netsim.network.model.entities import Model
 from netsim.results.metrics.failovers import collect_longest_recovery_step_times_s
 from netsim.results.metrics.resources import list_resource_names
 from netsim.results.metrics.run_metrics import RunMetrics
+from netsim.results.schema.failure_matrix import LEADER_TARGET
+from netsim.results.schema.summary import Summary
 from netsim.results.schema.thresholds import ThresholdResult
 from netsim.results.schema.workloads import WorkloadMetrics
 from netsim.results.thresholds.baseline import (
@@ -22,6 +24,7 @@ from netsim.results.thresholds.baseline import (
     evaluate_largest_regression,
     evaluate_threshold_against_baseline,
 )
+from netsim.results.thresholds.failure_matrix import evaluate_matrix_threshold, matches_any_target
 from netsim.results.thresholds.missed_milestones import evaluate_missed_milestone
 from netsim.results.thresholds.verdict import (
     QUANTILE_ACROSS_RUNS_BY_SUFFIX,
@@ -56,27 +59,47 @@ def evaluate_thresholds(
     return verdicts
 
 
+def reevaluate_matrix_thresholds(
+    scenario: Scenario, verdicts: Sequence[ThresholdResult], summary: Summary
+) -> list[ThresholdResult]:
+    """Return the verdicts of a result, with those on the failure matrix taken from its summary."""
+    verdicts = list(verdicts)
+    for index, threshold in enumerate(_parse_thresholds(scenario)):
+        if threshold.kind == "failure_matrix":
+            position = {"line": verdicts[index].line, "column": verdicts[index].column}
+            verdict = evaluate_matrix_threshold(threshold, summary)
+            verdicts[index] = verdict.model_copy(update=position)
+    return verdicts
+
+
 def check_threshold_resources(model: Model) -> None:
-    """Check that the resources named in thresholds exist. Only the built model knows their names.
+    """Check that the resources and cases named in thresholds exist, which needs the model.
 
     Raises:
         ScenarioError: The name or pattern in a threshold matches no resource.
     """
     scenario, problems = model.scenario, []
     for index, threshold in enumerate(_parse_thresholds(scenario)):
-        if threshold.kind != "resource":
+        if threshold.kind == "resource":
+            noun, name, names = "resource", threshold.name, list(list_resource_names(model))
+            is_known = not set(names).isdisjoint(threshold.filter_matching_names(names))
+        elif threshold.kind == "failure_matrix":
+            kind, _, name = threshold.name.partition(".")
+            nodes = [LEADER_TARGET, *model.nodes] if kind != "update" else []
+            noun, names = "case", nodes + (list(model.services) if kind != "node" else [])
+            is_known = matches_any_target(threshold, names)
+        else:
             continue
-        names = list(list_resource_names(model))
-        if set(names).isdisjoint(threshold.filter_matching_names(names)):
-            relation = "matches" if has_wildcards(threshold.name) else "is named"
+        if not is_known:
+            relation = "matches" if has_wildcards(name) else "is named"
             problems.append(
                 Problem(
                     scenario.source or "<scenario>",
                     *scenario.get_position(("thresholds", index)),
                     "UNKNOWN_RESOURCE",
                     f"thresholds[{index}]",
-                    f'no resource {relation} "{threshold.name}"',
-                    suggest_valid_names(threshold.name, names, "resources"),
+                    f'no {noun} {relation} "{name}"',
+                    suggest_valid_names(name, names, f"{noun}s"),
                 )
             )
     if problems:
@@ -94,6 +117,8 @@ def _evaluate_threshold(
     runs = len(metrics.records)
     if threshold.kind == "failover":
         return _evaluate_failover_threshold(threshold, metrics)
+    if threshold.kind == "failure_matrix":  # The matrix is simulated after these runs.
+        return evaluate_matrix_threshold(threshold, Summary())
     candidates: dict[str, Mapping[str, object]] = {
         "workload": metrics.workloads,
         "resource": metrics.resources,

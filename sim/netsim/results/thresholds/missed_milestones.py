@@ -10,6 +10,7 @@ from netsim.core.cause import Cause
 from netsim.core.messages import message
 from netsim.core.stats.intervals import get_quantile_index
 from netsim.core.time_units import PS_PER_S
+from netsim.results.metrics.recovery import measure_client_impact
 from netsim.results.records.run_record import RunRecord
 from netsim.results.schema.thresholds import ThresholdResult
 from netsim.results.thresholds.verdict import QUANTILE_ACROSS_RUNS_BY_SUFFIX, build_verdict
@@ -91,7 +92,8 @@ def _list_missed_milestones(record: RunRecord, milestone: str) -> list[MissedMil
         MissedMilestone(
             str(event["fault"]), at_s, end_s - at_s, outcome.cause, outcome.is_permanent
         )
-        for event, outcome in zip(record.failovers, record.outcomes, strict=False)
+        for index, event in enumerate(record.failovers)
+        for outcome in [measure_client_impact(record, index).outcome]
         if milestone in outcome.missed_milestones
         for at_s in [float(event["at_s"] or 0)]
     ]

@@ -44,7 +44,7 @@ def get_threshold_unit(threshold: Threshold) -> str:
         return "share"
     if threshold.kind == "workload":
         return get_workload_metric(threshold).unit
-    return "s" if threshold.kind == "failover" or threshold.metric == "wait" else ""
+    return "s" if threshold.kind == "failover" or threshold.metric in ("wait", "errors_for") else ""
 
 
 def build_verdict(

@@ -166,6 +166,7 @@ def _collect_workload_records(memory: DataPlaneMemory) -> dict[str, WorkloadReco
     )
     scenario = memory.topology.scenario
     for name in sorted(scenario.load):
+        records[name].users = scenario.load[name].users
         records[name].routes = {
             route: records.pop(f"{name} {route}")
             for route in list_workload_url_routes(scenario, name)

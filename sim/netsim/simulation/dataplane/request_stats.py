@@ -18,7 +18,12 @@ from netsim.core.jit.compiled import entry_point
 from netsim.core.time_units import PS_PER_S
 from netsim.results.records.histogram import BUCKET_COUNT, get_bucket_index
 from netsim.results.records.latency_components import COMPONENT_COUNT
-from netsim.results.records.run_record import REQUEST_OUTCOMES, RequestLog, WorkloadRecord
+from netsim.results.records.run_record import (
+    REQUEST_OUTCOMES,
+    STALLED_REQUEST_AGE_PS,
+    RequestLog,
+    WorkloadRecord,
+)
 
 MAX_TIME_SLICES = 64
 MIN_OUTAGE_DETECTION_BUCKET_WIDTH_PS = PS_PER_S // 10
@@ -105,7 +110,7 @@ class RequestAggregator:
         self.latency = np.zeros((count, slices, 3), np.int64)
         self.histogram = np.zeros((count, slices, BUCKET_COUNT), np.int32)
         self.breakdowns = np.zeros((count, BUCKET_COUNT, COMPONENT_COUNT), np.float64)
-        self.outage = np.zeros((count, -(-duration_ps // self.outage_ps), 2), np.int64)
+        self.outage = np.zeros((count, -(-duration_ps // self.outage_ps), 4), np.int64)
         self.kept_rows: list[Int64Array] | None = [] if keep else None
 
     def add(self, rows: Int64Array) -> None:
@@ -161,7 +166,8 @@ class RequestAggregator:
                 self.latency[i],
                 self.histogram[i],
                 self.breakdowns[i],
-                self.outage[i],
+                self.outage[i, :, :2],
+                self.outage[i, :, 2:],
                 int(completed[i]),
                 int(goodput_bytes[i]),
                 self._build_request_log(i),
@@ -212,6 +218,12 @@ def aggregate_requests(
         outage[workload, start_ps // outage_width_ps, 0] += 1
         if outcome > 0:
             outage[workload, start_ps // outage_width_ps, 1] += 1
+        if outcome == IN_FLIGHT_SENTINEL:
+            outage[workload, start_ps // outage_width_ps, 2] += 1
+        elif finish_ps - start_ps >= STALLED_REQUEST_AGE_PS:
+            outage[workload, start_ps // outage_width_ps, 3] += 1
+            if finish_ps < duration_ps:
+                outage[workload, finish_ps // outage_width_ps, 3] -= 1
         if outcome != IN_FLIGHT_SENTINEL and finish_ps < duration_ps:
             finish_slice = finish_ps // slice_width_ps
             finished[workload, finish_slice, 0 if outcome == 0 else 1] += 1

@@ -54,7 +54,7 @@ JIT_ENTRY_POINTS_USED_BY_EVERY_RUN = (
     meters.finalize_counters,
     meters.write_core_usage_samples,
 )
-#: The entry points that most scenarios call, including the simulated node failure.
+#: The entry points that most scenarios call, including the failure matrix.
 JIT_ENTRY_POINTS_USED_BY_MOST_RUNS = (
     table._change_destinations,
     table._rehash_records,

@@ -7,18 +7,24 @@ to deny votes to a candidate that is behind.
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from functools import partial
 
 from netsim.simulation.controlplane.context import SwarmComponent, SwarmContext
 from netsim.simulation.controlplane.managers.peer_links import RaftTransport
 from netsim.simulation.controlplane.managers.snapshots import RaftSnapshots
+from netsim.simulation.controlplane.random_streams import ItemT, SwarmRandomStreams
 from netsim.simulation.controlplane.reachability import Bools
 from netsim.simulation.environment import SimpyProcessGenerator
 
 #: The term and index of the last entry of a log.
 LogPosition = tuple[int, int]
 ROLE_FOLLOWER, ROLE_CANDIDATE, ROLE_LEADER = "follower", "candidate", "leader"
+
+
+def draw_first_leader(rng: SwarmRandomStreams, members: Sequence[ItemT]) -> ItemT:
+    """Draw the member that is the leader when a run starts."""
+    return rng.choice("raft", "first leader", members)
 
 
 class RaftPeer:
@@ -127,7 +133,7 @@ class RaftGroup(SwarmComponent):
         self.on_leader_change: list[Callable[[int | None], None]] = []
         for node in members:
             self.add_member(node)
-        leader = self.rng.choice("raft", "first leader", members)
+        leader = draw_first_leader(self.rng, members)
         for peer in self.peers.values():
             peer.change_role(ROLE_FOLLOWER, 1, leader)
         self.peers[leader].change_role(ROLE_LEADER, 1, leader)

@@ -1,0 +1,39 @@
+"""Explains errors after a node crash that last longer than it takes to detect the failure."""
+
+from __future__ import annotations
+
+from netsim.core.cause import Cause
+from netsim.core.messages import message
+from netsim.network.build import build_model
+from netsim.results.schema.failovers import FailoverMetrics
+from netsim.scenario.call_graph import iter_calls, list_used_endpoints, resolve_target_to_endpoint
+from netsim.scenario.schema.root import Scenario
+
+#: Errors that end within this time of a recovery step are attributed to the wait for that step.
+MAX_ERROR_DELAY_S = 5
+
+
+def explain_long_outage_after_crash(scenario: Scenario, event: FailoverMetrics) -> Cause | None:
+    """Return why a crash caused errors after the other nodes had stopped using the failed one.
+
+    Return None if it did not, if the cause is unknown, or if the event names no particular node.
+    """
+    outage_s, detected_s = event.outage_s.value or 0.0, event.gossip_removed_s.value
+    if event.kind != "crash" or detected_s is None or event.target not in scenario.node_names():
+        return None
+    model, node = build_model(scenario), event.target
+    used = list_used_endpoints(scenario)
+    hosts = {name: {task.node.name for task in model.tasks_of(name)} for name in used}
+    sole = [name for name in used if hosts[name] == {node}]
+    replaced_s = event.replaced_s.value if sole else None
+    if outage_s > max(detected_s, replaced_s or 0.0) + MAX_ERROR_DELAY_S:
+        for caller in used:
+            for _, call in iter_calls(scenario.endpoints[caller]):
+                callee = resolve_target_to_endpoint(scenario, call.to, caller)
+                if call.timeout is None and node in hosts.get(callee, ()):
+                    text = message("impact.hanging_calls", caller=caller, service=callee)
+                    return Cause(code="dead_connection", where="calls", message=text)
+    if replaced_s is None:
+        return None
+    text = message("impact.single_replica", services=sole, replaced_s=float(f"{replaced_s:.2g}"))
+    return Cause(code="single_replica", where=sole[0], message=text)

@@ -1,0 +1,9 @@
+"""Simulates the loss of every distinct node and a rolling update of every service.
+
+Each case is the scenario at its peak load with one fault or operation, so it is measured and
+explained by the same code as the scenario's own events. Start with `build`, which calls:
+
+1. `cases` to list the distinct cases, those that are likely to be worst first.
+2. `observation` to simulate a run of a case until clients have recovered or clearly cannot.
+3. `rows` to combine the runs of a case into a row of `netsim.results.schema.failure_matrix`.
+"""

@@ -1,0 +1,258 @@
+"""Divides a budget of work among the cases of the failure matrix, and tries fixes for the worst."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator, Sequence
+from dataclasses import dataclass, field, replace
+from functools import partial
+from itertools import islice
+
+from netsim.analysis.advice.advise import AdviceLevel, CompletedSimulation
+from netsim.analysis.advice.fault_impact import FaultRemedyExperiment
+from netsim.analysis.advice.objectives import parse_scenario_threshold, remove_workloads
+from netsim.analysis.advice.remedies import REMEDY_PROPOSERS_BY_CAUSE
+from netsim.analysis.advice.steady_state import count_requests, to_steady_state
+from netsim.analysis.advice.trial_runner import TrialRunner
+from netsim.analysis.failure_matrix.cases import Case, list_cases
+from netsim.analysis.failure_matrix.observation import Observation, Observer
+from netsim.analysis.failure_matrix.rows import build_row
+from netsim.core.cause import Cause
+from netsim.core.messages import Message, message
+from netsim.core.time_units import PS_PER_S
+from netsim.network.build import build_model
+from netsim.results.metrics.recovery import find_message_backlogs
+from netsim.results.records.run_record import RunRecord
+from netsim.results.schema.failure_matrix import LEADER_TARGET, FailureImpact
+from netsim.results.schema.summary import Recommendation, Summary
+from netsim.scenario.problems import ScenarioError, format_key_path
+from netsim.scenario.schema.fault_spec import FaultSpec
+from netsim.scenario.schema.root import Scenario
+from netsim.scenario.validation.unsupported import iter_features_unsupported_with_task_changes
+
+#: The work after which no further case is started, in events and as a multiple of the events of the
+#: original runs. The larger one applies.
+MIN_WORK_FOR_FIRST_RUNS, FIRST_RUNS_TO_ORIGINAL_EVENTS_RATIO = 25e6, 4
+#: The work after which no case gets a further run. Breadth matters more than narrow intervals.
+MIN_WORK_FOR_FURTHER_RUNS, FURTHER_RUNS_TO_ORIGINAL_EVENTS_RATIO = 6e6, 2
+#: Both budgets grow by this factor with full advice, or if a threshold depends on the matrix.
+THOROUGH_BUDGET_FACTOR = 10
+#: Node failures get this many runs before an update gets a second one, because the time to detect
+#: a failure is random, while one update already stops several tasks.
+MIN_RUNS_PER_CASE = 3
+#: The number of rows for which fixes are tried, by advice level, and the fixes for each.
+MAX_ROWS_WITH_FIXES = {"quick": 2, "full": 6}
+MAX_FIXES_TRIED_PER_ROW = 2
+#: A row that recovers needs a fix only if it loses the requests of this many seconds.
+MIN_LOST_SECONDS_FOR_FIX = 1
+#: A swarm that fails with all nodes up answers less than this fraction of the requests.
+MIN_BASELINE_SUCCESS_RATE = 0.95
+MAX_BASELINE_DURATION_PS = 20 * PS_PER_S
+
+
+def add_failure_matrix(
+    summary: Summary,
+    run: CompletedSimulation,
+    level: AdviceLevel,
+    stop: Callable[[], bool],
+    on_progress: Callable[[float], None],
+) -> Summary:
+    """Simulate the failure matrix, and return a copy of the summary that has it and its fixes.
+
+    Args:
+        summary: The summary of the original runs.
+        run: The original runs. Their own faults and operations are no part of the matrix.
+        level: The effort to spend, "quick" or "full".
+        stop: Returns True to interrupt the simulation. The rows so far are kept.
+        on_progress: Receives the fraction of the work that is done, from 0 to 1.
+    """
+    is_thorough = level == "full" or any(
+        parse_scenario_threshold(run.scenario, text).kind == "failure_matrix"
+        for text in run.scenario.thresholds
+    )
+    scenario = to_steady_state(remove_workloads(run.scenario, summary.failing_workloads))
+    scenario = scenario.model_copy(update={"thresholds": ()})
+    with TrialRunner("fast", run.records[0].seed, [1], 1, stop) as runner:
+        observer = _create_observer(scenario, run, runner)
+        if isinstance(observer, Message):
+            return summary.model_copy(update={"failure_matrix_note": observer})
+        builder = _MatrixBuilder(observer, run, THOROUGH_BUDGET_FACTOR if is_thorough else 1)
+        builder.simulate_cases(on_progress)
+        rows = builder.list_rows_worst_first()
+        recommendations = list(summary.recommendations)
+        for fix in builder.find_fixes(rows, MAX_ROWS_WITH_FIXES[level]):
+            if not stop() and all(fix.set != other.set for other in recommendations):
+                recommendations.append(fix)
+    done = {(row.kind, row.target) for row, _ in rows}
+    skipped = {
+        (case.kind, case.target): case
+        for case in (each.case.description for each in builder.series)
+        if (case.kind, case.target) not in done
+    }
+    note = message("matrix.over_budget", skipped=len(skipped), total=len(skipped) + len(done))
+    if stop():
+        note = message("matrix.interrupted")
+    return summary.model_copy(
+        update={
+            "failure_matrix": tuple(row for row, _ in rows),
+            "failure_matrix_skipped": tuple(skipped.values()),
+            "failure_matrix_note": note if skipped else None,
+            "recommendations": tuple(recommendations),
+            "trials": summary.trials + runner.runs,
+        }
+    )
+
+
+def _create_observer(
+    scenario: Scenario, run: CompletedSimulation, runner: TrialRunner
+) -> Observer | Message:
+    """Prepare the simulation of the cases, or return why it would be meaningless or impossible."""
+    if all(load.bulk is not None for load in scenario.load.values()):
+        return message("matrix.no_requests")
+    crash = FaultSpec(crash=scenario.node_names()[0])
+    with_fault = scenario.model_copy(update={"faults": (crash,)})
+    for feature in iter_features_unsupported_with_task_changes(with_fault):
+        return message("matrix.unsupported", key=format_key_path(feature.path))
+    model = run.model
+    baseline: RunRecord | None = run.records[0]
+    if run.scenario.has_planned_events or scenario.load != run.scenario.load:
+        duration_ps = min(scenario.duration, MAX_BASELINE_DURATION_PS)
+        short = scenario.model_copy(update={"duration": duration_ps})
+        try:
+            model, baseline = build_model(scenario), runner.simulate(short, "fast", 0)
+        except ScenarioError:  # For example, the most replicas of an autoscaler do not fit.
+            return message("matrix.already_failing")
+    if baseline is None:
+        return message("matrix.interrupted")
+    sent = count_requests(baseline)
+    served = sum(each.completed_in_measured_period for each in baseline.workloads.values())
+    if served < MIN_BASELINE_SUCCESS_RATE * sent - sent**0.5 or any(
+        find_message_backlogs(baseline)
+    ):
+        return message("matrix.already_failing")
+    return Observer(runner, replace(model, scenario=scenario), baseline)
+
+
+@dataclass
+class _Series:
+    """The runs of one case so far, and the indexes of its next runs."""
+
+    case: Case
+    run_indexes: Iterator[int]
+    runs: list[Observation] = field(default_factory=list)
+
+    @property
+    def row(self) -> FailureImpact:
+        return build_row(self.case, self.runs)
+
+
+class _MatrixBuilder:
+    """Simulates the cases of one scenario in the order of their importance."""
+
+    def __init__(self, observer: Observer, run: CompletedSimulation, budget_factor: float) -> None:
+        self.observer, self.seed = observer, observer.runner.seed
+        self.max_runs = max(MIN_RUNS_PER_CASE, len(run.records))
+        events = sum(record.events for record in run.records)
+        self.first_runs_budget, self.further_runs_budget = (
+            budget_factor * max(minimum, ratio * events)
+            for minimum, ratio in (
+                (MIN_WORK_FOR_FIRST_RUNS, FIRST_RUNS_TO_ORIGINAL_EVENTS_RATIO),
+                (MIN_WORK_FOR_FURTHER_RUNS, FURTHER_RUNS_TO_ORIGINAL_EVENTS_RATIO),
+            )
+        )
+        self.series = [
+            _Series(case, case.iter_run_indexes(observer.model, self.seed))
+            for case in list_cases(observer.model, observer.baseline)
+        ]
+
+    def simulate_cases(self, on_progress: Callable[[float], None]) -> None:
+        """Give each case one run, and then further runs, until the budgets are spent."""
+        for number, series in enumerate(self.series):
+            on_progress(number / len(self.series) / 2)
+            self._add_run(series, self.first_runs_budget)
+        simulated = [series for series in self.series if series.runs]
+        simulated.sort(key=lambda series: series.row.severity, reverse=True)
+        steps = [(runs, series) for runs in range(1, self.max_runs) for series in simulated]
+        steps.sort(
+            key=lambda step: (step[0] >= MIN_RUNS_PER_CASE, step[1].case.description.kind != "node")
+        )
+        for number, (runs, series) in enumerate(steps):
+            on_progress((1 + number / len(steps)) / 2)
+            if len(series.runs) == runs:
+                self._add_run(series, self.further_runs_budget)
+
+    def _add_run(self, series: _Series, budget: float) -> None:
+        observer = self.observer
+        expected = series.runs[-1].record.events if series.runs else 0
+        if observer.work + expected <= budget and not observer.runner.stop():
+            index = next(series.run_indexes)
+            run = observer.observe(observer.model.scenario, series.case, index, budget)
+            series.runs += [run] if run else []
+
+    def list_rows_worst_first(self) -> list[tuple[FailureImpact, _Series]]:
+        """Return the simulated cases. Of the managers that can be the leader, the worst is kept."""
+        rows = [(series.row, series) for series in self.series if series.runs]
+        rows.sort(key=lambda pair: pair[0].severity, reverse=True)
+        worst = {(row.kind, row.target): row for row, _ in reversed(rows)}
+        return [(row, series) for row, series in rows if worst[row.kind, row.target] is row]
+
+    def find_fixes(
+        self, rows: Sequence[tuple[FailureImpact, _Series]], max_rows: int
+    ) -> Iterator[Recommendation]:
+        """Try fixes for the worst rows with different causes, and yield those that help."""
+        observer, tried = self.observer, set[tuple[str, str]]()
+        for index, (row, series) in enumerate(rows):
+            lost_s = (row.failed_requests.value or 0) / observer.load_rps
+            cause = row.cause
+            if (
+                cause is None
+                or cause.code not in REMEDY_PROPOSERS_BY_CAUSE
+                or (cause.code, cause.where) in tried
+                or (row.outcome == "recovered" and lost_s < MIN_LOST_SECONDS_FOR_FIX)
+            ):
+                continue
+            if len(tried) == max_rows or (tried and observer.work > self.first_runs_budget):
+                return
+            tried.add((cause.code, cause.where))
+            experiment = FaultRemedyExperiment(
+                series.runs[0].scenario,
+                [run.record for run in series.runs],
+                None,
+                partial(self._simulate_fix, series.case, cause),
+            )
+            if fix := experiment.find_remedy(cause, 0, MAX_FIXES_TRIED_PER_ROW):
+                yield fix.model_copy(
+                    update={
+                        "goal": "failure_matrix",
+                        "failover_index": None,
+                        "failure_matrix_index": index,
+                    }
+                )
+
+    def _simulate_fix(
+        self, case: Case, cause: Cause, scenario: Scenario, number: int
+    ) -> RunRecord | None:
+        """Simulate a run of a case in a changed scenario.
+
+        A change can move tasks. The node that crashes is then the one that took over the tasks,
+        because otherwise any change that empties the original node would look like a fix.
+        """
+        original = self.observer.model.scenario
+        scenario = to_steady_state(scenario).model_copy(update={"warmup": original.warmup_ps})
+        model, old = build_model(scenario), case.description
+        if old.kind == "node":
+            case = max(
+                (
+                    each
+                    for each in list_cases(model, self.observer.baseline)
+                    if each.description.kind == "node"
+                ),
+                key=lambda each: (
+                    cause.where in old.services and cause.where in each.description.services,
+                    (each.description.target == LEADER_TARGET) == (old.target == LEADER_TARGET),
+                    len({*each.description.services} & {*old.services}),
+                    each.subject == case.subject,
+                ),
+            )
+        index = next(islice(case.iter_run_indexes(model, self.seed), number, None))
+        run = self.observer.observe(scenario, case, index)
+        return run.record if run else None

@@ -1,0 +1,87 @@
+"""Combines the runs of a case into a row of the failure matrix."""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Sequence
+from dataclasses import replace
+from statistics import fmean
+
+import numpy as np
+
+from netsim.analysis.advice.fault_impact import explain_failed_requests
+from netsim.analysis.failure_matrix.cases import Case
+from netsim.analysis.failure_matrix.observation import Observation
+from netsim.core.stats.intervals import compute_poisson_interval
+from netsim.core.time_units import PS_PER_S
+from netsim.results.metrics.failovers import compute_failover_metrics
+from netsim.results.metrics.outage import ServiceHistory
+from netsim.results.metrics.recovery import get_fault_and_next_fault_times_ps
+from netsim.results.schema.base import SampledEstimate
+from netsim.results.schema.failure_matrix import FailureImpact, MatrixOutcome
+
+ERROR_RATE_STEPS = 40
+#: Fewer runs show too little of their spread for a t interval.
+MIN_RUNS_FOR_T_INTERVAL = 3
+#: Their interval then assumes that a run is within this factor of the mean 95% of the time. See
+#: "Failure matrix" in docs/validation.md.
+SINGLE_RUN_ERROR_FACTOR = 3.0
+
+
+def build_row(case: Case, runs: Sequence[Observation]) -> FailureImpact:
+    """Return the impact of a case from at least one run."""
+    records = [run.record for run in runs]
+    event = compute_failover_metrics(records)[0]
+    failed = [run.impact.failed_requests for run in runs]
+    outcome: MatrixOutcome = event.outcome or "degraded"
+    cause = event.cause if outcome != "recovered" else None
+    if outcome == "recovered" and sum(failed) < 0.5:
+        outcome = "unaffected"
+    elif outcome == "recovered":
+        cause = explain_failed_requests(runs[0].scenario, event) or event.cause
+    outages_s = [each or 0.0 for each in event.outage_s.samples]
+    problems = [run.impact.problem for run in runs]
+    bucket_s = next(iter(records[0].workloads.values())).outage_bucket_duration_ps / PS_PER_S
+    return FailureImpact(
+        **dict(case.description),
+        outcome=outcome,
+        errors_for_s=_estimate(outages_s, sum(failed), bucket_s),
+        failed_requests=_estimate(failed, sum(failed), 1),
+        is_ongoing=any(problem and problem.code == "unserved" for problem in problems),
+        observed_s=max(run.observed_s for run in runs),
+        cause=cause,
+        error_rates=_compute_error_rates(runs),
+    )
+
+
+def _estimate(samples: Sequence[float], count: float, resolution: float) -> SampledEstimate:
+    """Estimate a mean, with an interval that is at least as wide as that of a Poisson count.
+
+    A few runs with small counts can agree by chance, which would make a t interval too narrow.
+
+    Args:
+        samples: The value of each run.
+        count: The number of failed requests in all runs.
+        resolution: What one failure would add to a run, for the case that there was none.
+    """
+    mean = SampledEstimate.from_samples(samples)
+    unit = (sum(samples) / count if count and sum(samples) else resolution) / len(samples)
+    low, high = (unit * bound for bound in compute_poisson_interval(count * any(samples)))
+    if len(samples) >= MIN_RUNS_FOR_T_INTERVAL:
+        low, high = min(low, mean.low or 0.0), max(high, mean.high or 0.0)
+    else:
+        value, factor = fmean(samples), SINGLE_RUN_ERROR_FACTOR ** (1 / math.sqrt(len(samples)))
+        low, high = min(low, value / factor, *samples), max(high, value * factor)
+    return replace(mean, low=low, high=high, reason=None)
+
+
+def _compute_error_rates(runs: Sequence[Observation]) -> tuple[float, ...]:
+    """Return the error rate of all runs and workloads in equal steps after the event."""
+    step_ps = round(max(run.observed_s for run in runs) * PS_PER_S / ERROR_RATE_STEPS)
+    counts = np.zeros((ERROR_RATE_STEPS, 2))
+    for run in runs:
+        at_ps, _ = get_fault_and_next_fault_times_ps(run.record, 0)
+        for history in map(ServiceHistory.from_record, run.record.workloads.values()):
+            starts_ps = range(at_ps, at_ps + ERROR_RATE_STEPS * step_ps, step_ps)
+            counts += [history.sum_period(start_ps, start_ps + step_ps) for start_ps in starts_ps]
+    return tuple(round(unserved / (demand or 1), 4) for demand, unserved in counts.tolist())

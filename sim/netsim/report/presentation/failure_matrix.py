@@ -1,0 +1,136 @@
+"""Report text for the failure matrix."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from netsim.core.formatting import format_count, format_number, join_with_conjunction
+from netsim.core.stats.intervals import Estimate
+from netsim.report.messages import render
+from netsim.report.presentation.phrases import format_seconds, to_sentence
+from netsim.report.presentation.view import MatrixRow, MatrixView, Tone
+from netsim.results.result import ResultData
+from netsim.results.schema.failure_matrix import (
+    LEADER_TARGET,
+    FailureCase,
+    FailureImpact,
+    MatrixOutcome,
+)
+
+MAX_SERVICES_IN_LABEL = 3
+MAX_SKIPPED_CASES_NAMED = 4
+_TONE_BY_OUTCOME: dict[MatrixOutcome, Tone] = {
+    "not_recovered": "bad",
+    "degraded": "warning",
+    "recovered": "neutral",
+    "unaffected": "good",
+}
+# A few words for a table cell, by cause code. Other codes read well enough as they are.
+_SHORT_CAUSES = {
+    "undetected_node": "detection delay",
+    "dead_connection": "calls hang",
+    "no_majority": "no quorum",
+    "no_suitable_node": "no suitable node",
+    "no_room": "no room for tasks",
+    "no_address": "subnet is full",
+    "not_ready": "tasks not ready",
+    "old_list": "stale task list",
+    "grace_period": "tasks killed",
+    "unserved": "errors continue",
+    "memory": "out of memory",
+}
+
+
+def name_case(case: FailureCase) -> str:
+    """Name a case for use in a sentence, such as `losing worker-1` or `updating web`."""
+    if case.kind == "update":
+        return f"updating {case.target}"
+    if case.target != LEADER_TARGET:
+        return f"losing {case.target}"
+    return "losing the leader" if case.equivalent[1:] else f"losing {case.equivalent[0]} (leader)"
+
+
+def find_worst_node_failure(result: ResultData) -> FailureImpact | None:
+    """Return the node failure that is worst for clients, whatever the state of the swarm."""
+    rows = (row for row in result.summary.failure_matrix if row.kind == "node")
+    return max(rows, key=lambda row: (row.is_ongoing, row.failed_requests.value or 0), default=None)
+
+
+def describe_client_impact(row: FailureImpact) -> str:
+    """Describe what a case costs in a few words, such as `35 s of errors`."""
+    if row.is_ongoing:
+        return "lasting errors"
+    if row.errors_for_s.value:
+        return f"{format_seconds(row.errors_for_s.value)} of errors"
+    failed = round(row.failed_requests.value or 0)
+    return format_count(failed, "failed request") if failed else "no errors"
+
+
+def describe_failure_matrix(result: ResultData) -> MatrixView:
+    """Describe the failure matrix. The view has no rows, but a note, if it was not simulated."""
+    summary = result.summary
+    rows = [_describe_row(row) for row in summary.failure_matrix]
+    notes = list(_list_data_losses(result))
+    reason = summary.failure_matrix_note and render(summary.failure_matrix_note)
+    if not rows:
+        is_off = result.manifest.command and result.manifest.command.advice == "none"
+        flag = "--advice none" if is_off else "--no-failure-matrix"
+        notes.append(f"Not simulated, because {reason}." if reason else f"Not simulated ({flag}).")
+    elif reason:
+        names = map(name_case, summary.failure_matrix_skipped)
+        listed = join_with_conjunction(list(names), limit=MAX_SKIPPED_CASES_NAMED)
+        notes.append(f"{to_sentence(reason)} Left out: {listed}.")
+    return MatrixView(rows, notes)
+
+
+def _describe_row(row: FailureImpact) -> MatrixRow:
+    label = f"update {row.target}"
+    if row.kind == "node":
+        is_short = len(row.services) <= MAX_SERVICES_IN_LABEL
+        tasks = ", ".join(row.services) if is_short else format_count(len(row.services), "service")
+        others = f" +{len(row.equivalent)}" if row.equivalent else ""
+        if row.target == LEADER_TARGET:
+            others = "" if row.equivalent[1:] else f" {row.equivalent[0]}"
+        label = f"{row.target}{others} ({tasks})" if tasks else f"{row.target}{others}"
+    cause = row.cause
+    return MatrixRow(
+        label=label,
+        equivalent=", ".join(row.equivalent),
+        errors_for=_format_figure(row, row.errors_for_s, " s"),
+        failed_requests=_format_figure(row, row.failed_requests, ""),
+        result=row.outcome.replace("_", " "),
+        short_cause=_SHORT_CAUSES.get(cause.code, cause.code.replace("_", " ")) if cause else "",
+        cause=to_sentence(f"after {name_case(row)}, {render(cause.message)}") if cause else "",
+        tone=_TONE_BY_OUTCOME[row.outcome],
+        error_rates=row.error_rates,
+        observed=format_seconds(row.observed_s),
+    )
+
+
+def _format_figure(row: FailureImpact, estimate: Estimate, unit: str) -> str:
+    """Format a figure with two significant digits and its interval, such as `35 s (22-48)`."""
+    value, low, high = (
+        format_number(round(number or 0, 1 if unit else 0), 2)
+        for number in (estimate.value, estimate.low, estimate.high)
+    )
+    if row.is_ongoing:
+        return f"over {value}{unit}"
+    return f"{value}{unit} ({low}-{high})" if estimate.value else f"0{unit}"
+
+
+def _list_data_losses(result: ResultData) -> Iterator[str]:
+    """Yield a warning if a task with data on its node is replaced on another node."""
+    has_local_data = {
+        finding.detail.params.get("service")
+        for finding in result.findings
+        if finding.code == "local-data"
+    }
+    emptied = {
+        name: None
+        for row in result.summary.failure_matrix
+        for name in row.services
+        if name in has_local_data and row.outcome != "not_recovered"
+    }
+    if emptied:
+        names = join_with_conjunction(list(emptied))
+        yield f"Data loss: after a node failure, the new tasks of {names} start with no data."

@@ -1,0 +1,53 @@
+"""Evaluates thresholds on the failure matrix, such as `failure_matrix.node.errors_for < 30s`."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from fnmatch import fnmatchcase
+
+from netsim.core.messages import message
+from netsim.results.schema.failure_matrix import FailureCase, FailureImpact
+from netsim.results.schema.summary import Summary
+from netsim.results.schema.thresholds import ThresholdResult
+from netsim.results.thresholds.verdict import (
+    build_verdict,
+    judge_estimate_against_threshold,
+    select_worst_verdict,
+)
+from netsim.scenario.thresholds import Threshold
+
+
+def evaluate_matrix_threshold(threshold: Threshold, summary: Summary) -> ThresholdResult:
+    """Return the verdict on the worst case that a threshold covers.
+
+    The threshold cannot pass unless all of those cases were simulated.
+    """
+    verdicts = [
+        _judge_row(threshold, row) for row in summary.failure_matrix if _covers(threshold, row)
+    ]
+    if not verdicts or any(_covers(threshold, case) for case in summary.failure_matrix_skipped):
+        reason = message("matrix.not_simulated", has_rows=bool(summary.failure_matrix))
+        verdicts.append(
+            build_verdict(threshold, "inconclusive", summary.failure_matrix_note or reason)
+        )
+    return select_worst_verdict(threshold, verdicts)
+
+
+def matches_any_target(threshold: Threshold, names: Iterable[str]) -> bool:
+    """Return whether the node or service that a threshold names, if any, is among the names."""
+    pattern = threshold.name.partition(".")[2]
+    return not pattern or any(fnmatchcase(name, pattern) for name in names)
+
+
+def _covers(threshold: Threshold, case: FailureCase) -> bool:
+    return fnmatchcase(case.kind, threshold.name.partition(".")[0]) and matches_any_target(
+        threshold, (case.target, *case.equivalent)
+    )
+
+
+def _judge_row(threshold: Threshold, row: FailureImpact) -> ThresholdResult:
+    estimate = row.errors_for_s if threshold.metric == "errors_for" else row.failed_requests
+    if row.is_ongoing:  # The figures only depend on how long the case was observed.
+        reason = message("matrix.errors_continue", target=row.target, observed_s=row.observed_s)
+        return build_verdict(threshold, "fail", reason, match=row.target)
+    return judge_estimate_against_threshold(threshold, estimate, len(estimate.samples), row.target)
