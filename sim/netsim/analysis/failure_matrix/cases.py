@@ -82,7 +82,9 @@ def list_cases(model: Model, baseline: RunRecord) -> list[Case]:
         shares = {name: tasks[name] / len(model.tasks_of(name)) for name in tasks if name in used}
         sole = tuple(sorted(name for name, share in shares.items() if share == 1))
         risk = (max(shares.values(), default=0.0), sum(shares.values()), busy_ps.get(node, 0))
-        row = FailureCase(kind="node", target=node, equivalent=tuple(others), services=tuple(sorted(tasks)))
+        row = FailureCase(
+            kind="node", target=node, equivalent=tuple(others), services=tuple(sorted(tasks))
+        )
         if node in managers:
             as_leader = {"target": LEADER_TARGET, "equivalent": (node, *others)}
             nodes.append((risk, Case(row.model_copy(update=as_leader), node, sole)))
@@ -90,7 +92,11 @@ def list_cases(model: Model, baseline: RunRecord) -> list[Case]:
             nodes.append((risk, Case(row, node, sole)))
     nodes.sort(key=lambda pair: pair[0], reverse=True)
     services = sorted(
-        (name for name, tasks in model.services.items() if tasks and not model.scenario.services[name].is_job),
+        (
+            name
+            for name, tasks in model.services.items()
+            if tasks and not model.scenario.services[name].is_job
+        ),
         key=lambda name: (name not in used, len(model.services[name])),
     )
     updates = [Case(FailureCase(kind="update", target=name), name) for name in services]

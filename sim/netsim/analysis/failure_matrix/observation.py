@@ -156,9 +156,7 @@ class Observer:
         horizons_s = [each for each in CLIENT_HORIZONS_S if each >= shortest_s]
         return {each: settled_s + each for each in horizons_s or CLIENT_HORIZONS_S[-1:]}
 
-    def _simulate(
-        self, scenario: Scenario, case: Case, run_index: int
-    ) -> Observation | None:
+    def _simulate(self, scenario: Scenario, case: Case, run_index: int) -> Observation | None:
         record = self.runner.simulate(scenario, "fast", run_index)
         if record is None:
             return None
