@@ -63,6 +63,8 @@ class SimulationRun:
         progress: Receives the simulated time (ps) regularly, and returns True to stop the run.
         ideal_swarm: Whether to assume that control traffic needs no bandwidth and is never delayed
             by the load. A search for the maximum load does, because it overloads links on purpose.
+        is_finished: Receives the run after each second of the measured period, and returns True to
+            end that period early. Unlike a stopped run, it is then drained and complete.
 
     Attributes:
         data_plane: None if the scenario has faults or operations but no load.
@@ -81,6 +83,7 @@ class SimulationRun:
         keep_requests: bool = False,
         progress: StopCallback | None = None,
         ideal_swarm: bool = False,
+        is_finished: Callable[[SimulationRun], bool] | None = None,
     ) -> None:
         scenario = self.scenario = model.scenario
         self.model, self.seed, self.replication = model, seed, replication
@@ -89,6 +92,7 @@ class SimulationRun:
         self.on_data_plane_pause: list[Callable[[], None]] = []
         self.record: RunRecord | None = None
         self._progress = progress or (lambda now_ps: False)
+        self._is_finished = is_finished
         self._links: LinkMonitor | None = None
         self._cpus: CpuMonitor | None = None
         self._warnings: list[Message] = []
@@ -194,7 +198,12 @@ class SimulationRun:
         # The data plane reports the progress if there is one.
         step_ps = PS_PER_S if plane is None else end_ps - env.now_ps
         while env.now_ps < end_ps:
+            if self._is_finished is not None:
+                step_ps = PS_PER_S - env.now_ps % PS_PER_S
             yield env.timeout_ps(min(step_ps, end_ps - env.now_ps), URGENT)
+            if plane and self._is_finished and 0 < env.now_ps < end_ps and self._is_finished(self):
+                end_ps = env.now_ps
+                plane.end_measured_period()
             if plane is None and self._progress(env.now_ps):
                 break
         swarm_results = self._collect_swarm_results()

@@ -14,6 +14,7 @@ from netsim.network.build import build_model
 from netsim.results.records.run_record import RunRecord
 from netsim.scenario.problems import ScenarioError
 from netsim.scenario.schema.root import Scenario
+from netsim.simulation.run import SimulationRun
 from netsim.simulation.runner.executor import WorkerPool
 from netsim.simulation.runner.run import (
     SimulationJob,
@@ -139,6 +140,7 @@ class TrialRunner:
         scenario: Scenario,
         engine: str,
         run_index: int,
+        is_finished: Callable[[SimulationRun], bool] | None = None,
     ) -> RunRecord | None:
         """Simulate one run, including its faults and operations.
 
@@ -146,6 +148,7 @@ class TrialRunner:
             scenario: The variant.
             engine: An engine name that `get_simulator` accepts.
             run_index: Selects the random streams, as in the original runs.
+            is_finished: Can end the run early. See `SimulationRun`.
 
         Returns:
             The record, or None if the run was interrupted.
@@ -153,7 +156,7 @@ class TrialRunner:
         Raises:
             ScenarioError: The variant is invalid.
         """
-        simulate = get_simulator(engine)
+        simulate = get_simulator(engine, is_finished=is_finished)
         record = simulate(scenario, build_model(scenario), self.seed, run_index, None, self.stop)
         self._update_run_and_event_counts([record])
         return record if record.complete else None

@@ -33,7 +33,7 @@ from netsim.scenario.validation.unsupported import iter_features_unsupported_wit
 #: original runs. The larger one applies.
 MIN_WORK_FOR_FIRST_RUNS, FIRST_RUNS_TO_ORIGINAL_EVENTS_RATIO = 25e6, 4
 #: The work after which no case gets a further run. Breadth matters more than narrow intervals.
-MIN_WORK_FOR_FURTHER_RUNS, FURTHER_RUNS_TO_ORIGINAL_EVENTS_RATIO = 6e6, 2
+MIN_WORK_FOR_FURTHER_RUNS, FURTHER_RUNS_TO_ORIGINAL_EVENTS_RATIO = 5e6, 2
 #: Both budgets grow by this factor with full advice, or if a threshold depends on the matrix.
 THOROUGH_BUDGET_FACTOR = 10
 #: Node failures get this many runs before an update gets a second one, because the time to detect

@@ -9,21 +9,29 @@ from typing import NamedTuple
 from netsim.analysis.advice.steady_state import count_requests
 from netsim.analysis.advice.trial_runner import TrialRunner
 from netsim.analysis.failure_matrix.cases import Case
+from netsim.core.arrays import Int64Array
 from netsim.core.time_units import PS_PER_S
 from netsim.network.model.entities import Model
+from netsim.results.metrics.outage import MIN_Z_SCORE, OUTAGE_ERROR_THRESHOLD_PERCENT
 from netsim.results.metrics.recovery import (
+    FINAL_PERIOD_PS,
     FINAL_PERIOD_REQUESTS,
+    MIN_RECOVERED_THROUGHPUT_FRACTION,
     ClientImpact,
     measure_client_impact,
 )
-from netsim.results.records.run_record import RunRecord
+from netsim.results.records.run_record import RecoveryOutcome, RunRecord
 from netsim.scenario.schema.root import Scenario
+from netsim.simulation.run import SimulationRun
 
 #: The control plane is simulated alone for each of these times, until it has nothing left to do.
-CONTROL_PLANE_HORIZONS_S: tuple[float, ...] = (90, 360, 1440, 5760)
-#: Clients are then observed for each of these times, until they have recovered. The last one is
-#: longer than the 127 s for which Linux tries to connect.
-CLIENT_HORIZONS_S = (10, 40, 160)
+CONTROL_PLANE_HORIZONS_S: tuple[float, ...] = (150, 600, 2400, 9600)
+#: Clients are observed for up to this many times as long after that, because a backlog drains more
+#: slowly than it builds up. The lower limit is above the 127 s for which Linux tries to connect.
+CLIENT_HORIZON_TO_SETTLING_TIME_RATIO = 4
+MIN_CLIENT_HORIZON_S, MAX_CLIENT_HORIZON_S = 160, 400
+#: A run ends once the swarm has settled and its clients have been served as usual for this long.
+QUIET_PERIOD_S = FINAL_PERIOD_PS // PS_PER_S
 #: The observation after a failure that takes down a service for good.
 PERMANENT_OUTAGE_OBSERVATION_S = 60
 #: The warm-up, and the time before the event that shows the usual service, each cover this many
@@ -40,7 +48,7 @@ class Observation(NamedTuple):
     """One run of a case.
 
     Attributes:
-        scenario: The scenario that was simulated, with the event and the final duration.
+        scenario: The scenario that was simulated, with the event.
         record: The run. The case is its only entry of `failovers`.
         impact: What the event cost the clients.
         observed_s: How long the run went on after the event.
@@ -67,7 +75,6 @@ class Observer:
     model: Model
     baseline: RunRecord
     work: float = 0.0
-    _first_horizons_s: dict[Case, float] = field(default_factory=dict)
 
     @property
     def load_rps(self) -> float:
@@ -102,9 +109,11 @@ class Observer:
         warmup_ps = min(scenario.warmup_ps, at_ps) + round(phase_ps)
         variant = case.add_to(scenario, at_ps).model_copy(update={"warmup": warmup_ps})
 
-        def simulate(observed_s: float, **changes: object) -> Observation | None:
-            changes["duration"] = at_ps + math.ceil(observed_s) * PS_PER_S
-            return self._simulate(variant.model_copy(update=changes), case, run_index)
+        def simulate(
+            observed_s: float, watch: _RecoveryWatch | None = None, **changes: object
+        ) -> Observation | None:
+            changes["duration"] = math.ceil(lead_s + observed_s) * PS_PER_S
+            return self._simulate(variant.model_copy(update=changes), case, run_index, watch)
 
         def is_affordable(observed_s: float) -> bool:
             return self.work + self.estimate_work(2 * lead_s + observed_s) <= max_work
@@ -113,51 +122,34 @@ class Observer:
         swarm, busy_s = None, 0.0
         for horizon_s in CONTROL_PLANE_HORIZONS_S:
             swarm = simulate(horizon_s, load={}) if is_affordable(busy_s) else None
-            if swarm is None or swarm.record.outcomes[0].state is not None:
+            if swarm is None or swarm.impact.outcome.state is not None:
                 break
             swarm, busy_s = None, horizon_s
         if swarm is None:
             return None
-        first_s = self._first_horizons_s.get(case, 0) if scenario is self.model.scenario else 0
-        observation, times_s = None, self._plan_observation_times_s(case, swarm, first_s)
-        if not is_affordable(min(times_s.values())):
+        if _is_down_for_good(case, swarm.impact.outcome):
+            observed_s = PERMANENT_OUTAGE_OBSERVATION_S
+            return simulate(observed_s) if is_affordable(observed_s) else None
+        recovered_s = swarm.impact.recovered_s
+        settled_s = recovered_s or float(str(swarm.record.timeline[-1]["t_s"])) - lead_s
+        horizon_s = CLIENT_HORIZON_TO_SETTLING_TIME_RATIO * settled_s
+        horizon_s = min(max(horizon_s, MIN_CLIENT_HORIZON_S), MAX_CLIENT_HORIZON_S)
+        quiet_s = min(max(QUIET_PERIOD_S, FINAL_PERIOD_REQUESTS / self.load_rps), horizon_s)
+        if not is_affordable(settled_s + quiet_s):
             return None
-        for horizon_s, observed_s in times_s.items():
-            observation = simulate(observed_s)
-            if scenario is self.model.scenario:  # A fix may need less time.
-                self._first_horizons_s[case] = horizon_s
-            if not observation or (
-                observation.impact.outcome.state and not observation.impact.problem
-            ):
-                break
-        return observation
+        watch = _RecoveryWatch(
+            self.baseline, lead_s + settled_s, math.ceil(quiet_s), recovered_s is not None
+        )
+        run = simulate(settled_s + horizon_s, watch)
+        is_unclear = run and (run.impact.problem or run.impact.outcome.state is None)
+        if run and is_unclear and run.record.duration_ps < run.scenario.duration:
+            return simulate(settled_s + horizon_s)
+        return run
 
-    def _plan_observation_times_s(
-        self, case: Case, swarm: Observation, first_horizon_s: float
-    ) -> dict[float, float]:
-        """Return how long to observe after the event, by client horizon, in ascending order.
-
-        `swarm` is the run without load. Horizons below `first_horizon_s` were too short in earlier
-        runs, and are left out.
-        """
-        event, outcome = swarm.record.failovers[0], swarm.record.outcomes[0]
-        last_s = float(str(swarm.record.timeline[-1]["t_s"])) - float(event["at_s"] or 0)
-        settled_s = float(event["recovered_s"] or last_s)
-        cause = outcome.cause
-        if (
-            cause
-            and outcome.is_permanent
-            and case.sole_services
-            and (cause.code == "no_majority" or cause.where in case.sole_services)
-        ):
-            return {0: PERMANENT_OUTAGE_OBSERVATION_S}
-        # The second half of the horizon must have enough requests to show an error rate.
-        shortest_s = max(first_horizon_s, FINAL_PERIOD_REQUESTS / 2 / self.load_rps)
-        horizons_s = [each for each in CLIENT_HORIZONS_S if each >= shortest_s]
-        return {each: settled_s + each for each in horizons_s or CLIENT_HORIZONS_S[-1:]}
-
-    def _simulate(self, scenario: Scenario, case: Case, run_index: int) -> Observation | None:
-        record = self.runner.simulate(scenario, "fast", run_index)
+    def _simulate(
+        self, scenario: Scenario, case: Case, run_index: int, watch: _RecoveryWatch | None
+    ) -> Observation | None:
+        record = self.runner.simulate(scenario, "fast", run_index, watch)
         if record is None:
             return None
         self.work += record.events + self.estimate_work(0) / 2
@@ -171,4 +163,53 @@ class Observer:
             removed_by_node_s=[],
         )
         observed_s = record.duration_ps / PS_PER_S - float(record.failovers[0]["at_s"] or 0)
-        return Observation(scenario, record, measure_client_impact(record, 0), round(observed_s))
+        return Observation(scenario, record, measure_client_impact(record, 0), observed_s)
+
+
+def _is_down_for_good(case: Case, outcome: RecoveryOutcome) -> bool:
+    """Return whether a service that gets requests has lost all its tasks for good."""
+    cause = outcome.cause
+    if cause is None or not outcome.is_permanent or not case.sole_services:
+        return False
+    return cause.code == "no_majority" or cause.where in case.sole_services
+
+
+@dataclass
+class _RecoveryWatch:
+    """Tells a run to finish when its clients appear to have recovered.
+
+    It only saves time. If the record of the run shows otherwise, the run is repeated in full.
+
+    Attributes:
+        baseline: A run that shows the usual service.
+        settled_s: When the control plane had nothing left to do in the run without load.
+        quiet_s: How long the service must have been as usual.
+        awaits_swarm: Whether the swarm recovered in that run. Under load it may take longer.
+    """
+
+    baseline: RunRecord
+    settled_s: float
+    quiet_s: int
+    awaits_swarm: bool
+    _samples: list[tuple[Int64Array, int]] = field(default_factory=list)
+
+    def __call__(self, run: SimulationRun) -> bool:
+        """Take the sample of one second, and return whether the run can end."""
+        plane = run.data_plane
+        assert plane is not None
+        self._samples.append((plane.count_finished_requests(), plane.count_open_requests()))
+        if self.awaits_swarm and run.swarm.failovers.has_unrecovered_failovers():
+            self.settled_s = max(self.settled_s, run.env.now)
+        if run.env.now < max(self.settled_s + self.quiet_s / 2, self.quiet_s + 1):
+            return False
+        (old, old_open), (new, new_open) = self._samples[-1 - self.quiet_s], self._samples[-1]
+        counts = dict(zip(plane.topology.request_stats.names, (new - old).tolist(), strict=True))
+        for name, workload in self.baseline.workloads.items():
+            finished, failed = counts[name]
+            usual, usual_failed = workload.started_and_failed_by_outage_bucket.sum(axis=0)
+            expected = usual * self.quiet_s * PS_PER_S / self.baseline.duration_ps
+            least = MIN_RECOVERED_THROUGHPUT_FRACTION * expected - MIN_Z_SCORE * math.sqrt(expected)
+            allowed_rate = 2 * usual_failed / max(1, usual) + OUTAGE_ERROR_THRESHOLD_PERCENT / 100
+            if finished < least or failed > allowed_rate * finished:
+                return False
+        return abs(new_open - old_open) <= MIN_Z_SCORE * math.sqrt(new_open + old_open)

@@ -48,7 +48,7 @@ def build_row(case: Case, runs: Sequence[Observation]) -> FailureImpact:
         errors_for_s=_estimate(outages_s, sum(failed), bucket_s),
         failed_requests=_estimate(failed, sum(failed), 1),
         is_ongoing=any(problem and problem.code == "unserved" for problem in problems),
-        observed_s=max(run.observed_s for run in runs),
+        observed_s=round(max(run.observed_s for run in runs), 1),
         cause=cause,
         error_rates=_compute_error_rates(runs),
     )

@@ -28,7 +28,7 @@ def collect_run_record(memory: DataPlaneMemory, *, complete: bool) -> RunRecord:
     return RunRecord(
         seed=topology.seed,
         replication=topology.replication,
-        duration_ps=topology.scenario.duration,
+        duration_ps=memory.run.duration_ps,
         complete=complete,
         simulated_ps=memory.run.now_ps + topology.scenario.warmup_ps,
         events=memory.run.handled_resource_event_count,

@@ -141,6 +141,18 @@ class DataPlane:
         self.memory.call(meters.write_core_usage_samples, samples)
         return np.add.reduceat(samples, np.cumsum([0, *machines[:-1]]))
 
+    def end_measured_period(self) -> None:
+        """End the measured period now, before the scenario's duration. The load goes on."""
+        self.memory.run.duration_ps = self.topology.request_stats.duration_ps = self.now_ps
+
+    def count_finished_requests(self) -> npt.NDArray[np.int64]:
+        """Return the measured requests that have finished and those that have failed so far.
+
+        The array has a row for each of `topology.request_stats.names`.
+        """
+        self.memory.flush_finished_requests()
+        return np.asarray(self.topology.request_stats.outage[:, :, :2].sum(axis=1))
+
     def count_open_requests(self) -> int:
         """Return the number of measured requests that have not finished."""
         return int(self.memory.run.open_request_count)

@@ -156,6 +156,7 @@ class RequestAggregator:
             jitters: For each workload, the sum of its jitter samples in picoseconds and their
                 count.
         """
+        buckets = -(-self.duration_ps // self.outage_ps)  # The period may have been ended early.
         return {
             name: WorkloadRecord(
                 name,
@@ -166,8 +167,8 @@ class RequestAggregator:
                 self.latency[i],
                 self.histogram[i],
                 self.breakdowns[i],
-                self.outage[i, :, :2],
-                self.outage[i, :, 2:],
+                self.outage[i, :buckets, :2],
+                self.outage[i, :buckets, 2:],
                 int(completed[i]),
                 int(goodput_bytes[i]),
                 self._build_request_log(i),

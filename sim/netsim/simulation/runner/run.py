@@ -108,14 +108,14 @@ def check_engine(engine: str, scenario: Scenario) -> str:
     return engine
 
 
-def get_simulator(engine: str, *, ideal_swarm: bool = False) -> Simulator:
+def get_simulator(engine: str, **options: Any) -> Simulator:
     """Return the function that simulates one replication with an engine from `check_engine`.
 
-    `SimulationRun` explains `ideal_swarm`.
+    The options are the keyword arguments of `SimulationRun`. The flow engine ignores them.
     """
     if engine == "flow":
         return simulate_fluid
-    return partial(simulate, engine=engine, ideal_swarm=ideal_swarm)
+    return partial(simulate, engine=engine, **options)
 
 
 def select_and_compile_engine(
