@@ -5,7 +5,7 @@ from __future__ import annotations
 import hashlib
 from collections.abc import Callable, Mapping
 from dataclasses import replace
-from typing import Protocol, cast
+from typing import Literal, Protocol, cast
 
 from pydantic import ValidationError
 
@@ -35,11 +35,13 @@ from netsim.scenario.validation.partial import (
 )
 from netsim.scenario.validation.schema_errors import translate_schema_errors
 from netsim.scenario.validation.validate import validate_scenario
-from netsim.scenario.yaml_tree import YamlNode, decode_text, parse_yaml
+from netsim.scenario.yaml_tree import YamlEntry, YamlNode, decode_text, parse_yaml
 
 MAX_REPORTED_PROBLEMS = 100
 #: The keys that name other files. Their overrides are applied before those files are read.
 KEYS_NAMING_INCLUDED_FILES = ("stack", "env_file")
+#: The keys that list scheduled events.
+EventListKey = Literal["faults", "operations"]
 
 
 class IncludedStack(Protocol):
@@ -145,6 +147,45 @@ def parse_scenario(
         if overrides.load == 1
         else scale_scenario_load_and_duration(scenario, overrides.load)
     )
+
+
+def add_event(
+    scenario: Scenario,
+    key: EventListKey,
+    entry: Mapping[str, object],
+    origin: str,
+    driver_checks: DriverCheckerFactory,
+) -> Scenario:
+    """Return a copy of a loaded scenario with one more fault or operation at the end of its list.
+
+    Args:
+        scenario: The scenario.
+        key: The list to extend.
+        entry: The fault or operation, written as in a scenario file.
+        origin: The name to show in problems in place of a file name.
+        driver_checks: The checks that depend on network drivers.
+
+    Raises:
+        ScenarioError: The entry is invalid, or the scenario cannot be simulated with it.
+    """
+    problems: list[Problem] = []
+    assert scenario._tree is not None
+    assert isinstance(scenario._tree.value, dict)
+    text = Overrides({key: [entry]}).convert_to_yaml(problems).set.get(key, "[]")
+    events = parse_yaml(str(text), origin, problems)
+    assert isinstance(events.value, list)
+    if (earlier := scenario._tree.get_child(key)) is not None:
+        events.value[:0] = earlier.get_children().values()
+    tree = replace(scenario._tree, value={**scenario._tree.value, key: YamlEntry(0, 0, events)})
+    replace_hostnames_with_node_names(tree)
+    validated = _build_scenario(tree, driver_checks, problems)
+    if validated is None or problems:
+        raise ScenarioError([replace(p, line=0, col=0) if p.file == origin else p for p in problems])
+    extended = scenario.model_copy(
+        update={key: (*getattr(scenario, key), getattr(validated, key)[-1])}
+    )
+    extended._tree = tree
+    return extended
 
 
 def _restore_version_strings(tree: YamlNode) -> None:

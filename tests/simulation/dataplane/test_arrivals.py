@@ -9,7 +9,7 @@ import pytest
 
 from netsim.core.time_units import PS_PER_S
 from netsim.scenario.schema.load import ArrivalRate
-from netsim.simulation.dataplane.arrival_process import PiecewiseLinearRate, invert_rate_integral
+from netsim.simulation.dataplane.arrival_process import PROFILE_SEGMENT, PiecewiseLinearRate, invert_rate_integral
 from netsim.simulation.dataplane.random_streams import make_interarrival_sampler
 from tests.helpers import SECOND_PS
 
@@ -25,9 +25,9 @@ def iter_arrival_times_ps(
     The rate is linear between `points` (ps, req/s) and constant outside them. `sample_gap(k)` is
     the k-th gap, measured in expected arrivals.
     """
-    rate = PiecewiseLinearRate(points, start_ps)
+    rate = PiecewiseLinearRate.from_points(points, start_ps)
     times_s, rates = rate.times_s, rate.rates_per_s
-    segment, at_s, index = rate.first_segment, 0.0, 0
+    segment, at_s, index = int(rate.to_floats()[PROFILE_SEGMENT]), 0.0, 0
     while True:
         segment, at_s, has_arrival = invert_rate_integral(
             times_s, rates, segment, at_s, sample_gap(index)

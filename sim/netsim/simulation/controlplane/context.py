@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
+
 from netsim.core.messages import Message
 from netsim.core.time_units import PS_PER_S
 from netsim.network.model.entities import Model
@@ -23,6 +25,8 @@ class SwarmContext:
     Attributes:
         engines: The behavior of each node's Docker Engine release.
         timeline: The events to report, with the keys `t_s`, `what`, `who` and `detail`.
+        faults: The scenario's faults, and those that were added during the run.
+        timeline_listeners: Functions that receive the `what` and `who` of each new event.
         raft_group: The name of the Raft group in results: "managers", or the kind of the external
             key-value store.
         kv_nodes: The nodes of the external key-value store, which run no containers.
@@ -47,6 +51,8 @@ class SwarmContext:
         self.store = SwarmStore(model)
         self.channel = CommandChannel(self.env, self.underlay, scenario)
         self.timeline: list[dict[str, object]] = []
+        self.faults = list(scenario.faults)
+        self.timeline_listeners: list[Callable[[str, str], None]] = []
         kv_store = scenario.cluster_store
         self.raft_group = "managers" if kv_store is None else kv_store.kind
         kv_names = () if kv_store is None else scenario.list_cluster_store_nodes()
@@ -61,6 +67,8 @@ class SwarmContext:
         self.timeline.append(
             {"t_s": self.env.now_ps / PS_PER_S, "what": event, "who": subject, "detail": detail}
         )
+        for listener in self.timeline_listeners:
+            listener(event, subject)
 
 
 class SwarmComponent:

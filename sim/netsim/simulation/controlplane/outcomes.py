@@ -245,7 +245,7 @@ def _has_no_upcoming_swarm_changes(swarm: SwarmCluster) -> bool:
         any(
             fault.random is not None
             or (fault.for_ is not None and fault.at + fault.for_ + boot_ps > now_ps)
-            for fault in scenario.faults
+            for fault in swarm.context.faults
         )
         or any(operation.at > now_ps for operation in scenario.operations)
         or any(

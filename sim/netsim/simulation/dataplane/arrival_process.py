@@ -4,24 +4,49 @@ from __future__ import annotations
 
 import math
 from collections.abc import Sequence
-from itertools import takewhile
+from bisect import bisect_left, bisect_right
+from typing import NamedTuple, Self
+
+import numpy as np
 
 from netsim.core.time_units import PS_PER_S
 
 
-class PiecewiseLinearRate:
+#: The positions in a stored rate profile. Position 0 holds the number of points.
+PROFILE_SEGMENT, PROFILE_NEXT_ARRIVAL, PROFILE_PREVIOUS_ARRIVAL, PROFILE_HEADER_LENGTH = range(1, 5)
+
+
+class PiecewiseLinearRate(NamedTuple):
     """An arrival rate that is linear between points and constant outside them.
 
     Attributes:
         times_s: The time of each point, relative to the workload's start.
         rates_per_s: The arrival rate at each point.
-        first_segment: The index of the first point after the start.
     """
 
-    def __init__(self, points: tuple[tuple[int, float], ...], start_ps: int) -> None:
-        self.times_s = [(at - start_ps) / PS_PER_S for at, _ in points]
-        self.rates_per_s = [float(rate) for _, rate in points]
-        self.first_segment = sum(1 for _ in takewhile(lambda t: t <= 0, self.times_s))
+    times_s: list[float]
+    rates_per_s: list[float]
+
+    @classmethod
+    def from_points(cls, points: Sequence[tuple[int, float]], start_ps: int) -> Self:
+        """Convert (time in ps, rate) pairs for a workload that starts at `start_ps`."""
+        return cls([(at - start_ps) / PS_PER_S for at, _ in points], [rate for _, rate in points])
+
+    def with_step(self, at_s: float, rate_per_s: float, keep_from_s: float) -> Self:
+        """Return a profile that equals this one from `keep_from_s` to `at_s`, then is constant."""
+        first = max(0, bisect_right(self.times_s, keep_from_s) - 1)
+        end = bisect_left(self.times_s, at_s)
+        old_rate = float(np.interp(at_s, self.times_s[: end + 1], self.rates_per_s[: end + 1]))
+        return type(self)(
+            [*self.times_s[first:end], at_s, at_s],
+            [*self.rates_per_s[first:end], old_rate, rate_per_s],
+        )
+
+    def to_floats(self, previous_arrival_s: float = 0.0) -> list[float]:
+        """Return the profile as the event loop stores it: a header, the times and the rates."""
+        segment = bisect_right(self.times_s, previous_arrival_s)
+        header = [len(self.times_s), segment, previous_arrival_s, previous_arrival_s]
+        return [*header, *self.times_s, *self.rates_per_s]
 
 
 def invert_rate_integral(

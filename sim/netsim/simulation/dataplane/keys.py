@@ -65,7 +65,8 @@ class DerivedRandomKeyTag:
         PACE,
         DOCKERD,
         FIN,
-    ) = range(1, 34)
+        AWAITED_REQUEST,
+    ) = range(1, 35)
 
 
 def hash_name(name: str) -> int:

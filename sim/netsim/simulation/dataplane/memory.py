@@ -192,6 +192,7 @@ class DataPlaneMemory:
             run.tied_events_time_ps
         ) = -tables.NEVER  # The first event then finds its slice.
         run.floating_vip_node_id = tables.NO_FLOATING_VIP
+        run.awaited_responses.head = NULL_ROW_INDEX
         run.random_key = (
             make_random_stream_key(topology.seed, topology.replication, "", "draws") >> 2
         )

@@ -30,7 +30,7 @@ DEFAULT_DISK_SLOWDOWN = 10.0
 class FaultInjector(SwarmComponent):
     """Runs one SimPy process for each fault of the scenario.
 
-    Each public method is named after a fault's key in the scenario. It starts the fault, waits
+    Each public method but `start` is named after a fault's key in the scenario. It starts the fault, waits
     for its duration and reverts it. Faults that target nodes also receive the node indices, which
     are resolved when the fault starts.
     """
@@ -41,10 +41,19 @@ class FaultInjector(SwarmComponent):
         self.power = power
         self.bonds = BondDrivers(swarm.context, swarm.on_topology_change)
         for fault in swarm.scenario.faults:
-            self.env.process(self._inject(fault))
+            self.env.process(self._inject_after_timeout(fault))
+
+    def start(self, fault: FaultSpec) -> None:
+        """Inject a fault that is not in the scenario. It may be due immediately."""
+        self.context.faults.append(fault)
+        is_due = fault.at == self.env.now_ps
+        self.env.process(self._inject(fault) if is_due else self._inject_after_timeout(fault))
+
+    def _inject_after_timeout(self, fault: FaultSpec) -> SimpyProcessGenerator:
+        yield self.env.timeout_ps(max(0, fault.at - self.env.now_ps))
+        yield from self._inject(fault)
 
     def _inject(self, fault: FaultSpec) -> SimpyProcessGenerator:
-        yield self.env.timeout_ps(max(0, fault.at - self.env.now_ps))
         inject = getattr(self, fault.verb)
         if not fault.kind.targets_nodes:
             yield from inject(fault)

@@ -24,10 +24,18 @@ class OperationRunner(SwarmComponent):
         self.swarm = swarm
         self.power = power
         for operation in self.scenario.operations:
-            self.env.process(self._run_operation(operation))
+            self.env.process(self._run_after_timeout(operation))
+
+    def start(self, operation: OperationSpec) -> None:
+        """Run an operation that is not in the scenario. It may be due immediately."""
+        is_due = operation.at == self.env.now_ps
+        self.env.process((self._run_operation if is_due else self._run_after_timeout)(operation))
+
+    def _run_after_timeout(self, operation: OperationSpec) -> SimpyProcessGenerator:
+        yield self.env.timeout_ps(max(0, operation.at - self.env.now_ps))
+        yield from self._run_operation(operation)
 
     def _run_operation(self, operation: OperationSpec) -> SimpyProcessGenerator:
-        yield self.env.timeout_ps(max(0, operation.at - self.env.now_ps))
         verb, argument = operation.verb, getattr(operation, operation.verb)
         match verb:
             case "rollback":

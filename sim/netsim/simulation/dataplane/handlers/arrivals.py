@@ -4,10 +4,11 @@ import numpy as np
 
 from netsim.core.jit.compiled import call_at, entry_point
 from netsim.core.jit.records import NULL_ROW_INDEX, float64_view_at
-from netsim.simulation.dataplane.arrival_process import invert_rate_integral
+from netsim.results.records.run_record import RequestOutcome
+from netsim.simulation.dataplane.arrival_process import PROFILE_HEADER_LENGTH, PROFILE_NEXT_ARRIVAL, PROFILE_PREVIOUS_ARRIVAL, PROFILE_SEGMENT, invert_rate_integral
 from netsim.simulation.dataplane.handlers.opcodes import Opcode
-from netsim.simulation.dataplane.handlers.primitives import schedule_event
-from netsim.simulation.dataplane.handlers.requests import select_workload_client, start_request
+from netsim.simulation.dataplane.handlers.primitives import pop_front, schedule_event
+from netsim.simulation.dataplane.handlers.requests import report_awaited_response, select_workload_client, start_request
 from netsim.simulation.dataplane.keys import (
     DerivedRandomKeyTag,
     SimultaneousEventPriority,
@@ -28,6 +29,7 @@ def mark_request_if_in_measured_period(run: RunState, request_id: int) -> None:
         request.index_among_measured = run.started_request_count
         run.started_request_count += 1
         run.open_request_count += 1
+        run.workloads[request.workload_id].started_count += 1
 
 
 def draw_arrival_time_ps(run: RunState, workload_id: int, index: int) -> int:
@@ -47,12 +49,15 @@ def draw_arrival_time_ps(run: RunState, workload_id: int, index: int) -> int:
         workload.interarrival_random_key,
         index,
     )
-    first, points = profile_index + 3, int(floats[profile_index])
+    first, points = profile_index + PROFILE_HEADER_LENGTH, int(floats[profile_index])
     times, rates = floats[first : first + points], floats[first + points : first + 2 * points]
+    previous_s = floats[profile_index + PROFILE_NEXT_ARRIVAL]
     segment, at_s, is_reached = invert_rate_integral(
-        times, rates, int(floats[profile_index + 1]), floats[profile_index + 2], gap
+        times, rates, int(floats[profile_index + PROFILE_SEGMENT]), previous_s, gap
     )
-    floats[profile_index + 1], floats[profile_index + 2] = segment, at_s
+    floats[profile_index + PROFILE_SEGMENT] = segment
+    floats[profile_index + PROFILE_NEXT_ARRIVAL] = at_s
+    floats[profile_index + PROFILE_PREVIOUS_ARRIVAL] = previous_s
     if not is_reached:
         return NEVER
     time_ps = workload.start_ps + int(np.rint(at_s * 1e12))
@@ -62,23 +67,28 @@ def draw_arrival_time_ps(run: RunState, workload_id: int, index: int) -> int:
 @entry_point
 def schedule_arrival(run: RunState, workload_id: int, index: int) -> None:
     """Schedule the start of request `index`, unless the workload has ended by then."""
+    workload = run.workloads[workload_id]
+    workload.next_arrival_index = index
     time_ps = draw_arrival_time_ps(run, workload_id, index)
     if time_ps < NEVER:
-        key = derive_key(run.workloads[workload_id].entity_key, DerivedRandomKeyTag.ARRIVAL, index)
+        key = derive_key(workload.entity_key, DerivedRandomKeyTag.ARRIVAL, index)
         schedule_event(
             run,
-            time_ps,
+            max(time_ps, run.now_ps),
             SimultaneousEventPriority.ARRIVAL,
             key,
             Opcode.REQUEST_ARRIVAL,
             workload_id,
             index,
+            workload.rate_profile_version,
         )
 
 
-def handle_arrival(run: RunState, workload_id: int, index: int) -> None:
+def handle_arrival(run: RunState, workload_id: int, index: int, profile_version: int) -> None:
     """Start request `index` if its client is running, and schedule the next arrival."""
     workload = run.workloads[workload_id]
+    if profile_version != workload.rate_profile_version:
+        return
     schedule_arrival(run, workload_id, index + 1)
     if workload.socket_list_offset >= 0:
         request_id = call_at(run.udp_code_address, run, Opcode.REQUEST_ARRIVAL, workload_id, index)
@@ -91,3 +101,31 @@ def handle_arrival(run: RunState, workload_id: int, index: int) -> None:
         mark_request_if_in_measured_period(
             run, start_request(run, client_id, key, workload_id, index)
         )
+
+
+@entry_point
+def schedule_awaited_request(run: RunState, workload_id: int, index: int) -> None:
+    """Schedule an additional request of a workload for now. `index` identifies its response."""
+    workload = run.workloads[workload_id]
+    key = derive_key(workload.entity_key, DerivedRandomKeyTag.AWAITED_REQUEST, index)
+    priority, op = SimultaneousEventPriority.ARRIVAL, Opcode.START_AWAITED_REQUEST
+    schedule_event(run, run.now_ps, priority, key, op, workload_id, index)
+
+
+def start_awaited_request(run: RunState, workload_id: int, index: int) -> None:
+    """Start a request that a SimPy process waits for. It is reset if its client is not running."""
+    workload = run.workloads[workload_id]
+    client_id = select_workload_client(run, workload, index)
+    if client_id == NULL_ROW_INDEX:
+        report_awaited_response(run, index, RequestOutcome.RESET)
+        return
+    key = derive_key(workload.entity_key, DerivedRandomKeyTag.AWAITED_REQUEST, index)
+    request_id = start_request(run, client_id, key, workload_id, index)
+    run.requests[request_id].is_awaited = 1
+    mark_request_if_in_measured_period(run, request_id)
+
+
+@entry_point
+def discard_first_awaited_response(run: RunState) -> None:
+    """Remove the oldest entry from `run.awaited_responses`."""
+    pop_front(run, run.awaited_responses)

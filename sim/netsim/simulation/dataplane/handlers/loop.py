@@ -16,6 +16,7 @@ from netsim.simulation.dataplane.handlers import messages, requests, server
 from netsim.simulation.dataplane.handlers.arrivals import (
     handle_arrival,
     mark_request_if_in_measured_period,
+    start_awaited_request,
 )
 from netsim.simulation.dataplane.handlers.attempt import get_client, is_connection_open
 from netsim.simulation.dataplane.handlers.bulk import is_bulk_flow, is_bulk_flow_data_skb
@@ -131,7 +132,7 @@ def dispatch_non_resource_operation(
             run, operated_on_row_id, slot_id=first_operand, keep_alive=second_operand != 0
         )
     elif op == Opcode.REQUEST_ARRIVAL:
-        handle_arrival(run, workload_id=operated_on_row_id, index=first_operand)
+        handle_arrival(run, workload_id=operated_on_row_id, index=first_operand, profile_version=second_operand)
     elif op == Opcode.TIMEOUT:
         handle_timeout_timer(
             run, queue_id=operated_on_row_id, deadline_ps=first_operand, key=second_operand
@@ -305,6 +306,8 @@ def dispatch_rare_op(
         start_closed_loop_user_request(
             run, operated_on_row_id, user_index=first_operand, index=second_operand
         )
+    elif op == Opcode.START_AWAITED_REQUEST:
+        start_awaited_request(run, workload_id=operated_on_row_id, index=first_operand)
 
 
 def deliver_skb(run: RunState, skb_id: int) -> None:
@@ -323,6 +326,8 @@ def start_closed_loop_user_request(
 ) -> None:
     """Start a closed-loop user's next request, or skip it while the user's client is down."""
     workload = run.workloads[workload_id]
+    if user_index < workload.first_active_user_index:
+        return
     client_id = requests.select_workload_client(run, workload, user_index)
     if client_id == NULL_ROW_INDEX:
         requests.schedule_closed_loop_user_request(
@@ -409,7 +414,7 @@ def handle_rx_ring_arrival(run: RunState, skb_id: int, hop_id: int) -> bool:
 def run_events_until(
     run: RunState, until_ps: int, reserve_rows: int, max_events: int, max_finished: int
 ) -> int:
-    """Run the events that are due before `until_ps`.
+    """Run the events that are due before `until_ps`, or until an awaited request has finished.
 
     Args:
         run: The data plane's memory.
@@ -421,7 +426,8 @@ def run_events_until(
     Returns:
         A `LoopStatus`. Unless it is `DONE`, the caller resolves it and calls again.
     """
-    run.advance_until_ps = until_ps
+    if run.awaited_responses.head == NULL_ROW_INDEX:  # Otherwise the batch is about to end.
+        run.advance_until_ps = until_ps
     unchecked_events = 0  # Events that can run before the free rows must be checked again.
     while True:
         if run.operation_stack_depth > 0:
@@ -431,8 +437,8 @@ def run_events_until(
             first_operand, second_operand = top.first_operand, top.second_operand
         else:
             event_id = peek_next_event(run)
-            if event_id == NULL_ROW_INDEX or run.events[event_id].time_ps >= until_ps:
-                run.now_ps = max(run.now_ps, until_ps)
+            if event_id == NULL_ROW_INDEX or run.events[event_id].time_ps >= run.advance_until_ps:
+                run.now_ps = max(run.now_ps, run.advance_until_ps)
                 return LoopStatus.DONE
             if max_events == 0:
                 return LoopStatus.EVENT_BATCH_FINISHED

@@ -18,7 +18,8 @@ class Opcode:
         RUNNING_THREAD_STOP,  # core; turn number
         SKB_DELIVERED,  # skb
         UNTHROTTLE_THREAD,  # core; thread ID
-        REQUEST_ARRIVAL,  # workload; request index
+        REQUEST_ARRIVAL,  # workload; request index, version of its rate profile
+        START_AWAITED_REQUEST,  # workload; request index
         START_CLOSED_LOOP_REQUEST,  # workload; user index, request index
         TIMEOUT,  # timeout queue; deadline, key
         RETRY_REQUEST,  # request
@@ -67,7 +68,7 @@ class Opcode:
         DNS_RESOLVED,
         SEND_DATAGRAM,
         DATAGRAM_SEND_DONE,  # route ID
-    ) = range(53)
+    ) = range(54)
 
 
 #: The loop handles the opcodes up to this one directly, because they are the most frequent.

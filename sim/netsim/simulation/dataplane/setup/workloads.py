@@ -80,15 +80,8 @@ class WorkloadSources:
                 interarrival_cv_offset=len(floats),
                 rate_profile_offset=len(floats) + 1,
             )
-            profile = PiecewiseLinearRate(load.rate.points, begin)
-            floats += [
-                load.rate.cv,
-                len(profile.times_s),
-                profile.first_segment,
-                0.0,
-                *profile.times_s,
-                *profile.rates_per_s,
-            ]
+            profile = PiecewiseLinearRate.from_points(load.rate.points, begin)
+            floats += [load.rate.cv, *profile.to_floats()]
 
     def _create_initial_clients(self, workload: str) -> None:
         """Create a client for each task or host that sends a workload's requests."""

@@ -182,6 +182,7 @@ class RunState(Row):
     open_request_count: int  # Measured requests that have not finished.
     started_request_count: int
     finished_request_count: int  # Used rows of `finished_requests`.
+    awaited_responses: LinkedQueueHeadAndTail  # Entries: request index, outcome, finish time.
     random_key: int  # Derived from the seed and the replication; salts all draws.
     uses_quasi_random_draws: int  # Spread shares evenly, so that few requests give a good mean.
 

@@ -254,7 +254,11 @@ class WorkloadRow(Row):
     interarrival_distribution: int  # Of the time between arrivals, or `CLOSED_LOOP`.
     interarrival_random_key: int
     interarrival_cv_offset: int
-    rate_profile_offset: int  # Point count, segment, time, then all times and rates.
+    rate_profile_offset: int  # See `arrival_process.PiecewiseLinearRate.to_floats`.
+    rate_profile_version: int  # An arrival that was drawn from an older profile is ignored.
+    next_arrival_index: int
+    first_active_user_index: int  # Users with a lower index have left.
+    started_count: int
     think_time_distribution: int
     think_parameters_offset: int
     response_bytes: int

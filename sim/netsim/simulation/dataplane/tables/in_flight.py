@@ -116,6 +116,7 @@ class RequestRow(Row):
     last_tried_backend_client_id: int
     published_at_ps: int  # For a queue message, like the next two fields.
     redelivery_count: int
+    is_awaited: int  # Whether a SimPy process waits for its outcome.
     consumer_process_epoch: int
 
 

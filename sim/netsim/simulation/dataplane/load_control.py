@@ -1,0 +1,91 @@
+"""Changes the offered load of a running data plane, and sends single requests on demand."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import NamedTuple
+
+from netsim.core.jit.records import NULL_ROW_INDEX
+from netsim.core.time_units import PS_PER_S
+from netsim.results.records.run_record import REQUEST_OUTCOMES
+from netsim.simulation.dataplane.arrival_process import (
+    PROFILE_PREVIOUS_ARRIVAL,
+    PiecewiseLinearRate,
+)
+from netsim.simulation.dataplane.handlers import arrivals
+from netsim.simulation.dataplane.handlers.requests import schedule_closed_loop_user_request
+from netsim.simulation.dataplane.memory import DataPlaneMemory
+
+
+class FinishedRequest(NamedTuple):
+    """The end of a request that `LoadControl.send_request` started."""
+
+    request_number: int
+    outcome: str  # One of `REQUEST_OUTCOMES`.
+    finish_ps: int
+
+
+class LoadControl:
+    """Controls the workloads of one data plane. Every change takes effect at its current time."""
+
+    def __init__(self, memory: DataPlaneMemory) -> None:
+        self.memory = memory
+        self.workloads = memory.topology.scenario.load
+        self.workload_ids = {name: number for number, name in enumerate(sorted(self.workloads))}
+        self._rates: dict[str, PiecewiseLinearRate] = {}
+        self._next_user_index = {name: spec.users or 0 for name, spec in self.workloads.items()}
+        self._request_count = 0
+
+    def set_rate(self, workload: str, rate_per_s: float) -> None:
+        """Give an open-loop workload a constant rate from now on.
+
+        The pending arrival is drawn again with the same random number. The arrivals are therefore
+        those of a rate profile that had this step from the start.
+        """
+        memory, workload_id = self.memory, self.workload_ids[workload]
+        row, rate = memory.run.workloads[workload_id], self.workloads[workload].rate
+        assert rate is not None
+        old = self._rates.get(workload) or PiecewiseLinearRate.from_points(rate.points, row.start_ps)
+        previous_s = float(memory.floats[row.rate_profile_offset + PROFILE_PREVIOUS_ARRIVAL])
+        now_s = (memory.run.now_ps - row.start_ps) / PS_PER_S
+        self._rates[workload] = old.with_step(now_s, rate_per_s, keep_from_s=previous_s)
+        row.rate_profile_offset = len(memory.builder.floats)
+        row.rate_profile_version += 1
+        next_index = row.next_arrival_index
+        memory.builder.floats += self._rates[workload].to_floats(previous_s)
+        memory.sync_from_builder()
+        memory.reserve_event_and_thread_rows()
+        memory.call(arrivals.schedule_arrival, workload_id, next_index)
+
+    def set_user_count(self, workload: str, users: int) -> None:
+        """Change the number of users of a closed-loop workload.
+
+        A new user starts with a think time. The oldest users leave first, after their current
+        request.
+        """
+        memory, workload_id = self.memory, self.workload_ids[workload]
+        row, next_index = memory.run.workloads[workload_id], self._next_user_index[workload]
+        row.first_active_user_index = max(row.first_active_user_index, next_index - users)
+        self._next_user_index[workload] = row.first_active_user_index + users
+        for user_index in range(next_index, self._next_user_index[workload]):
+            memory.reserve_event_and_thread_rows()
+            memory.call(schedule_closed_loop_user_request, workload_id, user_index, 0, 0)
+
+    def send_request(self, workload: str) -> int:
+        """Send one more request of a workload, and return the number that identifies it.
+
+        The data plane pauses when the request finishes. `pop_finished_requests` then reports it.
+        """
+        self._request_count += 1
+        self.memory.reserve_event_and_thread_rows()
+        workload_id = self.workload_ids[workload]
+        self.memory.call(arrivals.schedule_awaited_request, workload_id, self._request_count)
+        return self._request_count
+
+    def pop_finished_requests(self) -> Iterator[FinishedRequest]:
+        """Yield the requests of `send_request` that have finished since the previous call."""
+        while (entry_id := self.memory.run.awaited_responses.head) != NULL_ROW_INDEX:
+            entry = self.memory.run.queue_entries[entry_id]
+            finished = FinishedRequest(entry.first, REQUEST_OUTCOMES[entry.second], entry.third)
+            self.memory.call(arrivals.discard_first_awaited_response)
+            yield finished
