@@ -49,6 +49,7 @@ nav:
       - howto/hardware.md
       - howto/ci.md
       - howto/python.md
+      - howto/simpy.md
       - howto/plugins.md
   - Reference:
       - commands.md

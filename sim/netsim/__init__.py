@@ -2,7 +2,8 @@
 
 Start with `run`, which simulates a scenario or stack file and returns a `Result`. `check` and
 `trace` inspect a scenario without simulating it; `sweep`, `plan` and `compare` run several
-variants. Every exception derives from `NetsimError`.
+variants. `Simulation` is a single run to which you can add SimPy processes. Every exception
+derives from `NetsimError`.
 """
 
 from __future__ import annotations
@@ -26,6 +27,7 @@ if TYPE_CHECKING:
     from netsim.api.result import Result as Result
     from netsim.api.result import load_result as load_result
     from netsim.api.run import run as run
+    from netsim.api.simulation.simulation import Simulation as Simulation
     from netsim.api.sweep import Sweep as Sweep
     from netsim.api.sweep import sweep as sweep
     from netsim.api.trace import Trace as Trace
@@ -63,6 +65,7 @@ _MODULE_BY_NAME = {
     "ScenarioError": "netsim.scenario.problems",
     "SearchOptions": "netsim.analysis.plan.search",
     "Sensitivity": "netsim.analysis.sweep.sensitivity",
+    "Simulation": "netsim.api.simulation.simulation",
     "Stopping": "netsim.analysis.run",
     "Sweep": "netsim.api.sweep",
     "Trace": "netsim.api.trace",

@@ -17,7 +17,7 @@ import netsim.api
 from tests.helpers import REPO_ROOT
 
 PACKAGE = Path(netsim.__file__).parent
-API_MODULES = [module.name for module in pkgutil.iter_modules(netsim.api.__path__, "netsim.api.")]
+API_MODULES = [module.name for module in pkgutil.walk_packages(netsim.api.__path__, "netsim.api.")]
 
 
 @pytest.mark.parametrize("name", netsim.__all__)

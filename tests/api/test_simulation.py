@@ -1,0 +1,339 @@
+"""`netsim.Simulation` compared with the same events in YAML, with plain SimPy and with theory."""
+
+from __future__ import annotations
+
+import math
+import traceback
+from collections.abc import Callable, Iterator
+from typing import Any
+
+import pytest
+import simpy
+
+import netsim
+from netsim.analysis.loading import loads
+from netsim.scenario.schema.events import OperationSpec
+from netsim.scenario.schema.fault_spec import FAULT_KINDS
+from tests.helpers import REPO_ROOT
+
+Process = Iterator[simpy.Event]
+
+SWARM = """
+netsim: 1
+duration: 40s
+warmup: 1s
+nodes:
+  manager: {count: 3, role: manager}
+  worker: {count: 3, hostnames: [ant, bee, cow]}
+networks: {shop: {}, tools: {attachable: true}, spare: {attachable: true}}
+services:
+  web:
+    replicas: 3
+    networks: [shop, tools, spare]
+    ports: ["8080:80"]
+    placement: {constraints: [node.role == worker]}
+    healthcheck: {interval: 1s}
+    update_config: {monitor: 1s}
+    work: {cpu: 5ms, workers: 4}
+containers:
+  cron: {node: manager-1, networks: [tools]}
+load:
+  users: {from: outside, to: "web:8080", rate: 20/s, timeout: 1s}
+  jobs: {from: cron, to: "web:80", rate: 2/s, timeout: 1s, connection: new}
+"""
+ONE_SERVER = """
+netsim: 1
+duration: 20s
+warmup: 1s
+nodes: {node: {role: manager, cores: 4}}
+outside: {rtt: 2ms}
+services:
+  web: {ports: ["8080:80"], work: {cpu: 10ms, workers: 1}}
+load:
+  users: {from: outside, to: "web:8080", rate: 0/s}
+"""
+
+
+def create(text: str, overrides: dict[str, object] | None = None) -> netsim.Simulation:
+    return netsim.Simulation(loads(text, overrides=overrides))
+
+
+def call_at(sim: netsim.Simulation, at_s: float, action: Callable[[], object]) -> None:
+    def process() -> Process:
+        yield sim.env.timeout(at_s - sim.env.now)
+        action()
+
+    sim.env.process(process())
+
+
+def get_measurements(result: netsim.Result) -> dict[str, Any]:
+    """Return everything in result.json that does not describe the input or the command."""
+    data = result.to_dict()
+    keys = ("workloads", "nodes", "resources", "services", "failovers", "timeline", "thresholds")
+    return {key: data[key] for key in keys} | {"events": data["manifest"]["events"]}
+
+
+def test_every_fault_and_operation_is_a_method() -> None:
+    assert {*FAULT_KINDS, *OperationSpec.verbs} <= set(dir(netsim.Simulation))
+
+
+def test_observing_process_leaves_the_result_of_netsim_run_unchanged() -> None:
+    sim = create(SWARM, {"duration": "5s"})
+    seen = []
+
+    def observe() -> Process:
+        while True:
+            yield sim.env.timeout(0.0371)
+            users, host = sim.workloads["users"], sim.hosts["ant"]
+            seen.append((users.completed, users.latency.count, host.nic.tx_bytes))
+            assert sim.services["web"].received_requests >= users.completed
+
+    sim.env.process(observe())
+    expected = netsim.run(loads(SWARM, overrides={"duration": "5s"}), runs=1, advice="none")
+    assert get_measurements(sim.run()) == get_measurements(expected)
+    assert len(set(seen)) > 50
+
+
+FAST_CASES = [
+    ("faults", "crash: worker-3", lambda sim: sim.crash("cow")),
+    ("operations", "scale: {web: 5}", lambda sim: sim.scale("web", 5)),
+]
+SLOW_CASES = [
+    ("faults", "crash: leader, for: 5s", lambda sim: sim.crash("leader", duration_s=5)),
+    ("faults", "reboot: worker-1", lambda sim: sim.reboot("worker-1")),
+    ("faults", "kill_daemon: worker-1, for: 9s", lambda s: s.kill_daemon("ant", duration_s=9)),
+    ("faults", "link_down: ant, one_way: true", lambda s: s.link_down("ant", one_way=True)),
+    ("faults", "flap: ant, period: 1500ms, times: 2", lambda s: s.flap("ant", period_s=1.5, times=2)),
+    (
+        "faults",
+        "link: ant, loss: 5%, delay: 20ms, rate: 1Mbit",
+        lambda sim: sim.link("ant", loss=0.05, delay_s=0.02, rate_bps=1e6),
+    ),
+    ("faults", "partition: [[ant], [bee, cow]]", lambda s: s.partition(["ant"], ["bee", "cow"])),
+    ("faults", "switch_down: true, for: 2s", lambda sim: sim.switch_down(duration_s=2)),
+    ("faults", "kill_task: web.2", lambda sim: sim.kill_task("web.2")),
+    ("faults", "unhealthy: web.2", lambda sim: sim.unhealthy("web.2")),
+    ("faults", "random: web, mtbf: 20s", lambda sim: sim.random("web", mtbf_s=20)),
+    ("faults", "steal: ant, share: 90%", lambda sim: sim.steal("ant", share=0.9)),
+    ("faults", "slow_disk: leader, factor: 50", lambda sim: sim.slow_disk("leader", factor=50)),
+    ("faults", "registry_down: true", lambda sim: sim.registry_down()),
+    ("operations", "drain: ant", lambda sim: sim.drain("ant")),
+    ("operations", "pause: ant", lambda sim: sim.pause("ant")),
+    ("operations", "activate: ant", lambda sim: sim.activate("ant")),
+    ("operations", "promote: ant", lambda sim: sim.promote("ant")),
+    ("operations", "demote: manager-2", lambda sim: sim.demote("manager-2")),
+    ("operations", "unlock: manager-2", lambda sim: sim.unlock("manager-2")),
+    ("operations", "scale: {web: 1}", lambda sim: sim.scale("web", 1)),
+    ("operations", "update: {web: {}}", lambda sim: sim.update("web")),
+    (
+        "operations",
+        "update: {web: {image: {size: 200MB}, work: {cpu: 9ms}}}",
+        lambda sim: sim.update("web", image={"size": "200MB"}, work={"cpu": "9ms"}),
+    ),
+    ("operations", "rollback: web", lambda sim: sim.rollback("web")),
+    ("operations", "connect: {cron: spare}", lambda sim: sim.connect("cron", "spare")),
+    ("operations", "disconnect: {cron: tools}", lambda sim: sim.disconnect("cron", "tools")),
+]
+
+
+@pytest.mark.parametrize(
+    ("key", "entry", "action"),
+    [
+        *(pytest.param(*case, id=case[1]) for case in FAST_CASES),
+        *(pytest.param(*case, id=case[1], marks=pytest.mark.slow) for case in SLOW_CASES),
+    ],
+)
+def test_method_gives_the_same_result_as_the_entry_in_yaml(
+    key: str, entry: str, action: Callable[[netsim.Simulation], None]
+) -> None:
+    sim = create(SWARM)
+    call_at(sim, 10, lambda: action(sim))
+    expected = netsim.run(loads(f"{SWARM}{key}: [{{at: 10s, {entry}}}]"), runs=1, advice="none")
+    assert get_measurements(sim.run()) == get_measurements(expected)
+
+
+def test_swarm_events_occur_at_the_times_in_the_result() -> None:
+    sim = create(SWARM, {"duration": "90s", "load.users.rate": "1/s"})
+    seen: dict[str, tuple[float, object]] = {}
+
+    def wait(name: str, event: simpy.Event) -> Process:
+        value = yield event
+        seen[name] = sim.env.now, value
+
+    def experiment() -> Process:
+        sim.crash("ant")
+        yield from wait("down", sim.node_down("ant"))
+        yield from wait("still down", sim.node_down("worker-1"))
+        yield from wait("running", sim.task_running("web"))
+        sim.crash("leader")
+        yield from wait("elected", sim.leader_elected())
+        sim.update("web")
+        yield from wait("updated", sim.update_complete("web"))
+
+    sim.env.process(experiment())
+    crash, leader_loss, _ = (f for f in sim.run().to_dict()["failovers"])
+    assert seen["down"] == seen["still down"]
+    assert seen["down"][0] == pytest.approx(crash["node_down_s"]["value"])
+    assert seen["running"][0] == pytest.approx(crash["replaced_s"]["value"])
+    assert seen["running"][1].node in ("worker-2", "worker-3")
+    election_s = seen["elected"][0] - seen["running"][0]
+    assert election_s == pytest.approx(leader_loss["leader_elected_s"]["value"])
+    assert seen["updated"][1] == "completed"
+
+
+def test_simultaneous_requests_to_one_worker_finish_one_service_time_apart() -> None:
+    sim = create(ONE_SERVER)
+    responses = []
+
+    def user() -> Process:
+        yield sim.env.timeout(3 - sim.env.now)
+        response = yield sim.request("users")
+        responses.append((sim.env.now - 3, response))
+
+    for _ in range(4):
+        sim.env.process(user())
+    result = sim.run()
+    latencies_s = [response.latency_s for _, response in responses]
+    assert [waited_s for waited_s, _ in responses] == pytest.approx(latencies_s, abs=1e-9)
+    # Two round trips of 2 ms connect and carry the request. The network stack adds under 1 ms.
+    assert latencies_s == pytest.approx([0.014, 0.024, 0.034, 0.044], abs=0.001)
+    assert result.workload_metrics["users"].completed == 4
+
+
+def test_request_to_a_crashed_node_ends_with_its_timeout() -> None:
+    sim = create(ONE_SERVER, {"load.users.timeout": "750ms"})
+    sim.env.run(until=1)
+    sim.crash("node-1")
+    assert sim.env.run(until=sim.request("users")) == ("timeout", 0.75)
+    assert sim.workloads["users"].errors == {"timeout": 1}
+
+
+@pytest.mark.parametrize("arrivals", ["poisson", "constant"])
+def test_set_load_gives_the_same_result_as_steps_in_the_rate_profile(arrivals: str) -> None:
+    sim = create(ONE_SERVER, {"load.users.rate": {arrivals: [["0s", "10/s"], ["8s", "26/s"]]}})
+    for at_s, rate_per_s in ((4, 50), (9, 0), (12, 5)):
+        call_at(sim, at_s, lambda rate=rate_per_s: sim.set_load("users", rate_per_s=rate))
+    steps = [(0, 10), (4, 18), (4, 50), (9, 50), (9, 0), (12, 0), (12, 5)]
+    profile = {arrivals: [[f"{at_s}s", f"{rate}/s"] for at_s, rate in steps]}
+    expected = create(ONE_SERVER, {"load.users.rate": profile}).run()
+    assert get_measurements(sim.run()) == get_measurements(expected)
+
+
+def test_throughput_follows_the_number_of_users() -> None:
+    closed_loop = {"load.users.rate": None, "load.users.users": 2, "load.users.think_time": "486ms"}
+    sim = create(ONE_SERVER, closed_loop)
+    sent = []
+    for end_s, users in ((5, 10), (10, 1), (15, 4)):
+        sim.set_load("users", users=0)  # Users who leave must not come back with the new ones.
+        sim.set_load("users", users=users)
+        sim.env.run(until=end_s - 4)
+        before = sim.workloads["users"].sent
+        sim.env.run(until=end_s)
+        sent.append(sim.workloads["users"].sent - before)
+    # A cycle of thinking and waiting takes 0.5 s, so each user sends 8 requests in 4 s.
+    assert sent == pytest.approx([80, 8, 32], rel=0.05)
+
+
+def test_live_counters_end_at_the_values_in_the_result() -> None:
+    sim = create(ONE_SERVER, {"load.users.rate": "95/s", "load.users.timeout": "100ms"})
+    metrics, live = sim.run().workload_metrics["users"], sim.workloads["users"]
+    assert (live.sent, live.completed, live.failed, live.in_flight) == (
+        metrics.sent,
+        metrics.completed,
+        metrics.failed,
+        0,
+    )
+    assert live.latency.percentile_s(50) == pytest.approx(metrics.latency_s["p50"].value, rel=0.02)
+    assert math.isnan((live.latency - live.latency).percentile_s(50))
+
+
+def test_resource_orders_users_as_in_plain_simpy() -> None:
+    def model(env: simpy.Environment) -> list[tuple[int, float]]:
+        resource, start_s = simpy.PriorityResource(env, capacity=2), env.now
+        served = []
+
+        def customer(number: int) -> Process:
+            yield env.timeout(number // 3 * 0.25)
+            with resource.request(priority=number % 4) as turn:
+                if turn in (yield turn | env.timeout(1)):
+                    yield env.timeout(0.5)
+                    served.append((number, env.now - start_s))
+
+        for number in range(20):
+            env.process(customer(number))
+        env.run(until=start_s + 10)
+        return served
+
+    assert model(create(ONE_SERVER, {"load.users.rate": "9/s"}).env) == model(simpy.Environment())
+
+
+def test_exception_in_a_process_keeps_its_traceback() -> None:
+    sim = create(ONE_SERVER)
+
+    def faulty_process() -> Process:
+        yield sim.env.timeout(2)
+        raise KeyError("mine")
+
+    sim.env.process(faulty_process())
+    with pytest.raises(KeyError, match="mine") as caught:
+        sim.run()
+    assert traceback.extract_tb(caught.tb)[-1].name == "faulty_process"
+
+
+@pytest.mark.parametrize(
+    ("action", "code"),
+    [
+        (lambda sim: sim.crash("worker-9"), "UNKNOWN_NODE"),
+        (lambda sim: sim.scale("web", -1), "OUT_OF_RANGE"),
+        (lambda sim: sim.update("web", wrok={}), "UNKNOWN_KEY"),
+    ],
+)
+def test_invalid_event_raises_and_is_not_added(action: Callable[[Any], None], code: str) -> None:
+    sim = create(SWARM)
+    with pytest.raises(netsim.ScenarioError) as caught:
+        action(sim)
+    assert [problem.code for problem in caught.value.problems] == [code]
+    assert not sim.scenario.has_planned_events
+
+
+@pytest.mark.parametrize(
+    "action",
+    [
+        lambda sim: sim.node_down("nobody"),
+        lambda sim: sim.task_running("nothing"),
+        lambda sim: sim.request("nobody"),
+        lambda sim: sim.set_load("users", users=3),
+        lambda sim: sim.set_load("users", rate_per_s=math.nan),
+    ],
+)
+def test_invalid_argument_raises_a_netsim_error(action: Callable[[Any], None]) -> None:
+    with pytest.raises(netsim.NetsimError):
+        action(create(ONE_SERVER))
+
+
+def autoscale(sim: netsim.Simulation, name: str, target: float, low: int, high: int) -> Process:
+    """Follow the rule of the Kubernetes Horizontal Pod Autoscaler for single-worker tasks."""
+    env, service, cooldown_until = sim.env, sim.services[name], 0.0
+    yield env.timeout(0 - env.now)
+    while True:
+        before_s = service.worker_busy_s
+        yield env.timeout(10)
+        needed = (service.worker_busy_s - before_s) / 10 / target
+        desired = min(max(math.ceil(needed), low), high)
+        is_close = abs(needed / service.replicas - 1) <= 0.1
+        if env.now >= cooldown_until and desired != service.replicas and not is_close:
+            sim.scale(name, desired)
+            cooldown_until = env.now + 15
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("seed", [1, 2, 3])
+def test_autoscaler_process_makes_the_decisions_of_the_built_in_rule(seed: int) -> None:
+    file = REPO_ROOT / "scenarios" / "autoscaling.yaml"
+    built_in = netsim.run(file, runs=1, seed=seed, advice="none")
+    sim = netsim.Simulation(netsim.load(file, {"services.web.autoscale": None}), seed=seed)
+    sim.env.process(autoscale(sim, "web", 0.7, 3, 14))
+    sim.run()
+    expected = [(e.t_s, e.detail.params["after"]) for e in built_in.timeline if e.what == "autoscale"]
+    assert [(step.at / 1e12, step.scale["web"]) for step in sim.scenario.operations] == expected
+    assert len(expected) >= 3
