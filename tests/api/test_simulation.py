@@ -50,7 +50,7 @@ outside: {rtt: 2ms}
 services:
   web: {ports: ["8080:80"], work: {cpu: 10ms, workers: 1}}
 load:
-  users: {from: outside, to: "web:8080", rate: 0/s}
+  users: {from: outside, to: "web:8080", rate: 10/s}
 """
 
 
@@ -103,7 +103,11 @@ SLOW_CASES = [
     ("faults", "reboot: worker-1", lambda sim: sim.reboot("worker-1")),
     ("faults", "kill_daemon: worker-1, for: 9s", lambda s: s.kill_daemon("ant", duration_s=9)),
     ("faults", "link_down: ant, one_way: true", lambda s: s.link_down("ant", one_way=True)),
-    ("faults", "flap: ant, period: 1500ms, times: 2", lambda s: s.flap("ant", period_s=1.5, times=2)),
+    (
+        "faults",
+        "flap: ant, period: 1500ms, times: 2",
+        lambda s: s.flap("ant", period_s=1.5, times=2),
+    ),
     (
         "faults",
         "link: ant, loss: 5%, delay: 20ms, rate: 1Mbit",
@@ -124,7 +128,7 @@ SLOW_CASES = [
     ("operations", "demote: manager-2", lambda sim: sim.demote("manager-2")),
     ("operations", "unlock: manager-2", lambda sim: sim.unlock("manager-2")),
     ("operations", "scale: {web: 1}", lambda sim: sim.scale("web", 1)),
-    ("operations", "update: {web: {}}", lambda sim: sim.update("web")),
+    ("operations", "update: {web: {mode: replicated}}", lambda sim: sim.update("web")),
     (
         "operations",
         "update: {web: {image: {size: 200MB}, work: {cpu: 9ms}}}",
@@ -165,24 +169,25 @@ def test_swarm_events_occur_at_the_times_in_the_result() -> None:
         yield from wait("down", sim.node_down("ant"))
         yield from wait("still down", sim.node_down("worker-1"))
         yield from wait("running", sim.task_running("web"))
-        sim.crash("leader")
-        yield from wait("elected", sim.leader_elected())
         sim.update("web")
         yield from wait("updated", sim.update_complete("web"))
+        sim.crash("leader")
+        yield from wait("elected", sim.leader_elected())
 
     sim.env.process(experiment())
-    crash, leader_loss, _ = (f for f in sim.run().to_dict()["failovers"])
+    crash, _, leader_loss = sim.run().to_dict()["failovers"]
     assert seen["down"] == seen["still down"]
     assert seen["down"][0] == pytest.approx(crash["node_down_s"]["value"])
     assert seen["running"][0] == pytest.approx(crash["replaced_s"]["value"])
     assert seen["running"][1].node in ("worker-2", "worker-3")
-    election_s = seen["elected"][0] - seen["running"][0]
+    election_s = seen["elected"][0] - seen["updated"][0]
     assert election_s == pytest.approx(leader_loss["leader_elected_s"]["value"])
     assert seen["updated"][1] == "completed"
 
 
 def test_simultaneous_requests_to_one_worker_finish_one_service_time_apart() -> None:
     sim = create(ONE_SERVER)
+    sim.set_load("users", rate_per_s=0)
     responses = []
 
     def user() -> Process:
@@ -202,6 +207,7 @@ def test_simultaneous_requests_to_one_worker_finish_one_service_time_apart() -> 
 
 def test_request_to_a_crashed_node_ends_with_its_timeout() -> None:
     sim = create(ONE_SERVER, {"load.users.timeout": "750ms"})
+    sim.set_load("users", rate_per_s=0)
     sim.env.run(until=1)
     sim.crash("node-1")
     assert sim.env.run(until=sim.request("users")) == ("timeout", 0.75)
@@ -285,7 +291,7 @@ def test_exception_in_a_process_keeps_its_traceback() -> None:
     [
         (lambda sim: sim.crash("worker-9"), "UNKNOWN_NODE"),
         (lambda sim: sim.scale("web", -1), "OUT_OF_RANGE"),
-        (lambda sim: sim.update("web", wrok={}), "UNKNOWN_KEY"),
+        (lambda sim: sim.update("web", speed=2), "UNKNOWN_KEY"),
     ],
 )
 def test_invalid_event_raises_and_is_not_added(action: Callable[[Any], None], code: str) -> None:
@@ -334,6 +340,8 @@ def test_autoscaler_process_makes_the_decisions_of_the_built_in_rule(seed: int) 
     sim = netsim.Simulation(netsim.load(file, {"services.web.autoscale": None}), seed=seed)
     sim.env.process(autoscale(sim, "web", 0.7, 3, 14))
     sim.run()
-    expected = [(e.t_s, e.detail.params["after"]) for e in built_in.timeline if e.what == "autoscale"]
+    expected = [
+        (e.t_s, e.detail.params["after"]) for e in built_in.timeline if e.what == "autoscale"
+    ]
     assert [(step.at / 1e12, step.scale["web"]) for step in sim.scenario.operations] == expected
     assert len(expected) >= 3

@@ -22,6 +22,7 @@ from netsim.network.model.entities import Model
 from netsim.results.build import build_result
 from netsim.results.findings import collect_findings
 from netsim.results.io import load_result
+from netsim.results.records.run_record import RunRecord
 from netsim.results.result import ResultData
 from netsim.results.schema.manifest import RunCommand
 from netsim.results.schema.summary import Summary
@@ -212,6 +213,15 @@ def run(
     thresholds = reevaluate_matrix_thresholds(scenario, result.thresholds, summary)
     update = {"summary": summary, "manifest": manifest, "thresholds": thresholds}
     return result.model_copy(update=update).with_verdict()
+
+
+def summarize_single_run(model: Model, record: RunRecord, engine: str, wall_s: float) -> ResultData:
+    """Build the result of a run that cannot be repeated, and therefore gets no further trials."""
+    result = build_result(model, [record], engine, wall_s)
+    completed = CompletedSimulation(model.scenario, model, [record], engine)
+    summary = build_capacity_and_advice_summary(completed, "none", lambda: False)
+    summary = summary.model_copy(update={"not_modelled": model.scenario.not_modeled})
+    return result.model_copy(update={"summary": summary}).with_verdict()
 
 
 def _build_summary_unless_interrupted(

@@ -180,7 +180,9 @@ def add_event(
     replace_hostnames_with_node_names(tree)
     validated = _build_scenario(tree, driver_checks, problems)
     if validated is None or problems:
-        raise ScenarioError([replace(p, line=0, col=0) if p.file == origin else p for p in problems])
+        raise ScenarioError(
+            [replace(p, line=0, col=0) if p.file == origin else p for p in problems]
+        )
     extended = scenario.model_copy(
         update={key: (*getattr(scenario, key), getattr(validated, key)[-1])}
     )

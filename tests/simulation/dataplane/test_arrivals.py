@@ -9,7 +9,11 @@ import pytest
 
 from netsim.core.time_units import PS_PER_S
 from netsim.scenario.schema.load import ArrivalRate
-from netsim.simulation.dataplane.arrival_process import PROFILE_SEGMENT, PiecewiseLinearRate, invert_rate_integral
+from netsim.simulation.dataplane.arrival_process import (
+    PROFILE_SEGMENT,
+    PiecewiseLinearRate,
+    invert_rate_integral,
+)
 from netsim.simulation.dataplane.random_streams import make_interarrival_sampler
 from tests.helpers import SECOND_PS
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 import os
 import time
 from collections.abc import Callable, Mapping
+from dataclasses import replace
 from typing import NamedTuple, TypeVar
 
 import simpy
@@ -18,13 +19,17 @@ from netsim.core.errors import EngineError
 from netsim.core.time_units import PS_PER_S
 from netsim.core.units import MAX_EVENT_RATE_PER_S, format_exact_duration
 from netsim.network.build import build_model
+from netsim.network.devices import Host
 from netsim.network.drivers.validation import NetworkDriverValidator
+from netsim.results.thresholds.evaluate import check_threshold_resources
 from netsim.scenario.loader import EventListKey, add_event
 from netsim.scenario.problems import suggest_valid_names
 from netsim.scenario.schema.load import MAX_USERS_PER_WORKLOAD
 from netsim.scenario.schema.root import Scenario
+from netsim.simulation.dataplane.device_counters import attach_hosts
 from netsim.simulation.dataplane.load_control import LoadControl
 from netsim.simulation.run import SimulationRun
+from netsim.simulation.runner.run import resolve_engine, select_and_compile_engine
 
 #: The timeline events with which a rolling update or a rollback ends, and the resulting state.
 _UPDATE_STATE_BY_FINAL_EVENT = {
@@ -70,7 +75,8 @@ class Simulation(FaultAndOperationMethods):
         scenario: The scenario, including the faults and operations that were added so far.
         workloads: The live counters of each workload, by name.
         services: The live state of each service, by name.
-        hosts: The devices of each node with their live counters, by node name.
+        hosts: The devices of each node with their live counters, by node name or hostname. It is
+            empty if the scenario has faults or operations but no load.
 
     Raises:
         ScenarioError: The scenario is invalid.
@@ -98,22 +104,29 @@ class Simulation(FaultAndOperationMethods):
     ) -> None:
         self.scenario = scenario if isinstance(scenario, Scenario) else load(scenario)
         seed = self.scenario.seed if seed is None else seed
-        self._run = run = SimulationRun(build_model(self.scenario), seed, 0, engine=engine)
+        if engine == "flow":
+            raise EngineError('the flow engine cannot run processes: use engine="fast"')
+        model = build_model(self.scenario)
+        check_threshold_resources(model)
+        job, _ = select_and_compile_engine(model, resolve_engine(engine), seed, 1, 1, None)
+        self._run = run = SimulationRun(model, seed, 0, engine=job.engine)
+        self._engine = job.engine
         self._result: Result | None = None
-        self._engine = engine
-        self.env: simpy.Environment = run.env
-        self.services = {name: ServiceView(run, name) for name in self.scenario.services}
-        self.workloads: dict[str, WorkloadView] = {}
-        #: By timeline event: the pending SimPy events, each with the test of its subject.
+        #: The pending swarm events, each with a function that tests a timeline entry.
         self._waiters: list[tuple[Callable[[str, str], object], simpy.Event]] = []
         #: By request number: its SimPy event and its start time (ps).
         self._open_requests: dict[int, tuple[simpy.Event, int]] = {}
-        run.swarm.context.timeline_listeners.append(self._notify_waiters)
-        if run.data_plane is not None:
-            self._load = LoadControl(run.data_plane.memory)
-            run.on_data_plane_pause.append(self._deliver_responses)
+        self._nodes = {node.hostname: node for node in model.nodes.values() if node.hostname}
+        self._nodes |= model.nodes
+        self.env: simpy.Environment = run.env
+        self.services = {name: ServiceView(run, name) for name in self.scenario.services}
+        self.workloads: dict[str, WorkloadView] = {}
+        self.hosts: Mapping[str, Host] = {}
+        if (plane := run.data_plane) is not None:
+            self._load = LoadControl(plane.memory)
             ids = self._load.workload_ids
-            self.workloads = {name: WorkloadView(run.data_plane, ids[name]) for name in ids}
+            self.workloads = {name: WorkloadView(plane, ids[name]) for name in self.scenario.load}
+            self.hosts = attach_hosts(plane)
 
     def run(self) -> Result:
         """Simulate until the scenario's `duration`, let the open requests finish, and summarize.
@@ -130,8 +143,8 @@ class Simulation(FaultAndOperationMethods):
             started_at_s = time.perf_counter()
             record = self._run.run()
             wall_s = time.perf_counter() - started_at_s
-            result = summarize_single_run(self.scenario, record, self._engine, wall_s)
-            self._result = Result.wrap(result)
+            model = replace(self._run.model, scenario=self.scenario)
+            self._result = Result.wrap(summarize_single_run(model, record, self._engine, wall_s))
         return self._result
 
     def set_load(
@@ -166,7 +179,7 @@ class Simulation(FaultAndOperationMethods):
         """Send one more request of a workload, and return an event that occurs when it ends.
 
         The request has the workload's source, target, sizes, timeout and retries, and counts in its
-        results. Give a workload `rate: 0/s` if your processes should send all its requests.
+        results. Set its rate to 0 with `set_load` if your processes should send all requests.
 
         Returns:
             An event whose value is a `Response`. A failed request does not raise an exception.
@@ -177,6 +190,8 @@ class Simulation(FaultAndOperationMethods):
         spec = _look_up(self.scenario.load, workload, "workload")
         if spec.bulk is not None or spec.datagram is not None:
             raise EngineError(f'"{workload}" sends no requests: use a workload that gets responses')
+        if not self._open_requests:  # The callback costs an event for each batch.
+            self._run.on_data_plane_pause.append(self._deliver_responses)
         event = self.env.event()
         self._open_requests[self._load.send_request(workload)] = event, self._run.env.now_ps
         return event
@@ -242,6 +257,9 @@ class Simulation(FaultAndOperationMethods):
 
     def _wait_for(self, match: Callable[[str, str], object]) -> simpy.Event:
         """Return an event for the first timeline entry for which `match` returns a true value."""
+        listeners = self._run.swarm.context.timeline_listeners
+        if self._notify_waiters not in listeners:
+            listeners.append(self._notify_waiters)
         event = self.env.event()
         self._waiters.append((match, event))
         return event
@@ -256,6 +274,8 @@ class Simulation(FaultAndOperationMethods):
         for finished in self._load.pop_finished_requests():
             event, start_ps = self._open_requests.pop(finished.request_number)
             event.succeed(Response(finished.outcome, (finished.finish_ps - start_ps) / PS_PER_S))
+            if not self._open_requests:
+                self._run.on_data_plane_pause.remove(self._deliver_responses)
 
     def _start_event(self, key: EventListKey, entry: Mapping[str, object]) -> None:
         at_ps = max(0, self._run.env.now_ps)

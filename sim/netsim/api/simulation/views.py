@@ -47,7 +47,7 @@ class LatencyHistogram:
         return int(self._counts.sum())
 
     def percentile_s(self, percent: float) -> float:
-        """Return a latency percentile in seconds, such as 99 for p99, or NaN if there is no request.
+        """Return a latency percentile in seconds, such as 99 for p99, or NaN without requests.
 
         Raises:
             ValueError: `percent` is not between 0 and 100.

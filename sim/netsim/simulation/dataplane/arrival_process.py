@@ -3,14 +3,13 @@
 from __future__ import annotations
 
 import math
-from collections.abc import Sequence
 from bisect import bisect_left, bisect_right
+from collections.abc import Sequence
 from typing import NamedTuple, Self
 
 import numpy as np
 
 from netsim.core.time_units import PS_PER_S
-
 
 #: The positions in a stored rate profile. Position 0 holds the number of points.
 PROFILE_SEGMENT, PROFILE_NEXT_ARRIVAL, PROFILE_PREVIOUS_ARRIVAL, PROFILE_HEADER_LENGTH = range(1, 5)

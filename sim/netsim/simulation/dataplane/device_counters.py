@@ -29,7 +29,7 @@ CPU_CONTEXTS = (StageExecutionContext.THREAD, StageExecutionContext.SOFTIRQ)
 
 
 def attach_hosts(plane: DataPlane) -> Mapping[str, Host]:
-    """Return the hosts of a run by node name, with live counters. Each is created on first use."""
+    """Return the hosts of a run by node name or hostname, with live counters."""
     return _Hosts(plane)
 
 
@@ -43,10 +43,16 @@ class _Hosts(Mapping[str, Host]):
         model = plane.topology.model
         self._nodes = model.nodes
         self._bridged_networks = [name for name, each in model.networks.items() if each.has_bridge]
+        self._name_by_hostname = {
+            node.hostname: name
+            for name, node in model.nodes.items()
+            if node.hostname not in model.nodes
+        }
         self._source = DataPlaneCounters(plane)
         self._hosts: dict[str, Host] = {}
 
     def __getitem__(self, name: str) -> Host:
+        name = self._name_by_hostname.get(name, name)
         if name not in self._hosts:
             self._hosts[name] = Host(self._nodes[name], self._source, self._bridged_networks)
         return self._hosts[name]

@@ -10,6 +10,7 @@ import numpy.typing as npt
 
 from netsim.core.jit.checked.build import CheckedBuild
 from netsim.core.jit.interpreted import Interpreter
+from netsim.core.jit.records import NULL_ROW_INDEX
 from netsim.core.time_units import PS_PER_S
 from netsim.results.records.run_record import RunRecord
 
@@ -68,7 +69,10 @@ class DataPlane:
         self.memory.start_workloads()
 
     def advance(self, until_ps: int) -> int:
-        """Run all events and due commands before `until_ps`, and return the time reached."""
+        """Run all events and due commands before `until_ps`, and return the time reached.
+
+        That time is earlier if a request of `LoadControl.send_request` has finished.
+        """
         # A caller that advances in small steps never completes a batch, so check here too.
         self.stopped = self.stopped or self.progress(self.now_ps)
         while not self.stopped:
@@ -81,7 +85,7 @@ class DataPlane:
             while self._pending_commands and self._pending_commands[0][0] <= self.now_ps:
                 command = heappop(self._pending_commands)[2]
                 COMMAND_HANDLERS[command.kind](self, command)
-            if self.now_ps >= until_ps:
+            if self.now_ps >= until_ps or self.memory.run.awaited_responses.head != NULL_ROW_INDEX:
                 break
         return self.now_ps
 

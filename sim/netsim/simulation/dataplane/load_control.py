@@ -45,7 +45,9 @@ class LoadControl:
         memory, workload_id = self.memory, self.workload_ids[workload]
         row, rate = memory.run.workloads[workload_id], self.workloads[workload].rate
         assert rate is not None
-        old = self._rates.get(workload) or PiecewiseLinearRate.from_points(rate.points, row.start_ps)
+        old = self._rates.get(workload) or PiecewiseLinearRate.from_points(
+            rate.points, row.start_ps
+        )
         previous_s = float(memory.floats[row.rate_profile_offset + PROFILE_PREVIOUS_ARRIVAL])
         now_s = (memory.run.now_ps - row.start_ps) / PS_PER_S
         self._rates[workload] = old.with_step(now_s, rate_per_s, keep_from_s=previous_s)

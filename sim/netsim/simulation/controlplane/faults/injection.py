@@ -30,9 +30,9 @@ DEFAULT_DISK_SLOWDOWN = 10.0
 class FaultInjector(SwarmComponent):
     """Runs one SimPy process for each fault of the scenario.
 
-    Each public method but `start` is named after a fault's key in the scenario. It starts the fault, waits
-    for its duration and reverts it. Faults that target nodes also receive the node indices, which
-    are resolved when the fault starts.
+    Each public method but `start` is named after a fault's key in the scenario. It starts the
+    fault, waits for its duration and reverts it. Faults that target nodes also receive the node
+    indices, which are resolved when the fault starts.
     """
 
     def __init__(self, swarm: SwarmCluster, power: NodePower) -> None:

@@ -5,10 +5,20 @@ import numpy as np
 from netsim.core.jit.compiled import call_at, entry_point
 from netsim.core.jit.records import NULL_ROW_INDEX, float64_view_at
 from netsim.results.records.run_record import RequestOutcome
-from netsim.simulation.dataplane.arrival_process import PROFILE_HEADER_LENGTH, PROFILE_NEXT_ARRIVAL, PROFILE_PREVIOUS_ARRIVAL, PROFILE_SEGMENT, invert_rate_integral
+from netsim.simulation.dataplane.arrival_process import (
+    PROFILE_HEADER_LENGTH,
+    PROFILE_NEXT_ARRIVAL,
+    PROFILE_PREVIOUS_ARRIVAL,
+    PROFILE_SEGMENT,
+    invert_rate_integral,
+)
 from netsim.simulation.dataplane.handlers.opcodes import Opcode
 from netsim.simulation.dataplane.handlers.primitives import pop_front, schedule_event
-from netsim.simulation.dataplane.handlers.requests import report_awaited_response, select_workload_client, start_request
+from netsim.simulation.dataplane.handlers.requests import (
+    report_awaited_response,
+    select_workload_client,
+    start_request,
+)
 from netsim.simulation.dataplane.keys import (
     DerivedRandomKeyTag,
     SimultaneousEventPriority,

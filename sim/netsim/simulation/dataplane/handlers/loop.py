@@ -132,7 +132,9 @@ def dispatch_non_resource_operation(
             run, operated_on_row_id, slot_id=first_operand, keep_alive=second_operand != 0
         )
     elif op == Opcode.REQUEST_ARRIVAL:
-        handle_arrival(run, workload_id=operated_on_row_id, index=first_operand, profile_version=second_operand)
+        handle_arrival(
+            run, workload_id=operated_on_row_id, index=first_operand, profile_version=second_operand
+        )
     elif op == Opcode.TIMEOUT:
         handle_timeout_timer(
             run, queue_id=operated_on_row_id, deadline_ps=first_operand, key=second_operand
