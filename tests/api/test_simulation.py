@@ -128,7 +128,7 @@ SLOW_CASES = [
     ("operations", "demote: manager-2", lambda sim: sim.demote("manager-2")),
     ("operations", "unlock: manager-2", lambda sim: sim.unlock("manager-2")),
     ("operations", "scale: {web: 1}", lambda sim: sim.scale("web", 1)),
-    ("operations", "update: {web: {mode: replicated}}", lambda sim: sim.update("web")),
+    ("operations", "update: {web: {force: true}}", lambda sim: sim.update("web")),
     (
         "operations",
         "update: {web: {image: {size: 200MB}, work: {cpu: 9ms}}}",

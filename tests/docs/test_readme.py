@@ -40,10 +40,11 @@ def test_sample_output_is_current(tmp_path: Path) -> None:
     assert read_blocks("text")[0] == output, "run `python -m tools.record_reports`"
 
 
-def test_python_example_prints_the_output_shown() -> None:
-    (example,) = read_blocks("python")
+@pytest.mark.parametrize("index", [0, pytest.param(1, marks=pytest.mark.slow)])
+def test_python_example_prints_the_output_shown(index: int) -> None:
+    example = read_blocks("python")[index]
     output = subprocess.check_output([sys.executable, "-c", example], cwd=REPO_ROOT, text=True)
-    assert read_blocks("text")[1] == output
+    assert read_blocks("text")[1 + index] == output
 
 
 @pytest.mark.slow

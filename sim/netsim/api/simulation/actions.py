@@ -7,7 +7,6 @@ from collections.abc import Mapping, Sequence
 from typing import Any
 
 from netsim.scenario.loader import EventListKey
-from netsim.scenario.schema.root import Scenario
 
 
 class FaultAndOperationMethods(ABC):
@@ -18,8 +17,6 @@ class FaultAndOperationMethods(ABC):
     scenario language allows, such as "worker-3", "leader", "random(worker)" or "rack=a". A fault
     without `duration_s` lasts until the end of the run. Invalid arguments raise `ScenarioError`.
     """
-
-    scenario: Scenario
 
     @abstractmethod
     def _start_event(self, key: EventListKey, entry: Mapping[str, object]) -> None:
@@ -207,9 +204,7 @@ class FaultAndOperationMethods(ABC):
                 `image="shop:2"` or `work={"cpu": "8ms"}`. Without any, the tasks are replaced
                 unchanged, as with `--force`. Changing only `replicas` is the same as `scale`.
         """
-        if not changes and service in self.scenario.services:
-            changes = {"mode": self.scenario.services[service].mode}
-        self._start_event("operations", {"update": {service: changes}})
+        self._start_event("operations", {"update": {service: changes or {"force": True}}})
 
     def rollback(self, service: str) -> None:
         """Restore a service's previous specification, like `docker service rollback`."""

@@ -87,7 +87,9 @@ class OperationSpec(ScheduledEvent):
         Field(default=None, description="New number of replicas, by service.")
     )
     update: dict[ValidatedName, dict[str, Any]] | None = Field(
-        default=None, description="Service keys to change in a rolling update, by service."
+        default=None,
+        description="Service keys to change in a rolling update, by service. `force: true` "
+        "replaces the tasks even if nothing changes.",
     )
     rollback: NonEmptyText | None = Field(
         default=None, description="Service to roll back to its previous specification."
@@ -108,3 +110,8 @@ class OperationSpec(ScheduledEvent):
             for service, update in (self.update or {}).items()
             if isinstance(update.get("networks"), (list, dict))
         ]
+
+
+def drop_force_option(update: dict[str, Any]) -> dict[str, Any]:
+    """Return only the service keys of an `update` operation, without `force: true`."""
+    return {key: value for key, value in update.items() if key != "force" or value is not True}

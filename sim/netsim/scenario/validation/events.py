@@ -6,7 +6,12 @@ from pydantic import ValidationError
 
 from netsim.core.units import format_exact_duration
 from netsim.scenario.problems import PathTuple
-from netsim.scenario.schema.events import OPERATIONS_TARGETING_NODES, OperationSpec, ScheduledEvent
+from netsim.scenario.schema.events import (
+    OPERATIONS_TARGETING_NODES,
+    OperationSpec,
+    ScheduledEvent,
+    drop_force_option,
+)
 from netsim.scenario.schema.networks import BUILT_IN_NETWORKS
 from netsim.scenario.schema.services import ServiceSpec
 from netsim.scenario.validation.collector import ProblemCollector
@@ -58,7 +63,7 @@ def _check_service_update(
 ) -> None:
     update, mode = (operation.update or {})[name], collector.scenario.services[name].mode
     try:
-        ServiceSpec.model_validate(update)
+        ServiceSpec.model_validate(drop_force_option(update))
     except ValidationError as error:
         collector.problems += translate_schema_errors(collector.tree, error, path)
     known = (*collector.scenario.networks, *BUILT_IN_NETWORKS)

@@ -6,7 +6,7 @@ from collections.abc import Mapping
 from typing import Any
 
 from netsim.core.messages import message
-from netsim.scenario.schema.events import OperationSpec
+from netsim.scenario.schema.events import OperationSpec, drop_force_option
 from netsim.scenario.schema.services import ServiceSpec
 from netsim.simulation.controlplane.context import SwarmComponent
 from netsim.simulation.controlplane.failover_timeline import FailoverRecord
@@ -131,7 +131,7 @@ class OperationRunner(SwarmComponent):
         """
         record = self._start_rollout_failover_record(f"update {name}", name)
         service = self.store.services[name]
-        parsed = ServiceSpec.model_validate(dict(changes))
+        parsed = ServiceSpec.model_validate(drop_force_option(dict(changes)))
         spec = service.spec.model_copy(
             update={key: getattr(parsed, key) for key in parsed.model_fields_set}
         )
