@@ -71,6 +71,21 @@ def test_workload_must_succeed_and_be_sustained(
     assert list_unmet(run(tmp_path, ONE_CORE, settings)) == unmet
 
 
+@pytest.mark.parametrize("is_ignored", [False, True])
+def test_limit_that_the_run_is_too_short_to_reach_fails_it(
+    tmp_path: Path, *, is_ignored: bool
+) -> None:
+    # 600 new connections per second stay in TIME_WAIT for 60 s, but there are only 28,232 ports.
+    text = ONE_CORE.replace("20ms}}", "10us}, calls: [{to: db, connection: new}]}\n  db: {}")
+    if is_ignored:
+        text += "x-netsim: {ignore: [client-ports, conntrack]}"
+
+    result = run(tmp_path, text, {"load.users.rate": "600/s", "duration": "1s", "warmup": "1s"})
+
+    assert result.workload_metrics["users"].failed == 0
+    assert list_unmet(result).get("limits.client-ports") == (None if is_ignored else "fail")
+
+
 def test_every_output_reports_the_same_verdict(tmp_path: Path) -> None:
     result = run(tmp_path, ONE_CORE, OVERLOAD)
 

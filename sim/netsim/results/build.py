@@ -76,14 +76,15 @@ def build_result(
     if not any(nic.exhausted_runs for nic in burst_credit):
         warnings = [*find_warmup_warnings(scenario, records), *warnings]
     failovers = compute_failover_metrics(records)
+    findings = collect_findings(model, warnings)
     result = ResultData(
         scenario=ScenarioIdentity(name=scenario.name, sha256=scenario.sha256),
         summary=Summary(is_load_assumed=scenario.is_load_assumed),
         thresholds=[
             *evaluate_thresholds(scenario, metrics, baseline_samples),
-            *evaluate_implicit_thresholds(metrics, failovers),
+            *evaluate_implicit_thresholds(metrics, failovers, findings),
         ],
-        findings=collect_findings(model, warnings),
+        findings=findings,
         workloads=metrics.workloads,
         bottleneck=_add_source_position_to_bottleneck(metrics),
         nodes=metrics.nodes,

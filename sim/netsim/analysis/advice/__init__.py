@@ -15,4 +15,5 @@ Start with `advise`, which calls the other modules in this order:
    varies the inputs that a stack file does not give.
 5. `fault_impact` tries `remedies` for the scenario's faults and operations. `crash_causes`
    explains long outages after a node crash.
+6. `retry_storm` checks whether retries prolong an overload.
 """

@@ -26,6 +26,7 @@ from netsim.analysis.advice.objectives import (
     select_load_sensitive_objectives,
 )
 from netsim.analysis.advice.recommendations import CapacityExperiment, SimulatedChange
+from netsim.analysis.advice.retry_storm import find_retry_storm
 from netsim.analysis.advice.root_cause import (
     RootCause,
     find_bottleneck,
@@ -178,14 +179,20 @@ class _SummaryBuilder:
         run, runner = self.run, self.runner
         findings = self._analyze_steady_state(run.scenario)
         has_budget = self.level != "none" and not runner.is_over_event_budget
-        events = find_harmful_faults_and_operations(run.scenario, run.records) if has_budget else {}
+        is_advising = self.level != "none"
+        events = (
+            find_harmful_faults_and_operations(run.scenario, run.records) if is_advising else {}
+        )
         experiment = FaultRemedyExperiment(
             run.scenario, run.records, findings.main_workload, self._simulate_variant
         )
-        remedies = [
-            experiment.find_remedy(cause, index, self.effort.max_remedies_tried)
-            for cause, index in events.items()
-        ]
+        remedies: dict[Cause, Recommendation | None] = {}
+        if is_advising and (storm := find_retry_storm(experiment)):
+            remedies = dict([storm])
+            events = {cause: at for cause, at in events.items() if cause.code != "unserved"}
+        for cause, index in events.items():
+            tries = self.effort.max_remedies_tried if has_budget else 1
+            remedies[cause] = experiment.find_remedy(cause, index, tries)
         changes = [
             self._build_recommendation(*each, findings.main_workload)
             for each in findings.helpful_changes_with_load_rps
@@ -201,8 +208,8 @@ class _SummaryBuilder:
             failing_workloads=findings.failing_workloads,
             capacity=findings.capacity,
             notes=findings.notes,
-            causes=(*findings.causes, *events),
-            recommendations=(*filter(None, remedies), *changes),
+            causes=(*findings.causes, *remedies),
+            recommendations=(*filter(None, remedies.values()), *changes),
             curve=curve,
             range_per_s=findings.capacity_range_rps,
             assumptions=tuple(
@@ -304,6 +311,8 @@ class _SummaryBuilder:
                 # More client connections are no fix while the bottleneck is in the swarm.
                 is_swarm_limited = bottleneck and not bottleneck.bottleneck.is_on_load_generator
                 current_cause = None if is_swarm_limited else current_cause
+            if bottleneck and bottleneck.bottleneck.is_on_load_generator and not current_cause:
+                bottleneck = None  # More connections would change nothing for today's users.
             changes = _propose_changes_to_relieve_bottlenecks(search, current_cause, bottleneck)
             max_count = self.effort.max_recommended_changes + (current_cause is not None)
             helpful = experiment.find_changes_that_raise_capacity(changes, max_count)
@@ -540,7 +549,9 @@ def _propose_changes_to_relieve_bottlenecks(
     return [
         change
         for candidate in candidates
-        for change in next(filter(candidate.has_same_cause, scaled), candidate).proposed_changes
+        for change in (
+            candidate.find_candidate_for_same_resource(scaled) or candidate
+        ).proposed_changes
     ]
 
 

@@ -74,7 +74,7 @@ class CapacitySearchResult:
 
         It is 1 if the estimate is too low for queueing to be what limits the load.
         """
-        factor, trial = self._get_highest_passing_trial()
+        factor, trial = self.get_highest_passing_trial()
         utilization = (
             trial.max_utilization * (self.max_load_factor.value or 0.0) / factor if trial else 0.0
         )
@@ -82,7 +82,7 @@ class CapacitySearchResult:
 
     def compute_capacity_rps(self, load_rps: float) -> Estimate:
         """Return the maximum load in req/s, given the current load in req/s."""
-        factor, trial = self._get_highest_passing_trial()
+        factor, trial = self.get_highest_passing_trial()
         if trial and any(load.users is not None for load in trial.scenario.load.values()):
             # Closed-loop users slow down under load, so the rate is not proportional to them.
             load_rps = compute_load_rps(trial.scenario, trial.records) / factor
@@ -90,7 +90,8 @@ class CapacitySearchResult:
         value, low, high = (None if end is None else end * load_rps for end in ends)
         return Estimate(value, low, high)
 
-    def _get_highest_passing_trial(self) -> tuple[float, Trial | None]:
+    def get_highest_passing_trial(self) -> tuple[float, Trial | None]:
+        """Return the highest load that passed and its trial, which is None if none passed."""
         passing = {
             x: each.trial
             for x, each in self.outcome_by_load_factor.items()

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, replace
 
 from netsim.analysis.advice.change import ScenarioChange
@@ -11,6 +11,7 @@ from netsim.analysis.advice.crash_causes import explain_long_outage_after_crash
 from netsim.analysis.advice.remedies import (
     REMEDY_PROPOSERS_BY_CAUSE,
     find_services_discovered_by_polling,
+    get_unguarded_startup_time_ps,
     propose_call_timeouts,
 )
 from netsim.analysis.advice.steady_state import count_requests
@@ -65,15 +66,29 @@ def find_harmful_faults_and_operations(
 
 
 def explain_failed_requests(scenario: Scenario, event: FailoverMetrics) -> Cause | None:
-    """Return why requests were sent to dead tasks before the swarm recovered from a fault.
+    """Return why requests failed before the swarm recovered from a fault or operation.
 
-    Return None if no cause is known.
+    If several mechanisms apply, the one that lasts longest is named. Return None if none is known.
     """
     if cause := explain_long_outage_after_crash(scenario, event):
         return cause
-    if polled := find_services_discovered_by_polling(scenario):
-        targets = re.findall(r"[\w.-]+", event.fault)
-        service = next((name for name in polled if name in targets), next(iter(polled)))
+    names = re.findall(r"[\w-]+", event.target)
+    service = next((name for name in names if name in scenario.services), None)
+    causes = [
+        *_explain_stale_task_list(scenario, service),
+        *(_explain_task_replacement(scenario, service, event) if service else ()),
+    ]
+    if causes:
+        return max(causes, key=lambda pair: pair[0])[1]
+    return _explain_undetected_node(scenario, event)
+
+
+def _explain_stale_task_list(
+    scenario: Scenario, target: str | None
+) -> Iterator[tuple[float, Cause]]:
+    """Yield the mean age in ps of a proxy's task list with its cause, if a proxy polls one."""
+    polled = find_services_discovered_by_polling(scenario)
+    if (service := target or next(iter(polled), None)) in polled:
         caller, interval_ps = polled[service]
         stale = message(
             "impact.stale_task_list",
@@ -81,7 +96,29 @@ def explain_failed_requests(scenario: Scenario, event: FailoverMetrics) -> Cause
             service=service,
             interval_s=interval_ps / PS_PER_S,
         )
-        return Cause(code="old_list", where=service, message=stale)
+        yield interval_ps / 2, Cause(code="old_list", where=service, message=stale)
+
+
+def _explain_task_replacement(
+    scenario: Scenario, service: str, event: FailoverMetrics
+) -> Iterator[tuple[float, Cause]]:
+    """Yield each reason why replacing tasks fails requests, with roughly its duration in ps."""
+    spec = scenario.services[service]
+    is_rollout = event.kind in ("update", "rollback")
+    is_alone = spec.replicas == 1 and not spec.is_global and event.kind != "scale"
+    startup_ps = get_unguarded_startup_time_ps(scenario, service)
+    if startup_ps and (is_rollout or not is_alone):
+        text = message("impact.not_ready", service=service, startup_s=startup_ps / PS_PER_S)
+        yield startup_ps, Cause(code="not_ready", where=service, message=text)
+    elif is_alone and (not is_rollout or spec.update_config.order == "stop-first"):
+        text = message("impact.only_task_stopped", service=service, is_rollout=is_rollout)
+        gap_ps = spec.image.startup_time + (0 if is_rollout else spec.restart_policy.delay)
+        yield gap_ps, Cause(code="single_replica", where=service, message=text)
+    text = message("impact.task_stopped", service=service)
+    yield 0, Cause(code="task_stopped", where=service, message=text)
+
+
+def _explain_undetected_node(scenario: Scenario, event: FailoverMetrics) -> Cause | None:
     if event.gossip_removed_s.value is None:
         return None
     node, balancer = event.fault.rpartition(" ")[2], scenario.outside.load_balancer
@@ -135,11 +172,11 @@ class FaultRemedyExperiment:
         self, change: ScenarioChange, cause: Cause, event_index: int
     ) -> Recommendation | None:
         before: FaultRemedyExperiment | None = self
-        after = self._run_variant(change.apply_to(self.scenario))
+        after = self.run_variant(change.apply_to(self.scenario))
         if after is not None and after._is_still_recovering_at_end(event_index):
             duration_ps = self.scenario.duration + RUN_EXTENSION_FOR_RECOVERY_PS
-            before = self._run_variant(self.scenario.model_copy(update={"duration": duration_ps}))
-            after = before and before._run_variant(change.apply_to(before.scenario))
+            before = self.run_variant(self.scenario.model_copy(update={"duration": duration_ps}))
+            after = before and before.run_variant(change.apply_to(before.scenario))
         if before is None or after is None:
             return None
         runs = min(MIN_RUNS_TO_AVERAGE, len(self.records))
@@ -156,13 +193,36 @@ class FaultRemedyExperiment:
         if failed >= MAX_FAILURES_LEFT_BY_REMEDY_FRACTION * (old.failed_requests or 0.0) > 0:
             # The tasks are back, but calls to the dead ones may still be blocked.
             for timeouts in propose_call_timeouts(after.scenario):
-                both = after._run_variant(timeouts.apply_to(after.scenario))
+                both = after.run_variant(timeouts.apply_to(after.scenario))
                 limit = MAX_FAILURES_LEFT_BY_TIMEOUTS_FRACTION * failed
                 if (
                     both
                     and (both._measure_event_impact(event_index, 1).failed_requests or 0.0) < limit
                 ):
                     change, after = change.combine(timeouts), both
+        recommendation = self.recommend(change, after, event_index, before)
+        # The first run can be a lucky one.
+        has_helped = _is_improvement(
+            recommendation.before, recommendation.after, MAX_FAILURES_LEFT_BY_TIMEOUTS_FRACTION
+        )
+        return recommendation if has_helped else None
+
+    def recommend(
+        self,
+        change: ScenarioChange,
+        after: FaultRemedyExperiment,
+        event_index: int | None,
+        before: FaultRemedyExperiment | None = None,
+    ) -> Recommendation:
+        """Simulate more runs with a change, and describe its effect.
+
+        Args:
+            change: The change.
+            after: The first runs with the change.
+            event_index: The fault or operation that the change is for, if there is one.
+            before: The runs without the change, if they were extended.
+        """
+        before, runs = before or self, min(MIN_RUNS_TO_AVERAGE, len(self.records))
         is_extended = before.scenario is not self.scenario
         if not is_extended and is_cheap_to_repeat(self.records):
             runs = len(self.records)
@@ -181,7 +241,7 @@ class FaultRemedyExperiment:
             duration_s=after.scenario.duration / PS_PER_S if is_extended else None,
         )
 
-    def _run_variant(self, scenario: Scenario) -> FaultRemedyExperiment | None:
+    def run_variant(self, scenario: Scenario) -> FaultRemedyExperiment | None:
         """Simulate one run of a modified scenario and return it as a new experiment.
 
         Return None if the scenario is invalid or the simulation is interrupted.
@@ -207,10 +267,12 @@ class FaultRemedyExperiment:
         outcomes = self.records[0].outcomes
         return event_index < len(outcomes) and outcomes[event_index].state is None
 
-    def _measure_event_impact(self, event_index: int, runs: int) -> Performance:
+    def _measure_event_impact(self, event_index: int | None, runs: int) -> Performance:
         """Return the recovery, failures and latency for one fault, over the first `runs` runs."""
         records = self.records[:runs]
         performance = measure_p99_latency_and_error_rate(self.scenario, records, self.workload)
+        if event_index is None:
+            return performance
         for event in compute_failover_metrics(records)[event_index : event_index + 1]:
             impact = {
                 "outcome": event.outcome,
@@ -231,14 +293,14 @@ def measure_p99_latency_and_error_rate(
     return Performance(p99_s=metrics.latency_s["p99"].value, error_rate=metrics.error_rate.value)
 
 
-def _is_improvement(old: Performance, new: Performance) -> bool:
+def _is_improvement(
+    old: Performance, new: Performance, max_left: float = MAX_FAILURES_LEFT_BY_REMEDY_FRACTION
+) -> bool:
     # A run that ends during recovery says nothing about the final outcome.
     if new.outcome not in (old.outcome, None):
         return RECOVERY_OUTCOMES_WORST_FIRST.index(
             new.outcome
         ) > RECOVERY_OUTCOMES_WORST_FIRST.index(old.outcome)
     if old.failed_requests is None or new.failed_requests is None:
-        return (new.error_rate or 0.0) < MAX_FAILURES_LEFT_BY_REMEDY_FRACTION * (
-            old.error_rate or 0.0
-        )
-    return new.failed_requests < MAX_FAILURES_LEFT_BY_REMEDY_FRACTION * old.failed_requests
+        return (new.error_rate or 0.0) < max_left * (old.error_rate or 0.0)
+    return new.failed_requests < max_left * old.failed_requests

@@ -76,6 +76,9 @@ class CapacityExperiment:
                 or self.user_facing_load_tester.runner.is_over_event_budget
             ):
                 break
+            keys = change.cli_overrides.keys()
+            if any(each.change.cli_overrides.keys() == keys for each in helpful):
+                continue  # A smaller step has already helped.
             after = self._find_capacity_after_change(change, self.capacity_before)
             if after is None:  # For example, the additional tasks cannot be placed.
                 continue

@@ -14,18 +14,21 @@ from typing import Any
 from netsim.analysis.advice.change import ScenarioChange, round_up_to_odd
 from netsim.core.messages import message
 from netsim.core.time_units import PS_PER_S
-from netsim.core.units import parse_duration
 from netsim.importers.stack.roles import DATA_STORE_ROLES
 from netsim.scenario.call_graph import iter_calls, resolve_target_to_endpoint
 from netsim.scenario.images import infer_role
 from netsim.scenario.problems import PathTuple, format_key_path
 from netsim.scenario.schema.root import Scenario
+from netsim.scenario.schema.services import Healthcheck, ServiceSpec
 from netsim.scenario.schema.work import RetrySpec
 
 # Far longer than a normal call, and far shorter than TCP's retransmission timeout.
 PROPOSED_CALL_TIMEOUT_S = 1
 MIN_GRACE_PERIOD_S = 60
 PROPOSED_CLIENT_RETRIES = 2
+PROPOSED_HEALTHCHECK_INTERVAL_S = 5
+# Long enough for gossip to remove a stopping task everywhere, and for its requests to finish.
+PROPOSED_DRAIN_TIME_S = 10
 # The time until a proxy uses a new task list, in addition to its polling interval. Traefik delays
 # a changed list by up to 2 s (providersThrottleDuration).
 PROXY_TASK_LIST_UPDATE_DELAY_S = 5
@@ -112,6 +115,102 @@ def propose_larger_subnet(scenario: Scenario, where: str) -> Iterator[ScenarioCh
         yield ScenarioChange.from_keys_and_value([("networks", where, "subnet")], str(new), step)
 
 
+def _get_longest_startup_time_ps(scenario: Scenario, service: str) -> int:
+    """Return the longest startup time of a service's image and of those that updates deploy."""
+    images = [spec.image for spec in _list_updates(scenario, service)]
+    return max(image.startup_time for image in (scenario.services[service].image, *images))
+
+
+def _list_updates(scenario: Scenario, service: str) -> list[ServiceSpec]:
+    updates = ((step.update or {}).get(service) for step in scenario.operations)
+    return [ServiceSpec.model_validate(update) for update in updates if update]
+
+
+def get_unguarded_startup_time_ps(scenario: Scenario, service: str) -> int:
+    """Return how long a new task receives traffic before it can serve. 0 with a health check."""
+    updates = _list_updates(scenario, service)
+    changed = [spec.healthcheck for spec in updates if "healthcheck" in spec.model_fields_set]
+    checks = changed or [scenario.services[service].healthcheck]
+    is_guarded = all(check is not None and not check.disable for check in checks)
+    return 0 if is_guarded else _get_longest_startup_time_ps(scenario, service)
+
+
+def propose_healthcheck(scenario: Scenario, where: str) -> Iterator[ScenarioChange]:
+    """Propose a health check, which keeps traffic away from a task until it can serve.
+
+    A single replica also needs `start-first`, so that the old task serves in the meantime.
+    """
+    if where not in scenario.services:
+        return
+    startup_s = math.ceil(_get_longest_startup_time_ps(scenario, where) / PS_PER_S)
+    period_s = max(2 * startup_s, PROPOSED_HEALTHCHECK_INTERVAL_S)
+    settings = {"interval": f"{PROPOSED_HEALTHCHECK_INTERVAL_S}s", "start_period": f"{period_s}s"}
+    change = ScenarioChange.from_keys_and_value(
+        [("services", where, "healthcheck")],
+        Healthcheck.model_validate(settings),
+        message("change.healthcheck", service=where, period_s=period_s),
+        "{" + ", ".join(f"{key}: {value}" for key, value in settings.items()) + "}",
+        message("change.healthcheck_test"),
+    )
+    for start_first in _propose_start_first(scenario, where):
+        yield change.combine(start_first)
+    yield change
+
+
+def _propose_start_first(scenario: Scenario, service: str) -> Iterator[ScenarioChange]:
+    spec = scenario.services[service]
+    is_updated = bool(_list_updates(scenario, service))
+    has_gap = spec.replicas == 1 and spec.update_config.order == "stop-first"
+    if is_updated and has_gap and not _is_data_store(scenario, service):
+        yield ScenarioChange.from_keys_and_value(
+            [("services", service, "update_config", "order")],
+            "start-first",
+            message("change.start_first", service=service),
+            note=message("change.two_at_once"),
+        )
+
+
+def _is_data_store(scenario: Scenario, name: str) -> bool:
+    service = scenario.services[name]
+    return infer_role(service.software or service.image.name, name) in DATA_STORE_ROLES
+
+
+def propose_overlapping_tasks(scenario: Scenario, where: str) -> Iterator[ScenarioChange]:
+    """Propose `start-first` or a second replica, so that one task serves while another starts."""
+    if where in scenario.services:
+        yield from _propose_start_first(scenario, where)
+    yield from propose_second_replica(scenario, where)
+
+
+def propose_graceful_shutdown(scenario: Scenario, where: str) -> Iterator[ScenarioChange]:
+    """Propose that stopping tasks keep serving for a while, and then that clients retry."""
+    if where in scenario.services and _list_updates(scenario, where):
+        yield _propose_serving_after_sigterm(scenario, where, PROPOSED_DRAIN_TIME_S)
+    yield from propose_client_retries(scenario, where)
+
+
+def propose_no_retries(scenario: Scenario, where: str = "") -> Iterator[ScenarioChange]:
+    """Propose turning off all retries that repeat work which a server has already begun."""
+    retries: dict[PathTuple, RetrySpec] = {
+        **{("load", name): load.retries for name, load in scenario.load.items()},
+        **{
+            ("services", name, *call_path): call.retries
+            for name, service in scenario.services.items()
+            for call_path, call in iter_calls(service)
+        },
+    }
+    paths = [
+        (*path, "retries")
+        for path, spec in retries.items()
+        if spec.max and spec.retry_on != "no-connection"
+    ]
+    if paths:
+        step = message("change.no_retries", clients=list(dict.fromkeys(p[1] for p in paths)))
+        yield ScenarioChange.from_keys_and_value(
+            paths, RetrySpec(max=0), step, "0", message("change.retry_budget")
+        )
+
+
 def propose_longer_healthcheck_start_period(
     scenario: Scenario, where: str
 ) -> Iterator[ScenarioChange]:
@@ -119,13 +218,7 @@ def propose_longer_healthcheck_start_period(
     service = scenario.services.get(where)
     if service is None or (check := service.healthcheck) is None:
         return
-    images = [(step.update or {}).get(where, {}).get("image") for step in scenario.operations]
-    startups_ps = [
-        parse_duration(image["startup_time"])
-        for image in images
-        if isinstance(image, dict) and "startup_time" in image
-    ]
-    longest_ps = max(service.image.startup_time, *startups_ps, check.interval * check.retries)
+    longest_ps = max(_get_longest_startup_time_ps(scenario, where), check.interval * check.retries)
     period_s = 2 * longest_ps // PS_PER_S
     yield ScenarioChange.from_keys_and_value(
         [("services", where, "healthcheck", "start_period")],
@@ -260,7 +353,7 @@ def propose_second_replica(scenario: Scenario, where: str) -> Iterator[ScenarioC
     service = scenario.services.get(where)
     if service is None or service.replicas != 1 or service.is_global:
         return
-    if infer_role(service.software or service.image.name, where) not in DATA_STORE_ROLES:
+    if not _is_data_store(scenario, where):
         step = message("change.replicas", service=where, old=1, new=2)
         note = message("change.must_be_stateless", service=where)
         yield ScenarioChange.from_keys_and_value(
@@ -269,8 +362,9 @@ def propose_second_replica(scenario: Scenario, where: str) -> Iterator[ScenarioC
 
 
 def propose_timeouts_or_another_node(scenario: Scenario, where: str) -> Iterator[ScenarioChange]:
-    """Propose fixes for clients that stay unserved: blocked callers, or too little capacity."""
+    """Propose fixes for clients that stay unserved: blocked callers, retries or overload."""
     yield from propose_call_timeouts(scenario)
+    yield from propose_no_retries(scenario)
     if scenario.faults:
         yield from propose_fixes_for_unschedulable_tasks(scenario, "")
 
@@ -288,6 +382,8 @@ REMEDY_PROPOSERS_BY_CAUSE: dict[str, Callable[[Scenario, str], Iterator[Scenario
     "backlog": propose_timeouts_or_another_node,
     "low_throughput": propose_timeouts_or_another_node,
     "dead_connection": propose_call_timeouts,
-    "single_replica": propose_second_replica,
+    "not_ready": propose_healthcheck,
+    "single_replica": propose_overlapping_tasks,
+    "task_stopped": propose_graceful_shutdown,
     "old_list": propose_fixes_for_stale_proxy_backends,
 }

@@ -20,6 +20,8 @@ MIN_LOG_MARGIN_FOR_CLEAR_PASS = 0.1
 SATURATED_UTILIZATION = 0.97
 # Candidates below this fraction of the highest utilization are not tested.
 MIN_CANDIDATE_TO_TOP_UTILIZATION_RATIO = 0.85
+# At most this many limits are named as being reached together.
+MAX_JOINT_LIMITS = 4
 # Causes before symptoms: a busy CPU ties up workers, and busy workers tie up connections.
 CAUSAL_ORDER = (
     "cpu",
@@ -28,6 +30,8 @@ CAUSAL_ORDER = (
     "link",
     "burst_credit",
     "receive_queue",
+    "open_files",
+    "connections",
     "backlog",
     "workers",
     "client_pool",
@@ -43,10 +47,12 @@ class RootCause(NamedTuple):
     Attributes:
         bottleneck: The bottleneck.
         affects_users: False if it only violates a threshold on utilization.
+        is_sufficient: Whether the tested load passes without it, and not only improves.
     """
 
     bottleneck: BottleneckCandidate
     affects_users: bool = True
+    is_sufficient: bool = True
 
 
 def find_bottleneck(
@@ -69,6 +75,7 @@ def find_bottleneck(
     if capacity is None or failing_factor is None:
         return None
     factor = 1.0
+    rivals: list[BottleneckCandidate] = []
     if capacity:
         failing = tester.reevaluate_thresholds(search.outcome_by_load_factor[failing_factor])
         if failing.status == "pass" and failing.trial is not None:
@@ -76,20 +83,63 @@ def find_bottleneck(
                 each for each in failing.trial.bottleneck_candidates if each.is_hardware_resource
             )
             return RootCause(busiest, affects_users=False)
+        rivals = _list_equally_busy_candidates(search.get_highest_passing_trial()[1])
+        # With less overload, removing only one of two equal limits could pass.
+        min_overload = (
+            BOTTLENECK_TEST_OVERLOAD_FACTOR if rivals[1:] else MIN_BOTTLENECK_TEST_OVERLOAD_FACTOR
+        )
         reusable = [
             load
             for load, outcome in search.outcome_by_load_factor.items()
             if outcome.status == "fail"
             and outcome.trial is not None
-            and MIN_BOTTLENECK_TEST_OVERLOAD_FACTOR
-            <= load / capacity
-            <= MAX_BOTTLENECK_TEST_OVERLOAD_FACTOR
+            and min_overload <= load / capacity <= MAX_BOTTLENECK_TEST_OVERLOAD_FACTOR
         ]
         factor = min(reusable, default=capacity * BOTTLENECK_TEST_OVERLOAD_FACTOR)
         if not reusable:
             search.outcome_by_load_factor[factor] = tester.evaluate(scenario, factor)
     before = tester.reevaluate_thresholds(search.outcome_by_load_factor[factor])
-    return find_bottleneck_by_enlarging_resources(tester, scenario, factor, before, max_candidates)
+    cause = find_bottleneck_by_enlarging_resources(tester, scenario, factor, before, max_candidates)
+    if rivals[1:] and not (cause and cause.is_sufficient):
+        return _find_joint_bottleneck(tester, scenario, factor, rivals) or cause
+    return cause
+
+
+def _list_equally_busy_candidates(trial: Trial | None) -> list[BottleneckCandidate]:
+    """Return the swarm's busiest resource in a trial that passed, and those nearly as busy."""
+    candidates = [
+        each
+        for each in (trial.bottleneck_candidates if trial else ())
+        if not (
+            each.is_detected_by_errors
+            or each.is_on_load_generator
+            or each.is_utilization_analytical_estimate
+        )
+    ]
+    return [
+        each
+        for each in candidates[:MAX_JOINT_LIMITS]
+        if each.utilization >= MIN_CANDIDATE_TO_TOP_UTILIZATION_RATIO * candidates[0].utilization
+    ]
+
+
+def _find_joint_bottleneck(
+    tester: LoadTester, scenario: Scenario, factor: float, candidates: list[BottleneckCandidate]
+) -> RootCause | None:
+    """Find limits that must all be removed before a failing load passes."""
+
+    def passes_without(parts: list[BottleneckCandidate]) -> bool:
+        relief = BottleneckCandidate.join(parts).overrides_that_remove_bottleneck
+        return tester.evaluate(replace_values(scenario, relief), factor).status == "pass"
+
+    if not passes_without(candidates):
+        return None
+    needed = sorted(candidates, key=lambda each: CAUSAL_ORDER.index(each.cause_code))
+    for candidate in needed[::-1]:
+        others = [each for each in needed if each is not candidate]
+        if others and passes_without(others):
+            needed = others
+    return RootCause(BottleneckCandidate.join(needed) if needed[1:] else needed[0])
 
 
 def find_bottleneck_by_enlarging_resources(
@@ -126,7 +176,7 @@ def find_bottleneck_by_enlarging_resources(
     has_improved = after.status == "pass" or _get_severity_sort_key(after) < _get_severity_sort_key(
         before
     )
-    return RootCause(candidate) if has_improved else None
+    return RootCause(candidate, is_sufficient=after.status == "pass") if has_improved else None
 
 
 def _rank_bottleneck_candidates(trial: Trial) -> list[BottleneckCandidate]:
@@ -145,6 +195,7 @@ def _rank_bottleneck_candidates(trial: Trial) -> list[BottleneckCandidate]:
             candidate.utilization >= cutoff,
             candidate.is_detected_by_errors,
             would_saturate,
+            candidate.is_throttling,
             True,
         )
         return (
@@ -165,7 +216,9 @@ def _rank_bottleneck_candidates(trial: Trial) -> list[BottleneckCandidate]:
         (
             each
             for each in measured
-            if estimate_demand(each) >= min_demand or each.is_detected_by_errors
+            if estimate_demand(each) >= min_demand
+            or each.is_detected_by_errors
+            or each.is_throttling
         ),
         key=rank,
     )

@@ -12,13 +12,17 @@ from netsim.network.model.entities import OUTSIDE_ENDPOINT
 from netsim.results.metrics.latency import compute_mean_latency_ps
 from netsim.results.records.run_record import RunRecord
 from netsim.scenario.load_factor import scale_scenario_load_and_duration
+from netsim.scenario.schema.load import WorkloadSpec
 from netsim.scenario.schema.root import Scenario
+from netsim.scenario.schema.work import Distribution
 
 MIN_TRIAL_DURATION_PS = PS_PER_S // 4
 MAX_TRIAL_DURATION_PS = 3600 * PS_PER_S
 # A trial must outlast many requests, or it starts and ends with the same few.
 MIN_DURATION_TO_LATENCY_RATIO = 20
 WARMUP_FRACTION = 0.25
+# Users who start together are spread out after this many think times.
+MIN_WARMUP_THINK_TIMES = 10
 # A trial simulates this fraction of the events of the original runs, within the limits below. An
 # event takes about a microsecond.
 TRIAL_TO_ORIGINAL_EVENT_COUNT_RATIO = 0.1
@@ -194,4 +198,19 @@ class TrialDurationPolicy:
             min(max(duration_s * PS_PER_S, self.min_duration_ps), MAX_TRIAL_DURATION_PS)
         )
         warmup_ps = max(MIN_TRIAL_DURATION_PS, round(WARMUP_FRACTION * duration_ps))
-        return scenario.model_copy(update={"duration": duration_ps, "warmup": warmup_ps})
+        load = {name: _fit_users_to_trial(each, warmup_ps) for name, each in scenario.load.items()}
+        update = {"duration": duration_ps, "warmup": warmup_ps, "load": load}
+        return scenario.model_copy(update=update)
+
+
+def _fit_users_to_trial(workload: WorkloadSpec, warmup_ps: int) -> WorkloadSpec:
+    """Adapt a closed-loop workload to a trial that is short and has another number of users."""
+    if workload.users is None:
+        return workload
+    think_time, connection = workload.think_time, workload.connection
+    if think_time.mean * MIN_WARMUP_THINK_TIMES > warmup_ps:
+        # Only with exponential think times do users send at their long-term rate from the start.
+        think_time = Distribution("exponential", think_time.mean, 1.0)
+    # A pool opens all its connections in turn, but each user holds at most one.
+    connection = replace(connection, pool=min(connection.pool, workload.users))
+    return workload.model_copy(update={"think_time": think_time, "connection": connection})

@@ -146,6 +146,8 @@ def judge_whether_trial_sustained_load(
             of by the measured values.
     """
     runs = len(trial.records)
+    if trial.metrics.workloads and not any(each.sent for each in trial.metrics.workloads.values()):
+        return TrialOutcome("inconclusive", reason=message("overload.nothing_observed"))
     thresholds = evaluate_thresholds(trial.scenario, trial.metrics)
     outcome = TrialOutcome("pass", trial, thresholds)
     margin = 0.0

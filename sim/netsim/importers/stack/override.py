@@ -89,6 +89,7 @@ def _convert_scenario_path_to_stack_keys(stack: Stack, path: str) -> tuple[str, 
         match is None
         or match[1] not in stack.services
         or match[2] not in _STACK_KEY_BY_SCENARIO_KEY
+        or path.endswith(".healthcheck")  # A new health check needs a command from the user.
     ):
         return None
     return (match[1], *_STACK_KEY_BY_SCENARIO_KEY[match[2]].split("."), *match[3].split(".")[1:])

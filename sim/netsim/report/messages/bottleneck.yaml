@@ -4,6 +4,9 @@ node_cpu: >-
 hypervisor_cpu: CPU on hypervisor {{ hypervisor }}
 cpu_limit: >-
   CPU limit of {{ service }} ({{ replicas | plural("replica") }} x {{ cpus | number }} {{ "CPU" if cpus == 1 else "CPUs" }})
+together: "{{ limits | listed }}, which are reached together"
+open_files: open file limit of {{ service }} (room for {{ connections | plural("connection") }} per replica)
+connections: connection limit of {{ service }} ({{ connections | number }} per replica)
 memory_limit: memory limit of {{ service }} ({{ limit_bytes | bytes }})
 workers: worker pool of {{ service }} ({{ workers | plural("thread") }} per replica)
 backlog: listen backlog of {{ service }}

@@ -42,6 +42,11 @@ rx_queues: >-
   give each {{ group ~ " " if group not in ("node", "nodes") }}node {{ new }} NIC receive queues instead of {{ old }}
 remove_constraints: remove the placement constraint {{ constraints | listed }} from {{ service }}
 stop_first: change the update order of {{ service }} to stop-first
+start_first: change the update order of {{ service }} to start-first
+healthcheck: add a health check with a start_period of {{ period_s | duration }} to {{ service }}
+no_retries: turn off the retries of {{ clients | listed }}
+open_files: raise the open file limit (ulimits.nofile) of {{ service }} to {{ new | number }}
+connections: let {{ service }} accept {{ new | number }} connections instead of {{ old | number }}
 start_period: set the health check start_period of {{ service }} to {{ period_s | duration }}
 grace_period: set the stop_grace_period of {{ service }} to {{ period_s | duration }}
 serve_after_sigterm: let {{ service }} keep serving for {{ period_s | duration }} after SIGTERM
@@ -49,6 +54,9 @@ poll_faster: let {{ caller }} refresh its task list every second
 
 # Notes on recommendations: complete sentences.
 callers_hang: Without a timeout, calls to a dead task never return.
+healthcheck_test: Its test must succeed only once the task can serve requests.
+two_at_once: Two tasks then run at the same time for a moment.
+retry_budget: A retry budget or a circuit breaker has a similar effect and keeps some retries.
 must_be_idempotent: Requests must be safe to repeat.
 move_data_first: Move its data to shared storage first, or it starts empty on another node.
 traefik_refresh: In Traefik, set providers.swarm.refreshSeconds=1.

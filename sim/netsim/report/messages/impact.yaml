@@ -10,3 +10,13 @@ hanging_calls: >-
   calls from {{ caller }} to the lost {{ service }} task hang, because they have no timeout
 single_replica: >-
   no task of {{ services | listed }} was left until a replacement ran, after {{ replaced_s | duration }}
+not_ready: >-
+  {{ service }} has no health check, so its new tasks get traffic during the {{ startup_s | duration }}
+  that they need to start
+only_task_stopped: >-
+  {{ service }} has a single replica{{ " and is updated with stop-first" if is_rollout }}, so no task
+  serves until the new one is ready
+task_stopped: tasks of {{ service }} stopped while requests were still being sent to them
+retry_storm: >-
+  the retries of {{ clients | listed }} keep the swarm overloaded after the trigger is gone (a retry
+  storm), and {{ error_rate | percent }} of the requests still fail at the end

@@ -13,3 +13,4 @@ queue: >-
 after_minutes: this limit is reached after some minutes, later than these runs end
 no_value: threshold {{ threshold }} has no measured value{% if reason %} ({{ reason }}){% endif %}
 invalid: "the scenario is invalid: {{ problem }}"
+nothing_observed: no request started during the measurement

@@ -9,7 +9,7 @@ from collections.abc import Iterator, Sequence
 from netsim.core.formatting import format_number, format_percent, format_rps, join_with_conjunction
 from netsim.network.model.resource_labels import resource_label
 from netsim.report.messages import render
-from netsim.report.presentation.phrases import format_max_load, format_rps_range
+from netsim.report.presentation.phrases import format_max_load, format_rps_range, to_sentence
 from netsim.report.presentation.view import AssumptionRow, KeyFigure
 from netsim.results.result import ResultData
 from netsim.results.schema.summary import AssumedInput, Capacity, Summary
@@ -120,6 +120,9 @@ def list_capacity_notes(result: ResultData) -> Iterator[str]:
                     else "The current load is also limited by"
                 )
                 yield f"{lead} the {render(cause.message)}."
+    for cause in summary.causes:
+        if cause.code == "retry_storm":
+            yield to_sentence(render(cause.message))
     if summary.failing_workloads:
         yield f"With {_quote_all(summary.failing_workloads)}, requests fail at any load."
     elif summary.load_rps and len(result.workload_metrics) > 1:

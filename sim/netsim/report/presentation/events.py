@@ -73,7 +73,7 @@ def describe_events(result: ResultData) -> EventsView | None:
     notes = [
         f"Requests failed because {render(cause.message)}."
         for cause in result.summary.causes
-        if cause.code in ("undetected_node", "old_list", "dead_connection", "single_replica")
+        if cause.message.code.startswith("impact.") and cause.code != "retry_storm"
     ]
     notes += map(render, list_bugs_fixed_in_later_releases(result.setup.docker))
     runs = result.manifest.runs

@@ -74,6 +74,7 @@ def _iter_recommendation_effects(
         max_loads = [format_max_load(rps, digits) for rps in (before.rps, after.rps)]
         is_lower = _is_clearly_higher(before.rps.value, after.rps.value)
         yield RecommendationEffect("Max load", max_loads[0], max_loads[1], is_lower)
+    if before.failed_requests is None:
         yield RecommendationEffect(
             "Error rate",
             format_percent(before.error_rate),

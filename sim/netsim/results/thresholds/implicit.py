@@ -13,12 +13,15 @@ from statistics import fmean
 from netsim.core.messages import Message, message
 from netsim.core.stats.intervals import Estimate, estimate_mean
 from netsim.core.time_units import PS_PER_S
+from netsim.network.limits.max_connections import enforced_connection_limits
+from netsim.network.model.entities import Model
 from netsim.results.metrics.backlog import MAX_BACKLOG_GROWTH_FRACTION, measure_overload_fraction
 from netsim.results.metrics.run_metrics import RunMetrics
 from netsim.results.records.run_record import RecoveryOutcome, RunRecord, WorkloadRecord
 from netsim.results.schema.failovers import FailoverMetrics
 from netsim.results.schema.thresholds import Status, ThresholdResult
 from netsim.results.thresholds.verdict import judge_estimate_against_threshold
+from netsim.scenario.findings import Finding
 from netsim.scenario.schema.root import Scenario
 from netsim.scenario.thresholds import Threshold, parse_threshold
 
@@ -29,19 +32,21 @@ FINAL_PERIOD_FRACTION = 0.25
 SATURATED_UTILIZATION = 0.98
 #: A message queue must grow by this many standard deviations of a Poisson count.
 MIN_QUEUE_GROWTH_Z_SCORE = 3.0
+_LIMITS_WITH_ASSUMED_DEFAULTS = ("connections", "open-files")
 
 
 def evaluate_implicit_thresholds(
-    metrics: RunMetrics, events: Sequence[FailoverMetrics]
+    metrics: RunMetrics, events: Sequence[FailoverMetrics], findings: Sequence[Finding]
 ) -> list[ThresholdResult]:
     """Evaluate the implicit thresholds of a scenario.
 
-    The thresholds on workloads and queues do not apply to an assumed load, because an assumption
-    must not fail a run.
+    The thresholds on workloads, queues and limits do not apply to an assumed load, because an
+    assumption must not fail a run.
 
     Args:
         metrics: The metrics of the runs.
         events: The recovery from each fault and operation.
+        findings: The findings that the scenario does not ignore.
 
     Returns:
         The verdicts. Those that pass are left out if the scenario has thresholds of its own.
@@ -54,11 +59,12 @@ def evaluate_implicit_thresholds(
         for name in scenario.load:
             verdicts += _judge_workload(name, metrics, events)
         verdicts += _judge_queues(scenario, metrics.records)
+        verdicts += _list_exceeded_limits(metrics.model, findings)
     verdicts += _judge_updates(scenario, metrics.records)
     return [each for each in verdicts if each.status != "pass" or not scenario.thresholds]
 
 
-def build_condition_verdict(
+def _build_condition_verdict(
     name: str, condition: Message, violation: Message | None, status: Status = "fail"
 ) -> ThresholdResult:
     """Create the verdict on an implicit threshold that has no measured value.
@@ -184,7 +190,7 @@ def _judge_recovery(
     if lasting and error_rate >= MAX_IMPLICIT_ERROR_RATE and scenario.load[name].bulk is None:
         violation = message("implicit.still_failing", event=lasting[0].fault, error_rate=error_rate)
     condition = message("implicit.recovers", workload=name)
-    return build_condition_verdict(f"{name}.recovers", condition, violation)
+    return _build_condition_verdict(f"{name}.recovers", condition, violation)
 
 
 def _judge_backlog(name: str, metrics: RunMetrics) -> ThresholdResult:
@@ -196,7 +202,7 @@ def _judge_backlog(name: str, metrics: RunMetrics) -> ThresholdResult:
         is_saturated=(metrics.bottleneck.utilization.value or 0) >= SATURATED_UTILIZATION,
     )
     violation = message("overload.backlog", workload=name, growth=growth)
-    return build_condition_verdict(
+    return _build_condition_verdict(
         f"{name}.sustained",
         message("implicit.sustained", workload=name),
         violation if growth > MAX_BACKLOG_GROWTH_FRACTION else None,
@@ -215,7 +221,21 @@ def _judge_queues(scenario: Scenario, records: Sequence[RunRecord]) -> Iterator[
         if published and gained > max(noise, MAX_BACKLOG_GROWTH_FRACTION * published):
             violation = message("overload.queue", queue=name, growth=min(1.0, gained / published))
         condition = message("implicit.queue", queue=name)
-        yield build_condition_verdict(f"queues.{name}.sustained", condition, violation)
+        yield _build_condition_verdict(f"queues.{name}.sustained", condition, violation)
+
+
+def _list_exceeded_limits(model: Model, findings: Sequence[Finding]) -> Iterator[ThresholdResult]:
+    """Fail for each kind of limit that is exceeded, even if a run is too short to reach it."""
+    certain = {limit.detail for limit in enforced_connection_limits(model)}
+    exceeded = {
+        finding.code: finding
+        for finding in reversed(findings)
+        if finding.is_exceeded_limit
+        and (finding.code not in _LIMITS_WITH_ASSUMED_DEFAULTS or finding.detail in certain)
+    }
+    for code, finding in exceeded.items():
+        condition = message("implicit.limit", limit=code)
+        yield _build_condition_verdict(f"limits.{code}", condition, finding.detail)
 
 
 def _judge_updates(scenario: Scenario, records: Sequence[RunRecord]) -> Iterator[ThresholdResult]:
@@ -231,7 +251,7 @@ def _judge_updates(scenario: Scenario, records: Sequence[RunRecord]) -> Iterator
         violation: Message | None = causes[0].message if causes else None
         if not causes and any("replaced_s" in each.missed_milestones for each in outcomes):
             violation = message("implicit.update_in_progress")
-        yield build_condition_verdict(
+        yield _build_condition_verdict(
             f"services.{service}.updated",
             message("implicit.update", service=service),
             violation,

@@ -12,6 +12,7 @@ from netsim.analysis.advice.bottlenecks.base import BottleneckCandidate, TrialMe
 FINDERS = (
     connections.find_client_pool_bottlenecks,
     connections.find_service_pool_bottlenecks,
+    connections.find_connection_cap_bottlenecks,
     connections.find_port_and_conntrack_limits,
     cpu.find_node_cpu_bottlenecks,
     cpu.find_cpu_limit_bottlenecks,

@@ -3,13 +3,14 @@
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass
-from functools import cached_property
+from dataclasses import dataclass, replace
+from functools import cached_property, reduce
+from itertools import chain
 from typing import Any
 
 from netsim.analysis.advice.change import ScenarioChange
 from netsim.core.cause import Cause
-from netsim.core.messages import Message
+from netsim.core.messages import Message, message
 from netsim.core.time_units import PS_PER_S
 from netsim.network.model.entities import Model
 from netsim.results.metrics.run_metrics import RunMetrics, compute_run_metrics
@@ -40,6 +41,8 @@ class BottleneckCandidate:
             utilization is
             calculated instead of measured.
         is_on_load_generator: Whether it belongs to the clients of a workload, not to the swarm.
+        is_throttling: Whether it delays requests even at a low utilization, as a CPU limit does.
+        parts: If it stands for several limits that are reached together, those limits.
     """
 
     cause_code: str
@@ -50,6 +53,21 @@ class BottleneckCandidate:
     proposed_changes: Sequence[ScenarioChange] = ()
     is_utilization_analytical_estimate: bool = False
     is_on_load_generator: bool = False
+    is_throttling: bool = False
+    parts: tuple[BottleneckCandidate, ...] = ()
+
+    @classmethod
+    def join(cls, parts: Sequence[BottleneckCandidate]) -> BottleneckCandidate:
+        """Return a candidate for several limits, with the cause code and owner of the first."""
+        changes = [part.proposed_changes[0] for part in parts if part.proposed_changes]
+        relief = (part.overrides_that_remove_bottleneck.items() for part in parts)
+        return replace(
+            parts[0],
+            description=message("bottleneck.together", limits=[p.description for p in parts]),
+            overrides_that_remove_bottleneck=dict(chain.from_iterable(relief)),
+            proposed_changes=[reduce(ScenarioChange.combine, changes)] if changes else [],
+            parts=tuple(parts),
+        )
 
     @property
     def is_hardware_resource(self) -> bool:
@@ -63,7 +81,7 @@ class BottleneckCandidate:
         Such a limit, for example a short timeout, has no real utilization. Its `utilization` only
         serves to rank the bottleneck candidates.
         """
-        return self.cause_code in ("backlog", "timeout", "dns", "mtu")
+        return self.cause_code in ("backlog", "timeout", "dns", "mtu", "connections", "open_files")
 
     def has_same_cause(self, other: BottleneckCandidate) -> bool:
         """Return whether both candidates have the same cause code (such as "cpu") and owner."""
@@ -76,6 +94,8 @@ class BottleneckCandidate:
 
         If the resource is not listed, return the first one of the same kind and owner, or None.
         """
+        if self.parts:
+            return self.join([p.find_candidate_for_same_resource(others) or p for p in self.parts])
         similar = list(filter(self.has_same_cause, others))
         identical = [each for each in similar if each.description == self.description]
         return next(iter(identical or similar), None)

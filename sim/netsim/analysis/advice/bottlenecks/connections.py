@@ -1,4 +1,4 @@
-"""Bottleneck candidates: connection pools, ephemeral ports and conntrack tables."""
+"""Bottleneck candidates: connection pools and limits, ephemeral ports and conntrack tables."""
 
 from __future__ import annotations
 
@@ -12,6 +12,10 @@ from netsim.analysis.advice.bottlenecks.base import (
     BottleneckCandidate,
     TrialMeasurements,
 )
+from netsim.analysis.advice.bottlenecks.timeouts import (
+    PLACEHOLDER_UTILIZATION_FOR_RANKING,
+    has_errors,
+)
 from netsim.analysis.advice.change import ScenarioChange
 from netsim.core.messages import Message, message
 from netsim.core.time_units import PS_PER_S
@@ -21,6 +25,8 @@ from netsim.network.limits.connections import (
     check_ephemeral_port_exhaustion,
     check_snat_port_exhaustion,
 )
+from netsim.network.limits.max_connections import find_connection_cap
+from netsim.network.limits.open_files import open_connections_per_task
 from netsim.network.model.entities import Task
 from netsim.results.records.latency_components import COLUMN_BY_LATENCY_COMPONENT
 from netsim.scenario.call_graph import (
@@ -35,6 +41,7 @@ from netsim.scenario.schema.work import ConnectionPolicy
 MAX_POOL_SIZE = 1_000_000
 # The size of the pool that is proposed instead of a new connection for each request.
 PROPOSED_POOL_SIZE = 200
+PROPOSED_OPEN_FILES = 65_536
 
 
 def find_client_pool_bottlenecks(trial: TrialMeasurements) -> Iterator[BottleneckCandidate]:
@@ -178,3 +185,33 @@ def find_port_and_conntrack_limits(trial: TrialMeasurements) -> Iterator[Bottlen
                 ],
                 is_utilization_analytical_estimate=True,
             )
+
+
+def find_connection_cap_bottlenecks(trial: TrialMeasurements) -> Iterator[BottleneckCandidate]:
+    """Yield the limits on connections and open files as candidates if requests were refused."""
+    if not has_errors(trial, "refused"):
+        return
+    demands = open_connections_per_task(trial.model)
+    for name in trial.scenario.endpoints:
+        tasks = trial.model.tasks_of(name)
+        if not tasks or (cap := find_connection_cap(trial.model, tasks[0])) is None:
+            continue
+        old, needed = cap.connections, demands.get(name, 0.0)
+        new = min(MAX_POOL_SIZE, max(2 * old, math.ceil(needed / TARGET_UTILIZATION)))
+        if cap.cause_code == "open_files":
+            key, new = ("ulimits", "nofile"), max(new, PROPOSED_OPEN_FILES)
+            description = message("bottleneck.open_files", service=name, connections=old)
+            step = message("change.open_files", service=name, new=new)
+        else:
+            key = ("work", "connections")
+            description = message("bottleneck.connections", service=name, connections=old)
+            step = message("change.connections", service=name, old=old, new=new)
+        path = (*trial.scenario.get_endpoint_path(name), *key)
+        yield BottleneckCandidate(
+            cap.cause_code,
+            name,
+            description,
+            1.0 if needed > old else PLACEHOLDER_UTILIZATION_FOR_RANKING,
+            {path: MAX_POOL_SIZE},
+            [ScenarioChange.from_keys_and_value([path], new, step)],
+        )

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import math
 from collections.abc import Iterator
+from statistics import fmean
 from typing import Any
 
 from netsim.analysis.advice.bottlenecks.base import (
@@ -25,6 +26,8 @@ MAX_RECOMMENDED_CORES = 64
 MAX_NODE_CORES = 1024
 MAX_HYPERVISOR_CORES = 4096
 CPU_LIMIT_STEP_CORES = 0.01
+# Throttling in this fraction of the quota periods can show in the p99 latency.
+MIN_THROTTLED_FRACTION = 0.01
 
 
 def find_node_cpu_bottlenecks(trial: TrialMeasurements) -> Iterator[BottleneckCandidate]:
@@ -197,24 +200,41 @@ def find_cpu_limit_bottlenecks(trial: TrialMeasurements) -> Iterator[BottleneckC
     """Yield a bottleneck candidate for each service's CPU limit, based on its busiest task."""
     for name, service in trial.scenario.services.items():
         cpus, tasks = service.resources.limits.cpus, trial.model.services.get(name, [])
-        if cpus is None or not tasks:
+        if cpus is None or not tasks or name not in trial.records[0].endpoints:
             continue
         rates = [trial.get_task_rps(task.name) for task in tasks]
         # The highest of many equal rates is too high by about two standard errors.
         noise_rps = 2 * math.sqrt(max(rates) / trial.duration_s / len(trial.records))
         rps = max(math.fsum(rates) / len(rates), max(rates) - noise_rps)
         demand = (rps * service.work.cpu.mean / PS_PER_S + service.work.background_threads) / cpus
+        # The measurement includes the work of routes and of the kernel, but cannot exceed 1.
+        limits = (f"{task.name}/cpu_limit" for task in tasks)
+        demand = max(demand, fmean(map(trial.metrics.resources.get_utilization, limits)))
+        throttled = fmean(run.endpoints[name].throttled_fraction for run in trial.records)
         scale = trial.compute_scale_up_factor(
             min(demand, 1.0) if trial.load_to_capacity_ratio > 1 else demand
         )
-        new = math.ceil(10 * cpus * max(scale, 1.5)) / 10
+        sizes = [math.ceil(10 * cpus * max(scale, 1.5)) / 10]
+        is_throttling = throttled >= MIN_THROTTLED_FRACTION and any(rates)
+        if is_throttling and demand < TARGET_UTILIZATION:
+            # Bursts are throttled, and a thread runs unhindered only with a whole CPU.
+            sizes = sorted({max(1.0, 2 * cpus), max(2.0, 4 * cpus)})
         path = ("services", name, "resources", "limits", "cpus")
-        step = message("change.cpu_limit", service=name, old=cpus, new=new)
+        changes = [
+            ScenarioChange.from_keys_and_value(
+                [path],
+                new,
+                message("change.cpu_limit", service=name, old=cpus, new=new),
+                f'"{new:g}"',
+            )
+            for new in sizes
+        ]
         yield BottleneckCandidate(
             "cpu_limit",
             name,
             message("bottleneck.cpu_limit", service=name, replicas=len(tasks), cpus=cpus),
             demand,
             {path: None},
-            [ScenarioChange.from_keys_and_value([path], new, step, f'"{new:g}"')],
+            changes,
+            is_throttling=is_throttling,
         )

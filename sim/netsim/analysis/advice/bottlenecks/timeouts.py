@@ -33,7 +33,8 @@ def _compute_error_rate(trial: TrialMeasurements, workload: str, *errors: str) -
     return sum(metrics.errors.get(error, 0) for error in errors) / finished if finished else 0.0
 
 
-def _has_errors(trial: TrialMeasurements, *errors: str) -> bool:
+def has_errors(trial: TrialMeasurements, *errors: str) -> bool:
+    """Return whether more than 1% of the requests of some workload ended with these errors."""
     rates = (_compute_error_rate(trial, name, *errors) for name in trial.scenario.load)
     return any(rate > MIN_ERROR_RATE_FOR_BOTTLENECK for rate in rates)
 
@@ -46,7 +47,7 @@ def find_timeout_bottlenecks(trial: TrialMeasurements) -> Iterator[BottleneckCan
             and _compute_error_rate(trial, name, "timeout") > MIN_ERROR_RATE_FOR_BOTTLENECK
         ):
             yield _build_timeout_bottleneck_candidate(("load", name, "timeout"), load.timeout, None)
-    if _has_errors(trial, "timeout", "refused", "reset"):
+    if has_errors(trial, "timeout", "refused", "reset"):
         for name, service in trial.scenario.services.items():
             for call_path, call in iter_calls(service):
                 if call.timeout is not None:
@@ -83,7 +84,7 @@ def find_dns_query_loss_bottlenecks(trial: TrialMeasurements) -> Iterator[Bottle
         for record in trial.records
         for workload in record.workloads.values()
     )
-    if not (has_race or has_retries or _has_errors(trial, "dns")):
+    if not (has_race or has_retries or has_errors(trial, "dns")):
         return
     paths: list[PathTuple] = [
         ("services", name, *call_path, "dns")

@@ -30,6 +30,7 @@ from netsim.simulation.dataplane.keys import (
     derive_key,
     hash_name,
 )
+from netsim.simulation.dataplane.random_streams import DistributionKind
 from netsim.simulation.dataplane.request_stats import (
     COLUMN_ATTEMPT_COUNT,
     COLUMN_BYTES,
@@ -472,6 +473,10 @@ def schedule_closed_loop_user_request(
         THINK_TIME_RANDOM_KEY,
         index,
     )
+    is_constant = workload.think_time_distribution == DistributionKind.CONSTANT
+    if index == 0 and user_index > 0 and is_constant:
+        # Otherwise all users would send at the same instants for the whole run.
+        think_ps = int(think_ps * draw_uniform(run, key, THINK_TIME_RANDOM_KEY))
     time_ps = max(run.now_ps, workload.start_ps) + think_ps + extra_delay_ps
     if time_ps < workload.end_ps:
         key = derive_key(key, DerivedRandomKeyTag.ARRIVAL, index)

@@ -1,0 +1,55 @@
+"""Detects a retry storm: retries that keep a swarm overloaded after the trigger is gone.
+
+This is a metastable failure (Bronson et al., HotOS 2021). Failures at the end of a run are blamed
+on retries only if they disappear when the same run is repeated without retries.
+"""
+
+from __future__ import annotations
+
+from netsim.analysis.advice.fault_impact import FaultRemedyExperiment
+from netsim.analysis.advice.remedies import propose_no_retries
+from netsim.core.cause import Cause
+from netsim.core.messages import message
+from netsim.results.records.run_record import RunRecord
+from netsim.results.schema.summary import Recommendation
+from netsim.scenario.schema.root import Scenario
+
+#: The part of a run, at its end, in which requests must still fail.
+FINAL_FRACTION_OF_RUN = 0.1
+MIN_FINAL_ERROR_RATE = 0.05
+#: Without retries, at most this fraction of those errors may remain.
+MAX_ERRORS_LEFT_FRACTION = 0.25
+
+
+def find_retry_storm(experiment: FaultRemedyExperiment) -> tuple[Cause, Recommendation] | None:
+    """Return the cause and the simulated fix of a retry storm, or None if there is none."""
+    scenario = experiment.scenario
+    change = next(propose_no_retries(scenario), None)
+    error_rate = _measure_final_error_rate(experiment.records[0])
+    if change is None or error_rate < MIN_FINAL_ERROR_RATE or not _has_trigger(scenario):
+        return None
+    after = experiment.run_variant(change.apply_to(scenario))
+    limit = MAX_ERRORS_LEFT_FRACTION * error_rate
+    if after is None or _measure_final_error_rate(after.records[0]) > limit:
+        return None
+    clients = list(dict.fromkeys(str(path[1]) for path in change.values_by_key_path))
+    text = message("impact.retry_storm", clients=clients, error_rate=error_rate)
+    cause = Cause(code="retry_storm", where=clients[0], message=text)
+    return cause, experiment.recommend(change, after, None)
+
+
+def _has_trigger(scenario: Scenario) -> bool:
+    """Return whether the scenario has a fault, an operation or a peak in its load."""
+    profiles = (load.rate.points for load in scenario.load.values() if load.rate)
+    has_peak = any(points[-1][1] < max(rate for _, rate in points) for points in profiles)
+    return has_peak or scenario.has_task_changes
+
+
+def _measure_final_error_rate(record: RunRecord) -> float:
+    """Return the highest fraction of any workload's last requests that did not succeed."""
+    rates = [0.0]
+    for workload in record.workloads.values():
+        outcomes = workload.outcome_counts_by_start_slice
+        final = outcomes[int(len(outcomes) * (1 - FINAL_FRACTION_OF_RUN)) :].sum(axis=0)
+        rates.append(float(final[1:].sum() / max(1, final.sum())))
+    return max(rates)
