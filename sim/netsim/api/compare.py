@@ -23,7 +23,7 @@ if TYPE_CHECKING:
 
 
 class Comparison(ComparisonData, JsonDocument):
-    """The result of `netsim.compare`. `regressions` lists the metrics that got worse."""
+    """The result of `netsim.compare`. `regression` says whether anything got worse."""
 
     @property
     def frame(self) -> pd.DataFrame:
@@ -50,13 +50,15 @@ def compare(
     seed: int | None = None,
     runs: int | None = None,
     engine: str = "auto",
+    advice: str | None = None,
     execution: Execution | None = None,
     progress: ProgressCallbacks | None = None,
 ) -> Comparison:
     """Test every metric for a significant change from `a` to `b`.
 
     Scenarios are simulated with common random numbers. By default, a scenario that is compared
-    with a result uses that result's seed, run count and engine, and two scenarios use those of `a`.
+    with a result uses that result's seed, run count, engine and advice level, and two scenarios
+    use those of `a`.
 
     Args:
         a: The baseline: a `Result`, a `Scenario`, or the path of a scenario file, a stack file, a
@@ -66,6 +68,8 @@ def compare(
         seed: The random seed for the sides that are simulated.
         runs: The number of runs for the sides that are simulated.
         engine: The simulation engine, as for `netsim.run`.
+        advice: The effort spent on the maximum load and the failure matrix, as for `netsim.run`.
+            With "none", they are not compared.
         execution: The number of processes or a Dask address. This does not affect the results.
         progress: Functions that receive progress updates.
 
@@ -91,6 +95,7 @@ def compare(
             seed=seed,
             runs=runs,
             engine=engine,
+            advice=advice,
             execution=execution,
             progress=progress,
         )

@@ -43,6 +43,15 @@ def compare_scenarios(
             "Comparison options",
         ),
     ] = FailCondition.NOTHING,
+    advice: Annotated[
+        str | None,
+        declare_option(
+            "--advice LEVEL",
+            "Effort spent on the max load and the failure matrix: none, quick or full. Default: "
+            "quick.",
+            "Comparison options",
+        ),
+    ] = None,
     set_values: options.SetOverrideOption = None,
     add_values: options.AddOverrideOption = None,
     runs: options.RunsOption = None,
@@ -60,8 +69,9 @@ def compare_scenarios(
     """Compare two scenarios or results and detect regressions.
 
     A regression is a metric that is more than 1% worse, where the difference is statistically
-    significant. --set and --add change only AFTER. Both sides use the same random numbers. If
-    one side is a saved result, its seed, run count and engine are reused.
+    significant; a lower max load; a worse failure matrix; a threshold that is no longer met; or a
+    new error or warning. --set and --add change only AFTER. Both sides use the same random
+    numbers. If one side is a saved result, its seed, run count, engine and advice level are reused.
 
     Examples:
         netsim compare before.yaml after.yaml --fail-on regression
@@ -80,6 +90,7 @@ def compare_scenarios(
             seed=seed,
             runs=runs,
             engine=engine,
+            advice=advice,
             execution=options.build_execution_settings(jobs),
             progress=progress,
         )
@@ -93,4 +104,4 @@ def compare_scenarios(
         output_format,
         quiet=quiet,
     )
-    raise typer.Exit(ExitCode.FAIL if is_gate and comparison.regressions else ExitCode.OK)
+    raise typer.Exit(ExitCode.FAIL if is_gate and comparison.regression else ExitCode.OK)

@@ -5,6 +5,7 @@ from __future__ import annotations
 import math
 from collections import defaultdict
 from collections.abc import Iterator, Sequence
+from statistics import fmean
 from typing import NamedTuple, get_args
 
 from netsim.analysis.compare.input_diff import list_docker_engine_changes, list_input_changes
@@ -17,14 +18,27 @@ from netsim.analysis.compare.result import (
     InputChange,
     MetricChange,
 )
+from netsim.analysis.compare.summary_diff import (
+    CAPACITY_METRIC,
+    list_new_failures,
+    list_new_findings,
+    list_summary_changes,
+)
 from netsim.core.errors import ResultError
 from netsim.core.messages import Message, message
 from netsim.core.metrics import COMPARED_METRICS
 from netsim.core.stats.compare import PerRunValues, adjust_p_values_holm, compare_means
 from netsim.results.result import ResultData
+from netsim.results.thresholds.verdict import CLEAR_FAILURE_FACTOR
 
 #: Metrics that are listed near the top even if they did not change.
-HEADLINE_METRIC_SUFFIXES = (".latency.p99", ".errors", ".throughput", ".completion_rate")
+HEADLINE_METRIC_SUFFIXES = (
+    ".latency.p99",
+    ".errors",
+    ".throughput",
+    ".completion_rate",
+    CAPACITY_METRIC,
+)
 #: These follow the load. If the load differs, the completion rate is judged in their place.
 _LOAD_DEPENDENT_METRICS = ("throughput", "goodput")
 _FAILOVER_TIME_FIELDS = (
@@ -37,12 +51,20 @@ _FAILOVER_TIME_FIELDS = (
     "takeover_s",
     "outage_s",
 )
+#: Small counts of errors double by chance, and so does the latency of a few slow requests.
+_CLEAR_DIFFERENCE_BY_METRIC = {"errors": 0.01, "outage": 5.0, "latency.p999": None}
+#: All runs of one side exceed all of the other by chance in 1 of 70 cases with this many runs.
+_MIN_RUNS_TO_COMPARE_MEANS = 4
 #: Nodes and resources below this utilization in both results are left out.
 _MIN_UTILIZATION_TO_COMPARE = 0.01
 
 
 class _MetricSamplePair(NamedTuple):
-    """One metric's per-run values in each of the two results that are being compared."""
+    """One metric's per-run values in each of the two results that are being compared.
+
+    `clear_difference` is the smallest difference that can count without being statistically
+    significant. It is None for a metric that varies too much between runs.
+    """
 
     metric: str
     unit: str
@@ -50,6 +72,7 @@ class _MetricSamplePair(NamedTuple):
     samples_b: PerRunValues
     higher_is_worse: bool = True
     can_be_regression: bool = True
+    clear_difference: float | None = None
 
 
 def compare_results(
@@ -80,6 +103,7 @@ def compare_results(
     ]
     # Separate corrections keep thousands of resources from weakening the tests that matter.
     differences = [
+        *list_summary_changes(a.summary, b.summary),
         *_run_significance_tests([pair for pair in pairs if pair.can_be_regression], paired=paired),
         *_run_significance_tests(
             [pair for pair in pairs if not pair.can_be_regression], paired=paired
@@ -96,6 +120,8 @@ def compare_results(
         upgrade=list_docker_engine_changes(a, b),
         inputs=inputs,
         differences=tuple(sorted(differences, key=_get_change_sort_key)),
+        new_failures=tuple(list_new_failures(a, b)),
+        new_findings=tuple(list_new_findings(a, b)),
         results=(a, b),
     )
 
@@ -118,6 +144,7 @@ def _pair_workload_metrics_across_results(
                     can_be_regression=not (
                         has_other_load and metric.name in _LOAD_DEPENDENT_METRICS
                     ),
+                    clear_difference=_CLEAR_DIFFERENCE_BY_METRIC.get(metric.name, 0.0),
                 )
         if has_other_load and workload in b.workload_metrics:
             rates = _list_completion_rates(a, workload), _list_completion_rates(b, workload)
@@ -209,12 +236,30 @@ def _run_significance_tests(
             higher_is_worse=pair.higher_is_worse,
             can_be_regression=pair.can_be_regression,
         )
-        yield metric.model_copy(update={"verdict": _classify_metric_change(metric)})
+        yield metric.model_copy(update={"verdict": _classify_metric_change(metric, pair)})
 
 
-def _classify_metric_change(metric: MetricChange) -> ChangeVerdict:
+def _is_too_large_for_noise(pair: _MetricSamplePair) -> bool:
+    """Return whether a workload metric at least doubled or halved, in all runs alike.
+
+    With few runs, the t-test misses such a change if its size varies from run to run.
+    """
+    sides = ([x for x in side if x is not None] for side in (pair.samples_a, pair.samples_b))
+    low, high = sorted(sides, key=lambda values: min(values, default=0.0))
+    if pair.clear_difference is None or not (low and high):
+        return False
+    if min(len(low), len(high)) < _MIN_RUNS_TO_COMPARE_MEANS:
+        smaller, larger = max(low), min(high)
+    else:
+        smaller, larger = fmean(low), fmean(high)
+    is_large = larger > max(CLEAR_FAILURE_FACTOR * smaller, smaller + pair.clear_difference)
+    return is_large and min(high) > max(low)
+
+
+def _classify_metric_change(metric: MetricChange, pair: _MetricSamplePair) -> ChangeVerdict:
     is_significant = metric.p_adjusted is not None and metric.p_adjusted < SIGNIFICANCE_LEVEL
-    if is_significant and metric.effect_size > MAX_NEGLIGIBLE_RELATIVE_CHANGE:
+    is_large = metric.effect_size > MAX_NEGLIGIBLE_RELATIVE_CHANGE
+    if (is_significant and is_large) or _is_too_large_for_noise(pair):
         return (
             "changed"
             if not metric.can_be_regression
@@ -245,7 +290,9 @@ def _get_change_sort_key(metric: MetricChange) -> tuple[bool, int, int, float, s
 
     Workload metrics come first, then failover times, then utilization. Minor changes come last.
     """
-    section = {"failover": 1, "nodes": 2, "resources": 2}.get(metric.metric.partition(".")[0], 0)
+    section = {"failure_matrix": 1, "failover": 1, "nodes": 2, "resources": 2}.get(
+        metric.metric.partition(".")[0], 0
+    )
     severity = get_args(ChangeVerdict).index(metric.verdict)
     return is_minor_change(metric), section, severity, -metric.effect_size, metric.metric
 
@@ -259,6 +306,12 @@ def _list_comparison_caveats(a: ResultData, b: ResultData) -> Iterator[Message]:
         yield message("analysis.single_run")
     elif paired and a.manifest.runs != b.manifest.runs:
         yield message("analysis.run_counts_differ", runs=runs)
+    for is_matrix, has_a, has_b in (
+        (False, a.summary.capacity, b.summary.capacity),
+        (True, a.summary.failure_matrix, b.summary.failure_matrix),
+    ):
+        if bool(has_a) != bool(has_b):
+            yield message("analysis.not_compared", is_matrix=is_matrix, is_in_first=bool(has_a))
     services_a, services_b = ({spec.name for spec in side.setup.services} for side in (a, b))
     if services_a and services_b and services_a.isdisjoint(services_b):
         yield message("analysis.no_common_service")

@@ -11,6 +11,7 @@ from netsim.analysis.result_base import AnalysisModel
 from netsim.core.messages import Message
 from netsim.core.stats.intervals import Estimate, RoundedFloat
 from netsim.results.result import ResultData
+from netsim.scenario.findings import Finding
 
 #: The significance level, which applies to all metrics of a comparison together.
 SIGNIFICANCE_LEVEL = 0.01
@@ -43,8 +44,8 @@ class MetricChange(AnalysisModel):
         relative: The difference as a fraction of `a`. It is unknown if `a` is 0.
         p_adjusted: The two-sided p-value after Holm's correction. None with a single run.
         verdict: "worse" or "better" ("changed" unless `can_be_regression`) if the change is
-            significant
-            and larger than 1%; "same" if its whole interval is within 1%; otherwise "unclear".
+            significant and larger than 1%, or too large to be noise;
+            "same" if its whole interval is within 1%; otherwise "unclear".
         higher_is_worse: Whether an increase is a regression.
         can_be_regression: Whether the metric can be a regression. The utilization of a single node
             or
@@ -97,6 +98,9 @@ class ComparisonData(AnalysisModel):
         upgrade: Relevant differences between the Docker Engine releases, if those differ.
         inputs: The scenario keys and options that differ.
         differences: The changes of all metrics, most important first.
+        new_failures: The thresholds that only the second result fails, and the node failures and
+            updates from which only the first recovers.
+        new_findings: The errors and warnings that only the second result has.
         warnings: Deprecated keys in the scenarios.
         results: The two results. They are not part of the JSON.
     """
@@ -111,6 +115,8 @@ class ComparisonData(AnalysisModel):
     upgrade: tuple[Message, ...]
     inputs: tuple[InputChange, ...]
     differences: tuple[MetricChange, ...]
+    new_failures: tuple[Message, ...] = ()
+    new_findings: tuple[Finding, ...] = ()
     warnings: tuple[Message, ...] = ()
     results: tuple[ResultData, ResultData] = Field(exclude=True, repr=False)
 
@@ -122,5 +128,5 @@ class ComparisonData(AnalysisModel):
     @computed_field  # type: ignore[prop-decorator]
     @property
     def regression(self) -> bool:
-        """Whether there is at least one regression."""
-        return bool(self.regressions)
+        """Whether a metric is worse, or there is a new failure or finding."""
+        return bool(self.regressions or self.new_failures or self.new_findings)

@@ -28,6 +28,7 @@ def compare(
     seed: int | None,
     runs: int | None,
     engine: str,
+    advice: str | None,
     execution: Execution | None,
     progress: ProgressCallbacks | None,
 ) -> ComparisonData:
@@ -43,15 +44,17 @@ def compare(
     callbacks = progress or ProgressCallbacks()
 
     def simulate(scenario: Scenario, other: ResultData | Scenario, position: int) -> ResultData:
-        """Simulate a scenario, by default with the seed, runs and engine of the result `other`."""
+        """Simulate a scenario, by default with the settings of the result `other`."""
         template = other.manifest if isinstance(other, ResultData) else None
+        command = template and template.command
         on_progress = callbacks.on_progress
         return run(
             scenario,
             seed=template.seed if template and seed is None else seed,
             runs=template.runs if template and runs is None else runs,
             engine=template.engine if template and engine == "auto" and scenario.load else engine,
-            advice="none",
+            advice=command.advice if command and advice is None else advice,
+            failure_matrix=command.failure_matrix if command else True,
             execution=execution,
             progress=replace(
                 callbacks,

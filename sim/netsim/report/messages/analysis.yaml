@@ -41,6 +41,13 @@ seeds_differ: >-
   may go undetected.
 single_run: A single run cannot separate a change from random noise. Use --runs 5 or more.
 run_counts_differ: Only the first {{ runs }} runs of each side are compared.
+not_compared: >-
+  The {{ "failure matrix" if is_matrix else "max load" }} was not compared, because only the
+  {{ "first" if is_in_first else "second" }} result has one.
+lasting_failure: >-
+  After {{ "the loss of" if is_node else "an update of" }} {{ "the leader" if is_node and target == "leader" else target }},
+  {{ "requests now keep failing" if is_ongoing else "the swarm no longer recovers" }}{{ ": " ~ cause if cause }}.
+threshold_fails: "This threshold is no longer met: {{ threshold }}."
 no_common_service: The two sides have no service in common, so they may be different applications.
 unmatched_workloads: "Not compared, because only one side has them: {{ workloads | listed }}."
 engine_change: "{{ subject }} {{ after }} (with {{ old_releases }}: {{ before }})"

@@ -2,10 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
-
 from netsim.analysis.compare.diff import is_minor_change
 from netsim.analysis.compare.result import ComparisonData, InputChange, MetricChange
+from netsim.analysis.compare.summary_diff import CAPACITY_METRIC, list_new_findings
 from netsim.core.formatting import (
     MISSING_VALUE_TEXT,
     format_count,
@@ -15,7 +14,6 @@ from netsim.core.formatting import (
 )
 from netsim.core.metrics import WORKLOAD_METRICS
 from netsim.report.messages import render
-from netsim.report.presentation.failure_matrix import find_worst_node_failure
 from netsim.report.text.layout import format_section, format_table
 from netsim.report.text.markdown import escape_markdown, format_markdown_table
 from netsim.report.text.page import (
@@ -56,7 +54,7 @@ def render_comparison_text(
         _select_metric_changes_to_show(comparison, verbose=verbose)
     )
     word, sentence = describe_verdict(comparison)
-    if comparison.regressions and not is_gate:
+    if comparison.regression and not is_gate:
         word, sentence = "DONE", f"{sentence} Pass --fail-on regression to exit with code 99."
     return format_command_output(
         describe_header(comparison),
@@ -71,6 +69,7 @@ def render_comparison_text(
             build_table(comparison, verbose=verbose).format(right=(2, 3, 4)),
             f"  {hidden_metrics} more (-v lists them)" if hidden_metrics else "",
         ),
+        format_notes(list_new_problems(comparison), "NEW PROBLEMS"),
         format_notes(list_notes(comparison)),
         verdict=(word, sentence),
         report_path=report_path,
@@ -88,7 +87,11 @@ def render_comparison_markdown(comparison: ComparisonData) -> str:
         )
         for change in comparison.inputs[:MAX_CHANGED_INPUTS_SHOWN]
     ]
-    notes = [*map(render, comparison.upgrade), *list_notes(comparison)]
+    notes = [
+        *list_new_problems(comparison),
+        *map(render, comparison.upgrade),
+        *list_notes(comparison),
+    ]
     blocks = (
         f"## netsim: {escape_markdown(comparison.a)} → {escape_markdown(comparison.b)}",
         f"**{word}** {escape_markdown(sentence)}",
@@ -111,11 +114,15 @@ def describe_header(comparison: ComparisonData) -> str:
 def describe_verdict(comparison: ComparisonData) -> tuple[str, str]:
     """Return the verdict of a comparison and a short explanation of it.
 
-    The verdict is FAIL if any metric regressed, and PASS otherwise.
+    The verdict is FAIL if there is any regression, and PASS otherwise.
     """
-    if worse := comparison.regressions:
+    if comparison.regression:
+        worse = comparison.regressions
         names = join_with_conjunction(map(label_metric, worse), limit=2)
-        return "FAIL", f"{format_count(len(worse), 'regression')}: {names}."
+        parts = [f"{format_count(len(worse), 'regression')}: {names}."] if worse else []
+        if count := len(comparison.new_failures) + len(comparison.new_findings):
+            parts.append(f"{format_count(count, 'new problem')}.")
+        return "FAIL", " ".join(parts)
     if suspects := [change for change in comparison.differences if change.is_possible_regression]:
         names = join_with_conjunction(map(label_metric, suspects), limit=2)
         return "PASS", f"No significant regression, but {names} may be worse. Increase --runs."
@@ -124,23 +131,34 @@ def describe_verdict(comparison: ComparisonData) -> tuple[str, str]:
     return "PASS", f"No regressions.{improved}"
 
 
-def list_notes(comparison: ComparisonData) -> list[str]:
-    """Return the notes to show below a comparison of two results.
+def list_new_problems(comparison: ComparisonData) -> list[str]:
+    """Return a sentence for each failure and finding that only the second result has."""
+    hostnames = comparison.results[1].summary.hostnames
+    return [
+        *(replace_node_names(render(each), hostnames) for each in comparison.new_failures),
+        *(f"New finding [{each.code}]: {render(each.detail)}" for each in comparison.new_findings),
+    ]
 
-    They include caveats about the comparison, and each stack file problem that only one of the two
-    results has.
-    """
-    old, new = ({finding.detail for finding in side.findings} for side in comparison.results)
+
+def list_notes(comparison: ComparisonData) -> list[str]:
+    """Return the caveats of a comparison, and the findings that the second result has resolved."""
+    before, after = comparison.results
+    resolved = list_new_findings(after, before)
     return [
         *map(render, comparison.notes),
-        *sorted(f"New finding: {render(detail)}" for detail in new - old),
-        *sorted(f"Resolved finding: {render(detail)}" for detail in old - new),
+        *(f"Resolved finding: {render(each.detail)}" for each in resolved),
     ]
 
 
 def label_metric(change: MetricChange) -> str:
     """Return a metric's name for people, such as `p99 latency of users`."""
     owner, _, name = change.metric.partition(".")
+    if change.metric == CAPACITY_METRIC:
+        return "max load"
+    if owner == "failure_matrix":
+        case, _, name = name.rpartition(".")
+        event = "if a node fails" if case == "node" else f"in an {case.replace('.', ' of ', 1)}"
+        return f"{'error duration' if name == 'errors_for' else 'failed requests'} {event}"
     if owner == "nodes" and change.can_be_regression:
         return f"CPU usage of {name.removesuffix('-*.cpu')} nodes"
     is_workload = owner != "failover" and name in _LABEL_BY_METRIC
@@ -153,7 +171,7 @@ def build_table(comparison: ComparisonData, *, verbose: bool = False) -> Formatt
     By default, only the main changes are listed. With `verbose`, all changes are listed with their
     confidence intervals.
     """
-    rows = list(_iter_capacity_and_node_failure_rows(comparison))
+    rows = []
     for change in _select_metric_changes_to_show(comparison, verbose=verbose):
         relative, note = change.relative, _NOTE_BY_VERDICT.get(change.verdict, "")
         if verbose and relative.low is not None and relative.low != relative.high:
@@ -194,33 +212,6 @@ def _get_pass_fail_label_for_change(change: MetricChange) -> str:
     if change.is_possible_regression:
         return "INCONCLUSIVE"
     return "FAIL" if change.verdict == "worse" else "PASS" if change.can_be_regression else ""
-
-
-def _iter_capacity_and_node_failure_rows(comparison: ComparisonData) -> Iterator[tuple[str, ...]]:
-    """Yield table rows that compare the capacity and the node failure impact of two results.
-
-    A row is left out unless both results contain its value. Only saved results can contain them.
-    """
-    summaries = [result.summary for result in comparison.results]
-    max_loads = [s.capacity.rps.value if s.capacity else None for s in summaries]
-    failed = [
-        row.failed_requests.value if row else None
-        for row in map(find_worst_node_failure, comparison.results)
-    ]
-    for label, unit, (a, b) in (
-        ("max load", "/s", max_loads),
-        ("failed requests if a node fails", "", failed),
-    ):
-        if a is not None and b is not None:
-            change = "none" if a == b else format_signed_percent(b / a - 1 if a else None)
-            yield (
-                "",
-                label,
-                format_quantity(a, unit),
-                format_quantity(b, unit),
-                change,
-                "not judged",
-            )
 
 
 def _format_changed_input_row(change: InputChange) -> tuple[str, str]:

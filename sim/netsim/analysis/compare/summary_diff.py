@@ -1,0 +1,179 @@
+"""Compares what the trials found for two results: max load, failure matrix and new problems.
+
+These figures come from few runs and are not paired, so they are judged by their confidence
+intervals and by a minimum effect, not by a significance test.
+"""
+
+from __future__ import annotations
+
+import math
+from collections import Counter
+from collections.abc import Iterator, Sequence
+
+from netsim.analysis.compare.result import ChangeVerdict, MetricChange
+from netsim.core.messages import Message, message
+from netsim.core.stats.intervals import Estimate
+from netsim.results.result import ResultData
+from netsim.results.schema.failure_matrix import FailureImpact
+from netsim.results.schema.summary import Summary
+from netsim.scenario.findings import Finding, find_new_findings
+
+CAPACITY_METRIC = "capacity.rps"
+#: If the confidence intervals of the max load do not overlap, it must change by this factor...
+MIN_CAPACITY_FACTOR = 1.05
+#: ...and otherwise by this one.
+CLEAR_CAPACITY_FACTOR = 1.5
+#: The same for the impact of a failure. The time to detect a dead node varies by a factor of two.
+MIN_IMPACT_FACTOR, CLEAR_IMPACT_FACTOR = 2.0, 4.0
+#: A smaller impact counts as this many seconds of errors, or as the requests of that time.
+MIN_IMPACT_S = 0.25
+
+
+def list_summary_changes(a: Summary, b: Summary) -> Iterator[MetricChange]:
+    """Yield the changes of the max load and of the failure matrix, if both results have them."""
+    if a.capacity and b.capacity:
+        before, after = _get_capacity_bounds(a.capacity.rps), _get_capacity_bounds(b.capacity.rps)
+        # Lower is worse, so the sides are swapped.
+        verdict = _judge(after, before, MIN_CAPACITY_FACTOR, CLEAR_CAPACITY_FACTOR)
+        yield _build_change(CAPACITY_METRIC, "/s", before, after, verdict, higher_is_worse=False)
+    for case, rows_a, rows_b in _pair_failure_cases(a, b):
+        for metric, unit in (("errors_for", "s"), ("failed_requests", "")):
+            before, after = (_get_worst_impact(rows, metric) for rows in (rows_a, rows_b))
+            verdict = "unclear"
+            # Errors that never end grow with the time for which they were observed.
+            if not any(row.is_ongoing for row in (*rows_a, *rows_b)):
+                # More load alone fails more requests.
+                rps_a, rps_b = (1 if unit else side.load_rps or 1 for side in (a, b))
+                verdict = _judge(
+                    _to_seconds(before, rps_a),
+                    _to_seconds(after, rps_b),
+                    MIN_IMPACT_FACTOR,
+                    CLEAR_IMPACT_FACTOR,
+                )
+            yield _build_change(f"failure_matrix.{case}.{metric}", unit, before, after, verdict)
+
+
+def _get_capacity_bounds(rps: Estimate) -> Estimate:
+    """Return the max load. If no load failed, it is at least the highest load that passed."""
+    return Estimate(rps.low or 0.0, rps.low, math.inf) if rps.value is None else rps
+
+
+def _pair_failure_cases(
+    a: Summary, b: Summary
+) -> Iterator[tuple[str, list[FailureImpact], list[FailureImpact]]]:
+    """Yield the name and the rows of each case that both results simulated.
+
+    All node failures are one case, because a change can move tasks to other nodes.
+    """
+    sides: tuple[dict[str, list[FailureImpact]], ...] = ({}, {})
+    for rows, summary in zip(sides, (a, b), strict=True):
+        for row in summary.failure_matrix:
+            case = "node" if row.kind == "node" else f"update.{row.target}"
+            rows.setdefault(case, []).append(row)
+    yield from ((case, rows, sides[1][case]) for case, rows in sides[0].items() if case in sides[1])
+
+
+def _get_worst_impact(rows: Sequence[FailureImpact], metric: str) -> Estimate:
+    estimates = [
+        row.errors_for_s if metric == "errors_for" else row.failed_requests for row in rows
+    ]
+    return max(estimates, key=lambda estimate: estimate.value or 0.0)
+
+
+def _to_seconds(impact: Estimate, per_s: float) -> Estimate:
+    """Convert an impact to seconds, of at least `MIN_IMPACT_S`."""
+    value, low, high = (
+        None if end is None else max(end / per_s, MIN_IMPACT_S)
+        for end in (impact.value, impact.low, impact.high)
+    )
+    return Estimate(value, low, high)
+
+
+def _judge(
+    before: Estimate, after: Estimate, min_factor: float, clear_factor: float
+) -> ChangeVerdict:
+    """Judge the change of a figure for which higher is worse."""
+
+    def is_higher(this: Estimate, other: Estimate) -> bool:
+        value, reference = this.value or 0.0, other.value or 0.0
+        if other.high == math.inf or value <= min_factor * reference:
+            return False
+        is_apart = this.low is not None and other.high is not None and this.low > other.high
+        return is_apart or value > clear_factor * reference
+
+    if is_higher(after, before):
+        return "worse"
+    if is_higher(before, after):
+        return "better"
+    return "same" if before.value == after.value else "unclear"
+
+
+def _build_change(
+    metric: str,
+    unit: str,
+    before: Estimate,
+    after: Estimate,
+    verdict: ChangeVerdict,
+    *,
+    higher_is_worse: bool = True,
+) -> MetricChange:
+    old, new = before.value or 0.0, after.value or 0.0
+    return MetricChange(
+        metric=metric,
+        unit=unit,
+        a=old,
+        b=new,
+        difference=Estimate(new - old),
+        relative=Estimate(new / old - 1 if old else None),
+        verdict="same" if old == new else verdict,
+        higher_is_worse=higher_is_worse,
+    )
+
+
+def list_new_failures(a: ResultData, b: ResultData) -> Iterator[Message]:
+    """Yield the thresholds that only `b` fails, and the failures that only `a` recovers from."""
+    for case, rows_a, rows_b in _pair_failure_cases(a.summary, b.summary):
+        before, after = (max(rows, key=_rank_lasting_harm) for rows in (rows_a, rows_b))
+        if _rank_lasting_harm(after) > _rank_lasting_harm(before):
+            yield message(
+                "analysis.lasting_failure",
+                is_node=case == "node",
+                target=after.target,
+                is_ongoing=after.is_ongoing,
+                cause=after.cause and after.cause.message,
+            )
+    met = {threshold.text for threshold in a.thresholds if threshold.status == "pass"}
+    for threshold in b.thresholds:
+        if threshold.status == "fail" and (
+            threshold.text in met or (threshold.implicit and a.status == "pass")
+        ):
+            yield message(
+                "analysis.threshold_fails", threshold=threshold.implicit or threshold.text
+            )
+
+
+def _rank_lasting_harm(row: FailureImpact) -> tuple[bool, bool]:
+    return row.is_ongoing, row.outcome in ("degraded", "not_recovered")
+
+
+def list_new_findings(a: ResultData, b: ResultData) -> list[Finding]:
+    """Return the errors and warnings about the input that only `b` has.
+
+    A finding is not new if `a` has it for a service or node group that `b` has renamed.
+    """
+    names = {each.name for each in b.setup.services} | {each.group for each in b.setup.nodes}
+    renamed = Counter(
+        code
+        for finding in find_new_findings(b.findings, a.findings)
+        for code, subject in finding.keys
+        if subject and subject not in names
+    )
+    known = {key for finding in a.findings for key in finding.keys}
+    findings = []
+    for finding in find_new_findings(a.findings, b.findings):
+        added = len(finding.keys - known)
+        if 0 < added <= renamed[finding.code]:
+            renamed[finding.code] -= added
+        elif finding.severity != "note" and finding.kind.group != "simulation":
+            findings.append(finding)
+    return findings
