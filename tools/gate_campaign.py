@@ -27,6 +27,7 @@ import netsim
 MIN_HARM_FACTOR = 1.5
 #: It also takes this many more failed requests per run.
 MIN_EXTRA_FAILED_REQUESTS = 20
+EXPLICIT_RUNS = 5
 
 
 @dataclass(frozen=True)
@@ -209,11 +210,10 @@ def _run(deployment: Deployment, advice: str, **extra: object) -> netsim.Result:
 
 def shows_harm(before: Deployment, after: Deployment, exposure: Exposure, max_rps: float) -> bool:
     """Return whether long explicit runs of a crash, an update or 90% of `max_rps` show harm."""
-    extra: dict[str, object] = {"duration": "3m", "runs": 5}
+    extra: dict[str, object] = {"duration": "3m", "runs": EXPLICIT_RUNS}
     if exposure == "load":
-        before, after = (
-            replace(each, rps=round(0.9 * max_rps), users=0) for each in (before, after)
-        )
+        rps = round(0.9 * max_rps)
+        before, after = replace(before, rps=rps, users=0), replace(after, rps=rps, users=0)
     elif exposure == "update":
         update = {before.service: {"image": before.build_image("next")}}
         extra["operations"] = [{"at": "5s", "update": update}]
@@ -221,22 +221,19 @@ def shows_harm(before: Deployment, after: Deployment, exposure: Exposure, max_rp
         target = "leader" if exposure == "leader" else f"{before.group}-2"
         extra["faults"] = [{"at": "5s", "crash": target}]
     old, new = (_run(each, "none", **extra) for each in (before, after))
-    if any(
-        a.outcome == "recovered" != b.outcome
-        for a, b in zip(old.failovers, new.failovers, strict=False)
-    ):
+    if old.failovers and old.failovers[0].outcome == "recovered" != new.failovers[0].outcome:
         return True
     a, b = (result.workload_metrics[before.workload] for result in (old, new))
-    is_slower = (b.latency_s["p99"].value or math.inf) > MIN_HARM_FACTOR * (
-        a.latency_s["p99"].value or 0
-    )
-    return is_slower or b.failed > MIN_HARM_FACTOR * a.failed + 5 * MIN_EXTRA_FAILED_REQUESTS
+    old_p99_s, new_p99_s = (each.latency_s["p99"].value or math.inf for each in (a, b))
+    max_failed = MIN_HARM_FACTOR * a.failed + EXPLICIT_RUNS * MIN_EXTRA_FAILED_REQUESTS
+    return new_p99_s > MIN_HARM_FACTOR * old_p99_s or b.failed > max_failed
 
 
 def try_mutations(deployment: Deployment, mutations: list[str]) -> Iterator[Outcome]:
     """Compare a healthy deployment with each of the named changes to it."""
     baseline = _run(deployment, "quick")
-    assert baseline.status == "pass" and baseline.summary.capacity is not None
+    assert baseline.status == "pass"
+    assert baseline.summary.capacity is not None
     for name in mutations:
         change, exposure = MUTATIONS[name]
         comparison = netsim.compare(baseline, _run(change(deployment), "quick"))
