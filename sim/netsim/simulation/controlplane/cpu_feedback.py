@@ -87,6 +87,7 @@ class CpuMonitor:
                 env.now_ps - start_ps,
             )
             self.on_sample()
-            busy_ps = (self._latest[:, 0] - self._previous[:, 0]).max()
-            is_idle = env.now_ps and busy_ps < NEARLY_IDLE_CORES * self._interval_ps
-            gap_ps = min(2 * gap_ps, max_gap_ps) if is_idle else CPU_SAMPLE_INTERVAL_PS
+            if max_gap_ps > CPU_SAMPLE_INTERVAL_PS:
+                busy_ps = (self._latest[:, 0] - self._previous[:, 0]).max()
+                is_idle = env.now_ps and busy_ps < NEARLY_IDLE_CORES * self._interval_ps
+                gap_ps = min(2 * gap_ps, max_gap_ps) if is_idle else CPU_SAMPLE_INTERVAL_PS

@@ -63,6 +63,8 @@ class DataPlane:
         self.missing_endpoint_state: dict[tuple[str, str, str], int] = {}
         self._pending_commands: list[tuple[int, int, DataPlaneCommand]] = []
         self._command_count = 0
+        core_counts = list(map(len, topology.resources.cores_by_machine.values()))
+        self._first_core_by_machine = np.cumsum([0, *core_counts[:-1]])
         self.memory = DataPlaneMemory(topology, interpreter=interpreter)
         if topology.scenario.outside.has_packet_faults:
             apply_commands.sync_link_conditions_to_tables(self)
@@ -74,20 +76,18 @@ class DataPlane:
         That time is earlier if a request of `LoadControl.send_request` has finished.
         """
         # A caller that advances in small steps never completes a batch, so check here too.
-        self.stopped = self.stopped or self.progress(self.now_ps)
+        memory, pending, now_ps = self.memory, self._pending_commands, self.now_ps
+        self.stopped = self.stopped or self.progress(now_ps)
         while not self.stopped:
-            due_ps = (
-                min(until_ps, self._pending_commands[0][0]) if self._pending_commands else until_ps
-            )
-            if due_ps > self.now_ps and not self.memory.advance(due_ps, self.progress):
-                self.stopped = True
-                break
-            while self._pending_commands and self._pending_commands[0][0] <= self.now_ps:
-                command = heappop(self._pending_commands)[2]
+            due_ps = min(until_ps, pending[0][0]) if pending else until_ps
+            self.stopped = due_ps > now_ps and not memory.advance(due_ps, self.progress)
+            now_ps = memory.run.now_ps
+            while pending and pending[0][0] <= now_ps:
+                command = heappop(pending)[2]
                 COMMAND_HANDLERS[command.kind](self, command)
-            if self.now_ps >= until_ps or self.memory.run.awaited_responses.head != NULL_ROW_INDEX:
+            if now_ps >= until_ps or memory.run.awaited_responses.head != NULL_ROW_INDEX:
                 break
-        return self.now_ps
+        return int(now_ps)
 
     def apply(self, commands: Sequence[DataPlaneCommand]) -> None:
         """Apply each command at its scheduled time, `at_ps`.
@@ -140,10 +140,9 @@ class DataPlane:
             An array of shape (machines, 4): the busy time, the background threads' time and
             dockerd's time in picoseconds, and the number of other runnable threads.
         """
-        machines = [len(cores) for cores in self.topology.resources.cores_by_machine.values()]
-        samples = np.zeros((sum(machines), 4), np.int64)
+        samples = np.zeros((self.memory.run.cores.rows, 4), np.int64)
         self.memory.call(meters.write_core_usage_samples, samples)
-        return np.add.reduceat(samples, np.cumsum([0, *machines[:-1]]))
+        return np.add.reduceat(samples, self._first_core_by_machine)
 
     def end_measured_period(self) -> None:
         """End the measured period now, before the scenario's duration. The load goes on."""
