@@ -14,6 +14,7 @@ import netsim
 from netsim.analysis.loading import loads
 from netsim.report.ci.annotations import DOCS_URL_VARIABLE, render_sarif
 from netsim.report.messages import load_catalog
+from netsim.report.text.check import render_check
 from netsim.scenario.findings import Finding, find_new_findings, load_finding_kinds
 from tools import docs_findings
 
@@ -104,6 +105,7 @@ def test_exceeded_limit_differs_from_one_that_is_close(users: int, *, is_exceede
 
     (finding,) = select(report.findings, "open-files")
     assert (finding.is_exceeded_limit, finding.subjects) == (is_exceeded, ("proxy",))
+    assert ("open-files" in render_check(report, "file").splitlines()[-1]) == is_exceeded
 
 
 @pytest.mark.parametrize(

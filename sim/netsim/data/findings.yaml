@@ -287,7 +287,7 @@ risk:
   single-point.service:
     title: Service runs on one node
     why: All tasks of the service are on one node, so it is down from that node's failure until Swarm has rescheduled it.
-    fix: Run replicas on at least two nodes.
+    fix: Run replicas of a stateless service on at least two nodes. Use the software's own replication for a data store.
   single-point.store:
     title: Key-value store has no redundancy
     why: Without a quorum in the store, no container can join or leave an overlay network.

@@ -348,7 +348,8 @@ class _CapacityPlanner:
         """
         failures = self.tolerated_node_failures
         cases = [(), *(list_failed_node_combinations(scenario, failures) if failures else ())]
-        variants, outcomes = {}, {}
+        variants: dict[tuple[str, ...], Scenario] = {}
+        outcomes = {}
         for nodes_down in cases:
             variant, notes = build_runnable_variant(scenario, nodes_down)
             self.pending_notes[at] = notes | self.pending_notes.get(at, {})

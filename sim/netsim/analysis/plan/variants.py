@@ -8,8 +8,8 @@ from collections.abc import Collection, Mapping
 
 from netsim.core.errors import EngineError
 from netsim.core.messages import Message, message
-from netsim.scenario.call_graph import TARGET_NODE_SEPARATOR
 from netsim.scenario.schema.root import Scenario
+from netsim.scenario.schema.work import TARGET_NODE_SEPARATOR
 
 #: The maximum number of different sets of failed nodes. Each one is simulated at every point.
 MAX_FAILED_NODE_COMBINATIONS = 500

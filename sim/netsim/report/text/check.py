@@ -6,7 +6,7 @@ from collections import Counter
 from collections.abc import Iterable, Mapping, Sequence
 
 from netsim.analysis.check import CheckData
-from netsim.core.formatting import format_count, format_number
+from netsim.core.formatting import format_count, format_number, join_with_conjunction
 from netsim.network.limits import Limit
 from netsim.report.messages import render
 from netsim.report.text.layout import format_section, wrap
@@ -113,4 +113,7 @@ def _describe_verdict(report: CheckData) -> tuple[str, str]:
     suffix = "".join(
         f" {format_count(counts[name], name)}." for name in ("error", "warning") if counts[name]
     )
+    if codes := dict.fromkeys(each.code for each in report.findings if each.is_exceeded_limit):
+        exceeded = join_with_conjunction(codes)
+        return "PASS", f"The scenario is valid, but its load exceeds a limit: {exceeded}.{suffix}"
     return "PASS", f"The scenario is valid and within all hard limits.{suffix}"
