@@ -9,7 +9,7 @@ import pytest
 import netsim
 from netsim.analysis.loading import loads
 from netsim.network.build import build_model
-from netsim.simulation.controlplane.simulate import simulate_control_plane
+from netsim.simulation.run import simulate
 
 SCENARIO = """netsim: 1
 duration: 90s
@@ -54,7 +54,7 @@ def test_check_agrees_with_the_simulated_update(
     scenario = loads(SCENARIO.format(settings=settings, order=order))
 
     severities = [f.severity for f in netsim.check(scenario).findings if f.code == "update-stuck"]
-    timeline = simulate_control_plane(scenario, build_model(scenario), 1, 0).timeline
+    timeline = simulate(scenario, build_model(scenario), 1, 0).timeline
 
     assert severities == ["error"] * is_stuck
     assert any(event["what"] == "update completed" for event in timeline) != is_stuck
