@@ -214,10 +214,13 @@ def _move_floating_vip(plane: DataPlane, command: DataPlaneCommand) -> None:
     CommandKind.DISCOVERED_BACKEND_ADD,
     CommandKind.DISCOVERED_BACKEND_REMOVE,
 )
-def _schedule_backend_list_change(plane: DataPlane, command: DataPlaneCommand) -> None:
-    """Schedule a change of the backend lists of IPVS, DNS, host ports or API discovery."""
-    plane.topology.flow_tables.apply_backend_command(command)
-    plane.memory.update_external_array_addresses()
+def _change_backend_lists(plane: DataPlane, command: DataPlaneCommand) -> None:
+    """Change the backend lists of IPVS, DNS, host ports or API discovery."""
+    flow_tables = plane.topology.flow_tables
+    array = flow_tables.table.memory
+    flow_tables.apply_backend_command(command)
+    if flow_tables.table.memory is not array:
+        plane.memory.update_external_array_addresses()
 
 
 @register_handler(CommandKind.DOCKERD_WORK)

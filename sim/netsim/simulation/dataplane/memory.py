@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import mmap
 from collections.abc import Callable, Sequence
 from typing import Any, cast
 
@@ -90,6 +91,14 @@ def _allocate_cache_aligned_zeros(size: int) -> Int64Array:
     zeros = np.zeros(size + INT64_WORDS_PER_CACHE_LINE, np.int64)
     first = -(zeros.ctypes.data // zeros.itemsize) % INT64_WORDS_PER_CACHE_LINE
     return zeros[first : first + size]
+
+
+def _allocate_sparse_counts(size: int) -> npt.NDArray[np.int32]:
+    """Allocate 32-bit zeros of which only the small pages that get written use memory.
+
+    NumPy asks for huge pages, so a few writes would make a large array resident as a whole.
+    """
+    return np.frombuffer(mmap.mmap(-1, 4 * size, access=mmap.ACCESS_COPY), np.int32)
 
 
 class DataPlaneMemory:
@@ -418,11 +427,12 @@ class DataPlaneMemory:
     def _grow_histograms(self) -> None:
         """Make room for the wait histograms of twice as many resources as there are now."""
         old = self.histograms.reshape(-1, BUCKET_COUNT)
-        new = np.zeros((2 * len(self.builder.resources.rows), BUCKET_COUNT), np.int32)
-        # Most histograms are empty, and pages that are never written use no memory.
-        for row in np.flatnonzero(old.any(axis=1)).tolist():
-            new[row] = old[row]
-        self.histograms = new.ravel()
+        self.histograms = _allocate_sparse_counts(
+            2 * len(self.builder.resources.rows) * BUCKET_COUNT
+        )
+        for row, counts in enumerate(old):
+            buckets = np.flatnonzero(counts)
+            self.histograms[row * BUCKET_COUNT + buckets] = counts[buckets]
 
     def _pad_builder_route_tables(self) -> None:
         """Pad the Python copies of the route tables to the length of the tables in memory.

@@ -56,6 +56,7 @@ JIT_ENTRY_POINTS_USED_BY_EVERY_RUN = (
 )
 #: The entry points that most scenarios call, including the failure matrix.
 JIT_ENTRY_POINTS_USED_BY_MOST_RUNS = (
+    table._find_list_without_state,
     table._change_destinations,
     table._rehash_records,
     meters.write_link_queue_samples,

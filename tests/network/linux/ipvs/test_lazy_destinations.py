@@ -25,6 +25,8 @@ STEP_SEQUENCES = st.lists(
     ),
     max_size=30,
 )
+#: Backends that are not in the list at the start.
+LATER_BACKEND_COUNT = 3
 
 
 def list_chosen_backends(
@@ -32,7 +34,10 @@ def list_chosen_backends(
 ) -> list[int]:
     """Apply the steps to a round-robin service and return the backend of each new connection."""
     stepper, backends = FlowStepper(1), []
-    dests = backend_count if is_lazy else [(k, 1) for k in range(backend_count)]
+    weights = [1] * backend_count + [-1] * LATER_BACKEND_COUNT
+    dests = backend_count if is_lazy else list(enumerate(weights))
+    # A last round reaches the drained backends, which have reserved a record until then.
+    steps = [*steps, ("choose", len(weights) + 1, 0)]
     balancer = stepper.add_balancer(
         1, "rr", 0, 1, dests, reuse_mode=0, drops_reused_syn=False, expire_nodest=True
     )
@@ -47,7 +52,7 @@ def list_chosen_backends(
                 )
         else:
             assert isinstance(action, int)
-            stepper.schedule_backend_change(balancer, number % backend_count, action, weight, now)
+            stepper.schedule_backend_change(balancer, number % len(weights), action, weight, now)
     if is_lazy:  # Check that the records of applied changes return to the free list.
         stepper.expire_entries(len(steps) + 1, balancer)
         free_records, row = 0, stepper.tables.first_free_record_id

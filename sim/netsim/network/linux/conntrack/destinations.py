@@ -9,6 +9,7 @@ from netsim.core.jit.records import NULL_ROW_INDEX, view_ints_at
 from netsim.network.linux.conntrack.free_rows import allocate_record, free_record
 from netsim.network.linux.conntrack.layout import (
     CHANGE_ADD_DESTINATION,
+    CHANGE_REMOVE_DESTINATION,
     CHANGE_SET_WEIGHT,
     ConntrackState,
     IpvsBalancer,
@@ -16,12 +17,8 @@ from netsim.network.linux.conntrack.layout import (
     destination_change_at,
 )
 from netsim.network.linux.conntrack.templates import insert_by_due_time
+from netsim.network.linux.ipvs import lazy_destinations as lazy
 from netsim.network.linux.ipvs.layout import DEST_FLAG_AVAILABLE, dest_at, virtual_service_at
-from netsim.network.linux.ipvs.lazy_destinations import (
-    create_destination,
-    find_destination,
-    release_removed_destination,
-)
 from netsim.network.linux.ipvs.service import (
     add_destination,
     remove_destination,
@@ -29,16 +26,12 @@ from netsim.network.linux.ipvs.service import (
 )
 from netsim.network.linux.linked_list import remove_from_list
 
-#: A change to a lazy list can allocate the records of its destination and of the next one.
-RECORDS_PER_DESTINATION_CHANGE = 2
+#: A change to a lazy list can allocate or reserve the record of its destination.
+RECORDS_PER_DESTINATION_CHANGE = 1
 
 
 def get_destination_id(tables: ConntrackState, balancer: IpvsBalancer, number: int) -> int:
-    """Return the record ID of a destination, or `NO_ROW` if a lazy list does not know it."""
-    if balancer.dest_list_offset == NULL_ROW_INDEX:
-        return find_destination(
-            tables, virtual_service_at(tables, balancer.virtual_service_id), number
-        )
+    """Return the record ID of a destination of a balancer whose list is not lazy."""
     # In most lists, the position of a destination is its number.
     dest_ids, position = view_ints_at(tables, balancer.dest_list_offset), number
     while dest_at(tables, dest_ids[position]).number != number:
@@ -54,11 +47,24 @@ def change_destination(
     Adding a destination that the virtual service has, or changing one that it lacks, does nothing.
     """
     balancer = balancer_at(tables, balancer_id)
-    service_id, dest_id = balancer.virtual_service_id, get_destination_id(tables, balancer, number)
-    if dest_id == NULL_ROW_INDEX:
-        if kind != CHANGE_ADD_DESTINATION:
+    service_id = balancer.virtual_service_id
+    service = virtual_service_at(tables, service_id)
+    if balancer.dest_list_offset != NULL_ROW_INDEX:
+        dest_id = get_destination_id(tables, balancer, number)
+    else:
+        state = lazy.get_state(tables, service, number)
+        if state == lazy.STATE_HAS_RECORD:
+            dest_id = lazy.find_destination(tables, service, number)
+        elif state == lazy.STATE_ABSENT and kind == CHANGE_ADD_DESTINATION:
+            dest_id = lazy.create_destination(tables, service, number)
+        else:
+            if state != lazy.STATE_ABSENT and kind == CHANGE_REMOVE_DESTINATION:
+                lazy.set_state(tables, service, number, lazy.STATE_ABSENT)
+                service.num_dests -= 1
+            elif state != lazy.STATE_ABSENT and kind == CHANGE_SET_WEIGHT:
+                state = lazy.STATE_UNCHANGED if weight else lazy.STATE_DRAINED
+                lazy.set_state(tables, service, number, state)
             return
-        dest_id = create_destination(tables, number)
     dest = dest_at(tables, dest_id)
     upper, lower = dest.u_threshold, dest.l_threshold
     if not dest.flags & DEST_FLAG_AVAILABLE:
@@ -66,10 +72,10 @@ def change_destination(
             add_destination(tables, service_id, dest_id, weight, upper, lower)
     elif kind == CHANGE_SET_WEIGHT:
         update_destination(tables, service_id, dest_id, weight, upper, lower)
-    elif kind != CHANGE_ADD_DESTINATION:
+    elif kind == CHANGE_REMOVE_DESTINATION:
         remove_destination(tables, service_id, dest_id)
         if balancer.dest_list_offset == NULL_ROW_INDEX:
-            release_removed_destination(tables, virtual_service_at(tables, service_id), dest_id)
+            lazy.release_removed_destination(tables, service, dest_id)
 
 
 def schedule_destination_change(

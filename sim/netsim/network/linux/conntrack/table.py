@@ -30,6 +30,7 @@ from netsim.network.linux.ipvs.layout import (
     VirtualService,
     virtual_service_at,
 )
+from netsim.network.linux.ipvs.lazy_destinations import STATES_PER_INTEGER
 from netsim.network.linux.ipvs.plugin_abi import (
     count_scheduler_state_integers,
     init_virtual_service,
@@ -41,6 +42,7 @@ INITIAL_FLOW_RECORD_COUNT = 4096
 #: Untouched pages use no memory, whereas growing the array copies all of it.
 INITIAL_TABLE_MEMORY_INTEGERS = 1 << 23
 FLOW_RECORD_WIDTH, DESTINATION_RECORD_WIDTH = layout.TrackedFlow.WIDTH, Destination.WIDTH
+_FREE_RECORD_COUNT_OFFSET = layout.ConntrackState.PLACES["free_record_count"]
 
 
 @entry_point
@@ -78,6 +80,18 @@ def _clear_node_connections(
         boot.clear_node_flows_without_timers(tables, chunks[i], chunks[i + 1], node)
     for i in range(len(balancers)):
         drop_all_persistence_templates(tables, layout.balancer_at(tables, balancers[i]).templates)
+
+
+@entry_point
+def _find_list_without_state(table: Int64Array, balancers: Int64Array, number: int) -> int:
+    """Return the first balancer whose lazy list has no room for a destination's state, or -1."""
+    tables = layout.conntrack_state_at(table)
+    for i in range(len(balancers)):
+        balancer = layout.balancer_at(tables, balancers[i])
+        state_count = virtual_service_at(tables, balancer.virtual_service_id).state_count
+        if balancer.dest_list_offset == NULL_ROW_INDEX and state_count <= number:
+            return int(balancers[i])
+    return -1
 
 
 @entry_point
@@ -217,7 +231,7 @@ class FlowTable:
         """Reserve zeroed integers at the end of the array and return their offset."""
         first, self._used = self._used, self._used + cells
         if self._used > len(self.memory):
-            grown = np.zeros(len(self.memory) + max(len(self.memory), cells), np.int64)
+            grown = np.zeros(len(self.memory) + max(3 * len(self.memory), cells), np.int64)
             # The unused part is not copied, so it stays unmapped.
             grown[:first] = self.memory[:first]
             self.memory = grown
@@ -379,7 +393,7 @@ class FlowTable:
         init_virtual_service(self.memory, virtual_service_id, scheduler, flags, sched_data, own)
         if isinstance(dests, int):
             service = virtual_service_at(self.memory, virtual_service_id)
-            service.unallocated_count = service.num_dests = dests
+            service.initial_count = service.num_dests = dests
             balancer.dest_list_offset = NULL_ROW_INDEX
             return balancer_id
         balancer.dest_list_offset, balancer.dest_count = dest_list, len(listed)
@@ -456,8 +470,8 @@ class FlowTable:
         self.memory[offset_fields] = blocks
 
     def grow(self) -> None:
-        """Double the number of flow records, and enlarge the hash table if necessary."""
-        self._add_free_flow_records(self.record_count)
+        """Add a quarter more flow records, and enlarge the hash table if necessary."""
+        self._add_free_flow_records(max(INITIAL_FLOW_RECORD_COUNT, self.record_count // 4))
         size, old = self.tables.hash_slot_mask + 1, self.tables.hash_table_offset
         if 4 * self.record_count > size:
             self._rebuild_hash_table(2 * size)
@@ -465,8 +479,21 @@ class FlowTable:
 
     def reserve_records(self, rows: int) -> None:
         """Allocate more flow records until at least `rows` of them are free."""
-        while self.tables.free_record_count < rows:
+        while self.memory[_FREE_RECORD_COUNT_OFFSET] < rows:
             self.grow()
+
+    def _reserve_lazy_states(self, balancers: Int64Array, number: int) -> None:
+        """Make room for the states of the destinations up to `number`, in lists that are lazy."""
+        while (balancer_id := _find_list_without_state(self.memory, balancers, number)) >= 0:
+            service_id = layout.balancer_at(self.memory, balancer_id).virtual_service_id
+            old = virtual_service_at(self.memory, service_id)
+            size = max(2 * number - old.initial_count, old.initial_count) // STATES_PER_INTEGER + 1
+            states = self.memory[old.states_offset :][: old.state_count // STATES_PER_INTEGER]
+            offset = self._allocate_zeroed_integers(size)
+            self.memory[offset : offset + len(states)] = states
+            new = virtual_service_at(self.memory, service_id)
+            new.states_offset, new.state_count = offset, size * STATES_PER_INTEGER
+            balancers = balancers[int((balancers == balancer_id).argmax()) + 1 :]
 
     def change_backends(
         self, balancers: Int64Array, changes: Sequence[tuple[int, int, int]]
@@ -477,6 +504,7 @@ class FlowTable:
         """
         records = destinations.RECORDS_PER_DESTINATION_CHANGE * len(changes)
         self.reserve_records(records * len(balancers))
+        self._reserve_lazy_states(balancers, max(changes)[0])
         _change_destinations(self.memory, balancers, np.array(changes, np.int64).ravel())
 
     def schedule_backend_change(
@@ -494,6 +522,7 @@ class FlowTable:
         lists = np.atleast_1d(np.asarray(balancers, np.int64))
         dues = np.atleast_1d(np.asarray(due_ps, np.int64))
         self.reserve_records(8 + (1 + destinations.RECORDS_PER_DESTINATION_CHANGE) * len(lists))
+        self._reserve_lazy_states(lists, number)
         _schedule_destination_changes(self.memory, lists, dues, number, kind, weight)
 
     def remove_entries_of_node(self, node: int, balancers: Sequence[int], now_ps: int) -> None:

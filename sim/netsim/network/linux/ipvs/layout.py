@@ -30,7 +30,11 @@ class VirtualService(Row, line=False):
     sched_data_size: int  # The number of those integers.
     schedule: int  # The address of the scheduler's `schedule` function, or 0 for rr.
     changed: int  # The address of its `changed` function, or 0 if it has none.
-    unallocated_count: int  # The number of destinations without a record at the head of the list.
+    # The remaining fields are for lists that allocate records on first use (`lazy_destinations`).
+    initial_count: int  # The destinations below this number were in the list at the start.
+    next_lazy_number: int  # The first of them that round robin has not reached yet.
+    states_offset: int  # The offset of the destinations' states.
+    state_count: int  # The number of states that fit there.
     last_removed_id: int  # The most recently removed destination. `next_removed` links the others.
 
 
@@ -57,8 +61,6 @@ class Destination(ListNode, line=False):
     offset: int  # mh: the next cell in its preference list.
     skip: int  # mh: the step between the cells in that list.
     turns: int  # mh: the number of cells that it takes in each round.
-    #: The number of destinations without a record that follow it in the list.
-    unallocated_count: int
     next_removed: int  # The next entry in the service's list of removed destinations.
 
 

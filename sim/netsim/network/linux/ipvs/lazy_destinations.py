@@ -1,13 +1,14 @@
 """Allocates the records of identical destinations on first use.
 
-Every node has its own list of destinations, which can be thousands long. A run of destinations
-without records is stored as a count in the preceding record or in the list head. Only round robin
-supports this, because the other schedulers look at every destination.
+Every node has its own list of destinations, which can be thousands long. Round robin visits the
+initial destinations in the order of their numbers, so those without a record are always the end of
+the list. A change to one of them is stored in two bits, its state. Only round robin supports this,
+because the other schedulers look at every destination.
 """
 
 from __future__ import annotations
 
-from netsim.core.jit.records import NULL_ROW_INDEX, MemoryBlockReference, clear_row
+from netsim.core.jit.records import NULL_ROW_INDEX, MemoryBlockReference, clear_row, view_ints_at
 from netsim.network.linux.conntrack.free_rows import allocate_record, free_record
 from netsim.network.linux.conntrack.layout import conntrack_state_at
 from netsim.network.linux.ipvs.layout import (
@@ -18,9 +19,40 @@ from netsim.network.linux.ipvs.layout import (
 )
 from netsim.network.linux.linked_list import insert_after
 
+# The states of a destination. Without a record, it has a positive weight, has weight 0, or is not
+# in the list. An unchanged destination has the state that its number implies; see `get_state`.
+STATE_UNCHANGED, STATE_DRAINED, STATE_ABSENT, STATE_HAS_RECORD = range(4)
+STATES_PER_INTEGER = 31
 
-def create_destination(tables: MemoryBlockReference, number: int) -> int:
+
+def get_state(tables: MemoryBlockReference, service: VirtualService, number: int) -> int:
+    """Return a destination's state. `STATE_UNCHANGED` means a positive weight and no record."""
+    if number < service.state_count:
+        cell = view_ints_at(tables, service.states_offset)[number // STATES_PER_INTEGER]
+        state = cell >> 2 * (number % STATES_PER_INTEGER) & 3
+        if state != STATE_UNCHANGED:
+            return state
+    if number < service.next_lazy_number:
+        return STATE_HAS_RECORD
+    return STATE_UNCHANGED if number < service.initial_count else STATE_ABSENT
+
+
+def set_state(
+    tables: MemoryBlockReference, service: VirtualService, number: int, state: int
+) -> None:
+    """Set the state of a destination whose number is below `service.state_count`."""
+    # One scheduling decision can pass many drained destinations, so each reserves a record.
+    was_drained = get_state(tables, service, number) == STATE_DRAINED
+    conntrack_state_at(tables).free_record_count += int(was_drained) - int(state == STATE_DRAINED)
+    cells, index = view_ints_at(tables, service.states_offset), number // STATES_PER_INTEGER
+    shift = 2 * (number % STATES_PER_INTEGER)
+    cells[index] = cells[index] & ~(3 << shift) | state << shift
+
+
+def create_destination(tables: MemoryBlockReference, service: VirtualService, number: int) -> int:
     """Allocate the record of a destination that is in no list yet, and return its ID."""
+    if number < service.state_count:
+        set_state(tables, service, number, STATE_HAS_RECORD)
     dest_id = allocate_record(conntrack_state_at(tables))
     dest = dest_at(tables, dest_id)
     clear_row(dest)
@@ -28,71 +60,32 @@ def create_destination(tables: MemoryBlockReference, number: int) -> int:
     return dest_id
 
 
-def allocate_destination(
-    tables: MemoryBlockReference, service: VirtualService, before_id: int, skipped: int
-) -> int:
-    """Allocate the record of a destination and return its ID.
-
-    Args:
-        tables: The conntrack state, whose record pool is used.
-        service: The virtual service.
-        before_id: The record that precedes the unallocated run, or `NO_ROW` for the list head.
-        skipped: The position of the destination in that run.
-    """
-    dest_id = create_destination(tables, skipped)
-    dest = dest_at(tables, dest_id)
-    if before_id == NULL_ROW_INDEX:
-        dest.unallocated_count = service.unallocated_count - skipped - 1
-        service.unallocated_count = skipped
-    else:
-        before = dest_at(tables, before_id)
-        dest.number = before.number + skipped + 1
-        dest.unallocated_count = before.unallocated_count - skipped - 1
-        before.unallocated_count = skipped
-    dest.flags = DEST_FLAG_AVAILABLE
-    dest.weight = 1
-    dest.last_weight = 1
-    insert_after(tables, service.destinations, before_id, dest_id)
+def append_next_destination(tables: MemoryBlockReference, service: VirtualService) -> int:
+    """Allocate the first destination that has no record, and return its ID or else `NO_ROW`."""
+    dest_id = NULL_ROW_INDEX
+    while dest_id == NULL_ROW_INDEX and service.next_lazy_number < service.initial_count:
+        state = get_state(tables, service, service.next_lazy_number)
+        if state <= STATE_DRAINED:
+            dest_id = create_destination(tables, service, service.next_lazy_number)
+            dest = dest_at(tables, dest_id)
+            dest.flags = DEST_FLAG_AVAILABLE
+            dest.weight = int(state == STATE_UNCHANGED)
+            dest.last_weight = 1
+            insert_after(tables, service.destinations, service.destinations.tail, dest_id)
+        service.next_lazy_number += 1
     return dest_id
 
 
 def find_destination(tables: MemoryBlockReference, service: VirtualService, number: int) -> int:
-    """Return the record ID of a service's backend, given the backend's number.
-
-    Backend records are created on first use, so this call may allocate the record. Returns
-    `NO_ROW` if the service neither has the backend nor remembers it.
-    """
-    dest_id = service.last_removed_id
-    while dest_id != NULL_ROW_INDEX and dest_at(tables, dest_id).number != number:
-        dest_id = dest_at(tables, dest_id).next_removed
-    if dest_id != NULL_ROW_INDEX:
-        return dest_id
-    if number < service.unallocated_count:
-        return allocate_destination(tables, service, NULL_ROW_INDEX, number)
+    """Return the record ID of a destination whose state is `STATE_HAS_RECORD`."""
     dest_id = service.destinations.head
-    while dest_id != NULL_ROW_INDEX:
-        dest = dest_at(tables, dest_id)
-        if dest.number == number:
-            return dest_id
-        if dest.number < number <= dest.number + dest.unallocated_count:
-            return allocate_destination(tables, service, dest_id, number - dest.number - 1)
-        dest_id = dest.next
-    return NULL_ROW_INDEX
-
-
-def allocate_next_destination(
-    tables: MemoryBlockReference, service: VirtualService, dest_id: int
-) -> None:
-    """Allocate the record of the backend that follows `dest_id`, if it has none yet.
-
-    Backend records are created on first use. The list can only be changed between two that exist.
-    """
-    if (
-        service.unallocated_count
-        if dest_id == NULL_ROW_INDEX
-        else dest_at(tables, dest_id).unallocated_count
-    ) > 0:
-        allocate_destination(tables, service, dest_id, 0)
+    while dest_id != NULL_ROW_INDEX and dest_at(tables, dest_id).number != number:
+        dest_id = dest_at(tables, dest_id).next
+    if dest_id == NULL_ROW_INDEX:
+        dest_id = service.last_removed_id
+        while dest_at(tables, dest_id).number != number:
+            dest_id = dest_at(tables, dest_id).next_removed
+    return dest_id
 
 
 def release_removed_destination(
@@ -106,6 +99,7 @@ def release_removed_destination(
     if dest.flags & DEST_FLAG_IN_REMOVED_LIST:
         return
     if dest.activeconns + dest.inactconns + dest.persistconns == 0:
+        set_state(tables, service, dest.number, STATE_ABSENT)
         free_record(conntrack_state_at(tables), dest_id)
     else:
         dest.flags |= DEST_FLAG_IN_REMOVED_LIST

@@ -12,7 +12,7 @@ from netsim.network.linux.ipvs.layout import (
     VirtualService,
     dest_at,
 )
-from netsim.network.linux.ipvs.lazy_destinations import allocate_destination
+from netsim.network.linux.ipvs.lazy_destinations import append_next_destination
 
 
 def accepts_new_connections(dest: Destination) -> bool:
@@ -35,16 +35,10 @@ def get_next_destination(
 
     Passing `NO_ROW` as `dest_id` returns the first backend.
     """
-    if dest_id == NULL_ROW_INDEX:
-        return (
-            allocate_destination(tables, service, NULL_ROW_INDEX, 0)
-            if service.unallocated_count
-            else service.destinations.head
-        )
-    dest = dest_at(tables, dest_id)
-    return (
-        allocate_destination(tables, service, dest_id, 0) if dest.unallocated_count else dest.next
+    next_id = (
+        service.destinations.head if dest_id == NULL_ROW_INDEX else dest_at(tables, dest_id).next
     )
+    return append_next_destination(tables, service) if next_id == NULL_ROW_INDEX else next_id
 
 
 def compute_weight_gcd_and_max(

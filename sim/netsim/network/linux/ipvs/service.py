@@ -17,7 +17,6 @@ from netsim.network.linux.ipvs.layout import (
     dest_at,
     virtual_service_at,
 )
-from netsim.network.linux.ipvs.lazy_destinations import allocate_next_destination
 from netsim.network.linux.linked_list import insert_after, remove_from_list
 
 
@@ -38,7 +37,6 @@ def add_destination(
     dest.last_weight = weight
     dest.flags |= DEST_FLAG_AVAILABLE
     service = virtual_service_at(tables, virtual_service_id)
-    allocate_next_destination(tables, service, NULL_ROW_INDEX)
     insert_after(tables, service.destinations, NULL_ROW_INDEX, dest_id)
     service.num_dests += 1
     notify_scheduler(tables, virtual_service_id, dest_id, EVENT_DESTINATION_ADDED)
@@ -64,7 +62,6 @@ def remove_destination(tables: MemoryBlockReference, virtual_service_id: int, de
     """Remove a destination from the list. Its open connections are still counted."""
     dest_at(tables, dest_id).flags &= ~DEST_FLAG_AVAILABLE
     service = virtual_service_at(tables, virtual_service_id)
-    allocate_next_destination(tables, service, dest_id)
     remove_from_list(tables, service.destinations, dest_id)
     service.num_dests -= 1
     notify_scheduler(tables, virtual_service_id, dest_id, EVENT_DESTINATION_REMOVED)

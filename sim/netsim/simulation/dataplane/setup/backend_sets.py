@@ -47,16 +47,15 @@ def resolve_target(model: Model, source: str, target: str, network: str | None) 
             raise
         empty = _view_model_with_only(model, service, [])
         return determine_how_target_is_reached(empty, source, target, network)
-    if source == OUTSIDE_ENDPOINT and reach.kind == "host" and not reach.candidates:
+    service = target.partition(":")[0]
+    if source == OUTSIDE_ENDPOINT and reach.kind == "host" and model.services.get(service) == []:
         # The network of a host-mode port is that of the task, so ask about a task that may come.
-        service = target.partition(":")[0]
-        spec = model.scenario.endpoints[service]
+        spec, node = model.scenario.services[service], next(iter(model.nodes.values()))
         gateway = find_new_task_networks(model, service, spec)[1]
-        task = Task("", service, 0, next(iter(model.nodes.values())), spec, spec.networks, gateway)
+        task = Task(f"{service}.1", service, 1, node, spec, spec.networks, gateway)
+        view = replace(_view_model_with_only(model, service, [task]), tasks={task.name: task})
         with suppress(UnreachableError):
-            view = _view_model_with_only(model, service, [task])
-            network = determine_how_target_is_reached(view, source, target).network
-            return replace(reach, network=network)
+            return replace(determine_how_target_is_reached(view, source, target), candidates=())
     return reach
 
 

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from array import array
 from collections.abc import Collection, Sequence
 from dataclasses import dataclass, field
 from enum import Enum, auto
@@ -115,7 +114,7 @@ class BackendListCopies:
         reach: How the target is reached.
         scheduler: The IPVS scheduler, or None for lists whose records are allocated on first use.
         list_ids: The record of each copy in the flow tables.
-        node_indexes: The node that owns each copy.
+        list_ids_by_node: The same by the index of the node, for the lists that nodes keep.
         poll_schedules: For API discovery, each copy's interval and first time of polling (ps).
         addresses_and_weights: The backends' addresses and initial weights, once they were needed.
         initial_count: How many of those backends were in the list at the start.
@@ -125,8 +124,8 @@ class BackendListCopies:
     backends: BackendSet
     reach: Reachability
     scheduler: str | None
-    list_ids: array[int] = field(default_factory=lambda: array("q"))
-    node_indexes: array[int] = field(default_factory=lambda: array("q"))
+    list_ids: list[int] = field(default_factory=list)
+    list_ids_by_node: dict[int, int] = field(default_factory=dict)
     poll_schedules: list[tuple[int, int]] = field(default_factory=list)
     addresses_and_weights: Int64Array | None = None
     initial_count: int = 0
@@ -355,7 +354,7 @@ class FlowTableRegistry:
         index = 0 if node is None else node.index
         self._balancer_ids[key] = row
         copies.list_ids.append(row)
-        copies.node_indexes.append(index)
+        copies.list_ids_by_node[index] = row
         if changes := [
             (copies.backends.numbers[change.task], change.change, change.weight)
             for change in self._past_changes[index]
@@ -393,28 +392,24 @@ class FlowTableRegistry:
         """
         kind, operation = LIST_KIND_AND_CHANGE_BY_COMMAND[command.kind]
         change = BackendChange(kind, operation, command.subject, command.value, command.network)
-        nodes = np.arange(len(self.model.nodes)) if command.nodes is None else command.nodes
-        for node in nodes.tolist():
+        nodes = range(len(self.model.nodes)) if command.nodes is None else command.nodes.tolist()
+        for node in nodes:
             self._past_changes[node].append(change)
-        has_learned = np.zeros(len(self.model.nodes), np.bool_)
-        has_learned[nodes] = True
         for copies in self._copies.get(self.model.tasks[change.task].endpoint, {}).values():
-            if self._is_affected(copies, change):
-                list_ids, number = (
-                    np.array(copies.list_ids, np.int64),
-                    copies.backends.numbers[change.task],
+            if not self._is_affected(copies, change):
+                continue
+            number, ids = copies.backends.numbers[change.task], copies.list_ids
+            if kind == BackendListKind.NODE:
+                ids = [*filter(None, map(copies.list_ids_by_node.get, nodes))]
+            list_ids = np.array(ids, np.int64)
+            # The initial state needs no poll.
+            if copies.poll_schedules and command.at_ps > -self.model.scenario.warmup_ps:
+                due_ps = _compute_next_poll_times(copies.poll_schedules, command.at_ps)
+                self.table.schedule_backend_change(
+                    list_ids, number, operation, change.weight, due_ps
                 )
-                # The initial state needs no poll.
-                if copies.poll_schedules and command.at_ps > -self.model.scenario.warmup_ps:
-                    due_ps = _compute_next_poll_times(copies.poll_schedules, command.at_ps)
-                    self.table.schedule_backend_change(
-                        list_ids, number, operation, change.weight, due_ps
-                    )
-                else:
-                    self.table.change_backends(
-                        list_ids[has_learned[np.array(copies.node_indexes)]],
-                        [(number, operation, change.weight)],
-                    )
+            else:
+                self.table.change_backends(list_ids, [(number, operation, change.weight)])
 
     def clear_node_connection_entries(self, node: str, now_ps: int) -> None:
         """Clear the conntrack and IPVS connection entries of a node that has rebooted."""
