@@ -28,7 +28,7 @@ managed_task_bytes: {value: 4200, unit: B, source: "fitted: control plane state 
 started_task_record_bytes: {value: 3800, unit: B, source: "fitted: the timeline entries of a task", confidence: low}
 task_notification_bytes: {value: 17, unit: B, source: "counted: two timestamps and a flag", confidence: high}
 connection_bytes: {value: 400, unit: B, source: "fitted: conntrack and IPVS entries or a keep-alive connection, at the peak of table growth", confidence: low}
-backend_change_bytes: {value: 4000, unit: B, source: "fitted: a pending change of a backend list, at the peak of table growth", confidence: low}
+backend_change_bytes: {value: 250, unit: B, source: "counted: a new task's IPVS record on one node, its share of the hash table, and two history entries", confidence: medium}
 route_bytes: {value: 1800, unit: B, source: "fitted: both directions between two tasks, at the peak of table growth", confidence: low}
 repeated_event_bytes: {value: 40, unit: B, source: "fitted: data planes of earlier passes that are not yet freed (scenarios/autoscaling.yaml)", confidence: low}
 

@@ -189,7 +189,9 @@ class TimedTraceReplayer:
         self.table.expire_entries(self.now_ps, self.balancer)
         memory = self.table.memory
         balancer = y.balancer_at(memory, self.balancer)
-        dests = {n: get_destination_at(memory, balancer, i) for n, i in self.indexes.items()}
+        dests = {
+            n: get_destination_at(self.table.tables, balancer, i) for n, i in self.indexes.items()
+        }
         return {n: (dest.weight, dest.activeconns, dest.inactconns) for n, dest in dests.items()}
 
 

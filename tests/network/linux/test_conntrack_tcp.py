@@ -83,7 +83,7 @@ class TcpBalancerNode:
     def read_counters(self, name: str) -> list[int]:
         """Return the value of an IPVS destination counter for each of the two backends."""
         balancer = layout.balancer_at(self.stepper.memory, self.balancer)
-        dests = [get_destination_at(self.stepper.memory, balancer, backend) for backend in range(2)]
+        dests = [get_destination_at(self.stepper.tables, balancer, backend) for backend in range(2)]
         return [getattr(dest, name) for dest in dests]
 
 

@@ -8,17 +8,18 @@ from pathlib import Path
 import numpy as np
 import pytest
 
+from netsim.core.jit.checked.build import CheckedBuild
 from netsim.network.build import TaskAddedDuringRun, build_model
 from netsim.results.records.run_record import RunRecord
 from netsim.simulation.dataplane.commands import AddressHolder, CommandKind, DataPlaneCommand
-from netsim.simulation.dataplane.engine import (
-    DataPlane,
-    create_checked_data_plane,
-    run_to_completion,
-)
+from netsim.simulation.dataplane.engine import DataPlane
 from netsim.simulation.dataplane.setup.topology import Topology
 from tests.helpers import SECOND_PS, load_scenario_text
-from tests.simulation.dataplane.planes import build_plane, count_outcomes
+from tests.simulation.dataplane.planes import (
+    build_plane,
+    count_outcomes,
+    run_to_completion,
+)
 
 SCENARIO = """
 netsim: 1
@@ -205,7 +206,7 @@ def test_growth_under_load_passes_the_checked_build(
     """Eighty tasks start during the load, which moves the tables to a larger array."""
     scenario = load_scenario_text(format_scenario(1, **settings), tmp_path)
     topology = Topology(scenario, build_model(scenario), 1, 0, keep_requests=True)
-    plane = create_checked_data_plane(topology)
+    plane = DataPlane(topology, interpreter=CheckedBuild())
     plane.advance(SECOND_PS)
     cells = plane.memory.cells
     for slot in range(2, 42):

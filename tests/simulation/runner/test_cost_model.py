@@ -218,7 +218,7 @@ def test_rack_failure_adds_memory_for_backend_changes() -> None:
         estimate_run_time_and_memory(size, "fast").total_memory_bytes(1)
         for size in (healthy, faulty)
     )
-    assert high > 5 * low
+    assert 200 < (high - low) / faulty["backend_change"] < 400
 
 
 def test_setup_work_grows_linearly_with_swarm_size() -> None:

@@ -148,7 +148,7 @@ def _power_off_node(plane: DataPlane, command: DataPlaneCommand) -> None:
         memory.call_handler_until_done(handlers.stop_client, memory.builder.client_ids[client])
     for resource in memory.topology.model.nodes[node].tx_queue_names_per_link:
         memory.call(handlers.drop_link_backlog, memory.builder.link_ids[resource])
-    sync_link_conditions_to_tables(plane)
+    sync_link_conditions_to_tables(plane, node)
 
 
 @register_handler(CommandKind.NODE_UP)
@@ -162,7 +162,7 @@ def _boot_node(plane: DataPlane, command: DataPlaneCommand) -> None:
     get_node_row(memory, node).is_down = 0
     for client in memory.builder.workload_sources.clients_by_node.get(node, ()):
         _mark_client_running(memory, client)
-    sync_link_conditions_to_tables(plane)
+    sync_link_conditions_to_tables(plane, node)
 
 
 @register_handler(CommandKind.CPU_STEAL)
@@ -310,14 +310,19 @@ def _update_link_rate(plane: DataPlane, resource: str) -> tables.Transmitter:
     return link
 
 
-def sync_link_conditions_to_tables(plane: DataPlane) -> None:
-    """Copy the current link rates, link faults and partitions into the data plane's tables."""
-    memory, conditions, fault_count = plane.memory, plane.link_conditions, 0
-    for name in memory.builder.node_ids:
+def sync_link_conditions_to_tables(plane: DataPlane, changed_node: str | None = None) -> None:
+    """Copy the current link rates, link faults and partitions into the data plane's tables.
+
+    `changed_node` limits the work to the links of one node.
+    """
+    memory, conditions = plane.memory, plane.link_conditions
+    for name in memory.builder.node_ids if changed_node is None else ():
         get_node_row(memory, name).partition_index = conditions.partition_by_node.get(
             name, NULL_ROW_INDEX
         )
     for resource, (node, is_switch_port) in conditions.node_and_side_by_link.items():
+        if changed_node not in (None, node):
+            continue
         link = _update_link_rate(plane, resource)
         state = conditions.get_node_link_state(node, is_switch_port=is_switch_port)
         cable = node, memory.topology.resources.links[resource].bond_link_number
@@ -331,12 +336,11 @@ def sync_link_conditions_to_tables(plane: DataPlane) -> None:
         link.drops_across_partition = (
             is_switch_port and node in conditions.nodes and bool(conditions.partition_by_node)
         )
-        fault_count += bool(
-            link.is_down or state.loss or link.fault_delay_ps or link.drops_across_partition
-        )
+        is_faulty = link.is_down or state.loss or link.fault_delay_ps or link.drops_across_partition
+        (conditions.faulty_links.add if is_faulty else conditions.faulty_links.discard)(resource)
     run = memory.run
     run.link_fault_count = (
-        fault_count
+        len(conditions.faulty_links)
         + (run.floating_vip_node_id != NO_FLOATING_VIP)
         + (run.external_loss_probability + run.external_reorder_probability > 0)
     )

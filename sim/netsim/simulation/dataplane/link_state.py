@@ -20,6 +20,7 @@ class LinkConditions:
         # By node: the sending and the receiving direction.
         self.states: dict[str, list[LinkState]] = {}
         self.partition_by_node: dict[str, int] = {}
+        self.faulty_links: set[str] = set()  # As of the last copy into the tables.
         self.down_nodes: set[str] = set()
         self.unplugged_cables: set[tuple[str, int]] = set()  # Node and cable number.
         self.cpu_steal_ppm: dict[str, int] = {}  # By node.

@@ -66,7 +66,9 @@ FINISHED_REQUEST_BUFFER_ROWS = 4096
 #: Queue messages that are delivered between two checks for free rows.
 QUEUE_DELIVERIES_PER_FREE_ROW_CHECK = 16
 #: The initial capacity of each route table in cells: the minimum, and the amount per node.
-MIN_ROUTE_TABLE_CAPACITY_INTS, ROUTE_TABLE_CAPACITY_INTS_PER_NODE = 1 << 16, 1 << 12
+MIN_ROUTE_TABLE_CAPACITY_INTS, ROUTE_TABLE_CAPACITY_INTS_PER_NODE = 1 << 16, 1 << 11
+#: The amount per node for `routes`, which has several rows for each pair of nodes in use.
+ROUTES_CAPACITY_INTS_PER_NODE = 3 << 12
 #: The initial number of route cache entries: the minimum, and the amount per node.
 MIN_ROUTE_CACHE_ENTRIES, ROUTE_CACHE_ENTRIES_PER_NODE = 1 << 12, 1 << 8
 #: Stands in the builder's tables for a row that compiled code has created.
@@ -335,10 +337,13 @@ class DataPlaneMemory:
         """Return how many integers to reserve for a table, including room to grow."""
         size = self.used_cells[name]
         if name in self.route_tables:
+            per_node = (
+                ROUTES_CAPACITY_INTS_PER_NODE
+                if name == "routes"
+                else ROUTE_TABLE_CAPACITY_INTS_PER_NODE
+            )
             size = max(
-                MIN_ROUTE_TABLE_CAPACITY_INTS,
-                ROUTE_TABLE_CAPACITY_INTS_PER_NODE * len(self.topology.model.nodes),
-                3 * size,
+                MIN_ROUTE_TABLE_CAPACITY_INTS, per_node * len(self.topology.model.nodes), 3 * size
             )
         elif name != "route_cache":  # The hash table is rebuilt when its size changes.
             size *= 2 if name in self._get_builder_rows_by_table() else 4

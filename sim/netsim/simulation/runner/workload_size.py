@@ -77,7 +77,7 @@ def estimate_workload_size(model: Model) -> CountsByCostItem:
                 connections["client"]
             )
         _add_counts(counts, {"request": requests, "event": events})
-    # Each node that calls a service has its own backend list, which buffers every task change.
+    # Each node that calls a service has its own backend list, with a record for each new task.
     backend_lists = {name: min(len(model.nodes), count) for name, count in clients.items()}
     counts["backend_change"] = sum(count * started[name] for name, count in backend_lists.items())
     # The cache miss rate is assumed to grow with the logarithm of the model's size.
