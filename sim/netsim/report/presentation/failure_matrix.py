@@ -34,6 +34,7 @@ _SHORT_CAUSES = {
     "no_room": "no room for tasks",
     "no_address": "subnet is full",
     "not_ready": "tasks not ready",
+    "task_stopped": "tasks stop",
     "old_list": "stale task list",
     "grace_period": "tasks killed",
     "unserved": "errors continue",
