@@ -143,7 +143,13 @@ def parse_objectives(
                 f"threshold '{text}' refers to a baseline, but a plan has none: give an absolute "
                 'limit, such as "p99 < 50ms"'
             )
-        thresholds.append(threshold)
+        if threshold.kind != "failure_matrix":
+            thresholds.append(threshold)
+        elif texts:
+            raise EngineError(
+                f"threshold '{text}' refers to the failure matrix, which only netsim run "
+                "simulates: use --n-plus 1 to plan for the loss of a node"
+            )
     return _add_error_threshold(scenario, thresholds, subject)
 
 

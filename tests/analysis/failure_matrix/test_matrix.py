@@ -1,0 +1,204 @@
+"""The rows of the failure matrix, its fixes, its budget and thresholds on it."""
+
+from __future__ import annotations
+
+from functools import cache
+from itertools import count
+
+import pytest
+
+import netsim
+from netsim.analysis.failure_matrix import build
+from netsim.analysis.loading import loads
+from netsim.results.schema.failure_matrix import FailureImpact
+from netsim.results.schema.summary import Summary
+from netsim.results.thresholds.failure_matrix import evaluate_matrix_threshold
+from netsim.scenario.problems import ScenarioError
+from netsim.scenario.thresholds import parse_threshold
+from tests.analysis.failure_matrix.scenarios import PINNED_DB, RPS, SHOP, simulate_matrix
+from tests.helpers import REPO_ROOT
+from tools.validate_failure_matrix import check_scenario
+
+
+@pytest.fixture(autouse=True)
+def skip_further_runs(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(build, "MIN_WORK_FOR_FURTHER_RUNS", 0)
+
+
+@cache
+def simulate_pinned_db() -> Summary:
+    return simulate_matrix(PINNED_DB)
+
+
+def get_row(summary: Summary, target: str) -> FailureImpact:
+    (row,) = (row for row in summary.failure_matrix if row.target == target)
+    return row
+
+
+def judge(text: str, summary: Summary) -> str:
+    return evaluate_matrix_threshold(parse_threshold(text, [], []), summary).status
+
+
+def test_pinned_service_never_recovers_and_is_the_worst_row() -> None:
+    row = simulate_pinned_db().failure_matrix[0]
+
+    assert (row.target, row.outcome, row.is_ongoing) == ("worker-1", "not_recovered", True)
+    assert (row.cause.code, row.cause.where) == ("no_suitable_node", "db")
+    assert row.observed_s == 60
+    assert row.failed_requests.value == pytest.approx(60 * RPS, rel=0.1)  # 3.5 standard deviations
+    assert min(row.error_rates) == 1
+
+
+def test_row_that_recovers_has_intervals_and_ends_without_errors() -> None:
+    row = get_row(simulate_pinned_db(), "worker-2")
+
+    assert (row.outcome, row.is_ongoing, row.cause.code) == ("recovered", False, "undetected_node")
+    assert 0 < row.errors_for_s.low < row.errors_for_s.value < row.errors_for_s.high
+    assert row.failed_requests.low < row.failed_requests.value < row.failed_requests.high
+    assert row.observed_s < 45
+    assert row.error_rates[-1] == 0
+
+
+def test_fix_is_tested_against_the_node_that_runs_the_task() -> None:
+    """Without its constraint, db is still down for 15 s or more when its node crashes."""
+    fix = simulate_pinned_db().recommendations[0]
+
+    assert (fix.set, fix.failure_matrix_index) == ({"services.db.placement.constraints": "[]"}, 0)
+    assert (fix.before.outcome, fix.after.outcome) == ("not_recovered", "recovered")
+    assert fix.after.failed_requests > 10 * RPS
+
+
+@pytest.mark.parametrize(
+    ("text", "status"),
+    [
+        ("failure_matrix.node.errors_for < 1h", "fail"),
+        ("failure_matrix.*.failed_requests < 1000000", "fail"),
+        ("failure_matrix.node.worker-3.errors_for < 2m", "pass"),
+        ("failure_matrix.node.worker-3.errors_for < 100ms", "fail"),
+        ("failure_matrix.update.failed_requests < 200", "pass"),
+    ],
+)
+def test_threshold_judges_the_worst_row_that_it_covers(text: str, status: str) -> None:
+    assert judge(text, simulate_pinned_db()) == status
+
+
+@pytest.mark.parametrize("options", [{"advice": "none"}, {"advice": "quick", "failure_matrix": False}])
+def test_threshold_on_a_matrix_that_is_off_is_inconclusive(options: dict[str, object]) -> None:
+    overrides = {"thresholds": "['failure_matrix.node.errors_for < 1h']", "load": "{}"}
+
+    result = netsim.run(loads(SHOP, overrides=overrides), **options)
+
+    assert (result.summary.failure_matrix, result.status) == ((), "inconclusive")
+
+
+@pytest.mark.parametrize(
+    "metric", ["errors_for", "nodes.errors_for", "node", "node.web.errors_for", "update.wbe.errors_for"]
+)
+def test_threshold_on_an_unknown_case_or_metric_is_rejected(metric: str) -> None:
+    with pytest.raises(ScenarioError):
+        netsim.run(loads(SHOP, overrides={"thresholds": f"['failure_matrix.{metric} < 1s']"}))
+
+
+def test_cases_beyond_the_budget_are_listed_and_keep_thresholds_from_passing(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    monkeypatch.setattr(build, "MIN_WORK_FOR_FIRST_RUNS", 200_000)
+
+    summary = simulate_matrix()
+
+    assert [row.target for row in summary.failure_matrix] == ["worker-1"]
+    skipped = {case.target for case in summary.failure_matrix_skipped}
+    assert skipped == {"worker-2", "manager-1", "leader", "web", "db"}
+    assert summary.failure_matrix_note.code == "matrix.over_budget"
+    assert judge("failure_matrix.node.errors_for < 1h", summary) == "inconclusive"
+
+
+def test_interrupted_matrix_says_so() -> None:
+    polls = count()
+
+    summary = simulate_matrix(stop=lambda: next(polls) > 20)
+
+    assert summary.failure_matrix_note.code == "matrix.interrupted"
+    assert summary.failure_matrix_skipped
+
+
+def test_matrix_is_not_simulated_if_the_swarm_already_fails() -> None:
+    summary = simulate_matrix({"services.db.work.cpu": "2s"})
+
+    assert summary.failure_matrix == ()
+    assert summary.failure_matrix_note.code == "matrix.already_failing"
+
+
+@pytest.mark.slow
+def test_single_replica_recovers_later_if_its_node_is_the_leader() -> None:
+    """Swarm needs 15 to 21 s to replace a task, and 10 s or more to elect a leader first."""
+    anywhere = {f"services.{name}.placement.constraints": "[]" for name in ("web", "db")}
+
+    summary = simulate_matrix(anywhere | {"nodes": "{manager: {role: manager, count: 3}}"})
+
+    leader, follower = summary.failure_matrix[:2]
+    assert (leader.target, leader.equivalent) == ("leader", (follower.target,))
+    assert (leader.outcome, follower.outcome) == ("recovered", "recovered")
+    assert follower.cause.code == "single_replica"
+    assert 15 <= follower.errors_for_s.value <= 23
+    assert leader.errors_for_s.value > 30
+
+
+@pytest.mark.slow
+def test_only_node_takes_everything_down() -> None:
+    anywhere = {f"services.{name}.placement.constraints": "[]" for name in ("web", "db")}
+
+    summary = simulate_matrix(anywhere | {"nodes": "{only: {role: manager}}"})
+
+    row = summary.failure_matrix[0]
+    assert (row.target, row.outcome, row.is_ongoing) == ("leader", "not_recovered", True)
+    assert len(summary.failure_matrix) == 3
+
+
+@pytest.mark.slow
+def test_faults_of_the_scenario_are_no_part_of_the_matrix() -> None:
+    faulty = simulate_matrix(PINNED_DB | {"faults": "[{at: 1s, crash: worker-2}]"})
+
+    assert faulty.failure_matrix == simulate_pinned_db().failure_matrix
+
+
+@pytest.mark.slow
+def test_too_few_remaining_tasks_are_named_as_overload() -> None:
+    """Each web task serves 8.3 req/s, so two cannot serve 20 req/s."""
+    slow = {"services.web.work": "{wait: 120ms, workers: 1}", "load.users.timeout": "2s"}
+    starting = {"services.web.image.startup_time": "20s", "services.web.healthcheck": "{interval: 5s, start_period: 1m}"}
+
+    summary = simulate_matrix(slow | starting)
+
+    assert get_row(summary, "web").cause.code == "overload"
+    assert {"services.web.update_config.order": "start-first"} in [
+        fix.set for fix in summary.recommendations
+    ]
+
+
+@pytest.mark.slow
+def test_result_does_not_depend_on_the_number_of_processes() -> None:
+    scenario = loads(SHOP, overrides={"thresholds": "['failure_matrix.update.errors_for < 1h']"})
+
+    one, two = (
+        netsim.run(scenario, runs=2, advice="quick", execution=netsim.Execution(jobs=jobs))
+        for jobs in (1, 2)
+    )
+
+    assert one.summary.failure_matrix == two.summary.failure_matrix
+    assert (one.thresholds[0].status, one.summary.result) == ("pass", "pass")
+
+
+@pytest.mark.slow
+def test_quickstart_is_observed_until_its_clients_recover() -> None:
+    summary = netsim.run(REPO_ROOT / "scenarios" / "quickstart.yaml", advice="quick").summary
+
+    row = get_row(summary, "worker-1")
+    assert (row.outcome, row.cause.code) == ("recovered", "dead_connection")
+    assert row.errors_for_s.low < 31 < row.errors_for_s.high  # The mean of explicit runs of 90 s.
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("number", [0, 1])
+def test_rows_agree_with_long_explicit_runs(number: int) -> None:
+    assert [check for check in check_scenario(number) if not check[1]] == []

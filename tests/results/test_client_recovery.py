@@ -1,0 +1,75 @@
+"""Simulated faults after which all tasks run, but clients are not served as before."""
+
+from __future__ import annotations
+
+from typing import Any
+
+import pytest
+
+import netsim
+from netsim.analysis.loading import loads
+
+# One user sends 4 req/s through a pool without a timeout. Its connections lead to the dead node.
+POOL_TO_DEAD_NODE = """
+netsim: 1
+duration: 1100s
+runs: 1
+nodes: {m: {count: 1, role: manager}, w: {count: 2}}
+services:
+  client: {placement: {constraints: [node.role == manager]}}
+  db:
+    software: postgres
+    endpoint_mode: dnsrr
+    placement: {constraints: [node.role == worker]}
+    work: {cpu: 1ms}
+load:
+  calls: {from: client, to: "db:5432", users: 1, think_time: 250ms, connection: {pool: 5}}
+faults: [{at: 10s, crash: w-1}]
+thresholds: [failover.recovery_time < 60s]
+"""
+# Each worker has one CPU, which serves 25 req/s.
+TWO_WORKERS = """
+netsim: 1
+duration: 60s
+warmup: 1s
+runs: 1
+nodes: {m: {role: manager}, w: {count: 2, cores: 1}}
+services:
+  web:
+    replicas: 2
+    ports: ["80:80"]
+    placement: {constraints: [node.role == worker]}
+    work: {cpu: 40ms}
+faults: [{at: 10s, crash: w-1}]
+"""
+
+
+def run_two_workers(load: str, **overrides: Any) -> netsim.Result:
+    users = f'{{users: {{from: outside, to: "web:80", connection: new, {load}}}}}'
+    return netsim.run(loads(TWO_WORKERS, overrides={"load": users, **overrides}))
+
+
+def test_blocked_user_counts_with_the_requests_that_it_did_not_send() -> None:
+    result = netsim.run(loads(POOL_TO_DEAD_NODE))
+
+    (crash,) = result.failovers
+    assert (crash.outcome, crash.cause.code) == ("not_recovered", "unserved")
+    assert crash.recovered_s.value is None
+    assert crash.outage_s.value == pytest.approx(1090, abs=1)
+    # The rate before the crash is known from 40 requests that are counted in buckets of 100 ms.
+    assert crash.failed_requests == pytest.approx(1090 * 4, rel=0.05)
+    assert result.thresholds[0].status == "fail"
+
+
+def test_closed_loop_with_half_the_throughput_is_degraded() -> None:
+    (crash,) = run_two_workers("users: 8, timeout: 1s").failovers
+
+    assert (crash.outcome, crash.cause.code) == ("degraded", "low_throughput")
+    assert crash.cause.message.params["fraction"] == pytest.approx(0.5, abs=0.1)
+
+
+@pytest.mark.parametrize(("rps", "code"), [(27, "backlog"), (10, None)])
+def test_queue_of_requests_that_does_not_drain_is_degraded(rps: int, code: str | None) -> None:
+    (crash,) = run_two_workers(f"rate: {{constant: {rps}/s}}").failovers
+
+    assert (crash.outcome == "degraded", crash.cause and crash.cause.code) == (bool(code), code)
