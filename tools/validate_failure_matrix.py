@@ -146,7 +146,9 @@ def check_scenario(number: int) -> Iterator[tuple[str, bool, str]]:
         is_as_bad = explicit.outcome == worst.outcome and (
             worst.is_ongoing or _overlaps(worst.failed_requests, explicit.failed_requests)
         )
-        figures = f"{worst.target} {worst.outcome} {worst.failed_requests.value}: {crash} {explicit}"
+        figures = (
+            f"{worst.target} {worst.outcome} {worst.failed_requests.value}: {crash} {explicit}"
+        )
         yield "worst row is the worst node", is_same, figures
         yield "worst row is the worst node, or as bad", is_same or is_as_bad, figures
 

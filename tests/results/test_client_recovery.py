@@ -39,7 +39,7 @@ services:
     replicas: 2
     ports: ["80:80"]
     placement: {constraints: [node.role == worker]}
-    work: {cpu: 40ms}
+    work: {cpu: 40ms, workers: 2}
 faults: [{at: 10s, crash: w-1}]
 """
 
@@ -73,3 +73,19 @@ def test_queue_of_requests_that_does_not_drain_is_degraded(rps: int, code: str |
     (crash,) = run_two_workers(f"rate: {{constant: {rps}/s}}").failovers
 
     assert (crash.outcome == "degraded", crash.cause and crash.cause.code) == (bool(code), code)
+
+
+@pytest.mark.parametrize(("rps", "outcome"), [(40, "degraded"), (10, "recovered")])
+def test_message_queue_that_does_not_drain_is_degraded(rps: int, outcome: str) -> None:
+    on_manager = "networks: [n], placement: {constraints: [node.role == manager]}"
+    on_workers = "networks: [n], placement: {constraints: [node.role == worker]}"
+    services = f"""{{
+      web: {{ports: ["80:80"], calls: [{{publish: jobs}}], {on_manager}}},
+      broker: {{{on_manager}}},
+      packer: {{replicas: 2, consume: jobs, work: {{cpu: 40ms, workers: 1}}, {on_workers}}}}}"""
+    overrides = {"services": services, "networks": "{n: {}}", "queues": "{jobs: {at: broker}}"}
+
+    (crash,) = run_two_workers(f"rate: {rps}/s, timeout: 1s", **overrides).failovers
+
+    assert crash.outcome == outcome
+    assert outcome == "recovered" or (crash.cause.code, crash.cause.where) == ("backlog", "jobs")

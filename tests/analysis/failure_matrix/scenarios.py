@@ -50,4 +50,6 @@ def run_without_advice(overrides: dict[str, Any] | None = None) -> CompletedSimu
 def simulate_matrix(
     overrides: dict[str, Any] | None = None, stop: Callable[[], bool] = lambda: False
 ) -> Summary:
-    return add_failure_matrix(Summary(), run_without_advice(overrides), "quick", stop, lambda _: None)
+    return add_failure_matrix(
+        Summary(), run_without_advice(overrides), "quick", stop, lambda _: None
+    )

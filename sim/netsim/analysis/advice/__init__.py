@@ -13,7 +13,7 @@ Start with `advise`, which calls the other modules in this order:
 3. `root_cause` relieves the candidates from `bottlenecks` one at a time to find the bottleneck.
 4. `recommendations` simulates each `change` that the bottleneck suggests, and `assumption_ranges`
    varies the inputs that a stack file does not give.
-5. `fault_impact` tries `remedies` for the scenario's faults and operations. `crash_causes`
-   explains long outages after a node crash.
+5. `fault_impact` tries `remedies` for the scenario's faults and operations. `outage_causes`
+   explains long outages.
 6. `retry_storm` checks whether retries prolong an overload.
 """

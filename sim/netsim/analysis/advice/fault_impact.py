@@ -7,7 +7,7 @@ from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, replace
 
 from netsim.analysis.advice.change import ScenarioChange
-from netsim.analysis.advice.crash_causes import explain_long_outage_after_crash
+from netsim.analysis.advice.outage_causes import explain_long_outage_after_crash, explain_overload
 from netsim.analysis.advice.remedies import (
     REMEDY_PROPOSERS_BY_CAUSE,
     find_services_discovered_by_polling,
@@ -59,18 +59,21 @@ def find_harmful_faults_and_operations(
             and event.failed_requests
             > MIN_FAILED_REQUEST_FRACTION_FOR_REMEDY * count_requests(records[0])
         ):
-            cause = explain_failed_requests(scenario, event)
+            cause = explain_failed_requests(scenario, event, records)
         if cause:
             events.setdefault(cause, index)
     return events
 
 
-def explain_failed_requests(scenario: Scenario, event: FailoverMetrics) -> Cause | None:
+def explain_failed_requests(
+    scenario: Scenario, event: FailoverMetrics, records: Sequence[RunRecord]
+) -> Cause | None:
     """Return why requests failed before the swarm recovered from a fault or operation.
 
     If several mechanisms apply, the one that lasts longest is named. Return None if none is known.
     """
-    if cause := explain_long_outage_after_crash(scenario, event):
+    cause = explain_long_outage_after_crash(scenario, event)
+    if cause := cause or explain_overload(scenario, event, records):
         return cause
     names = re.findall(r"[\w-]+", event.target)
     service = next((name for name in names if name in scenario.services), None)

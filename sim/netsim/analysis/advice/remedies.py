@@ -15,7 +15,7 @@ from netsim.analysis.advice.change import ScenarioChange, round_up_to_odd
 from netsim.core.messages import message
 from netsim.core.time_units import PS_PER_S
 from netsim.importers.stack.roles import DATA_STORE_ROLES
-from netsim.scenario.call_graph import iter_calls, resolve_target_to_endpoint
+from netsim.scenario.call_graph import iter_calls, list_used_endpoints, resolve_target_to_endpoint
 from netsim.scenario.images import infer_role
 from netsim.scenario.problems import PathTuple, format_key_path
 from netsim.scenario.schema.root import Scenario
@@ -157,10 +157,12 @@ def propose_healthcheck(scenario: Scenario, where: str) -> Iterator[ScenarioChan
     yield change
 
 
-def _propose_start_first(scenario: Scenario, service: str) -> Iterator[ScenarioChange]:
+def _propose_start_first(
+    scenario: Scenario, service: str, *, is_overloaded: bool = False
+) -> Iterator[ScenarioChange]:
     spec = scenario.services[service]
     is_updated = bool(_list_updates(scenario, service))
-    has_gap = spec.replicas == 1 and spec.update_config.order == "stop-first"
+    has_gap = (spec.replicas == 1 or is_overloaded) and spec.update_config.order == "stop-first"
     if is_updated and has_gap and not _is_data_store(scenario, service):
         yield ScenarioChange.from_keys_and_value(
             [("services", service, "update_config", "order")],
@@ -365,8 +367,23 @@ def propose_timeouts_or_another_node(scenario: Scenario, where: str) -> Iterator
     """Propose fixes for clients that stay unserved: blocked callers, retries or overload."""
     yield from propose_call_timeouts(scenario)
     yield from propose_no_retries(scenario)
-    if scenario.faults:
-        yield from propose_fixes_for_unschedulable_tasks(scenario, "")
+    yield from propose_spare_capacity(scenario, where)
+
+
+def propose_spare_capacity(scenario: Scenario, where: str) -> Iterator[ScenarioChange]:
+    """Propose `start-first` for an update, or one more node and replica to cover a fault."""
+    if where in scenario.services:
+        yield from _propose_start_first(scenario, where, is_overloaded=True)
+    if not scenario.faults:
+        return
+    for change in propose_fixes_for_unschedulable_tasks(scenario, ""):
+        for name in filter(scenario.services.__contains__, list_used_endpoints(scenario)):
+            old = scenario.services[name].replicas
+            if old > 1 and not _is_data_store(scenario, name):
+                step = message("change.replicas", service=name, old=old, new=old + 1)
+                path = ("services", name, "replicas")
+                change = change.combine(ScenarioChange.from_keys_and_value([path], old + 1, step))
+        yield change
 
 
 REMEDY_PROPOSERS_BY_CAUSE: dict[str, Callable[[Scenario, str], Iterator[ScenarioChange]]] = {
@@ -381,6 +398,7 @@ REMEDY_PROPOSERS_BY_CAUSE: dict[str, Callable[[Scenario, str], Iterator[Scenario
     "unserved": propose_timeouts_or_another_node,
     "backlog": propose_timeouts_or_another_node,
     "low_throughput": propose_timeouts_or_another_node,
+    "overload": propose_spare_capacity,
     "dead_connection": propose_call_timeouts,
     "not_ready": propose_healthcheck,
     "single_replica": propose_overlapping_tasks,

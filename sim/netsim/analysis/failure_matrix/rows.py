@@ -10,6 +10,7 @@ from statistics import fmean
 import numpy as np
 
 from netsim.analysis.advice.fault_impact import explain_failed_requests
+from netsim.analysis.advice.outage_causes import explain_overload
 from netsim.analysis.failure_matrix.cases import Case
 from netsim.analysis.failure_matrix.observation import Observation
 from netsim.core.stats.intervals import compute_poisson_interval
@@ -38,7 +39,9 @@ def build_row(case: Case, runs: Sequence[Observation]) -> FailureImpact:
     if outcome == "recovered" and sum(failed) < 0.5:
         outcome = "unaffected"
     elif outcome == "recovered":
-        cause = explain_failed_requests(runs[0].scenario, event) or event.cause
+        cause = explain_failed_requests(runs[0].scenario, event, records) or event.cause
+    elif event.outcome is None:  # New tasks start very slowly on a node without spare CPU time.
+        cause = explain_overload(runs[0].scenario, event, records) or cause
     outages_s = [each or 0.0 for each in event.outage_s.samples]
     problems = [run.impact.problem for run in runs]
     bucket_s = next(iter(records[0].workloads.values())).outage_bucket_duration_ps / PS_PER_S

@@ -20,3 +20,4 @@ task_stopped: tasks of {{ service }} stopped while requests were still being sen
 retry_storm: >-
   the retries of {{ clients | listed }} keep the swarm overloaded after the trigger is gone (a retry
   storm), and {{ error_rate | percent }} of the requests still fail at the end
+overload: the remaining tasks cannot handle the load, so requests queue up and time out

@@ -47,7 +47,7 @@ class ServiceHistory(NamedTuple):
         """Derive the history from the record of a workload."""
         bucket_ps = record.outage_bucket_duration_ps
         started, failed = record.started_and_failed_by_outage_bucket.T.astype(np.float64)
-        usual_ps = _find_usual_latency_ps(record)
+        usual_ps = min(list_mean_latencies_ps(record), default=None)
         # Without any response, a stalled request cannot be told from a long transfer.
         min_stall_ps = MIN_STALL_TO_LATENCY_RATIO * (math.inf if usual_ps is None else usual_ps)
         in_flight, stall_changes = record.stalls_by_outage_bucket.T
@@ -97,13 +97,13 @@ def compute_outage_s(record: WorkloadRecord, duration_ps: int) -> float:
     return sum(end_ps - start_ps for start_ps, end_ps in outages) / PS_PER_S
 
 
-def _find_usual_latency_ps(record: WorkloadRecord) -> float | None:
-    """Return the lowest mean latency of any time slice that has enough successful requests."""
+def list_mean_latencies_ps(record: WorkloadRecord) -> list[float]:
+    """Return the mean latency of each time slice that has enough successful requests."""
     counts = record.outcome_counts_by_start_slice[:, RequestOutcome.COMPLETED]
     seconds, remainders_ps, _ = record.latency_sum_and_max_by_start_slice.T
     is_used = counts >= np.clip(counts.max(), 1, MIN_REQUESTS_PER_ERROR_RATE_WINDOW)
     sums_ps = seconds * float(PS_PER_S) + remainders_ps
-    return min((sums_ps[is_used] / counts[is_used]).tolist(), default=None)
+    return list(sums_ps[is_used] / counts[is_used])
 
 
 def _merge_time_buckets_into_windows(demand: list[float]) -> list[tuple[int, int]]:

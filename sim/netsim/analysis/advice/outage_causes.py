@@ -1,16 +1,24 @@
-"""Explains errors after a node crash that last longer than it takes to detect the failure."""
+"""Explains outages that last longer than it takes to detect a failure or to start a task."""
 
 from __future__ import annotations
 
+from collections.abc import Sequence
+
+from netsim.analysis.advice.remedies import get_unguarded_startup_time_ps
 from netsim.core.cause import Cause
 from netsim.core.messages import message
+from netsim.core.time_units import PS_PER_S
 from netsim.network.build import build_model
+from netsim.results.metrics.outage import list_mean_latencies_ps
+from netsim.results.records.run_record import RunRecord
 from netsim.results.schema.failovers import FailoverMetrics
 from netsim.scenario.call_graph import iter_calls, list_used_endpoints, resolve_target_to_endpoint
 from netsim.scenario.schema.root import Scenario
 
 #: Errors that end within this time of a recovery step are attributed to the wait for that step.
 MAX_ERROR_DELAY_S = 5
+#: Requests were queueing if even the successful ones took this many times as long as usual.
+MIN_SLOWDOWN_FOR_OVERLOAD = 3
 
 
 def explain_long_outage_after_crash(scenario: Scenario, event: FailoverMetrics) -> Cause | None:
@@ -37,3 +45,25 @@ def explain_long_outage_after_crash(scenario: Scenario, event: FailoverMetrics) 
         return None
     text = message("impact.single_replica", services=sole, replaced_s=float(f"{replaced_s:.2g}"))
     return Cause(code="single_replica", where=sole[0], message=text)
+
+
+def explain_overload(
+    scenario: Scenario, event: FailoverMetrics, records: Sequence[RunRecord]
+) -> Cause | None:
+    """Return the cause `overload` if the tasks that an event left could not handle the load.
+
+    The signs are queueing, and more failures than requests to dead or starting tasks can explain.
+    """
+    service = scenario.services.get(event.target)
+    explained_s = event.gossip_removed_s.value or 0.0
+    if service is not None:
+        explained_s += get_unguarded_startup_time_ps(scenario, event.target) / PS_PER_S
+    lost_s = 60 * (event.error_budget_min.value or 0.0)
+    is_alone = service is not None and service.replicas == 1 and not service.is_global
+    if is_alone or lost_s <= explained_s + MAX_ERROR_DELAY_S:
+        return None
+    latencies = (list_mean_latencies_ps(each) for run in records for each in run.workloads.values())
+    if any(each and max(each) >= MIN_SLOWDOWN_FOR_OVERLOAD * min(each) for each in latencies):
+        where = event.target if service else "nodes"
+        return Cause(code="overload", where=where, message=message("impact.overload"))
+    return None
