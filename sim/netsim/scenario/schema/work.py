@@ -135,7 +135,12 @@ class PoolForm(InputForm):
     """How a client uses TCP connections: `new` for one per request, or a keep-alive pool."""
 
     pool: Annotated[int, make_integer_range_parser(1, 1_000_000)] = Field(
-        default=1, description="Number of keep-alive connections in the pool."
+        default=1, description="Maximum number of keep-alive connections in the pool."
+    )
+    max_idle: Annotated[int, make_integer_range_parser(0, 1_000_000)] | None = Field(
+        default=None,
+        description="Maximum number of idle connections that the pool keeps, as with Go's "
+        "`SetMaxIdleConns`. Further connections are closed after use. Default: `pool`.",
     )
     requests: Annotated[int, make_integer_range_parser(1, 10**9)] | None = Field(
         default=None,
@@ -170,7 +175,12 @@ class PoolForm(InputForm):
         """Convert the settings to a `ConnectionPolicy`. Connections are reused if `pool` is set."""
         kind = "pool" if "pool" in self.model_fields_set else "new"
         requests = self.requests if kind == "pool" else 1
-        return ConnectionPolicy(kind, self.pool, requests, self.idle, self.tls, self.congestion)
+        if kind != "pool" and self.max_idle is not None:
+            text, help = '"max_idle" requires a pool', "add the pool's size, such as pool: 100"
+            raise make_schema_error("BAD_VALUE", text, help=help, at=("max_idle",))
+        return ConnectionPolicy(
+            kind, self.pool, requests, self.idle, self.tls, self.congestion, self.max_idle
+        )
 
 
 @dataclass(frozen=True, slots=True)
@@ -179,11 +189,12 @@ class ConnectionPolicy:
 
     Attributes:
         kind: "new" for one connection per request, or "pool" for keep-alive connections.
-        pool: The number of connections in the pool.
+        pool: The maximum number of connections in the pool.
         requests: The number of requests after which a connection is closed; None for no limit.
         idle: The idle timeout in picoseconds; None for no timeout.
         tls: Whether connections use TLS 1.3.
         congestion: One of `TCP_CONGESTION_ALGORITHMS`.
+        max_idle: The maximum number of idle connections that are kept; None to keep all.
     """
 
     kind: str = "new"
@@ -192,6 +203,7 @@ class ConnectionPolicy:
     idle: int | None = None
     tls: bool = False
     congestion: str = "cubic"
+    max_idle: int | None = None
 
 
 ConnectionPolicyField = Annotated[ConnectionPolicy, ParsedFromInputForm(PoolForm)]
@@ -347,6 +359,11 @@ class CallSpec(SchemaModel):
         description="Wait for the response. If false, the call is fire-and-forget and its failure "
         "does not fail the request.",
     )
+    optional: StrictBoolean = Field(
+        default=False,
+        description="Continue with a fallback if the call fails after its retries, instead of "
+        "failing the request. The request still waits for the outcome, so set a `timeout`.",
+    )
     count: Annotated[int, make_integer_range_parser(1, 1000)] = Field(
         default=1, description="Number of times that each request makes this call."
     )
@@ -446,6 +463,21 @@ class WorkSpec(SchemaModel):
         default=UNLIMITED_WORKERS,
         description="Number of requests that one task handles concurrently. The default is "
         "practically unlimited, as in a server with an event loop.",
+    )
+    threads: Annotated[int, make_integer_range_parser(1, 100_000)] | None = Field(
+        default=None,
+        description="Number of CPUs that the requests of one task can use at once: 1 for an event "
+        "loop such as Node.js, or the number of processes for Python. Default: one per worker.",
+    )
+    connect_cpu: RandomDuration = Field(
+        default=ZERO_DURATION,
+        description="CPU time for each accepted connection, such as PostgreSQL's fork and "
+        "authentication. The connection's first request waits for it.",
+    )
+    cancel_on_disconnect: StrictBoolean = Field(
+        default=False,
+        description="Stop working on a request when its client closes the connection, as a Go "
+        "handler that checks its context does. Most servers finish the work regardless.",
     )
     blocking: StrictBoolean = Field(
         default=True, description="Whether a worker stays occupied while it waits for its calls."
