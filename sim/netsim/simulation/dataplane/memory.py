@@ -346,7 +346,7 @@ class DataPlaneMemory:
                 MIN_ROUTE_TABLE_CAPACITY_INTS, per_node * len(self.topology.model.nodes), 3 * size
             )
         elif name != "route_cache":  # The hash table is rebuilt when its size changes.
-            size *= 2 if name in self._get_builder_rows_by_table() else 4
+            size *= 4
         return -(-size // INT64_WORDS_PER_CACHE_LINE) * INT64_WORDS_PER_CACHE_LINE
 
     def _move_tables_to_new_array(self, used_cells: dict[str, int]) -> None:
