@@ -135,7 +135,6 @@ SLOW_CASES = [
         lambda sim: sim.update("web", image={"size": "200MB"}, work={"cpu": "9ms"}),
     ),
     ("operations", "rollback: web", lambda sim: sim.rollback("web")),
-    ("operations", "connect: {cron: spare}", lambda sim: sim.connect("cron", "spare")),
     ("operations", "disconnect: {cron: tools}", lambda sim: sim.disconnect("cron", "tools")),
 ]
 
@@ -154,6 +153,17 @@ def test_method_gives_the_same_result_as_the_entry_in_yaml(
     call_at(sim, 10, lambda: action(sim))
     expected = netsim.run(loads(f"{SWARM}{key}: [{{at: 10s, {entry}}}]"), runs=1, advice="none")
     assert get_measurements(sim.run()) == get_measurements(expected)
+
+
+def test_requests_fail_until_their_container_is_connected_to_another_network() -> None:
+    sim = create(SWARM, {"duration": "9s", "load.users.rate": "1/s"})
+    sim.set_load("jobs", rate_per_s=0)
+    sim.disconnect("cron", "tools")
+    sim.env.run(until=1)
+    assert not sim.env.run(until=sim.request("jobs")).ok
+    sim.connect("cron", "spare")
+    sim.env.run(until=6)
+    assert sim.env.run(until=sim.request("jobs")).ok
 
 
 def test_swarm_events_occur_at_the_times_in_the_result() -> None:
