@@ -91,3 +91,23 @@ def test_a_stopped_run_is_incomplete(source, tmp_path):
     run = build_run(source, tmp_path, progress=lambda now_ps: now_ps >= 3 * 10**12)
     assert not run.run().complete
     assert run.env.now == 3
+
+
+def test_the_control_plane_sees_the_backlog_grow_after_the_measured_period(tmp_path):
+    """Requests of 12 Mbit/s keep filling the queue of a 10 Mbit/s port while the run drains."""
+    source = """netsim: 1
+duration: 2s
+warmup: 0s
+nodes: {m: {role: manager}, w: {nic: {rate: 10Mbit}}}
+fabric: {buffer: 12MiB}
+outside: {load_balancer: {nodes: [w-1]}}
+services: {web: {ports: ['8080:80'], placement: {constraints: [node.role == worker]}}}
+load:
+  users: {from: outside, to: 'web:8080', rate: {constant: 150/s}, request: 10KB, connection: new}
+"""
+    run = build_run(source, tmp_path)
+    run.env.run(until=2)
+    at_end_ps = run.swarm.underlay.queue_delay_ps.max()
+    run.run()
+    assert run.env.now > 2.3
+    assert run.swarm.underlay.queue_delay_ps.max() > at_end_ps > 0

@@ -367,8 +367,8 @@ simulation:
     fix: Check the transfer rates with --engine fast.
   control-plane-accuracy:
     title: Control plane may be inaccurate
-    messages: [swarm.false_failures_ignored, swarm.not_converged, swarm.control_traffic_delayed]
-    why: The load affects heartbeats, gossip or scaling in a way that the simulation only approximates.
+    messages: [swarm.false_failures_ignored, swarm.control_traffic_delayed]
+    why: The load affects heartbeats or gossip in a way that the simulation only approximates.
     fix: Treat the timing of the control plane in this result as approximate.
 
 not_modeled:

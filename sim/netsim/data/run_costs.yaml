@@ -12,7 +12,6 @@ simulated_second_s: {value: 1.5e-5, unit: s, source: "fitted: sampling idle link
 request_s: {value: 7.0e-7, unit: s, source: "fitted: overhead of a request apart from its events", confidence: low}
 event_s: {value: 4.7e-7, unit: s, source: "fitted: an event whose data is in the CPU cache", confidence: medium}
 cache_miss_event_s: {value: 5.8e-7, unit: s, source: "fitted: extra time of an event in a large model, for cache misses and new routes", confidence: low}
-repeated_event_s: {value: 9.0e-7, unit: s, source: "fitted: repeating the run for each autoscaling decision (scenarios/autoscaling.yaml)", confidence: low}
 port_search_s: {value: 4.0e-5, unit: s, source: "fitted: a NAT port search in a nearly full range (scenarios/time-wait-ceiling.yaml)", confidence: low}
 control_plane_s: {value: 0.005, unit: s, source: "fitted: fixed cost of setting up a control plane", confidence: low}
 managed_task_s: {value: 1.0e-5, unit: s, source: "fitted: registering a task that already runs at the start", confidence: low}
@@ -30,7 +29,6 @@ task_notification_bytes: {value: 17, unit: B, source: "counted: two timestamps a
 connection_bytes: {value: 400, unit: B, source: "fitted: conntrack and IPVS entries or a keep-alive connection, at the peak of table growth", confidence: low}
 backend_change_bytes: {value: 250, unit: B, source: "counted: a new task's IPVS record on one node, its share of the hash table, and two history entries", confidence: medium}
 route_bytes: {value: 1800, unit: B, source: "fitted: both directions between two tasks, at the peak of table growth", confidence: low}
-repeated_event_bytes: {value: 40, unit: B, source: "fitted: data planes of earlier passes that are not yet freed (scenarios/autoscaling.yaml)", confidence: low}
 
 # Parameters of the counting itself.
 max_cached_resources: {value: 1000, unit: count, source: "measured: a model up to this size fits in the CPU cache (benchmarks/event_cost.py)", confidence: low}

@@ -36,7 +36,6 @@ TRAFFIC_COST_ITEM_NAMES = (
     "request",
     "event",
     "cache_miss_event",
-    "repeated_event",
     "port_search",
     "connection",
     "route",

@@ -87,8 +87,6 @@ def estimate_workload_size(model: Model) -> CountsByCostItem:
         1.0, math.log(max(1.0, counts["resource"] / cached)) / math.log(uncached / cached)
     )
     counts["cache_miss_event"] = miss_rate * counts["event"]
-    if any(service.autoscale is not None for service in scenario.services.values()):
-        counts["repeated_event"] = counts["event"]  # Each scaling decision repeats the run.
     if (
         exhausted := find_exhausted_connection_table(model)
     ) is not None and exhausted.id == "snat-ports":
