@@ -16,7 +16,9 @@ from netsim.results.metrics.outage import MIN_Z_SCORE, OUTAGE_ERROR_THRESHOLD_PE
 from netsim.results.metrics.recovery import (
     FINAL_PERIOD_PS,
     FINAL_PERIOD_REQUESTS,
+    MIN_BACKLOG,
     MIN_RECOVERED_THROUGHPUT_FRACTION,
+    MIN_REQUEST_BACKLOG_S,
     ClientImpact,
     measure_client_impact,
 )
@@ -32,6 +34,8 @@ CLIENT_HORIZON_TO_SETTLING_TIME_RATIO = 4
 MIN_CLIENT_HORIZON_S, MAX_CLIENT_HORIZON_S = 160, 400
 #: A run ends once the swarm has settled and its clients have been served as usual for this long.
 QUIET_PERIOD_S = FINAL_PERIOD_PS // PS_PER_S
+#: If many requests are open, their number must also have been steady for this many such periods.
+LONG_QUIET_PERIODS = 2
 #: The observation after a failure that takes down a service for good.
 PERMANENT_OUTAGE_OBSERVATION_S = 60
 #: The warm-up, and the time before the event that shows the usual service, each cover this many
@@ -202,7 +206,7 @@ class _RecoveryWatch:
             self.settled_s = max(self.settled_s, run.env.now)
         if run.env.now < max(self.settled_s + self.quiet_s / 2, self.quiet_s + 1):
             return False
-        (old, old_open), (new, new_open) = self._samples[-1 - self.quiet_s], self._samples[-1]
+        (old, _), (new, new_open) = self._samples[-1 - self.quiet_s], self._samples[-1]
         counts = dict(zip(plane.topology.request_stats.names, (new - old).tolist(), strict=True))
         for name, workload in self.baseline.workloads.items():
             finished, failed = counts[name]
@@ -212,4 +216,9 @@ class _RecoveryWatch:
             allowed_rate = 2 * usual_failed / max(1, usual) + OUTAGE_ERROR_THRESHOLD_PERCENT / 100
             if finished < least or failed > allowed_rate * finished:
                 return False
-        return abs(new_open - old_open) <= MIN_Z_SCORE * math.sqrt(new_open + old_open)
+        # Requests that hang forever are no reason to go on, but a backlog that is draining is.
+        load_rps = count_requests(self.baseline) * PS_PER_S / self.baseline.duration_ps
+        if new_open <= max(MIN_BACKLOG, MIN_REQUEST_BACKLOG_S * load_rps) / 2:
+            return True
+        earlier = [count for _, count in self._samples[-LONG_QUIET_PERIODS * self.quiet_s :]]
+        return max(earlier) - min(earlier) <= 2 * MIN_Z_SCORE * math.sqrt(min(earlier))

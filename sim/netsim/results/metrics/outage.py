@@ -7,7 +7,6 @@ a stalled request sends no further ones, so the requests that were not sent are 
 from __future__ import annotations
 
 import math
-from itertools import pairwise
 from typing import NamedTuple
 
 import numpy as np
@@ -77,18 +76,16 @@ class ServiceHistory(NamedTuple):
         Consecutive buckets are merged into windows of at least 20 requests. A window is an outage
         if its error rate exceeds `usual_error_rate` and its sampling noise by more than 1%.
         """
-        outages: list[tuple[int, int]] = []
-        for first, end in _merge_time_buckets_into_windows(self.demand.tolist()):
-            demand, unserved = self.demand[first:end].sum(), self.unserved[first:end].sum()
-            usual = usual_error_rate * demand
-            excess = unserved - usual - MIN_Z_SCORE * math.sqrt(usual * (1 - usual_error_rate))
-            start_ps = max(first * self.bucket_ps, since_ps)
-            end_ps = min(end * self.bucket_ps, until_ps)
-            if excess * 100 > OUTAGE_ERROR_THRESHOLD_PERCENT * demand and start_ps < end_ps:
-                if outages and outages[-1][1] == start_ps:
-                    start_ps = outages.pop()[0]
-                outages.append((start_ps, end_ps))
-        return outages
+        edges = np.array(_list_window_edges(self.demand.tolist()))
+        demand, unserved = (
+            np.add.reduceat(each, edges[:-1]) for each in (self.demand, self.unserved)
+        )
+        usual = usual_error_rate * demand
+        excess = unserved - usual - MIN_Z_SCORE * np.sqrt(usual * (1 - usual_error_rate))
+        is_outage = excess * 100 > OUTAGE_ERROR_THRESHOLD_PERCENT * demand
+        changes = edges[np.flatnonzero(np.diff(is_outage, prepend=False, append=False))]
+        periods_ps = np.clip(changes * self.bucket_ps, since_ps, until_ps).reshape(-1, 2).tolist()
+        return [(start_ps, end_ps) for start_ps, end_ps in periods_ps if start_ps < end_ps]
 
 
 def compute_outage_s(record: WorkloadRecord, duration_ps: int) -> float:
@@ -106,10 +103,10 @@ def list_mean_latencies_ps(record: WorkloadRecord) -> list[float]:
     return list(sums_ps[is_used] / counts[is_used])
 
 
-def _merge_time_buckets_into_windows(demand: list[float]) -> list[tuple[int, int]]:
+def _list_window_edges(demand: list[float]) -> list[int]:
     """Merge consecutive time buckets into windows with enough requests for an error rate.
 
-    Return the start and end bucket index of each window. Leftover buckets join the last window.
+    Return the first bucket of each window, and the end. Leftover buckets join the last window.
     """
     ends, requests = [], 0.0
     for bucket, count in enumerate(demand):
@@ -117,4 +114,4 @@ def _merge_time_buckets_into_windows(demand: list[float]) -> list[tuple[int, int
         if requests >= MIN_REQUESTS_PER_ERROR_RATE_WINDOW:
             ends.append(bucket + 1)
             requests = 0.0
-    return list(pairwise([0, *ends[:-1], len(demand)]))
+    return [0, *ends[:-1], len(demand)]

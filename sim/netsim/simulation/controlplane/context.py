@@ -13,7 +13,7 @@ from netsim.simulation.controlplane.managers.store import SwarmStore
 from netsim.simulation.controlplane.random_streams import SwarmRandomStreams
 from netsim.simulation.controlplane.tcp_delay import TcpDelayModel
 from netsim.simulation.controlplane.underlay import Underlay
-from netsim.simulation.environment import PicosecondEnvironment
+from netsim.simulation.environment import PicosecondEnvironment, SimpyProcessGenerator
 
 
 class SwarmContext:
@@ -53,10 +53,26 @@ class SwarmContext:
         self.timeline: list[dict[str, object]] = []
         self.faults = list(scenario.faults)
         self.timeline_listeners: list[Callable[[str, str], None]] = []
+        self._store_changed = env.event()
         kv_store = scenario.cluster_store
         self.raft_group = "managers" if kv_store is None else kv_store.kind
         kv_names = () if kv_store is None else scenario.list_cluster_store_nodes()
         self.kv_nodes = frozenset(model.nodes[name].index for name in kv_names)
+
+    def notify_store_change(self) -> None:
+        """Wake the processes in `wait_for_next_useful_poll`: a task, node or spec has changed."""
+        if self._store_changed.callbacks:
+            self._store_changed.succeed()
+            self._store_changed = self.env.event()
+
+    def wait_for_next_useful_poll(self, interval_ps: int) -> SimpyProcessGenerator:
+        """Wait for the first multiple of a polling interval after the store has changed.
+
+        Skipping the other polls matters, because each of them would pause the data plane.
+        """
+        start_ps = self.env.now_ps
+        yield self._store_changed
+        yield self.env.timeout_ps(interval_ps - (self.env.now_ps - start_ps) % interval_ps)
 
     def log(self, event: str, subject: str, detail: Message | None = None) -> None:
         """Add an event to the run's timeline at the current simulated time.

@@ -183,6 +183,7 @@ class SwarmCluster(SwarmComponent):
         if self.store.nodes[node].state == "down":
             return
         self.store.nodes[node].state = "down"
+        self.context.notify_store_change()
         self.log("node down", self.underlay.names[node])
         self.failovers.on_node_down(node)
         self.evict_tasks(node)

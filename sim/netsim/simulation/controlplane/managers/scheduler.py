@@ -108,6 +108,7 @@ class TaskScheduler(SwarmComponent):
             if task.desired_state > TaskState.RUNNING:
                 # This releases tasks that wait for this one (scheduler.go, noSuitableNode).
                 task.state = TaskState.SHUTDOWN
+                self.context.notify_store_change()
                 continue
             key = (task.service, task.spec_version)
             if key not in allowed:

@@ -78,12 +78,15 @@ class TaskLifecycle(SwarmComponent):
     ) -> SimpyProcessGenerator:
         start_at_ps = self.env.now_ps + delay_ps
         deadline_ps = self.env.now_ps + self.constants.old_task_wait_ps
+        self.env.call_later(self.constants.old_task_wait_ps - 1, self.context.notify_store_change)
         while (
             predecessor and predecessor.state <= TaskState.RUNNING and self.env.now_ps < deadline_ps
         ):
             if predecessor.node is not None and self.store.nodes[predecessor.node].state == "down":
                 break
-            yield self.env.timeout_ps(self.constants.scheduler_debounce_ps // 5)
+            yield from self.context.wait_for_next_useful_poll(
+                self.constants.scheduler_debounce_ps // 5
+            )
         if self.env.now_ps < start_at_ps:
             yield self.env.timeout_ps(start_at_ps - self.env.now_ps)
         yield from self.raft.commit()
@@ -100,6 +103,7 @@ class TaskLifecycle(SwarmComponent):
         if task.desired_state >= TaskState.SHUTDOWN:
             return
         task.desired_state = TaskState.SHUTDOWN
+        self.context.notify_store_change()
         self._remove_from_running_tasks(task)
         self.scheduler.update_node_reservations(task)
         if task.state < TaskState.ASSIGNED:
@@ -144,6 +148,7 @@ class TaskLifecycle(SwarmComponent):
         if state <= task.state:
             return
         task.state = state
+        self.context.notify_store_change()
         if state > TaskState.RUNNING:
             self._handle_exit(task)
         elif state == task.desired_state == TaskState.RUNNING:

@@ -69,6 +69,7 @@ class ServiceUpdater(SwarmComponent):
         continue or roll back.
         """
         version = service.spec_version = service.spec_version + 1
+        self.context.notify_store_change()
         config = service.spec.rollback_config if is_rollback else service.spec.update_config
         monitor_ps = config.monitor if config.delay < config.monitor else config.delay + PS_PER_S
         # A rollback skips the slots that the update never reached (task.go, IsTaskDirty).
@@ -96,7 +97,7 @@ class ServiceUpdater(SwarmComponent):
                 new = self._create_successor(service, old_tasks, config.order)
                 new_tasks.append(new)
                 while new.state < TaskState.RUNNING and new.is_runnable and not should_stop():
-                    yield self.env.timeout_ps(TASK_POLL_INTERVAL_PS)
+                    yield from self.context.wait_for_next_useful_poll(TASK_POLL_INTERVAL_PS)
                 if config.order == "start-first" and new.state == TaskState.RUNNING:
                     yield from self.raft.commit()
                     for task in old_tasks:
