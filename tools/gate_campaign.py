@@ -15,6 +15,7 @@ import tempfile
 from collections import Counter
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass, replace
+from functools import cache
 from pathlib import Path
 from typing import Any, Literal, NamedTuple
 
@@ -203,9 +204,11 @@ class Outcome(NamedTuple):
     reasons: list[str]
 
 
-def _run(deployment: Deployment, advice: str, **extra: object) -> netsim.Result:
+def _run(deployment: Deployment, effort: int, **extra: object) -> netsim.Result:
+    """Simulate a deployment. Effort 1 adds the max load, and effort 2 the failure matrix."""
     with tempfile.TemporaryDirectory() as folder:
-        return netsim.run(deployment.write(Path(folder), **extra), advice=advice)
+        file = deployment.write(Path(folder), **extra)
+        return netsim.run(file, advice="quick" if effort else "none", failure_matrix=effort > 1)
 
 
 def shows_harm(before: Deployment, after: Deployment, exposure: Exposure, max_rps: float) -> bool:
@@ -220,7 +223,7 @@ def shows_harm(before: Deployment, after: Deployment, exposure: Exposure, max_rp
     else:
         target = "leader" if exposure == "leader" else f"{before.group}-2"
         extra["faults"] = [{"at": "5s", "crash": target}]
-    old, new = (_run(each, "none", **extra) for each in (before, after))
+    old, new = (_run(each, 0, **extra) for each in (before, after))
     if old.failovers and old.failovers[0].outcome == "recovered" != new.failovers[0].outcome:
         return True
     a, b = (result.workload_metrics[before.workload] for result in (old, new))
@@ -229,24 +232,39 @@ def shows_harm(before: Deployment, after: Deployment, exposure: Exposure, max_rp
     return new_p99_s > MIN_HARM_FACTOR * old_p99_s or b.failed > max_failed
 
 
+def _list_regressions(before: Deployment, after: Deployment, efforts: range) -> list[str]:
+    """Return what the gate objects to, at the lowest of the efforts at which it objects at all.
+
+    More effort only adds reasons to fail, so stopping early saves time and changes no decision.
+    """
+    for effort in efforts:
+        comparison = netsim.compare(_run_baseline(before), _run(after, effort))
+        if comparison.regression:
+            problems = (*comparison.new_failures, *comparison.new_findings)
+            return [each.metric for each in comparison.regressions] + [p.code for p in problems]
+    return []
+
+
+@cache
+def _run_baseline(deployment: Deployment) -> netsim.Result:
+    result = _run(deployment, 2)
+    assert result.status == "pass"
+    return result
+
+
 def try_mutations(deployment: Deployment, mutations: list[str]) -> Iterator[Outcome]:
     """Compare a healthy deployment with each of the named changes to it."""
-    baseline = _run(deployment, "quick")
-    assert baseline.status == "pass"
-    assert baseline.summary.capacity is not None
     for name in mutations:
         change, exposure = MUTATIONS[name]
-        comparison = netsim.compare(baseline, _run(change(deployment), "quick"))
-        reasons = [
-            *(each.metric for each in comparison.regressions),
-            *(each.code for each in (*comparison.new_failures, *comparison.new_findings)),
-        ]
+        efforts = range(3) if exposure else range(2, 3)
+        reasons = _list_regressions(deployment, change(deployment), efforts)
         if exposure is None:
             yield Outcome(name, "false alarm" if reasons else "passed", reasons)
         elif reasons:
             yield Outcome(name, "caught", reasons)
         else:
-            max_rps = baseline.summary.capacity.rps.value or 0.0
+            capacity = _run_baseline(deployment).summary.capacity
+            max_rps = (capacity and capacity.rps.value) or 0.0
             is_harmful = shows_harm(deployment, change(deployment), exposure, max_rps)
             yield Outcome(name, "missed" if is_harmful else "no harm", reasons)
 

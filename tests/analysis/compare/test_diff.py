@@ -164,3 +164,19 @@ def test_comparison_converts_to_dict_and_frame(baseline: ResultData) -> None:
     assert document["differences"][0]["metric"] == "users.latency.p99"
     assert document["differences"][0]["relative"]["value"] == pytest.approx(0.05)
     assert comparison.frame.loc["users.latency.p99", "relative_low"] == pytest.approx(0.05)
+
+
+@pytest.mark.parametrize(
+    ("factors", "verdict"),
+    [((4, 7, 14), "worse"), ((1, 1, 14), "unclear"), ((1.1, 1.5, 2), "unclear")],
+)
+def test_metric_that_doubles_in_every_run_is_worse_without_being_significant(
+    baseline: ResultData, factors: tuple[float, ...], verdict: str
+) -> None:
+    values = [value * factor for value, factor in zip(baseline.samples[P99], factors, strict=True)]
+    slower = baseline.model_copy(update={"samples": baseline.samples | {P99: values}})
+
+    change = index_changes(compare_results(baseline, slower))["users.latency.p99"]
+
+    assert change.p_adjusted > 0.01
+    assert change.verdict == verdict

@@ -1,0 +1,130 @@
+"""Comparisons judge the max load, the failure matrix and new findings."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+import pytest
+
+import netsim
+from netsim.analysis.compare.diff import compare_results
+from netsim.core.stats.intervals import Estimate
+from netsim.results.result import ResultData
+from netsim.results.schema.base import SampledEstimate
+from netsim.results.schema.failure_matrix import FailureImpact
+from netsim.results.schema.summary import Capacity, Summary
+from tests.results.fake_results import make_result
+from tools.gate_campaign import DEPLOYMENTS, try_mutations
+
+STACK = """services:
+  {name}:
+    image: registry.example/web:1
+    ports: ["80:80"]
+    deploy:
+      replicas: {replicas}
+      resources: {{limits: {{cpus: "2"}}}}
+"""
+
+
+def with_summary(**fields: object) -> ResultData:
+    return make_result().model_copy(update={"summary": Summary(load_rps=100, **fields)})
+
+
+def with_capacity(*rps: float | None) -> ResultData:
+    return with_summary(capacity=Capacity(factor=Estimate(), rps=Estimate(*rps)))
+
+
+def with_node_loss(node: str, failed: list[float], **fields: object) -> ResultData:
+    row = {
+        "outcome": "recovered",
+        "errors_for_s": SampledEstimate.from_samples([6, 6, 6]),
+        "failed_requests": SampledEstimate.from_samples(failed),
+        **fields,
+    }
+    return with_summary(
+        failure_matrix=[FailureImpact(kind="node", target=node, observed_s=60, **row)]
+    )
+
+
+@pytest.mark.parametrize(
+    ("before", "after", "is_regression"),
+    [
+        ((1000, 950, 1050), (880, 840, 920), True),
+        ((1000, 950, 1050), (930, 880, 980), False),
+        ((1000, 400, 2500), (500, 200, 1200), True),
+        ((1000, 950, 1050), (2000, 1900, 2100), False),
+        ((1000, 950, 1050), (0, None, 1), True),
+        ((None, 1000, None), (500, 480, 520), True),
+        ((1000, 950, 1050), (None, 500, None), False),  # The search stopped at 500 req/s.
+    ],
+)
+def test_lower_max_load_is_a_regression(
+    before: tuple[float, ...], after: tuple[float, ...], *, is_regression: bool
+) -> None:
+    assert (
+        compare_results(with_capacity(*before), with_capacity(*after)).regression is is_regression
+    )
+
+
+@pytest.mark.parametrize(
+    ("failed", "fields", "is_regression"),
+    [
+        ([150, 110, 170], {}, False),
+        ([400, 420, 390], {}, True),
+        ([100, 110, 90], {"outcome": "degraded"}, True),
+        ([100, 110, 90], {"outcome": "not_recovered", "is_ongoing": True}, True),
+    ],
+)
+def test_worse_node_failure_is_a_regression_on_whichever_node(
+    failed: list[float], fields: dict[str, object], *, is_regression: bool
+) -> None:
+    before, after = with_node_loss("a-1", [100, 110, 90]), with_node_loss("a-2", failed, **fields)
+
+    assert compare_results(before, after).regression is is_regression
+    assert not compare_results(after, before).regression
+
+
+def test_result_without_a_capacity_search_is_compared_with_a_note() -> None:
+    comparison = compare_results(with_capacity(1000, 950, 1050), with_summary())
+
+    assert [note.code for note in comparison.notes] == ["analysis.not_compared"]
+
+
+def write_stack(folder: Path, name: str, replicas: int) -> Path:
+    path = folder / f"{name}-{replicas}.yml"
+    path.write_text(STACK.format(name=name, replicas=replicas))
+    return path
+
+
+def test_finding_is_new_unless_its_service_was_only_renamed(tmp_path: Path) -> None:
+    six, one, renamed = (
+        netsim.run(write_stack(tmp_path, *stack), runs=1, advice="none")
+        for stack in (("web", 6), ("web", 1), ("shop", 1))
+    )
+
+    assert "single-replica" in {each.code for each in netsim.compare(six, one).new_findings}
+    assert netsim.compare(one, renamed).new_findings == ()
+
+
+@pytest.mark.slow
+def test_cutting_six_replicas_to_one_fails_for_files_and_for_saved_results(tmp_path: Path) -> None:
+    before, after = write_stack(tmp_path, "web", 6), write_stack(tmp_path, "web", 1)
+
+    from_files = netsim.compare(before, after, advice="quick")
+    for name, result in zip("ab", from_files.results, strict=True):
+        netsim.Result.wrap(result).save(tmp_path / name)
+    from_folders = netsim.compare(tmp_path / "a", tmp_path / "b")
+
+    for comparison in (from_files, from_folders):
+        assert "capacity.rps" in {change.metric for change in comparison.regressions}
+
+
+@pytest.mark.slow
+def test_gate_tells_harmful_changes_from_harmless_ones() -> None:
+    """`python -m tools.gate_campaign` tries all changes on ten deployments."""
+    harmful = ["one replica fewer", "pinned to a node", "two managers", "no health check"]
+    harmless = ["seed 2", "service name"]
+
+    outcomes = try_mutations(DEPLOYMENTS["three-managers"], [*harmful, *harmless])
+
+    assert [each.category for each in outcomes] == ["caught"] * 4 + ["passed"] * 2
