@@ -93,8 +93,8 @@ def test_a_stopped_run_is_incomplete(source, tmp_path):
     assert run.env.now == 3
 
 
-def test_the_control_plane_sees_the_backlog_grow_after_the_measured_period(tmp_path):
-    """Requests of 12 Mbit/s keep filling the queue of a 10 Mbit/s port while the run drains."""
+def test_the_control_plane_sees_the_backlog_drain_after_the_measured_period(tmp_path):
+    """Requests of 12 Mbit/s fill the queue of a 10 Mbit/s port by 0.2 s in every second."""
     source = """netsim: 1
 duration: 2s
 warmup: 0s
@@ -107,7 +107,6 @@ load:
 """
     run = build_run(source, tmp_path)
     run.env.run(until=2)
-    at_end_ps = run.swarm.underlay.queue_delay_ps.max()
+    assert run.swarm.underlay.queue_delay_ps.max() > 0.2 * 10**12
     run.run()
-    assert run.env.now > 2.3
-    assert run.swarm.underlay.queue_delay_ps.max() > at_end_ps > 0
+    assert run.swarm.underlay.queue_delay_ps.max() == 0
