@@ -27,3 +27,28 @@ jobs:
         with:
           python-version: ${{ matrix.python }}
       - run: DEPENDENCIES=lowest .ci/versions python3
+  platforms:
+    # The compiler, and the recorded runs, which must match those from Linux x86-64 exactly.
+    runs-on: ${{ matrix.os }}
+    strategy:
+      fail-fast: false
+      matrix:
+        os: [ubuntu-24.04-arm, macos-latest, windows-latest]
+    steps:
+      - uses: actions/checkout@v4
+      - uses: actions/setup-python@v5
+        with:
+          python-version: "3.13"
+      - run: python -m pip install ".[test]"
+      - run: netsim run scenarios/quickstart.yaml --out out/quickstart
+      - run: python -m pytest tests/core/jit tests/simulation/dataplane/test_recorded_runs.py
+  compiler:
+    # 5,000 well-defined random programs, and 1,250 that the checked build may stop.
+    runs-on: ubuntu-latest
+    steps:
+      - uses: actions/checkout@v4
+      - uses: actions/setup-python@v5
+        with:
+          python-version: "3.13"
+      - run: python -m pip install .
+      - run: python -m tools.fuzz_compiler --programs 6250 --seed ${{ github.run_number }}

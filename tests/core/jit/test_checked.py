@@ -144,8 +144,9 @@ def test_array_bounds_are_checked() -> None:
     for index in (3, -4):
         failure = memory.fail(read_element, numbers, index)
         assert failure == (Violation.OUT_OF_BOUNDS, "numbers", index)
-    for index in (-1, len(memory.cells)):
-        assert memory.fail(read_cell, index) == (Violation.OUT_OF_BOUNDS, "cells", index)
+    end = len(memory.cells)
+    assert memory.fail(read_cell, end) == (Violation.OUT_OF_BOUNDS, "cells", end)
+    assert memory.fail(read_cell, -1)[0] == Violation.NEGATIVE_INDEX
     assert memory.fail(read_address, numbers.ctypes.data)[0] == Violation.DANGLING_POINTER
 
 
@@ -156,9 +157,9 @@ def calculate(root: Root, choice: int, a: int, b: int) -> int:
         result = a // b  # Planted
     elif choice == 2:
         result = a << b  # Planted
-    elif choice == 3:
+    else:
         result = int(np.int64(a * b))
-    return result  # Planted
+    return result
 
 
 @pytest.mark.parametrize(
@@ -168,7 +169,6 @@ def calculate(root: Root, choice: int, a: int, b: int) -> int:
         ((1, 7, 0), Violation.DIVISION_BY_ZERO, "a // b"),
         ((2, 1, 63), Violation.INTEGER_OVERFLOW, "a << b"),
         ((2, 0, 64), Violation.INVALID_SHIFT, "a << b"),
-        ((4, 0, 0), Violation.UNSET_VARIABLE, "result"),
     ],
 )
 def test_arithmetic_is_checked(args: tuple[int, ...], violation: Violation, name: str) -> None:

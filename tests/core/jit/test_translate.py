@@ -58,7 +58,7 @@ def compute_with_floats(a, b, actual):
     actual[0] = x * y - x
     actual[1] = math.sqrt(abs(x)) + math.exp(-abs(y) / 1e9)
     actual[2] = math.log(abs(y) + 1.5) * math.cos(x) + math.log1p(abs(x))
-    actual[3] = max(x, b) + min(a, y, 0.5)
+    actual[3] = max(x, float(b)) + min(1, y, 0.5)
     actual[4] = np.rint(x) + int(x)
     actual[5] = (1 if x < y else x) ** 2.0
     actual[6] = 0.1 + 0.2

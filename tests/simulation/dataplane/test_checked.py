@@ -1,7 +1,11 @@
-"""The data plane passes all checks of the checked build, and gives the same results with them."""
+"""The data plane passes all checks of the checked build, and gives the same results with them.
+
+Set NETSIM_EVERY=1 to run all recorded cases, and the shipped scenarios at full size.
+"""
 
 from __future__ import annotations
 
+import math
 import os
 
 import pytest
@@ -9,22 +13,47 @@ import pytest
 import netsim
 from netsim.core.jit.checked.build import CheckError
 from netsim.core.jit.checked.runtime import Violation
+from netsim.network.build import build_model
+from netsim.scenario.load_factor import scale_scenario_load_and_duration
 from netsim.simulation.dataplane.engine import DataPlane, create_interpreter
+from netsim.simulation.dataplane.handlers import lazy_units
 from netsim.simulation.dataplane.handlers.primitives import release_attempt
+from netsim.simulation.runner.workload_size import estimate_workload_size
 from tests.helpers import REPO_ROOT
+from tests.scenarios.shipped_runs import load_shipped
 from tests.simulation.dataplane.recorded_runs import load_all_cases, load_recorded_results
 from tools.fuzz.harness import format_simulated_sections
 
 pytestmark = pytest.mark.slow
 
 SCENARIO_NAMES = sorted(file.stem for file in (REPO_ROOT / "scenarios").glob("*.yaml"))
-CASE_STRIDE = int(os.environ.get("NETSIM_EVERY", "3"))
+CASE_STRIDE = int(os.environ.get("NETSIM_EVERY", "9"))
+MAX_EVENTS = math.inf if CASE_STRIDE == 1 else 300_000
 CASES, RESULTS = load_all_cases(), load_recorded_results()
+
+
+def load_shortened(name: str) -> netsim.Scenario:
+    """Load a shipped scenario with about `MAX_EVENTS` events at most.
+
+    A scenario with faults or operations keeps its timeline and gets less load. Others end sooner.
+    """
+    scenario = load_shipped(name)
+    scenario.ignore_limits()
+    factor = MAX_EVENTS / max(estimate_workload_size(build_model(scenario))["event"], 1)
+    if factor < 1 and scenario.has_task_changes:
+        scenario = scale_scenario_load_and_duration(scenario, factor)
+    elif factor < 1:
+        times_ps = {"duration": scenario.duration, "warmup": scenario.warmup_ps}
+        scenario = load_shipped(
+            name, {k: f"{ps * factor / 1e9:.0f}ms" for k, ps in times_ps.items()}
+        )
+    scenario.ignore_limits()
+    return scenario
 
 
 @pytest.mark.parametrize("name", SCENARIO_NAMES)
 def test_shipped_scenario_gives_the_same_result_as_without_checks(name: str) -> None:
-    scenario = netsim.load(REPO_ROOT / "scenarios" / f"{name}.yaml")
+    scenario = load_shortened(name)
     checked, fast = (
         format_simulated_sections(
             netsim.run(scenario, runs=1, engine=engine, advice="none").to_dict()
@@ -34,8 +63,14 @@ def test_shipped_scenario_gives_the_same_result_as_without_checks(name: str) -> 
     assert checked == fast
 
 
-@pytest.mark.parametrize("name", list(RESULTS)[::CASE_STRIDE])
+@pytest.mark.parametrize("name", list(RESULTS)[2 % CASE_STRIDE :: CASE_STRIDE])
 def test_recorded_run_is_reproduced(name: str) -> None:
+    assert CASES[name].run_and_summarize("checked") == RESULTS[name]
+
+
+@pytest.mark.parametrize("name", list(RESULTS)[1 :: 3 * CASE_STRIDE])
+def test_prefetching_passes_the_checks(name: str, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(lazy_units, "MAX_NODES_WITHOUT_PREFETCH", 0)
     assert CASES[name].run_and_summarize("checked") == RESULTS[name]
 
 

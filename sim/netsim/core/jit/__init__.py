@@ -10,6 +10,6 @@ checks (`checked`) or as ordinary Python (`reference`). To write such code, read
 5. `checked`: compiles them with checks for invalid indices, freed rows and overflow.
 
 Inside the compiler, `statements` and `expressions` translate a function to LLVM IR, using the types
-in `types`. `llvm` turns the IR into machine code, `code_cache` stores it on disk, and
-`python_binding` makes it callable from Python.
+in `types`. `llvm`, which `backend` loads on first use, turns the IR into machine code. `code_cache`
+stores that on disk, and `python_binding` makes it callable from Python.
 """

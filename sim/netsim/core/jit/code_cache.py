@@ -20,6 +20,7 @@ from pathlib import Path
 from types import FunctionType
 
 from netsim.core.atomic_write import write_files_atomically
+from netsim.core.jit.backend import load_llvm
 
 _IMPORT_PATTERN = re.compile(r"\n(?:from ([\w.]+) import (\([^)]*\)|.*)|import ([\w.]+))")
 #: Finds the data files that a module reads. Their values can end up in compiled code as constants.
@@ -32,9 +33,7 @@ BUNDLED_CODE_DIR = str(Path(__file__).with_name("code"))
 @cache
 def describe_platform() -> str:
     """Describe the OS, the CPU level and the object header sizes that the code relies on."""
-    from netsim.core.jit.llvm import get_cpu_feature_level
-
-    cpu = f"{platform.machine()} {get_cpu_feature_level()}"
+    cpu = f"{platform.machine()} {load_llvm().get_cpu_feature_level()}"
     return f"{platform.system()} {cpu} {object.__basicsize__} {tuple.__basicsize__}"
 
 
@@ -80,6 +79,11 @@ def hash_module_and_imports(module: str) -> str:
     return combined.hexdigest()
 
 
+def _has_source_file(function: FunctionType) -> bool:
+    """Return whether the hash covers a function's source. If not, its code must not be cached."""
+    return bool(_hash_source_and_list_imports(function.__module__)[0])
+
+
 def _get_cache_path(function: FunctionType, key: str, directory: str) -> str:
     identity = f"{hash_module_and_imports(function.__module__)} {key} {describe_platform()}"
     name = hashlib.blake2b(identity.encode(), digest_size=16).hexdigest()
@@ -93,6 +97,8 @@ def load_cached_code(function: FunctionType, key: str, cache_dir: str | None) ->
     the versions of the function, such as those for different argument types. Return None if no file
     exists or the file is damaged.
     """
+    if not _has_source_file(function):
+        return None
     for directory in filter(None, (BUNDLED_CODE_DIR, cache_dir)):
         with suppress(OSError), open(_get_cache_path(function, key, directory), "rb") as file:
             checksum, object_code = file.read(_CHECKSUM_BYTES), file.read()
@@ -105,7 +111,7 @@ def store_cached_code(
     function: FunctionType, key: str, cache_dir: str | None, object_code: bytes
 ) -> None:
     """Write a function's object code to the cache. Errors such as a full disk are ignored."""
-    if cache_dir is not None:
+    if cache_dir is not None and _has_source_file(function):
         checksum = hashlib.blake2b(object_code, digest_size=_CHECKSUM_BYTES).digest()
         path = _get_cache_path(function, key, cache_dir)
         with suppress(OSError):

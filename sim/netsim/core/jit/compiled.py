@@ -17,6 +17,7 @@ import numpy as np
 
 from netsim.core.cache_dir import get_or_create_cache_dir
 from netsim.core.jit import types as jit_types
+from netsim.core.jit.backend import load_llvm
 from netsim.core.jit.code_cache import hash_module_and_imports, load_cached_code, store_cached_code
 from netsim.core.jit.expressions import FLOOR_DIVMOD_IR, ExpressionEmitter, register_intrinsic
 from netsim.core.jit.python_binding import (
@@ -220,13 +221,18 @@ _object_code_by_job: dict[CompileJob, bytes] = {}
 
 def load_or_compile(job: CompileJob) -> int:
     """Load a job's machine code, compiling it if it is not cached, and return its address."""
-    from netsim.core.jit.llvm import compile_ir, load_object_code
-
     object_code = _object_code_by_job.get(job) or job.read_cache()
     if object_code is None:
-        object_code = compile_ir(job.generate_ir())
+        ir = job.generate_ir()
+        try:
+            object_code = load_llvm().compile_ir(ir)
+        except RuntimeError as error:
+            code = job.function.__wrapped__.__code__
+            invalid = CompileError(f"the generated LLVM IR is invalid: {error}")
+            invalid.add_note(f"{code.co_filename}, line {code.co_firstlineno}, in {code.co_name}")
+            raise invalid from None
         job.write_cache(object_code)
-    return load_object_code(object_code, ENTRY_WRAPPER_SYMBOL_NAME)
+    return int(load_llvm().load_object_code(object_code, ENTRY_WRAPPER_SYMBOL_NAME))
 
 
 #: LLVM takes about this many times as long to compile IR as we take to generate it.
@@ -243,8 +249,7 @@ def precompile_uncached_functions(
         on_progress: Receives the fraction that is done and the estimated seconds left. It is not
             called if everything is cached.
     """
-    from netsim.core.jit.llvm import compile_in_parallel, partition_modules_across_cores
-
+    llvm = load_llvm()
     missing = [job for job in jobs if job not in _object_code_by_job and job.read_cache() is None]
     if not missing:
         return
@@ -252,7 +257,8 @@ def precompile_uncached_functions(
     modules = [job.generate_ir() for job in missing]
     done_chars, total_chars = 0, sum(map(len, modules))
     busiest_chars = max(
-        sum(len(modules[k]) for k in group) for group in partition_modules_across_cores(modules)
+        sum(len(modules[k]) for k in group)
+        for group in llvm.partition_modules_across_cores(modules)
     )
     expected_s = (
         COMPILE_TO_IR_GENERATION_TIME_RATIO
@@ -262,7 +268,7 @@ def precompile_uncached_functions(
     )
     if on_progress is not None:
         on_progress(0.0, expected_s)
-    for index, object_code in compile_in_parallel(modules):
+    for index, object_code in llvm.compile_in_parallel(modules):
         _object_code_by_job[missing[index]] = object_code
         missing[index].write_cache(object_code)
         done_chars += len(modules[index])

@@ -1,7 +1,7 @@
 """Translates Python expressions to LLVM IR: arithmetic, comparisons, rows, arrays and calls.
 
-The results are those of Python, except that integers wrap at 64 bits and integer division by zero
-gives 0.
+The results are those of Python as long as integers fit in 64 bits, indices are valid and Python
+would not raise an exception. Only the checked build tests these conditions.
 """
 
 from __future__ import annotations
@@ -68,6 +68,8 @@ _LLVM_FLOAT_INSTRUCTION_BY_OPERATOR = {
 }
 #: Array element types that are sign-extended to 64 bits when loaded.
 _NARROW_INT_TYPES = ("i32", "i8")
+#: The integers up to this magnitude have an exact float.
+MAX_EXACT_FLOAT_INTEGER = 1 << 53
 _LLVM_PREDICATE_BY_COMPARISON = {
     ast.Eq: "eq",
     ast.NotEq: "ne",
@@ -122,6 +124,7 @@ class ExpressionEmitter:
         is_terminated: Whether that block has ended with a jump or a return.
         variables: The stack slot of each local. A parameter that is never assigned stays in
             its register, which is marked by `known` being True.
+        assigned_on_all_paths: The locals that certainly have a value at the current instruction.
         callees: The translated functions that the body calls.
         declarations: The declarations of the external functions that it calls.
     """
@@ -132,6 +135,7 @@ class ExpressionEmitter:
         self.current_label, self.is_terminated = ".begin", False
         self._last_id = 0
         self.variables: dict[str, IrValue] = {}
+        self.assigned_on_all_paths: frozenset[str] = frozenset()
         self.callees: list[Any] = []
         self.declarations: set[str] = set()
 
@@ -155,9 +159,6 @@ class ExpressionEmitter:
         """
         if value.kind == kind:
             return value
-        if isinstance(value.kind, jit_types.TupleType) and isinstance(kind, jit_types.TupleType):
-            parts = zip(self.unpack_tuple(value), kind.kinds, strict=True)
-            return self.make_tuple([self.cast(element, other) for element, other in parts])
         if value.known is not None and kind == FLOAT:
             return make_constant(float(value.known))
         if value.kind == BOOL and kind in (INT, UINT):
@@ -169,10 +170,25 @@ class ExpressionEmitter:
             return IrValue(FLOAT, self.emit(f"{op} {value.kind.llvm} {value.text} to double"))
         raise CompileError(f"cannot convert {value.kind.name} to {kind.name}")
 
+    def widen(self, value: IrValue, kind: JitType) -> IrValue:
+        """Convert a value to the type of the variable or result that receives it.
+
+        Python would keep an integer exact, so only a small constant may become a float.
+        """
+        if isinstance(kind, jit_types.TupleType) and value.kind != kind:
+            parts = zip(self.unpack_tuple(value), kind.kinds, strict=True)
+            return self.make_tuple([self.widen(element, other) for element, other in parts])
+        is_exact = isinstance(value.known, int) and abs(value.known) <= MAX_EXACT_FLOAT_INTEGER
+        if (value.kind, kind) == (INT, FLOAT) and not is_exact:
+            raise CompileError("a value cannot be both int and float: convert it with float()")
+        return self.cast(value, kind)
+
     def to_int(self, value: IrValue) -> IrValue:
         """Convert a bool or an unsigned integer to a signed integer. Floats are an error."""
         if value.kind not in (INT, UINT, BOOL):
             raise CompileError(f"expected an integer, got {value.kind.name}")
+        if value.kind == UINT and value.known is not None:
+            raise CompileError(f"{value.known} does not fit in a signed 64-bit integer")
         return self.cast(value, INT)
 
     def to_bool(self, value: IrValue) -> str:
@@ -181,7 +197,7 @@ class ExpressionEmitter:
             return value.text
         if value.kind == FLOAT:
             return self.emit(f"fcmp une double {value.text}, 0.0")
-        return self.emit(f"icmp ne i64 {self.to_int(value).text}, 0")
+        return self.emit(f"icmp ne i64 {self.cast(value, INT).text}, 0")
 
     def declare(self, name: str, result: str, *parameter_types: str) -> None:
         """Declare an LLVM intrinsic or a C library function, given its LLVM types."""
@@ -220,8 +236,8 @@ class ExpressionEmitter:
         return make_constant(result)
 
     def _emit_name(self, node: ast.Name) -> IrValue:
-        if node.id not in self.variables:
-            raise CompileError(f"{node.id} is used before it is assigned")
+        if node.id not in self.assigned_on_all_paths:
+            raise CompileError(f"{node.id} may be used before it is assigned")
         kind, pointer, is_register = self.variables[node.id]
         return IrValue(
             kind, pointer if is_register else self.emit(f"load {kind.llvm}, ptr {pointer}")
@@ -364,7 +380,7 @@ class ExpressionEmitter:
     def load(self, pointer: IrValue) -> IrValue:
         """Load the number that a pointer points to."""
         assert isinstance(pointer.kind, jit_types.PointerType)
-        item = pointer.kind.item
+        item = "i8" if pointer.kind.item == "i1" else pointer.kind.item
         result = self.emit(f"load {item}, ptr {self.emit_access(pointer.text)}")
         if item in _NARROW_INT_TYPES:
             return IrValue(INT, self.emit(f"sext {item} {result} to i64"))
@@ -375,6 +391,8 @@ class ExpressionEmitter:
         if not isinstance(pointer.kind, jit_types.PointerType):
             raise CompileError(f"{pointer.kind.name} is not a number")
         item = pointer.kind.item
+        if item == "i1":  # NumPy stores a bool as a byte that is 0 or 1.
+            item, value = "i8", IrValue(BOOL, self.to_bool(value))
         text = (self.cast(value, FLOAT) if item == "double" else self.to_int(value)).text
         if item in _NARROW_INT_TYPES:
             text = self.emit(f"trunc i64 {text} to {item}")
@@ -387,11 +405,16 @@ class ExpressionEmitter:
         value = self.emit_expression(node.value)
         if isinstance(value.kind, jit_types.TupleType):
             number = self.emit_expression(node.slice).known
-            if not isinstance(number, int):
-                raise CompileError("a tuple index must be a constant")
+            size = len(value.kind.kinds)
+            if not isinstance(number, int) or not -size <= number < size:
+                raise CompileError("a tuple index must be a constant within the tuple")
             return self.unpack_tuple(value)[number]
         if isinstance(node.slice, ast.Slice):
-            return self.emit_slice(value, node.slice)
+            start, stop = node.slice.lower, node.slice.upper
+            if start is None or stop is None or node.slice.step is not None:
+                raise CompileError("a slice needs a start and a stop, and no step")
+            first, last = (self.to_int(self.emit_expression(x)).text for x in (start, stop))
+            return self.emit_slice(value, first, last)
         pointer = self.emit_element_pointer(value, node.slice)
         if isinstance(value.kind, jit_types.RecordArrayType):
             return IrValue(jit_types.get_record_type(value.kind.row), pointer.text)
@@ -434,6 +457,12 @@ class ExpressionEmitter:
         cell = self.emit(f"add i64 {first}, {self.emit(f'mul i64 {row.text}, {table.ITEM_WIDTH}')}")
         return self.emit(f"getelementptr i64, ptr {root.text}, i64 {cell}")
 
+    def emit_pointer_index(self, index: IrValue) -> str:
+        """Return the operand for the index of a pointer, which has no end to count from."""
+        if index.known is not None and index.known < 0:
+            raise CompileError("the index of a pointer cannot be negative")
+        return index.text
+
     def emit_array_index(self, index: IrValue, size: str) -> str:
         """Emit the position on an axis of length `size`. A negative index counts from the end."""
         from_end = self.emit(f"add i64 {index.text}, {size}")
@@ -453,7 +482,8 @@ class ExpressionEmitter:
         indices = [self.to_int(element) for element in operands]
         kind = value.kind
         if isinstance(kind, jit_types.PointerType) and len(indices) == 1:
-            return IrValue(kind, self.emit_offset(value.text, kind.item, indices[0].text))
+            position_text = self.emit_pointer_index(indices[0])
+            return IrValue(kind, self.emit_offset(value.text, kind.item, position_text))
         if not isinstance(kind, jit_types.ArrayType) or kind.dimensions != len(indices):
             raise CompileError(f"{kind.name} cannot be indexed with {len(indices)} indices")
         flat_index = ""
@@ -471,19 +501,15 @@ class ExpressionEmitter:
         )
         return IrValue(jit_types.get_pointer_type(kind.item), text)
 
-    def emit_slice(self, value: IrValue, node: ast.Slice) -> IrValue:
-        """Return the array `value[start:stop]`. The bounds are not checked."""
+    def emit_slice(self, value: IrValue, first: str, last: str) -> IrValue:
+        """Return the array `value[first:last]`. Unlike in Python, the bounds are not clipped."""
         kind = value.kind
-        if node.lower is None or node.upper is None or node.step is not None:
-            raise CompileError("a slice needs a start and a stop, and no step")
         if isinstance(kind, jit_types.ArrayType) and kind.dimensions == 1:
             value = IrValue(
                 jit_types.get_pointer_type(kind.item), self.emit_extract_struct_member(value, 0)
             )
         elif not isinstance(kind, jit_types.PointerType):
             raise CompileError(f"{kind.name} cannot be sliced")
-        first = self.to_int(self.emit_expression(node.lower)).text
-        last = self.to_int(self.emit_expression(node.upper)).text
         result = jit_types.get_array_type(kind.item, 1)
         address = self.emit_offset(value.text, kind.item, first)
         text = self.emit(f"insertvalue {result.llvm} poison, ptr {address}, 0")
@@ -502,8 +528,9 @@ class ExpressionEmitter:
 
         If both operands are constants, the result is computed at compile time instead.
         """
-        if a.known is not None and b.known is not None and UINT not in (a.kind, b.kind):
-            return make_constant(_CONSTANT_FOLDING_OPERATORS[op](a.known, b.known))
+        _refuse_undefined_operation(op, a, b)
+        if a.known is not None and b.known is not None:
+            return _fold_constants(op, a.known, b.known)
         if op is ast.Pow:
             self.declare("llvm.pow.f64", "double", "double", "double")
             return self.emit_external_float_function_call("llvm.pow.f64", [a, b])
@@ -549,16 +576,17 @@ class ExpressionEmitter:
     def _emit_unaryop(self, node: ast.UnaryOp) -> IrValue:
         value, op = self.emit_expression(node.operand), type(node.op)
         if value.known is not None:
-            return make_constant(_CONSTANT_FOLDING_OPERATORS[op](value.known))
+            return _fold_constants(op, value.known)
         if op is ast.Not:
             return IrValue(BOOL, self.emit(f"xor i1 {self.to_bool(value)}, true"))
+        if op is ast.UAdd:
+            return value
+        if op is ast.USub and value.kind == FLOAT:
+            return IrValue(FLOAT, self.emit(f"fneg double {value.text}"))
+        kind = UINT if value.kind == UINT else INT
         if op is ast.USub:
-            if value.kind == FLOAT:
-                return IrValue(FLOAT, self.emit(f"fneg double {value.text}"))
-            return IrValue(INT, self.emit(f"sub i64 0, {self.to_int(value).text}"))
-        if op is ast.Invert:
-            return IrValue(INT, self.emit(f"xor i64 {self.to_int(value).text}, -1"))
-        return value
+            return self.emit_binary_op(ast.Sub, IrValue(kind, "0"), value)
+        return self.emit_binary_op(ast.BitXor, IrValue(kind, "-1"), value)
 
     def emit_comparison(self, op: type, a: IrValue, b: IrValue) -> str:
         """Emit a comparison or a membership test, and return its `i1` register."""
@@ -573,7 +601,7 @@ class ExpressionEmitter:
         if FLOAT in (a.kind, b.kind):
             x, y = self.cast(a, FLOAT), self.cast(b, FLOAT)
             return self.emit(f"fcmp {'u' if name == 'ne' else 'o'}{name} double {x.text}, {y.text}")
-        if a.kind == UINT and b.known is not None and b.known >= 0:
+        if a.kind == UINT and isinstance(b.known, int) and b.known >= 0:
             b = self.cast(b, UINT)
         if UINT in (a.kind, b.kind) and a.kind != b.kind:
             raise CompileError("cannot mix signed and unsigned integers")
@@ -598,6 +626,24 @@ class ExpressionEmitter:
         return IrValue(result, self.emit(text))
 
 
+def _refuse_undefined_operation(op: type, a: IrValue, b: IrValue) -> None:
+    """Raise `CompileError` if an operation is certain to differ from Python."""
+    is_constant = a.known is not None and b.known is not None
+    if op in (ast.Div, ast.FloorDiv, ast.Mod) and b.known == 0:
+        raise CompileError("division by zero")
+    if op is ast.Pow and FLOAT not in (a.kind, b.kind) and not is_constant:
+        raise CompileError("int ** int is not supported: multiply, shift or use float()")
+    if op in (ast.LShift, ast.RShift) and b.known not in (None, *range(64)) and not is_constant:
+        raise CompileError("a shift must be by 0 to 63 bits")
+
+
+def _fold_constants(op: type, *operands: Any) -> IrValue:
+    try:
+        return make_constant(_CONSTANT_FOLDING_OPERATORS[op](*operands))
+    except (ArithmeticError, LookupError, TypeError, ValueError) as error:
+        raise CompileError(f"invalid constant expression: {error}") from None
+
+
 def register_intrinsic(*functions: Any) -> Callable[[IntrinsicEmitter], IntrinsicEmitter]:
     """Return a decorator that tells the compiler how to translate calls of `functions`.
 
@@ -615,10 +661,12 @@ def register_intrinsic(*functions: Any) -> Callable[[IntrinsicEmitter], Intrinsi
 def _make_min_max_emitter(op: type) -> IntrinsicEmitter:
     def emitter(body: ExpressionEmitter, args: list[IrValue]) -> IrValue:
         """Emit the IR for `min` or `max`. As in Python, the first of equal arguments wins."""
+        if len(args) < 2:
+            raise CompileError("min and max need at least two arguments")
         best = args[0]
         for element in args[1:]:
             kind = jit_types.unify_types(best.kind, element.kind)
-            best, element = body.cast(best, kind), body.cast(element, kind)
+            best, element = body.widen(best, kind), body.widen(element, kind)
             better = body.emit_comparison(op, element, best)
             text = f"select i1 {better}, {kind.llvm} {element.text}, {kind.llvm} {best.text}"
             best = IrValue(kind, body.emit(text))
@@ -635,6 +683,8 @@ INTRINSIC_EMITTER_BY_FUNCTION[min], INTRINSIC_EMITTER_BY_FUNCTION[max] = (
 
 def _register_math_function(function: Any, name: str) -> None:
     def emitter(body: ExpressionEmitter, args: list[IrValue]) -> IrValue:
+        if len(args) != 1:
+            raise CompileError(f"{function.__name__} takes one argument")
         body.declare(name, "double", "double")
         return body.emit_external_float_function_call(name, args)
 
@@ -658,7 +708,8 @@ def _emit_abs(body: ExpressionEmitter, args: list[IrValue]) -> IrValue:
         body.declare("llvm.fabs.f64", "double", "double")
         return body.emit_external_float_function_call("llvm.fabs.f64", args)
     number = body.to_int(args[0]).text
-    is_negative, negated = body.emit(f"icmp slt i64 {number}, 0"), body.emit(f"sub i64 0, {number}")
+    is_negative = body.emit(f"icmp slt i64 {number}, 0")
+    negated = body.emit_binary_op(ast.Sub, make_constant(0), IrValue(INT, number)).text
     return IrValue(INT, body.emit(f"select i1 {is_negative}, i64 {negated}, i64 {number}"))
 
 
@@ -673,7 +724,7 @@ def _emit_int_conversion(body: ExpressionEmitter, args: list[IrValue]) -> IrValu
 def _emit_uint_conversion(body: ExpressionEmitter, args: list[IrValue]) -> IrValue:
     if args[0].kind == FLOAT:
         raise CompileError("cannot convert a float to an unsigned integer")
-    return IrValue(UINT, body.to_int(args[0]).text)
+    return IrValue(UINT, body.cast(args[0], UINT).text)
 
 
 @register_intrinsic(float, np.float64)

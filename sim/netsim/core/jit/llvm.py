@@ -7,8 +7,6 @@ standard input and writes object code to standard output, each item prefixed wit
 # mypy: disable-error-code="no-untyped-call"
 from __future__ import annotations
 
-import atexit
-import itertools
 import os
 import queue
 import subprocess
@@ -21,10 +19,13 @@ from typing import Any, BinaryIO
 
 from llvmlite import binding as llvm
 
+#: llvmlite's memory manager reserves no room for the addresses of external functions, and aborts if
+#: it then needs some. Any writable variable makes it reserve a page, which holds hundreds of them.
+WRITABLE_DATA_IR = "\n@writable_data = global i64 0\n"
 
-@cache
-def get_target_machine() -> Any:
-    """Return the LLVM target machine for which code is compiled.
+
+def create_target_machine() -> Any:
+    """Create the LLVM target machine for which code is compiled.
 
     It targets a generic CPU level instead of this exact CPU, so that a wheel can ship the code.
     """
@@ -44,7 +45,10 @@ def get_cpu_feature_level() -> str:
     It is `x86-64-v3` if the CPU supports that level. Otherwise it is an empty string, which makes
     LLVM use only the basic instructions of the architecture.
     """
-    features = llvm.get_host_cpu_features()
+    try:
+        features = llvm.get_host_cpu_features()
+    except RuntimeError:  # LLVM cannot list the features on some ARM systems.
+        return ""
     v3_features = ("avx2", "bmi", "bmi2", "f16c", "fma", "lzcnt", "movbe")
     return "x86-64-v3" if all(features.get(name) for name in v3_features) else ""
 
@@ -54,10 +58,14 @@ def compile_ir(ir: str) -> bytes:
 
     Optimization level 2 and automatic vectorization are off. They add a third to the compile time
     and do not make this code faster.
+
+    Raises:
+        RuntimeError: The IR is invalid. Without verification, LLVM might crash or miscompile it.
     """
-    machine = get_target_machine()
-    module = llvm.parse_assembly(ir)
+    machine = create_target_machine()
+    module = llvm.parse_assembly(ir + WRITABLE_DATA_IR)
     module.triple, module.data_layout = machine.triple, str(machine.target_data)
+    module.verify()
     options = llvm.create_pipeline_tuning_options(speed_level=1)
     options.loop_vectorization = options.slp_vectorization = options.loop_unrolling = False
     builder = llvm.create_pass_builder(machine, options)
@@ -66,27 +74,33 @@ def compile_ir(ir: str) -> bytes:
     return object_code
 
 
-@cache
-def _get_linker() -> Any:
-    """Return the JIT linker. JITLink keeps sections close enough for the small code model."""
-    linker = llvm.create_lljit_compiler(get_target_machine(), use_jit_link=True)
-    # The code may be called until the process exits, so never free it.
-    atexit.register(linker.detach)
-    return linker
+def check_code_can_run() -> None:
+    """Raise `OSError` if this process could not run compiled code. LLVM would abort instead."""
+    llvm.check_jit_execution()
+    _create_execution_engine().close()  # This makes the symbols of the process known to LLVM.
+    for symbol in ("Py_IncRef", "log1p"):
+        if not llvm.address_of_symbol(symbol):
+            raise OSError(f"the process does not export the symbol {symbol}")
+
+
+def _create_execution_engine() -> Any:
+    """Create an MCJIT engine, which takes ownership of its target machine.
+
+    llvmlite's memory manager keeps the sections close enough together for the small code model.
+    """
+    return llvm.create_mcjit_compiler(
+        llvm.parse_assembly(""), create_target_machine(), use_lmm=True
+    )
 
 
 def load_object_code(code: bytes, name: str) -> int:
     """Load an object file into executable memory, and return the address of a symbol in it."""
-    library = (
-        llvm.JITLibraryBuilder().add_object_img(code).add_current_process().export_symbol(name)
-    )
-    linked = library.link(_get_linker(), f"{next(_jit_library_id_counter)}")
-    address = int(linked[name])
-    linked.detach()  # Keep the code loaded.
+    engine = _create_execution_engine()  # One for each file, because they export the same name.
+    engine.add_object_file(llvm.ObjectFileRef.from_data(code))
+    engine.finalize_object()
+    address = int(engine.get_function_address(name))
+    engine.detach()  # The code may be called until the process exits, so never free it.
     return address
-
-
-_jit_library_id_counter = itertools.count()
 
 
 def partition_modules_across_cores(modules: Sequence[str]) -> list[list[int]]:

@@ -24,7 +24,8 @@ TYPE_MISMATCH_SENTINEL = object()
 DTYPES_BY_LLVM_TYPE = {
     "i64": (np.int64,),
     "i32": (np.int32,),
-    "i8": (np.int8, np.bool_),
+    "i8": (np.int8,),
+    "i1": (np.bool_,),
     "double": (np.float64,),
 }
 #: The CPython API functions that convert objects to numbers, and numbers to objects.

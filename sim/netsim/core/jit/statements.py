@@ -2,15 +2,17 @@
 
 The supported subset of Python is:
 
-- Integers, floats, bools, tuples, arrays and rows. A variable keeps one type, which can only widen
-  from bool to int to float.
+- Integers, floats, bools, tuples, arrays and rows. A variable keeps one type, but an int variable
+  can take a bool, and a float variable can take a small integer constant.
+- A variable must be assigned on every path to its use. A loop counts as possibly empty.
 - `if`, `while`, and `for` over a `range` or a tuple.
 - Calls of other functions in this subset, with keyword arguments and defaults, but no recursion.
 - Module-level constants, class attributes and enum members, which are inlined.
 - Type annotations, which are ignored. A function is translated once for each combination of
   argument types that it is called with.
 
-Anything else raises `CompileError`.
+Anything else raises `CompileError`. Mistakes that depend on run-time values, such as an overflow or
+an invalid index, are detected only by the checked build. `docs/internals/compiler.md` lists them.
 """
 
 from __future__ import annotations
@@ -18,6 +20,7 @@ from __future__ import annotations
 import ast
 import inspect
 from collections.abc import Callable, Sequence
+from contextvars import ContextVar
 from dataclasses import dataclass
 from functools import cache
 from pathlib import Path
@@ -30,6 +33,8 @@ from netsim.core.jit.types import BOOL, INT, VOID, CompileError, IrValue, JitTyp
 
 #: The functions that a `for` loop can count with, and the LLVM metadata that each adds to the loop.
 _LLVM_LOOP_METADATA_BY_RANGE_FUNCTION = {"range": "", "vector_range": ", !llvm.loop !1"}
+#: The functions whose calls are being translated, to detect recursion.
+_callers: ContextVar[tuple[FunctionType, ...]] = ContextVar("callers", default=())
 #: `FunctionEmitter`, or its subclass for the checked build.
 EmitterClass = Callable[..., "FunctionEmitter"]
 
@@ -113,6 +118,7 @@ def translate_function(
             if getattr(error, "__notes__", None) is None:
                 error.add_note(f"{code.co_filename}, line {body.line}, in {function.__name__}")
             raise
+        variable_types.setdefault("return", VOID)  # An endless loop has no return statement.
         text = body.format_definition(name, arg_types)
         return TranslatedFunction(
             name, text, variable_types["return"], tuple(body.callees), frozenset(body.declarations)
@@ -146,7 +152,8 @@ class FunctionEmitter(ExpressionEmitter):
         variable_types: The types inferred so far for the locals and, under "return", for the
             result. The dictionary is shared between attempts at translating the function.
         allocas: The instructions that reserve the stack slots of the locals.
-        reachable_labels: The labels that some branch jumps to.
+        assigned_by_label: For each label that a branch jumps to, the locals that are assigned on
+            all those branches.
         loops: The `continue` and `break` labels of the enclosing loops.
         line: The source line of the current statement, for error messages.
     """
@@ -168,13 +175,16 @@ class FunctionEmitter(ExpressionEmitter):
         self.attributes = "alwaysinline" if hasattr(function, "always_inline") else ""
         self.variable_types = variable_types
         self.allocas: list[str] = []
-        self.reachable_labels: set[str] = set()
+        self.assigned_by_label: dict[str, frozenset[str]] = {}
         self.loops: list[tuple[str, str]] = []
         self.line = node.lineno
 
     def emit_body(self, node: ast.FunctionDef, arg_types: Sequence[JitType]) -> None:
         """Emit all statements of the function."""
         names = self.parameters
+        self.assigned_on_all_paths = frozenset(names)
+        if free_names := self.function.__code__.co_freevars:
+            raise CompileError(f"{free_names[0]} belongs to an enclosing function")
         if len(names) != len(arg_types) or node.args.vararg or node.args.kwarg:
             raise CompileError(
                 f"{node.name} takes {len(names)} arguments but was given {len(arg_types)}"
@@ -233,7 +243,14 @@ class FunctionEmitter(ExpressionEmitter):
         self, callee: Any, args: list[IrValue], emitter_class: EmitterClass
     ) -> IrValue:
         """Translate a Python function with `emitter_class`, and emit a call of it."""
-        translated = translate_function(callee, tuple(item.kind for item in args), emitter_class)
+        callers = (*_callers.get(), self.function)
+        if callee in callers:
+            raise CompileError(f"the call of {callee.__name__} is recursive")
+        token = _callers.set(callers)
+        try:
+            translated = translate_function(callee, tuple(x.kind for x in args), emitter_class)
+        finally:
+            _callers.reset(token)
         self.callees.append(translated)
         return self.emit_call(translated.name, translated.return_type, args)
 
@@ -243,8 +260,11 @@ class FunctionEmitter(ExpressionEmitter):
         """Return an unused label for a basic block."""
         return f"l.{self.next_id()}"
 
-    def terminate_block(self, text: str) -> None:
-        """End the current basic block with a branch or return instruction."""
+    def terminate_block(self, text: str, *targets: str) -> None:
+        """End the current basic block with a return, or with a branch to the labels `targets`."""
+        assigned = self.assigned_on_all_paths
+        for label in targets:
+            self.assigned_by_label[label] = self.assigned_by_label.get(label, assigned) & assigned
         self.lines.append(text)
         self.is_terminated = True
 
@@ -254,8 +274,7 @@ class FunctionEmitter(ExpressionEmitter):
         Nothing is emitted if the current basic block already ends with a jump or a return.
         """
         if not self.is_terminated:
-            self.reachable_labels.add(label)
-            self.terminate_block(f"br label %{label}")
+            self.terminate_block(f"br label %{label}", label)
 
     def start_block(self, label: str) -> None:
         """Start a new basic block with the given label.
@@ -263,7 +282,8 @@ class FunctionEmitter(ExpressionEmitter):
         If no jump leads to the label, the block is unreachable and no code is emitted for it.
         """
         self.jump(label)
-        if label in self.reachable_labels:
+        if label in self.assigned_by_label:
+            self.assigned_on_all_paths = self.assigned_by_label[label]
             self.lines.append(f"{label}:")
             self.current_label, self.is_terminated = label, False
 
@@ -300,8 +320,9 @@ class FunctionEmitter(ExpressionEmitter):
 
     def branch(self, condition: str, if_true: str, if_false: str) -> None:
         """Jump to one of two labels depending on an `i1` operand."""
-        self.reachable_labels |= {if_true, if_false}
-        self.terminate_block(f"br i1 {condition}, label %{if_true}, label %{if_false}")
+        self.terminate_block(
+            f"br i1 {condition}, label %{if_true}, label %{if_false}", if_true, if_false
+        )
 
     # Expressions that contain branches
 
@@ -357,7 +378,7 @@ class FunctionEmitter(ExpressionEmitter):
         texts, lines = [], self.lines
         for value, source_label, cast_slot in incoming:
             self.lines = cast_slot  # type: ignore[assignment]
-            texts.append(f"[{self.to_operand(self.cast(value, kind))}, %{source_label}]")
+            texts.append(f"[{self.to_operand(self.widen(value, kind))}, %{source_label}]")
         self.lines = lines
         return IrValue(kind, self.emit(f"phi {kind.llvm} {', '.join(texts)}"))
 
@@ -412,7 +433,7 @@ class FunctionEmitter(ExpressionEmitter):
             return
         value = self.emit_expression(node.value)
         kind = self.unify_variable_type("return", value.kind)
-        self.terminate_block(f"ret {kind.llvm} {self.to_operand(self.cast(value, kind))}")
+        self.terminate_block(f"ret {kind.llvm} {self.to_operand(self.widen(value, kind))}")
 
     def unify_variable_type(self, name: str, kind: JitType) -> JitType:
         """Record that a variable receives a value of this type, and return the variable's type."""
@@ -430,7 +451,8 @@ class FunctionEmitter(ExpressionEmitter):
             pointer = f"%.{self.next_id()}"
             self.allocas.append(f"{pointer} = alloca {kind.llvm}")
             self.variables[name] = IrValue(kind, pointer)
-        text = self.to_operand(self.cast(value, kind))
+        self.assigned_on_all_paths |= {name}
+        text = self.to_operand(self.widen(value, kind))
         self.lines.append(f"store {kind.llvm} {text}, ptr {self.variables[name].text}")
 
     def _emit_assign(self, node: ast.Assign) -> None:
@@ -450,7 +472,10 @@ class FunctionEmitter(ExpressionEmitter):
         if isinstance(target, ast.Name):
             self.assign_local(target.id, value)
         elif isinstance(target, ast.Tuple):
-            for item, part in zip(target.elts, self.unpack_tuple(value), strict=True):
+            parts = self.unpack_tuple(value)
+            if len(parts) != len(target.elts):
+                raise CompileError(f"cannot unpack {len(parts)} values into {ast.unparse(target)}")
+            for item, part in zip(target.elts, parts, strict=True):
                 self.emit_assignment_to_target(item, part)
         else:
             self.store(self.emit_target_pointer(target), value)

@@ -126,15 +126,19 @@ class IrValue(NamedTuple):
 
 
 def make_constant(number: Any) -> IrValue:
-    """Return the IR literal for a bool, an integer, a float or a tuple of them."""
+    """Return the IR literal for a bool, an integer, a float or a tuple of them.
+
+    An integer of 2**63 or more is unsigned.
+    """
     if isinstance(number, tuple):
         elements = tuple(make_constant(element) for element in number)
         return IrValue(get_tuple_type(tuple(element.kind for element in elements)), "", elements)
     if isinstance(number, bool):
         return IrValue(BOOL, "true" if number else "false", number)
     if isinstance(number, int) and -(1 << 63) <= number < 1 << 64:
-        signed = int(number) - (1 << 64) if number >> 63 == 1 else int(number)
-        return IrValue(INT, str(signed), int(number))
+        if number >= 1 << 63:
+            return IrValue(UINT, str(int(number) - (1 << 64)), int(number))
+        return IrValue(INT, str(int(number)), int(number))
     if isinstance(number, float):
         return IrValue(
             FLOAT, f"0x{struct.unpack('>Q', struct.pack('>d', number))[0]:016X}", float(number)

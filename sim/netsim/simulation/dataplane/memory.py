@@ -249,7 +249,7 @@ class DataPlaneMemory:
             setattr(run, field, self.compile_lazy_handler_and_get_address(unit))
         run.prefetched_until_ps = (
             -tables.NEVER
-            if run.prefetch_code_address and self.interpreter is None
+            if run.prefetch_code_address and not isinstance(self.interpreter, Interpreter)
             else tables.NEVER
         )
 

@@ -1,8 +1,8 @@
 """The checked build: compiled code that raises `CheckError` where the normal build would go wrong.
 
-It detects invalid indices, use of freed rows, integer overflow, unset variables, and arithmetic
-whose result would differ from Python's. Code without such a mistake gives the same results as in
-the normal build.
+It detects invalid indices, use of freed rows, integer overflow, and other arithmetic whose result
+would differ from Python's. Code without such a mistake gives the same results as in the normal
+build.
 
 1. `build`: `CheckedBuild` calls a function with checks and raises the error.
 2. `emitter`: inserts the checks while a function is translated.

@@ -35,7 +35,7 @@ class CheckError(NetsimError):
 
     Attributes:
         violation: The kind of mistake.
-        name: The table, array or variable, or the text of the expression.
+        name: The table or array, or the text of the expression.
         index: The row or element, or None if the mistake involves no index.
         size: The number of rows or elements, or None likewise.
         stack: The line with the mistake, followed by the calls that led to it.
@@ -104,11 +104,16 @@ class CheckedBuild:
         """Call the checked version of a function, compiling it first if needed.
 
         Raises:
-            CheckError: A check failed. The call has stopped changing memory at that point.
+            CheckError: A check failed.
         """
         arguments = {
             f"argument {k + 1}": x for k, x in enumerate(args) if isinstance(x, np.ndarray)
         }
+        for number in args:
+            if isinstance(number, int) and not -1 << 63 <= number < 1 << 63:
+                code = getattr(function, "__wrapped__", function).__code__
+                line = SourceLine(code.co_filename, code.co_firstlineno, code.co_name)
+                raise CheckError(Violation.INTEGER_OVERFLOW, str(number), None, None, [line])
         self._watch_arrays({**memory.arrays, **arguments})
         self._watch_tables(memory.root, memory.pooled_tables)
         self._state.violation = 0

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import ast
+import math
 from collections.abc import Sequence
 from types import FunctionType
 from typing import Any
@@ -13,15 +14,16 @@ from netsim.core.jit import types as jit_types
 from netsim.core.jit.checked import runtime
 from netsim.core.jit.checked.runtime import Frame, Violation
 from netsim.core.jit.compiled import call_at
-from netsim.core.jit.records import mark_row_allocated, mark_row_freed
+from netsim.core.jit.expressions import MAX_EXACT_FLOAT_INTEGER
+from netsim.core.jit.records import Table, list_table_fields, mark_row_allocated, mark_row_freed
 from netsim.core.jit.statements import EmitterClass, FunctionEmitter
-from netsim.core.jit.types import FLOAT, INT, VOID, IrValue, JitType, make_constant
+from netsim.core.jit.types import FLOAT, INT, UINT, VOID, IrValue, JitType, make_constant
 
 #: The type of the hidden last argument of every checked function.
 CALLER_TYPE = jit_types.get_record_type(runtime.CheckerState)
 _FRAME = IrValue(jit_types.get_record_type(Frame), "%.frame")
 _OVERFLOW_INTRINSIC_BY_OPERATOR = {ast.Add: "sadd", ast.Sub: "ssub", ast.Mult: "smul"}
-_BYTES_BY_LLVM_TYPE = {"i8": 1, "i32": 4, "i64": 8, "double": 8}
+_BYTES_BY_LLVM_TYPE = {"i1": 1, "i8": 1, "i32": 4, "i64": 8, "double": 8}
 
 
 class CheckedEmitter(FunctionEmitter):
@@ -29,6 +31,7 @@ class CheckedEmitter(FunctionEmitter):
 
     Attributes:
         may_wrap: Whether integer overflow is intended in the current expression.
+        root_fields: The pointers to fields of the root row, which are always valid.
         expression: The innermost expression or assignment target, to name it in an error.
     """
 
@@ -39,6 +42,7 @@ class CheckedEmitter(FunctionEmitter):
         self.parameters.append(".caller")
         self.attributes = "noinline optnone"  # Optimizing all the checks would take minutes.
         self.may_wrap = hasattr(function, "wraps_at_64_bits")
+        self.root_fields: set[str] = set()
         self.expression: ast.AST = ast.Name(node.name)
 
     def emit_body(self, node: ast.FunctionDef, arg_types: Sequence[JitType]) -> None:
@@ -54,7 +58,7 @@ class CheckedEmitter(FunctionEmitter):
             pointer = self.emit_field_pointer(_FRAME, field)
             self.lines.append(f"store i64 {value.text}, ptr {pointer.text}")
         super().emit_body(node, arg_types)
-        result = self.variable_types["return"]
+        result = self.variable_types.get("return", VOID)
         self.lines.append(
             f".failed:\nret {result.llvm} {'' if result == VOID else 'zeroinitializer'}"
         )
@@ -106,8 +110,19 @@ class CheckedEmitter(FunctionEmitter):
 
     # Memory
 
+    def emit_field_pointer(self, value: IrValue, name: str) -> IrValue:
+        """Emit a pointer to a field, and note whether it needs no check."""
+        pointer = super().emit_field_pointer(value, name)
+        assert isinstance(value.kind, jit_types.RecordType)
+        if value.kind.row is Table or list_table_fields(value.kind.row):
+            self.root_fields.add(pointer.text)
+        return pointer
+
     def emit_access(self, pointer: str) -> str:
         """Check that a pointer is within its table or array, and not in a free row."""
+        if pointer in self.root_fields:
+            address = self.emit(f"and i64 {self.to_address(pointer).text}, {runtime.ADDRESS_MASK}")
+            return self.emit(f"inttoptr i64 {address} to ptr")
         allows_free_rows = hasattr(self.function, "accesses_free_rows")
         return self.call_for_pointer(runtime.check_access, pointer, allows_free_rows)
 
@@ -128,7 +143,31 @@ class CheckedEmitter(FunctionEmitter):
         name = self.describe_expression()
         return self.call_runtime(runtime.check_index, index, IrValue(INT, size), name).text
 
-    # Variables and control flow
+    def emit_pointer_index(self, index: IrValue) -> str:
+        """Check that the index of a pointer is not negative. Python would count from the end."""
+        if index.known is None:
+            self.report_if(f"icmp slt i64 {index.text}, 0", Violation.NEGATIVE_INDEX)
+        return super().emit_pointer_index(index)
+
+    def emit_slice(self, value: IrValue, first: str, last: str) -> IrValue:
+        """Check that Python would neither clip the bounds of a slice nor count from the end."""
+        self.report_if(f"icmp ugt i64 {first}, {last}", Violation.INVALID_SLICE)
+        size = str(runtime.MAX_INDEX)
+        if isinstance(value.kind, jit_types.ArrayType):
+            size = self.emit_extract_struct_member(value, 1)
+        self.report_if(f"icmp ugt i64 {last}, {size}", Violation.INVALID_SLICE)
+        return super().emit_slice(value, first, last)
+
+    def store(self, pointer: IrValue, value: IrValue) -> None:
+        """Store a number, and check that it fits in an element of fewer than 64 bits."""
+        item = getattr(pointer.kind, "item", "")
+        if item in ("i8", "i32"):
+            number = self.to_int(value).text
+            stored = self.emit(f"sext {item} {self.emit(f'trunc i64 {number} to {item}')} to i64")
+            self.report_if(f"icmp ne i64 {stored}, {number}", Violation.INTEGER_OVERFLOW)
+        super().store(pointer, value)
+
+    # Control flow
 
     def emit_expression(self, node: ast.expr) -> IrValue:
         """Emit an expression. The argument of `np.int64` or `np.uint64` may overflow."""
@@ -144,23 +183,6 @@ class CheckedEmitter(FunctionEmitter):
         """Return a pointer to the left side of an assignment."""
         self.expression = target
         return super().emit_target_pointer(target)
-
-    def assign_local(self, name: str, value: IrValue) -> None:
-        """Store a value in a local variable, and record that the variable is set."""
-        flag = f'%"{name}.is_set"'
-        if name not in self.variables:
-            self.allocas.append(f"{flag} = alloca i1\nstore i1 false, ptr {flag}")
-        self.lines.append(f"store i1 true, ptr {flag}")
-        super().assign_local(name, value)
-
-    def _emit_name(self, node: ast.Name) -> IrValue:
-        value = super()._emit_name(node)
-        if node.id not in self.parameters:
-            outer, self.expression = self.expression, node
-            is_set = self.emit(f'load i1, ptr %"{node.id}.is_set"')
-            self.report_if(f"xor i1 {is_set}, true", Violation.UNSET_VARIABLE)
-            self.expression = outer
-        return value
 
     def _emit_augassign(self, node: ast.AugAssign) -> None:
         self.expression = node.target
@@ -193,13 +215,44 @@ class CheckedEmitter(FunctionEmitter):
             self.exit_if_failed()
             args = [args[0], args[1]._replace(text=memory), *args[2:], self.to_address(_FRAME.text)]
         elif function in (int, np.int64) and args[0].kind == FLOAT:
-            magnitude, limit = super().emit_intrinsic(abs, args), make_constant(2.0**63)
-            self.report_if(
-                f"fcmp uge double {magnitude.text}, {limit.text}", Violation.INTEGER_OVERFLOW
-            )
+            is_large = self.emit_magnitude_test("oge", args[0], 1 << 63)
+            is_nan = self.emit(f"fcmp uno double {args[0].text}, 0.0")
+            self.report_if(f"or i1 {is_large}, {is_nan}", Violation.INTEGER_OVERFLOW)
         return super().emit_intrinsic(function, args)
 
     # Arithmetic
+
+    def to_int(self, value: IrValue) -> IrValue:
+        """Convert a value to a signed integer, and check that an unsigned one fits."""
+        if value.kind == UINT and not self.may_wrap:
+            self.report_if(f"icmp slt i64 {value.text}, 0", Violation.INTEGER_OVERFLOW)
+        return super().to_int(value)
+
+    def emit_comparison(self, op: type, a: IrValue, b: IrValue) -> str:
+        """Emit a comparison, and check that rounding an integer to a float does not decide it."""
+        if FLOAT in (a.kind, b.kind) and {a.kind, b.kind} & {INT, UINT}:
+            x, y = self.cast(a, FLOAT), self.cast(b, FLOAT)
+            is_equal = self.emit(f"fcmp oeq double {x.text}, {y.text}")
+            is_large = self.emit_magnitude_test("oge", x, MAX_EXACT_FLOAT_INTEGER)
+            self.report_if(f"and i1 {is_equal}, {is_large}", Violation.LOSS_OF_PRECISION)
+        return super().emit_comparison(op, a, b)
+
+    def emit_external_float_function_call(self, name: str, args: Sequence[IrValue]) -> IrValue:
+        """Call a math function, and check that its result is defined."""
+        result = super().emit_external_float_function_call(name, args)
+        if name != "llvm.fabs.f64":
+            is_wrong = self.emit_magnitude_test("ueq", result, math.inf)
+            for arg in args:  # Python passes on an infinite argument, too.
+                is_finite = self.emit_magnitude_test("one", self.cast(arg, FLOAT), math.inf)
+                is_wrong = self.emit(f"and i1 {is_wrong}, {is_finite}")
+            is_nan = self.emit(f"fcmp uno double {result.text}, 0.0")
+            self.report_if(f"or i1 {is_wrong}, {is_nan}", Violation.MATH_DOMAIN_ERROR)
+        return result
+
+    def emit_magnitude_test(self, predicate: str, number: IrValue, limit: float) -> str:
+        """Compare the absolute value of a float with a limit, using an LLVM `fcmp` predicate."""
+        magnitude, bound = self.emit_intrinsic(abs, [number]), make_constant(float(limit))
+        return self.emit(f"fcmp {predicate} double {magnitude.text}, {bound.text}")
 
     def emit_binary_op(self, op: type, a: IrValue, b: IrValue) -> IrValue:
         """Emit an operation, and check for overflow, division by zero and invalid shifts."""
@@ -209,7 +262,7 @@ class CheckedEmitter(FunctionEmitter):
         if op in (ast.Div, ast.FloorDiv, ast.Mod) and not b.known:
             self.report_if(f"xor i1 {self.to_bool(b)}, true", Violation.DIVISION_BY_ZERO)
         if op in (ast.LShift, ast.RShift) and b.known not in range(64):
-            self.report_if(f"icmp ugt i64 {self.to_int(b).text}, 63", Violation.INVALID_SHIFT)
+            self.report_if(f"icmp ugt i64 {self.cast(b, INT).text}, 63", Violation.INVALID_SHIFT)
         if result.kind == INT and not self.may_wrap:
             self.check_overflow(op, self.to_int(a).text, self.to_int(b).text, result.text)
         return result
@@ -219,6 +272,10 @@ class CheckedEmitter(FunctionEmitter):
         if op is ast.LShift:
             restored = self.emit(f"ashr i64 {result}, {b}")
             self.report_if(f"icmp ne i64 {restored}, {a}", Violation.INTEGER_OVERFLOW)
+        elif op is ast.FloorDiv:
+            is_min = self.emit(f"icmp eq i64 {a}, {-1 << 63}")
+            is_minus_one = self.emit(f"icmp eq i64 {b}, -1")
+            self.report_if(f"and i1 {is_min}, {is_minus_one}", Violation.INTEGER_OVERFLOW)
         elif op in _OVERFLOW_INTRINSIC_BY_OPERATOR:
             name = f"llvm.{_OVERFLOW_INTRINSIC_BY_OPERATOR[op]}.with.overflow.i64"
             self.declare(name, "{i64, i1}", "i64", "i64")

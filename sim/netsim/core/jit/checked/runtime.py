@@ -4,8 +4,8 @@ A pointer carries a *tag* in its unused upper bits, which identifies the table o
 derived from. An access is tested against that `Extent`, so an index that lands in a neighboring
 table is detected. Computing an invalid address without using it, as for row -1, is allowed.
 
-After the first violation, all accesses go to a scratch buffer and all loops end, so the call
-returns to Python without changing any more data.
+After the first violation, accesses to tables and arrays go to a scratch buffer and all loops end,
+so the call returns to Python without damaging memory.
 """
 
 from __future__ import annotations
@@ -24,6 +24,7 @@ from netsim.core.jit.records import (
 )
 
 TAG_SHIFT = 52  # Addresses have at most 48 bits.
+ADDRESS_MASK = (1 << TAG_SHIFT) - 1
 #: Arrays have the tags from 1 up to this one. A table adds the offset of its header to it.
 FIRST_TABLE_TAG = 32
 TAG_COUNT = 1 << 11
@@ -40,12 +41,13 @@ class Violation(IntEnum):
     DOUBLE_FREE = 3
     ROW_ALREADY_IN_USE = 4
     DANGLING_POINTER = 5
-    UNSET_VARIABLE = 6
+    NEGATIVE_INDEX = 6
     INTEGER_OVERFLOW = 7
     DIVISION_BY_ZERO = 8
     INVALID_SHIFT = 9
     MATH_DOMAIN_ERROR = 10
     LOSS_OF_PRECISION = 11
+    INVALID_SLICE = 12
 
 
 class Frame(Row, line=False):
@@ -67,7 +69,7 @@ class CheckerState(Frame):
     traceback_address: int  # Pairs of a line and the address of a function name, innermost first.
     frame_count: int
     violation: int  # The first `Violation`, or 0.
-    name_address: int  # The name of the table, array or variable, or the text of the expression.
+    name_address: int  # The name of the table or array, or the text of the expression.
     index: int
     size: int  # The number of valid indices. Negative if the violation involves no index.
 
@@ -147,7 +149,7 @@ def offset_pointer(frame: Frame, pointer: int, index: int, item_bytes: int, name
                 break
         if _get_tag(pointer) == 0:
             report(frame, Violation.DANGLING_POINTER, name, 0, -1)
-    return pointer + _clip(index) * item_bytes
+    return pointer + int(_clip(index)) * item_bytes
 
 
 def locate_row(frame: Frame, root: int, header_offset: int, row: int, name: int) -> int:
@@ -161,7 +163,7 @@ def locate_row(frame: Frame, root: int, header_offset: int, row: int, name: int)
     extent.start_address, extent.row_bytes = root + 8 * table.first, 8 * table.width
     # A table that is only appended to has valid rows up to `free`, which can exceed `rows`.
     extent.size_bytes, extent.name_address = max(table.rows, table.free) * extent.row_bytes, name
-    return extent.start_address + _clip(row) * extent.row_bytes + (tag << TAG_SHIFT)
+    return extent.start_address + int(_clip(row)) * extent.row_bytes + (tag << TAG_SHIFT)
 
 
 def mark_row(frame: Frame, header: int, row: int, is_free: int) -> None:

@@ -1,5 +1,7 @@
 """The receive path: skbs wait in a NIC ring or an RPS backlog until softirq processes them."""
 
+import numpy as np
+
 from netsim.core.jit.records import NULL_ROW_INDEX
 from netsim.network.linux.gro import count_merged_packets, hash_to_concurrent_flow_bucket
 from netsim.network.stage import select_rps_core
@@ -106,17 +108,17 @@ def count_flows_in_next_poll(run: RunState, ring: ReceiveRing, flow_hash: int) -
 
     The flow with `flow_hash` is always counted.
     """
-    flow_mask = 1 << hash_to_concurrent_flow_bucket(flow_hash)
+    flow_mask = int(np.int64(1 << hash_to_concurrent_flow_bucket(flow_hash)))
     remaining_budget = run.napi_budget_packets
     entry_id = ring.waiting_skbs.head
     while entry_id != NULL_ROW_INDEX and remaining_budget > 0:
         entry = run.queue_entries[entry_id]
-        flow_mask |= 1 << entry.third
+        flow_mask |= int(np.int64(1 << entry.third))
         remaining_budget -= entry.second
         entry_id = entry.next_id
     count = 0
     while flow_mask != 0:
-        flow_mask &= flow_mask - 1
+        flow_mask &= int(np.int64(flow_mask - 1))
         count += 1
     return count
 

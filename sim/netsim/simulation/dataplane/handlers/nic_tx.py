@@ -279,7 +279,7 @@ def enqueue_at_link(
     transmit_ps, credit_wait_ps = link.cached_transmit_ps, 0
     if features:
         transmit_ps = max(transmit_ps, packets * fragments * link.min_packet_interval_ps)
-    start_ps, flow_queue_cell = max(now_ps, link.busy_until_ps), 0
+    start_ps, flow_queue_cell, sparse_start_ps = max(now_ps, link.busy_until_ps), 0, 0
     first_packet_ps = transmit_ps
     if packets > 1:
         first_packet_ps = shaping.compute_first_packet_transmit_ps(

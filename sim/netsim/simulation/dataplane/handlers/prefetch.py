@@ -6,7 +6,14 @@ rows of a few dozen events are fetched together, breadth first (group prefetchin
 Gibbons and Mowry, ICDE 2004). Nothing here affects the simulation's results.
 """
 
-from netsim.core.jit.compiled import always_inline, find_lowest_set_bit, prefetch
+import numpy as np
+
+from netsim.core.jit.compiled import (
+    accesses_free_rows,
+    always_inline,
+    find_lowest_set_bit,
+    prefetch,
+)
 from netsim.core.jit.records import (
     INT64_WORDS_PER_CACHE_LINE,
     NULL_ROW_INDEX,
@@ -76,7 +83,7 @@ def prefetch_upcoming_events(run: RunState) -> None:
             + (word << 6 & WHEEL_BUCKET_COUNT - 1)
             + find_lowest_set_bit(bits)
         ]
-        bits &= bits - 1
+        bits &= np.int64(bits - 1)
         prefetch_row(run, run.events[event_id], 1, PrefetchRowKind.EVENT, event_id)
     for heap_cell in range(
         run.event_heap.first,
@@ -101,6 +108,7 @@ def prefetch_upcoming_events(run: RunState) -> None:
             prefetch_connection_rows(run, item.step, item.row_id, item.opcode)
 
 
+@accesses_free_rows
 def prefetch_packet_route_rows(run: RunState, step: int, row_id: int) -> None:
     """Prefetch the link, ring or core rows that an upcoming packet event will use."""
     if step == PrefetchRowKind.EVENT:
@@ -176,6 +184,7 @@ def prefetch_packet_route_rows(run: RunState, step: int, row_id: int) -> None:
         )
 
 
+@accesses_free_rows
 def prefetch_attempt_rows(run: RunState, step: int, row_id: int, op: int) -> None:
     """Prefetch the attempt and request rows that an upcoming event will use."""
     if step == PrefetchRowKind.BUSY_CORE:
@@ -248,6 +257,7 @@ def prefetch_attempt_rows(run: RunState, step: int, row_id: int, op: int) -> Non
         )
 
 
+@accesses_free_rows
 def prefetch_connection_and_cwnd(run: RunState, conn_id: int, op: int) -> None:
     """Prefetch a connection and the congestion window that the operation will use."""
     conn = run.connections[conn_id]
@@ -265,6 +275,7 @@ def prefetch_connection_and_cwnd(run: RunState, conn_id: int, op: int) -> None:
         )
 
 
+@accesses_free_rows
 def prefetch_connection_rows(run: RunState, step: int, row_id: int, op: int) -> None:
     """Prefetch the connection, route and server rows that an upcoming request will use."""
     tables = conntrack_state_at(run.flow_tables_address)
