@@ -366,8 +366,22 @@ def propose_second_replica(scenario: Scenario, where: str) -> Iterator[ScenarioC
 def propose_timeouts_or_another_node(scenario: Scenario, where: str) -> Iterator[ScenarioChange]:
     """Propose fixes for clients that stay unserved: blocked callers, retries or overload."""
     yield from propose_call_timeouts(scenario)
+    yield from _propose_timeouts_for_closed_loops(scenario)
     yield from propose_no_retries(scenario)
     yield from propose_spare_capacity(scenario, where)
+
+
+def _propose_timeouts_for_closed_loops(scenario: Scenario) -> Iterator[ScenarioChange]:
+    """Propose a timeout for closed loops, whose users can wait forever on a dead connection."""
+    names = [name for name, load in scenario.load.items() if load.users and not load.timeout]
+    if names and scenario.faults:
+        yield ScenarioChange.from_keys_and_value(
+            [("load", name, "timeout") for name in names],
+            PROPOSED_CALL_TIMEOUT_S * PS_PER_S,
+            message("change.call_timeouts", callers=names, timeout_s=PROPOSED_CALL_TIMEOUT_S),
+            f"{PROPOSED_CALL_TIMEOUT_S}s",
+            message("change.callers_hang"),
+        )
 
 
 def propose_spare_capacity(scenario: Scenario, where: str) -> Iterator[ScenarioChange]:

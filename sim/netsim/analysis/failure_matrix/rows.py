@@ -19,13 +19,15 @@ from netsim.results.metrics.failovers import compute_failover_metrics
 from netsim.results.metrics.outage import ServiceHistory
 from netsim.results.metrics.recovery import get_fault_and_next_fault_times_ps
 from netsim.results.schema.base import SampledEstimate
-from netsim.results.schema.failure_matrix import FailureImpact, MatrixOutcome
+from netsim.results.schema.failure_matrix import (
+    MIN_RUNS_FOR_T_INTERVAL,
+    FailureImpact,
+    MatrixOutcome,
+)
 
 ERROR_RATE_STEPS = 40
-#: Fewer runs show too little of their spread for a t interval.
-MIN_RUNS_FOR_T_INTERVAL = 3
-#: Their interval then assumes that a run is within this factor of the mean 95% of the time. See
-#: "Failure matrix" in docs/validation.md.
+#: With too few runs for a t interval, one run is assumed to be within this factor of the mean.
+#: "Failure matrix" in docs/validation.md says how often that holds.
 SINGLE_RUN_ERROR_FACTOR = 3.0
 
 

@@ -5,13 +5,14 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from netsim.core.formatting import format_count, format_number, join_with_conjunction
-from netsim.core.stats.intervals import Estimate
 from netsim.report.messages import render
 from netsim.report.presentation.phrases import format_seconds, to_sentence
 from netsim.report.presentation.view import MatrixRow, MatrixView, Tone
 from netsim.results.result import ResultData
+from netsim.results.schema.base import SampledEstimate
 from netsim.results.schema.failure_matrix import (
     LEADER_TARGET,
+    MIN_RUNS_FOR_T_INTERVAL,
     FailureCase,
     FailureImpact,
     MatrixOutcome,
@@ -54,13 +55,27 @@ def name_case(case: FailureCase) -> str:
 def find_worst_node_failure(result: ResultData) -> FailureImpact | None:
     """Return the node failure that is worst for clients, whatever the state of the swarm."""
     rows = (row for row in result.summary.failure_matrix if row.kind == "node")
-    return max(rows, key=lambda row: (row.is_ongoing, row.failed_requests.value or 0), default=None)
+    return max(rows, key=_rank_by_client_impact, default=None)
+
+
+def describe_worst_case(result: ResultData) -> str | None:
+    """Return a sentence about the case that is worst for clients, or None if none affects them."""
+    row = max(result.summary.failure_matrix, key=_rank_by_client_impact, default=None)
+    if row is None or not round(row.failed_requests.value or 0):
+        return None
+    if row.is_ongoing:
+        return f"After {name_case(row)}, the service does not recover."
+    return to_sentence(f"{name_case(row)} causes {describe_client_impact(row)}")
+
+
+def _rank_by_client_impact(row: FailureImpact) -> tuple[bool, float]:
+    return row.is_ongoing, row.failed_requests.value or 0
 
 
 def describe_client_impact(row: FailureImpact) -> str:
     """Describe what a case costs in a few words, such as `35 s of errors`."""
     if row.is_ongoing:
-        return "lasting errors"
+        return "no recovery"
     if row.errors_for_s.value:
         return f"{format_seconds(row.errors_for_s.value)} of errors"
     failed = round(row.failed_requests.value or 0)
@@ -70,7 +85,13 @@ def describe_client_impact(row: FailureImpact) -> str:
 def describe_failure_matrix(result: ResultData) -> MatrixView:
     """Describe the failure matrix. The view has no rows, but a note, if it was not simulated."""
     summary = result.summary
-    rows = [_describe_row(row) for row in summary.failure_matrix]
+    # If clients do not recover from the loss of a follower, its loss as the leader adds nothing.
+    fatal = {row.target for row in summary.failure_matrix if row.kind == "node" and row.is_ongoing}
+    rows = [
+        _describe_row(row)
+        for row in summary.failure_matrix
+        if row.target != LEADER_TARGET or fatal.isdisjoint(row.equivalent)
+    ]
     notes = list(_list_data_losses(result))
     reason = summary.failure_matrix_note and render(summary.failure_matrix_note)
     if not rows:
@@ -89,10 +110,15 @@ def _describe_row(row: FailureImpact) -> MatrixRow:
     if row.kind == "node":
         is_short = len(row.services) <= MAX_SERVICES_IN_LABEL
         tasks = ", ".join(row.services) if is_short else format_count(len(row.services), "service")
-        others = f" +{len(row.equivalent)}" if row.equivalent else ""
-        if row.target == LEADER_TARGET:
-            others = "" if row.equivalent[1:] else f" {row.equivalent[0]}"
-        label = f"{row.target}{others} ({tasks})" if tasks else f"{row.target}{others}"
+        is_leader = row.target == LEADER_TARGET
+        first, *others = (row.target, *row.equivalent)[is_leader:]
+        parts = (
+            "leader" * is_leader,
+            first,
+            f"+{len(others)}" if others else "",
+            tasks and f"({tasks})",
+        )
+        label = " ".join(filter(None, parts))
     cause = row.cause
     return MatrixRow(
         label=label,
@@ -108,14 +134,16 @@ def _describe_row(row: FailureImpact) -> MatrixRow:
     )
 
 
-def _format_figure(row: FailureImpact, estimate: Estimate, unit: str) -> str:
-    """Format a figure with two significant digits and its interval, such as `35 s (22-48)`."""
+def _format_figure(row: FailureImpact, estimate: SampledEstimate, unit: str) -> str:
+    """Format a figure with its confidence interval, such as `35 s (22-48)`, if it has one."""
     value, low, high = (
         format_number(round(number or 0, 1 if unit else 0), 2)
         for number in (estimate.value, estimate.low, estimate.high)
     )
     if row.is_ongoing:
         return f"over {value}{unit}"
+    if estimate.value and len(estimate.samples) < MIN_RUNS_FOR_T_INTERVAL:
+        return f"about {value}{unit}"
     return f"{value}{unit} ({low}-{high})" if estimate.value else f"0{unit}"
 
 

@@ -15,12 +15,7 @@ from netsim.core.formatting import (
 )
 from netsim.report.messages import render
 from netsim.report.presentation.events import format_event
-from netsim.report.presentation.failure_matrix import (
-    describe_client_impact,
-    find_worst_node_failure,
-    name_case,
-)
-from netsim.report.presentation.phrases import to_sentence
+from netsim.report.presentation.failure_matrix import describe_worst_case
 from netsim.report.presentation.view import Verdict
 from netsim.results.result import ResultData
 from netsim.results.schema.thresholds import ThresholdResult
@@ -119,7 +114,7 @@ def describe_verdict(result: ResultData) -> Verdict:
     if result.status == "fail":
         sentence = f"{counts['fail']} of {total} failed."
         return Verdict("FAIL", f"{sentence} {problem}" if problem else sentence, "bad")
-    warning = problem or _describe_node_failure_risk(result)
+    warning = problem or describe_worst_case(result)
     suffix = f" {warning}" if warning else ""
     if result.status == "inconclusive":
         sentence = f"{counts['inconclusive']} of {total} could not be decided.{suffix}"
@@ -159,10 +154,3 @@ def _iter_run_problem_sentences(result: ResultData) -> Iterator[str]:
     for event in result.failovers:
         if event.outcome == "degraded":
             yield f"The swarm is degraded after {format_event(event)}."
-
-
-def _describe_node_failure_risk(result: ResultData) -> str | None:
-    row = find_worst_node_failure(result)
-    if row is None or row.outcome == "unaffected":
-        return None
-    return to_sentence(f"{name_case(row)} causes {describe_client_impact(row)}")

@@ -322,7 +322,11 @@ def _build_matrix_section(matrix: MatrixView, *, verbose: bool) -> TextSection:
     limit = None if verbose else MAX_TABLE_ROWS_SHOWN
     blocks = _truncate_table(header, [row[:5] for row in matrix.rows], limit)
     blocks += [row.cause for row in matrix.rows[: None if verbose else 1] if row.cause]
-    scope = "worst first, with 95% CI; +N counts equivalent nodes" if matrix.rows else ""
+    scope = (
+        'worst first; 95% CI, or "about" after 1 or 2 runs; +N: equivalent nodes'
+        if matrix.rows
+        else ""
+    )
     return TextSection("Failure matrix", scope, [*blocks, *matrix.notes])
 
 

@@ -17,6 +17,8 @@ MATRIX_OUTCOMES_WORST_FIRST: tuple[MatrixOutcome, ...] = (
 )
 #: The target of the case in which the Raft leader crashes.
 LEADER_TARGET = "leader"
+#: Fewer runs show too little of their spread for a confidence interval.
+MIN_RUNS_FOR_T_INTERVAL = 3
 
 
 class FailureCase(ResultModel):
@@ -34,7 +36,11 @@ class FailureCase(ResultModel):
 
 
 class FailureImpact(FailureCase):
-    """A row of the failure matrix: a simulated case, and its impact on clients."""
+    """A row of the failure matrix: a simulated case, and its impact on clients.
+
+    With fewer than three runs, `low` and `high` of both figures are not computed from the samples,
+    but from the spread between runs that is typical of such cases.
+    """
 
     outcome: MatrixOutcome
     """The worst outcome of any run, as in `failovers`. `unaffected` means that the swarm recovered
