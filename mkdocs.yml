@@ -76,3 +76,4 @@ nav:
           - internals/controlplane.md
           - internals/compiler.md
           - internals/extending.md
+          - internals/software-files.md

@@ -7,8 +7,9 @@ import pytest
 from netsim.analysis.loading import loads
 from netsim.core.time_units import PS_PER_S
 from netsim.scenario import Scenario
+from netsim.scenario.programs import identify_program, merge_program_files
 from netsim.scenario.schema.software import list_presets
-from netsim.scenario.software_presets import find_preset_for_image
+from netsim.scenario.software_presets import compute_preset_values
 from tests.scenario.helpers import (
     collect_problems,
 )
@@ -53,24 +54,46 @@ def test_graceful_shutdown_takes_ten_times_mean_request_time() -> None:
         ("httpd:2.4", "apache"),
         ("php:8.3-fpm-alpine", "php-fpm"),
         ("wordpress:6-php8.2-fpm", "php-fpm"),
-        ("php:8.3-apache", None),
-        ("wordpress:6", None),
+        ("php:8.3-apache", "mod-php"),
+        ("wordpress:6", "mod-php"),
+        ("php:8.3-cli", ""),
+        ("prom/node-exporter", "go"),
         ("python:3.13-slim", "python"),
         ("nginxinc/nginx-unprivileged", "nginx"),
         ("mysql@sha256:0123", "mariadb"),
     ],
 )
-def test_image_reference_selects_preset(image: str, preset: str | None) -> None:
-    assert find_preset_for_image(image) == preset
+def test_image_reference_selects_preset(image: str, preset: str) -> None:
+    assert identify_program(image).name == preset
 
 
-@pytest.mark.parametrize("name", list_presets())
-def test_every_preset_supplies_values(name: str) -> None:
+@pytest.mark.parametrize(
+    "name", [name for name in list_presets() if "." in "".join(merge_program_files(name))]
+)
+def test_every_value_of_a_preset_is_valid_and_applied(name: str) -> None:
     scenario = load_with(f"software: {name}", "endpoint_mode: dnsrr")
 
-    assert [(preset.endpoint, preset.is_explicit) for preset in scenario.applied_presets] == [
-        ("proxy", True)
-    ]
+    applied = {value.key for preset in scenario.applied_presets for value in preset.values}
+    assert applied == set(compute_preset_values(scenario, "proxy"))
+
+
+@pytest.mark.parametrize(
+    ("keys", "workers", "threads"),
+    [
+        ("software: gunicorn, software_options: {workers: 4, threads: 2}", 8, 4),
+        ("software: elasticsearch", 7, None),
+        ("software: redis", 10_000, 1),
+        ("image: 'node:26'", 10_000, 1),
+    ],
+)
+def test_formula_gives_concurrency(keys: str, workers: int, threads: int | None) -> None:
+    work = load_with(keys).services["proxy"].work
+
+    assert (work.workers, work.threads) == (workers, threads)
+
+
+def test_php_fpm_has_the_measured_backlog() -> None:
+    assert load_with("software: php-fpm").services["proxy"].work.backlog == 4096
 
 
 def test_explicit_keys_override_preset() -> None:

@@ -13,7 +13,7 @@ from collections.abc import Mapping
 from netsim.network.drivers.validation import NetworkDriverValidator
 from netsim.scenario.loader import IncludedStack, parse_scenario
 from netsim.scenario.overrides import Overrides
-from netsim.scenario.problems import Problem
+from netsim.scenario.problems import Problem, ScenarioError
 from netsim.scenario.schema.root import Scenario
 from netsim.scenario.validation.file_kind import reject_non_scenario_file
 from netsim.scenario.yaml_tree import YamlNode, read_text
@@ -34,7 +34,7 @@ def load(
         path: The file to read.
         overrides: New values by key path, as with `--set`. A value is a number, a boolean, a list,
             a mapping or a string of YAML such as `"200/s"`; None removes the key. Pass `Overrides`
-            to also add new entries or to multiply the load.
+            to also add new entries, to change the load, or to give a stack file its nodes.
 
     Returns:
         The validated scenario, with defaults and software presets applied.
@@ -49,15 +49,19 @@ def load(
         8
     """
     file = name = os.fspath(path)
-    text = read_text(file)
+    text, nodes = read_text(file), Overrides.coerce(overrides).nodes
     if not _NETSIM_VERSION_YAML_KEY_PATTERN.search(text):
         if _SERVICES_KEY_PATTERN.search(text):
             # Imported here because plain scenarios should not pay for importing it.
             from netsim.importers.stack.importer import generate_scenario_yaml
 
-            text, name = generate_scenario_yaml(file), f"scenario generated from {file}"
+            text, name = generate_scenario_yaml(file, nodes), f"scenario generated from {file}"
         else:
             reject_non_scenario_file(text, file)
+    elif nodes is not None:
+        problem = f"{file} is a scenario, which lists its own nodes"
+        help = "use --set nodes.GROUP.count=N and --set nodes.GROUP.cores=N"
+        raise ScenarioError([Problem("--nodes", 0, 0, "BAD_VALUE", "", problem, help)])
     return loads(text, name, overrides, source=file)
 
 

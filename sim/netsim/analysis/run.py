@@ -196,6 +196,7 @@ def run(
         set=dict(overrides.set),
         add=dict(overrides.add),
         load=None if overrides.load == 1 else f"{overrides.load:.9g}x",
+        nodes=overrides.nodes,
         seed=seed,
         runs=rule.planned_runs if interrupted else len(records),
         engine=work.engine if engine == "auto" and scenario.load else engine,

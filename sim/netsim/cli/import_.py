@@ -28,19 +28,13 @@ def import_scenario(
         ),
     ] = None,
     *,
-    nodes: Annotated[
-        str | None,
-        declare_option(
-            "--nodes NxCPUS",
-            "Number of nodes and CPUs per node, such as 3x4. Default: assumed.",
-            SCENARIO_HELP_HEADING,
-        ),
-    ] = None,
+    nodes: options.NodesOption = None,
     load: Annotated[
         str | None,
         declare_option(
-            "--load RATE",
-            "Total request rate, such as 50/s. Default: the rate in --requests, or assumed.",
+            "--load LOAD",
+            "Total request rate, such as 50/s, or a factor for the default, such as 2x. Default: "
+            "the rate in --requests, or assumed.",
             SCENARIO_HELP_HEADING,
         ),
     ] = None,
@@ -78,12 +72,10 @@ def import_scenario(
         netsim import docker-stack.yml --nodes 3x4 --load 200/s -o scenario.yaml
         netsim import --live --host ssh://manager-1 --requests access.log -o swarm.yaml
     """
-    from netsim.core.units import parse_events_per_second
     from netsim.importers.live.importer import import_swarm
     from netsim.importers.live.load import apply_traffic_to_workloads
     from netsim.importers.live.recording import read_recording
     from netsim.importers.stack.importer import import_stack
-    from netsim.importers.stack.nodes import parse_cluster_size
     from netsim.report.messages import render
     from netsim.report.text.imports import render_import
 
@@ -98,11 +90,8 @@ def import_scenario(
         raise UsageError("only one swarm can be imported: pass either --live or one recording")
     if swarm_count and nodes is not None:
         raise UsageError("--nodes cannot be used with --live or a recording, which list the nodes")
-    if nodes is not None and parse_cluster_size(nodes) is None:
-        raise UsageError(f"invalid --nodes {nodes}: expected nodes x CPUs per node, such as 3x4")
-    load_rps = (
-        None if load is None else options.parse_quantity("--load", load, parse_events_per_second)
-    )
+    options.check_nodes(nodes)
+    load_factor, load_rps = options.parse_load(load)
 
     source = live.TrafficSource(requests, log_format, prometheus_url)
     traffic = None if is_daemon_active_in_swarm else source.read(quiet=quiet)
@@ -127,6 +116,8 @@ def import_scenario(
         if traffic is not None:
             apply_traffic_to_workloads(imported.draft, traffic, load_rps)
 
+    if load_factor != 1:
+        imported.draft.scale_load(load_factor)
     edited = [] if out is None else _write_scenario(imported, out)
     print_result(
         lambda: json.dumps(imported.to_dict(render), indent=1, ensure_ascii=False),

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Callable, Sequence
+from contextlib import suppress
 from enum import StrEnum
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated, Any, TypeVar
@@ -77,11 +78,27 @@ AddOverrideOption = Annotated[
         SCENARIO_HELP_HEADING,
     ),
 ]
-LoadFactorOption = Annotated[
+LoadOption = Annotated[
     str | None,
     declare_option(
-        "--load FACTOR",
-        "Multiply the load of all workloads, such as 3x or 0.5x.",
+        "--load LOAD",
+        "Total request rate, such as 120/s, or a factor for all workloads, such as 3x.",
+        SCENARIO_HELP_HEADING,
+    ),
+]
+NodesOption = Annotated[
+    str | None,
+    declare_option(
+        "--nodes NxCPUS",
+        "Number of nodes and CPUs per node for a stack file, such as 3x4. Default: assumed.",
+        SCENARIO_HELP_HEADING,
+    ),
+]
+CpuOption = Annotated[
+    list[str] | None,
+    declare_option(
+        "--cpu SERVICE=TIME",
+        "Mean CPU time per request of a service, such as web=25ms. Repeatable.",
         SCENARIO_HELP_HEADING,
     ),
 ]
@@ -150,36 +167,67 @@ QuietOption = Annotated[
 def parse_overrides(
     set_values: Sequence[str] | None,
     add_values: Sequence[str] | None = None,
-    load_factor: str | None = None,
+    load: str | None = None,
+    nodes: str | None = None,
+    cpu_times: Sequence[str] | None = None,
 ) -> Overrides:
-    """Combine the values of `--set`, `--add` and `--load`.
+    """Combine the values of `--set`, `--add`, `--load`, `--nodes` and `--cpu`.
 
     Raises:
         UsageError: A value is malformed.
     """
     from netsim.scenario.overrides import Overrides
 
-    factor = _LOAD_FACTOR_PATTERN.fullmatch("1" if load_factor is None else load_factor.strip())
-    if factor is None or float(factor[1]) == 0:
-        raise UsageError(
-            f"invalid --load {load_factor}: expected a factor above zero, such as 3x or 0.5x"
-        )
+    values = {}
+    for service, time in _parse_assignments("--cpu", cpu_times, "SERVICE=TIME", "web=25ms").items():
+        parse_seconds("--cpu", time)
+        values[f"services.{service}.work.cpu"] = f"{{exponential: {{mean: {time}}}}}"
+    values |= _parse_assignments("--set", set_values)
     return Overrides(
-        _parse_assignments("--set", set_values),
-        _parse_assignments("--add", add_values),
-        float(factor[1]),
+        values, _parse_assignments("--add", add_values), *parse_load(load), check_nodes(nodes)
     )
 
 
-def _parse_assignments(option: str, assignments: Sequence[str] | None) -> dict[str, str]:
+def parse_load(text: str | None) -> tuple[float, float | None]:
+    """Parse `--load` to a factor and a rate in req/s. The factor of a rate is 1.
+
+    Raises:
+        UsageError: The value is neither a factor nor a rate, or is zero.
+    """
+    from netsim.core.units import UnitError, parse_events_per_second
+
+    factor = _LOAD_FACTOR_PATTERN.fullmatch("1" if text is None else text.strip())
+    if factor is not None and float(factor[1]):
+        return float(factor[1]), None
+    with suppress(UnitError):
+        if factor is None and (rps := parse_events_per_second(text)):
+            return 1.0, rps
+    raise UsageError(
+        f"invalid --load {text}: expected a rate or a factor above zero, such as 120/s or 3x"
+    )
+
+
+def check_nodes(text: str | None) -> str | None:
+    """Return the value of `--nodes`, or raise `UsageError` if it is malformed."""
+    if text is not None:
+        from netsim.importers.stack.nodes import parse_cluster_size
+
+        if parse_cluster_size(text) is None:
+            raise UsageError(f"invalid --nodes {text}: expected nodes x CPUs per node, such as 3x4")
+    return text
+
+
+def _parse_assignments(
+    option: str,
+    assignments: Sequence[str] | None,
+    form: str = "PATH=VALUE",
+    example: str = "services.web.replicas=20",
+) -> dict[str, str]:
     values = {}
     for assignment in assignments or ():
         path, equals, value = assignment.partition("=")
         if not equals or not path.strip():
-            raise UsageError(
-                f"invalid {option} {assignment}: expected PATH=VALUE, "
-                "such as services.web.replicas=20"
-            )
+            raise UsageError(f"invalid {option} {assignment}: expected {form}, such as {example}")
         values[path.strip()] = value
     return values
 

@@ -75,7 +75,9 @@ def plan_capacity(
     ] = None,
     set_values: options.SetOverrideOption = None,
     add_values: options.AddOverrideOption = None,
-    load_factor: options.LoadFactorOption = None,
+    load_text: options.LoadOption = None,
+    nodes: options.NodesOption = None,
+    cpu_times: options.CpuOption = None,
     tolerance: Annotated[
         str,
         declare_option(
@@ -130,7 +132,7 @@ def plan_capacity(
             n_plus=n_plus,
             thresholds=thresholds or (),
             growth=None if growth is None else _parse_growth_rate(growth),
-            overrides=options.parse_overrides(set_values, add_values, load_factor),
+            overrides=options.parse_overrides(set_values, add_values, load_text, nodes, cpu_times),
             search=SearchOptions(
                 tolerance=margin, max_runs=max_runs, seed=seed, engine=engine, on_point=on_point
             ),

@@ -43,7 +43,9 @@ def run_scenario(
     *,
     set_values: options.SetOverrideOption = None,
     add_values: options.AddOverrideOption = None,
-    load_factor: options.LoadFactorOption = None,
+    load_text: options.LoadOption = None,
+    nodes: options.NodesOption = None,
+    cpu_times: options.CpuOption = None,
     ignore_limits: Annotated[
         bool,
         declare_option(
@@ -145,13 +147,16 @@ def run_scenario(
     Examples:
         netsim run scenario.yaml -o out
         netsim run scenario.yaml --load 2x --set services.web.replicas=6
+        netsim run docker-stack.yml --nodes 3x4 --load 120/s --cpu web=25ms
         netsim run docker-stack.yml --write-override fixes.yml
     """
     from netsim.analysis.loading import load
     from netsim.api.run import run
     from netsim.report.text.terminal import render_run
 
-    scenario = load(str(file), options.parse_overrides(set_values, add_values, load_factor))
+    scenario = load(
+        str(file), options.parse_overrides(set_values, add_values, load_text, nodes, cpu_times)
+    )
     print_warnings(scenario.warnings)
     stopping = _parse_stopping_rule(scenario, precision, max_runs, max_time)
     stack = None if override_file is None else _read_stack(scenario)

@@ -11,11 +11,11 @@
 # other parts of a value, which can be a secret.
 rules:
   # Exceptions within keys that are otherwise allowed.
+  # A runtime setting is not reported if it is an option of the service's program (data/software).
   - class: runtime-setting
     match:
       - 'services\.environment\.([\w.]*(?:concurrency|workers|worker_(?:count|processes|connections)|threads|threadpool\w*|max_children|pool_?(?:size|max)|_pool|max_?(?:client_?)?conn(?:ections|s)?|gomaxprocs))=.'
       - 'services\.(?:command|entrypoint)=(?:.*\s)?(--(?:workers|threads|concurrency|processes|max-?clients|max[-_]connections|io-threads)|max_connections)\b'
-      - 'services\.(?:command|entrypoint)=.*\b(?:gunicorn|celery)\b.*\s(-[wc]) ?\d'
   - class: network-volume
     match:
       - 'volumes\.driver=(?!local$)(.+)'
@@ -32,7 +32,7 @@ rules:
       - 'services\.ports\.(host_ip)=.*:'
   - class: other-setting
     match:
-      - 'services\.deploy\.placement\.constraints=\s*(node\.id)\b'
+      - 'services\.deploy\.placement\.constraints=\s*(node\.i[dp])\b'
 
   - class: modeled
     match:
@@ -51,6 +51,7 @@ rules:
       # Traefik labels that route requests, in the syntax of versions 2 and 3 and of version 1.
       - 'services\.(?:deploy\.)?labels\.traefik\.(?:enable|(?:docker|swarm)\.network)='
       - 'services\.(?:deploy\.)?labels\.traefik\.(?:http|tcp|udp)\.(?:routers\.[^=]*\.(?:rule|entrypoints|service)|services\.[^=]*\.server\.port)='
+      - 'services\.deploy\.labels\.traefik\.(?:http\.middlewares\.[^.=]+\.retry\.(?:attempts|initialinterval)|(?:docker|swarm)\.lbswarm)='
       - 'services\.(?:deploy\.)?labels\.traefik\.(?:[\w-]+\.)?(?:port|backend|frontend\.(?:rule|entrypoints))='
 
   # A reference to a middleware from another provider, whose name suggests that it shapes traffic.

@@ -9,7 +9,8 @@ start with `schema.root.Scenario`, then follow `loader.parse_scenario` through i
 3. The models in `schema` check the type, unit and range of each value.
 4. `queues`, `aliases` and `default_network` resolve names, and `validation` checks the values
    against each other. Every error is a `problems.Problem`.
-5. `software_presets` fills in the defaults of known programs, and `load_factor` scales the load.
+5. `programs` identifies what each service runs, `software_presets` fills in the defaults of known
+   programs, and `load_factor` scales the load.
 
 `call_graph`, `engine_versions`, `images` and `replace` answer questions about a loaded scenario.
 """

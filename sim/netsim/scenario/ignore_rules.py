@@ -11,6 +11,8 @@ from netsim.scenario.problems import find_closest_name
 from netsim.scenario.yaml_tree import YamlNode
 
 EXTENSION_KEY = "x-netsim"
+#: The keys with which a stack file names a program that its command does not show.
+_SOFTWARE_KEYS = ("software", "software_options")
 
 
 class IgnoreRule(NamedTuple):
@@ -35,9 +37,9 @@ def read_ignore_rules(tree: YamlNode) -> tuple[list[IgnoreRule], list[Finding]]:
         if (settings := owner.get_child(EXTENSION_KEY)) is None or settings.value is None:
             continue
         codes = settings.get_child("ignore")
-        if list(settings.get_children()) != ["ignore"] or not isinstance(
-            codes and codes.value, list
-        ):
+        keys = set(settings.get_children())
+        is_valid = keys and keys <= {"ignore", *(_SOFTWARE_KEYS if path else ())}
+        if not is_valid or (codes is not None and not isinstance(codes.value, list)):
             findings.append(
                 make_finding("invalid-ignore", settings, message("scenario.ignore_form"))
             )

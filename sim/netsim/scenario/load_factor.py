@@ -47,6 +47,24 @@ def scale_scenario_load_and_duration(
     return scaled
 
 
+def compute_load_factor_for_rate(scenario: Scenario, rps: float) -> float:
+    """Return the factor that brings the peak rates of a scenario's workloads to `rps` in total.
+
+    The total covers the external workloads or, if there are none, all that send requests.
+
+    Raises:
+        ScenarioError: One of these workloads has users instead of a rate, or there are none.
+    """
+    workloads = [each for each in scenario.load.values() if each.bulk is None]
+    workloads = [each for each in workloads if each.from_ == "outside"] or workloads
+    peaks = [max(rate for _, rate in each.rate.points) for each in workloads if each.rate]
+    if len(peaks) < len(workloads) or not sum(peaks):
+        text = "a rate can replace only workloads that have a rate"
+        help = "pass a factor such as 2x" if workloads else 'add a workload under "load"'
+        raise ScenarioError([Problem(f"--load {rps:g}/s", 0, 0, "BAD_VALUE", "", text, help)])
+    return rps / sum(peaks)
+
+
 def _scale_workload(workload: WorkloadSpec, factor: float) -> WorkloadSpec:
     if workload.rate is not None:
         points = tuple((time_ps, rate * factor) for time_ps, rate in workload.rate.points)

@@ -18,7 +18,10 @@ from netsim.scenario.findings import FINDING_DEPRECATED_KEY, Finding, make_findi
 from netsim.scenario.hostnames import replace_hostnames_with_node_names
 from netsim.scenario.ignore_rules import IgnoreRule, drop_ignored_findings, read_ignore_rules
 from netsim.scenario.key_paths import apply_overrides
-from netsim.scenario.load_factor import scale_scenario_load_and_duration
+from netsim.scenario.load_factor import (
+    compute_load_factor_for_rate,
+    scale_scenario_load_and_duration,
+)
 from netsim.scenario.load_series import inline_csv_rates
 from netsim.scenario.not_modeled import find_unmodeled_features
 from netsim.scenario.overrides import Overrides
@@ -63,11 +66,11 @@ class IncludedStack(Protocol):
     def assumptions(self) -> tuple[Assumption, ...]:
         """The scenario values that the importer estimated and marked with `# assumed` comments."""
 
-    def update_assumptions(self, tree: YamlNode) -> IncludedStack:
+    def update_assumptions(self, tree: YamlNode, *, is_load_given: bool) -> IncludedStack:
         """Return a copy whose `assumptions` lists only the estimated values that are still in use.
 
         `tree` is the scenario's YAML after `--set` options were applied, which can replace
-        estimates.
+        estimates. `is_load_given` says whether `--load` replaces the estimated rates.
         """
 
 
@@ -111,7 +114,7 @@ def parse_scenario(
     apply_overrides(
         tree, overrides.filter_by_top_key(KEYS_NAMING_INCLUDED_FILES, invert=True), renamer
     )
-    stack = stack and stack.update_assumptions(tree)
+    stack = stack and stack.update_assumptions(tree, is_load_given=overrides.load_rps is not None)
     csv_text = inline_csv_rates(tree, problems)
     replace_hostnames_with_node_names(tree)
     _restore_version_strings(tree)
@@ -130,7 +133,7 @@ def parse_scenario(
     scenario._source = source
     scenario._tree = tree
     scenario._overrides = replace(
-        overrides, load=1.0
+        overrides, load=1.0, load_rps=None
     )  # scale_scenario_load_and_duration records the factor.
     rules, findings = read_ignore_rules(tree)
     findings += find_unmodeled_features(scenario)
@@ -142,11 +145,10 @@ def parse_scenario(
         rules, findings = [*stack.ignore_rules, *rules], [*stack.findings, *findings]
     scenario._ignore_rules = tuple(rules)
     scenario._findings = tuple(drop_ignored_findings(dict.fromkeys(findings), rules))
-    return (
-        scenario
-        if overrides.load == 1
-        else scale_scenario_load_and_duration(scenario, overrides.load)
-    )
+    factor = overrides.load
+    if overrides.load_rps is not None:
+        factor *= compute_load_factor_for_rate(scenario, overrides.load_rps)
+    return scenario if factor == 1 else scale_scenario_load_and_duration(scenario, factor)
 
 
 def add_event(

@@ -1,4 +1,4 @@
-"""Changes to a scenario that are given outside its file: `--set`, `--add` and `--load`."""
+"""Changes to a scenario that are given outside its file: `--set`, `--load` and others."""
 
 from __future__ import annotations
 
@@ -21,7 +21,9 @@ class Overrides:
     Attributes:
         set: New values by key path, as with `--set`. The path must exist in the file or the schema.
         add: New entries by key path, as with `--add`. The path must not exist yet.
-        load: The factor by which all workloads are multiplied, as with `--load`.
+        load: The factor by which all workloads are multiplied, as with `--load 2x`.
+        load_rps: The total request rate to scale the workloads to, as with `--load 120/s`.
+        nodes: The cluster on which to run a stack file, as with `--nodes 3x4`.
 
     Example:
         >>> Overrides(set={"services.web.replicas": 4}, load=2).describe()
@@ -31,6 +33,8 @@ class Overrides:
     set: Mapping[str, object] = field(default_factory=dict)
     add: Mapping[str, object] = field(default_factory=dict)
     load: float = 1.0
+    load_rps: float | None = None
+    nodes: str | None = None
 
     @classmethod
     def coerce(cls, overrides: Overrides | Mapping[str, object] | None) -> Overrides:
@@ -57,7 +61,7 @@ class Overrides:
             }
             for values in (self.set, self.add)
         )
-        return Overrides(to_set, to_add, self.load)
+        return replace(self, set=to_set, add=to_add)
 
     def convert_to_yaml(self, problems: list[Problem]) -> Overrides:
         """Return a copy in which each override value is serialized as YAML text.
@@ -65,14 +69,14 @@ class Overrides:
         A value that cannot be serialized is left out, and an error is appended to `problems`.
         """
         to_set = _convert_override_values_to_yaml(self.set, "--set", problems)
-        return Overrides(
-            to_set, _convert_override_values_to_yaml(self.add, "--add", problems), self.load
-        )
+        to_add = _convert_override_values_to_yaml(self.add, "--add", problems)
+        return replace(self, set=to_set, add=to_add)
 
     def describe(self) -> list[str]:
         """Describe each override as `PATH=VALUE`, and the load factor as `load 3x`."""
         items = [*self.add.items(), *self.set.items()]
         descriptions = [f"{path}={to_yaml_text(value)}" for path, value in items]
+        descriptions += [f"nodes {self.nodes}"] if self.nodes else []
         return descriptions if self.load == 1 else [*descriptions, f"load {self.load:g}x"]
 
     def format_for_hash(self) -> str:

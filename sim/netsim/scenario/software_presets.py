@@ -1,27 +1,24 @@
 """Software presets: the default behavior of well-known programs such as nginx or PostgreSQL.
 
-Each preset is a file in `data/software`. A service selects one with `software` or by its image
-name. The preset supplies values only for keys that the scenario omits.
-
-A file has a `description`, the `images` that it matches, the `measured_on` version, and entries
-such as `work.backlog`. Each entry has a `source` and one of:
+A preset consists of the entries of a file in `data/software` that name a scenario key, such as
+`work.backlog`. It supplies values only for keys that the scenario omits. Each entry has a `source`
+and one of:
 
 - `value`: the value in scenario notation. `never` stands for no value.
+- `formula`: a Jinja expression that computes the value from the program's options.
 - `after_last_request`: a shutdown time that starts when the last request has finished.
-- `per_core` and `extra`: a count that depends on the number of CPU cores.
 """
 
 from __future__ import annotations
 
-import re
-from functools import cache
-from importlib.resources import files
+from collections.abc import Mapping
+from contextlib import suppress
 from typing import Any
 
-import yaml
+from pydantic import ValidationError
 
 from netsim.core.time_units import PS_PER_S
-from netsim.core.units import parse_duration
+from netsim.core.units import format_exact_duration, parse_duration
 from netsim.scenario.call_graph import (
     RequestFanOut,
     iter_calls,
@@ -29,13 +26,12 @@ from netsim.scenario.call_graph import (
     transform_calls,
     transform_endpoints,
 )
+from netsim.scenario.programs import identify_endpoint
 from netsim.scenario.schema.root import Scenario
-from netsim.scenario.schema.services import EndpointSpec
+from netsim.scenario.schema.services import EndpointSpec, Image
 from netsim.scenario.schema.software import (
-    DISABLED_PRESET_NAME,
     AppliedPreset,
     PresetValue,
-    list_presets,
 )
 from netsim.scenario.schema.types import SchemaModel
 from netsim.scenario.schema.work import TASKS_DNS_PREFIX, CallSpec
@@ -45,36 +41,8 @@ from netsim.scenario.schema.work import TASKS_DNS_PREFIX, CallSpec
 DRAIN_TIME_TO_MEAN_WORK_RATIO = 10
 MIN_DRAIN_TIME_PS = PS_PER_S
 
-#: Entries of a preset by key.
-_PresetEntriesByKey = dict[str, dict[str, Any]]
-
-
-@cache
-def _read_preset_file(name: str) -> str:
-    return (files("netsim") / "data" / "software" / f"{name}.yaml").read_text(encoding="utf-8")
-
-
-@cache
-def load_preset(name: str) -> dict[str, Any]:
-    """Load a software preset: the default settings for a known program such as nginx."""
-    loader = getattr(yaml, "CSafeLoader", yaml.SafeLoader)
-    return dict(yaml.load(_read_preset_file(name), loader))
-
-
-@cache
-def find_preset_for_image(image: str) -> str | None:
-    """Return the name of the preset that matches an image reference, or None.
-
-    The registry, owner and digest are ignored. A preset's `php:fpm` matches any `php` image with
-    `fpm` as a part of its tag.
-    """
-    repository, _, tag = image.partition("@")[0].rpartition("/")[2].lower().partition(":")
-    names = {repository, *(f"{repository}:{part}" for part in re.split(r"[-_.]", tag) if part)}
-    # Most images have no preset. A substring search rules that out without parsing any YAML.
-    candidates = (preset for preset in list_presets() if repository in _read_preset_file(preset))
-    return next(
-        (preset for preset in candidates if names & set(load_preset(preset)["images"])), None
-    )
+#: Values in scenario notation, by key.
+_ValuesByKey = dict[str, Any]
 
 
 def apply_presets(scenario: Scenario) -> Scenario:
@@ -98,41 +66,74 @@ def _apply_preset(
 
     A record of the values that were filled in is appended to `applied`.
     """
-    preset_name = spec.software or find_preset_for_image(spec.image.name)
-    if preset_name is None or preset_name == DISABLED_PRESET_NAME:
+    values = compute_preset_values(scenario, name)
+    if not values:
         return spec
-    preset = load_preset(preset_name)
-    entries = dict(preset)
-    if "alpine" in spec.image.name:  # Unlike glibc, musl does not sort addresses.
-        entries.pop("calls.dns", None)
-    if "work.connections" in entries and not _has_explicit_connection_on_all_calls(scenario, name):
-        del entries["work.connections"]  # The default pool size would exceed it for no reason.
-    used: list[str] = []
+    facts = identify_endpoint(scenario, name).facts
+    if "work.connections" in values and not _has_explicit_connection_on_all_calls(scenario, name):
+        del values["work.connections"]  # The default pool size would exceed it for no reason.
+    used: _ValuesByKey = {}
     for section in ("image", "work"):
         model = getattr(spec, section)
-        update = {
-            key: _resolve_preset_value(scenario, name, model, key, entry)
-            for key, entry in _select_entries_in_section(entries, section).items()
+        own = {
+            key: value
+            for key, value in _select_section(values, section).items()
             if key not in model.model_fields_set
         }
-        if update:
+        if update := _parse_values(type(model), own):
             spec = spec.model_copy(update={section: model.model_copy(update=update)})
-            used += [f"{section}.{key}" for key in update]
-    if call_entries := _select_entries_in_section(entries, "calls"):
-        used_keys: set[str] = set()
-        spec = transform_calls(
-            spec, lambda _, call: _apply_preset_to_call(scenario, call, call_entries, used_keys)
-        )
-        used += [f"calls.{key}" for key in call_entries if key in used_keys]
+            used |= {f"{section}.{key}": own[key] for key in update}
+    if _select_section(facts, "calls"):
+        spec = transform_calls(spec, lambda _, call: _apply_to_call(scenario, name, call, used))
     if used:
-        values = tuple(describe_preset_entry(key, preset[key]) for key in used)
-        applied.append(AppliedPreset(name, preset["description"], bool(spec.software), values))
+        shown = tuple(describe_preset_entry(k, facts[k], used[k]) for k in facts if k in used)
+        applied.append(AppliedPreset(name, facts["description"], bool(spec.software), shown))
     return spec
 
 
-def _select_entries_in_section(entries: _PresetEntriesByKey, section: str) -> _PresetEntriesByKey:
+def compute_preset_values(scenario: Scenario, name: str, callee: str = "") -> _ValuesByKey:
+    """Return the values that the preset of a service or container gives, by key.
+
+    Args:
+        scenario: The scenario.
+        name: The service or container.
+        callee: The service whose `proxy_options` the entries for calls refer to.
+
+    Returns:
+        Values in scenario notation, such as `{"work.workers": 4}`.
+    """
+    spec = scenario.services.get(name) or scenario.containers[name]
+    if spec.software is None and spec.image.name == Image.defaults().name:
+        return {}  # This saves reading the data files.
+    program = identify_endpoint(scenario, name)
+    cores = max(group.cores for group in scenario.nodes.values())
+    target = scenario.services.get(callee)
+    values = program.compute_settings(
+        spec.software_options, cores, target.proxy_options if target else {}
+    )
+    if entry := program.facts.get("image.shutdown_time", {}).get("after_last_request"):
+        work_ps = RequestFanOut(scenario, name).compute_total_work_ps()
+        drain_ps = max(MIN_DRAIN_TIME_PS, round(DRAIN_TIME_TO_MEAN_WORK_RATIO * work_ps))
+        values["image.shutdown_time"] = format_exact_duration(drain_ps + parse_duration(entry))
+    if "alpine" in spec.image.name:  # Unlike glibc, musl does not sort addresses.
+        values.pop("calls.dns", None)
+    return values
+
+
+def _parse_values(model: type[SchemaModel], values: _ValuesByKey, **required: str) -> _ValuesByKey:
+    """Convert values from scenario notation to the form in which `model` stores them."""
+    parsed = {}
+    for key, value in values.items():
+        # A product of options can exceed the largest value allowed, which amounts to no limit.
+        with suppress(ValidationError):
+            settings = {**required, key: None if value == "never" else value}
+            parsed[key] = getattr(model.model_validate(settings), key)
+    return parsed
+
+
+def _select_section(values: Mapping[str, Any], section: str) -> _ValuesByKey:
     prefix = f"{section}."
-    return {key.removeprefix(prefix): entries[key] for key in entries if key.startswith(prefix)}
+    return {key.removeprefix(prefix): values[key] for key in values if key.startswith(prefix)}
 
 
 def _has_explicit_connection_on_all_calls(scenario: Scenario, callee: str) -> bool:
@@ -145,61 +146,34 @@ def _has_explicit_connection_on_all_calls(scenario: Scenario, callee: str) -> bo
     )
 
 
-def describe_preset_entry(key: str, entry: dict[str, Any]) -> PresetValue:
-    """Format one default setting of a software preset, such as nginx, for display to the user."""
+def describe_preset_entry(key: str, entry: Mapping[str, Any], value: Any) -> PresetValue:
+    """Format one entry of a software preset and its value for display to the user."""
     if "after_last_request" in entry:
-        text = f"{entry['after_last_request']} after the last request"
-    elif "per_core" in entry:
-        text = f"{entry['per_core']} per core + {entry['extra']}"
-    else:
-        text = str(entry["value"]).replace("'", "").lower()
-    return PresetValue(key, text, entry["source"])
+        value = f"{entry['after_last_request']} after the last request"
+    return PresetValue(key, str(value).replace("'", "").lower(), entry["source"])
 
 
-def _resolve_preset_value(
-    scenario: Scenario, name: str, model: SchemaModel, key: str, entry: dict[str, Any]
-) -> Any:
-    """Compute the value that a software preset gives the setting `key` of the service `name`.
-
-    `entry` is the setting's definition in the preset file. It can be a fixed value, a count per CPU
-    core, or a shutdown time that depends on how long requests take.
-    """
-    if "after_last_request" in entry:
-        drain_ps = round(
-            DRAIN_TIME_TO_MEAN_WORK_RATIO * RequestFanOut(scenario, name).compute_total_work_ps()
-        )
-        return max(MIN_DRAIN_TIME_PS, drain_ps) + parse_duration(entry["after_last_request"])
-    if "per_core" in entry:
-        cores = max(group.cores for group in scenario.nodes.values())
-        return int(entry["per_core"] * cores) + entry["extra"]
-    if entry["value"] == "never":
-        return None
-    return getattr(model.model_validate({key: entry["value"]}), key)
-
-
-def _apply_preset_to_call(
-    scenario: Scenario, call: CallSpec, entries: _PresetEntriesByKey, used_keys: set[str]
-) -> CallSpec:
-    """Fill in a call's omitted settings from a software preset.
-
-    The keys that were filled in are added to `used_keys`.
-    """
+def _apply_to_call(scenario: Scenario, caller: str, call: CallSpec, used: _ValuesByKey) -> CallSpec:
+    """Fill in a call's omitted settings from the caller's preset, and add them to `used`."""
     if call.publish is not None:
         return call
+    callee = resolve_target_to_endpoint(scenario, call.to)
+    entries = _select_section(compute_preset_values(scenario, caller, callee), "calls")
     service = scenario.services.get(call.to.partition(":")[0])
     # The entry `tasks` means that the program bypasses the VIP and calls the tasks directly.
-    sees_tasks = service is not None and ("tasks" in entries or service.endpoint_mode == "dnsrr")
+    bypasses_vip = entries.pop("tasks", False)
+    sees_tasks = service is not None and (bypasses_vip or service.endpoint_mode == "dnsrr")
     has_many_addresses = sees_tasks or call.to.startswith(TASKS_DNS_PREFIX)
     values = {
-        key: entry["value"]
-        for key, entry in entries.items()
-        if key not in ("tasks", *call.model_fields_set)
-        and (has_many_addresses or not _is_multi_backend_call_setting(key, entry["value"]))
+        key: value
+        for key, value in entries.items()
+        if key not in call.model_fields_set
+        and (has_many_addresses or not _is_multi_backend_call_setting(key, value))
     }
-    used_keys.update(values, ["tasks"] if sees_tasks else [])
-    parsed = CallSpec.model_validate({"to": call.to, **values})
-    update = {key: getattr(parsed, key) for key in values}
-    if sees_tasks and "discovery" in used_keys:
+    update = _parse_values(CallSpec, values, to=call.to)
+    used |= {f"calls.{key}": values[key] for key in update}
+    used |= {"calls.tasks": True} if sees_tasks and bypasses_vip else {}
+    if sees_tasks and "discovery" in update:
         update["to"] = f"{TASKS_DNS_PREFIX}{call.to}"
     return call.model_copy(update=update)
 

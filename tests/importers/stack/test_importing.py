@@ -85,7 +85,7 @@ def test_second_import_preserves_user_edits(shop: Path) -> None:
     out = shop.parent / "shop.yaml"
     command = ["import", str(shop), "-o", str(out), "--quiet"]
     assert main(command) == 0
-    text = out.read_text().replace("mean: 1ms", "mean: 3ms").replace("load:\n", "load: # mine\n")
+    text = out.read_text().replace("mean: 3ms", "mean: 4ms").replace("load:\n", "load: # mine\n")
     out.write_text(text + "thresholds: [users.latency.p99 < 1s]\n")
     shop.write_text(
         SHOP_STACK.replace("  db:\n", "  cache: {image: redis}\n  db:\n").replace(
@@ -95,7 +95,7 @@ def test_second_import_preserves_user_edits(shop: Path) -> None:
     for _ in range(2):  # The second import must also keep the edits.
         assert main(command) == 0
         scenario = netsim.load(out)
-        assert scenario.services["db"].work.cpu.mean == 3 * 10**9
+        assert scenario.services["db"].work.cpu.mean == 4 * 10**9
         assert "# mine" in out.read_text()
         assert [call.to for call in scenario.services["shop"].calls] == ["db", "cache"]
         assert scenario.thresholds == ("users.latency.p99 < 1s",)
@@ -123,11 +123,11 @@ def test_stack_file_run_gives_capacity_range_and_key_assumption(shop: Path) -> N
     )
     response = result.to_dict()["summary"]
     assert response["range_per_s"]["low"] < response["range_per_s"]["high"]
-    # Two tasks with one CPU each sustain 2 / 50 ms = 40 req/s at the high end.
+    # Two tasks with one CPU each sustain 2 / 80 ms = 25 req/s at the high end.
     first = response["assumptions"][0]
     assert first["path"] == "services.shop.work.cpu.exponential.mean"
-    assert 4 < first["at_low_per_s"] / first["at_high_per_s"] < 60
-    assert first["at_high_per_s"] == pytest.approx(40, rel=0.3)
+    assert 4 < first["at_low_per_s"] / first["at_high_per_s"] < 200
+    assert first["at_high_per_s"] == pytest.approx(25, rel=0.3)
     assert result.to_dict()["findings"][0]["code"] == "healthcheck-own-name"
 
 

@@ -60,8 +60,9 @@ def with_label(label: str) -> str:
         ("sysctls: [net.core.somaxconn=4096]", "kernel-setting"),
         ("sysctls: {net.core.somaxconn: 4096}", "kernel-setting"),
         ("ulimits: {nproc: {soft: 10, hard: 20}}", "kernel-setting"),
-        ("environment: {WEB_CONCURRENCY: 3}", "runtime-setting"),
-        ("command: gunicorn app --workers 3", "runtime-setting"),
+        ("environment: {DB_POOL_SIZE: 3}", "runtime-setting"),
+        ("command: ./serve --workers 3", "runtime-setting"),
+        ("command: redis-server --io-threads 4", "runtime-setting"),
         ("deploy: {resources: {reservations: {devices: [{driver: nvidia}]}}}", "device"),
         ("extends: {file: base.yml, service: web}", "compose-feature"),
         ("profiles: [debug]", "compose-feature"),
@@ -99,7 +100,8 @@ services:
   web:
     image: example/web:1
     user: www
-    environment: {DATABASE_URL: "postgres://db/shop"}
+    command: gunicorn app --threads 2
+    environment: {WEB_CONCURRENCY: 3, DATABASE_URL: "postgres://db/shop"}
     ports: ["80:8080"]
     volumes: ["data:/data", "/etc/localtime:/etc/localtime:ro"]
     secrets: [key]

@@ -314,6 +314,7 @@ class _SummaryBuilder:
             if bottleneck and bottleneck.bottleneck.is_on_load_generator and not current_cause:
                 bottleneck = None  # More connections would change nothing for today's users.
             changes = _propose_changes_to_relieve_bottlenecks(search, current_cause, bottleneck)
+            changes = [change for change in changes if change.is_allowed(scenario)]
             max_count = self.effort.max_recommended_changes + (current_cause is not None)
             helpful = experiment.find_changes_that_raise_capacity(changes, max_count)
             findings.helpful_changes_with_load_rps = [(change, load_rps) for change in helpful]

@@ -23,7 +23,6 @@ MAX_TRIALS_PER_CAPACITY_ESTIMATE = 4
 MAX_LOAD_EXTRAPOLATION_FACTOR = 5.0
 
 _INPUT_KIND_BY_SCENARIO_SECTION: dict[object, Literal["cpu_time", "cores", "load"]] = {
-    "services": "cpu_time",
     "nodes": "cores",
     "load": "load",
 }
@@ -86,7 +85,9 @@ def list_assumed_inputs(scenario: Scenario, effects: MaxRpsRangeByAssumption) ->
     return [
         AssumedInput(
             path=format_key_path(each.path),
-            kind=_INPUT_KIND_BY_SCENARIO_SECTION.get(each.path[0], "other"),
+            kind="cpu_time"
+            if "cpu" in each.path
+            else _INPUT_KIND_BY_SCENARIO_SECTION.get(each.path[0], "other"),
             name=str(each.path[1]),
             value=each.value,
             low=each.low,

@@ -7,6 +7,7 @@ from typing import Any, NamedTuple
 
 from netsim.core.messages import Message, message
 from netsim.scenario.problems import PathTuple, format_key_path
+from netsim.scenario.programs import identify_endpoint
 from netsim.scenario.replace import replace_values
 from netsim.scenario.schema.root import Scenario
 
@@ -59,6 +60,19 @@ class ScenarioChange(NamedTuple):
     def apply_to(self, scenario: Scenario) -> Scenario:
         """Return a copy of the scenario with the new values."""
         return replace_values(scenario, self.values_by_key_path)
+
+    def is_allowed(self, scenario: Scenario) -> bool:
+        """Return whether the change avoids running two copies of a program that cannot have them.
+
+        A singleton such as Celery beat would repeat its work, and the replicas of a known data
+        store would not share their data.
+        """
+        for path, value in self.values_by_key_path.items():
+            if path[0] == "services" and (path[2:] == ("replicas",) or value == "start-first"):
+                program = identify_endpoint(scenario, str(path[1]))
+                if program.is_singleton or (program.name and program.is_stateful):
+                    return False
+        return True
 
     def combine(self, other: ScenarioChange) -> ScenarioChange:
         """Return a new change that applies both this change and `other`.

@@ -167,7 +167,8 @@ class FaultRemedyExperiment:
         time order. Return None if no fix helps.
         """
         propose = REMEDY_PROPOSERS_BY_CAUSE.get(cause.code)
-        changes = list(propose(self.scenario, cause.where))[:max_tries] if propose else []
+        proposed = propose(self.scenario, cause.where) if propose else ()
+        changes = [change for change in proposed if change.is_allowed(self.scenario)][:max_tries]
         tries = (self._try_remedy(change, cause, event_index) for change in changes)
         return next(filter(None, tries), None)
 

@@ -14,10 +14,9 @@ from typing import Any
 from netsim.analysis.advice.change import ScenarioChange, round_up_to_odd
 from netsim.core.messages import message
 from netsim.core.time_units import PS_PER_S
-from netsim.importers.stack.roles import DATA_STORE_ROLES
 from netsim.scenario.call_graph import iter_calls, list_used_endpoints, resolve_target_to_endpoint
-from netsim.scenario.images import infer_role
 from netsim.scenario.problems import PathTuple, format_key_path
+from netsim.scenario.programs import identify_endpoint
 from netsim.scenario.schema.root import Scenario
 from netsim.scenario.schema.services import Healthcheck, ServiceSpec
 from netsim.scenario.schema.work import RetrySpec
@@ -163,18 +162,13 @@ def _propose_start_first(
     spec = scenario.services[service]
     is_updated = bool(_list_updates(scenario, service))
     has_gap = (spec.replicas == 1 or is_overloaded) and spec.update_config.order == "stop-first"
-    if is_updated and has_gap and not _is_data_store(scenario, service):
+    if is_updated and has_gap and not identify_endpoint(scenario, service).is_stateful:
         yield ScenarioChange.from_keys_and_value(
             [("services", service, "update_config", "order")],
             "start-first",
             message("change.start_first", service=service),
             note=message("change.two_at_once"),
         )
-
-
-def _is_data_store(scenario: Scenario, name: str) -> bool:
-    service = scenario.services[name]
-    return infer_role(service.software or service.image.name, name) in DATA_STORE_ROLES
 
 
 def propose_overlapping_tasks(scenario: Scenario, where: str) -> Iterator[ScenarioChange]:
@@ -355,7 +349,7 @@ def propose_second_replica(scenario: Scenario, where: str) -> Iterator[ScenarioC
     service = scenario.services.get(where)
     if service is None or service.replicas != 1 or service.is_global:
         return
-    if not _is_data_store(scenario, where):
+    if not identify_endpoint(scenario, where).is_stateful:
         step = message("change.replicas", service=where, old=1, new=2)
         note = message("change.must_be_stateless", service=where)
         yield ScenarioChange.from_keys_and_value(
@@ -393,7 +387,7 @@ def propose_spare_capacity(scenario: Scenario, where: str) -> Iterator[ScenarioC
     for change in propose_fixes_for_unschedulable_tasks(scenario, ""):
         for name in filter(scenario.services.__contains__, list_used_endpoints(scenario)):
             old = scenario.services[name].replicas
-            if old > 1 and not _is_data_store(scenario, name):
+            if old > 1 and not identify_endpoint(scenario, name).is_stateful:
                 step = message("change.replicas", service=name, old=old, new=old + 1)
                 path = ("services", name, "replicas")
                 change = change.combine(ScenarioChange.from_keys_and_value([path], old + 1, step))

@@ -1,8 +1,8 @@
 description: Elasticsearch or OpenSearch, serving search requests
+extends: [search, jvm]
 images: [elasticsearch, opensearch]
 work.workers:
-  per_core: 1.5
-  extra: 1
+  formula: cores * 3 // 2 + 1
   source: >-
     documented: the search thread pool,
     https://www.elastic.co/docs/reference/elasticsearch/configuration-reference/thread-pool-settings

@@ -1,4 +1,6 @@
 description: HAProxy with typical timeouts (5 s to connect, 50 s for a response)
+extends: [proxy]
+open_files: 524288  # It raises its own limit to fit maxconn.
 images: [haproxy]
 measured_on: haproxy 2.6.12 on Debian 12
 image.startup_time: {value: 1.3s, source: measured}

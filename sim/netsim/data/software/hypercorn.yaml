@@ -1,4 +1,8 @@
 description: hypercorn
+extends: [python]
+role: app
+commands: [hypercorn]
+config_argument: ' (-c|--config)[ =]'
 images: [hypercorn]
 measured_on: hypercorn 0.18.0 on Debian 12
 image.startup_time: {value: 2.8s, source: measured}
@@ -7,8 +11,14 @@ image.shutdown_time:
   source: >-
     measured: requests that take longer than 3 s get status 500
 work.backlog: {value: 100, source: measured}
-calls.dns:
-  value: {address_selection: nearest}
+options:
+  workers:
+    flags: [-w, --workers]
+    directive: workers
+    default: 1
+    source: >-
+      hypercorn/__main__.py in hypercorn 0.18.0, which reads no variable
+work.threads:
+  formula: workers
   source: >-
-    measured: glibc's getaddrinfo chose the nearest address in 300 of 300 lookups; not applied to
-    Alpine images, whose musl keeps the DNS order
+    documented: the global interpreter lock lets a process run Python code on one CPU at a time

@@ -1,4 +1,5 @@
 description: Apache Kafka
+extends: [queue, jvm]
 images: [kafka, kafka-native, cp-kafka]
 work.workers:
   value: 8

@@ -1,4 +1,5 @@
 description: memcached
+extends: [cache]
 images: [memcached]
 work.backlog:
   value: 1024

@@ -1,4 +1,6 @@
 description: MongoDB
+extends: [database]
+commands: [mongod]
 images: [mongo, mongodb, mongodb-community-server, percona-server-mongodb]
 work.backlog:
   value: 128

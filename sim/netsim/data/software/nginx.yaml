@@ -1,4 +1,6 @@
 description: nginx as a reverse proxy
+extends: [proxy]
+commands: [nginx]
 images: [nginx, nginx-unprivileged, openresty]
 measured_on: nginx 1.22.1 on Debian 12
 image.startup_time: {value: 50ms, source: measured}
@@ -24,3 +26,27 @@ calls.passive_check:
   value: {max_fails: 1, fail_timeout: 10s}
   source: >-
     measured: a backend is ejected for 10 s after one failure
+options:
+  worker_processes:
+    directive: worker_processes
+    variables: [NGINX_WORKER_PROCESSES]
+    per_core: [auto]
+    source: >-
+      https://nginx.org/en/docs/ngx_core_module.html; the variable is a convention of configuration
+      templates
+  worker_connections:
+    directive: worker_connections
+    variables: [NGINX_WORKER_CONNECTIONS]
+    source: >-
+      https://nginx.org/en/docs/ngx_core_module.html; the variable is a convention of configuration
+      templates
+work.threads:
+  formula: worker_processes
+  source: >-
+    documented: each worker process is one event loop; the official image starts one per CPU
+work.connections:
+  formula: >-
+    (worker_processes or cores) * worker_connections // 2 if worker_connections else none
+  source: >-
+    documented: the limit is per process and includes the connection to the backend, so a proxied
+    client takes two

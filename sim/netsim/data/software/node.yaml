@@ -1,5 +1,7 @@
 description: Node.js with its built-in HTTP server and no SIGTERM handler
-images: [node]
+images: [node, ghost]
+commands: [node, nodejs, npm, npx, yarn, pnpm, next start]
+open_files: 524288  # PlatformInit in src/node.cc raises the soft limit.
 measured_on: Node 20.20.2 on Debian 12
 image.startup_time: {value: 700ms, source: measured}
 image.shutdown_time: {value: never, source: "measured: it keeps serving until it is killed"}
@@ -9,3 +11,13 @@ calls.dns:
   source: >-
     measured: glibc's getaddrinfo chose the nearest address in 300 of 300 lookups; not applied to
     Alpine images, whose musl keeps the DNS order
+options:
+  processes:
+    variables: [WEB_CONCURRENCY]
+    default: 1
+    source: >-
+      a convention of applications that use the cluster module; Node.js itself starts one process
+work.threads:
+  formula: processes
+  source: >-
+    measured: with a limit of 2 CPUs and 10.78 ms per request, Node 26 serves 93 req/s

@@ -1,4 +1,5 @@
 description: PgBouncer in session pooling mode
+extends: [database-proxy]
 images: [pgbouncer]
 measured_on: pgbouncer 1.18.0 on Debian 12
 image.shutdown_time: {value: 0s, source: "measured: running queries are aborted"}

@@ -1,4 +1,25 @@
-description: PHP-FPM with the default www pool
+description: PHP-FPM
 images: ["php:fpm", "wordpress:fpm", "nextcloud:fpm", "drupal:fpm", php-fpm]
-work.workers: {value: 5, source: "documented: pm.max_children in sapi/fpm/www.conf.in of php-src"}
-work.backlog: {value: 511, source: "documented: listen.backlog in the same file"}
+commands: ['php-fpm[\d.]*']
+role: app
+priority: 2
+variables: &variables
+  [PHP_FPM_PM_MAX_CHILDREN, PHP_FPM_MAX_CHILDREN, FPM_PM_MAX_CHILDREN, PHP_MAX_CHILDREN,
+  PM_MAX_CHILDREN]
+connection_per_worker: true
+options:
+  max_children:
+    directive: 'pm\.max_children'
+    variables: *variables
+    default: 5
+    source: >-
+      sapi/fpm/www.conf.in in php-src; the variables are conventions of images that fill in a
+      template, and the official image reads none
+work.workers:
+  formula: max_children
+  source: >-
+    documented: each child handles one request at a time
+work.backlog:
+  value: 4096
+  source: >-
+    measured with PHP 8.4.27: listen.backlog is -1 on Linux, so net.core.somaxconn applies

@@ -1,4 +1,7 @@
 description: PostgreSQL
+extends: [database]
+commands: ['(?<![\w-] )postgres']
+flag_variables: [POSTGRESQL_EXTRA_FLAGS]
 images: [postgres, postgresql, postgis, timescale, timescaledb, timescaledb-ha, pgvector]
 measured_on: postgresql 15 on Debian 12
 image.shutdown_time:
@@ -6,7 +9,16 @@ image.shutdown_time:
   source: >-
     measured: SIGINT, the image's stop signal, aborts running queries
 work.backlog: {value: 244, source: measured}
+options:
+  max_connections:
+    flags: [-N]
+    directive: 'max[_-]connections'
+    variables: [POSTGRESQL_MAX_CONNECTIONS]
+    default: 100
+    source: >-
+      https://www.postgresql.org/docs/current/app-postgres.html; the variable is that of the Bitnami
+      and Red Hat images
 work.connections:
-  value: 100
+  formula: max_connections
   source: >-
-    measured: max_connections; further connections get an error
+    measured with the default: further connections get an error

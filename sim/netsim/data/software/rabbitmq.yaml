@@ -1,4 +1,5 @@
 description: RabbitMQ
+extends: [queue]
 images: [rabbitmq]
 work.backlog:
   value: 128

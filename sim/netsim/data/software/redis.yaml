@@ -1,6 +1,24 @@
 description: Redis
+extends: [cache]
+commands: [redis-server, valkey-server]
+flag_variables: [REDIS_ARGS, REDIS_EXTRA_FLAGS, VALKEY_EXTRA_FLAGS]
 images: [redis, redis-stack, redis-stack-server, valkey]
 measured_on: redis 7.0.15 on Debian 12
 image.shutdown_time: {value: 100ms, source: measured}
 work.backlog: {value: 511, source: measured}
-work.connections: {value: 10000, source: "measured: maxclients; further connections get an error"}
+options:
+  maxclients:
+    directive: maxclients
+    default: 10000
+    source: >-
+      redis.conf in Redis; the variables with flags are those of the redis-stack, Bitnami and Valkey
+      images
+work.connections:
+  formula: maxclients
+  source: >-
+    measured with the default: further connections get an error
+work.threads:
+  value: 1
+  source: >-
+    documented: commands run on one thread, also with io-threads;
+    https://redis.io/docs/latest/operate/oss_and_stack/management/optimization/latency/

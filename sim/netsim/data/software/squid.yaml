@@ -1,4 +1,5 @@
 description: Squid as a reverse proxy
+extends: [proxy]
 images: [squid]
 measured_on: squid 5.7 on Debian 12
 image.startup_time: {value: 200ms, source: measured}

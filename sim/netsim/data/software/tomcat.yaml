@@ -1,7 +1,18 @@
 description: Apache Tomcat with its standard connector
+extends: [jvm]
+commands: ['catalina\.sh']
 images: [tomcat]
-work.workers:
-  value: 200
+work.backlog:
+  value: 100
   source: >-
-    documented: maxThreads, https://tomcat.apache.org/tomcat-10.1-doc/config/http.html
-work.backlog: {value: 100, source: "documented: acceptCount, on the same page"}
+    documented: acceptCount, https://tomcat.apache.org/tomcat-10.1-doc/config/http.html
+options:
+  max_threads:
+    directive: maxThreads
+    default: 200
+    source: >-
+      https://tomcat.apache.org/tomcat-10.1-doc/config/http.html
+work.workers:
+  formula: max_threads
+  source: >-
+    documented: each thread handles one request at a time

@@ -1,11 +1,7 @@
 description: Traefik with its swarm provider
+extends: [proxy, go]
 images: [traefik]
 measured_on: Traefik 3.7.15 in front of a five-node swarm
-calls.tasks:
-  value: true
-  source: >-
-    measured: it connects to the task addresses, not to the service's VIP
-calls.discovery: {value: 15s, source: "measured: refreshSeconds, counted from startup"}
 calls.connection:
   value: {pool: 200, idle: 90s}
   source: >-
@@ -14,3 +10,47 @@ calls.connect_timeout:
   value: 30s
   source: >-
     measured: dialTimeout; a dead task causes status 504. There is no response timeout
+options:
+  network:
+    directive: '(?i:providers\.(?:swarm|docker)\.network)|network(?=[ ]*[:=])'
+    variables: [TRAEFIK_PROVIDERS_SWARM_NETWORK, TRAEFIK_PROVIDERS_DOCKER_NETWORK]
+    pattern: '([\w.-]{1,64})'
+    source: >-
+      https://doc.traefik.io/traefik/reference/install-configuration/providers/swarm/
+  refresh_s:
+    directive: '(?i:(?:providers\.\w+\.)?(?:swarmmode)?refreshseconds)'
+    variables:
+      [TRAEFIK_PROVIDERS_SWARM_REFRESHSECONDS, TRAEFIK_PROVIDERS_DOCKER_SWARMMODEREFRESHSECONDS]
+    pattern: '([1-9]\d{0,4})s?'
+    default: 15
+    source: >-
+      https://doc.traefik.io/traefik/reference/install-configuration/providers/swarm/
+# The `proxy_options` of a backend, each read from a label NAME=VALUE. Source:
+# https://doc.traefik.io/traefik/reference/dynamic-configuration/swarm/
+labels:
+  attempts:
+    pattern: '.*\.retry\.attempts=([1-9]\d?)'
+    description: Attempts of the retry middleware, including the first.
+  retry_interval:
+    pattern: '.*\.retry\.initialinterval=(\d{1,6}(?:ms|s))'
+    description: Delay before the first retry.
+  lbswarm:
+    pattern: 'traefik\.(?:docker|swarm)\.lbswarm=(true)'
+    description: Whether Traefik connects to the VIP instead of the tasks.
+calls.tasks:
+  formula: >-
+    route.lbswarm | default('') | lower != 'true'
+  source: >-
+    measured: it connects to the task addresses, not to the service's VIP
+calls.discovery:
+  formula: >-
+    refresh_s | default(15) ~ 's'
+  source: >-
+    measured: refreshSeconds, counted from startup
+calls.retries:
+  formula: >-
+    {'max': route.attempts | int - 1, 'backoff': route.retry_interval | default('0s'), 'retry_on':
+    'no-connection'}
+  source: >-
+    documented: the retry middleware tries the next task as long as the request has not been sent;
+    pkg/middlewares/retry/retry.go in Traefik

@@ -1,11 +1,22 @@
-description: uvicorn with one process
+description: uvicorn
+extends: [python]
+role: app
+commands: [uvicorn, fastapi run]
+priority: 2
+variables: [UVICORN_WORKERS]
 images: [uvicorn]
 measured_on: uvicorn 0.58.0 on Debian 12
 image.startup_time: {value: 1.2s, source: measured}
 image.shutdown_time: {after_last_request: 0s, source: measured}
 work.backlog: {value: 2048, source: measured}
-calls.dns:
-  value: {address_selection: nearest}
+options:
+  workers:
+    flags: [--workers]
+    variables: [UVICORN_WORKERS, WEB_CONCURRENCY]
+    default: 1
+    source: >-
+      uvicorn/main.py and uvicorn/config.py in uvicorn 0.58.0
+work.threads:
+  formula: workers
   source: >-
-    measured: glibc's getaddrinfo chose the nearest address in 300 of 300 lookups; not applied to
-    Alpine images, whose musl keeps the DNS order
+    documented: the global interpreter lock lets a process run Python code on one CPU at a time

@@ -1,4 +1,5 @@
 description: Varnish as a cache in front of a web server
+extends: [proxy]
 images: [varnish]
 measured_on: varnish 7.1.1 on Debian 12
 calls.connection:

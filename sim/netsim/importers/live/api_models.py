@@ -14,11 +14,13 @@ from typing import Annotated, Any
 
 from pydantic import Field
 
+from netsim.importers.command_line import CommandLine
 from netsim.importers.live.redact import (
     drop_secret_labels,
     extract_service_addresses,
     select_routing_labels,
 )
+from netsim.scenario.programs import identify_program
 
 _STACK_NAMESPACE_LABEL = "com.docker.stack.namespace"
 _SERVICE_NAME_LABEL = "com.docker.swarm.service.name"
@@ -298,11 +300,21 @@ def _convert_service_to_compose(
             for item in container.get("Mounts") or ()
             if item.get("Type") == "volume" and item.get("Source")
         ],
+        "x-netsim": _describe_program(spec, CommandLine(arguments, dict(environment))),
         "healthcheck": _convert_healthcheck(container.get("Healthcheck") or {}),
         "stop_grace_period": _format_docker_duration(container.get("StopGracePeriod")),
         "deploy": _drop_empty_settings(_build_deploy_section(spec, task)),
     }
     return _drop_empty_settings(settings)
+
+
+def _describe_program(spec: Mapping[str, Any], command: CommandLine) -> dict[str, Any]:
+    """Return a service's program and its options, which are recorded instead of the command."""
+    image = str((spec["TaskTemplate"].get("ContainerSpec") or {}).get("Image", ""))
+    name = _strip_stack_prefix(spec)
+    program = identify_program(image, name, command.recognize_software(image, name))
+    options = command.read_options(program).values
+    return _drop_empty_settings({"software": program.name, "software_options": options})
 
 
 def _build_deploy_section(spec: Mapping[str, Any], task: Mapping[str, Any]) -> dict[str, Any]:

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
-from typing import Any
 
 import numpy as np
 
@@ -13,6 +12,7 @@ from netsim.core.units import format_exact_duration, parse_events_per_second
 from netsim.importers.live.api_models import RecordedContainer, RecordedSwarm
 from netsim.importers.live.usage import ContainerUsage
 from netsim.importers.logs.traffic import Traffic
+from netsim.importers.stack.assumed_load import compute_request_rate_by_service
 from netsim.importers.stack.draft import ScenarioDraft
 from netsim.scenario.problems import format_key_path
 
@@ -79,40 +79,6 @@ def fit_cpu_time(containers: Sequence[RecordedContainer], traffic: Traffic) -> C
     if value <= 0 or half > value / 2:
         return None
     return CpuTimeFit(value, value - half, value + half, idle)
-
-
-def compute_request_rate_by_service(draft: ScenarioDraft) -> dict[str, float]:
-    """Return the request rate that each service of a draft scenario receives, in req/s.
-
-    A proxy is assumed to split its requests equally between its URL routes.
-    """
-    calls: dict[str, dict[str, float]] = {
-        name: {call.to: 1.0 for call in calls} for name, calls in draft.calls.items()
-    }
-    for name, settings in draft.services.items():
-        routes: Any = settings.get("routes") or {}
-        for route in routes.values():
-            for call in route["calls"]:
-                own = calls.setdefault(name, {})
-                own[call["to"]] = own.get(call["to"], 0.0) + 1 / len(routes)
-    order: list[str] = []
-
-    def visit(name: str) -> None:
-        if name not in order:
-            for to in calls.get(name, ()):
-                visit(to)
-            order.append(name)
-
-    for name in calls:
-        visit(name)
-    rates: dict[str, float] = {}
-    for settings in draft.load.values():
-        target = str(settings["to"]).partition(":")[0]
-        rates[target] = rates.get(target, 0.0) + parse_events_per_second(settings["rate"])
-    for name in reversed(order):
-        for to, times in calls.get(name, {}).items():
-            rates[to] = rates.get(to, 0.0) + rates.get(name, 0.0) * times
-    return rates
 
 
 def apply_measured_cpu_times(

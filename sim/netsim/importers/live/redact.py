@@ -14,7 +14,10 @@ _SECRET_NAME_PATTERN = re.compile(
 _HARMLESS_VALUE_PATTERN = re.compile(r"[\w.:/-]{0,40}")
 _TOKEN_LIKE_VALUE_PATTERN = re.compile(r"(?=\w*\d)(?=\w*[A-Za-z])[\w-]{16,}")
 _TRAEFIK_ROUTING_LABEL_PATTERN = re.compile(
-    r"traefik\.(enable|http\.routers\.[\w@-]+\.rule|http\.services\.[\w@-]+\..*server\.port)"
+    r"traefik\.(enable|http\.routers\.[\w@-]+\.rule|http\.services\.[\w@-]+\..*server\.port"
+    r"|(docker|swarm)\.lbswarm|http\.middlewares\.[\w-]+\.retry\.\w+"
+    r"|http\.services\.[\w@-]+\.loadbalancer\.healthcheck\.(interval|timeout))",
+    re.IGNORECASE,
 )
 
 
@@ -30,12 +33,24 @@ def drop_secret_labels(labels: Mapping[str, str] | None) -> dict[str, str]:
 
 
 def select_routing_labels(labels: Mapping[str, str] | None) -> dict[str, str]:
-    """Keep only the Traefik labels that define routing, since other labels can hold passwords."""
-    return {
-        name: value
-        for name, value in sorted((labels or {}).items())
-        if _TRAEFIK_ROUTING_LABEL_PATTERN.fullmatch(name)
-    }
+    """Keep only the Traefik labels that define routing, since other labels can hold passwords.
+
+    Of a router's middlewares, only those that retry are kept. They are recognized by a label of
+    the same service or by their name.
+    """
+    selected = {}
+    for name, value in sorted((labels or {}).items()):
+        if _TRAEFIK_ROUTING_LABEL_PATTERN.fullmatch(name):
+            selected[name] = value
+        elif re.fullmatch(r"traefik\.http\.routers\.[\w@-]+\.middlewares", name):
+            retrying = [
+                each
+                for each in re.findall(r"([\w-]+)(?:@\w+)?", value)
+                if "retry" in each
+                or f"traefik.http.middlewares.{each}.retry.attempts" in (labels or {})
+            ]
+            selected |= {name: ",".join(retrying)} if retrying else {}
+    return selected
 
 
 def extract_service_addresses(

@@ -9,8 +9,9 @@ import numpy as np
 
 from netsim.core.time_units import PS_PER_S
 from netsim.core.units import parse_duration
-from netsim.importers.live.costs import compute_request_rate_by_service, format_seconds
+from netsim.importers.live.costs import format_seconds
 from netsim.importers.logs.traffic import Traffic
+from netsim.importers.stack.assumed_load import compute_request_rate_by_service
 from netsim.importers.stack.draft import ScenarioDraft
 
 #: The number of random requests in a fit, and the quantiles that are compared.

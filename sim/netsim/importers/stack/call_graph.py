@@ -14,26 +14,13 @@ from dataclasses import dataclass, field
 
 from netsim.importers.stack.addresses import find_hosts_and_ports_in_setting
 from netsim.importers.stack.loader import Stack
-from netsim.importers.stack.normalize import get_list_items
-from netsim.importers.stack.roles import (
-    DATA_STORE_ROLES,
-    MONITORING_ROLES,
-    get_typical_callee_roles,
-    infer_product_name,
-    infer_service_role,
-    is_known_to_call_all_dependencies,
-)
+from netsim.importers.stack.programs import identify_service, infer_service_role, read_config_files
 from netsim.importers.stack.service import StackService
-from netsim.scenario.problems import ScenarioError
-from netsim.scenario.yaml_tree import YamlNode, read_text
+from netsim.importers.stack.traefik import list_traefik_services
+from netsim.scenario.programs import DATA_STORE_ROLES, MONITORING_ROLES
+from netsim.scenario.yaml_tree import YamlNode
 
 CONFIDENCE_EXPLICIT, CONFIDENCE_INFERRED, CONFIDENCE_ASSUMED = "explicit", "inferred", "assumed"
-#: Only this many characters of a configuration file are searched.
-MAX_CONFIG_FILE_CHARS = 500_000
-_CONFIG_FILE_NAME_PATTERN = re.compile(
-    r"\.(conf|cfg|ya?ml|json|toml|ini|properties|env|tmpl|template|xml|js|hcl)$|Caddyfile|nginx",
-    re.IGNORECASE,
-)
 _CLI_OPTION_PATTERN = re.compile(r"--?([A-Za-z][\w.-]*)(?:=(.*))?", re.DOTALL)
 _SHELL_VARIABLE_PATTERN = re.compile(r"\$\{?(\w+)")
 _CONFIG_WRITING_COMMAND_PATTERN = re.compile(
@@ -57,6 +44,7 @@ class StackCall:
         confidence: `CONFIDENCE_EXPLICIT`, `CONFIDENCE_INFERRED` or `CONFIDENCE_ASSUMED`.
         kind: "request", "queue", or "background" for calls that no user request waits for.
         port: The port of the called service, if the evidence names one.
+        count: How many times each request makes the call.
     """
 
     source: str
@@ -67,6 +55,7 @@ class StackCall:
     confidence: str
     kind: str
     port: int | None = None
+    count: int = 1
 
 
 @dataclass(slots=True)
@@ -241,49 +230,16 @@ def _iter_settings_that_may_hold_addresses(
             elif option is None:
                 yield before, text, node
             before = option[1] if option is not None and option[2] is None else ""
-    for path, _ in _iter_config_files(stack, service):
-        try:
-            text = read_text(path)
-        except ScenarioError:
-            continue
-        for number, line in enumerate(text[:MAX_CONFIG_FILE_CHARS].splitlines(), 1):
+    for path, text in read_config_files(stack, service):
+        for number, line in enumerate(text.splitlines(), 1):
             if not line.lstrip().startswith(("#", "//", ";")):
                 key, _, value = line.partition("=")
                 yield (key.strip() if value else ""), line, YamlNode(path, number, 1, line)
 
 
-def _iter_config_files(stack: Stack, service: StackService) -> Iterator[tuple[str, YamlNode]]:
-    """Yield the local configuration files that the service mounts or uses as configs."""
-    for node in get_list_items(service.get_yaml_node_at_path("configs")):
-        source = node.get_child("source")
-        entry = (
-            stack.resources_by_section["configs"].get(str(source.value))
-            if source is not None
-            else None
-        )
-        file = entry.value.get_child("file") if entry is not None else None
-        if file is not None and isinstance(file.value, str):
-            yield os.path.join(stack.folder, file.value), node
-    for mount in service.mounts:
-        if mount.kind == "bind" and mount.source.startswith("."):
-            path = os.path.join(stack.folder, mount.source)
-            if os.path.isfile(path) and _CONFIG_FILE_NAME_PATTERN.search(path):
-                yield path, mount.node
-            elif os.path.isdir(path):
-                for name in sorted(os.listdir(path))[:50]:
-                    if _CONFIG_FILE_NAME_PATTERN.search(name) and os.path.isfile(
-                        os.path.join(path, name)
-                    ):
-                        yield os.path.join(path, name), mount.node
-
-
 def _add_traefik_calls(graph: CallCollector) -> None:
     """Add a call from Traefik to each service with Traefik labels on a shared network."""
-    proxies = [
-        name
-        for name, service in graph.stack.services.items()
-        if infer_product_name(service) == "traefik"
-    ]
+    proxies = [service.name for service in list_traefik_services(graph.stack)]
     for name, service in graph.stack.services.items():
         labels = {
             key: node
@@ -333,7 +289,7 @@ def _add_inferred_calls(graph: CallCollector) -> None:
             if str(node.value).partition(":")[0] in graph.stack.services
         ]
         for target, node in depends:
-            calls_all = is_known_to_call_all_dependencies(service)
+            calls_all = identify_service(service).facts.get("calls_all_dependencies")
             if calls_all or _is_dependency_likely_called(
                 graph, name, target, [name for name, _ in depends]
             ):
@@ -361,13 +317,13 @@ def _is_dependency_likely_called(
     if (target, name) in graph.calls or role in (*DATA_STORE_ROLES, "exporter", "agent"):
         return False
     if role == "metrics":
-        return other in ("exporter", "agent") or other == "app"
+        return other in ("exporter", "agent", "app", "worker")
     if role == "dashboard":
         return other in ("metrics", "search", "database", "app")
     if other in DATA_STORE_ROLES:
-        product = infer_product_name(graph.stack.services[target])
+        product = identify_service(graph.stack.services[target]).product
         if any(
-            product and infer_product_name(graph.stack.services[name]) == product
+            product and identify_service(graph.stack.services[name]).product == product
             for name in graph.list_callees(name)
         ):
             return False  # It already calls another store of the same product.
@@ -376,8 +332,8 @@ def _is_dependency_likely_called(
             target in graph.list_callees(name) for name in dependencies if name != target
         )
     if role == "proxy":
-        return other not in ("tunnel", *MONITORING_ROLES) or other == "dashboard"
-    return role in ("tracing", "app") and (
+        return other not in ("tunnel", "worker", *MONITORING_ROLES) or other == "dashboard"
+    return role in ("tracing", "app", "worker") and (
         other == "tracing" or (other == "app" and not graph.list_callers(target))
     )
 
@@ -388,7 +344,7 @@ def _add_calls_typical_for_image(graph: CallCollector, service: StackService) ->
     For example, Grafana queries Prometheus. If several services could be the callee, no call is
     added. Metrics exporters are the exception: a call to each of them is added.
     """
-    for role in get_typical_callee_roles(service):
+    for role in identify_service(service).facts.get("typical_callees", ()):
         candidates = [
             name
             for name, other in graph.roles.items()
@@ -413,10 +369,11 @@ def _add_calls_from_variable_names(graph: CallCollector, service: StackService) 
     For example, `KAFKA_TOPIC` implies a call to the stack's Kafka service. If several services run
     that product, the one whose name shares the longest prefix with the caller's name is chosen.
     """
-    if graph.roles[service.name] != "app":
+    if graph.roles[service.name] not in ("app", "worker"):
         return
     used = {
-        infer_product_name(graph.stack.services[name]) for name in graph.list_callees(service.name)
+        identify_service(graph.stack.services[name]).product
+        for name in graph.list_callees(service.name)
     }
     stored = _find_variables_only_written_to_config(service)
     for key, node in service.get_mapping_at_path("environment").items():
@@ -426,7 +383,7 @@ def _add_calls_from_variable_names(graph: CallCollector, service: StackService) 
         stores = [
             name
             for name, other in graph.stack.services.items()
-            if infer_product_name(other) == product
+            if identify_service(other).product == product
             and graph.roles[name] in DATA_STORE_ROLES
             and other.task_count
             and graph.stack.list_shared_networks(name, service.name)

@@ -6,24 +6,39 @@ it to see whether it matters.
 
 from __future__ import annotations
 
+import math
 import os
 from collections.abc import Sequence
 from dataclasses import dataclass, field, replace
+from typing import Any
 
 from netsim.core.formatting import join_with_conjunction
+from netsim.core.units import parse_events_per_second, parse_memory
+from netsim.importers.stack.assumed_load import ServiceCapacity, find_sustainable_rate
 from netsim.importers.stack.call_graph import CONFIDENCE_INFERRED, StackCall
 from netsim.importers.stack.entry_points import CallTree, StackEntryPoint, build_call_tree
+from netsim.importers.stack.lint import parse_constraints
 from netsim.importers.stack.loader import Stack
 from netsim.importers.stack.nodes import estimate_cluster_nodes
-from netsim.importers.stack.roles import infer_service_role
+from netsim.importers.stack.programs import (
+    identify_service,
+    infer_service_role,
+    read_service_options,
+)
+from netsim.importers.stack.service import StackService
+from netsim.importers.stack.traefik import read_proxy_options
 from netsim.importers.stack.translate import StackTranslator, sanitize_network_name
 from netsim.scenario.assumptions import Assumption
-from netsim.scenario.images import load_image_catalog
+from netsim.scenario.programs import identify_program
 
 #: Assumed load in req/s, for ordinary stacks and for stacks that serve a language model.
 DEFAULT_RPS, DEFAULT_LLM_RPS = 50.0, 1.0
 #: Assumed client timeout, for ordinary stacks and for stacks that serve a language model.
 DEFAULT_CLIENT_TIMEOUT, DEFAULT_LLM_CLIENT_TIMEOUT = "10s", "2m"
+#: Assumed connections of all external clients, and of each task of a background worker.
+EXTERNAL_CLIENT_POOL_SIZE, WORKER_POOL_SIZE = 1000, 10
+#: All simulated nodes report this platform.
+_PLATFORM = {"node.platform.os": "linux", "node.platform.arch": "x86_64"}
 #: Name of the service that stands for a reverse proxy in another stack.
 EXTERNAL_PROXY_SERVICE_NAME = "outer-proxy"
 
@@ -65,6 +80,17 @@ class ScenarioDraft:
         low, high = bounds or (value, value)
         self.assumptions.append(Assumption(tuple(path.split(".")), value, low, high, reason))
 
+    def scale_load(self, factor: float) -> None:
+        """Multiply the rate of every workload, whether it is assumed or measured."""
+        for name, settings in self.load.items():
+            settings["rate"] = rate = f"{parse_events_per_second(settings['rate']) * factor:.4g}/s"
+            self.assumptions = [
+                each._replace(value=rate, low=rate, high=rate)
+                if each.path == ("load", name, "rate")
+                else each
+                for each in self.assumptions
+            ]
+
 
 def build_scenario_draft(
     stack: Stack,
@@ -89,17 +115,23 @@ def build_scenario_draft(
         count, cores = str(settings["count"]), str(settings["cores"])
         draft.record_assumption(f"nodes.{group}.count", count, reason)
         draft.record_assumption(
-            f"nodes.{group}.cores", cores, reason, ("2", str(max(16, int(cores))))
+            f"nodes.{group}.cores",
+            cores,
+            reason,
+            (str(max(2, machines.min_cores)), str(max(16, int(cores)))),
         )
-    tree = build_call_tree(stack, graph)
+    tree = build_call_tree(stack, graph, machines.unschedulable_services)
     _add_services(draft, stack, translator, tree)
     for name in machines.unschedulable_services:
-        draft.services.setdefault(translator.names[name], {})["replicas"] = 0
+        if "global" not in stack.services[name].mode:
+            draft.services[translator.names[name]]["replicas"] = 0
         draft.header_comment_sentences.append(
             f"{name} has 0 replicas here, because no node meets its constraints"
         )
     models = any(infer_service_role(stack.services[name]) == "model" for name in tree.calls)
     _add_workloads(draft, stack, translator, tree, load, DEFAULT_LLM_RPS if models else DEFAULT_RPS)
+    if load is None and draft.load:
+        _lower_load_to_capacity(draft, stack, translator)
     if models:
         for settings in draft.load.values():
             settings["timeout"] = DEFAULT_LLM_CLIENT_TIMEOUT
@@ -120,23 +152,98 @@ def _add_services(
             entry_point.is_background and entry_point.service == name
             for entry_point in tree.entry_points
         ):
-            role = infer_service_role(service)
-            low, value, high = load_image_catalog()["roles"][role]["cpu"]
-            settings["work"] = {"cpu": {"exponential": {"mean": value}}}
-            path = f"services.{translator.names[name]}.work.cpu.exponential.mean"
-            reason = f"CPU time per request of {load_image_catalog()['roles'][role]['description']}"
-            draft.record_assumption(path, value, reason, (low, high))
-            calls = [replace(call, to=translator.names[call.to]) for call in tree.calls[name]]
-            if len(calls) < 2 or role != "proxy":
+            _assume_cost(draft, translator.names[name], service, _find_cost(stack, tree, name))
+            calls = [
+                replace(
+                    call,
+                    to=translator.names[call.to],
+                    count=_get_call_cost(stack, call).get("count", 1),
+                )
+                for call in tree.calls[name]
+            ]
+            if len(calls) < 2 or infer_service_role(service) != "proxy":
                 draft.calls[translator.names[name]] = calls
             else:
                 settings["routes"] = _build_equal_share_proxy_routes(
                     draft, name, [call.to for call in calls]
                 )
+        _drop_platform_constraints(draft, translator.names[name], service)
         if service.mode.endswith("-job"):
             settings["image"] = {"job_duration": "30s"}
             path = f"services.{translator.names[name]}.image.job_duration"
             draft.record_assumption(path, "30s", "run time of one task of this job", ("1s", "1h"))
+
+
+def _get_call_cost(stack: Stack, call: StackCall) -> dict[str, Any]:
+    """Return the measured count and CPU time of a call, or nothing if they are not known."""
+    costs = identify_service(stack.services[call.source]).facts["cost"].get("calls", {})
+    return dict(costs.get(infer_service_role(stack.services[call.to]), {}))
+
+
+def _find_cost(stack: Stack, tree: CallTree, name: str) -> tuple[dict[str, Any], str]:
+    """Return the `cost` in the data file that fits a service best, and what it applies to."""
+    program = identify_service(stack.services[name])
+    for call in (call for calls in tree.calls.values() for call in calls if call.to == name):
+        if program.is_stateful and (cost := _get_call_cost(stack, call)):
+            return cost, f"call from {identify_service(stack.services[call.source]).cost_basis}"
+    return program.facts["cost"], f"request of {program.cost_basis}"
+
+
+def _assume_cost(
+    draft: ScenarioDraft, name: str, service: StackService, basis: tuple[dict[str, Any], str]
+) -> None:
+    """Give a service its CPU time and, if it was measured and fits the limit, its memory."""
+    cost, subject = basis
+    low, value, high = cost["cpu"]
+    draft.services[name]["work"] = {"cpu": {"exponential": {"mean": value}}}
+    path = f"services.{name}.work.cpu.exponential.mean"
+    draft.record_assumption(path, value, f"CPU time per {subject}", (low, high))
+    if memory := cost.get("memory"):
+        limit = service.get_text_at_path("deploy", "resources", "limits", "memory")
+        if limit.isdecimal() and 0 < int(limit) < parse_memory(memory):
+            draft.header_comment_sentences.append(
+                f"The memory limit of {name} is below the {memory} measured for its program"
+            )
+        else:
+            draft.services[name]["memory"] = memory
+            draft.record_assumption(f"services.{name}.memory", memory, "measured for this program")
+
+
+def _drop_platform_constraints(draft: ScenarioDraft, name: str, service: StackService) -> None:
+    """Let a service that needs another CPU architecture or system run on the assumed nodes."""
+    rules = [
+        rule[:3] for rule in parse_constraints(service) if rule[0] not in ("node.id", "node.ip")
+    ]
+    kept = [
+        f"{key} {operator} {value}"
+        for key, operator, value in rules
+        if key not in _PLATFORM
+        or value == "amd64"
+        or (value.casefold() == _PLATFORM[key]) == (operator == "==")
+    ]
+    if len(kept) < len(rules):
+        draft.services[name]["placement"] = {"constraints": kept}
+        draft.header_comment_sentences.append(
+            f"The nodes are assumed to have the platform that {name} requires"
+        )
+
+
+def _lower_load_to_capacity(
+    draft: ScenarioDraft, stack: Stack, translator: StackTranslator
+) -> None:
+    """Lower the assumed load if the CPU limits or workers in the stack file cannot handle it."""
+    cores = int(str(next(iter(draft.nodes.values()))["cores"]))
+    capacities = {}
+    for name, service in stack.services.items():
+        options = read_service_options(stack, service).values
+        settings = identify_service(service).compute_settings(options, cores)
+        cpus = min(service.get_cpus("limits") or cores, settings.get("work.threads", cores))
+        tasks = service.task_count or 1
+        capacities[translator.names[name]] = ServiceCapacity(
+            tasks * cpus, tasks * settings.get("work.workers", math.inf)
+        )
+    rate = sum(parse_events_per_second(settings["rate"]) for settings in draft.load.values())
+    draft.scale_load(find_sustainable_rate(draft, capacities, cores, rate) / rate)
 
 
 def _add_workloads(
@@ -229,7 +336,9 @@ def _add_workload(
         "from": source,
         "to": target,
         "rate": value,
-        "connection": {"pool": 1000 if source == "outside" else 200},
+        "connection": {
+            "pool": EXTERNAL_CLIENT_POOL_SIZE if source == "outside" else WORKER_POOL_SIZE
+        },
         "timeout": DEFAULT_CLIENT_TIMEOUT,
     }
     if reason:
@@ -257,7 +366,7 @@ def _add_external_proxy_service(
             if not set(map(sanitize_network_name, service.networks)) & set(networks)
             else []
         )
-    low, value, high = load_image_catalog()["roles"]["proxy"]["cpu"]
+    low, value, high = identify_program("", software="proxy").facts["cost"]["cpu"]
     settings: dict[str, object] = {
         "networks": networks,
         "ports": ["80:80"],
@@ -269,6 +378,8 @@ def _add_external_proxy_service(
             EXTERNAL_PROXY_SERVICE_NAME,
             [translator.names[entry_point.service] for entry_point in entry_points],
         )
+    if any(read_proxy_options(stack, stack.services[each.service]) for each in entry_points):
+        settings["software"] = "traefik"
     draft.services[EXTERNAL_PROXY_SERVICE_NAME] = settings
     path = f"services.{EXTERNAL_PROXY_SERVICE_NAME}.work.cpu.exponential.mean"
     draft.record_assumption(path, value, "CPU time per request of a proxy", (low, high))

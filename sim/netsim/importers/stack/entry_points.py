@@ -2,18 +2,24 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+import re
+from collections.abc import Collection, Sequence
 from dataclasses import dataclass, field
 
 from netsim.importers.stack.call_graph import StackCall
 from netsim.importers.stack.loader import Stack
-from netsim.importers.stack.roles import infer_service_role
+from netsim.importers.stack.programs import (
+    find_software,
+    infer_service_role,
+)
 from netsim.importers.stack.service import StackPort, StackService
 
 #: Roles of services that serve users.
 _USER_FACING_ROLES = ("proxy", "app", "pages", "model")
 #: Ports that users typically connect to, the most likely first.
 _COMMON_WEB_PORTS = (80, 443, 8080, 8443, 8000, 3000)
+#: Names of services that are likely to be the public one if a stack publishes no port.
+_WEB_SERVICE_NAME_PATTERN = re.compile(r"web|app|api|front|server|site|www|ui$|http", re.IGNORECASE)
 
 
 @dataclass(frozen=True, slots=True)
@@ -50,12 +56,15 @@ class CallTree:
     cyclic_calls: list[StackCall] = field(default_factory=list)
 
 
-def build_call_tree(stack: Stack, graph: Sequence[StackCall]) -> CallTree:
-    """Find the services at which requests enter a stack, and the calls that follow from there."""
+def build_call_tree(stack: Stack, graph: Sequence[StackCall], pending: Collection[str]) -> CallTree:
+    """Find the services at which requests enter a stack, and the calls that follow from there.
+
+    `pending` names the services that no node can run.
+    """
     running = {
         name
         for name, service in stack.services.items()
-        if service.task_count or "global" in service.mode
+        if service.has_tasks and name not in pending and not service.mode.endswith("-job")
     }
     calls = [
         call
@@ -111,30 +120,49 @@ def _find_entry_points(
         ] or entry_points
         if outer:
             return outer
-    workers = [
-        candidate
-        for candidate in services
-        if infer_service_role(services[candidate]) == "app" and candidate not in called
-    ]
-    working = [
-        candidate for candidate in workers if any(call.source == candidate for call in calls)
-    ]
-    if working:
-        return [
+    uncalled = [service for name, service in services.items() if name not in called]
+    return (
+        _find_services_behind_platform_proxy(uncalled)
+        or [
             StackEntryPoint(
-                candidate,
-                None,
-                services[candidate].entry.line,
-                "it is a background worker",
-                is_background=True,
+                each.name, None, each.entry.line, "it is a background worker", is_background=True
             )
-            for candidate in working
+            for each in uncalled
+            if infer_service_role(each) == "worker" and any(c.source == each.name for c in calls)
         ]
+        or [
+            StackEntryPoint(
+                name, port.published, port.node.line, f"port {port.published} is published"
+            )
+            for name, service in services.items()
+            if (port := pick_public_port(service)) is not None
+            and not (infer_service_role(service) == "worker" and find_software(service))
+        ][:1]
+    )
+
+
+def _find_services_behind_platform_proxy(services: Sequence[StackService]) -> list[StackEntryPoint]:
+    """Return the services that a platform such as Dokploy or CapRover would forward requests to.
+
+    A service that publishes ports, but none for TCP, is not taken to be a web application.
+    """
+    candidates = [
+        service
+        for service in services
+        if infer_service_role(service) in _USER_FACING_ROLES
+        and (not service.ports or any(port.protocol == "tcp" for port in service.ports))
+    ]
+    likely = [
+        service
+        for service in candidates
+        if service.get_scalars_at_path("expose")
+        or infer_service_role(service) == "proxy"
+        or _WEB_SERVICE_NAME_PATTERN.search(service.name)
+    ]
+    evidence = "no port is published, so a platform's proxy is assumed to be in front"
     return [
-        StackEntryPoint(name, port.published, port.node.line, f"port {port.published} is published")
-        for name, service in services.items()
-        if (port := pick_public_port(service)) is not None
-    ][:1]
+        StackEntryPoint(each.name, None, each.entry.line, evidence) for each in likely or candidates
+    ]
 
 
 def pick_public_port(service: StackService) -> StackPort | None:

@@ -182,9 +182,9 @@ def import_parsed_stack(
     )
 
 
-def generate_scenario_yaml(path: str) -> str:
-    """Return scenario YAML for a stack file, with assumed nodes, load and CPU time."""
-    return import_stack(path).to_yaml(os.path.dirname(path))[0]
+def generate_scenario_yaml(path: str, nodes: str | None = None) -> str:
+    """Return scenario YAML for a stack file, with assumed load, CPU time and (if None) nodes."""
+    return import_stack(path, nodes=nodes).to_yaml(os.path.dirname(path))[0]
 
 
 def _make_relative_path(path: str, folder: str) -> str:

@@ -49,16 +49,19 @@ class IncludedStackMetadata:
     source: str = ""
     ignore_rules: tuple[IgnoreRule, ...] = ()
 
-    def update_assumptions(self, tree: YamlNode) -> IncludedStackMetadata:
+    def update_assumptions(self, tree: YamlNode, *, is_load_given: bool) -> IncludedStackMetadata:
         """Return a copy whose `assumptions` lists only the estimated values that are still in use.
 
         `tree` is the scenario's YAML after `--set` options were applied, which can replace
-        estimates. The copy also gets a finding that summarizes the remaining estimates.
+        estimates, and `is_load_given` says whether `--load` replaces the estimated rates. The copy
+        also gets a finding that summarizes the remaining estimates.
         """
         assumptions = tuple(
             item
             for item in self.assumptions
             if get_value_text_at_path(tree, item.path) == item.value
+            and not tree.get_position(item.path)[0].startswith("--")
+            and not (is_load_given and item.path[0] == "load")
         )
         summary = (
             tuple(summarize_assumptions(tree, assumptions, self.files, self.source))

@@ -21,16 +21,12 @@ from netsim.importers.stack.deploy_checks import (
 )
 from netsim.importers.stack.loader import Stack
 from netsim.importers.stack.not_modeled import find_unmodeled_settings
-from netsim.importers.stack.roles import (
-    DATA_STORE_ROLES,
-    MONITORING_ROLES,
-    infer_product_name,
-    infer_service_role,
-    is_stateful_service,
-)
+from netsim.importers.stack.programs import identify_service, infer_service_role
 from netsim.importers.stack.service import StackService, VolumeMount
+from netsim.importers.stack.traefik import has_default_network
 from netsim.scenario.findings import FINDING_REFUSED_BY_DOCKER, Finding, make_finding
 from netsim.scenario.ignore_rules import drop_ignored_findings
+from netsim.scenario.programs import DATA_STORE_ROLES, MONITORING_ROLES
 from netsim.scenario.schema.services import parse_constraint
 
 #: Mount targets that hold persistent data.
@@ -213,7 +209,7 @@ def _find_data_on_node_local_disks(stack: Stack) -> Iterator[Finding]:
     Databases and other data stores are reported first.
     """
     for name, service in sorted(
-        stack.services.items(), key=lambda item: not is_stateful_service(item[1])
+        stack.services.items(), key=lambda item: not identify_service(item[1]).is_stateful
     ):
         mount = next(
             (item for item in service.mounts if _is_local_data_mount(stack, service, item)), None
@@ -281,6 +277,7 @@ def _get_update_order(service: StackService) -> str | None:
         service.mode != "replicated"
         or not service.task_count
         or infer_service_role(service) in MONITORING_ROLES
+        or identify_service(service).is_singleton
     ):
         return None
     return service.get_text_at_path("deploy", "update_config", "order") or "stop-first"
@@ -304,7 +301,8 @@ def _find_rolling_update_downtime(stack: Stack) -> Iterator[Finding]:
         stateless = [
             item.name
             for item in with_downtime
-            if not is_stateful_service(item) and not _find_writable_local_mount(stack, item)
+            if not identify_service(item).is_stateful
+            and not _find_writable_local_mount(stack, item)
         ]
         stateful = [item.name for item in with_downtime if item.name not in stateless]
         fix = message("stack_fix.start_first", stateless=stateless, stateful=stateful)
@@ -356,7 +354,7 @@ def _find_ambiguous_traefik_networks(stack: Stack) -> Iterator[Finding]:
 
     This happens if Traefik chooses one of the service's networks that Traefik is not attached to.
     """
-    for name, service in stack.services.items():
+    for name, service in () if has_default_network(stack) else stack.services.items():
         labels = service.get_mapping_at_path("deploy", "labels")
         routed = next(
             (node for key, node in labels.items() if re.match(r"traefik\.http\..*rule$", key)), None
@@ -417,7 +415,10 @@ def _find_replicas_with_conflicting_data(stack: Stack) -> Iterator[Finding]:
     Such replicas either keep separate copies of the data or write to the same directory.
     """
     for name, service in stack.services.items():
-        store, mount = is_stateful_service(service), _find_writable_local_mount(stack, service)
+        store, mount = (
+            identify_service(service).is_stateful,
+            _find_writable_local_mount(stack, service),
+        )
         if service.mode != "replicated" or service.task_count < 2 or not (store or mount):
             continue
         if infer_service_role(service) in MONITORING_ROLES or _has_clustered_replicas(
@@ -483,6 +484,7 @@ def _find_single_replica_services(stack: Stack) -> Iterator[Finding]:
         if service.mode == "replicated"
         and service.task_count == 1
         and not find_pinning_constraint(service)
+        and not identify_service(service).is_singleton
         and infer_service_role(service) not in MONITORING_ROLES
     ]
     if not single_replica:
@@ -490,7 +492,7 @@ def _find_single_replica_services(stack: Stack) -> Iterator[Finding]:
     stateful = [
         item.name
         for item in single_replica
-        if is_stateful_service(item) or _find_writable_local_mount(stack, item)
+        if identify_service(item).is_stateful or _find_writable_local_mount(stack, item)
     ]
     stateless = [item.name for item in single_replica if item.name not in stateful]
     detail = message("stack.single_replica", services=[item.name for item in single_replica])
@@ -522,7 +524,7 @@ def _find_swarm_api_clients_on_workers(stack: Stack) -> Iterator[Finding]:
         socket = next(
             (mount for mount in service.mounts if mount.source == _DOCKER_SOCKET_PATH), None
         )
-        manages = infer_product_name(service) in _PROGRAMS_USING_SWARM_API or any(
+        manages = identify_service(service).product in _PROGRAMS_USING_SWARM_API or any(
             part in service.image for part in _PROGRAMS_USING_SWARM_API
         )
         if socket is None or not manages or "agent" in service.image:

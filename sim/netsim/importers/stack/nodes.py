@@ -1,19 +1,32 @@
-"""Estimates the nodes for a stack from its placement constraints and reservations."""
+"""Assumes a cluster that satisfies a stack's placement constraints and reservations.
+
+The cluster starts small. Each service claims as many nodes as it needs and gives them the hostname
+and labels that its constraints require. A node is added when no existing one is compatible.
+"""
 
 from __future__ import annotations
 
 import math
 import re
+from collections.abc import Sequence
 from dataclasses import dataclass, field
+from typing import NamedTuple
 
 from netsim.importers.stack.lint import parse_constraints
 from netsim.importers.stack.loader import Stack
-from netsim.importers.stack.roles import DATA_STORE_ROLES, infer_service_role
+from netsim.importers.stack.programs import identify_service
 from netsim.importers.stack.service import StackService
 
 #: Assumed number of nodes and CPUs per node.
 DEFAULT_CLUSTER_SIZE = (3, 4)
+MAX_ASSUMED_NODES, MAX_MANAGERS = 200, 7
+#: A cluster that needs workers gets three managers and two workers.
+MIN_NODES_WITH_WORKERS = 5
+#: The CPUs of the cluster as a multiple of those that its tasks reserve.
+CPUS_PER_RESERVED_CPU = 1.25
 _CLUSTER_SIZE_PATTERN = re.compile(r"(\d{1,4})\s*x\s*(\d{1,4})")
+_ROLE, _HOSTNAME = "node.role", "node.hostname"
+_NODE_LABEL_PREFIX, _ENGINE_LABEL_PREFIX = "node.labels.", "engine.labels."
 
 
 @dataclass(slots=True)
@@ -23,12 +36,61 @@ class AssumedNodes:
     Attributes:
         groups: The scenario settings of each node group.
         sizing_reasons: Why the groups have this size.
-        unschedulable_services: The services whose constraints no node can meet.
+        unschedulable_services: The services whose constraints no real node can meet.
+        min_cores: The fewest CPUs per node with which all reservations fit.
     """
 
     groups: dict[str, dict[str, object]]
-    sizing_reasons: list[str] = field(default_factory=list)
-    unschedulable_services: list[str] = field(default_factory=list)
+    sizing_reasons: list[str]
+    unschedulable_services: list[str]
+    min_cores: int
+
+
+class _Demand(NamedTuple):
+    """What a service requires of its nodes: attributes with and without certain values."""
+
+    service: StackService
+    required: dict[str, str]
+    excluded: set[tuple[str, str]]
+    host_ports: set[tuple[int, str]]
+
+    @property
+    def node_count(self) -> int:
+        """The number of nodes that the tasks need."""
+        limit = self.service.get_text_at_path("deploy", "placement", "max_replicas_per_node")
+        per_node = 1 if self.host_ports else int(limit) if limit.isdecimal() else 0
+        is_limited = per_node and "global" not in self.service.mode
+        return math.ceil(self.service.task_count / per_node) if is_limited else 1
+
+    @property
+    def reserved_cpus(self) -> float:
+        """The CPUs that each task reserves."""
+        return self.service.get_cpus("reservations") or 0.0
+
+
+@dataclass(slots=True, eq=False)
+class _Node:
+    """An assumed node. An attribute that is not set yet can still take any value not excluded."""
+
+    attributes: dict[str, str]
+    excluded: set[tuple[str, str]] = field(default_factory=set)
+    host_ports: set[tuple[int, str]] = field(default_factory=set)
+
+    def can_satisfy(self, demand: _Demand) -> bool:
+        """Return whether the node could get a service's attributes without losing any."""
+        merged = {
+            (key, v.casefold()) for key, v in (*self.attributes.items(), *demand.required.items())
+        }
+        return len(merged) == len(dict(merged)) and not merged & (self.excluded | demand.excluded)
+
+    def satisfies(self, demand: _Demand) -> bool:
+        """Return whether the node meets a service's constraints as it is."""
+        return self.can_satisfy(demand) and demand.required.keys() <= self.attributes.keys()
+
+    def claim(self, demand: _Demand) -> None:
+        """Give the node the attributes that a service requires."""
+        self.attributes = demand.required | self.attributes
+        self.excluded |= demand.excluded
 
 
 def parse_cluster_size(text: str) -> tuple[int, int] | None:
@@ -44,167 +106,132 @@ def parse_cluster_size(text: str) -> tuple[int, int] | None:
 def estimate_cluster_nodes(stack: Stack, size: tuple[int, int] | None) -> AssumedNodes:
     """Choose the cluster nodes on which to simulate a stack.
 
-    `size` is the node count and the CPUs per node. If it is None, the cluster gets at least as many
-    nodes as the stack needs.
+    `size` is the node count and the CPUs per node. If it is None, the cluster gets as many of both
+    as the stack needs.
     """
-    services = [
-        item for item in stack.services.values() if item.task_count or "global" in item.mode
-    ]
-    rules = {item.name: parse_constraints(item) for item in services}
+    read = {name: _read_demand(each) for name, each in stack.services.items() if each.has_tasks}
+    demands = [each for each in read.values() if each is not None]
     count, cores = size or DEFAULT_CLUSTER_SIZE
-    reason = [] if size else ["this is a typical small swarm"]
-    hosts = list(
-        dict.fromkeys(
-            v
-            for constraints in rules.values()
-            for k, op, v, _ in constraints
-            if (k, op) == ("node.hostname", "==")
-        )
-    )
+    reasons = ["this is a typical small swarm"]
+    has_workers = any(each.required.get(_ROLE) == "worker" for each in demands)
     if size is None:
-        for text, minimum in _list_minimum_node_counts(services, hosts, cores):
-            if minimum > count:
-                count, reason = min(minimum, 200), [text]
-        maximum = max((_get_reserved_cpus(item) for item in services), default=0.0)
-        if maximum > cores:
-            cores = math.ceil(maximum)
-            reason.append(f"a task reserves {maximum:g} CPUs")
-    workers = any(
-        (k, op, v) == ("node.role", "==", "worker")
-        for constraints in rules.values()
-        for k, op, v, _ in constraints
-    )
-    if workers and size is None and count < 5:
-        count, reason = 5, [*reason, "constraints require worker nodes"]
-    groups = _build_node_groups(count, cores, hosts, rules, workers=workers and count > 1)
-    for settings in groups.values():
-        labels = _assign_required_node_labels(services, rules, int(str(settings["count"])))
-        if labels:
-            settings["labels"] = labels
-        engines = {
-            k.removeprefix("engine.labels."): v
-            for constraints in rules.values()
-            for k, _, v, _ in constraints
-            if k.startswith("engine.labels.")
-        }
-        if engines:
-            settings["engine_labels"] = engines
-    lost = [item.name for item in services if _has_unsatisfiable_constraints(rules[item.name])]
-    return AssumedNodes(groups, reason, lost)
-
-
-def _list_minimum_node_counts(
-    services: list[StackService], hosts: list[str], cores: int
-) -> list[tuple[str, int]]:
-    """Return the minimum node counts that a stack's placement rules and reservations require.
-
-    Each item is a (reason, node count) pair. `hosts` holds the hostnames that placement constraints
-    name, and `cores` is the number of CPUs per node.
-    """
-    needs = [(f"{len(hosts)} hosts are named in constraints", len(hosts))]
-    for item in services:
-        maximum = item.get_text_at_path("deploy", "placement", "max_replicas_per_node")
-        if maximum.isdigit() and int(maximum):
-            needs.append(
-                (
-                    f"{item.name} has at most {maximum} tasks per node",
-                    math.ceil(item.task_count / int(maximum)),
-                )
-            )
-        if (
-            any(port.mode == "host" and port.published for port in item.ports)
-            and "global" not in item.mode
+        reserved = sum(each.reserved_cpus * each.service.task_count for each in demands)
+        cores = max([cores, *(math.ceil(each.reserved_cpus) for each in demands)])
+        for minimum, reason in (
+            (MIN_NODES_WITH_WORKERS * has_workers, "constraints require worker nodes"),
+            (
+                math.ceil(reserved / cores * CPUS_PER_RESERVED_CPU),
+                f"tasks reserve {reserved:g} CPUs",
+            ),
         ):
-            needs.append((f"each task of {item.name} binds a host port", item.task_count))
-    reserved = sum(_get_reserved_cpus(item) * item.task_count for item in services)
-    return [*needs, (f"tasks reserve {reserved:g} CPUs", math.ceil(reserved / cores * 1.25))]
+            if minimum > count:
+                count, reasons = min(minimum, MAX_ASSUMED_NODES), [reason]
+    managers = (1 if count < MIN_NODES_WITH_WORKERS else 3) if has_workers else MAX_MANAGERS
+    nodes = [_Node({_ROLE: "manager" if k < managers else "worker"}) for k in range(count)]
+    _claim_nodes(nodes, demands, count if size else MAX_ASSUMED_NODES, managers)
+    if len(nodes) > count:
+        reasons = [f"the placement rules require {len(nodes)} nodes"]
+    min_cores = math.ceil(max((_bound_cpus(each, demands, nodes) for each in demands), default=1))
+    if size is None and min_cores > DEFAULT_CLUSTER_SIZE[1]:
+        reasons.append(f"the reservations require {min_cores} CPUs per node")
+    groups = _build_node_groups(nodes, cores if size else max(cores, min_cores))
+    return AssumedNodes(groups, reasons, [name for name in read if read[name] is None], min_cores)
 
 
-def _get_reserved_cpus(service: StackService) -> float:
-    text = service.get_text_at_path("deploy", "resources", "reservations", "cpus")
-    return float(text) if re.fullmatch(r"\d*\.?\d+", text) else 0.0
+def _read_demand(service: StackService) -> _Demand | None:
+    """Return what a service requires of its nodes, or None if no real node can provide that."""
+    ports = {(p.published, p.protocol) for p in service.ports if p.published and p.mode == "host"}
+    demand = _Demand(service, {}, set(), ports)
+    for key, operator, value, _ in parse_constraints(service):
+        if (key, operator) == (_ROLE, "!="):
+            operator, value = "==", "worker" if value == "manager" else "manager"  # noqa: PLW2901
+        if operator == "!=":
+            demand.excluded.add((key, value.casefold()))
+        elif demand.required.setdefault(key, value).casefold() != value.casefold():
+            return None
+    # Docker reports the architecture as `uname -m` does, so it is never amd64.
+    is_possible = demand.required.get("node.platform.arch") != "amd64"
+    return demand if is_possible and _Node({}).can_satisfy(demand) else None
 
 
-def _build_node_groups(
-    count: int,
-    cores: int,
-    hosts: list[str],
-    rules: dict[str, list[tuple[str, str, str, int]]],
-    *,
-    workers: bool,
-) -> dict[str, dict[str, object]]:
-    """Divide `count` nodes into a manager group and a worker group for a scenario.
-
-    `workers` says whether the stack requires worker nodes. If it is false, up to seven nodes are
-    managers and only the rest are workers.
-    """
-    managers = (1 if count < 5 else 3) if workers else min(count, 7)
-    working = {
-        v
-        for constraints in rules.values()
-        if any(v == "worker" for _, _, v, _ in constraints)
-        for k, _, v, _ in constraints
-        if k == "node.hostname"
-    }
-    groups: dict[str, dict[str, object]] = {}
-    parts = [
-        ("manager" if workers or count > managers else "node", managers, True),
-        ("worker", count - managers, False),
+def _claim_nodes(nodes: list[_Node], demands: Sequence[_Demand], limit: int, managers: int) -> None:
+    """Give nodes the attributes that services require, and add nodes up to `limit` if needed."""
+    for demand in sorted(demands, key=lambda d: (_HOSTNAME not in d.required, -len(d.required))):
+        host = demand.required.get(_HOSTNAME, "").casefold()
+        named = [n for n in nodes if host and n.attributes.get(_HOSTNAME, "").casefold() == host]
+        usable = [
+            node
+            for node in named or nodes
+            if node.can_satisfy(demand) and not node.host_ports & demand.host_ports
+        ]
+        usable.sort(key=lambda node: (not node.satisfies(demand), len(node.attributes)))
+        count = 1 if host else demand.node_count
+        while len(usable) < count and len(nodes) < limit and not named:
+            role = demand.required.get(_ROLE, "manager" if len(nodes) < managers else "worker")
+            nodes.append(_Node({_ROLE: role}))
+            usable.append(nodes[-1])
+        for node in usable[:count]:
+            node.claim(demand)
+            node.host_ports |= demand.host_ports
+    # The label of a data store marks the node with its data. Other labels go on more nodes in turn.
+    spreading = [
+        demand
+        for demand in demands
+        if _HOSTNAME not in demand.required and not identify_service(demand.service).is_stateful
     ]
-    for name, size, managing in parts:
-        if size:
-            named = [item for item in hosts if (item not in working) == managing or not workers][
-                :size
-            ]
-            hosts = [item for item in hosts if item not in named]
-            groups[name] = (
-                {"count": size} | ({"role": "manager"} if managing else {}) | {"cores": cores}
-            )
-            if named:
-                groups[name]["hostnames"] = named
+    for demand in spreading * len(nodes):
+        free = (node for node in nodes if node.can_satisfy(demand) and not node.satisfies(demand))
+        if demand.required and (other := next(free, None)):
+            other.claim(demand)
+
+
+def _bound_cpus(demand: _Demand, demands: Sequence[_Demand], nodes: Sequence[_Node]) -> float:
+    """Return a number of CPUs per node with which a service's tasks fit in any scheduling order.
+
+    The emptiest of its nodes has no more than the mean of all reservations that can end up on them.
+    A global service needs room on the fullest node instead.
+    """
+    eligible = [node for node in nodes if node.satisfies(demand)] if demand.reserved_cpus else []
+    if not eligible:
+        return 1
+    reserved = 0.0
+    for other in demands:
+        shared = sum(node.satisfies(other) for node in eligible) if other.reserved_cpus else 0
+        tasks = (
+            shared if "global" in other.service.mode else other.service.task_count * (shared > 0)
+        )
+        reserved += other.reserved_cpus * tasks
+    return demand.reserved_cpus + (reserved - demand.reserved_cpus) / len(eligible)
+
+
+def _build_node_groups(nodes: Sequence[_Node], cores: int) -> dict[str, dict[str, object]]:
+    """Combine nodes with the same role and engine labels into the node groups of a scenario."""
+    members: dict[tuple[str, tuple[tuple[str, str], ...]], list[_Node]] = {}
+    for node in nodes:
+        engine_labels = tuple(sorted(_select_labels(node, _ENGINE_LABEL_PREFIX).items()))
+        members.setdefault((node.attributes[_ROLE], engine_labels), []).append(node)
+    groups: dict[str, dict[str, object]] = {}
+    for (role, engine_labels), group in members.items():
+        group.sort(key=lambda node: _HOSTNAME not in node.attributes)
+        node_labels = [_select_labels(node, _NODE_LABEL_PREFIX) for node in group]
+        values = {
+            key: [each.get(key, "other") for each in node_labels]
+            for labels in node_labels
+            for key in labels
+        }
+        settings = {
+            "count": len(group),
+            "role": role if role == "manager" else None,
+            "cores": cores,
+            "hostnames": [n.attributes[_HOSTNAME] for n in group if _HOSTNAME in n.attributes],
+            "labels": {key: v if len(set(v)) > 1 else v[0] for key, v in values.items()},
+            "engine_labels": dict(engine_labels),
+        }
+        name = role if len(members) > 1 else "node"
+        name = f"{role}{len(groups) + 1}" if name in groups else name
+        groups[name] = {key: value for key, value in settings.items() if value}
     return groups
 
 
-def _assign_required_node_labels(
-    services: list[StackService], rules: dict[str, list[tuple[str, str, str, int]]], count: int
-) -> dict[str, object]:
-    """Choose labels for a group of `count` nodes that satisfy the services' placement constraints.
-
-    If constraints require several values of a label, the values are spread over the nodes. A label
-    that only data stores require is put on one node. Any other label is put on all nodes.
-    """
-    values: dict[str, list[str]] = {}
-    stores: dict[str, bool] = {}
-    for item in services:
-        for key, operator, value, _ in rules[item.name]:
-            if key.startswith("node.labels.") and operator == "==":
-                label = key.removeprefix("node.labels.")
-                if value not in values.setdefault(label, []):
-                    values[label].append(value)
-                stores[label] = (
-                    stores.get(label, True) and infer_service_role(item) in DATA_STORE_ROLES
-                )
-    labels: dict[str, object] = {}
-    for label, label_values in values.items():
-        if len(label_values) > 1:
-            labels[label] = label_values[:count]
-        else:
-            labels[label] = (
-                [label_values[0], *["other"] * (count - 1)]
-                if stores[label] and count > 1
-                else label_values[0]
-            )
-    return labels
-
-
-def _has_unsatisfiable_constraints(rules: list[tuple[str, str, str, int]]) -> bool:
-    """Return whether no node can meet all of a service's constraints."""
-    expected: dict[str, str] = {}
-    for key, operator, value, _ in rules:
-        if operator == "==" and expected.setdefault(key, value).casefold() != value.casefold():
-            return True
-        if (key, operator) == ("node.platform.os", "==") and value.casefold() != "linux":
-            return True
-        if (key, operator) == ("node.platform.arch", "==") and value.casefold() != "x86_64":
-            return True
-    return False
+def _select_labels(node: _Node, prefix: str) -> dict[str, str]:
+    return {k.removeprefix(prefix): v for k, v in node.attributes.items() if k.startswith(prefix)}

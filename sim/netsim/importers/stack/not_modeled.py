@@ -12,7 +12,9 @@ from functools import cache
 
 from netsim.core.data_files import load_data_table
 from netsim.core.messages import message
+from netsim.importers.command_line import ProgramOptions
 from netsim.importers.stack.loader import Stack
+from netsim.importers.stack.programs import read_service_options
 from netsim.importers.stack.scalars import format_scalar
 from netsim.scenario.findings import Finding, make_finding
 from netsim.scenario.yaml_tree import YamlNode
@@ -27,6 +29,14 @@ def find_unmodeled_settings(stack: Stack) -> Iterator[Finding]:
     """Yield a finding for each setting of the merged stack files that is not on the allow-list."""
     reported = set()
     for section, name, node in _iter_definitions(stack):
+        options = ProgramOptions()
+        if section == "services":
+            options = read_service_options(stack, stack.services[name])
+        read = {spelling.lstrip("-") for spelling in options.spellings}
+        settings = [
+            ("runtime-setting", spelling, node.get_child("command") or node)
+            for spelling in options.unreadable
+        ]
         for path, leaf in node.iter_leaves():
             if leaf.value is None:
                 continue
@@ -34,7 +44,9 @@ def find_unmodeled_settings(stack: Stack) -> Iterator[Finding]:
             # The long syntax of a port has lost the address, but the original text has it.
             value = leaf.text if key.startswith("ports.") else format_scalar(leaf.value)
             code, shown = _classify(f"{section}.{key}".rstrip(".") + f"={value}")
-            shown = shown or key or section
+            if code != "runtime-setting" or str(shown).lstrip("-") not in read:
+                settings.append((code, shown or key or section, leaf))
+        for code, shown, leaf in settings:
             if code in _ALLOWED_CLASSES or (section, name, shown) in reported:
                 continue
             reported.add((section, name, shown))

@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+import re
+from dataclasses import dataclass, field
 
 from netsim.importers.stack.normalize import get_list_items, get_mapping_entries
+from netsim.scenario.programs import Program
 from netsim.scenario.yaml_tree import YamlEntry, YamlNode
 
 
@@ -35,6 +37,8 @@ class StackService:
 
     name: str
     entry: YamlEntry
+    #: Holds the result of `identify_service`, which most checks need.
+    program_cache: list[Program] = field(default_factory=list, init=False, compare=False)
 
     @property
     def node(self) -> YamlNode:
@@ -90,6 +94,16 @@ class StackService:
         The value has no meaning for a global service, which runs one task per node.
         """
         return 1 if self.replicas is None else self.replicas
+
+    @property
+    def has_tasks(self) -> bool:
+        """Whether the service runs at all, which it does not with `replicas: 0`."""
+        return bool(self.task_count) or "global" in self.mode
+
+    def get_cpus(self, kind: str) -> float | None:
+        """Return the CPUs in the service's "limits" or "reservations", or None if not set."""
+        text = self.get_text_at_path("deploy", "resources", kind, "cpus")
+        return (float(text) or None) if re.fullmatch(r"\d*\.?\d+", text) else None
 
     @property
     def ports(self) -> tuple[StackPort, ...]:

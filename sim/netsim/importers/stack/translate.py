@@ -21,9 +21,10 @@ from netsim.importers.stack.normalize import (
     get_list_items,
     get_mapping_entries,
 )
+from netsim.importers.stack.programs import find_software, identify_service, read_service_options
 from netsim.importers.stack.scalars import format_scalar
 from netsim.importers.stack.service import StackService
-from netsim.scenario.images import get_image_open_file_limit
+from netsim.importers.stack.traefik import read_proxy_options
 from netsim.scenario.schema.services import MAX_OPEN_FILES, MIN_OPEN_FILES, parse_constraint
 from netsim.scenario.schema.types import NAME_REGEX
 from netsim.scenario.yaml_tree import Scalar, YamlEntry, YamlNode
@@ -136,6 +137,15 @@ class StackTranslator:
         if (nofile := _read_open_file_limit(service)) is not None:
             node = service.get_yaml_node_at_path("ulimits") or service.node
             yield "ulimits", entry(node, {"nofile": entry(node, nofile)})
+        if software := find_software(service):
+            yield "software", entry(service.node, software)
+        for key, values in (
+            ("software_options", read_service_options(self.stack, service).values),
+            ("proxy_options", read_proxy_options(self.stack, service)),
+        ):
+            if values:
+                options = {name: entry(service.node, value) for name, value in values.items()}
+                yield key, entry(service.node, options)
         yield from self._translate_policies(service)
 
     def _translate_network_attachments(
@@ -208,7 +218,7 @@ class StackTranslator:
         constraints = []
         for node in service.get_scalars_at_path(*path, "constraints"):
             try:
-                if not parse_constraint(node.value).startswith("node.id"):
+                if not parse_constraint(node.value).startswith(("node.id", "node.ip")):
                     constraints.append(node)
             except UnitError:
                 detail = message(
@@ -442,7 +452,7 @@ def _parse_subnet(text: str) -> str | None:
 
 def _read_open_file_limit(service: StackService) -> int | None:
     """Return the `ulimits.nofile` that applies to a service's program, or None if none is set."""
-    kind = "hard" if get_image_open_file_limit(service.image) else "soft"
+    kind = "hard" if "open_files" in identify_service(service).facts else "soft"
     text = service.get_text_at_path("ulimits", "nofile", kind) or service.get_text_at_path(
         "ulimits", "nofile"
     )

@@ -154,7 +154,7 @@ def _format_service(
             (
                 item
                 for path, item in assumptions.items()
-                if path.startswith(f"services.{name}.{key}.")
+                if f"{path}.".startswith(f"services.{name}.{key}.")
             ),
             None,
         )
@@ -163,7 +163,8 @@ def _format_service(
         yield "    calls:"
         for call in calls:
             text = f"{call.confidence}, {format_location(call.file, call.line)}: {call.evidence}"
-            entry = f"      - {{to: {format_single_line_yaml(call.to)}}}"
+            count = f", count: {call.count}" if call.count > 1 else ""
+            entry = f"      - {{to: {format_single_line_yaml(call.to)}{count}}}"
             yield f"{entry:<{_COMMENT_COLUMN}} # {text}"
 
 

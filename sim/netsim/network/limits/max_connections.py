@@ -10,8 +10,10 @@ from netsim.network.limits.base import Limit, limit_rule, make_limit, scenario_k
 from netsim.network.limits.open_files import check_open_files, open_file_limit
 from netsim.network.model.entities import Model, Task, cached_per_model
 from netsim.scenario.call_graph import iter_calls, resolve_target_to_endpoint
-from netsim.scenario.schema.services import ContainerSpec, ServiceSpec
-from netsim.scenario.software_presets import find_preset_for_image, load_preset
+from netsim.scenario.programs import identify_endpoint
+from netsim.scenario.schema.root import Scenario
+from netsim.scenario.schema.work import UNLIMITED_WORKERS
+from netsim.scenario.software_presets import compute_preset_values
 
 #: Pool size assumed for a call that does not set one. This is the default of HikariCP and
 #: node-postgres. SQLAlchemy keeps 5 connections and opens 10 more under load.
@@ -22,32 +24,38 @@ RESERVED_FILE_DESCRIPTORS = 4
 MAX_ENFORCED_OPEN_FILES = 500_000
 
 
-def _max_connections(spec: ServiceSpec | ContainerSpec) -> int | None:
+def _max_connections(scenario: Scenario, name: str) -> int | None:
     """Return how many connections a service's or container's server program accepts.
 
     The scenario's `work.connections` takes precedence over the program's known default. Returns
     None if neither is available.
     """
+    spec = scenario.endpoints[name]
     if spec.work.connections is not None:
         return spec.work.connections
-    name = spec.software or find_preset_for_image(spec.image.name)
-    fact = (
-        load_preset(name).get("work.connections")
-        if name is not None and name != "unknown"
-        else None
-    )
-    return None if fact is None else int(fact["value"])
+    return compute_preset_values(scenario, name).get("work.connections")
+
+
+def _estimate_pool_size(scenario: Scenario, caller: str) -> int:
+    """Estimate how many connections a task keeps to a server if its calls set no pool size."""
+    work = scenario.endpoints[caller].work
+    workers = work.workers if work.blocking else UNLIMITED_WORKERS
+    if workers < UNLIMITED_WORKERS and identify_endpoint(scenario, caller).facts.get(
+        "connection_per_worker"
+    ):
+        return workers
+    return min(workers, ASSUMED_CONNECTION_POOL_SIZE)
 
 
 @limit_rule
 def check_max_connections(model: Model) -> Iterator[Limit]:
     """Check that each server task accepts enough connections for its callers' connection pools."""
     scenario = model.scenario
-    for server, spec in scenario.endpoints.items():
-        maximum, tasks = _max_connections(spec), len(model.tasks_of(server))
+    for server in scenario.endpoints:
+        maximum, tasks = _max_connections(scenario, server), len(model.tasks_of(server))
         if maximum is None or not tasks:
             continue
-        connections, calling_tasks, is_assumed = 0, 0, False
+        connections, calling_tasks, assumed_pool = 0, 0, 0
         for name, caller in scenario.endpoints.items():
             calls = [
                 call
@@ -59,9 +67,10 @@ def check_max_connections(model: Model) -> Iterator[Limit]:
                     call.connection.pool for call in calls if "connection" in call.model_fields_set
                 ]
                 count = len(model.tasks_of(name))
-                is_assumed |= len(pools) < len(calls)
+                default = _estimate_pool_size(scenario, name)
+                assumed_pool = max(assumed_pool, default * (len(pools) < len(calls)))
                 calling_tasks += count
-                connections += count * max(pools, default=ASSUMED_CONNECTION_POOL_SIZE)
+                connections += count * max(pools, default=default)
         if calling_tasks:
             used = round(connections / tasks)
             yield make_limit(
@@ -76,14 +85,14 @@ def check_max_connections(model: Model) -> Iterator[Limit]:
                     used=used,
                     max=maximum,
                     calling_tasks=calling_tasks,
-                    assumed_pool=ASSUMED_CONNECTION_POOL_SIZE if is_assumed else None,
+                    assumed_pool=assumed_pool or None,
                 ),
                 message(
                     "limit.fix_unknown_pool",
                     server=server,
                     max_pool=maximum * tasks // calling_tasks,
                 )
-                if is_assumed
+                if assumed_pool
                 else message("limit.fix_max_connections"),
             )
 
@@ -130,7 +139,7 @@ def _find_known_maximums(model: Model) -> dict[str, int]:
     return {
         name: maximum
         for name in (() if is_pool_assumed else callees - assumed)
-        if name in scenario.endpoints and (maximum := _max_connections(scenario.endpoints[name]))
+        if name in scenario.endpoints and (maximum := _max_connections(scenario, name))
     }
 
 

@@ -18,7 +18,7 @@ from netsim.network.limits.connections import estimate_connection_demands
 from netsim.network.model.entities import Model
 from netsim.scenario.call_graph import get_endpoint_spec, resolve_target_to_endpoint
 from netsim.scenario.engine_versions import get_engine_behavior_value
-from netsim.scenario.images import get_image_open_file_limit
+from netsim.scenario.programs import identify_endpoint
 
 
 def open_connections_per_task(model: Model) -> dict[str, float]:
@@ -59,11 +59,11 @@ def open_file_limit(model: Model, endpoint: str, engine_versions: Iterable[str])
     spec = get_endpoint_spec(model.scenario, endpoint)
     if spec is not None and spec.ulimits.nofile is not None:
         return spec.ulimits.nofile
-    raised = (get_image_open_file_limit(spec.image.name) if spec is not None else None) or 0
+    raised = identify_endpoint(model.scenario, endpoint).facts.get("open_files", 0) if spec else 0
     defaults = (
         int(get_engine_behavior_value("open_files", version)) for version in engine_versions
     )
-    return max(raised, min(defaults, default=0))
+    return max(int(raised), min(defaults, default=0))
 
 
 @limit_rule

@@ -29,6 +29,8 @@ class RunCommand(ResultModel):
     """The `--add` overrides: YAML values by key path."""
     load: str | None
     """The `--load` factor, such as `3x`. Null if the load was not scaled."""
+    nodes: str | None = None
+    """The value of `--nodes`, such as `3x4`. Null if it was not given."""
     seed: int
     """The value of `--seed`."""
     runs: int
@@ -48,7 +50,7 @@ class RunCommand(ResultModel):
         for flag, overrides in (("--add", self.add), ("--set", self.set)):
             for path, value in overrides.items():
                 args += [flag, f"{path}={value}"]
-        for option in ("load", "seed", "runs", "engine", "advice"):
+        for option in ("nodes", "load", "seed", "runs", "engine", "advice"):
             if (setting := getattr(self, option)) is not None:
                 args += [f"--{option}", str(setting)]
         if not self.failure_matrix:

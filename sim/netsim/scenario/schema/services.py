@@ -9,7 +9,7 @@ from netsim.core.time_units import PS_PER_S
 from netsim.core.units import UnitError
 from netsim.scenario.schema.attachments import NetworkAttachmentList
 from netsim.scenario.schema.networks import PublishedPortSpec
-from netsim.scenario.schema.software import PresetName
+from netsim.scenario.schema.software import OptionValue, PresetName
 from netsim.scenario.schema.types import (
     NONEMPTY_STRING_SCHEMA,
     ContainerRestartPolicy,
@@ -433,6 +433,11 @@ class ServiceSpec(SchemaModel):
         "(see docs/software.md). `unknown` turns presets off. Default: detected from the image "
         "name.",
     )
+    software_options: dict[NonEmptyText, OptionValue] = Field(
+        default={},
+        description="Options of the program, such as `{workers: 4}` for gunicorn, from which its "
+        "preset computes the concurrency. Default: read from the stack file.",
+    )
     image: Image = Field(
         default=Image.defaults(),
         description="Container image and its startup and shutdown behavior. A string is short for "
@@ -444,6 +449,11 @@ class ServiceSpec(SchemaModel):
     )
     calls: tuple[CallSpec, ...] = Field(
         default=(), description="Calls to other services that each request makes, in order."
+    )
+    proxy_options: dict[NonEmptyText, OptionValue] = Field(
+        default={},
+        description="How Traefik forwards requests to this service, such as `{attempts: 3}` (see "
+        "docs/software.md). Default: read from the labels in the stack file.",
     )
     consume: ValidatedName | None = Field(
         default=None,
@@ -514,6 +524,11 @@ class ContainerSpec(SchemaModel):
         description="Software preset, such as `nginx`, that supplies defaults for omitted keys "
         "(see docs/software.md). `unknown` turns presets off. Default: detected from the image "
         "name.",
+    )
+    software_options: dict[NonEmptyText, OptionValue] = Field(
+        default={},
+        description="Options of the program, such as `{workers: 4}` for gunicorn, from which its "
+        "preset computes the concurrency. Default: read from the stack file.",
     )
     image: Image = Field(
         default=Image.defaults(),

@@ -30,6 +30,17 @@ def _parse_preset_name(value: Any) -> str:
 PresetName = Annotated[str, ValueParser(_parse_preset_name, NONEMPTY_STRING_SCHEMA)]
 
 
+def _parse_option_value(value: Any) -> str:
+    if not isinstance(value, (str, int)):
+        raise UnitError("WRONG_TYPE", "a whole number or a word")
+    return str(value).lower() if isinstance(value, bool) else str(value)
+
+
+OptionValue = Annotated[
+    str, ValueParser(_parse_option_value, {"type": ["string", "integer", "boolean"]})
+]
+
+
 class PresetValue(NamedTuple):
     """One default of a software preset.
 

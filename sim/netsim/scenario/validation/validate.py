@@ -20,6 +20,7 @@ from netsim.scenario.validation.ingress import check_load_balancer
 from netsim.scenario.validation.load import check_workloads
 from netsim.scenario.validation.networks import check_networks
 from netsim.scenario.validation.nodes import check_infrastructure
+from netsim.scenario.validation.software import check_software_options
 from netsim.scenario.validation.unsupported import report_unsupported_features
 from netsim.scenario.yaml_tree import YamlNode
 
@@ -43,6 +44,7 @@ def validate_scenario(
         check_networks,
         check_endpoints,
         check_published_ports,
+        check_software_options,
         check_calls,
         check_queues,
         check_workloads,

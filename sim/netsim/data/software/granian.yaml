@@ -1,0 +1,17 @@
+description: Granian
+extends: [python]
+role: app
+commands: [granian]
+variables: [GRANIAN_WORKERS]
+priority: 2
+options:
+  workers:
+    flags: [--workers]
+    variables: [GRANIAN_WORKERS]
+    default: 1
+    source: >-
+      granian/cli.py in Granian 2.8.10
+work.threads:
+  formula: workers
+  source: >-
+    documented: the global interpreter lock lets a process run Python code on one CPU at a time

@@ -1,0 +1,19 @@
+description: a Java program
+images: [logstash*, zookeeper*, cassandra*, solr*, neo4j*, activemq*, keycloak*, kafka*,
+  elasticsearch*, opensearch*, openjdk, eclipse-temurin, amazoncorretto]
+commands: [java]
+variables: [JAVA_OPTS, JAVA_TOOL_OPTIONS, JDK_JAVA_OPTIONS, SERVER_TOMCAT_THREADS_MAX]
+flag_variables: [JAVA_TOOL_OPTIONS, JDK_JAVA_OPTIONS, JAVA_OPTS, CATALINA_OPTS]
+open_files: 524288  # -XX:+MaxFDLimit, which is on by default, raises the soft limit.
+options:
+  max_threads:
+    flags: [-Dserver.tomcat.threads.max]
+    directive: 'server\.tomcat\.(?:threads\.max|max-threads)'
+    variables: [SERVER_TOMCAT_THREADS_MAX]
+    source: >-
+      https://docs.spring.io/spring-boot/appendix/application-properties/
+work.workers:
+  formula: max_threads
+  source: >-
+    documented: the request threads of Spring Boot's Tomcat. The JVM uses all CPUs, and
+    -XX:ActiveProcessorCount only sizes its own pools

@@ -1,0 +1,15 @@
+description: PHP in Apache httpd with the prefork module
+role: app
+images: [wordpress, nextcloud, drupal, joomla, mediawiki, matomo, "php:apache"]
+commands: [apache2-foreground]
+connection_per_worker: true
+options:
+  max_request_workers:
+    directive: MaxRequestWorkers
+    default: 150
+    source: >-
+      mpm_prefork.conf in Debian's apache2 package, which the official images use
+work.workers:
+  formula: max_request_workers
+  source: >-
+    documented: each child handles one request at a time

@@ -1,0 +1,31 @@
+description: Puma on CRuby
+role: app
+priority: 2
+commands: [puma, 'rails s(erver)?']
+variables: [RAILS_MAX_THREADS, PUMA_MAX_THREADS]
+connection_per_worker: true
+options:
+  workers:
+    flags: [-w, --workers]
+    variables: [WEB_CONCURRENCY]
+    pattern: '(\d{1,4})'
+    per_core: [auto]
+    default: 0
+    source: >-
+      lib/puma/configuration.rb and lib/puma/cli.rb in Puma; 0 means a single process
+  threads:
+    flags: [-t, --threads]
+    variables: [RAILS_MAX_THREADS, PUMA_MAX_THREADS, MAX_THREADS]
+    pattern: '(?:\d+:)?([1-9]\d{0,3})'
+    default: 5
+    source: >-
+      lib/puma/configuration.rb and lib/puma/cli.rb in Puma; the config/puma.rb that Rails generates
+      reads RAILS_MAX_THREADS
+work.workers:
+  formula: (workers or 1) * threads
+  source: >-
+    documented: each thread handles one request at a time
+work.threads:
+  formula: workers or 1
+  source: >-
+    documented: the global VM lock lets a process run Ruby code on one CPU at a time

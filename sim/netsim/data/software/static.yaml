@@ -1,0 +1,6 @@
+description: a static web server
+role: pages
+cost:
+  cpu: [50us, 200us, 1ms]
+  source: >-
+    estimated (low confidence): typical on a 3 GHz core; the true value depends on the request

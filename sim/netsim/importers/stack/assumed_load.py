@@ -1,0 +1,90 @@
+"""Estimates the request rate and utilization of each service in a draft scenario."""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Mapping
+from graphlib import TopologicalSorter
+from typing import TYPE_CHECKING, Any, NamedTuple
+
+from netsim.core.time_units import PS_PER_S
+from netsim.core.units import parse_duration, parse_events_per_second
+
+if TYPE_CHECKING:
+    from netsim.importers.stack.draft import ScenarioDraft
+
+#: An assumed load keeps every service below this utilization, so that it cannot cause an overload.
+MAX_ASSUMED_UTILIZATION = 0.6
+#: The time that a worker waits for the network in each call between two services.
+CALL_ROUND_TRIP_S = 0.0002
+
+
+class ServiceCapacity(NamedTuple):
+    """The CPUs that all tasks of a service can use, and the requests that they can have open."""
+
+    cpus: float
+    workers: float
+
+
+def compute_request_rate_by_service(draft: ScenarioDraft) -> dict[str, float]:
+    """Return the request rate that each service of a draft scenario receives, in req/s.
+
+    A proxy is assumed to split its requests equally between its URL routes.
+    """
+    calls = _count_calls_per_request(draft)
+    rates: dict[str, float] = {}
+    for settings in draft.load.values():
+        target = str(settings["to"]).partition(":")[0]
+        rates[target] = rates.get(target, 0.0) + parse_events_per_second(settings["rate"])
+    for name in reversed(list(TopologicalSorter(calls).static_order())):
+        for to, times in calls.get(name, {}).items():
+            rates[to] = rates.get(to, 0.0) + rates.get(name, 0.0) * times
+    return rates
+
+
+def find_sustainable_rate(
+    draft: ScenarioDraft, capacities: Mapping[str, ServiceCapacity], node_cpus: int, rate: float
+) -> float:
+    """Lower an assumed load to a round rate that the assumed CPU times allow.
+
+    Args:
+        draft: The scenario, whose workloads add up to `rate`.
+        capacities: The capacity of each service.
+        node_cpus: The CPUs of one node, which in the worst case runs all busy tasks.
+        rate: The load in req/s.
+    """
+    calls, rates = _count_calls_per_request(draft), compute_request_rate_by_service(draft)
+    response_s: dict[str, float] = {}
+    utilizations, total_cpus = [], 0.0
+    for name in TopologicalSorter(dict.fromkeys(rates, ()) | calls).static_order():
+        work: Any = draft.services[name].get("work")
+        cpu_s = parse_duration(work["cpu"]["exponential"]["mean"]) / PS_PER_S if work else 0.0
+        response_s[name] = cpu_s + sum(
+            times * (response_s[to] + CALL_ROUND_TRIP_S)
+            for to, times in calls.get(name, {}).items()
+        )
+        capacity = capacities.get(name, ServiceCapacity(node_cpus, math.inf))
+        own_rate = rates.get(name, 0.0)
+        total_cpus += own_rate * cpu_s
+        utilizations += [
+            own_rate * cpu_s / capacity.cpus,
+            own_rate * response_s[name] / capacity.workers,
+        ]
+    limit = rate * MAX_ASSUMED_UTILIZATION / max(total_cpus / node_cpus, *utilizations)
+    decade = 10.0 ** math.floor(math.log10(limit))
+    return min(
+        rate, max(step * decade for step in (1, 2, 5) if step == 1 or step * decade <= limit)
+    )
+
+
+def _count_calls_per_request(draft: ScenarioDraft) -> dict[str, dict[str, float]]:
+    calls: dict[str, dict[str, float]] = {
+        name: {call.to: call.count for call in calls} for name, calls in draft.calls.items()
+    }
+    for name, settings in draft.services.items():
+        routes: Any = settings.get("routes") or {}
+        for route in routes.values():
+            for call in route["calls"]:
+                own = calls.setdefault(name, {})
+                own[call["to"]] = own.get(call["to"], 0.0) + 1 / len(routes)
+    return calls

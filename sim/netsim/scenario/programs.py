@@ -1,0 +1,216 @@
+"""Identifies what a service runs, using the files in `data/software`.
+
+A file describes a program, such as gunicorn, or a family of programs, such as databases. A service
+can have both: `wordpress:fpm` is the program php-fpm and belongs to the family wordpress.
+`docs/internals/software-files.md` describes the format.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable, Iterator, Mapping
+from fnmatch import fnmatchcase
+from functools import cache
+from typing import Any, NamedTuple
+
+from netsim.core.data_files import load_data_table
+from netsim.scenario.schema.root import Scenario
+from netsim.scenario.schema.software import DISABLED_PRESET_NAME, list_presets
+
+#: Roles that serve requests and call no other service.
+DATA_STORE_ROLES = ("database", "cache", "queue", "search", "files")
+#: Monitoring and tooling roles, which take no part in serving requests.
+MONITORING_ROLES = (
+    "metrics",
+    "dashboard",
+    "exporter",
+    "tracing",
+    "shipper",
+    "agent",
+    "tool",
+    "docker",
+)
+#: The value of an option that stands for the number of CPU cores.
+OPTION_PER_CORE = "auto"
+#: The value of an option that is set in a way that netsim cannot read, such as by a shell command.
+OPTION_UNKNOWN = "unknown"
+_COUNT_PATTERN = r"([1-9]\d{0,5})"
+
+
+class Program(NamedTuple):
+    """What a service or container runs.
+
+    Attributes:
+        name: The file that describes the program, or "" if the program is not known.
+        product: The well-known part of the image or service name, such as "kafka", or "".
+        facts: The merged contents of the files that apply.
+        cost_basis: The description of the program or family whose `cost` is in `facts`.
+    """
+
+    name: str
+    product: str
+    facts: Mapping[str, Any]
+    cost_basis: str
+
+    @property
+    def role(self) -> str:
+        """The part that the program plays in a stack, such as "proxy", "database" or "app"."""
+        return str(self.facts["role"])
+
+    @property
+    def is_stateful(self) -> bool:
+        """Whether the program stores data, which a pooler such as PgBouncer does not."""
+        return self.role in DATA_STORE_ROLES and not self.facts.get("stateless")
+
+    @property
+    def is_singleton(self) -> bool:
+        """Whether two copies must never run at once, as with a scheduler of periodic jobs."""
+        return bool(self.facts.get("singleton"))
+
+    def parse_option(self, name: str, text: str) -> int | str | None:
+        """Return the value that `text` gives one of the program's options, or None if invalid."""
+        option = self.facts["options"][name]
+        if text in option.get("per_core", ()):
+            return OPTION_PER_CORE
+        match = re.fullmatch(option.get("pattern", _COUNT_PATTERN), text)
+        return match and (int(match[1]) if match[1].isdecimal() else match[1])
+
+    def compute_settings(
+        self, options: Mapping[str, int | str], cores: int, route: Mapping[str, str] | None = None
+    ) -> dict[str, Any]:
+        """Return the scenario values that the program implies, such as `{"work.workers": 4}`.
+
+        A value is left out if its formula yields nothing or needs an option whose value is unknown.
+
+        Args:
+            options: The options that are set. The others have their defaults.
+            cores: The number of CPUs of a node.
+            route: The `proxy_options` of the service that the values for calls are meant for.
+        """
+        variables: dict[str, Any] = {"cores": cores, "route": route or {}}
+        for key, option in self.facts["options"].items():
+            given = options.get(key)
+            value = option.get("default") if given is None else self.parse_option(key, str(given))
+            if given != OPTION_UNKNOWN:
+                variables[key] = cores if OPTION_PER_CORE in (given, value) else value
+        values = {
+            key: _evaluate(entry["formula"], variables)
+            if "formula" in entry
+            else entry.get("value")
+            for key, entry in self.facts.items()
+            if "." in key
+        }
+        return {key: value for key, value in values.items() if value is not None}
+
+
+def _evaluate(formula: str, variables: Mapping[str, Any]) -> Any:
+    from jinja2 import UndefinedError
+
+    try:
+        return _compile_formula(formula)(variables)
+    except UndefinedError:
+        return None
+
+
+@cache
+def _compile_formula(formula: str) -> Callable[[Mapping[str, Any]], Any]:
+    from jinja2 import Environment, StrictUndefined
+
+    return Environment(undefined=StrictUndefined).compile_expression(formula)
+
+
+@cache
+def load_program_files() -> dict[str, dict[str, Any]]:
+    """Return the contents of the files in `data/software` by name, the highest priority first."""
+    files = {name: load_data_table(f"software/{name}.yaml") for name in list_presets()}
+    return dict(sorted(files.items(), key=lambda item: -item[1].get("priority", 0)))
+
+
+def list_lineage(name: str) -> list[str]:
+    """Return the files that a file extends, directly or not, followed by the file itself."""
+    parents = load_program_files()[name].get("extends", ()) if name else ()
+    return [*(each for parent in parents for each in list_lineage(parent)), *filter(None, [name])]
+
+
+def _list_files(*names: str) -> list[str]:
+    return list(dict.fromkeys(each for name in names for each in list_lineage(name)))
+
+
+def merge_program_files(*names: str) -> dict[str, Any]:
+    """Merge files and those that they extend. Later files take precedence."""
+    facts: dict[str, Any] = {"options": {}}
+    for name in _list_files(*names):
+        file = load_program_files()[name]
+        facts |= file | {"options": facts["options"] | file.get("options", {})}
+    return facts
+
+
+@cache
+def identify_program(image: str, service: str = "", software: str | None = None) -> Program:
+    """Identify what a service runs. An unknown program is taken to be a custom application.
+
+    Args:
+        image: An image reference, with or without registry, tag and digest.
+        service: The name of the service, which can show the role of a custom image.
+        software: The name of the program, if it is known. It takes precedence over the image.
+    """
+    name = "" if software == DISABLED_PRESET_NAME else software or _find_program_for_image(image)
+    role = merge_program_files(name).get("role")
+    matches = (
+        (family, part)
+        for family, part in (*_match_image_families(image), *_match_name_families(service))
+        if role in (None, merge_program_files("app", family)["role"])
+    )
+    family, product = next(matches, ("", name))
+    facts = merge_program_files("app", name, family)
+    files = [load_program_files()[each] for each in _list_files("app", name, family)]
+    cost_basis = [file["description"] for file in files if "cost" in file][-1]
+    if name:
+        facts["description"] = load_program_files()[name]["description"]
+    if software == DISABLED_PRESET_NAME:
+        facts = {key: value for key, value in facts.items() if "." not in key}
+    return Program(name, product, facts, cost_basis)
+
+
+def identify_endpoint(scenario: Scenario, name: str) -> Program:
+    """Identify what a scenario's service or container runs."""
+    spec = scenario.services.get(name) or scenario.containers[name]
+    return identify_program(spec.image.name, name, spec.software)
+
+
+def find_well_known_image_name(image: str) -> str:
+    """Return the well-known part of an image name, such as "postgres", or "" if it has none."""
+    return next((part for _, part in _match_image_families(image)), "")
+
+
+def _find_program_for_image(image: str) -> str:
+    """Return the file whose `images` match an image most closely, or "" if none does.
+
+    The pattern `php:fpm` matches any `php` image with `fpm` as a part of its tag.
+    """
+    repository, _, tag = image.partition("@")[0].rpartition("/")[2].lower().partition(":")
+    names = [repository, *(f"{repository}:{part}" for part in re.split(r"[-_.]", tag))]
+    matches = (
+        (":" not in pattern, "*" in pattern, name)
+        for name, file in load_program_files().items()
+        for pattern in file.get("images", ())
+        if pattern in names or ("*" in pattern and fnmatchcase(repository, pattern))
+    )
+    return min(matches, default=("",))[-1]
+
+
+def _match_image_families(image: str) -> Iterator[tuple[str, str]]:
+    """Yield each family that a part of an image's name indicates, with that part."""
+    repository = re.sub(r":[^:/]*$", "", image.lower().partition("@")[0])
+    for family, file in load_program_files().items():
+        for part in file.get("image_contains", ()):
+            if part in (repository if "/" in part else repository.rpartition("/")[2]):
+                yield family, part
+
+
+def _match_name_families(service: str) -> Iterator[tuple[str, str]]:
+    """Yield each family that a service's name indicates, with the text that matched."""
+    for family, file in load_program_files().items():
+        for pattern in file.get("service_names", ()):
+            if match := re.search(pattern, service.lower()):
+                yield family, match[0]
