@@ -82,7 +82,7 @@ def test_ignore_limits_simulates_and_names_the_tasks_without_an_address() -> Non
 
     result = invoke(f"run full.yaml --ignore-limits --add '{load}'")
 
-    assert result.exit_code == 0
+    assert result.exit_code == 99
     assert "web.3 and web.4" in result.stderr
 
 

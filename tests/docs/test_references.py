@@ -93,11 +93,12 @@ def test_threshold_reference_lists_every_metric() -> None:
 
 
 def test_fault_and_operation_fragments_are_valid(tmp_path: Path) -> None:
-    base, *fragments = (
+    fragments = [
         yaml.safe_load(block.text)
         for block in read_code_blocks("howto/failures.md")
         if block.language == "yaml"
-    )
+    ]
+    base = next(fragment for fragment in fragments if "nodes" in fragment)
     base["duration"] = "2m"
     base["nodes"]["worker"]["labels"] = {"rack": "a"}
 

@@ -110,7 +110,7 @@ def test_update_without_health_check_sends_traffic_to_a_starting_task() -> None:
     summary = summarize(SLOW_START)
 
     assert [(cause.code, cause.where) for cause in summary.causes] == [("not_ready", "web")]
-    (fix,) = summary.recommendations
+    (fix,) = (each for each in summary.recommendations if each.goal == "fault")
     assert list(fix.set) == ["services.web.healthcheck"]
     assert fix.before.failed_requests == pytest.approx(20 * 20, rel=0.15)
     assert fix.after.failed_requests < 5

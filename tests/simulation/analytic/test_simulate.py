@@ -10,7 +10,7 @@ import netsim
 from netsim.analysis.loading import loads
 from netsim.network.build import build_model
 from netsim.simulation.analytic import simulate as flow_engine
-from netsim.simulation.dataplane import engine as fast_engine
+from tests.helpers import simulate_data_plane
 from tests.simulation.analytic.random_scenarios import generate_scenario
 
 TOLERANCE = 0.05
@@ -27,8 +27,8 @@ def compare_engines(seed: int) -> EngineComparison:
     """Compare the total goodput. Within two seconds, TCP's split between transfers is random."""
     scenario = generate_scenario(seed)
     fast, flow = (
-        engine.simulate(scenario, build_model(scenario), scenario.seed, 0)
-        for engine in (fast_engine, flow_engine)
+        simulate(scenario, build_model(scenario), scenario.seed, 0)
+        for simulate in (simulate_data_plane, flow_engine.simulate)
     )
     assert flow.workloads.keys() == fast.workloads.keys()
     fast_bytes, flow_bytes = (

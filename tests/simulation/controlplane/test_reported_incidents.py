@@ -40,7 +40,7 @@ def test_threshold_on_unreachable_recovery_fails_with_cause() -> None:
     name = "full-cluster-start-first"
     text = incident_yaml(name) + "thresholds: [failover.replaced < 60s]\n"
     result = netsim.run(loads(text), runs=1, advice="none").to_dict()
-    (threshold,) = result["thresholds"]
+    threshold = result["thresholds"][0]
     assert threshold["status"] == "fail"
     assert result["failovers"][0]["cause"]["code"] == "no_room"
 

@@ -123,12 +123,12 @@ def test_commands_apply_in_order_of_time(tmp_path: Path, monkeypatch: pytest.Mon
     plane.apply(
         [
             DataPlaneCommand(CommandKind.CPU_STEAL, "past", -SECOND_PS),
-            DataPlaneCommand(CommandKind.BACKEND_WEIGHT, "row", 30),
+            DataPlaneCommand(CommandKind.BACKEND_WEIGHT, "e", 30),
         ]
     )
-    assert applied == [(-SECOND_PS // 10, "past"), (-SECOND_PS // 10, "row")]
+    assert applied == [(-SECOND_PS // 10, "past")]
     plane.advance(40)
-    assert applied[2:] == [(20, "a"), (30, "c"), (30, "d")]
+    assert applied[1:] == [(20, "a"), (30, "c"), (30, "d"), (30, "e")]
     assert plane.now_ps == 40
 
 

@@ -4,12 +4,17 @@ from __future__ import annotations
 
 from typing import Annotated
 
+from pydantic import ConfigDict
+
 from netsim.core.stats.intervals import Estimate
 from netsim.results.schema.base import ResultModel, SampledEstimate, require_keys
 
 
 class ServiceMetrics(ResultModel):
     """What the tasks of a service did in the measured period."""
+
+    # Otherwise a job with a missing field would be read as an ordinary service.
+    model_config = ConfigDict(extra="forbid")
 
     replicas: int = 0
     """The number of tasks at the start."""

@@ -81,7 +81,13 @@ class Autoscaler(SwarmComponent):
             desired = compute_desired_replicas(rule, total, replicas)
             if desired != replicas:
                 self.decisions.append(ScalingDecision(at_ps, name, desired))
-                params = {"before": replicas, "after": desired, "value": total / replicas}
-                self.log("autoscale", name, message("swarm.autoscale", metric=metric, **params))
+                detail = message(
+                    "swarm.autoscale",
+                    before=replicas,
+                    after=desired,
+                    metric=metric,
+                    value=total / replicas,
+                )
+                self.log("autoscale", name, detail)
                 scaling = self.env.process(self.orchestrator.scale(name, desired))
                 cooldown_until_ps = at_ps + rule.cooldown
