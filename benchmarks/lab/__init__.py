@@ -7,6 +7,7 @@ recorded output is in `tests/data/lab` and `tests/data/swarm`.
 - CPU scheduling: `cpu_limit`, `cpu_contention` and `container_starts`.
 - Control plane: `faults`, `overlay_attach`, `replica_growth` and `fwmark_rules`.
 - Reverse proxies: `proxies`.
+- CPU time, database calls and capacity of real programs: `program_costs`.
 - Applications: `measure_application` runs `shop` or `forum` on a `local_swarm` with the
   `load_generator`. `compare_predictions` and `background_load` simulate the recordings.
 """

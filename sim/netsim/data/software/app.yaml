@@ -1,7 +1,7 @@
 description: a custom application
 role: app
 cost:
-  cpu: [400us, 10ms, 80ms]
+  cpu: [300us, 10ms, 200ms]
   source: >-
-    measured: the range spans Express with sessions (0.4 ms under load) to WordPress (80 ms); the
-    assumed value is an estimate
+    estimated (low confidence), because the cost depends on the application's own code. Fifteen
+    measured applications took from 0.4 ms (Express) to 180 ms (Redmine), with a median of 7 ms

@@ -10,3 +10,9 @@ calls.connection:
   source: >-
     measured: idle connections are closed after 120 s; their number depends on the clients
 calls.connect_timeout: {value: 3s, source: measured}
+cost:
+  cpu: [130us, 520us, 1600us]
+  source: >-
+    measured at saturation on a 2.0 GHz Xeon (medium confidence): 0.52 ms per request on a new
+    client connection, including the kernel's work, and twice that at light load. The range, a
+    quarter to three times the first figure, allows for other CPUs and requests

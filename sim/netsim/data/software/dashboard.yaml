@@ -3,6 +3,7 @@ role: dashboard
 priority: 140
 image_contains: [alertmanager, unsee, karma, uptime-kuma]
 cost:
-  cpu: [2ms, 10ms, 50ms]
+  cpu: [300us, 10ms, 200ms]
   source: >-
-    estimated (low confidence): typical on a 3 GHz core; the true value depends on the request
+    estimated (low confidence): these are web applications of all kinds, so the range is that of a
+    custom application

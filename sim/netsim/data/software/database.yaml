@@ -7,8 +7,8 @@ image_contains: [postgres, postgis, timescale, pgvector, mysql, mariadb, percona
   surrealdb, ravendb, firebird, janusgraph, dgraph, edgedb]
 service_names: [postgres, mysql, mariadb, mongo, database, sql, '^(db|rds|pg)$']
 cost:
-  cpu: [200us, 3ms, 25ms]
+  cpu: [50us, 3ms, 25ms]
   source: >-
-    measured, for all queries of one request: PostgreSQL takes 2.9 ms behind Django with kept
-    connections, 14 to 17 ms with new ones, and up to 25 ms behind Gitea; the low end, a single
-    indexed query, is an estimate
+    measured, for all queries of one request: 0.2 ms for a single indexed query, 3 ms for 13
+    statements in MariaDB, 14 to 17 ms behind Django with a new PostgreSQL connection, and up to 25
+    ms behind Gitea and Redmine. The low end allows for faster CPUs

@@ -3,6 +3,7 @@ role: files
 priority: 100
 image_contains: [minio, seaweedfs, sftp, ceph, garage, registry]
 cost:
-  cpu: [200us, 1ms, 5ms]
+  cpu: [200us, 3ms, 20ms]
   source: >-
-    estimated (low confidence): typical on a 3 GHz core; the true value depends on the request
+    estimated (low confidence): the Docker registry 2.8.2 took 6.8 ms for a 100 kB blob on a 2.0 GHz
+    Xeon. The cost grows with the size of the object

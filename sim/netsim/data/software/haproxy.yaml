@@ -23,3 +23,9 @@ calls.dns:
   value: {once: true, address_selection: nearest}
   source: >-
     measured: it resolves the name at startup and uses the first address
+cost:
+  cpu: [65us, 260us, 780us]
+  source: >-
+    measured at saturation on a 2.0 GHz Xeon (medium confidence): 0.26 ms per request on a new
+    client connection, including the kernel's work, and twice that at light load. The range, a
+    quarter to three times the first figure, allows for other CPUs and requests

@@ -13,3 +13,8 @@ work.workers:
   formula: max_request_workers
   source: >-
     documented: each child handles one request at a time
+cost:
+  cpu: [1500us, 10ms, 200ms]
+  source: >-
+    estimated (low confidence), because the cost depends on the application's own code. DokuWiki
+    took 6.7 ms, Adminer 8 ms, MediaWiki 44 ms and WordPress 52 to 80 ms

@@ -1,5 +1,5 @@
 description: Node.js with its built-in HTTP server and no SIGTERM handler
-images: [node, ghost]
+images: [node, ghost, node-red]
 commands: [node, nodejs, npm, npx, yarn, pnpm, next start]
 open_files: 524288  # PlatformInit in src/node.cc raises the soft limit.
 measured_on: Node 20.20.2 on Debian 12
@@ -21,3 +21,9 @@ work.threads:
   formula: processes
   source: >-
     measured: with a limit of 2 CPUs and 10.78 ms per request, Node 26 serves 93 req/s
+cost:
+  cpu: [150us, 10ms, 60ms]
+  source: >-
+    estimated (low confidence), because the cost depends on the application's own code. Small
+    endpoints took 0.4 to 1.1 ms with Express, Fastify and Node-RED. Server-side rendering was not
+    measured

@@ -23,3 +23,8 @@ work.backlog:
   value: 4096
   source: >-
     measured with PHP 8.4.27: listen.backlog is -1 on Linux, so net.core.somaxconn applies
+cost:
+  cpu: [1500us, 10ms, 200ms]
+  source: >-
+    estimated (low confidence), because the cost depends on the application's own code. DokuWiki
+    took 6.7 ms, Adminer 8 ms, MediaWiki 44 ms and WordPress 52 to 80 ms

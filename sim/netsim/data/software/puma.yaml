@@ -1,6 +1,7 @@
 description: Puma on CRuby
 role: app
 priority: 2
+images: [redmine]
 commands: [puma, 'rails s(erver)?']
 variables: [RAILS_MAX_THREADS, PUMA_MAX_THREADS]
 connection_per_worker: true
@@ -29,3 +30,8 @@ work.threads:
   formula: workers or 1
   source: >-
     documented: the global VM lock lets a process run Ruby code on one CPU at a time
+cost:
+  cpu: [2ms, 10ms, 540ms]
+  source: >-
+    estimated (low confidence), because the cost depends on the application's own code. The only
+    measured Rails application, Redmine, took 180 ms

@@ -6,3 +6,8 @@ calls.dns:
   source: >-
     measured: glibc's getaddrinfo chose the nearest address in 300 of 300 lookups; not applied to
     Alpine images, whose musl keeps the DNS order
+cost:
+  cpu: [700us, 10ms, 100ms]
+  source: >-
+    estimated (low confidence), because the cost depends on the application's own code. With a
+    database, Flask took 2.7 ms, FastAPI 4.3 ms, Wagtail 12 to 24 ms and the Django admin site 31 ms

@@ -1,10 +1,11 @@
 description: an admin tool
 role: tool
 priority: 240
-image_contains: [adminer, phpmyadmin, pgadmin, mongo-express, redis-commander, redisinsight,
+image_contains: [phpmyadmin, pgadmin, mongo-express, redis-commander, redisinsight,
   kafdrop, kafka-ui, dozzle, visualizer, swarmpit, swarmprom, shepherd, watchtower, ouroboros,
   swarm-cronjob, backup, curl, busybox, companion, elastalert, curator, certbot, diun, portainer]
 cost:
-  cpu: [1ms, 5ms, 20ms]
+  cpu: [300us, 5ms, 200ms]
   source: >-
-    estimated (low confidence): typical on a 3 GHz core; the true value depends on the request
+    estimated (low confidence): these are web applications of all kinds, so the range is that of a
+    custom application

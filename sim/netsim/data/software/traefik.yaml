@@ -54,3 +54,9 @@ calls.retries:
   source: >-
     documented: the retry middleware tries the next task as long as the request has not been sent;
     pkg/middlewares/retry/retry.go in Traefik
+cost:
+  cpu: [120us, 490us, 1500us]
+  source: >-
+    measured at saturation on a 2.0 GHz Xeon (medium confidence): 0.49 ms per request on a new
+    client connection, including the kernel's work, and twice that at light load. The range, a
+    quarter to three times the first figure, allows for other CPUs and requests
