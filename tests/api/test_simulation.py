@@ -283,6 +283,38 @@ def test_resource_orders_users_as_in_plain_simpy() -> None:
     assert model(create(ONE_SERVER, {"load.users.rate": "9/s"}).env) == model(simpy.Environment())
 
 
+@pytest.mark.parametrize("has_control_plane", [True, False])
+def test_waiting_for_an_event_that_never_occurs_raises(*, has_control_plane: bool) -> None:
+    sim = create(ONE_SERVER, {"duration": "2s"})
+    with pytest.raises(RuntimeError, match="No scheduled events left"):
+        sim.env.run(until=sim.node_down("node-1") if has_control_plane else sim.env.event())
+    assert sim.run().workload_metrics["users"].completed > 0
+    assert len(sim.services["web"].running_tasks) == 1
+    assert sim.env.peek() == math.inf
+    with pytest.raises(netsim.NetsimError):
+        sim.request("users")
+
+
+def test_running_or_stepping_past_the_end_gives_the_same_result() -> None:
+    plain, overrun, stepped = (create(ONE_SERVER, {"duration": "2s"}) for _ in range(3))
+    overrun.env.run(until=60)
+    assert overrun.env.now == 60
+    while stepped.env.peek() < math.inf:
+        stepped.env.step()
+    expected = get_measurements(plain.run())
+    assert get_measurements(overrun.run()) == get_measurements(stepped.run()) == expected
+
+
+def test_repeating_the_current_rate_needs_no_memory() -> None:
+    sim = create(ONE_SERVER)
+    sizes = set()
+    for at_s in range(5):
+        sim.env.run(until=at_s)
+        sim.set_load("users", rate_per_s=0)
+        sizes.add(len(sim._load.memory.floats))
+    assert len(sizes) == 1
+
+
 def test_exception_in_a_process_keeps_its_traceback() -> None:
     sim = create(ONE_SERVER)
 
@@ -320,6 +352,8 @@ def test_invalid_event_raises_and_is_not_added(action: Callable[[Any], None], co
         lambda sim: sim.request("nobody"),
         lambda sim: sim.set_load("users", users=3),
         lambda sim: sim.set_load("users", rate_per_s=math.nan),
+        lambda sim: sim.set_load("users", rate_per_s="5/s"),
+        lambda sim: netsim.Simulation(sim.scenario, seed=1.5),
     ],
 )
 def test_invalid_argument_raises_a_netsim_error(action: Callable[[Any], None]) -> None:

@@ -30,11 +30,15 @@ class PicosecondEnvironment(simpy.Environment):
 
     Attributes:
         now_ps: The current time in picoseconds.
+        ended_at_ps: The time at which `end` was first called, or None.
     """
 
     def __init__(self, initial_time_ps: int = 0) -> None:
         super().__init__()
         self.now_ps = initial_time_ps
+        self.ended_at_ps: int | None = None
+        #: Keeps canceled processes alive, so that garbage collection runs no `finally` block.
+        self._canceled: list[object] = []
         self._before_advance: simpy.Event | None = None
         # SimPy binds these factories early for speed, but not in subclasses.
         for name in ("process", "event"):
@@ -82,6 +86,19 @@ class PicosecondEnvironment(simpy.Environment):
             self._before_advance = simpy.Event(self)
         return self._before_advance
 
+    def end(self) -> None:
+        """Cancel all scheduled events, except those that a call of `run(until=...)` waits for.
+
+        Heartbeats never stop by themselves. Without them, `run` and `step` behave as at the end of
+        any SimPy model.
+        """
+        if self.ended_at_ps is None:
+            self.ended_at_ps = self.now_ps
+        self._canceled += [*self._queue, self._before_advance]
+        self._queue = [e for e in self._queue if StopSimulation.callback in (e[3].callbacks or ())]
+        heapify(self._queue)
+        self._before_advance = None
+
     @contextmanager
     def catch_up_from(self, start_ps: int) -> Iterator[None]:
         """Start processes at an earlier time, and then run them alone up to the current time.
@@ -94,7 +111,7 @@ class PicosecondEnvironment(simpy.Environment):
         self.now_ps, self._queue, self._before_advance, self._active_proc = start_ps, [], None, None
         try:
             yield
-            self.run_until_ps(now_ps)
+            self.run_until_ps(now_ps if self.ended_at_ps is None else self.ended_at_ps)
             queue += self._queue
             heapify(queue)
         finally:

@@ -7,7 +7,6 @@ from dataclasses import replace
 from functools import cached_property
 from typing import Any
 
-from simpy.core import StopSimulation
 from simpy.events import URGENT
 
 from netsim.core.arrays import Float64Array, Int64Array
@@ -97,8 +96,6 @@ class SimulationRun:
         self._cpus: CpuMonitor | None = None
         self._warnings: list[Message] = []
         self._is_catching_up = False
-        self._ended = self.env.event()
-        self._ended.callbacks.append(StopSimulation.callback)
         if scenario.load or not scenario.has_task_changes:
             topology = Topology(scenario, model, seed, replication, keep_requests=keep_requests)
             interpreter = create_interpreter(engine)
@@ -161,6 +158,8 @@ class SimulationRun:
         self._is_catching_up = False
         if self.data_plane is not None:
             control.swarm.observe_load(self.data_plane, self._links, self._cpus)
+        if self.env.ended_at_ps is not None:
+            self.env.end()
         return control
 
     def _apply_command(self, command: DataPlaneCommand) -> None:
@@ -243,7 +242,7 @@ class SimulationRun:
                 record.resources = ResourceTable.from_records(record.resources).without(pools)
                 swarm_results["warnings"][:0] = record.warnings
         self.record = replace(record, **swarm_results)
-        self._ended.succeed()
+        self.env.call_later(0, self.env.end)
 
 
 def simulate(

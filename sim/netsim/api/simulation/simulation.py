@@ -6,6 +6,7 @@ import os
 import time
 from collections.abc import Callable, Mapping
 from dataclasses import replace
+from numbers import Integral, Real
 from typing import NamedTuple, TypeVar
 
 import simpy
@@ -80,7 +81,7 @@ class Simulation(FaultAndOperationMethods):
 
     Raises:
         ScenarioError: The scenario is invalid.
-        EngineError: The engine is unknown, or the run would not fit in memory.
+        EngineError: The engine or the seed is invalid, or the run would not fit in memory.
 
     Example:
         >>> import netsim
@@ -104,6 +105,7 @@ class Simulation(FaultAndOperationMethods):
     ) -> None:
         self.scenario = scenario if isinstance(scenario, Scenario) else load(scenario)
         seed = self.scenario.seed if seed is None else seed
+        _require_in_range("seed", seed, 2**63 - 1, Integral)
         if engine == "flow":
             raise EngineError('the flow engine cannot run processes: use engine="fast"')
         model = build_model(self.scenario)
@@ -164,10 +166,10 @@ class Simulation(FaultAndOperationMethods):
         """
         spec = _look_up(self.scenario.load, workload, "workload")
         if spec.rate is not None and rate_per_s is not None and users is None:
-            _require_in_range("rate_per_s", rate_per_s, MAX_EVENT_RATE_PER_S)
+            _require_in_range("rate_per_s", rate_per_s, MAX_EVENT_RATE_PER_S, Real)
             self._load.set_rate(workload, float(rate_per_s))
         elif spec.users is not None and users is not None and rate_per_s is None:
-            _require_in_range("users", users, MAX_USERS_PER_WORKLOAD)
+            _require_in_range("users", users, MAX_USERS_PER_WORKLOAD, Integral)
             self._load.set_user_count(workload, int(users))
         else:
             raise EngineError(
@@ -185,8 +187,11 @@ class Simulation(FaultAndOperationMethods):
             An event whose value is a `Response`. A failed request does not raise an exception.
 
         Raises:
-            EngineError: The workload is unknown, or it sends datagrams or a bulk transfer.
+            EngineError: The workload is unknown, or it sends datagrams or a bulk transfer, or the
+                run has ended.
         """
+        if self._run.env.ended_at_ps is not None:
+            raise EngineError('the run has ended: send the request earlier, or raise "duration"')
         spec = _look_up(self.scenario.load, workload, "workload")
         if spec.bulk is not None or spec.datagram is not None:
             raise EngineError(f'"{workload}" sends no requests: use a workload that gets responses')
@@ -300,6 +305,7 @@ def _look_up(values_by_name: Mapping[str, _ValueT], name: str, kind: str) -> _Va
     return values_by_name[name]
 
 
-def _require_in_range(name: str, value: float, maximum: float) -> None:
-    if not 0 <= value <= maximum:
-        raise EngineError(f"{name} must be between 0 and {maximum:,.0f}, got {value}")
+def _require_in_range(name: str, value: float, maximum: float, kind: type) -> None:
+    if not isinstance(value, kind) or not 0 <= value <= maximum:
+        expected = "an integer" if kind is Integral else "a number"
+        raise EngineError(f"{name} must be {expected} from 0 to {int(maximum):,}, got {value!r}")

@@ -42,6 +42,8 @@ class LoadControl:
         The pending arrival is drawn again with the same random number. The arrivals are therefore
         those of a rate profile that had this step from the start.
         """
+        if workload in self._rates and self._rates[workload].rates_per_s[-1] == rate_per_s:
+            return  # Each step copies all steps since the previous arrival, so avoid needless ones.
         memory, workload_id = self.memory, self.workload_ids[workload]
         row, rate = memory.run.workloads[workload_id], self.workloads[workload].rate
         assert rate is not None
