@@ -11,12 +11,13 @@ import numpy as np
 
 from netsim.analysis.advice.fault_impact import explain_failed_requests
 from netsim.analysis.advice.outage_causes import explain_overload
+from netsim.analysis.advice.steady_state import count_requests
 from netsim.analysis.failure_matrix.cases import Case
 from netsim.analysis.failure_matrix.observation import Observation
 from netsim.core.stats.intervals import compute_poisson_interval
 from netsim.core.time_units import PS_PER_S
 from netsim.results.metrics.failovers import compute_failover_metrics
-from netsim.results.metrics.outage import ServiceHistory
+from netsim.results.metrics.outage import MIN_REQUESTS_PER_ERROR_RATE_WINDOW, ServiceHistory
 from netsim.results.metrics.recovery import get_fault_and_next_fault_times_ps
 from netsim.results.schema.base import SampledEstimate
 from netsim.results.schema.failure_matrix import (
@@ -46,11 +47,14 @@ def build_row(case: Case, runs: Sequence[Observation]) -> FailureImpact:
         cause = explain_overload(runs[0].scenario, event, records) or cause
     outages_s = [each or 0.0 for each in event.outage_s.samples]
     problems = [run.impact.problem for run in runs]
+    # One failure makes a whole window an outage.
+    gap_s = records[0].duration_ps / PS_PER_S / max(1, count_requests(records[0]))
     bucket_s = next(iter(records[0].workloads.values())).outage_bucket_duration_ps / PS_PER_S
+    window_s = max(bucket_s, MIN_REQUESTS_PER_ERROR_RATE_WINDOW * gap_s)
     return FailureImpact(
         **dict(case.description),
         outcome=outcome,
-        errors_for_s=_estimate(outages_s, sum(failed), bucket_s),
+        errors_for_s=_estimate(outages_s, sum(failed), window_s),
         failed_requests=_estimate(failed, sum(failed), 1),
         is_ongoing=any(problem and problem.code == "unserved" for problem in problems),
         observed_s=round(max(run.observed_s for run in runs), 1),
