@@ -183,12 +183,16 @@ def add_event(
     validated = _build_scenario(tree, driver_checks, problems)
     if validated is None or problems:
         raise ScenarioError(
-            [replace(p, line=0, col=0) if p.file == origin else p for p in problems]
+            [
+                replace(p, file=origin, line=0, col=0) if p.file in (origin, f"--set {key}") else p
+                for p in problems
+            ]
         )
     extended = scenario.model_copy(
         update={key: (*getattr(scenario, key), getattr(validated, key)[-1])}
     )
     extended._tree = tree
+    extended._sha256 = hashlib.sha256(f"{scenario.sha256}\n{key}: {text}".encode()).hexdigest()
     return extended
 
 

@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 from abc import ABC, abstractmethod
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping
+from numbers import Real
 from typing import Any
 
 from netsim.scenario.loader import EventListKey
@@ -29,9 +30,9 @@ class FaultAndOperationMethods(ABC):
             if value is None or value is False:
                 continue
             if unit == "s":
-                entry[key] = value if isinstance(value, str) else f"{value:.12f}s"
+                entry[key] = f"{value:.12f}s" if isinstance(value, Real) else value
             elif unit == "bps":
-                entry[key] = value if isinstance(value, str) else f"{value:.0f}bit"
+                entry[key] = f"{value:.0f}bit" if isinstance(value, Real) else value
             else:
                 entry[name] = value
         self._start_event("faults", entry)
@@ -110,9 +111,13 @@ class FaultAndOperationMethods(ABC):
             "link", node, duration_s, loss=loss, delay_s=delay_s, rate_bps=rate_bps, one_way=one_way
         )
 
-    def partition(self, *groups: Sequence[str], duration_s: float | None = None) -> None:
+    def partition(self, *groups: Iterable[str], duration_s: float | None = None) -> None:
         """Split the network into groups of nodes that cannot reach each other."""
-        self._inject("partition", groups, duration_s)
+        self._inject(
+            "partition",
+            [[group] if isinstance(group, str) else list(group) for group in groups],
+            duration_s,
+        )
 
     def switch_down(self, rack: str | None = None, *, duration_s: float | None = None) -> None:
         """Take down the leaf switch of a rack, or all switches if no rack is given."""
