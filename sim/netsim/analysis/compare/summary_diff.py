@@ -140,7 +140,7 @@ def list_new_failures(a: ResultData, b: ResultData) -> Iterator[Message]:
                 is_node=case == "node",
                 target=after.target,
                 is_ongoing=after.is_ongoing,
-                cause=after.cause and after.cause.message,
+                cause=after.cause.message if after.cause else None,
             )
     met = {threshold.text for threshold in a.thresholds if threshold.status == "pass"}
     for threshold in b.thresholds:

@@ -171,7 +171,7 @@ def build_table(comparison: ComparisonData, *, verbose: bool = False) -> Formatt
     By default, only the main changes are listed. With `verbose`, all changes are listed with their
     confidence intervals.
     """
-    rows = []
+    rows: list[tuple[str, ...]] = []
     for change in _select_metric_changes_to_show(comparison, verbose=verbose):
         relative, note = change.relative, _NOTE_BY_VERDICT.get(change.verdict, "")
         if verbose and relative.low is not None and relative.low != relative.high:

@@ -163,7 +163,7 @@ def locate_row(frame: Frame, root: int, header_offset: int, row: int, name: int)
     extent.start_address, extent.row_bytes = root + 8 * table.first, 8 * table.width
     # A table that is only appended to has valid rows up to `free`, which can exceed `rows`.
     extent.size_bytes, extent.name_address = max(table.rows, table.free) * extent.row_bytes, name
-    return extent.start_address + int(_clip(row)) * extent.row_bytes + (tag << TAG_SHIFT)
+    return int(extent.start_address + int(_clip(row)) * extent.row_bytes + (tag << TAG_SHIFT))
 
 
 def mark_row(frame: Frame, header: int, row: int, is_free: int) -> None:
