@@ -11,6 +11,7 @@ import netsim
 from netsim.report.ci.junit import render_junit
 from netsim.report.text.markdown import render_run_markdown
 from netsim.report.text.terminal import render_run
+from netsim.scenario.overrides import Overrides
 from tests.helpers import load_scenario_text
 
 # One core serves 50 req/s.
@@ -103,7 +104,7 @@ def test_stack_file_with_assumed_load_gives_an_estimate(tmp_path: Path) -> None:
         'deploy: {resources: {limits: {cpus: "0.01"}}}}}'
     )
 
-    result = netsim.run(stack, runs=2, advice="none")
+    result = netsim.run(netsim.load(stack, Overrides(load=20)), runs=2, advice="none")
 
     assert max(each.error_rate.value for each in result.workload_metrics.values()) > 0.5
     assert result.summary.result == "estimate"

@@ -103,7 +103,8 @@ load:
 
 
 def summarize(text: str, **overrides: object) -> Summary:
-    return netsim.run(loads(text, overrides=overrides), advice="quick").summary
+    scenario = loads(text, overrides=overrides)
+    return netsim.run(scenario, advice="quick", failure_matrix=False).summary
 
 
 def test_update_without_health_check_sends_traffic_to_a_starting_task() -> None:
