@@ -227,5 +227,64 @@ programs:
     paths: [/]
     expect: xxxx
 
-# The presets are based on the programs above. Five more are reserved to test them: Roundcube,
-# phpMyAdmin, Datasette, Verdaccio and SeaweedFS.
+  # The presets are based on the programs above. Those below were measured afterward to test them.
+  roundcube:
+    apt: [roundcube=1.6.5+dfsg-1+deb12u14, roundcube-mysql=1.6.5+dfsg-1+deb12u14]
+    guess_ms: 12
+    backend: mariadb
+    setup: |
+      mariadb -S db.sock lab < /usr/share/roundcube/SQL/mysql.initial.sql
+      echo '<?php $config["db_dsnw"] = "mysql://lab:lab@127.0.0.1/lab";' > /etc/roundcube/debian-db-roundcube.php
+      echo 'Alias /roundcube /var/lib/roundcube/public_html' > /etc/apache2/conf-enabled/roundcube-alias.conf
+    command: *apache
+    paths: [/roundcube/]
+    expect: rcmloginuser
+  phpmyadmin:
+    apt: [phpmyadmin=4:5.2.1+dfsg-1+deb12u1]
+    guess_ms: 60
+    backend: mariadb
+    setup: |
+      echo '<?php $cfg["Servers"] = [1 => ["auth_type" => "config", "host" => "127.0.0.1",
+        "user" => "lab", "password" => "lab"]];' > /etc/phpmyadmin/conf.d/lab.php
+      ln -sf /etc/phpmyadmin/apache.conf /etc/apache2/conf-enabled/phpmyadmin.conf
+    command: *apache
+    prepare: |
+      curl -sf -c jar -o /dev/null localhost:8080/phpmyadmin/
+      echo Cookie: $(awk 'NF == 7 {print $6 "=" $7 ";"}' jar)
+    paths: ["/phpmyadmin/index.php?route=/sql&db=lab&table=articles&pos=0"]
+    expect: Article 20
+  datasette:
+    pip: [datasette==0.65.7]
+    guess_ms: 40
+    setup: |
+      $LAB/venv/bin/python -c 'import sqlite3; db = sqlite3.connect("lab.db")
+      db.execute("CREATE TABLE articles (id integer PRIMARY KEY, title text, body text)")
+      db.executemany("INSERT INTO articles VALUES (?, ?, ?)",
+        [(i, f"Article {i}", f"Text {i}. " * 35) for i in range(1000)]); db.commit()'
+    command: $LAB/venv/bin/datasette -p 8080 lab.db > log
+    paths: [/lab/articles, /lab/articles/20]
+    expect: Article 20
+  verdaccio:
+    npm: [verdaccio@6.8.0]
+    guess_ms: 3
+    setup: |
+      echo '{storage: ./storage, auth: {htpasswd: {file: ./users}},
+        packages: {"**": {access: $all, publish: $all}}}' > config.yaml
+    command: verdaccio -c config.yaml -l 127.0.0.1:8080 > log
+    prepare: |
+      mkdir package; cd package; echo '{"name": "lab", "version": "1.0.0"}' > package.json
+      npm publish --registry http://localhost:8080 --//localhost:8080/:_authToken=none >&2
+    warm_up_phases: 2
+    paths: [/lab]
+    expect: dist-tags
+  seaweedfs:
+    conda: [seaweedfs=4.18]
+    guess_ms: 1
+    command: >-
+      weed server -dir . -ip 127.0.0.1 -master.telemetry=false -volume.port 8082
+      -master.volumeSizeLimitMB 64 -filer -filer.port 8080 2> log
+    prepare: |
+      head -c 100000 /dev/zero | tr '\0' x > blob; head -c 100000 /dev/urandom >> blob
+      curl -sf --retry 20 --retry-all-errors --retry-delay 1 -o /dev/null -F file=@blob localhost:8080/lab/
+    paths: [/lab/blob]
+    expect: xxxx

@@ -1,6 +1,7 @@
 """The assumed costs of programs, compared with the output of benchmarks/lab/program_costs.py.
 
-The presets are based on calibration.jsonl in tests/data/lab/programs.
+The presets are based on calibration.jsonl in tests/data/lab/programs. The applications in
+held-out.jsonl were measured afterward, so do not tune the presets to them.
 """
 
 from __future__ import annotations
@@ -10,6 +11,7 @@ from typing import Any
 
 import pytest
 
+import netsim
 from netsim.core.units import parse_duration
 from netsim.scenario.programs import identify_program
 from tests.helpers import REPO_ROOT, SECOND_PS
@@ -17,17 +19,19 @@ from tests.helpers import REPO_ROOT, SECOND_PS
 FOLDER = REPO_ROOT / "tests/data/lab/programs"
 
 
-def load_measurements(file_name: str) -> dict[str, dict[str, Any]]:
-    """Return the results at saturation by program."""
+def load_measurements(file_name: str) -> list[tuple[str, dict[str, Any]]]:
+    """Return the program and the results at saturation of each run."""
     rows = map(json.loads, (FOLDER / file_name).read_text().splitlines())
-    return {row["name"]: row["saturated"] for row in rows}
+    return [(row["name"], row["saturated"]) for row in rows]
 
 
 def parse_cpu_range_s(cost: dict[str, Any]) -> list[float]:
     return [parse_duration(text) / SECOND_PS for text in cost["cpu"]]
 
 
-CALIBRATION = load_measurements("calibration.jsonl")
+CALIBRATION = dict(load_measurements("calibration.jsonl"))
+HELD_OUT = load_measurements("held-out.jsonl")
+CPU_LIMIT = 0.25
 
 
 @pytest.mark.parametrize(
@@ -80,3 +84,14 @@ def test_range_of_a_runtime_or_family_contains_its_measured_members(
 ) -> None:
     low_s, _, high_s = parse_cpu_range_s(identify_program(image, software=software).facts["cost"])
     assert low_s < CALIBRATION[name]["app"]["cpu_s"] / CALIBRATION[name]["requests"] < high_s
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("name", list(dict(HELD_OUT)))
+def test_range_from_the_stack_file_contains_the_measured_capacity(name: str) -> None:
+    result = netsim.run(FOLDER / f"{name}.yml", advice="quick", failure_matrix=False)
+    stated = result.to_dict()["summary"]["range_per_s"]
+    for run in (run for program, run in HELD_OUT if program == name):
+        assert stated["low"] < run["requests"] / run["duration_s"] < stated["high"]
+        # SeaweedFS left a part of its quota unused, so also check the rate that the quota allows.
+        assert stated["low"] < CPU_LIMIT * run["requests"] / run["app"]["cpu_s"] < stated["high"]

@@ -1,0 +1,12 @@
+services:
+  phpmyadmin:
+    image: phpmyadmin:5.2.1
+    ports: ["8080:80"]
+    environment: {PMA_HOST: db}
+    deploy:
+      resources: {limits: {cpus: "0.25"}}
+  db:
+    image: mariadb:10.11
+    environment: {MARIADB_ROOT_PASSWORD: example}
+    deploy:
+      resources: {limits: {cpus: "0.25"}}
