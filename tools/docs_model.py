@@ -121,7 +121,10 @@ SIMPLIFICATIONS = """\
   client's two empty ACKs travel together with its FIN.
 - Closing sends no packets after a timeout, when the process exits, or if the profile gives
   `tcp.socket` no cost. A lost FIN is not retransmitted.
-- Pooled connections are used in turn, and each is opened when it is first needed.
+- The pool of a call opens a connection only if none is idle, and reuses the one that has been idle
+  longest. IPVS balances connections, so a caller with few concurrent calls reaches few tasks. The
+  pool of a workload stands for many clients and uses all its connections in turn.
+- A server spends `work.connect_cpu` when it reads a connection's first request.
 
 ### NICs and offloads
 
@@ -184,6 +187,12 @@ SIMPLIFICATIONS = """\
 
 - A CPU limit (`resources.limits.cpus`) is a quota per 100 ms, which CPUs draw in 5 ms portions (CFS
   bandwidth control). A thread that finds the quota used up is throttled until the next period.
+  Throttled threads keep their order, and are spread evenly over the CPUs when they resume.
+- With `work.threads`, each piece of a task's CPU work runs to completion in order of arrival, as in
+  an event loop. All processes of a task share one queue. Background threads do not count.
+- With `work.cancel_on_disconnect`, a server skips queued requests whose client has left, ends an
+  I/O wait at the client's timeout, and makes no further calls. It awaits a call that is in flight.
+  CPU work stops when it is next scheduled after at least 10 ms, as in Go.
 - Threads are scheduled as by EEVDF (Linux 6.6 and later), all with equal weight. Among the threads
   that have not exceeded their fair share, the one with the earliest deadline runs until that
   deadline. A waking thread keeps up to two slices of credit and preempts a thread that is over its

@@ -13,7 +13,7 @@ from __future__ import annotations
 
 import math
 import random
-from collections import defaultdict
+from collections import defaultdict, deque
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from functools import partial
@@ -509,9 +509,23 @@ def triple_packets(path: MessagePath) -> MessagePath:
     return replace(path, hops=tuple(hops))
 
 
+class OnDemandPool(BoundedPool):
+    """The pool of a call, which prefers the open connection that has been idle longest."""
+
+    def get(self, on_acquired: Callable[[OracleConnection], None]) -> None:
+        idle = next((each for each in self.free if each.peer is not None), None)
+        if idle is None:
+            super().get(on_acquired)
+        else:
+            self.free = deque(each for each in self.free if each is not idle)
+            on_acquired(idle)
+
+
 def make_connection_pool(spec: WorkloadSpec | CallSpec, clients: int = 1) -> BoundedPool:
     """Return one client's part of a connection pool; new connections are unlimited."""
     is_keep_alive = spec.connection.kind == "pool"
+    if is_keep_alive and isinstance(spec, CallSpec):
+        return OnDemandPool(OracleConnection, spec.connection.pool, round_robin=True)
     return BoundedPool(
         OracleConnection,
         spec.connection.pool // clients if is_keep_alive else UNLIMITED,

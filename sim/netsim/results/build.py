@@ -35,6 +35,7 @@ from netsim.results.versions import get_versions
 
 _KEY_BY_TASK_RESOURCE_KIND = {
     "workers": ("work", "workers"),
+    "threads": ("work", "threads"),
     "cpu_limit": ("resources", "limits", "cpus"),
     "pool": ("calls",),
 }

@@ -125,6 +125,7 @@ def _describe_service(model: Model, name: str) -> ServiceSetup:
             count=call.count,
             fraction=call.share,
             waits=call.wait,
+            is_optional=call.optional,
         )
         for _, call in iter_calls(service)
     )

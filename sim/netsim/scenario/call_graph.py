@@ -9,6 +9,7 @@ from collections import defaultdict
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 from typing import Any, NamedTuple
+from zlib import crc32
 
 from netsim.scenario.problems import PathTuple
 from netsim.scenario.schema.root import Scenario
@@ -126,7 +127,7 @@ class RouteHandler:
         cpu: The CPU time per request.
         io_wait: The I/O wait per request.
         first_call_index: The index of its first call among the endpoint's `iter_calls`.
-        calls: The calls that it makes.
+        calls: The calls that it makes, as `iter_calls` yields them.
     """
 
     route: str
@@ -143,30 +144,71 @@ def list_route_handlers(spec: EndpointSpec) -> tuple[RouteHandler, ...]:
     The result has a single item if the service or container defines no routes.
     """
     work, routes = spec.work, getattr(spec, "routes", None)
+    default_calls = tuple(call for _, call in _flatten_groups(spec.calls))
     if not routes:
-        return (RouteHandler("", 1.0, work.cpu, work.io_wait, 0, spec.calls),)
+        return (RouteHandler("", 1.0, work.cpu, work.io_wait, 0, default_calls),)
     remainder = max(0.0, 1 - sum(route.share or 0.0 for route in routes.values()))
     unweighted_count = sum(route.share is None for route in routes.values())
-    handlers, next_index = [], len(spec.calls)
+    handlers, next_index = [], len(default_calls)
     for name, route in routes.items():
         share = remainder / unweighted_count if route.share is None else route.share
-        first, calls = (0, spec.calls) if route.calls is None else (next_index, route.calls)
+        own_calls = tuple(call for _, call in _flatten_groups(route.calls or ()))
+        first, calls = (0, default_calls) if route.calls is None else (next_index, own_calls)
         cpu, io_wait = route.work.cpu or work.cpu, route.work.io_wait or work.io_wait
         handlers.append(RouteHandler(name, share, cpu, io_wait, first, calls))
-        next_index += len(route.calls or ())
+        next_index += len(own_calls)
     return tuple(handlers)
 
 
 def iter_calls(spec: EndpointSpec) -> Iterator[tuple[PathTuple, CallSpec]]:
     """Yield every outgoing call of a service or container, with the call's relative key path.
 
-    The top-level calls come first, followed by the calls of each URL route.
+    The top-level calls come first, followed by the calls of each URL route. A group is replaced by
+    its calls, whose `share` is multiplied by that of the group.
     """
-    for index, call in enumerate(spec.calls):
-        yield ("calls", index), call
+    yield from _flatten_groups(spec.calls)
     for name, route in getattr(spec, "routes", {}).items():
-        for index, call in enumerate(route.calls or ()):
-            yield ("routes", name, "calls", index), call
+        yield from _flatten_groups(route.calls or (), ("routes", name))
+
+
+def _flatten_groups(
+    calls: tuple[CallSpec, ...], base: PathTuple = (), share: float = 1.0
+) -> Iterator[tuple[PathTuple, CallSpec]]:
+    for index, call in enumerate(calls):
+        path = (*base, "calls", index)
+        if call.calls:
+            yield from _flatten_groups(call.calls, path, share * call.share)
+        else:
+            yield (
+                path,
+                call if share == 1 else call.model_copy(update={"share": share * call.share}),
+            )
+
+
+class CallCondition(NamedTuple):
+    """A random draw that a request must win to make a call.
+
+    Attributes:
+        draw_index: Identifies the draw within the request. The calls of a group share it.
+        share: The probability of winning.
+    """
+
+    draw_index: int
+    share: float
+
+
+def list_call_conditions(spec: EndpointSpec, path: PathTuple) -> list[CallCondition]:
+    """Return the conditions of a call and its groups, given its key path from `iter_calls`."""
+    entry: Any = spec
+    if isinstance(spec, ServiceSpec) and path[0] == "routes":
+        entry, path = spec.routes[str(path[1])], path[2:]
+    conditions, indexes = [], path[1::2]
+    for depth, index in enumerate(indexes):
+        entry = entry.calls[index]
+        # The checksum of a nested position is far above the index of any top-level entry.
+        draw_index = crc32(repr(indexes[: depth + 1]).encode()) if depth else int(index)
+        conditions += [CallCondition(draw_index, entry.share)] if entry.share < 1 else []
+    return conditions
 
 
 def transform_calls(
@@ -174,8 +216,13 @@ def transform_calls(
 ) -> EndpointSpec:
     """Return a copy of an endpoint with each call replaced by `transform(path, call)`."""
 
-    def transform_all(calls: tuple[CallSpec, ...], *base: str) -> dict[str, Any]:
-        new = (transform((*base, "calls", index), call) for index, call in enumerate(calls))
+    def transform_all(calls: tuple[CallSpec, ...], *base: str | int) -> dict[str, Any]:
+        new = (
+            call.model_copy(update=transform_all(call.calls, *base, "calls", index))
+            if call.calls
+            else transform((*base, "calls", index), call)
+            for index, call in enumerate(calls)
+        )
         return {"calls": tuple(new)}
 
     update = transform_all(spec.calls)
@@ -197,15 +244,18 @@ def transform_endpoints(
     return scenario.model_copy(update={"services": services, "containers": containers})
 
 
-def count_calls_per_request(spec: EndpointSpec, call: CallSpec) -> float:
+def count_calls_per_request(spec: EndpointSpec, path: PathTuple) -> float:
     """Return the mean number of times that a service makes a call per request that it handles.
 
-    The mean is weighted by the fraction of requests that each URL route receives.
+    The mean is weighted by the fraction of requests that each URL route receives. `path` is the
+    call's key path from `iter_calls`.
     """
-    return call.mean_calls_per_request * sum(
-        handler.share
+    position = [each for each, _ in iter_calls(spec)].index(path)
+    return sum(
+        handler.share * call.mean_calls_per_request
         for handler in list_route_handlers(spec)
-        if any(call is other for other in handler.calls)
+        for index, call in enumerate(handler.calls, handler.first_call_index)
+        if index == position
     )
 
 
@@ -249,8 +299,8 @@ def has_calls_using_service_discovery(scenario: Scenario) -> bool:
 def has_conditional_calls(scenario: Scenario) -> bool:
     """Return whether the calls that a request causes, or their backends, can vary by request.
 
-    This is the case with URL routes, calls that are optional or not awaited, task discovery, and
-    non-default rules for choosing a backend.
+    This is the case with URL routes, calls that have a share or are not awaited, task discovery,
+    and non-default rules for choosing a backend.
     """
     calls = [call for spec in scenario.endpoints.values() for _, call in iter_calls(spec)]
     return (
@@ -472,3 +522,15 @@ def list_used_endpoints(scenario: Scenario) -> list[str]:
         for load in scenario.load.values()
     )
     return list(dict.fromkeys(name for names in reached for name in names))
+
+
+def find_required_endpoints(scenario: Scenario) -> set[str]:
+    """Return the endpoints whose failure fails requests: not those behind optional calls."""
+    pending = [resolve_target_to_endpoint(scenario, w.to, w.from_) for w in scenario.load.values()]
+    required: set[str] = set()
+    while pending:
+        if (name := pending.pop()) not in required and (spec := get_endpoint_spec(scenario, name)):
+            required.add(name)
+            calls = (call for _, call in iter_calls(spec) if call.wait and not call.optional)
+            pending += (resolve_target_to_endpoint(scenario, call.to) for call in calls)
+    return required

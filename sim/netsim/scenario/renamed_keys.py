@@ -19,7 +19,7 @@ _ENDPOINT_PATH_PATTERN = rf"(services|containers|operations\[\d+\]\.update){_NAM
 _ROUTE_HANDLER_PATH_PATTERN = rf"{_ENDPOINT_PATH_PATTERN}(\.routes\./.*)?"
 _WORKLOAD_PATH_PATTERN = rf"load{_NAME_SEGMENT_PATTERN}"
 _CALL_OR_WORKLOAD_PATH_PATTERN = (
-    rf"({_WORKLOAD_PATH_PATTERN}|{_ROUTE_HANDLER_PATH_PATTERN}\.calls\[\d+\])"
+    rf"({_WORKLOAD_PATH_PATTERN}|{_ROUTE_HANDLER_PATH_PATTERN}(\.calls\[\d+\])+)"
 )
 
 #: Maps the key path of a mapping to its renamed keys, and that of a scalar to its renamed values.

@@ -89,13 +89,13 @@ load:
   users: {from: outside, to: "proxy:443", users: 1500, think_time: 5s, connection: {pool: 1500}}
 """
 )
-# Three pools of 50 connections, and PostgreSQL's default of 100.
+# Three pools of 50 connections, of which 120 are needed, and PostgreSQL's default of 100.
 DATABASE = (
     ONE_NODE % 2
     + """duration: 10s
 services:
   app: {replicas: 3, ports: ["80:80"], work: {cpu: 10ms}, calls: [{to: db, connection: {pool: 50}}]}
-  db: {image: "postgres:16", work: {cpu: 1ms}}
+  db: {image: "postgres:16", work: {cpu: 1ms, io_wait: 2s}}
 load:
   users: {from: outside, to: "app:80", rate: 60/s, timeout: 5s}
 """

@@ -50,7 +50,7 @@ def test_unknown_program_has_no_connection_limit(db: str) -> None:
 
 def test_summary_names_the_limit_when_connections_are_refused() -> None:
     text = SCENARIO.format(
-        replicas=5, pool=", connection: {pool: 30}", db="image: postgres:16, work: {io_wait: 5ms}"
+        replicas=5, pool=", connection: {pool: 30}", db="image: postgres, work: {io_wait: 130ms}"
     )
     text += "duration: 2s\nload: {users: {from: outside, to: 'web:80', rate: {constant: 1000/s}}}\n"
     limit = find_limit(text, "connections")

@@ -24,6 +24,7 @@ from netsim.analysis.loading import load
 from netsim.core.units import parse_duration
 from netsim.network.build import build_model
 from netsim.network.model.entities import Model
+from netsim.results.records.latency_components import LatencyComponent
 from netsim.results.records.run_record import REQUEST_OUTCOMES, RunRecord, WorkloadRecord
 from netsim.scenario import Scenario
 from netsim.scenario.load_factor import scale_scenario_load_and_duration
@@ -227,7 +228,8 @@ def summarize_workload(workload: WorkloadRecord) -> RunSummary:
             workload.request_totals_by_end_slice,
             workload.latency_sum_and_max_by_start_slice,
             workload.histogram,
-            workload.components_ps,
+            # The recorded digests lack this column. The splits above include it.
+            np.delete(workload.components_ps, LatencyComponent.QUEUE_THREADS, axis=1),
             workload.started_and_failed_by_outage_bucket,
             workload.completed_in_measured_period,
             workload.goodput_bytes_in_period,

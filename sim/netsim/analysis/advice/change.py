@@ -68,7 +68,8 @@ class ScenarioChange(NamedTuple):
         store would not share their data.
         """
         for path, value in self.values_by_key_path.items():
-            if path[0] == "services" and (path[2:] == ("replicas",) or value == "start-first"):
+            adds_copies = path[2:] in (("replicas",), ("work", "threads")) or value == "start-first"
+            if path[0] == "services" and adds_copies:
                 program = identify_endpoint(scenario, str(path[1]))
                 if program.is_singleton or (program.name and program.is_stateful):
                     return False

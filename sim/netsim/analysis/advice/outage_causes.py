@@ -12,7 +12,12 @@ from netsim.network.build import build_model
 from netsim.results.metrics.outage import list_mean_latencies_ps
 from netsim.results.records.run_record import RunRecord
 from netsim.results.schema.failovers import FailoverMetrics
-from netsim.scenario.call_graph import iter_calls, list_used_endpoints, resolve_target_to_endpoint
+from netsim.scenario.call_graph import (
+    find_required_endpoints,
+    iter_calls,
+    list_used_endpoints,
+    resolve_target_to_endpoint,
+)
 from netsim.scenario.schema.root import Scenario
 
 #: Errors that end within this time of a recovery step are attributed to the wait for that step.
@@ -32,7 +37,8 @@ def explain_long_outage_after_crash(scenario: Scenario, event: FailoverMetrics) 
     model, node = build_model(scenario), event.target
     used = list_used_endpoints(scenario)
     hosts = {name: {task.node.name for task in model.tasks_of(name)} for name in used}
-    sole = [name for name in used if hosts[name] == {node}]
+    required = find_required_endpoints(scenario)
+    sole = [name for name in used if hosts[name] == {node} and name in required]
     replaced_s = event.replaced_s.value if sole else None
     if outage_s > max(detected_s, replaced_s or 0.0) + MAX_ERROR_DELAY_S:
         for caller in used:

@@ -26,6 +26,7 @@ MAX_JOINT_LIMITS = 4
 CAUSAL_ORDER = (
     "cpu",
     "cpu_limit",
+    "threads",
     "memory",
     "link",
     "burst_credit",

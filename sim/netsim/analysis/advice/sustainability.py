@@ -329,7 +329,9 @@ def _estimate_max_messages_per_s(trial: Trial, service: str) -> float:
         ]
         busy_s = sum(pool.busy_ps for pool in pools) / PS_PER_S
         time_s = busy_s / max(1, sum(pool.waits for pool in pools))
-    return spec.work.workers * len(tasks) / time_s if time_s else math.inf
+    cpu_s = sum(each.share * each.cpu.mean for each in handlers) / PS_PER_S
+    interval_s = max(time_s / spec.work.workers, cpu_s / (spec.work.threads or math.inf))
+    return len(tasks) / interval_s if interval_s else math.inf
 
 
 def _has_latency_threshold(trial: Trial, workload: str) -> bool:

@@ -117,10 +117,8 @@ def _estimate_new_and_open_connections(
     connection: ConnectionPolicy, requests_per_s: float, pool_count: int
 ) -> tuple[float, int]:
     """Return the new connections per second and the number of connections that stay open."""
-    new_connections_per_s = (
-        requests_per_s / connection.requests if connection.requests is not None else 0.0
-    )
-    return new_connections_per_s, 0 if connection.kind == "new" else connection.pool * pool_count
+    uses = connection.max_requests_per_connection
+    return requests_per_s / uses if uses else 0.0, connection.max_kept_connections * pool_count
 
 
 def _task_names(model: Model, endpoint: str) -> list[str]:

@@ -40,6 +40,8 @@ def resource_label(name: str) -> Message:
     service = re.sub(r"\.\d+$", "", owner)
     if device == "workers":
         return message("resource.workers", service=service)
+    if device == "threads":
+        return message("resource.threads", service=service)
     if device == "cpu_limit":
         return message("resource.cpu_limit", service=service)
     if device == "pool":

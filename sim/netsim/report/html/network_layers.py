@@ -58,6 +58,7 @@ _NON_NETWORK_LATENCY_COMPONENTS = {
     "outside": "Client network",
     "queue:cpu": "Waiting for CPU",
     "queue:workers": "Waiting for a worker",
+    "queue:threads": "Waiting for a thread",
     "queue:connection": "Waiting for a connection",
     "retry": "Failed attempts and backoff",
     "syn.retry": "SYN retransmissions",

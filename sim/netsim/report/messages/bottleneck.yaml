@@ -9,6 +9,8 @@ open_files: open file limit of {{ service }} (room for {{ connections | plural("
 connections: connection limit of {{ service }} ({{ connections | number }} per replica)
 memory_limit: memory limit of {{ service }} ({{ limit_bytes | bytes }})
 workers: worker pool of {{ service }} ({{ workers | plural("thread") }} per replica)
+threads: >-
+  {{ "single thread" if threads == 1 else "threads" }} of {{ service }} (a replica can use only {{ threads | plural("CPU") }})
 backlog: listen backlog of {{ service }}
 workload_pool: >-
   connection pool of load generator "{{ workload }}" ({{ size | plural("connection") }})

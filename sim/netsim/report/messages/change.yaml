@@ -10,6 +10,11 @@ replicas: scale {{ service }} from {{ old }} to {{ new }} replicas
 must_be_stateless: This only works if {{ service }} keeps no state of its own.
 workers: >-
   raise {{ service }}'s concurrency from {{ old }} to {{ new }} worker threads per replica
+processes: run {{ new }} processes in each replica of {{ service }} instead of {{ old }}
+max_idle: >-
+  let {{ client }} keep {{ new }} idle connections to {{ callee }} instead of {{ old }} (max_idle)
+reuse_connections: >-
+  let {{ client }} reuse its connections to {{ callee }} (a pool of {{ size | plural("connection") }})
 backlog: raise the listen backlog of {{ service }} from {{ old }} to {{ new }}
 cpu_limit: raise the CPU limit of {{ service }} from {{ old | number }} to {{ new | number }}
 add_cpu_limit: set the CPU limit of {{ service }} to {{ cpus | number }}
@@ -53,6 +58,9 @@ serve_after_sigterm: let {{ service }} keep serving for {{ period_s | duration }
 poll_faster: let {{ caller }} refresh its task list every second
 
 # Notes on recommendations: complete sentences.
+processes_need_support: >-
+  The program must support this, as gunicorn --workers and pm2 -i do. More cores alone do not help.
+connect_cpu: Accepting connections to {{ service }} takes {{ fraction | percent }} of the CPU time.
 callers_hang: Without a timeout, calls to a dead task never return.
 healthcheck_test: Its test must succeed only once the task can serve requests.
 two_at_once: Two tasks then run at the same time for a moment.

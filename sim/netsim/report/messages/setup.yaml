@@ -5,7 +5,8 @@ by_route: >-
   {% for route, time in routes %}{{ route ~ ": " if route }}{{ time }}{{ "; " if not loop.last }}{% endfor %}
 call: >-
   {{ count ~ " x " if count > 1 }}{{ "queue " ~ queue if queue else target }}{% if fraction < 1 %}
-  for {{ fraction | percent }} of requests{% endif %}{{ ", asynchronously" if not waits }}
+  for {{ fraction | percent }} of requests{% endif %}{{ ", asynchronously" if not waits }}{{
+  ", optional" if is_optional }}
 users: '{{ users | plural("user") }} with a think time of {{ think_time }}'
 arrival_rate: >-
   {% for at_s, rate in points %}{{ rate | rps(4) }}{% if points | length > 1 %} at

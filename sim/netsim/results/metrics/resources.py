@@ -40,7 +40,14 @@ from netsim.results.schema.resources import Bottleneck, NodeMetrics, ResourceMet
 #: The kind of the resource `NODE/cpu`, which stands for all CPUs of a node together.
 RESOURCE_KIND_NODE_CPU = "node_cpu"
 #: The kinds of resources that can be the bottleneck. A single CPU cannot, since work moves on.
-HARDWARE_RESOURCE_KINDS = (RESOURCE_KIND_NODE_CPU, "cpu_limit", "nic_tx", "nic_rx", "switch")
+HARDWARE_RESOURCE_KINDS = (
+    RESOURCE_KIND_NODE_CPU,
+    "cpu_limit",
+    "threads",
+    "nic_tx",
+    "nic_rx",
+    "switch",
+)
 BOTTLENECK_RESOURCE_KINDS = (*HARDWARE_RESOURCE_KINDS, "workers", "pool")
 #: Requests pile up behind a resource that is this busy, and fill the pools that lead to it.
 BACKPRESSURE_UTILIZATION = 0.97
@@ -61,6 +68,8 @@ def list_resource_names(model: Model) -> Iterator[str]:
         yield from (f"{name}/workers", f"{name}/pool")
         if task.spec.resources.limits.cpus is not None:
             yield f"{name}/cpu_limit"
+        if task.spec.work.threads is not None:
+            yield f"{name}/threads"
 
 
 class ResourceStatistics(Mapping[str, ResourceMetrics]):

@@ -45,6 +45,8 @@ def compute_service_metrics(
             run.sum_over_tasks("throttled_ps") / PS_PER_S for run in runs
         ).clip(0),
         "latency_s": _estimate_latency_s(runs),
+        "connections_per_s": estimate_per_s("accepted_connections"),
+        "fallbacks_per_s": estimate_per_s("fallbacks"),
         "restarts": estimate_mean(run.get("restarts", 0) for run in counters).clip(0),
         "requests_by_task": dict(requests_by_task),
     }

@@ -28,6 +28,7 @@ LATENCY_COMPONENTS = (
     "queue:connection",
     "queue:tcp_window",
     "queue:other",
+    "queue:threads",
 )
 COLUMN_BY_LATENCY_COMPONENT = {name: index for index, name in enumerate(LATENCY_COMPONENTS)}
 COMPONENT_COUNT = len(LATENCY_COMPONENTS)

@@ -226,6 +226,8 @@ class TaskRecord(NamedTuple):
         cpu_ps: The CPU time of its threads.
         cpu_limit: Its limit in CPUs, or None.
         pool_utilization: The mean fraction of the connections in use, in its busiest pool.
+        accepted_connections: The new connections that it accepted.
+        fallbacks: Its optional calls that failed.
         cpu_periods: The quota periods in which it was active: nr_periods in cpu.stat.
         throttled_periods: The periods in which it used up its quota: nr_throttled.
         throttled_ps: The time for which it was throttled, summed over the CPUs: throttled_usec.
@@ -235,6 +237,8 @@ class TaskRecord(NamedTuple):
     cpu_ps: int
     cpu_limit: float | None
     pool_utilization: float
+    accepted_connections: int = 0
+    fallbacks: int = 0
     cpu_periods: int = 0
     throttled_periods: int = 0
     throttled_ps: int = 0

@@ -13,7 +13,7 @@ class ResourceMetrics(ResultModel):
 
     kind: str
     """`cpu` (one CPU), `node_cpu` (all CPUs of a node), `nic_tx`, `nic_rx`, `switch`, `workers`,
-    `cpu_limit`, `pool` (a task's busiest connection pool) or `queue`."""
+    `threads`, `cpu_limit`, `pool` (a task's busiest connection pool) or `queue`."""
     node: str
     """The node that the resource belongs to."""
     utilization: Estimate

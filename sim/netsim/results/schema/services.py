@@ -30,6 +30,10 @@ class ServiceMetrics(ResultModel):
     latency_s: dict[str, Estimate] = {}
     """The `mean`, `p50`, `p95` and `p99` of the time from a request's arrival at a task to its
     response, including the wait for a worker and the calls to other services."""
+    connections_per_s: Estimate = Estimate()
+    """The new connections per second that all tasks together accepted."""
+    fallbacks_per_s: Estimate = Estimate()
+    """The optional calls per second that failed, so that a request used its fallback."""
     restarts: Estimate = Estimate()
     """The number of times per run that a task exited and was restarted."""
     requests_by_task: dict[str, int] = {}

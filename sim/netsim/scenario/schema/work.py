@@ -135,7 +135,9 @@ class PoolForm(InputForm):
     """How a client uses TCP connections: `new` for one per request, or a keep-alive pool."""
 
     pool: Annotated[int, make_integer_range_parser(1, 1_000_000)] = Field(
-        default=1, description="Maximum number of keep-alive connections in the pool."
+        default=1,
+        description="Maximum number of keep-alive connections. A call opens them on demand. A "
+        "workload stands for many clients and uses all of them in turn, unless it sets `max_idle`.",
     )
     max_idle: Annotated[int, make_integer_range_parser(0, 1_000_000)] | None = Field(
         default=None,
@@ -204,6 +206,18 @@ class ConnectionPolicy:
     tls: bool = False
     congestion: str = "cubic"
     max_idle: int | None = None
+
+    @property
+    def max_kept_connections(self) -> int:
+        """The most connections that stay open between requests."""
+        if self.kind == "new":
+            return 0
+        return self.pool if self.max_idle is None else min(self.pool, self.max_idle)
+
+    @property
+    def max_requests_per_connection(self) -> int | None:
+        """The most requests that one connection serves, or None without a limit."""
+        return self.requests if self.max_kept_connections else 1
 
 
 ConnectionPolicyField = Annotated[ConnectionPolicy, ParsedFromInputForm(PoolForm)]
@@ -315,15 +329,15 @@ def split_url_route_from_target(value: Any) -> Any:
     return {**value, "to": endpoint, "route": f"/{route}"}
 
 
-def _require_target_or_queue_in_schema(schema: dict[str, Any]) -> None:
+def _require_target_queue_or_group_in_schema(schema: dict[str, Any]) -> None:
     del schema["required"]
-    schema["anyOf"] = [{"required": ["to"]}, {"required": ["publish"]}]
+    schema["anyOf"] = [{"required": ["to"]}, {"required": ["publish"]}, {"required": ["calls"]}]
 
 
 class CallSpec(SchemaModel):
-    """A call that a task makes to another service while it handles a request."""
+    """A call that a task makes to another service while it handles a request, or a group."""
 
-    model_config = ConfigDict(json_schema_extra=_require_target_or_queue_in_schema)
+    model_config = ConfigDict(json_schema_extra=_require_target_queue_or_group_in_schema)
 
     to: NonEmptyText = Field(
         description="Service or container to call, such as `db` or `db:5432`. Use `tasks.db` to "
@@ -337,6 +351,11 @@ class CallSpec(SchemaModel):
     share: ZeroToOneFraction = Field(
         default=1.0,
         description="Fraction of requests that make this call, such as `10%` for cache misses.",
+    )
+    calls: tuple["CallSpec", ...] = Field(
+        default=(),
+        description="Makes this entry a group: a request makes all of these calls or none, as on "
+        "a cache miss. The only other key of a group is `share`.",
     )
     discovery: DiscoveryIntervalPs | None = Field(
         default=None,
@@ -399,8 +418,16 @@ class CallSpec(SchemaModel):
         """Expand the YAML shorthands of a call to its full set of keys.
 
         A target such as `to: web/search` is split into `to` and `route`. A call that publishes to a
-        queue gets a placeholder for `to` and a default response size.
+        queue gets a placeholder for `to` and a default response size. A group has no target.
         """
+        if isinstance(value, dict) and "calls" in value:
+            if not value["calls"]:
+                raise make_schema_error("BAD_VALUE", expected="at least one call", at=("calls",))
+            if extra := [key for key in value if key not in ("calls", "share")]:
+                text = f'a group takes only "share" and "calls", but has "{extra[0]}"'
+                help = "move the key to the calls in the group"
+                raise make_schema_error("BAD_VALUE", text, help=help, at=(extra[0],))
+            return {**value, "to": "group"}
         if not isinstance(value, dict) or "publish" not in value:
             return split_url_route_from_target(value)
         if "to" in value or "route" in value:

@@ -27,6 +27,8 @@ def collect_endpoint_records(
     quotas = memory.view_table("cpu_quotas", tables.CpuQuota)[list(_THROTTLING_COUNTERS)].tolist()
     cpu_ps, quota_ids = servers["cpu_ps"].tolist(), servers["quota_id"].tolist()
     requests = resources.get_counter("waits")[servers["counters_id"]].tolist()
+    accepted = servers["accepted_connection_count"].tolist()
+    fallbacks = servers["fallback_count"].tolist()
     pool_utilization = _measure_busiest_pools(memory, len(servers)).tolist()
     records: dict[str, EndpointRecord] = {}
     for name, server in memory.topology.servers.items():
@@ -39,6 +41,8 @@ def collect_endpoint_records(
             cpu_ps[row],
             server.task.spec.resources.limits.cpus,
             pool_utilization[row],
+            accepted[row],
+            fallbacks[row],
             *(() if quota_ids[row] == NULL_ROW_INDEX else quotas[quota_ids[row]]),
         )
     return records

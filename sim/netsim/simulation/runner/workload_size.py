@@ -148,7 +148,7 @@ def _count_connections(model: Model, calls: _EndpointPairTraffic) -> CountsByCos
         )
         or 1
     )
-    is_short_lived = calls.connection.kind == "new" and not calls.is_datagram
+    is_short_lived = not calls.connection.max_kept_connections and not calls.is_datagram
     opened = (
         calls.request_count
         if is_short_lived

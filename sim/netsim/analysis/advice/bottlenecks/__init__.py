@@ -24,6 +24,7 @@ FINDERS = (
     timeouts.find_timeout_bottlenecks,
     timeouts.find_dns_query_loss_bottlenecks,
     timeouts.find_mtu_mismatch_bottlenecks,
+    workers.find_thread_bottlenecks,
     workers.find_worker_pool_bottlenecks,
     workers.find_listen_backlog_bottlenecks,
 )

@@ -72,7 +72,7 @@ class BottleneckCandidate:
     @property
     def is_hardware_resource(self) -> bool:
         """Whether the resource is CPU, memory or bandwidth, as opposed to a pool or a timeout."""
-        return self.cause_code in ("cpu", "cpu_limit", "link", "memory")
+        return self.cause_code in ("cpu", "cpu_limit", "threads", "link", "memory")
 
     @property
     def is_detected_by_errors(self) -> bool:

@@ -4,7 +4,10 @@ from __future__ import annotations
 
 import dataclasses
 import math
-from collections.abc import Iterator
+from collections import Counter
+from collections.abc import Iterator, Sequence
+from functools import reduce
+from itertools import product
 
 from netsim.analysis.advice.bottlenecks.base import (
     SCALE_UP_FACTOR_TO_CONFIRM_BOTTLENECK,
@@ -36,11 +39,15 @@ from netsim.scenario.call_graph import (
 )
 from netsim.scenario.problems import PathTuple
 from netsim.scenario.replace import iter_values_along_key_path
-from netsim.scenario.schema.work import ConnectionPolicy
+from netsim.scenario.schema.work import CallSpec, ConnectionPolicy
 
 MAX_POOL_SIZE = 1_000_000
 # The size of the pool that is proposed instead of a new connection for each request.
 PROPOSED_POOL_SIZE = 200
+# Reusing connections is proposed if accepting them takes this fraction of the CPU time.
+MIN_CONNECT_CPU_FRACTION = 0.1
+# The pool that is proposed for a call that opens connections to an expensive server.
+PROPOSED_IDLE_CONNECTIONS = 20
 PROPOSED_OPEN_FILES = 65_536
 
 
@@ -86,7 +93,7 @@ def find_service_pool_bottlenecks(trial: TrialMeasurements) -> Iterator[Bottlene
             if call.connection.kind != "pool":
                 continue
             task_rps = max(trial.get_task_rps(task.name) for task in tasks)
-            call_rps = task_rps * count_calls_per_request(service, call)
+            call_rps = task_rps * count_calls_per_request(service, call_path)
             callee = resolve_target_to_endpoint(trial.scenario, call.to)
             response_s = max(
                 (
@@ -126,8 +133,53 @@ def _build_pool_bottleneck_candidate(
     )
 
 
+def propose_connection_reuse(
+    trial: TrialMeasurements, tasks: Sequence[Task]
+) -> Iterator[ScenarioChange]:
+    """Propose that callers keep their connections, if accepting them is what loads these tasks."""
+    total_ps, connect_ps = 0, Counter[str]()
+    for task, record in product(tasks, trial.records):
+        if (endpoint := record.endpoints.get(task.endpoint)) and task.name in endpoint.tasks:
+            counters = endpoint.tasks[task.name]
+            total_ps += counters.cpu_ps
+            connect_ps[task.endpoint] += (
+                counters.accepted_connections * task.spec.work.connect_cpu.mean
+            )
+    for callee, cost_ps in connect_ps.most_common(1):
+        if cost_ps <= MIN_CONNECT_CPU_FRACTION * total_ps:
+            return
+        changes = [
+            _propose_keeping_connections((*trial.scenario.get_endpoint_path(name), *path), call)
+            for name, spec in trial.scenario.endpoints.items()
+            for path, call in iter_calls(spec)
+            if resolve_target_to_endpoint(trial.scenario, call.to) == callee
+            and call.connection.max_kept_connections < call.connection.pool
+        ]
+        if changes:
+            fraction = min(1.0, cost_ps / max(1, total_ps))
+            note = message("change.connect_cpu", service=callee, fraction=fraction)
+            yield reduce(ScenarioChange.combine, changes)._replace(notes=(note,))
+
+
+def _propose_keeping_connections(path: PathTuple, call: CallSpec) -> ScenarioChange:
+    """Propose a pool for a call that has none, or else a higher `max_idle`."""
+    old, client = call.connection, str(path[1])
+    if old.max_idle is None:
+        new = dataclasses.replace(old, kind="pool", pool=PROPOSED_IDLE_CONNECTIONS, requests=None)
+        step = message("change.reuse_connections", client=client, callee=call.to, size=new.pool)
+    else:
+        idle = min(old.pool, max(PROPOSED_IDLE_CONNECTIONS, 4 * old.max_idle))
+        new = dataclasses.replace(old, max_idle=idle)
+        step = message("change.max_idle", client=client, callee=call.to, old=old.max_idle, new=idle)
+    return ScenarioChange.from_keys_and_value(
+        [(*path, "connection")], new, step, _format_pool_as_yaml(new)
+    )
+
+
 def _format_pool_as_yaml(pool: ConnectionPolicy) -> str:
     entries = [f"pool: {pool.pool}"]
+    if pool.max_idle is not None:
+        entries.append(f"max_idle: {pool.max_idle}")
     if pool.requests is not None:
         entries.append(f"requests: {pool.requests}")
     if pool.idle is not None:

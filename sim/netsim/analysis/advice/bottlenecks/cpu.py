@@ -13,6 +13,7 @@ from netsim.analysis.advice.bottlenecks.base import (
     BottleneckCandidate,
     TrialMeasurements,
 )
+from netsim.analysis.advice.bottlenecks.connections import propose_connection_reuse
 from netsim.analysis.advice.change import ScenarioChange, round_up_to_odd
 from netsim.core.messages import message
 from netsim.core.time_units import PS_PER_S
@@ -91,7 +92,9 @@ def _build_node_cpu_bottleneck(
         service=background_service or top_service,
         is_background=background_service is not None,
     )
+    tasks = [task for task in trial.model.tasks.values() if task.node.name == node.name]
     changes = [
+        *propose_connection_reuse(trial, tasks),
         *(
             _propose_cpu_limit_for_noisy_neighbor(trial, node, background_service)
             if background_service
@@ -235,6 +238,6 @@ def find_cpu_limit_bottlenecks(trial: TrialMeasurements) -> Iterator[BottleneckC
             message("bottleneck.cpu_limit", service=name, replicas=len(tasks), cpus=cpus),
             demand,
             {path: None},
-            changes,
+            [*propose_connection_reuse(trial, tasks), *changes],
             is_throttling=is_throttling,
         )

@@ -50,7 +50,7 @@ def find_timeout_bottlenecks(trial: TrialMeasurements) -> Iterator[BottleneckCan
     if has_errors(trial, "timeout", "refused", "reset"):
         for name, service in trial.scenario.services.items():
             for call_path, call in iter_calls(service):
-                if call.timeout is not None:
+                if call.timeout is not None and not call.optional:
                     path = ("services", name, *call_path, "timeout")
                     yield _build_timeout_bottleneck_candidate(path, call.timeout, call.to)
 

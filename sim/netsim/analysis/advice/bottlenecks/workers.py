@@ -1,4 +1,4 @@
-"""Bottleneck candidates: the worker pools and listen backlogs of services."""
+"""Bottleneck candidates: the worker pools, threads and listen backlogs of services."""
 
 from __future__ import annotations
 
@@ -10,10 +10,11 @@ from netsim.analysis.advice.bottlenecks.base import (
     BottleneckCandidate,
     TrialMeasurements,
 )
+from netsim.analysis.advice.bottlenecks.connections import propose_connection_reuse
 from netsim.analysis.advice.change import ScenarioChange
 from netsim.core.messages import message
 from netsim.scenario.call_graph import get_endpoint_spec
-from netsim.scenario.problems import PathTuple
+from netsim.scenario.problems import PathTuple, format_key_path
 from netsim.scenario.schema.work import UNLIMITED_WORKERS
 
 MAX_WORKERS_PER_TASK = 100_000
@@ -65,11 +66,63 @@ def _propose_more_workers(
     new = min(MAX_WORKERS_PER_TASK, math.ceil(workers * max(scale, 2.0)))
     step = message("change.workers", service=name, old=workers, new=new)
     yield ScenarioChange.from_keys_and_value([path], new, step)
+    yield from _propose_more_replicas(trial, name, scale)
+
+
+def _propose_more_replicas(
+    trial: TrialMeasurements, name: str, scale: float
+) -> Iterator[ScenarioChange]:
     service = trial.scenario.services.get(name)
     if service is not None and service.mode != "global":
         replicas = max(service.replicas + 1, math.ceil(service.replicas * scale))
         step = message("change.replicas", service=name, old=service.replicas, new=replicas)
         yield ScenarioChange.from_keys_and_value([("services", name, "replicas")], replicas, step)
+
+
+def find_thread_bottlenecks(trial: TrialMeasurements) -> Iterator[BottleneckCandidate]:
+    """Yield a bottleneck candidate for each service or container that sets `work.threads`.
+
+    Such a task cannot use further cores, so the changes are more processes and more replicas.
+    """
+    for name, spec in trial.scenario.endpoints.items():
+        tasks, threads = trial.model.tasks_of(name), spec.work.threads
+        pools = (f"{task.name}/threads" for task in tasks)
+        utilization = max(map(trial.metrics.resources.get_utilization, pools), default=0.0)
+        if threads is None or not utilization:
+            continue
+        scale = trial.compute_scale_up_factor(utilization)
+        yield BottleneckCandidate(
+            "threads",
+            name,
+            message("bottleneck.threads", service=name, threads=threads),
+            utilization,
+            _multiply_processes(
+                trial, name, threads, SCALE_UP_FACTOR_TO_CONFIRM_BOTTLENECK
+            ).values_by_key_path,
+            [
+                *propose_connection_reuse(trial, tasks),
+                *_propose_more_replicas(trial, name, scale),
+                _multiply_processes(trial, name, threads, scale),
+            ],
+        )
+
+
+def _multiply_processes(
+    trial: TrialMeasurements, name: str, threads: int, scale: float
+) -> ScenarioChange:
+    """Return the change to about `scale` times as many processes, each with its own workers."""
+    path = trial.scenario.get_endpoint_path(name)
+    workers = trial.scenario.endpoints[name].work.workers
+    new = min(MAX_WORKERS_PER_TASK, max(threads + 1, math.ceil(threads * scale)))
+    values: dict[PathTuple, int] = {(*path, "work", "threads"): new}
+    if workers < UNLIMITED_WORKERS:
+        values[(*path, "work", "workers")] = min(MAX_WORKERS_PER_TASK, -(-workers * new // threads))
+    return ScenarioChange(
+        values,
+        {format_key_path(key): str(value) for key, value in values.items()},
+        (message("change.processes", service=name, old=threads, new=new),),
+        (message("change.processes_need_support"),),
+    )
 
 
 def find_listen_backlog_bottlenecks(trial: TrialMeasurements) -> Iterator[BottleneckCandidate]:

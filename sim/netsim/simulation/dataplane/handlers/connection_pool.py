@@ -18,7 +18,13 @@ from netsim.simulation.dataplane.handlers.primitives import (
 )
 from netsim.simulation.dataplane.handlers.tcp_send import close_connection, close_gracefully
 from netsim.simulation.dataplane.keys import DerivedRandomKeyTag, derive_key
-from netsim.simulation.dataplane.tables import POOL_ROUND_ROBIN, PoolSlot, RequestAttempt, RunState
+from netsim.simulation.dataplane.tables import (
+    POOL_ON_DEMAND,
+    POOL_ROUND_ROBIN,
+    PoolSlot,
+    RequestAttempt,
+    RunState,
+)
 
 
 def acquire_slot(run: RunState, client_id: int, attempt_id: int) -> None:
@@ -28,24 +34,23 @@ def acquire_slot(run: RunState, client_id: int, attempt_id: int) -> None:
     """
     client = run.clients[client_id]
     pool_mode, is_pool_full = client.pool_mode, client.pool_slot_count >= client.max_connections
-    if pool_mode and is_pool_full and client.first_free_slot_id == NULL_ROW_INDEX:
-        run.attempts[attempt_id].reference_count += 1
-        append_queue_entry(run, client.waiting_attempts, attempt_id)
-        return
     if client.first_free_slot_id != NULL_ROW_INDEX and (
         is_pool_full or pool_mode != POOL_ROUND_ROBIN
     ):
         slot_id = client.first_free_slot_id
         client.first_free_slot_id = run.pool_slots[slot_id].next_free_id
-        push_operation(run, Opcode.SEND_OR_CONNECT_ON_POOL_SLOT, attempt_id, slot_id)
+        client.idle_connection_count -= pool_mode == POOL_ON_DEMAND
+    elif client.first_empty_slot_id != NULL_ROW_INDEX:
+        slot_id = client.first_empty_slot_id
+        client.first_empty_slot_id = run.pool_slots[slot_id].next_free_id
+    elif pool_mode and is_pool_full:
+        run.attempts[attempt_id].reference_count += 1
+        append_queue_entry(run, client.waiting_attempts, attempt_id)
         return
-    client.pool_slot_count += 1
-    push_operation(
-        run,
-        Opcode.SEND_OR_CONNECT_ON_POOL_SLOT,
-        attempt_id,
-        create_slot(run, client_id, client.pool_slot_count),
-    )
+    else:
+        client.pool_slot_count += 1
+        slot_id = create_slot(run, client_id, client.pool_slot_count)
+    push_operation(run, Opcode.SEND_OR_CONNECT_ON_POOL_SLOT, attempt_id, slot_id)
 
 
 def create_client_thread(run: RunState, client_id: int) -> int:
@@ -168,6 +173,23 @@ def hand_over_or_free_pool_slot(
             )
             return
         release_attempt(run, attempt_id)
+    free_pool_slot(run, client_id, slot_id)
+
+
+def free_pool_slot(run: RunState, client_id: int, slot_id: int) -> None:
+    """Keep a slot for a later request, and close its connection if too many are idle."""
+    client, slot = run.clients[client_id], run.pool_slots[slot_id]
+    if client.pool_mode == POOL_ON_DEMAND:
+        if (
+            slot.connection_id != NULL_ROW_INDEX
+            and client.idle_connection_count >= client.max_idle_connections
+        ):
+            close_gracefully(run, slot.connection_id)
+            clear_slot_connection(run, slot)
+        if slot.connection_id == NULL_ROW_INDEX:
+            slot.next_free_id, client.first_empty_slot_id = client.first_empty_slot_id, slot_id
+            return
+        client.idle_connection_count += 1
     slot.next_free_id = NULL_ROW_INDEX
     if client.first_free_slot_id == NULL_ROW_INDEX:
         client.first_free_slot_id = slot_id

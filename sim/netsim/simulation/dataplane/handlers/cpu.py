@@ -13,13 +13,18 @@ the event as stale.
 from netsim.core.jit.compiled import always_inline, entry_point
 from netsim.core.jit.records import NULL_ROW_INDEX
 from netsim.network.linux.cpu_speed import (
-    CPU_QUOTA_PERIOD_PS,
-    CPU_QUOTA_SLICE_PS,
     MILLION,
     compute_smt_slowdown_ppm,
 )
-from netsim.simulation.dataplane.handlers import eevdf, primitives, run_queue
+from netsim.simulation.dataplane.handlers import (
+    cpu_quota,
+    eevdf,
+    primitives,
+    run_queue,
+    thread_limit,
+)
 from netsim.simulation.dataplane.handlers.attempt import get_blocked_caller_thread_id
+from netsim.simulation.dataplane.handlers.cancellation import limit_turn_or_cancel_work_ps
 from netsim.simulation.dataplane.handlers.opcodes import FIRST_REQUEST_ATTEMPT_OPCODE, Opcode
 from netsim.simulation.dataplane.keys import (
     DerivedRandomKeyTag,
@@ -30,14 +35,11 @@ from netsim.simulation.dataplane.tables import (
     NEVER,
     UNSET,
     CpuCore,
-    CpuQuota,
-    CpuThread,
     RunState,
     has_exited,
 )
 
 MAX_SOFTIRQ_TIME_PS = 2 * 10**9  # MAX_SOFTIRQ_TIME in kernel/softirq.c: 2 ms.
-CORE_MASK_BITS = 62  # Cores that are this far apart share a bit in a mask.
 
 
 def add_softirq_work(run: RunState, node_id: int, core_index: int, cost_ps: int) -> int:
@@ -124,13 +126,38 @@ def start_cpu_work(
         return
     primitives.retain_operation_attempt_or_transfer(run, op, operated_on_row_id)
     thread = run.threads[thread_id]
-    cost_ps = compute_duration_with_steal_and_smt_ps(run, thread.node_id, cost_ps)
     thread.remaining_ps = cost_ps
-    thread.work_ps = cost_ps
     thread.work_started_ps = run.now_ps
     thread.completion_opcode = op
     thread.completion_operated_on_row_id = operated_on_row_id
     thread.completion_operand = operand
+    if not thread_limit.applies_to(run, thread) or thread_limit.admit_or_enqueue(run, thread_id):
+        wake_thread(run, thread_id)
+
+
+def start_waiting_threads(run: RunState, server_id: int) -> None:
+    """Start the work that waits for a task's `work.threads`, or discard it if the task exited."""
+    server = run.servers[server_id]
+    is_dead = has_exited(server.process_epoch)
+    while server.waiting_threads.head != NULL_ROW_INDEX and (
+        is_dead or server.busy_thread_count < server.max_threads
+    ):
+        thread_id = run_queue.pop_thread(run, server.waiting_threads)
+        thread_limit.admit(run, run.threads[thread_id])
+        if is_dead:
+            discard_cpu_work(run, thread_id)
+        else:
+            wake_thread(run, thread_id)
+
+
+@always_inline
+def wake_thread(run: RunState, thread_id: int) -> None:
+    """Hand a thread with new work to the scheduler of its node."""
+    thread = run.threads[thread_id]
+    thread.work_ps = compute_duration_with_steal_and_smt_ps(
+        run, thread.node_id, thread.remaining_ps
+    )
+    thread.remaining_ps = thread.work_ps
     if try_keep_thread_on_core(run, thread_id):
         return
     if thread.core_index >= 0:
@@ -138,7 +165,7 @@ def start_cpu_work(
         eevdf.decay_negative_lag(
             previous_core, thread, eevdf.compute_cpu_time_since_dispatch_ps(run, previous_core)
         )
-    if op == Opcode.BACKGROUND_WORK_DONE:
+    if thread.completion_opcode == Opcode.BACKGROUND_WORK_DONE:
         wake_thread_on_core(
             run, thread_id, run_queue.choose_core_for_background_thread(run, thread.node_id)
         )
@@ -158,37 +185,6 @@ def wake_thread_on_core(run: RunState, thread_id: int, core_index: int) -> None:
     enqueue_thread(run, core_id, thread_id)
 
 
-def refund_unused_cpu_quota(run: RunState, thread: CpuThread, unused_ps: int) -> None:
-    """Return unused CPU time to the quota of a thread's task."""
-    if thread.quota_id != NULL_ROW_INDEX:
-        run.cpu_quotas[thread.quota_id].remaining_ps += unused_ps
-
-
-def start_quota_period(run: RunState, quota: CpuQuota, period_index: int) -> None:
-    """Refill a task's CPU quota when it first runs in a period, and count the period.
-
-    The kernel's period timer stops only after a whole idle period, which nr_periods also counts
-    (do_sched_cfs_period_timer in kernel/sched/fair.c).
-    """
-    if primitives.is_in_measured_period(run):
-        quota.active_period_count += 1 if period_index == quota.period_index + 1 else 2
-    quota.period_index = period_index
-    quota.remaining_ps = quota.budget_ps
-    quota.throttled_core_mask = 0
-
-
-def record_throttling(run: RunState, quota: CpuQuota, core_index: int) -> None:
-    """Count that a task is throttled on a core for the rest of the period.
-
-    The kernel adds up the throttled time of each core, however many threads wait there.
-    """
-    core_bit = 1 << (core_index % CORE_MASK_BITS)
-    if primitives.is_in_measured_period(run) and quota.throttled_core_mask & core_bit == 0:
-        quota.throttled_period_count += quota.throttled_core_mask == 0
-        quota.throttled_ps += (quota.period_index + 1) * CPU_QUOTA_PERIOD_PS - run.now_ps
-        quota.throttled_core_mask |= core_bit
-
-
 def try_keep_thread_on_core(run: RunState, thread_id: int) -> bool:
     """Let a thread keep its core if it gets new work at the instant that its last work ends.
 
@@ -203,7 +199,7 @@ def try_keep_thread_on_core(run: RunState, thread_id: int) -> bool:
     if core.last_finished_thread_id != thread_id or core.last_thread_finished_at_ps != run.now_ps:
         return False
     if core.running_thread_id != NULL_ROW_INDEX:
-        refund_unused_cpu_quota(
+        cpu_quota.refund_unused_cpu_quota(
             run, run.threads[core.running_thread_id], core.running_thread_allotted_cpu_ps
         )
         eevdf.enqueue_before_equal_deadlines(run, core, core.running_thread_id)
@@ -214,24 +210,41 @@ def try_keep_thread_on_core(run: RunState, thread_id: int) -> bool:
     return True
 
 
-def unthrottle_thread(run: RunState, core_id: int, thread_id: int) -> None:
-    """Requeue a throttled thread at the start of a quota period, unless its task has exited."""
-    server_id = run.threads[thread_id].server_id
-    if server_id != NULL_ROW_INDEX and has_exited(run.servers[server_id].process_epoch):
-        primitives.record_drop(run, run.cores[core_id].counters_id)
-        discard_cpu_work(run, thread_id)
-    else:
+def unthrottle_task(run: RunState, server_id: int) -> None:
+    """Requeue a task's throttled threads at the start of a quota period, unless it has exited.
+
+    The threads keep their order. One whose core already has its share of the node's threads moves
+    to the least loaded core, as Linux's load balancer would move it.
+    """
+    server = run.servers[server_id]
+    quota, node_id = run.cpu_quotas[server.quota_id], server.node_id
+    count, quota.throttled_thread_count = quota.throttled_thread_count, 0
+    threads_per_core = run_queue.compute_even_share_of_threads(run, node_id, count)
+    for _ in range(count):  # A thread that is throttled again joins the end of the queue.
+        thread_id = run_queue.pop_thread(run, quota.throttled_threads)
+        thread = run.threads[thread_id]
+        core_id = run_queue.get_core_id(run, node_id, thread.core_index)
         core = run.cores[core_id]
-        eevdf.decay_negative_lag(
-            core, run.threads[thread_id], eevdf.compute_cpu_time_since_dispatch_ps(run, core)
-        )
-        enqueue_thread(run, core_id, thread_id)
+        if has_exited(server.process_epoch):
+            primitives.record_drop(run, core.counters_id)
+            discard_cpu_work(run, thread_id)
+        elif (
+            core.runnable_count < threads_per_core
+            or thread.completion_opcode == Opcode.BACKGROUND_WORK_DONE
+        ):
+            enqueue_thread(run, core_id, thread_id)
+        else:
+            run.resources[core.counters_id].served_count += 1
+            wake_thread_on_core(run, thread_id, run_queue.choose_core(run, node_id, NULL_ROW_INDEX))
+    start_waiting_threads(run, server_id)
 
 
 def discard_cpu_work(run: RunState, thread_id: int) -> None:
     """Discard a thread's unfinished CPU work, and release the object that the work was for."""
     thread = run.threads[thread_id]
     thread.remaining_ps = 0
+    if thread_limit.applies_to(run, thread):
+        thread_limit.drop(run, thread)
     op, operated_on_row_id = thread.completion_opcode, thread.completion_operated_on_row_id
     if op in (
         Opcode.SERVER_TLS_DONE,
@@ -303,6 +316,8 @@ def kill_threads(run: RunState, node_id: int, server_id: int) -> None:
             core.softirq_until_ps = -NEVER
         elif core.running_thread_id == NULL_ROW_INDEX:
             run_next_thread(run, core_id)
+    if server_id != NULL_ROW_INDEX:
+        start_waiting_threads(run, server_id)
 
 
 def enqueue_thread(run: RunState, core_id: int, thread_id: int) -> None:
@@ -338,7 +353,7 @@ def preempt_running_thread(run: RunState, core: CpuCore, ran_ps: int) -> None:
     """Interrupt a core's running thread after `ran_ps` of CPU time, and put it in the run queue."""
     thread_id, now_ps = core.running_thread_id, run.now_ps
     primitives.record_busy_time(run, core.counters_id, now_ps - ran_ps, now_ps)
-    refund_unused_cpu_quota(
+    cpu_quota.refund_unused_cpu_quota(
         run, run.threads[thread_id], core.running_thread_allotted_cpu_ps - ran_ps
     )
     core.running_thread_allotted_cpu_ps = ran_ps
@@ -377,7 +392,7 @@ def stop_running_thread_at_slice_end(run: RunState, core_id: int, ran_ps: int) -
     cut_ps = core.running_thread_allotted_cpu_ps - turn_ps
     core.running_thread_allotted_cpu_ps = turn_ps
     core.running_thread_stop_at_ps -= cut_ps
-    refund_unused_cpu_quota(run, thread, cut_ps)
+    cpu_quota.refund_unused_cpu_quota(run, thread, cut_ps)
     core.thread_stop_event_generation += 1
     schedule_running_thread_stop(run, core_id)
 
@@ -397,33 +412,23 @@ def run_next_thread(run: RunState, core_id: int, thread_id: int = NULL_ROW_INDEX
         thread = run.threads[thread_id]
         eevdf.dequeue_thread(run, core, thread_id)
         running_thread_allotted_cpu_ps = thread.remaining_ps
+        if (
+            thread.completion_opcode == Opcode.APP_WORK_DONE
+            and run.servers[thread.server_id].cancels_on_disconnect
+        ):
+            running_thread_allotted_cpu_ps = limit_turn_or_cancel_work_ps(run, thread)
         if core.runnable_count > 1:
             running_thread_allotted_cpu_ps = min(
                 running_thread_allotted_cpu_ps, thread.deadline_ps - thread.vruntime_ps
             )
         if thread.quota_id != NULL_ROW_INDEX:
-            quota, period = run.cpu_quotas[thread.quota_id], now_ps // CPU_QUOTA_PERIOD_PS
-            if period != quota.period_index:
-                start_quota_period(run, quota, period)
-            running_thread_allotted_cpu_ps = min(
-                running_thread_allotted_cpu_ps, quota.remaining_ps, CPU_QUOTA_SLICE_PS
+            running_thread_allotted_cpu_ps = cpu_quota.take_cpu_quota_ps(
+                run, run.cpu_quotas[thread.quota_id], running_thread_allotted_cpu_ps
             )
-            if running_thread_allotted_cpu_ps <= 0:
-                record_throttling(run, quota, thread.core_index)
-                eevdf.put_to_sleep(core, thread)
-                key = derive_key(thread.entity_key, DerivedRandomKeyTag.THROTTLE, thread.core_index)
-                primitives.schedule_event(
-                    run,
-                    (period + 1) * CPU_QUOTA_PERIOD_PS,
-                    SimultaneousEventPriority.FINISH,
-                    key,
-                    Opcode.UNTHROTTLE_THREAD,
-                    core_id,
-                    thread_id,
-                )
+            if running_thread_allotted_cpu_ps == 0:
+                cpu_quota.throttle_thread(run, core, thread_id)
                 thread_id = NULL_ROW_INDEX
                 continue
-            quota.remaining_ps -= running_thread_allotted_cpu_ps
         core.running_thread_id = thread_id
         core.no_preempt_until_vruntime_ps = thread.deadline_ps
         core.running_thread_allotted_cpu_ps = running_thread_allotted_cpu_ps
@@ -505,6 +510,8 @@ def handle_running_thread_stop(
     primitives.record_queueing_delay(run, counters_id, started_ps, wait_ps)
     run.resources[counters_id].served_count += 1
     run.handled_resource_event_count += 1
+    if thread_limit.applies_to(run, thread):
+        thread_limit.release(run, thread)
     if thread.completion_opcode >= FIRST_REQUEST_ATTEMPT_OPCODE:
         end_attempt_with_deferred_outcome(run, thread.completion_operated_on_row_id, thread_id)
     elif thread.completion_opcode == Opcode.SKB_WRITE_DONE:

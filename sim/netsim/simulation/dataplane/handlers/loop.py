@@ -25,7 +25,11 @@ from netsim.simulation.dataplane.handlers.connect import (
     send_or_connect_on_pool_slot,
 )
 from netsim.simulation.dataplane.handlers.connection_pool import hand_over_or_free_pool_slot
-from netsim.simulation.dataplane.handlers.cpu import handle_running_thread_stop, unthrottle_thread
+from netsim.simulation.dataplane.handlers.cpu import (
+    handle_running_thread_stop,
+    start_waiting_threads,
+    unthrottle_task,
+)
 from netsim.simulation.dataplane.handlers.dns import (
     schedule_dns_answer_arrival,
     start_dns_server_cpu_work,
@@ -302,8 +306,10 @@ def dispatch_rare_op(
         messages.handle_dropped_skb(run, skb_id=operated_on_row_id, cause=DropCause.SILENT)
     elif op in (Opcode.BACKGROUND_WORK_DONE, Opcode.DOCKERD_WORK_DONE):
         free_row(run, run.threads, operated_on_row_id)
-    elif op == Opcode.UNTHROTTLE_THREAD:
-        unthrottle_thread(run, core_id=operated_on_row_id, thread_id=first_operand)
+    elif op == Opcode.UNTHROTTLE_TASK:
+        unthrottle_task(run, server_id=operated_on_row_id)
+    elif op == Opcode.START_WAITING_THREADS:
+        start_waiting_threads(run, server_id=operated_on_row_id)
     elif op == Opcode.START_CLOSED_LOOP_REQUEST:
         start_closed_loop_user_request(
             run, operated_on_row_id, user_index=first_operand, index=second_operand
@@ -489,8 +495,8 @@ def run_events_until(
 def count_free_event_rows(run: RunState) -> int:
     """Return how many more events fit in the event table.
 
-    If any task has a CPU limit, one place is reserved for each thread, because throttling a thread
-    needs an event.
+    If any task has a CPU limit, one place is reserved for each thread, because each thread that is
+    unthrottled can need an event.
     """
     throttled_count = run.threads.rows - run.threads.left if run.cpu_quotas.rows > 0 else 0
     return run.events.left - throttled_count

@@ -17,7 +17,8 @@ class Opcode:
         SEND_STREAM_PACKET,  # packet stream; packet number
         RUNNING_THREAD_STOP,  # core; turn number
         SKB_DELIVERED,  # skb
-        UNTHROTTLE_THREAD,  # core; thread ID
+        UNTHROTTLE_TASK,  # server
+        START_WAITING_THREADS,  # server
         REQUEST_ARRIVAL,  # workload; request index, version of its rate profile
         START_AWAITED_REQUEST,  # workload; request index
         START_CLOSED_LOOP_REQUEST,  # workload; user index, request index
@@ -68,7 +69,7 @@ class Opcode:
         DNS_RESOLVED,
         SEND_DATAGRAM,
         DATAGRAM_SEND_DONE,  # route ID
-    ) = range(54)
+    ) = range(55)
 
 
 #: The loop handles the opcodes up to this one directly, because they are the most frequent.

@@ -182,9 +182,12 @@ def reschedule_skbs(run: RunState, node_id: int, link_id: int, time_factor: floa
                     run.rate_change_count,
                 )
                 event.opcode = Opcode.NO_OP
-        # The thread is throttled by its quota.
-        elif event.opcode == Opcode.UNTHROTTLE_THREAD and node_id != NULL_ROW_INDEX:
-            rescale_thread_work(run, event.first_operand, node_id, time_factor)
+        elif event.opcode == Opcode.UNTHROTTLE_TASK and node_id != NULL_ROW_INDEX:
+            quota = run.cpu_quotas[run.servers[event.operated_on_row_id].quota_id]
+            thread_id = quota.throttled_threads.head
+            while thread_id != NULL_ROW_INDEX:
+                rescale_thread_work(run, thread_id, node_id, time_factor)
+                thread_id = run.threads[thread_id].next_waiting_thread_id
 
 
 def compute_wire_delay_after_node_or_link_ps(

@@ -15,6 +15,7 @@ from netsim.simulation.dataplane.handlers.attempt import (
     get_client,
     has_server_exited,
 )
+from netsim.simulation.dataplane.handlers.cancellation import cancel_if_client_left
 from netsim.simulation.dataplane.handlers.connection_pool import (
     acquire_slot,
     return_attempt_slot_to_pool,
@@ -432,9 +433,13 @@ def resume_calling_attempt(run: RunState, request_id: int, outcome: int) -> None
     attempt_id, attempt = request.parent_attempt_id, run.attempts[request.parent_attempt_id]
     if has_server_exited(run, attempt_id):
         return
-    if outcome != RequestOutcome.COMPLETED:
-        attempt.downstream_calls_outcome = outcome
     client = run.clients[request.client_id]
+    has_failed = outcome != RequestOutcome.COMPLETED
+    if has_failed and client.is_optional_call:
+        run.servers[client.server_id].fallback_count += primitives.is_in_measured_period(run)
+        has_failed = False
+    if has_failed:
+        attempt.downstream_calls_outcome = outcome
     if client.is_parallel_call:
         attempt.pending_call_count -= 1
         if attempt.pending_call_count != 0:
@@ -442,7 +447,7 @@ def resume_calling_attempt(run: RunState, request_id: int, outcome: int) -> None
     merge_attempt_breakdown(
         run, attempt_id, run.request_breakdowns[request_id], LatencyComponent.QUEUE_OTHER
     )
-    if not client.is_parallel_call and outcome != RequestOutcome.COMPLETED:
+    if not client.is_parallel_call and (has_failed or cancel_if_client_left(run, attempt_id)):
         primitives.push_operation(run, Opcode.DOWNSTREAM_CALLS_FINISHED, attempt_id)
     elif (
         not client.is_parallel_call and request.call_repetition_index + 1 < client.calls_per_request

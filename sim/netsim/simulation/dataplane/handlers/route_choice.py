@@ -1,4 +1,4 @@
-"""The decisions that differ between requests: application route, optional calls and backend.
+"""The decisions that differ between requests: application route, conditional calls and backend.
 
 Each draw depends only on the request's key, so variants of a scenario see the same requests. This
 module is compiled only for scenarios that need it; see `lazy_units`.
@@ -29,7 +29,7 @@ from netsim.simulation.dataplane.tables import (
 )
 
 APP_ROUTE_RANDOM_KEY = hash_name("route")
-OPTIONAL_CALL_RANDOM_KEY = hash_name("share")
+CALL_SHARE_RANDOM_KEY = hash_name("share")
 NEAREST_ADDRESS_RANDOM_KEY = hash_name("nearest address")
 INVERSE_GOLDEN_RATIO = 0.6180339887498949
 
@@ -190,8 +190,24 @@ def select_nearest_address(run: RunState, attempt_id: int, default_index: int) -
     return default_index
 
 
+def draw_whether_call_is_made(run: RunState, key: int, client: ClientRow) -> bool:
+    """Draw whether a request meets the `share` of a call and that of each group around it.
+
+    The calls of a group repeat the same draw for it, so they agree.
+    """
+    if run.uses_quasi_random_draws:
+        client.quasi_random_call_counter += 1
+        return get_quasi_random_int(client.quasi_random_call_counter) < client.call_probability
+    for number in range(client.call_condition_count):
+        offset = client.call_condition_list_offset + 2 * number
+        steps = draw_uniform_int(run, key, CALL_SHARE_RANDOM_KEY, run.int_lists[offset])
+        if steps >= run.int_lists[offset + 1]:
+            return False
+    return True
+
+
 def decide_conditional_call(run: RunState, attempt_id: int, call_index: int) -> bool:
-    """Draw whether a request makes an optional call, and start it if it is asynchronous.
+    """Draw whether a request makes a conditional call, and start it if it is asynchronous.
 
     Returns:
         True if the call is made and the request must wait for its response.
@@ -199,13 +215,8 @@ def decide_conditional_call(run: RunState, attempt_id: int, call_index: int) -> 
     attempt = run.attempts[attempt_id]
     client_id = get_url_route_work(run, attempt_id).first_downstream_call_client_id + call_index
     client = run.clients[client_id]
-    if client.call_probability < PROBABILITY_FIXED_POINT_SCALE:
-        steps = draw_uniform_int(run, attempt.entity_key, OPTIONAL_CALL_RANDOM_KEY, call_index)
-        if run.uses_quasi_random_draws:
-            client.quasi_random_call_counter += 1
-            steps = get_quasi_random_int(client.quasi_random_call_counter)
-        if steps >= client.call_probability:
-            return False
+    if not draw_whether_call_is_made(run, attempt.entity_key, client):
+        return False
     if not client.is_async:
         return True
     if run.max_call_depth and attempt.call_depth + 1 >= run.max_call_depth:

@@ -1,6 +1,6 @@
 """Locates cores, measures their load, and chooses the core for a waking thread."""
 
-from netsim.core.jit.records import NULL_ROW_INDEX
+from netsim.core.jit.records import NULL_ROW_INDEX, LinkedQueueHeadAndTail
 from netsim.simulation.dataplane.handlers.opcodes import Opcode
 from netsim.simulation.dataplane.tables import NEVER, CpuCore, RunState
 
@@ -80,6 +80,39 @@ def choose_core_for_background_thread(run: RunState, node_id: int) -> int:
         if count < fewest or (count == fewest and length < shortest):
             best, fewest, shortest = core_index, count, length
     return best
+
+
+def compute_even_share_of_threads(run: RunState, node_id: int, waking_count: int) -> int:
+    """Return the most threads that a core has if a node's threads are spread evenly."""
+    core_count, total = run.nodes[node_id].core_count, waking_count
+    for core_index in range(core_count):
+        total += get_core(run, node_id, core_index).runnable_count
+    return -(-total // core_count)
+
+
+def append_thread(run: RunState, queue: LinkedQueueHeadAndTail, thread_id: int) -> None:
+    """Add a thread that is on no core to the end of a queue."""
+    run.threads[thread_id].next_waiting_thread_id = NULL_ROW_INDEX
+    if queue.head == NULL_ROW_INDEX:
+        queue.head = thread_id
+    else:
+        run.threads[queue.tail].next_waiting_thread_id = thread_id
+    queue.tail = thread_id
+
+
+def prepend_thread(run: RunState, queue: LinkedQueueHeadAndTail, thread_id: int) -> None:
+    """Add a thread that is on no core to the front of a queue."""
+    run.threads[thread_id].next_waiting_thread_id = queue.head
+    if queue.head == NULL_ROW_INDEX:
+        queue.tail = thread_id
+    queue.head = thread_id
+
+
+def pop_thread(run: RunState, queue: LinkedQueueHeadAndTail) -> int:
+    """Remove the first thread of a nonempty queue, and return its ID."""
+    thread_id = queue.head
+    queue.head = run.threads[thread_id].next_waiting_thread_id
+    return thread_id
 
 
 def record_cpu_usage(run: RunState, core: CpuCore, thread_id: int, cpu_ps: int) -> None:

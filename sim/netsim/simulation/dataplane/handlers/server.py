@@ -11,6 +11,10 @@ from netsim.simulation.dataplane.handlers.attempt import (
     get_server_id,
     has_server_exited,
 )
+from netsim.simulation.dataplane.handlers.cancellation import (
+    cancel_if_client_left,
+    shorten_wait_to_client_timeout_ps,
+)
 from netsim.simulation.dataplane.handlers.cpu import create_thread, start_cpu_work
 from netsim.simulation.dataplane.handlers.latency_breakdown import (
     add_cpu_cost_to_breakdown,
@@ -29,6 +33,7 @@ from netsim.simulation.dataplane.keys import (
     DerivedRandomKeyTag,
     SimultaneousEventPriority,
     derive_key,
+    hash_name,
 )
 from netsim.simulation.dataplane.tables import (
     NEVER,
@@ -37,6 +42,8 @@ from netsim.simulation.dataplane.tables import (
     UrlRouteHandlerWork,
     has_exited,
 )
+
+CONNECT_CPU_RANDOM_KEY = hash_name("connect")
 
 
 def acquire_worker(run: RunState, attempt_id: int, op: int) -> None:
@@ -139,6 +146,15 @@ def start_request_processing(run: RunState, attempt_id: int, worker_id: int) -> 
         cost_ps = add_cpu_cost_to_breakdown(
             run, attempt_id, LatencyComponent.TCP_SOCKET, run.nodes[server.node_id].accept_cpu_ps
         )
+        server.accepted_connection_count += primitives.is_in_measured_period(run)
+        connect_ps = draw_duration_ps(
+            run,
+            server.connect_cpu_distribution,
+            server.connect_cpu_parameters_offset,
+            attempt.entity_key,
+            CONNECT_CPU_RANDOM_KEY,
+        )
+        cost_ps += add_cpu_cost_to_breakdown(run, attempt_id, LatencyComponent.APP_WORK, connect_ps)
     route_set = run.route_sets[
         attempt.route_set_id if attempt.kind == AttemptKind.DATAGRAM else conn.route_set_id
     ]
@@ -152,7 +168,8 @@ def start_request_processing(run: RunState, attempt_id: int, worker_id: int) -> 
         attempt.entity_key,
         server.cpu_time_random_key,
     )
-    cost_ps += add_cpu_cost_to_breakdown(run, attempt_id, LatencyComponent.APP_WORK, work_ps)
+    if not cancel_if_client_left(run, attempt_id):
+        cost_ps += add_cpu_cost_to_breakdown(run, attempt_id, LatencyComponent.APP_WORK, work_ps)
     if client.uses_tls:
         cost_ps += compute_and_record_tls_cpu_ps(
             run, attempt_id, server.node_id, client.request_bytes + client.response_bytes
@@ -172,6 +189,8 @@ def start_app_non_cpu_wait(run: RunState, attempt_id: int) -> None:
         attempt.entity_key,
         server.wait_time_random_key,
     )
+    if server.cancels_on_disconnect:
+        wait_ps = shorten_wait_to_client_timeout_ps(run, attempt_id, wait_ps)
     primitives.schedule_after(
         run,
         wait_ps,
@@ -208,7 +227,7 @@ def get_url_route_work(run: RunState, attempt_id: int) -> UrlRouteHandlerWork:
 
 
 def is_blocking_call(run: RunState, attempt_id: int, call_index: int) -> bool:
-    """Return whether a request makes an optional downstream call and waits for its response."""
+    """Return whether a request makes a conditional call and waits for its response."""
     return (
         call_at(
             run.request_choice_code_address,
@@ -228,6 +247,9 @@ def start_next_downstream_calls(run: RunState, attempt_id: int) -> None:
     """
     attempt, work = run.attempts[attempt_id], get_url_route_work(run, attempt_id)
     first, count = attempt.next_call_index, work.downstream_call_count
+    if cancel_if_client_left(run, attempt_id):
+        primitives.push_operation(run, Opcode.DOWNSTREAM_CALLS_FINISHED, attempt_id)
+        return
     if work.publish_queue_id != NULL_ROW_INDEX and not call_at(
         run.queue_code_address,
         run,

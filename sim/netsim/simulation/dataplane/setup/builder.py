@@ -180,6 +180,10 @@ class TableBuilder:
                 for server in servers
             ],
             counters_id=[server.worker_pool.row_id for server in servers],
+            thread_counters_id=[
+                server.thread_pool.row_id if server.thread_pool else NULL_ROW_INDEX
+                for server in servers
+            ],
             is_listening=[server.name not in self.topology.runtime_tasks for server in servers],
             task_limits_id=[
                 self.task_limit_ids.get(server.name, NULL_ROW_INDEX) for server in servers
@@ -247,7 +251,10 @@ class TableBuilder:
 
     def _add_cpu_quota(self, quota_ps: int) -> int:
         return self.cpu_quotas.add(
-            budget_ps=quota_ps, remaining_ps=quota_ps, period_index=-tables.NEVER
+            budget_ps=quota_ps,
+            remaining_ps=quota_ps,
+            period_index=-tables.NEVER,
+            throttled_threads=NULL_ROW_INDEX,
         )
 
     def _get_server_row_template(self, server: SimulatedServer) -> RowCells:
@@ -256,7 +263,13 @@ class TableBuilder:
         template_key = endpoint, id(server.task.spec), id(profile)
         if template_key not in self.server_templates:
             buffer_bytes, kernel = work.receive_buffer, profile.kernel
+            connect_kind, connect_offset = self.add_distribution(work.connect_cpu)
             self.server_templates[template_key] = self.servers.make_template(
+                max_threads=work.threads or 0,
+                waiting_threads=NULL_ROW_INDEX,
+                cancels_on_disconnect=work.cancel_on_disconnect,
+                connect_cpu_distribution=connect_kind,
+                connect_cpu_parameters_offset=connect_offset,
                 max_workers=work.workers,
                 holds_worker_during_calls=work.blocking,
                 listen_backlog=work.backlog,
@@ -319,9 +332,6 @@ class TableBuilder:
         """Add the row with the CPU time, wait time and calls of one URL route of a server."""
         cpu_kind, cpu = self.add_distribution(handler.cpu)
         wait_kind, wait = self.add_distribution(handler.io_wait)
-        clients = server.call_clients[
-            handler.first_call_index : handler.first_call_index + len(handler.calls)
-        ]
         return self.route_works.add(
             cpu_distribution=cpu_kind,
             cpu_parameters_offset=cpu,
@@ -329,12 +339,9 @@ class TableBuilder:
             wait_parameters_offset=wait,
             first_downstream_call_client_id=first_downstream_call_client_id
             + handler.first_call_index,
-            downstream_call_count=len(clients),
+            downstream_call_count=len(handler.calls),
             publish_queue_id=NULL_ROW_INDEX,
-            has_conditional_calls=any(
-                client.call_probability < 1 or not client.holds_worker_during_calls
-                for client in clients
-            ),
+            has_conditional_calls=any(call.share < 1 or not call.wait for call in handler.calls),
         )
 
     def _build_client_row_call_fields(self, client: SimulatedClient) -> dict[str, int]:
@@ -343,11 +350,20 @@ class TableBuilder:
         They cover the probability of the call, whether the caller waits for it, and the URL route
         or message queue that it uses.
         """
-        columns: dict[str, int] = {
-            "call_probability": round(client.call_probability * PROBABILITY_FIXED_POINT_SCALE),
-            "is_async": not client.holds_worker_during_calls,
-            "message_queue_id": NULL_ROW_INDEX,
-        }
+        columns: dict[str, int] = {"message_queue_id": NULL_ROW_INDEX}
+        if (call := client.call) is not None:
+            columns |= {
+                "call_probability": round(call.share * PROBABILITY_FIXED_POINT_SCALE),
+                "call_condition_count": len(client.conditions),
+                "call_condition_list_offset": self.int_lists.add(
+                    value
+                    for index, share in client.conditions
+                    for value in (index, round(share * PROBABILITY_FIXED_POINT_SCALE))
+                ),
+                "is_async": not call.wait,
+                "is_optional_call": call.optional,
+                "is_parallel_call": call.parallel,
+            }
         if client.delivered_queue is not None:
             columns |= {
                 "message_queue_id": self.queue_ids[client.delivered_queue, client.source],
@@ -406,8 +422,13 @@ class TableBuilder:
             request_bytes=settings.request_bytes,
             response_bytes=settings.response_bytes,
             pool_mode=(spec.kind == "pool")
-            * (tables.POOL_IDLE_FIRST if client.is_discovered_backend else tables.POOL_ROUND_ROBIN),
+            * (tables.POOL_ON_DEMAND if client.opens_on_demand else tables.POOL_ROUND_ROBIN),
             max_connections=client.max_connections,
+            # The tasks that send a workload divide its idle connections like its pool.
+            max_idle_connections=tables.NEVER
+            if spec.max_idle is None
+            else -(-spec.max_idle * client.max_connections // spec.pool),
+            first_empty_slot_id=NULL_ROW_INDEX,
             max_requests_per_connection=encode_none_as_unset(spec.requests),
             idle_timeout_ps=encode_none_as_unset(spec.idle),
             uses_tls=spec.tls,
@@ -418,7 +439,6 @@ class TableBuilder:
             else -settings.retries.backoff,
             retry_jitter_parameter_offset=len(self.floats) - 1,
             calls_per_request=client.calls_per_request,
-            is_parallel_call=client.is_parallel_call,
             is_cpu_time_modeled=not outside,
             external_machine_count=topology.model.outside.clients if outside else 1,
             timeout_queue_id=NULL_ROW_INDEX

@@ -12,7 +12,10 @@ from netsim.scenario.schema.work import DnsSpec
 from netsim.simulation.dataplane.setup.backend_sets import BackendSet, resolve_target
 
 if TYPE_CHECKING:
-    from netsim.scenario.schema.work import ConnectionPolicy, PassiveCheck, RetrySpec
+    from collections.abc import Sequence
+
+    from netsim.scenario.call_graph import CallCondition
+    from netsim.scenario.schema.work import CallSpec, ConnectionPolicy, PassiveCheck, RetrySpec
     from netsim.simulation.dataplane.setup.topology import Topology
 
 
@@ -45,10 +48,8 @@ class SimulatedClient:
         source: The task or node that sends, or `OUTSIDE_ENDPOINT`.
         settings: What it sends.
         pool: The largest number of connections.
-        count: How often the call is made for each request of its server.
-        parallel: Whether the call runs at the same time as adjacent parallel calls.
-        share: The fraction of its server's requests that make the call.
-        waits: Whether the caller waits for the response.
+        call: The call that it makes for its server, if it is not a workload or a delivery.
+        conditions: What decides whether a request makes that call.
     """
 
     def __init__(
@@ -59,18 +60,16 @@ class SimulatedClient:
         settings: RequestSettings,
         *,
         pool: int,
-        count: int = 1,
-        parallel: bool = False,
-        share: float = 1.0,
-        waits: bool = True,
+        call: CallSpec | None = None,
+        conditions: Sequence[CallCondition] = (),
     ) -> None:
         self.topology: Topology = proxy(topology)  # A proxy avoids a reference cycle.
         self.source, self.settings = source, settings
         self.node = topology.servers[source].node if source in topology.servers else source
-        self.max_connections, self.calls_per_request, self.is_parallel_call = pool, count, parallel
-        self.call_probability, self.holds_worker_during_calls = share, waits
-        # Whether it stands for one backend of a caller with API discovery.
-        self.is_discovered_backend = False
+        self.max_connections, self.call, self.conditions = pool, call, conditions
+        self.calls_per_request = 1 if call is None else call.count
+        #: A workload stands for many machines, so it uses all its connections in turn.
+        self.opens_on_demand = call is not None or settings.connection.max_idle is not None
         self.delivered_queue: str | None = None  # The queue whose messages it delivers.
         self.flow_hash_key = topology.make_stream_key(name, "flow")
         #: The networks that it has used so far. It starts on the first one.

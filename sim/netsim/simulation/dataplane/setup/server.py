@@ -35,6 +35,12 @@ class SimulatedServer:
         self.worker_pool = resources.add(
             f"{task.name}/workers", "workers", self.node, self.work.workers
         )
+        #: The CPUs that its requests can use at once, or None without a limit.
+        self.thread_pool = (
+            None
+            if self.work.threads is None
+            else resources.add(f"{task.name}/threads", "threads", self.node, self.work.threads)
+        )
         meter = f"{task.endpoint}/latency"
         #: Records the response times of all tasks of the service as its waiting times.
         self.latency_meter = resources.by_name.get(meter) or resources.add(meter, "meter", "")

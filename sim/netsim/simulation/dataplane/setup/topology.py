@@ -8,7 +8,12 @@ from dataclasses import replace
 from netsim.network.build import TaskAddedDuringRun, add_runtime_task, copy_model_with_runtime_tasks
 from netsim.network.linux.tcp import load_tcp_constants
 from netsim.network.model.entities import Model
-from netsim.scenario.call_graph import iter_calls, list_workload_url_routes
+from netsim.scenario.call_graph import (
+    CallCondition,
+    iter_calls,
+    list_call_conditions,
+    list_workload_url_routes,
+)
 from netsim.scenario.schema.root import Scenario
 from netsim.scenario.schema.work import CallSpec, ConnectionPolicy, RetrySpec
 from netsim.simulation.dataplane.random_streams import make_random_stream_key
@@ -66,7 +71,8 @@ class Topology:
         self.flow_tables = FlowTableRegistry(model, self.runtime_tasks)
         #: The calls with API discovery, which have a client for each backend of their set.
         self.discovering_clients: dict[BackendSet, list[SimulatedClient]] = {}
-        self._calls_by_spec: dict[int, list[CallSpec]] = {}  # By the `id` of a service's spec.
+        # By the `id` of a service's spec.
+        self._calls_by_spec: dict[int, list[tuple[CallSpec, list[CallCondition]]]] = {}
         self.servers = {
             name: SimulatedServer(self.resources, model.tasks[name]) for name in sorted(model.tasks)
         }
@@ -111,9 +117,13 @@ class Topology:
     def _add_downstream_call_clients(self, server: SimulatedServer) -> None:
         spec = server.task.spec
         if id(spec) not in self._calls_by_spec:
-            self._calls_by_spec[id(spec)] = [call for _, call in iter_calls(spec)]
-        for number, call in enumerate(self._calls_by_spec[id(spec)]):
-            server.call_clients.append(self._create_downstream_call_client(server, number, call))
+            self._calls_by_spec[id(spec)] = [
+                (call, list_call_conditions(spec, path)) for path, call in iter_calls(spec)
+            ]
+        for call, conditions in self._calls_by_spec[id(spec)]:
+            server.call_clients.append(
+                self._create_downstream_call_client(server, call, conditions)
+            )
         for client in server.call_clients:
             if client.settings.discovery_interval_ps is not None:
                 backends = client.get_backends(client.networks[0])
@@ -138,12 +148,12 @@ class Topology:
             replace(client.settings, target=task, discovery_interval_ps=None),
             pool=client.max_connections,
         )
-        backend_client.dns_lookup, backend_client.is_discovered_backend = None, True
+        backend_client.dns_lookup, backend_client.opens_on_demand = None, True
         server.backend_clients[client].append(backend_client)
         server.other_clients.append(backend_client)
 
     def _create_downstream_call_client(
-        self, server: SimulatedServer, number: int, call: CallSpec
+        self, server: SimulatedServer, call: CallSpec, conditions: list[CallCondition]
     ) -> SimulatedClient:
         settings = RequestSettings(
             call.to,
@@ -161,14 +171,12 @@ class Topology:
         )
         return SimulatedClient(
             self,
-            f"{server.name}/{number}",
+            f"{server.name}/{len(server.call_clients)}",
             server.name,
             settings,
             pool=call.connection.pool,
-            count=call.count,
-            parallel=call.parallel,
-            share=call.share,
-            waits=call.wait,
+            call=call,
+            conditions=conditions,
         )
 
     def _add_queue_delivery_clients(self, server: SimulatedServer) -> None:

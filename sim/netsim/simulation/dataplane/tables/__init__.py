@@ -38,7 +38,7 @@ from netsim.simulation.dataplane.tables.applications import (
     OVERFLOW_BLOCK,
     OVERFLOW_DROP_OLDEST,
     OVERFLOW_REJECT,
-    POOL_IDLE_FIRST,
+    POOL_ON_DEMAND,
     POOL_ROUND_ROBIN,
     RETRY_ON_ANY_FAILURE,
     RETRY_ON_NO_CONNECTION,

@@ -13,8 +13,8 @@ DNS_CACHE_FOREVER = 2
 # the service has tasks.
 IPVS_MODE_ROUTING_MESH = 2
 # The values of `ClientRow.pool_mode`. A pool either uses all its connections in turn, like many
-# separate machines, or prefers an idle connection to a new one, like a single process.
-POOL_ROUND_ROBIN, POOL_IDLE_FIRST = 1, 2
+# separate machines, or opens one only if none is idle, like a single process.
+POOL_ROUND_ROBIN, POOL_ON_DEMAND = 1, 2
 # The values of `BackendPolicy.retry_condition`.
 RETRY_ON_ANY_FAILURE, RETRY_ON_NO_RESPONSE, RETRY_ON_NO_CONNECTION = range(3)
 # The values of `MessageQueue.overflow_policy`.
@@ -94,6 +94,9 @@ class ClientRow(Row):
     congestion_algorithm: int
     app_route_share_list_offset: int  # Cumulative, in units of 1 / `PROBABILITY_SCALE`.
     call_probability: int  # In units of 1 / `PROBABILITY_SCALE`.
+    call_condition_list_offset: int  # For each `CallCondition`, its draw index and probability.
+    call_condition_count: int
+    is_optional_call: int
     quasi_random_call_counter: int  # Only counted if `RunState.uses_quasi_random_draws`.
     round_robin_counter: int
     backend_client_list_offset: int  # With API discovery: one client row for each task.
@@ -105,6 +108,10 @@ class ClientRow(Row):
     connects_to_node_address: int  # If so, the node refuses SYNs when the task is gone.
     connect_timeout_ps: int  # Or `UNSET`, to wait for all SYN retries.
     slot_busy_ps: int  # How long a task's pooled connections were in use in the measured period.
+    # For a pool that opens connections on demand. Its free list has only slots with a connection.
+    idle_connection_count: int
+    max_idle_connections: int
+    first_empty_slot_id: int  # The top of the stack of free slots without a connection.
 
 
 class BackendPolicy(Row, line=False):
@@ -184,6 +191,16 @@ class ServerRow(Row):
     task_limits_id: int
     latency_counters_id: int  # Shared by all tasks of its service.
     cpu_ps: int  # The CPU time of its threads in the measured period.
+    cancels_on_disconnect: int
+    connect_cpu_distribution: int
+    connect_cpu_parameters_offset: int
+    accepted_connection_count: int  # In the measured period, like the next field.
+    fallback_count: int  # Optional calls that have failed.
+    max_threads: int  # 0: no limit, and the next four fields are not used.
+    busy_thread_count: int
+    waiting_threads: LinkedQueueHeadAndTail  # Linked by `CpuThread.next_waiting_thread_id`.
+    thread_released_at_ps: int
+    thread_counters_id: int
 
 
 class TaskConnectionAndDnsLimits(Row, line=False):

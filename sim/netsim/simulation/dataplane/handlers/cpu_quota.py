@@ -1,0 +1,79 @@
+"""Enforces the CPU limit of a task, as CFS bandwidth control does (kernel/sched/fair.c)."""
+
+from netsim.core.jit.records import NULL_ROW_INDEX
+from netsim.network.linux.cpu_speed import CPU_QUOTA_PERIOD_PS, CPU_QUOTA_SLICE_PS
+from netsim.simulation.dataplane.handlers import eevdf, primitives, run_queue
+from netsim.simulation.dataplane.handlers.opcodes import Opcode
+from netsim.simulation.dataplane.keys import (
+    DerivedRandomKeyTag,
+    SimultaneousEventPriority,
+    derive_key,
+)
+from netsim.simulation.dataplane.tables import CpuCore, CpuQuota, CpuThread, RunState
+
+CORE_MASK_BITS = 62  # Cores that are this far apart share a bit in a mask.
+
+
+def take_cpu_quota_ps(run: RunState, quota: CpuQuota, wanted_ps: int) -> int:
+    """Take up to `wanted_ps` of CPU time from a task's quota, and return the amount."""
+    period_index = run.now_ps // CPU_QUOTA_PERIOD_PS
+    if period_index != quota.period_index:
+        start_quota_period(run, quota, period_index)
+    taken_ps = max(0, min(wanted_ps, quota.remaining_ps, CPU_QUOTA_SLICE_PS))
+    quota.remaining_ps -= taken_ps
+    return taken_ps
+
+
+def throttle_thread(run: RunState, core: CpuCore, thread_id: int) -> None:
+    """Take a thread off its core until the next quota period; see `cpu.unthrottle_task`.
+
+    The kernel freezes the task's whole run queue. The scheduler throttles the threads in the order
+    in which they would have run, so their order replaces their lag.
+    """
+    thread = run.threads[thread_id]
+    quota = run.cpu_quotas[thread.quota_id]
+    record_throttling(run, quota, thread.core_index)
+    eevdf.remove_thread_from_mean_vruntime(core, thread)
+    thread.lag_ps = 0
+    run_queue.append_thread(run, quota.throttled_threads, thread_id)
+    quota.throttled_thread_count += 1
+    if quota.throttled_thread_count == 1:
+        primitives.schedule_event(
+            run,
+            (quota.period_index + 1) * CPU_QUOTA_PERIOD_PS,
+            SimultaneousEventPriority.FINISH,
+            derive_key(thread.entity_key, DerivedRandomKeyTag.THROTTLE, thread.core_index),
+            Opcode.UNTHROTTLE_TASK,
+            thread.server_id,
+        )
+
+
+def refund_unused_cpu_quota(run: RunState, thread: CpuThread, unused_ps: int) -> None:
+    """Return unused CPU time to the quota of a thread's task."""
+    if thread.quota_id != NULL_ROW_INDEX:
+        run.cpu_quotas[thread.quota_id].remaining_ps += unused_ps
+
+
+def start_quota_period(run: RunState, quota: CpuQuota, period_index: int) -> None:
+    """Refill a task's CPU quota when it first runs in a period, and count the period.
+
+    The kernel's period timer stops only after a whole idle period, which nr_periods also counts
+    (do_sched_cfs_period_timer in kernel/sched/fair.c).
+    """
+    if primitives.is_in_measured_period(run):
+        quota.active_period_count += 1 if period_index == quota.period_index + 1 else 2
+    quota.period_index = period_index
+    quota.remaining_ps = quota.budget_ps
+    quota.throttled_core_mask = 0
+
+
+def record_throttling(run: RunState, quota: CpuQuota, core_index: int) -> None:
+    """Count that a task is throttled on a core for the rest of the period.
+
+    The kernel adds up the throttled time of each core, however many threads wait there.
+    """
+    core_bit = 1 << (core_index % CORE_MASK_BITS)
+    if primitives.is_in_measured_period(run) and quota.throttled_core_mask & core_bit == 0:
+        quota.throttled_period_count += quota.throttled_core_mask == 0
+        quota.throttled_ps += (quota.period_index + 1) * CPU_QUOTA_PERIOD_PS - run.now_ps
+        quota.throttled_core_mask |= core_bit

@@ -1,0 +1,81 @@
+"""Limits how many CPUs a task uses at once (`work.threads`).
+
+As in an event loop, each piece of CPU work runs to completion, and further work waits in the order
+of its arrival. Work that continues a request at the instant its last work ends belongs to the same
+callback, so it does not wait again.
+"""
+
+from netsim.core.jit.records import NULL_ROW_INDEX
+from netsim.results.records.latency_components import LatencyComponent
+from netsim.simulation.dataplane.handlers import primitives, run_queue
+from netsim.simulation.dataplane.handlers.opcodes import FIRST_REQUEST_ATTEMPT_OPCODE, Opcode
+from netsim.simulation.dataplane.tables import CpuThread, RunState
+
+
+def applies_to(run: RunState, thread: CpuThread) -> bool:
+    """Return whether a thread's current work counts against a limit. Background work does not."""
+    return (
+        thread.server_id != NULL_ROW_INDEX
+        and run.servers[thread.server_id].max_threads > 0
+        and thread.completion_opcode != Opcode.BACKGROUND_WORK_DONE
+    )
+
+
+def admit_or_enqueue(run: RunState, thread_id: int) -> bool:
+    """Return True if a thread's new work can start now. Otherwise add it to its task's queue."""
+    thread = run.threads[thread_id]
+    server, op = run.servers[thread.server_id], thread.completion_opcode
+    primitives.record_arrival(run, server.thread_counters_id)
+    is_continuation = (
+        server.thread_released_at_ps == run.now_ps
+        and op >= FIRST_REQUEST_ATTEMPT_OPCODE
+        and op != Opcode.APP_WORK_DONE
+        and op != Opcode.DATAGRAM_SEND_DONE
+    )
+    is_first = is_continuation or server.waiting_threads.head == NULL_ROW_INDEX
+    if is_first and server.busy_thread_count < server.max_threads:
+        admit(run, thread)
+        return True
+    if is_continuation:
+        run_queue.prepend_thread(run, server.waiting_threads, thread_id)
+    else:
+        run_queue.append_thread(run, server.waiting_threads, thread_id)
+    return False
+
+
+def admit(run: RunState, thread: CpuThread) -> None:
+    """Count a thread's work as started, and record how long it has waited."""
+    server, wait_ps = run.servers[thread.server_id], run.now_ps - thread.work_started_ps
+    server.busy_thread_count += 1
+    primitives.record_queueing_delay(
+        run, server.thread_counters_id, thread.work_started_ps, wait_ps
+    )
+    thread.work_started_ps = run.now_ps
+    if thread.completion_opcode >= FIRST_REQUEST_ATTEMPT_OPCODE:
+        attempt_id = thread.completion_operated_on_row_id
+        run.attempt_breakdowns[attempt_id][LatencyComponent.QUEUE_THREADS] += wait_ps
+        run.attempts[attempt_id].accounted_until_ps += wait_ps
+
+
+def release(run: RunState, thread: CpuThread) -> None:
+    """Count a thread's work as done. Waiting work starts after the operations that follow it.
+
+    Only CPU time counts as busy time. A thread that waits for a core or is throttled is a symptom
+    of another limit.
+    """
+    server = run.servers[thread.server_id]
+    server.busy_thread_count -= 1
+    server.thread_released_at_ps = run.now_ps
+    run.resources[server.thread_counters_id].served_count += 1
+    primitives.record_busy_time(
+        run, server.thread_counters_id, run.now_ps - thread.work_ps, run.now_ps
+    )
+    if server.waiting_threads.head != NULL_ROW_INDEX:
+        primitives.push_operation(run, Opcode.START_WAITING_THREADS, thread.server_id)
+
+
+def drop(run: RunState, thread: CpuThread) -> None:
+    """Count a thread's work as lost, because its task has exited."""
+    server = run.servers[thread.server_id]
+    server.busy_thread_count -= 1
+    primitives.record_drop(run, server.thread_counters_id)
