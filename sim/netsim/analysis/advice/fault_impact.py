@@ -284,7 +284,8 @@ class FaultRemedyExperiment:
                 "failed_requests": event.failed_requests,
             }
             return performance.model_copy(update=impact)
-        return performance
+        # The change has prevented the event itself, such as an OOM kill.
+        return performance.model_copy(update={"outcome": "recovered", "failed_requests": 0.0})
 
 
 def measure_p99_latency_and_error_rate(

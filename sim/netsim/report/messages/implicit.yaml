@@ -3,7 +3,7 @@ errors: "{{ threshold }}{{ ' outside faults and operations' if has_events }}"
 sustained: no growing backlog in {{ workload }}
 queue: no growing backlog in queue {{ queue }}
 recovers: requests of {{ workload }} succeed again
-limit: within the {{ limit }} limit
+limit: the limit {{ limit }} is not exceeded
 update: the update of {{ service }} completes
 
 # Why they are not met.
