@@ -153,3 +153,41 @@ def test_errors_during_an_event_pass_unless_it_never_ends(
     tmp_path: Path, settings: dict[str, object], unmet: dict[str, str]
 ) -> None:
     assert list_unmet(run(tmp_path, THREE_NODES, settings)) == unmet
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("settings", "status"),
+    [
+        # The managers need at least 15 s to notice the crash.
+        ({"duration": "10s"}, "inconclusive"),
+        ({"duration": "60s", "operations": "[{at: 59s, scale: {other: 2}}]"}, "fail"),
+    ],
+)
+def test_run_that_ends_in_an_outage_does_not_pass(
+    tmp_path: Path, settings: dict[str, object], status: str
+) -> None:
+    text = THREE_NODES.replace("load:", "  other: {}\nload:")
+    pinned = {
+        "services.web.placement.constraints": "[node.hostname == node-1]",
+        "services.other.placement.constraints": "[node.hostname == node-2]",
+        "faults": "[{at: 1s, crash: node-1}]",
+    }
+
+    assert list_unmet(run(tmp_path, text, pinned | settings)) == {"users.recovers": status}
+
+
+@pytest.mark.slow
+def test_no_recovery_is_claimed_while_a_fault_causes_errors(tmp_path: Path) -> None:
+    settings = {"faults": "[{at: 1s, link: node-1, delay: 3s}]"}
+
+    result = run(tmp_path, ONE_CORE, settings)
+
+    assert result.workload_metrics["users"].error_rate.value > 0.5
+    assert "users.recovers" not in {each.metric for each in result.thresholds}
+
+
+def test_missing_p99_is_explained(tmp_path: Path) -> None:
+    text = render_run(run(tmp_path, ONE_CORE, {"duration": "1s"}), verbose=True)
+
+    assert 'No p99 for "users": p99 needs at least 100' in text

@@ -78,11 +78,16 @@ def create_networks_with_subnets(
                     if name in scenario.networks
                     else ("swarm", "default_addr_pool")
                 )
+                pool_setting = (
+                    "swarm.default_addr_pool"
+                    if deployed_network.driver.scope == "swarm"
+                    else "default-address-pools in daemon.json (netsim assumes Docker's defaults)"
+                )
                 problems.report(
                     path,
                     "ADDRESS_POOL_EXHAUSTED",
                     f'the address pool has no free subnet for network "{name}"',
-                    'set "subnet" on the network, or enlarge swarm.default_addr_pool',
+                    f'set "subnet" on the network, or enlarge {pool_setting}',
                 )
                 continue
             deployed_network.subnet = str(subnet)

@@ -244,7 +244,7 @@ def _iter_workload_tables(result: ResultData, limit: int | None) -> Iterator[Sec
             yield f'Failures of "{name}" by error: {", ".join(shares)}.'
         reason = result.null_reasons.get(f"workloads.{name}.latency_s.p99")
         if reason and workload.completed and workload.speed_bps is None:
-            yield f'The p99 of "{name}" has {render(reason).removeprefix("no value: ")}.'
+            yield f'No p99 for "{name}": {render(reason).removeprefix("no value: ")}.'
         if note := explain_differing_throughput_figures(result, name):
             yield note
 

@@ -28,6 +28,8 @@ from netsim.scenario.thresholds import Threshold, parse_threshold
 MAX_IMPLICIT_ERROR_RATE = 0.01
 #: Recovery is judged by this last part of the time that follows the last fault or operation.
 FINAL_PERIOD_FRACTION = 0.25
+#: If no request started in that period, this many of the last requests of each run are judged.
+LAST_REQUEST_COUNT = 10
 #: A backlog needs less evidence if the bottleneck is at least this busy.
 SATURATED_UTILIZATION = 0.98
 #: A message queue must grow by this many standard deviations of a Poisson count.
@@ -107,7 +109,7 @@ def _judge_workload(
             if verdict.status == "fail":  # Requests that time out leave no backlog to find.
                 return
         if scenario.faults or scenario.operations:
-            yield _judge_recovery(name, metrics, events)
+            yield from _judge_recovery(name, metrics, events)
     # Requests without a timeout wait instead of failing, so a strict limit on errors misses them.
     accepts_overload = min(error_limits, default=0) > MAX_IMPLICIT_ERROR_RATE
     if scenario.load[name].rate and not accepts_overload and _get_first_event_ps(scenario):
@@ -168,29 +170,51 @@ def _count_final_requests(
     return int(outcomes[0]), int(outcomes[1:].sum())
 
 
+def _count_last_requests(workload: WorkloadRecord) -> tuple[int, int]:
+    """Count the successful and the other requests among the last few that started in a run."""
+    totals = workload.outcome_counts_by_start_slice[::-1].cumsum(axis=0)
+    outcomes = totals[min(totals.sum(axis=1).searchsorted(LAST_REQUEST_COUNT), len(totals) - 1)]
+    return int(outcomes[0]), int(outcomes[1:].sum())
+
+
 def _judge_recovery(
     name: str, metrics: RunMetrics, events: Sequence[FailoverMetrics]
-) -> ThresholdResult:
-    """Fail if the swarm did not recover from an event, and the workload still has errors."""
+) -> Iterator[ThresholdResult]:
+    """Fail if the swarm did not recover from an event, and the workload still has errors.
+
+    The result is inconclusive if the run ends with errors, but too early to tell whether they last.
+    There is no verdict if the errors come from a fault that is still active, such as a slow link.
+    """
     scenario, violation = metrics.model.scenario, None
-    lasting = [
+    workloads = [run.workloads[name] for run in metrics.records]
+    unresolved = [
         event
         for event in events
-        if event.outcome in ("not_recovered", "degraded")
-        and not (event.cause and event.cause.code == "fault_lasts")
+        if event.outcome != "recovered" and not (event.cause and event.cause.code == "fault_lasts")
     ]
+    lasting = [event for event in unresolved if event.outcome]
     counts = [_count_final_requests(scenario, run, run.workloads[name]) for run in metrics.records]
     completed, failed = map(sum, zip(*counts, strict=True))
     # Users who all wait for a response send nothing more, so no request of theirs fails.
-    are_users_blocked = not completed and any(
-        run.workloads[name].outcome_counts_by_start_slice[:, -1].any() for run in metrics.records
-    )
-    is_blocked = scenario.load[name].users is not None and are_users_blocked
-    error_rate = 1.0 if is_blocked else failed / max(1, completed + failed)
-    if lasting and error_rate >= MAX_IMPLICIT_ERROR_RATE and scenario.load[name].bulk is None:
-        violation = message("implicit.still_failing", event=lasting[0].fault, error_rate=error_rate)
+    is_waiting = any(each.outcome_counts_by_start_slice[:, -1].any() for each in workloads)
+    if scenario.load[name].users is not None and is_waiting and not completed:
+        failed = 1
+    elif not completed + failed:  # The last event leaves no final period.
+        completed, failed = map(sum, zip(*map(_count_last_requests, workloads), strict=True))
+        lasting = [each for each in lasting if each.outcome == "not_recovered" and not completed]
+    error_rate = failed / max(1, completed + failed)
+    if error_rate >= MAX_IMPLICIT_ERROR_RATE and scenario.load[name].bulk is None:
+        if not unresolved:
+            return
+        violation = message(
+            "implicit.still_failing",
+            event=(lasting or unresolved)[0].fault,
+            error_rate=error_rate,
+            is_final=bool(lasting),
+        )
     condition = message("implicit.recovers", workload=name)
-    return _build_condition_verdict(f"{name}.recovers", condition, violation)
+    status: Status = "fail" if lasting else "inconclusive"
+    yield _build_condition_verdict(f"{name}.recovers", condition, violation, status)
 
 
 def _judge_backlog(name: str, metrics: RunMetrics) -> ThresholdResult:
