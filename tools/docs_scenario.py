@@ -153,6 +153,7 @@ services:
             "RouteWork": "Route work",
             "PoolForm": "Connection",
             "RetrySpec": "Retries",
+            "ActiveCheck": "Active health check",
             "PassiveCheck": "Passive health check",
             "DnsSpec": "DNS",
             "QueueSpec": "Queue",

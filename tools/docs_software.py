@@ -39,7 +39,7 @@ services:
 - Measured values are those of the program's default configuration.
 - A shutdown time "after the last request" is simulated as ten times the mean work per request,
   including its calls and at least one second, plus the time shown.
-- `discovery`, `passive_check`, `dns` and `retries` with `try_all_backends` apply only to calls
+- `discovery`, `dns`, the checks, and `retries` with `try_all_backends` apply only to calls
   whose target has several addresses: `tasks.NAME`, or a service with `endpoint_mode: dnsrr`.
 
 [Validation](validation.md) compares the simulation with measurements of six proxies. To add a

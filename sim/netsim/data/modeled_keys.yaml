@@ -52,6 +52,7 @@ rules:
       - 'services\.(?:deploy\.)?labels\.traefik\.(?:enable|(?:docker|swarm)\.network)='
       - 'services\.(?:deploy\.)?labels\.traefik\.(?:http|tcp|udp)\.(?:routers\.[^=]*\.(?:rule|entrypoints|service)|services\.[^=]*\.server\.port)='
       - 'services\.deploy\.labels\.traefik\.(?:http\.middlewares\.[^.=]+\.retry\.(?:attempts|initialinterval)|(?:docker|swarm)\.lbswarm)='
+      - 'services\.deploy\.labels\.traefik\.http\.services\.[^.=]+\.loadbalancer\.healthcheck\.(?:(?:path|port|scheme|hostname|method)=|(?:interval|timeout)=[1-9]\d*(?:ms|s|m)$)'
       - 'services\.(?:deploy\.)?labels\.traefik\.(?:[\w-]+\.)?(?:port|backend|frontend\.(?:rule|entrypoints))='
 
   # A reference to a middleware from another provider, whose name suggests that it shapes traffic.

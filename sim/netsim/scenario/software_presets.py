@@ -181,4 +181,4 @@ def _apply_to_call(scenario: Scenario, caller: str, call: CallSpec, used: _Value
 def _is_multi_backend_call_setting(key: str, value: Any) -> bool:
     """Return whether a call setting matters only if the target resolves to several IP addresses."""
     is_retry_on_all = key == "retries" and "try_all_backends" in value
-    return is_retry_on_all or key in ("discovery", "passive_check", "dns")
+    return is_retry_on_all or key in ("discovery", "active_check", "passive_check", "dns")

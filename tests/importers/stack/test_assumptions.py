@@ -197,7 +197,7 @@ def test_no_sample_stack_fails_because_of_an_assumption(
 
     for name, service in scenario.services.items():
         assert len(model.tasks_of(name)) >= (1 if service.is_global else service.replicas)
-    assert sum(each["failed"]["value"] for each in result["workloads"].values()) == 0
+    assert sum(each["failed"] for each in result["workloads"].values()) == 0
 
 
 @pytest.mark.slow
@@ -209,7 +209,9 @@ def test_measured_capacity_lies_in_the_stated_range(
     name: str, low_rps: float, high_rps: float
 ) -> None:
     """The capacities were measured on these stacks; see "Real applications" in the validation."""
-    result = netsim.run(DATA / "programs" / f"{name}.yml", runs=2, failure_matrix=False)
+    result = netsim.run(
+        DATA / "programs" / f"{name}.yml", runs=2, advice="quick", failure_matrix=False
+    )
 
     stated = result.summary.range_per_s
     assert stated is not None

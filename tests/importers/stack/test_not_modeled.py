@@ -50,7 +50,7 @@ def with_label(label: str) -> str:
         ("logging: {driver: fluentd, options: {fluentd-address: logs}}", "logging-driver"),
         ("volumes: ['/mnt/nfs/media:/media']", "network-volume"),
         (with_label("traefik.http.middlewares.a.ratelimit.average=5"), "proxy-label"),
-        (with_label("traefik.http.services.a.loadbalancer.healthcheck.path=/"), "proxy-label"),
+        (with_label("traefik.http.services.a.loadbalancer.sticky.cookie=true"), "proxy-label"),
         (with_label("traefik.http.routers.a.middlewares=auth,rate-limit@file"), "proxy-label"),
         (with_label("traefik.feature.of.next.year=1"), "proxy-label"),
         (with_label("caddy.reverse_proxy.lb_policy=first"), "proxy-label"),

@@ -272,6 +272,35 @@ def test_lbswarm_label_sends_traefik_to_the_vip(tmp_path: Path) -> None:
     assert (call.to, call.discovery) == ("web", None)
 
 
+def count_failures_after_crash(folder: Path, labels: str) -> float:
+    """Crash one of three backends at 60 req/s, before Swarm can notice it."""
+    load_traefik(folder, labels=labels)
+    scenario = folder / "swarm.yaml"
+    scenario.write_text("""netsim: 1
+stack: stack.yml
+duration: 10s
+nodes: {edge: {role: manager}, worker: {count: 3}}
+services:
+  traefik: {placement: {constraints: [node.role == manager]}, calls: [{to: web}]}
+  web: {placement: {constraints: [node.role == worker]}}
+load: {users: {from: outside, to: "traefik:80", rate: {constant: 60/s}, timeout: 1s}}
+faults: [{at: 1s, crash: worker-1}]
+outside: {load_balancer: {nodes: [edge-1]}}
+""")
+    result = netsim.run(scenario, runs=1, advice="none").to_dict()
+    return float(result["workloads"]["users"]["failed"])
+
+
+@pytest.mark.slow
+def test_health_check_labels_shorten_the_outage_after_a_crash(tmp_path: Path) -> None:
+    check = "traefik.http.services.web.loadbalancer.healthcheck"
+    labels = f"{check}.path=/healthz, {check}.interval=1s, {check}.timeout=500ms"
+
+    # The dead task gets 20 req/s: for 0.5 to 1.5 s with the check, and until the end without it.
+    assert 9 <= count_failures_after_crash(tmp_path, labels) <= 31
+    assert count_failures_after_crash(tmp_path, "a=b") > 150
+
+
 @pytest.mark.slow
 @pytest.mark.parametrize(
     ("settings", "cpus"),
@@ -280,14 +309,17 @@ def test_lbswarm_label_sends_traefik_to_the_vip(tmp_path: Path) -> None:
         ("command: gunicorn app:wsgi -w 3", 3),
         ("image: 'php:fpm', environment: {PHP_FPM_PM_MAX_CHILDREN: 2}", 2),
         ("command: java -jar app.jar --server.tomcat.threads.max=2", 2),
-        # THREADS
+        ("image: 'node:22', command: node server.js", 1),
+        ("command: uvicorn app, environment: {WEB_CONCURRENCY: 2}", 2),
+        ("command: puma -w 2 -t 4", 2),
+        ("image: redis", 1),
     ],
 )
 def test_capacity_matches_arithmetic(settings: str, cpus: int, tmp_path: Path) -> None:
     values = {"services.web.work.cpu": "{exponential: {mean: 10ms}}"}
     scenario = netsim.load(write_service(tmp_path, settings), netsim.Overrides(values, nodes="1x8"))
 
-    capacity = netsim.run(scenario, runs=2, failure_matrix=False).summary.capacity
+    capacity = netsim.run(scenario, runs=2, advice="quick", failure_matrix=False).summary.capacity
 
     assert capacity is not None
     assert capacity.rps is not None

@@ -292,11 +292,6 @@ class _SummaryBuilder:
             )
 
         load_rps = compute_load_rps(scenario, records)
-        if scenario.assumptions:  # The ranges of assumed inputs refer to the measured rate.
-            load_rps = sum(
-                measure_rps(records[0], name)
-                for name in list_workloads_counted_in_total_rps(scenario)
-            )
         findings.load_status = _classify_load_status(search, bottleneck)
         findings.capacity = self._describe_capacity(scenario, search, bottleneck, load_rps)
         findings.causes = (current_cause.bottleneck.to_cause(),) if current_cause else ()

@@ -34,6 +34,15 @@ labels:
   retry_interval:
     pattern: '.*\.retry\.initialinterval=(\d{1,6}(?:ms|s))'
     description: Delay before the first retry.
+  check_path:
+    pattern: '.*\.loadbalancer\.healthcheck\.path=(/).*'
+    description: Turns the health check on. The path itself has no effect.
+  check_interval:
+    pattern: '.*\.loadbalancer\.healthcheck\.interval=([1-9]\d{0,5}(?:ms|s|m))'
+    description: Time between two health checks.
+  check_timeout:
+    pattern: '.*\.loadbalancer\.healthcheck\.timeout=([1-9]\d{0,5}(?:ms|s|m))'
+    description: Time after which a health check fails.
   lbswarm:
     pattern: 'traefik\.(?:docker|swarm)\.lbswarm=(true)'
     description: Whether Traefik connects to the VIP instead of the tasks.
@@ -60,3 +69,9 @@ cost:
     measured at saturation on a 2.0 GHz Xeon (medium confidence): 0.49 ms per request on a new
     client connection, including the kernel's work, and twice that at light load. The range, a
     quarter to three times the first figure, allows for other CPUs and requests
+calls.active_check:
+  formula: >-
+    {'interval': route.check_interval | default('30s'),
+    'timeout': route.check_timeout | default('5s')} if route.check_path else none
+  source: >-
+    documented: https://doc.traefik.io/traefik/reference/routing-configuration/http/load-balancing/service/

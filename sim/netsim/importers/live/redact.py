@@ -42,6 +42,8 @@ def select_routing_labels(labels: Mapping[str, str] | None) -> dict[str, str]:
     for name, value in sorted((labels or {}).items()):
         if _TRAEFIK_ROUTING_LABEL_PATTERN.fullmatch(name):
             selected[name] = value
+        elif name.lower().endswith(".loadbalancer.healthcheck.path"):
+            selected[name] = "/"  # The real path can hold a token.
         elif re.fullmatch(r"traefik\.http\.routers\.[\w@-]+\.middlewares", name):
             retrying = [
                 each

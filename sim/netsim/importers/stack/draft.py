@@ -130,8 +130,7 @@ def build_scenario_draft(
         )
     models = any(infer_service_role(stack.services[name]) == "model" for name in tree.calls)
     _add_workloads(draft, stack, translator, tree, load, DEFAULT_LLM_RPS if models else DEFAULT_RPS)
-    if load is None and draft.load:
-        _lower_load_to_capacity(draft, stack, translator)
+    _fit_load_to_limits(draft, stack, translator, is_rate_assumed=load is None)
     if models:
         for settings in draft.load.values():
             settings["timeout"] = DEFAULT_LLM_CLIENT_TIMEOUT
@@ -228,22 +227,31 @@ def _drop_platform_constraints(draft: ScenarioDraft, name: str, service: StackSe
         )
 
 
-def _lower_load_to_capacity(
-    draft: ScenarioDraft, stack: Stack, translator: StackTranslator
+def _fit_load_to_limits(
+    draft: ScenarioDraft, stack: Stack, translator: StackTranslator, *, is_rate_assumed: bool
 ) -> None:
-    """Lower the assumed load if the CPU limits or workers in the stack file cannot handle it."""
+    """Shrink the assumed pools and load to the connections, CPUs and workers of the services."""
     cores = int(str(next(iter(draft.nodes.values()))["cores"]))
     capacities = {}
-    for name, service in stack.services.items():
+    for service in stack.services.values():
+        name, tasks = translator.names[service.name], service.task_count or 1
         options = read_service_options(stack, service).values
         settings = identify_service(service).compute_settings(options, cores)
         cpus = min(service.get_cpus("limits") or cores, settings.get("work.threads", cores))
-        tasks = service.task_count or 1
-        capacities[translator.names[name]] = ServiceCapacity(
+        capacities[name] = ServiceCapacity(
             tasks * cpus, tasks * settings.get("work.workers", math.inf)
         )
-    rate = sum(parse_events_per_second(settings["rate"]) for settings in draft.load.values())
-    draft.scale_load(find_sustainable_rate(draft, capacities, cores, rate) / rate)
+        workloads: Any = [w for w in draft.load.values() if str(w["to"]).partition(":")[0] == name]
+        clients = sum(
+            stack.services[w["from"]].task_count if w["from"] in stack.services else 1
+            for w in workloads
+        )
+        for workload in workloads if "work.connections" in settings else ():
+            share = max(1, settings["work.connections"] // max(1, clients))
+            workload["connection"]["pool"] = min(workload["connection"]["pool"], share)
+    if is_rate_assumed and draft.load:
+        rate = sum(parse_events_per_second(each["rate"]) for each in draft.load.values())
+        draft.scale_load(find_sustainable_rate(draft, capacities, cores, rate) / rate)
 
 
 def _add_workloads(

@@ -277,6 +277,17 @@ class PassiveCheck(SchemaModel):
     expected_description = "a passive health check such as {max_fails: 1, fail_timeout: 10s}"
 
 
+class ActiveCheck(SchemaModel):
+    """An active health check: a proxy probes its backends and uses only those that respond."""
+
+    interval: PositiveDurationPs = Field(default=30 * PS_PER_S, description="Time between probes.")
+    timeout: PositiveDurationPs = Field(
+        default=5 * PS_PER_S, description="Time after which a probe without a response fails."
+    )
+
+    expected_description = "an active health check such as {interval: 30s, timeout: 5s}"
+
+
 class DnsSpec(SchemaModel):
     """How a client resolves names through Docker's embedded DNS server."""
 
@@ -362,6 +373,12 @@ class CallSpec(SchemaModel):
         description="Keep a list of the target's tasks and balance over them round-robin. A "
         "duration is the interval for polling a manager, as Traefik does. `once` resolves the "
         "tasks at startup, as nginx does. Requires `to: tasks.NAME`.",
+    )
+    active_check: ActiveCheck | None = Field(
+        default=None,
+        description="Probe the discovered backends, as Traefik's `healthcheck` does. A probe fails "
+        "if the task is unreachable or does not listen, but not because of load. Requires an "
+        "interval in `discovery`.",
     )
     passive_check: PassiveCheck | None = Field(
         default=None,

@@ -213,6 +213,8 @@ def _move_floating_vip(plane: DataPlane, command: DataPlaneCommand) -> None:
     CommandKind.HOST_PORT_REMOVE,
     CommandKind.DISCOVERED_BACKEND_ADD,
     CommandKind.DISCOVERED_BACKEND_REMOVE,
+    CommandKind.PROBE_PASSED,
+    CommandKind.PROBE_FAILED,
 )
 def _change_backend_lists(plane: DataPlane, command: DataPlaneCommand) -> None:
     """Change the backend lists of IPVS, DNS, host ports or API discovery."""

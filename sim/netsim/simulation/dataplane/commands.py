@@ -42,6 +42,9 @@ class CommandKind(IntEnum):
     # The managers' list of running tasks. Callers with API discovery see it at their next poll.
     DISCOVERED_BACKEND_ADD = 43
     DISCOVERED_BACKEND_REMOVE = 44
+    # The result of an active health check, which changes the lists of those callers at once.
+    PROBE_PASSED = 53
+    PROBE_FAILED = 54
 
     # Tasks. `subject` is the task.
     TASK_CREATED = 17  # `task` is the new task. It does not listen yet, and no list has it.

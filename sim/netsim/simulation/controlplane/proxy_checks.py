@@ -1,0 +1,79 @@
+"""Active health checks, with which a proxy such as Traefik finds dead tasks before Swarm does."""
+
+from __future__ import annotations
+
+from netsim.scenario.call_graph import iter_calls, resolve_target_to_endpoint
+from netsim.scenario.schema.work import ActiveCheck
+from netsim.simulation.controlplane.context import SwarmComponent, SwarmContext
+from netsim.simulation.dataplane.commands import NEVER_PS, CommandKind, DataPlaneCommand
+from netsim.simulation.environment import SimpyProcessGenerator
+
+
+class ProxyHealthChecks(SwarmComponent):
+    """Probes the tasks that callers with an `active_check` have discovered.
+
+    A probe succeeds if the task listens and a task of the caller can reach its node. It is not
+    simulated as a request, so it costs nothing and never fails because of load. All tasks of all
+    callers share the result.
+    """
+
+    def __init__(self, context: SwarmContext) -> None:
+        super().__init__(context)
+        self._caller_and_check_by_service = {
+            resolve_target_to_endpoint(self.scenario, call.to): (name, call.active_check)
+            for name, service in self.scenario.services.items()
+            for _, call in iter_calls(service)
+            if call.active_check and call.discovery
+        }
+        self._listed: set[str] = set()
+        self._listens_from_ps: dict[str, int] = {}
+        if self._caller_and_check_by_service:
+            context.channel.subscribe(self._on_command)
+
+    def _on_command(self, command: DataPlaneCommand) -> None:
+        kind, name, channel = command.kind, command.subject, self.context.channel
+        if kind == CommandKind.TASK_LISTENING:
+            self._listens_from_ps[name] = command.at_ps
+        elif kind in (CommandKind.TASK_STOPPING, CommandKind.TASK_EXITED):
+            self._listens_from_ps[name] = NEVER_PS
+        elif kind == CommandKind.NODE_DOWN:
+            for task in channel.tasks_by_node.get(self.model.nodes[name].index, ()):
+                self._listens_from_ps[channel.task_names[task]] = NEVER_PS
+        elif kind == CommandKind.DISCOVERED_BACKEND_REMOVE:
+            self._listed.discard(name)
+        elif kind == CommandKind.DISCOVERED_BACKEND_ADD:
+            self._listed.add(name)
+            task = next(task for task, each in channel.task_names.items() if each == name)
+            if task.node is not None and task.service in self._caller_and_check_by_service:
+                caller, check = self._caller_and_check_by_service[task.service]
+                self.env.process(self._probe_periodically(name, task.node, caller, check))
+
+    def _probe_periodically(
+        self, name: str, node: int, caller: str, check: ActiveCheck
+    ) -> SimpyProcessGenerator:
+        """Probe a task until it is both unhealthy and gone from the managers' list."""
+        yield self.env.timeout_ps(round(self.rng.uniform(name, "probe phase", 0, check.interval)))
+        is_healthy = True
+        while is_healthy or name in self._listed:
+            next_ps, was_healthy = self.env.now_ps + check.interval, is_healthy
+            is_reachable = self._can_reach(caller, node)
+            is_healthy = (
+                is_reachable and self._listens_from_ps.get(name, -NEVER_PS) <= self.env.now_ps
+            )
+            if not is_reachable:
+                yield self.env.timeout_ps(check.timeout)
+            # Every failure is reported, because a poll may have added the task in the meantime.
+            if not is_healthy or (not was_healthy and name in self._listed):
+                kind = CommandKind.PROBE_PASSED if is_healthy else CommandKind.PROBE_FAILED
+                self.context.channel.send(DataPlaneCommand(kind, name, self.env.now_ps, value=1))
+            yield self.env.timeout_ps(max(0, next_ps - self.env.now_ps))
+
+    def _can_reach(self, caller: str, node: int) -> bool:
+        return any(
+            self.underlay.can_deliver(task.node, node)
+            and self.underlay.can_deliver(node, task.node)
+            for task, name in self.context.channel.task_names.items()
+            if task.service == caller
+            and task.node is not None
+            and self._listens_from_ps.get(name) != NEVER_PS
+        )
