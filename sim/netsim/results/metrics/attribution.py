@@ -24,9 +24,7 @@ def compute_latency_breakdown_s(record: WorkloadRecord, quantile: float) -> dict
     latency_ps = compute_latency_quantile_ps(record, quantile)
     if latency_ps is None:
         return None
-    components_ps = record.components_ps[
-        find_quantile_bucket(record.histogram.sum(axis=0), quantile)
-    ]
+    components_ps = record.components_ps[find_quantile_bucket(record.counts_by_bucket, quantile)]
     total_ps = math.fsum(components_ps)
     if total_ps <= 0:
         return {"other": latency_ps / PS_PER_S}

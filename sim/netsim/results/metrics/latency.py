@@ -20,13 +20,13 @@ def ps_to_seconds(time_ps: float | None) -> float | None:
 
 def find_quantile_bucket(counts: npt.NDArray[np.integer], quantile: float) -> int:
     """Return the index of the bucket that contains a quantile of a non-empty histogram."""
-    cumulative = np.cumsum(counts, dtype=np.int64)
-    return int(np.searchsorted(cumulative, get_quantile_index(quantile, int(cumulative[-1])) + 1))
+    cumulative = counts.cumsum(dtype=np.int64)
+    return int(cumulative.searchsorted(get_quantile_index(quantile, int(cumulative[-1])) + 1))
 
 
 def count_completed_requests(record: WorkloadRecord) -> int:
     """Return the number of requests that started in the measured period and succeeded."""
-    return int(record.histogram.sum())
+    return int(record.counts_by_bucket.sum())
 
 
 def compute_mean_latency_ps(
@@ -67,7 +67,7 @@ def compute_latency_quantile_ps(record: WorkloadRecord, quantile: float) -> floa
     """
     if quantile >= 1:
         return compute_max_latency_ps(record)
-    counts = record.histogram.sum(axis=0)
+    counts = record.counts_by_bucket
     if not counts.any():
         return None
     bucket = find_quantile_bucket(counts, quantile)

@@ -21,7 +21,7 @@ def build_latency_histogram(runs: Sequence[WorkloadRecord]) -> LatencyHistogram:
 
     Each bin consists of whole recorded buckets, so the counts are exact.
     """
-    counts = np.sum([run.histogram.sum(axis=0, dtype=np.int64) for run in runs], axis=0)
+    counts = np.sum([run.counts_by_bucket for run in runs], axis=0)
     used_buckets: list[int] = np.flatnonzero(counts).tolist()
     grouped = groupby(
         used_buckets, lambda bucket: (bucket * BINS_PER_LATENCY_DOUBLING) >> SUB_BUCKET_BITS

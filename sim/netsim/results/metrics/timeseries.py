@@ -45,7 +45,8 @@ def _compute_timeseries_rows(
     slice_ps = runs[0].slice_ps
     started = np.sum([run.outcome_counts_by_start_slice.sum(axis=1) for run in runs], axis=0)
     ended = np.sum([run.request_totals_by_end_slice for run in runs], axis=0)
-    histograms = sum((run.histogram for run in runs), start=np.zeros_like(runs[0].histogram))
+    buckets = np.flatnonzero(np.any([run.counts_by_bucket for run in runs], axis=0))
+    histograms = np.sum([run.histogram[:, buckets] for run in runs], axis=0)
     for index, histogram in enumerate(histograms):
         start_ps = index * slice_ps
         observed_s = min(slice_ps, records[0].duration_ps - start_ps) / PS_PER_S * len(runs)
@@ -55,12 +56,13 @@ def _compute_timeseries_rows(
             started_per_s=float(started[index]) / observed_s,
             completed_per_s=float(ended[index, 0]) / observed_s,
             failed_per_s=float(ended[index, 1]) / observed_s,
-            p50_s=_compute_quantile_s(histogram, 0.5),
-            p99_s=_compute_quantile_s(histogram, 0.99),
+            p50_s=_compute_quantile_s(histogram, buckets, 0.5),
+            p99_s=_compute_quantile_s(histogram, buckets, 0.99),
         )
 
 
-def _compute_quantile_s(histogram: Int64Array, quantile: float) -> float | None:
-    if not histogram.any():
+def _compute_quantile_s(counts: Int64Array, buckets: Int64Array, quantile: float) -> float | None:
+    """Return a quantile of the histogram that has these counts in these buckets."""
+    if not np.count_nonzero(counts):
         return None
-    return get_bucket_midpoint(find_quantile_bucket(histogram, quantile)) / PS_PER_S
+    return get_bucket_midpoint(int(buckets[find_quantile_bucket(counts, quantile)])) / PS_PER_S

@@ -213,7 +213,8 @@ def _estimate_percentile(
     run, value = runs[0], values[0] or 0.0
     if quantile >= 1:
         return Estimate(value, reason=REASON_SINGLE_RUN)
-    histograms = np.array([run.histogram[batch].sum(axis=0) for batch in batches], np.int64)
+    used = run.histogram[:, np.flatnonzero(run.counts_by_bucket)]  # Most buckets are empty.
+    histograms = np.array([used[batch].sum(axis=0) for batch in batches], np.int64)
     levels = find_quantiles_bounding_quantile_ci(histograms, quantile)
     if isinstance(levels, Message):
         return Estimate(value, reason=levels)

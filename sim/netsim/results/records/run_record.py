@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from dataclasses import dataclass, field
+from functools import cached_property
 from types import SimpleNamespace
 from typing import NamedTuple
 
@@ -93,7 +94,7 @@ class RequestLog:
         ]
 
 
-@dataclass(slots=True)
+@dataclass
 class WorkloadRecord:
     """Counts and histograms of the requests of a workload that started in the measured period.
 
@@ -147,6 +148,11 @@ class WorkloadRecord:
     jitter_count: int = 0
     routes: dict[str, WorkloadRecord] = field(default_factory=dict)
     users: int | None = None
+
+    @cached_property
+    def counts_by_bucket(self) -> Int64Array:
+        """The number of completed requests in each latency bucket, over all time slices."""
+        return np.asarray(self.histogram.sum(axis=0, dtype=np.int64))
 
     @property
     def log(self) -> RequestLog:

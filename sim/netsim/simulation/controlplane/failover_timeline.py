@@ -223,6 +223,8 @@ class FailoverTimeline(SwarmComponent):
             count = sum(task.node not in lost_nodes and task not in ended for task in running)
             return count >= service.job_concurrency
         if service.spec.mode == "replicated":
+            if len(running) < service.replicas:
+                return False
             lost = {task for node in lost_nodes for task in self.store.nodes[node].tasks}
             count = len(running) - len(lost.union(ended) & running)
             return (

@@ -57,12 +57,15 @@ class LinkMonitor:
         self._links = plane.get_link_ids([name for names in groups for name in names])
         sizes = np.array([len(names) for names in groups])
         self._nonempty_groups = np.flatnonzero(sizes)
+        self._has_one_link_per_group = bool((sizes == 1).all())
         self._group_offsets = np.cumsum([0, *sizes])  # Into `_links`.
         self._delay_ps, self._full_in_last_tick, self._full_in_this_tick = np.zeros(
             (3, len(sizes)), np.int64
         )
         self._is_congested = False
-        self._backlog_thresholds = np.array([self.constants.queue_delay_step_ps, 1, NEVER_PS])
+        self._backlog_thresholds = np.tile(
+            [self.constants.queue_delay_step_ps, 1, NEVER_PS], (len(self._links), 1)
+        )
         self._longest_delay_ps_and_group = 0, 0
         # The bytes that each link has sent: in total, and in the latest interval.
         self._sent_bytes, self._recent_bytes = np.zeros((2, len(self._links)), np.int64)
@@ -99,7 +102,7 @@ class LinkMonitor:
                 self._count_sent_bytes(samples[:, 2])
             has_backlog = bool(np.count_nonzero(samples >= self._backlog_thresholds))
             if has_backlog or self._is_congested:
-                self._update_congestion(samples[:, :2], has_backlog=has_backlog)
+                self._update_congestion(samples, has_backlog=has_backlog)
             else:
                 self._adapt_idle_gap()
 
@@ -111,11 +114,13 @@ class LinkMonitor:
 
     def _update_congestion(self, samples: Int64Array, *, has_backlog: bool) -> None:
         # The worst link of a group counts, because a connection stays on one link.
-        worst = np.zeros((len(self._delay_ps), 2), np.int64)
-        worst[self._nonempty_groups] = np.maximum.reduceat(
-            samples, self._group_offsets[self._nonempty_groups]
-        )
-        delay_ps = worst[:, 0] - worst[:, 0] % self.constants.queue_delay_step_ps
+        worst, step_ps = samples, self.constants.queue_delay_step_ps
+        if not self._has_one_link_per_group:
+            worst = np.zeros((len(self._delay_ps), 3), np.int64)
+            worst[self._nonempty_groups] = np.maximum.reduceat(
+                samples, self._group_offsets[self._nonempty_groups]
+            )
+        delay_ps = worst[:, 0] // step_ps * step_ps
         is_tick_end = self.env.now_ps % self._tick_ps == 0
         self._idle_gap_ps = self._tick_ps
         self._is_congested = (
@@ -124,9 +129,9 @@ class LinkMonitor:
         self._full_in_this_tick += worst[:, 1]
         full = self._full_in_last_tick
         if is_tick_end:
-            full, self._full_in_this_tick = self._full_in_this_tick, np.zeros_like(full)
-        has_changed = np.count_nonzero(
-            (delay_ps != self._delay_ps) | (full != self._full_in_last_tick)
+            full, self._full_in_this_tick = self._full_in_this_tick, np.zeros(len(full), np.int64)
+        has_changed = np.count_nonzero(delay_ps != self._delay_ps) or (
+            is_tick_end and np.count_nonzero(full != self._full_in_last_tick)
         )
         self._delay_ps, self._full_in_last_tick = delay_ps, full
         if has_changed:

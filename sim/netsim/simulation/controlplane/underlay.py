@@ -118,7 +118,7 @@ class Underlay:
         The delay of each group of links was measured at the current rate. Whatever is still queued
         when a rate limit ends leaves at the full rate.
         """
-        for group in np.flatnonzero(self.rate_limit_bps).tolist():
+        for group in self.rate_limit_bps.ravel().nonzero()[0].tolist():
             late_ps = now_ps + int(delay_ps[group]) - int(self.rate_limit_end_ps.flat[group])
             slowdown = self.rate_limit_bps.flat[group] / self.transmitters.rates_bps[group]
             delay_ps[group] -= round(max(0, late_ps) * max(0, 1 - slowdown))
@@ -130,7 +130,9 @@ class Underlay:
         """
         was_congested = self._is_congested
         self.queue_delay_ps[:], self.queue_drop_rate[:] = queue_delay_ps, queue_drop_rate
-        self._is_congested = bool(queue_delay_ps.any() or queue_drop_rate.any())
+        self._is_congested = bool(
+            np.count_nonzero(queue_delay_ps) or np.count_nonzero(queue_drop_rate)
+        )
         self.recompute_delay_and_loss_flags()
         return self._is_congested and not was_congested
 
@@ -152,10 +154,10 @@ class Underlay:
         )
         self.is_ideal = bool(
             self.fabric.switch_up
-            and self.tx_up.all()
-            and self.rx_up.all()
             and self.is_lossless
             and not self.has_extra_delay
+            and self.tx_up.all()
+            and self.rx_up.all()
             and (self.partition_side == self.partition_side[0]).all()
         )
 

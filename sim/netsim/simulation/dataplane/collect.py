@@ -23,8 +23,7 @@ HISTOGRAMS_PER_SCAN_BATCH = 512
 
 def collect_run_record(memory: DataPlaneMemory, *, complete: bool) -> RunRecord:
     """Collect all statistics of a run up to now. `complete` is False if it was stopped early."""
-    topology, resources = memory.topology, collect_resource_table(memory)
-    meters = {server.latency_meter.name for server in topology.servers.values()}
+    topology = memory.topology
     return RunRecord(
         seed=topology.seed,
         replication=topology.replication,
@@ -33,8 +32,8 @@ def collect_run_record(memory: DataPlaneMemory, *, complete: bool) -> RunRecord:
         simulated_ps=memory.run.now_ps + topology.scenario.warmup_ps,
         events=memory.run.handled_resource_event_count,
         slice_ps=topology.slice_ps,
-        resources=resources.without(meters),
-        endpoints=collect_endpoint_records(memory, resources),
+        resources=collect_resource_table(memory),
+        endpoints=collect_endpoint_records(memory, collect_resource_table(memory, meters=True)),
         workloads=_collect_workload_records(memory),
         conntrack_peak=topology.flow_tables.get_conntrack_peaks(),
         warnings=topology.flow_tables.collect_warnings(),
@@ -70,13 +69,21 @@ def collect_queue_records(memory: DataPlaneMemory) -> dict[str, QueueRecord]:
     return records
 
 
-def collect_resource_table(memory: DataPlaneMemory) -> ResourceTable:
-    """Return the counters and wait histograms of all resources."""
-    run, resources = memory.run, memory.topology.resources.by_name.values()
-    count = len(resources)
-    memory.call(finalize_counters)
-    rows = memory.view_table("resources", tables.ResourceCounters)
-    waits = _collect_wait_histograms(memory)
+def collect_resource_table(memory: DataPlaneMemory, *, meters: bool = False) -> ResourceTable:
+    """Return the counters and wait histograms of the resources.
+
+    Args:
+        memory: The state of the data plane.
+        meters: Whether to return the services' latency meters instead of the real resources.
+    """
+    run, by_name = memory.run, memory.topology.resources.by_name
+    resources = [each for each in by_name.values() if (each.kind == "meter") == meters]
+    count, ids = len(resources), np.array([resource.row_id for resource in resources], np.int64)
+    if not meters:  # A meter has no work in progress.
+        memory.call(finalize_counters)
+    rows = memory.view_table("resources", tables.ResourceCounters).take(ids)
+    waits = _collect_wait_histograms(memory, ids[rows["wait_sum_ps"] != 0])
+    waits[:, 0] = np.searchsorted(ids, waits[:, 0])
     counts = {
         "servers": [resource.servers for resource in resources],
         "busy_ps": rows["busy_ps"],
@@ -92,34 +99,30 @@ def collect_resource_table(memory: DataPlaneMemory) -> ResourceTable:
         - np.bincount(waits[:, 0], waits[:, 2], count).astype(np.int64),
     }
     return ResourceTable(
-        list(memory.topology.resources.by_name),
+        [resource.name for resource in resources],
         [resource.kind for resource in resources],
         [resource.node for resource in resources],
         np.array([counts[name] for name in RESOURCE_COUNTERS], np.int64),
         view_table_rows_as_numpy(
-            memory.cells, run.busy_ps_by_slice, 0, count * run.timeline_slice_count
-        )
-        .reshape(count, -1)
-        .copy(),
+            memory.cells, run.busy_ps_by_slice, 0, len(by_name) * run.timeline_slice_count
+        ).reshape(len(by_name), -1)[ids],
         np.ones(count, np.bool_),
         waits,
         _collect_burst_credits(memory),
     )
 
 
-def _collect_wait_histograms(memory: DataPlaneMemory) -> Int64Array:
-    """Return the waiting-time histograms of all resources as one sparse array.
+def _collect_wait_histograms(memory: DataPlaneMemory, resource_ids: Int64Array) -> Int64Array:
+    """Return the waiting-time histograms of the given resources as one sparse array.
 
     Each row holds a resource ID, a bucket index and a count. Empty buckets are left out.
     """
-    resource_ids = np.flatnonzero(
-        memory.view_table("resources", tables.ResourceCounters)["wait_sum_ps"]
-    )
     waits, histograms = [np.zeros((0, 3), np.int64)], memory.histograms.reshape(-1, BUCKET_COUNT)
     for first in range(0, len(resource_ids), HISTOGRAMS_PER_SCAN_BATCH):
         batch_ids = resource_ids[first : first + HISTOGRAMS_PER_SCAN_BATCH]
         counts = histograms[batch_ids]
-        rows, buckets = np.nonzero(counts)
+        # A flat boolean mask is scanned several times as fast as a matrix of integers.
+        rows, buckets = np.divmod(np.flatnonzero(counts != 0), BUCKET_COUNT)
         waits.append(
             np.column_stack([batch_ids[rows], buckets, counts[rows, buckets]]).astype(np.int64)
         )

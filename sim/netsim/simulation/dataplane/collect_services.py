@@ -15,26 +15,27 @@ _THROTTLING_COUNTERS = ("active_period_count", "throttled_period_count", "thrott
 
 
 def collect_endpoint_records(
-    memory: DataPlaneMemory, resources: ResourceTable
+    memory: DataPlaneMemory, meters: ResourceTable
 ) -> dict[str, EndpointRecord]:
     """Return the record of each service and standalone container that had a task, by name.
 
     Args:
         memory: The state of the data plane.
-        resources: All resources, including those that only measure a service's latency.
+        meters: The resources that measure the latency of each service.
     """
     servers = memory.view_table("servers", tables.ServerRow)
     quotas = memory.view_table("cpu_quotas", tables.CpuQuota)[list(_THROTTLING_COUNTERS)].tolist()
     cpu_ps, quota_ids = servers["cpu_ps"].tolist(), servers["quota_id"].tolist()
-    requests = resources.get_counter("waits")[servers["counters_id"]].tolist()
     accepted = servers["accepted_connection_count"].tolist()
     fallbacks = servers["fallback_count"].tolist()
+    counters = memory.view_table("resources", tables.ResourceCounters)
+    requests = counters["wait_count"][servers["counters_id"]].tolist()
     pool_utilization = _measure_busiest_pools(memory, len(servers)).tolist()
     records: dict[str, EndpointRecord] = {}
     for name, server in memory.topology.servers.items():
         row, endpoint = memory.builder.server_ids[name], server.task.endpoint
         if endpoint not in records:
-            meter = resources[server.latency_meter.name]
+            meter = meters[server.latency_meter.name]
             records[endpoint] = EndpointRecord(meter.wait_sum_ps, meter.wait_histogram, {})
         records[endpoint].tasks[name] = TaskRecord(
             requests[row],

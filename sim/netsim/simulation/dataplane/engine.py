@@ -131,7 +131,7 @@ class DataPlane:
         """
         samples = np.zeros((len(self.memory.builder.link_ids), 3), np.int64)
         self.memory.call(meters.write_link_queue_samples, wire_bytes, samples)
-        return samples[links]
+        return samples.take(links, axis=0)
 
     def sample_cpu_usage(self) -> npt.NDArray[np.int64]:
         """Return the CPU usage of each physical machine, summed over its cores.

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from dataclasses import replace
-from itertools import accumulate
+from itertools import accumulate, islice
 from typing import Any
 from weakref import proxy
 
@@ -77,6 +77,8 @@ class TableBuilder:
         self.servers = RowBuffer(tables.ServerRow)
         self.task_limits = RowBuffer(tables.TaskConnectionAndDnsLimits)
         self.task_limit_ids: dict[str, int] = {}  # By task.
+        # By the `id` of a spec, its service or container, and the node group.
+        self._has_connection_cap: dict[tuple[int, str, str], bool] = {}
         self.message_queues = RowBuffer(tables.MessageQueue)
         self.queue_ids: dict[tuple[str, str], int] = {}  # By queue and broker task.
         self.route_works = RowBuffer(tables.UrlRouteHandlerWork)
@@ -136,7 +138,9 @@ class TableBuilder:
         self.pending_updates.append((table, row, fields))
 
     def _add_new_resources(self) -> None:
-        resources = list(self.topology.resources.by_name.values())[len(self.resources.rows) :]
+        by_name = self.topology.resources.by_name
+        new_count = len(by_name) - len(self.resources.rows)
+        resources = list(islice(reversed(by_name.values()), new_count))[::-1]
         kinds = {resource.kind for resource in resources}
         rows = {
             kind: self.resources.make_template(
@@ -245,7 +249,10 @@ class TableBuilder:
                 self.max_calls_per_request,
                 sum(client.calls_per_request for client in server.call_clients),
             )
-        if find_connection_cap(self.topology.model, server.task):
+        task = server.task
+        if (key := (id(task.spec), task.endpoint, task.node.group)) not in self._has_connection_cap:
+            self._has_connection_cap[key] = bool(find_connection_cap(self.topology.model, task))
+        if self._has_connection_cap[key]:
             self._get_or_create_task_limits_row_id(server.name)
         return self._add_all_url_route_work_rows(server, first)
 
@@ -591,17 +598,20 @@ class TableBuilder:
     def _add_dns_cost(self, lookup: DnsLookup) -> int:
         """Store the CPU times and delays of a DNS lookup in a table row, and return the row's ID.
 
-        Lookups with the same costs share one row.
+        Similar lookups on nodes with the same profile share one row.
         """
-        empty_cost, single_cost, truncated_cost = (
-            compute_dns_lookup_cost(self.topology.model, replace(lookup, max_udp_records=1), n)
-            for n in range(3)
-        )
+        model = self.topology.model
         max_udp_records = (
             lookup.max_udp_records if lookup.uses_embedded_dns else UNLIMITED_RECORD_COUNT
         )
-        key = (empty_cost, single_cost, truncated_cost, max_udp_records)
+        delays_ps = lookup.upstream_ps, lookup.unknown_name_delay_ps
+        profile_id = id(model.nodes[lookup.node].profile)
+        key = (profile_id, lookup.uses_embedded_dns, delays_ps, max_udp_records)
         if key not in self.dns_cost_ids:
+            empty_cost, single_cost, truncated_cost = (
+                compute_dns_lookup_cost(model, replace(lookup, max_udp_records=1), n)
+                for n in range(3)
+            )
             self.dns_cost_ids[key] = self.dns_costs.add(
                 query_cpu_ps=single_cost.client_query_cpu_ps,
                 tcp_fallback_cpu_ps=truncated_cost.tcp_retry_cpu_ps,

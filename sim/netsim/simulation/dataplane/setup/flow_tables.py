@@ -332,19 +332,11 @@ class FlowTableRegistry:
         """Return the `dests` of `FlowTable.add_balancer` for a list as it was at the start."""
         names, reach = copies.backends.names, copies.reach
         if copies.addresses_and_weights is None:
-            copies.addresses_and_weights = np.array(
-                [
-                    (
-                        self.get_source_address(name, reach.network) if copies.scheduler else 0,
-                        1
-                        if name not in self.runtime_tasks and self.can_be_listed(name, reach)
-                        else -1,
-                    )
-                    for name in names
-                ],
-                np.int64,
-            ).reshape(-1, 2)
-            copies.initial_count = int((copies.addresses_and_weights[:, 1] > 0).sum())
+            listed = [n not in self.runtime_tasks and self.can_be_listed(n, reach) for n in names]
+            rows = copies.addresses_and_weights = np.zeros((len(names), 2), np.int64)
+            if copies.scheduler:
+                rows[:, 0] = [self.get_source_address(name, reach.network) for name in names]
+            rows[:, 1], copies.initial_count = np.where(listed, 1, -1), sum(listed)
         return copies.addresses_and_weights if copies.scheduler else copies.initial_count
 
     def _register_backend_list(
@@ -403,6 +395,8 @@ class FlowTableRegistry:
             number, ids = copies.backends.numbers[change.task], copies.list_ids
             if kind == BackendListKind.NODE:
                 ids = [*filter(None, map(copies.list_ids_by_node.get, nodes))]
+            if not ids:
+                continue
             list_ids = np.array(ids, np.int64)
             # The initial state and the result of a probe need no poll.
             is_probe = command.kind in (CommandKind.PROBE_PASSED, CommandKind.PROBE_FAILED)
