@@ -208,7 +208,10 @@ SIMPLIFICATIONS = """\
 - Creating, starting and stopping a container each run as one thread that competes with everything
   else on the node. They get the CPU time that requests leave, and at least their fair share.
   Slowdowns of less than a second, and those caused by background threads, are ignored.
-- Health checks, image pulls and other programs on a node use no CPU time.
+- Image pulls and other programs on a node use no CPU time.
+- A health check is an exec on the node, a command under the task's CPU limit and, if it calls the
+  service, a request that waits for a worker. Its timeout starts after the node's part of the exec.
+  It passes no network device, counts toward no connection limit and calls no other service.
 - The vCPU that sends or receives a packet also does the vhost work. Hardware threads slow each
   other down according to the machine's mean load.
 - Between two guests of one hypervisor, skbs are not split into packets. `vhost` runs once per skb,

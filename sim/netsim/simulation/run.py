@@ -36,9 +36,11 @@ from netsim.simulation.dataplane.engine import (
     MAX_REQUEST_DRAIN_TIME_PS,
     REQUEST_DRAIN_STEP_PS,
     DataPlane,
+    Notification,
     StopCallback,
     create_interpreter,
 )
+from netsim.simulation.dataplane.handlers.opcodes import NotificationKind
 from netsim.simulation.dataplane.setup.topology import Topology
 from netsim.simulation.environment import PicosecondEnvironment, SimpyProcessGenerator
 
@@ -62,13 +64,14 @@ class SimulationRun:
         progress: Receives the simulated time (ps) regularly, and returns True to stop the run.
         ideal_swarm: Whether to assume that control traffic needs no bandwidth and is never delayed
             by the load. A search for the maximum load does, because it overloads links on purpose.
+            Tasks that become unhealthy are then counted, but not replaced.
         is_finished: Receives the run after each second of the measured period, and returns True to
             end that period early. Unlike a stopped run, it is then drained and complete.
 
     Attributes:
         data_plane: None if the scenario has faults or operations but no load.
-        on_data_plane_pause: Called after each batch of the data plane, at the time that it has
-            reached. A batch ends early when a request finishes that a process waits for.
+        notification_handlers: The function that receives the data plane's notifications of each
+            `NotificationKind`. A notification ends a batch, and arrives one picosecond later.
         record: The result, once the run has ended.
     """
 
@@ -88,7 +91,9 @@ class SimulationRun:
         self.model, self.seed, self.replication = model, seed, replication
         self.env = PicosecondEnvironment(-scenario.warmup_ps)
         self.data_plane: DataPlane | None = None
-        self.on_data_plane_pause: list[Callable[[], None]] = []
+        self.notification_handlers: dict[int, Callable[[Notification], None]] = {
+            NotificationKind.TASK_UNHEALTHY: (lambda _: None) if ideal_swarm else self._on_unhealthy
+        }
         self.record: RunRecord | None = None
         self._progress = progress or (lambda now_ps: False)
         self._is_finished = is_finished
@@ -188,8 +193,18 @@ class SimulationRun:
             if plane.stopped:
                 self._end(self._collect_swarm_results(), complete=False)
                 return
-            for callback in self.on_data_plane_pause:
-                env.call_later(reached_ps - env.now_ps, callback)
+            if plane.has_notifications:
+                env.call_later(reached_ps - env.now_ps, self._deliver_notifications)
+
+    def _deliver_notifications(self) -> None:
+        assert self.data_plane is not None
+        for notification in self.data_plane.pop_notifications():
+            self.notification_handlers[notification.kind](notification)
+
+    def _on_unhealthy(self, notification: Notification) -> None:
+        assert self.data_plane is not None
+        task = list(self.data_plane.memory.builder.health_check_ids)[notification.subject]
+        self.swarm.agents.on_health_checks_timed_out(task)
 
     def _measure_and_drain(self) -> SimpyProcessGenerator:
         """Wait for the end of the measured period, and then up to 30 s for its requests."""

@@ -50,6 +50,11 @@ from netsim.analysis.advice.trial_runner import TrialRunner, is_cheap_to_repeat
 from netsim.core.cause import Cause
 from netsim.core.messages import Message, message
 from netsim.network.model.entities import Model
+from netsim.results.metrics.health_checks import (
+    explain_health_check_timeouts,
+    is_health_check_cause,
+    list_unhealthy_services,
+)
 from netsim.results.records.run_record import RunRecord
 from netsim.results.schema.summary import (
     Capacity,
@@ -193,6 +198,13 @@ class _SummaryBuilder:
         for cause, index in events.items():
             tries = self.effort.max_remedies_tried if has_budget else 1
             remedies[cause] = experiment.find_remedy(cause, index, tries)
+        for name in list_unhealthy_services(run.records):
+            spec = run.scenario.services[name]
+            is_known = any(is_health_check_cause(each) and each.where == name for each in remedies)
+            if spec.healthcheck and not is_known:
+                cause = explain_health_check_timeouts(name, spec)
+                fix = experiment.find_remedy_for_unhealthy_tasks(cause) if is_advising else None
+                remedies[cause] = fix
         changes = [
             self._build_recommendation(*each, findings.main_workload)
             for each in findings.helpful_changes_with_load_rps
@@ -229,7 +241,8 @@ class _SummaryBuilder:
 
     def _is_original_scenario_with_stable_tasks(self, scenario: Scenario) -> bool:
         """Return whether `scenario` is the unmodified scenario and its tasks never change."""
-        return scenario is self.run.scenario and not scenario.has_task_changes
+        has_changes = scenario.has_task_changes or list_unhealthy_services(self.run.records)
+        return scenario is self.run.scenario and not has_changes
 
     def _analyze_steady_state(self, scenario: Scenario) -> _SteadyStateFindings:
         run, records = self.run, self.run.records

@@ -21,6 +21,7 @@ from netsim.core.messages import message
 from netsim.core.time_units import PS_PER_S
 from netsim.network.model.entities import OUTSIDE_ENDPOINT
 from netsim.results.metrics.failovers import compute_failover_metrics
+from netsim.results.metrics.health_checks import is_health_check_cause, list_unhealthy_services
 from netsim.results.metrics.workloads import compute_workload_metrics
 from netsim.results.records.run_record import RunRecord
 from netsim.results.schema.failovers import FailoverMetrics
@@ -72,6 +73,8 @@ def explain_failed_requests(
 
     If several mechanisms apply, the one that lasts longest is named. Return None if none is known.
     """
+    if is_health_check_cause(event.cause):
+        return event.cause
     cause = explain_long_outage_after_crash(scenario, event)
     if cause := cause or explain_overload(scenario, event, records):
         return cause
@@ -171,6 +174,25 @@ class FaultRemedyExperiment:
         changes = [change for change in proposed if change.is_allowed(self.scenario)][:max_tries]
         tries = (self._try_remedy(change, cause, event_index) for change in changes)
         return next(filter(None, tries), None)
+
+    def find_remedy_for_unhealthy_tasks(self, cause: Cause) -> Recommendation | None:
+        """Recommend the first fix after which the load makes no task of a service unhealthy.
+
+        Fixes are tried on the first run in which that happened. Return None if none helps.
+        """
+        index = next(
+            index
+            for index, record in enumerate(self.records)
+            if cause.where in list_unhealthy_services([record])
+        )
+        for change in REMEDY_PROPOSERS_BY_CAUSE[cause.code](self.scenario, cause.where):
+            after = self.run_variant(change.apply_to(self.scenario))
+            record = after and (self.simulate(after.scenario, index) if index else after.records[0])
+            if after and record and cause.where not in list_unhealthy_services([record]):
+                fix = self.recommend(change, after, None)
+                if (fix.after.error_rate or 0.0) <= (fix.before.error_rate or 0.0):
+                    return fix
+        return None
 
     def _try_remedy(
         self, change: ScenarioChange, cause: Cause, event_index: int

@@ -12,6 +12,7 @@ from ipaddress import IPv4Network
 from typing import Any
 
 from netsim.analysis.advice.change import ScenarioChange, round_up_to_odd
+from netsim.analysis.advice.health_checks import propose_fixes_for_check_timeouts
 from netsim.core.messages import message
 from netsim.core.time_units import PS_PER_S
 from netsim.scenario.call_graph import iter_calls, list_used_endpoints, resolve_target_to_endpoint
@@ -401,6 +402,7 @@ REMEDY_PROPOSERS_BY_CAUSE: dict[str, Callable[[Scenario, str], Iterator[Scenario
     "memory": propose_higher_memory_limit,
     "no_address": propose_larger_subnet,
     "unhealthy": propose_longer_healthcheck_start_period,
+    "health_check": propose_fixes_for_check_timeouts,
     "grace_period": propose_longer_stop_grace_period,
     "undetected_node": propose_client_retries,
     "unserved": propose_timeouts_or_another_node,

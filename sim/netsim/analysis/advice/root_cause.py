@@ -36,6 +36,7 @@ CAUSAL_ORDER = (
     "backlog",
     "workers",
     "client_pool",
+    "health_check",
     "mtu",
     "dns",
     "timeout",

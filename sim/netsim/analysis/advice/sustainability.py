@@ -24,6 +24,7 @@ from netsim.results.metrics.backlog import (
     MAX_BACKLOG_GROWTH_FRACTION,
     measure_workload_backlog_growth,
 )
+from netsim.results.metrics.health_checks import list_unhealthy_services
 from netsim.results.schema.thresholds import Status, ThresholdResult
 from netsim.results.thresholds.evaluate import evaluate_thresholds
 from netsim.scenario.call_graph import RequestFanOut, list_queue_consumers, list_route_handlers
@@ -35,6 +36,8 @@ SATURATED_UTILIZATION = 0.98
 # leave a little of it idle.
 OVERLOADED_UTILIZATION = 0.985
 MIN_ERROR_RATE_FOR_FAILURE = 0.01
+# A task becomes unhealthy or it does not, so this failure has no measurable size.
+LOG_RATIO_FOR_UNHEALTHY_TASKS = 1.0
 # Above this utilization, latency is mostly queueing, so it predicts when a threshold will fail.
 QUEUEING_ONSET_UTILIZATION = 0.6
 # In this range, the served fraction of an overload predicts the capacity. Above it, only latency
@@ -167,7 +170,7 @@ def judge_whether_trial_sustained_load(
         outcome.threshold_estimates
     )
     for workload in trial.metrics.workloads:
-        if overload := _detect_overload(trial, workload, margin):
+        if overload := _detect_overload(trial, workload, margin) or _detect_unhealthy_tasks(trial):
             if outcome.status != "fail":
                 outcome.status, outcome.reason = "fail", overload.reason
             if (
@@ -264,6 +267,14 @@ def _detect_overload(trial: Trial, workload: str, margin: float = 0.0) -> _Overl
         reason = message("overload.backlog", workload=workload, growth=growth)
         return _OverloadEvidence(reason, math.log1p(growth / MAX_BACKLOG_GROWTH_FRACTION))
     return _detect_queue_growth(trial, workload) or _detect_hardware_overload(trial, margin)
+
+
+def _detect_unhealthy_tasks(trial: Trial) -> _OverloadEvidence | None:
+    """Check for unhealthy tasks. A trial does not replace them, so their requests still succeed."""
+    if not (services := list_unhealthy_services(trial.records)):
+        return None
+    reason = message("overload.unhealthy", services=services)
+    return _OverloadEvidence(reason, LOG_RATIO_FOR_UNHEALTHY_TASKS)
 
 
 def _detect_hardware_overload(trial: Trial, margin: float) -> _OverloadEvidence | None:

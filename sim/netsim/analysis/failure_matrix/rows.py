@@ -17,6 +17,7 @@ from netsim.analysis.failure_matrix.observation import Observation
 from netsim.core.stats.intervals import compute_poisson_interval
 from netsim.core.time_units import PS_PER_S
 from netsim.results.metrics.failovers import compute_failover_metrics
+from netsim.results.metrics.health_checks import is_health_check_cause
 from netsim.results.metrics.outage import MIN_REQUESTS_PER_ERROR_RATE_WINDOW, ServiceHistory
 from netsim.results.metrics.recovery import get_fault_and_next_fault_times_ps
 from netsim.results.schema.base import SampledEstimate
@@ -43,7 +44,8 @@ def build_row(case: Case, runs: Sequence[Observation]) -> FailureImpact:
         outcome = "unaffected"
     elif outcome == "recovered":
         cause = explain_failed_requests(runs[0].scenario, event, records) or event.cause
-    elif event.outcome is None:  # New tasks start very slowly on a node without spare CPU time.
+    elif event.outcome is None and not is_health_check_cause(cause):
+        # New tasks start very slowly on a node without spare CPU time.
         cause = explain_overload(runs[0].scenario, event, records) or cause
     outages_s = [each or 0.0 for each in event.outage_s.samples]
     problems = [run.impact.problem for run in runs]

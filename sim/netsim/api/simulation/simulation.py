@@ -22,12 +22,15 @@ from netsim.core.units import MAX_EVENT_RATE_PER_S, format_exact_duration
 from netsim.network.build import build_model
 from netsim.network.devices import Host
 from netsim.network.drivers.validation import NetworkDriverValidator
+from netsim.results.records.run_record import REQUEST_OUTCOMES
 from netsim.results.thresholds.evaluate import check_threshold_resources
 from netsim.scenario.loader import EventListKey, add_event
 from netsim.scenario.problems import suggest_valid_names
 from netsim.scenario.schema.load import MAX_USERS_PER_WORKLOAD
 from netsim.scenario.schema.root import Scenario
 from netsim.simulation.dataplane.device_counters import attach_hosts
+from netsim.simulation.dataplane.engine import Notification
+from netsim.simulation.dataplane.handlers.opcodes import NotificationKind
 from netsim.simulation.dataplane.load_control import LoadControl
 from netsim.simulation.run import SimulationRun
 from netsim.simulation.runner.run import resolve_engine, select_and_compile_engine
@@ -195,8 +198,7 @@ class Simulation(FaultAndOperationMethods):
         spec = _look_up(self.scenario.load, workload, "workload")
         if spec.bulk is not None or spec.datagram is not None:
             raise EngineError(f'"{workload}" sends no requests: use a workload that gets responses')
-        if not self._open_requests:  # The callback costs an event for each batch.
-            self._run.on_data_plane_pause.append(self._deliver_responses)
+        self._run.notification_handlers[NotificationKind.AWAITED_RESPONSE] = self._deliver_response
         event = self.env.event()
         self._open_requests[self._load.send_request(workload)] = event, self._run.env.now_ps
         return event
@@ -275,12 +277,10 @@ class Simulation(FaultAndOperationMethods):
                 event.succeed(value)
         self._waiters = [(match, event) for match, event in self._waiters if not event.triggered]
 
-    def _deliver_responses(self) -> None:
-        for finished in self._load.pop_finished_requests():
-            event, start_ps = self._open_requests.pop(finished.request_number)
-            event.succeed(Response(finished.outcome, (finished.finish_ps - start_ps) / PS_PER_S))
-            if not self._open_requests:
-                self._run.on_data_plane_pause.remove(self._deliver_responses)
+    def _deliver_response(self, notification: Notification) -> None:
+        event, start_ps = self._open_requests.pop(notification.subject)
+        latency_s = (notification.at_ps - start_ps) / PS_PER_S
+        event.succeed(Response(REQUEST_OUTCOMES[notification.value], latency_s))
 
     def _start_event(self, key: EventListKey, entry: Mapping[str, object]) -> None:
         at_ps = max(0, self._run.env.now_ps)

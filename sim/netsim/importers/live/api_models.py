@@ -20,6 +20,7 @@ from netsim.importers.live.redact import (
     extract_service_addresses,
     select_routing_labels,
 )
+from netsim.scenario.health_commands import is_request_command
 from netsim.scenario.programs import identify_program
 
 _STACK_NAMESPACE_LABEL = "com.docker.stack.namespace"
@@ -382,7 +383,8 @@ def _convert_update_config(values: Mapping[str, Any]) -> dict[str, Any]:
 def _convert_healthcheck(values: Mapping[str, Any]) -> dict[str, Any]:
     """Convert a health check from the Docker API's format to stack file settings.
 
-    The command is replaced by a placeholder, because it can contain a password.
+    The command is replaced by a placeholder, because it can contain a password. The placeholder
+    shows only whether the command calls the service.
     """
     test = values.get("Test") or []
     if not test:
@@ -391,8 +393,9 @@ def _convert_healthcheck(values: Mapping[str, Any]) -> dict[str, Any]:
         return {"disable": True}
     times = {"interval": "Interval", "timeout": "Timeout", "start_period": "StartPeriod"}
     durations = {word: _format_docker_duration(values.get(key)) for word, key in times.items()}
+    placeholder = "check" if is_request_command(tuple(test)) else "true"
     return _drop_empty_settings(
-        {"test": ["CMD", "check"], **durations, "retries": values.get("Retries")}
+        {"test": ["CMD", placeholder], **durations, "retries": values.get("Retries")}
     )
 
 

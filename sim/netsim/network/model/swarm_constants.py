@@ -50,6 +50,8 @@ class SwarmConstants:
     start_cores: float
     attach_work_ps: int
     check_work_ps: int
+    check_container_fraction: float
+    check_request_work_ps: int
     stop_work_ps: int
     unbind_work_fraction: float
     network_removal_work_ps: int

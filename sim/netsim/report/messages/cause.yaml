@@ -63,6 +63,9 @@ exits_by_itself: the process exits with code 0
 not_restarted: "the task {{ 'exited with code 0' if succeeded else 'failed' }}, and {{ setting }}"
 no_image: "the registry is unavailable, so {{ image }} cannot be pulled"
 unhealthy: the health check fails
+health_check: >-
+  the health check of {{ service }} waits {{ "behind requests" if is_request else "for CPU time" }} and exceeds its
+  {{ timeout_s | duration }} timeout{% if retries > 1 %} {{ retries }} times in a row{% endif %}, so Swarm kills busy tasks
 slow_startup: >-
   the health check marks the task unhealthy after {{ unhealthy_after_s | duration }}, but the task
   needs {{ startup_s | duration }} to start (increase start_period)

@@ -52,6 +52,8 @@ healthcheck: add a health check with a start_period of {{ period_s | duration }}
 no_retries: turn off the retries of {{ clients | listed }}
 open_files: raise the open file limit (ulimits.nofile) of {{ service }} to {{ new | number }}
 connections: let {{ service }} accept {{ new | number }} connections instead of {{ old | number }}
+tolerant_check: >-
+  give the health check of {{ service }} a timeout of {{ timeout_s | duration }} and {{ retries }} retries
 start_period: set the health check start_period of {{ service }} to {{ period_s | duration }}
 grace_period: set the stop_grace_period of {{ service }} to {{ period_s | duration }}
 serve_after_sigterm: let {{ service }} keep serving for {{ period_s | duration }} after SIGTERM
@@ -62,6 +64,7 @@ processes_need_support: >-
   The program must support this, as gunicorn --workers and pm2 -i do. More cores alone do not help.
 connect_cpu: Accepting connections to {{ service }} takes {{ fraction | percent }} of the CPU time.
 callers_hang: Without a timeout, calls to a dead task never return.
+slower_detection: Swarm then also takes longer to replace a task that really hangs.
 healthcheck_test: Its test must succeed only once the task can serve requests.
 two_at_once: Two tasks then run at the same time for a moment.
 retry_budget: A retry budget or a circuit breaker has a similar effect and keeps some retries.

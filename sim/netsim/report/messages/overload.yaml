@@ -7,6 +7,7 @@ hard_limit: >-
 nothing_completed: >-
   no request from the "{{ workload }}" workload succeeds{% if errors %} ({{ errors | join(", ") }}){% endif %}
 saturated: the {{ resource }} is saturated
+unhealthy: health checks of {{ services | listed }} time out, so Swarm kills busy tasks
 backlog: requests from the "{{ workload }}" workload pile up ({{ growth | percent(2) }} are not served)
 queue: >-
   the "{{ queue }}" queue keeps growing (its consumers cannot process {{ growth | percent(2) }} of the messages)

@@ -24,5 +24,5 @@ control_traffic_delayed: >-
   {{ heartbeat_timeout_s | duration }}, so failures are detected late and healthy nodes may be
   marked down.
 false_failures_ignored: >-
-  Congested links would cause healthy nodes to be marked down. The effect on the load was not
-  simulated, because {{ key }} does not support changes to the swarm during a run.
+  The load would cause nodes to be marked down or tasks to fail their health checks. The effect was
+  not simulated, because {{ key }} does not support changes to the swarm during a run.

@@ -121,7 +121,8 @@ def list_capacity_notes(result: ResultData) -> Iterator[str]:
                 )
                 yield f"{lead} the {render(cause.message)}."
     for cause in summary.causes:
-        if cause.code == "retry_storm":
+        is_unexplained = all(event.cause != cause for event in result.failovers)
+        if is_unexplained and cause.message.code in ("impact.retry_storm", "cause.health_check"):
             yield to_sentence(render(cause.message))
     if summary.failing_workloads:
         yield f"With {_quote_all(summary.failing_workloads)}, requests fail at any load."

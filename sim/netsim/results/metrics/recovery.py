@@ -17,6 +17,7 @@ import numpy as np
 from netsim.core.cause import Cause
 from netsim.core.messages import message
 from netsim.core.time_units import PS_PER_S
+from netsim.results.metrics.health_checks import is_health_check_cause
 from netsim.results.metrics.outage import (
     MIN_STALL_TO_LATENCY_RATIO,
     MIN_Z_SCORE,
@@ -130,7 +131,9 @@ def measure_client_impact(record: RunRecord, index: int) -> ClientImpact:
             "not_recovered" if is_lasting and _get_success_rate(problem) < 0.5 else "degraded"
         )
         missed = outcome.missed_milestones | {"recovered_s"}
-        outcome = replace(outcome, state=state, cause=problem, missed_milestones=missed)
+        # Tasks that were killed explain the clients' problem, which is only the symptom.
+        cause = outcome.cause if is_health_check_cause(outcome.cause) else problem
+        outcome = replace(outcome, state=state, cause=cause, missed_milestones=missed)
         recovered_s = None
     lengths_s = [[(end - begin) / PS_PER_S for begin, end in each] for each in outages]
     failed = sum(each.count_failed_requests(start_ps, next_ps) for each in clients)

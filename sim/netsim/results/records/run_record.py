@@ -234,6 +234,9 @@ class TaskRecord(NamedTuple):
         pool_utilization: The mean fraction of the connections in use, in its busiest pool.
         accepted_connections: The new connections that it accepted.
         fallbacks: Its optional calls that failed.
+        health_checks: Its checks since it became healthy, including those in the warm-up.
+        timed_out_checks: Those of them that timed out.
+        unhealthy_count: How often enough checks in a row timed out to make it unhealthy.
         cpu_periods: The quota periods in which it was active: nr_periods in cpu.stat.
         throttled_periods: The periods in which it used up its quota: nr_throttled.
         throttled_ps: The time for which it was throttled, summed over the CPUs: throttled_usec.
@@ -245,6 +248,9 @@ class TaskRecord(NamedTuple):
     pool_utilization: float
     accepted_connections: int = 0
     fallbacks: int = 0
+    health_checks: int = 0
+    timed_out_checks: int = 0
+    unhealthy_count: int = 0
     cpu_periods: int = 0
     throttled_periods: int = 0
     throttled_ps: int = 0

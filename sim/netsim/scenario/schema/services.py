@@ -7,6 +7,7 @@ from pydantic import Field
 
 from netsim.core.time_units import PS_PER_S
 from netsim.core.units import UnitError
+from netsim.scenario.health_commands import is_request_command
 from netsim.scenario.schema.attachments import NetworkAttachmentList
 from netsim.scenario.schema.networks import PublishedPortSpec
 from netsim.scenario.schema.software import OptionValue, PresetName
@@ -202,12 +203,25 @@ class UpdateConfig(SchemaModel):
 
 
 class Healthcheck(SchemaModel):
-    """A container health check, as in a Compose file."""
+    """A container health check, as in a Compose file. Each check costs its node an exec."""
 
     test: NonEmptyText | tuple[NonEmptyText, ...] | None = Field(
-        default=None, description="Command to run. It is accepted but not executed."
+        default=None,
+        description="Command to run. It is not executed, but sets the default of `calls_service`.",
     )
-    interval: PositiveDurationPs = Field(default=30 * PS_PER_S, description="Time between checks.")
+    calls_service: StrictBoolean | None = Field(
+        default=None,
+        description="Whether a check is a request that waits for one of the task's workers. "
+        "Default: true, unless `test` is a local command such as `pgrep` or `test -f`.",
+    )
+    cpu: DurationPs | None = Field(
+        default=None,
+        description="CPU time of a check in the task, in addition to the exec. Default for a "
+        "request: 1 ms, or the mean of `work.cpu` if that is lower.",
+    )
+    interval: PositiveDurationPs = Field(
+        default=30 * PS_PER_S, description="Time from the end of one check to the next."
+    )
     timeout: PositiveDurationPs = Field(
         default=30 * PS_PER_S, description="Time after which a check fails."
     )
@@ -222,6 +236,13 @@ class Healthcheck(SchemaModel):
         default=5 * PS_PER_S, description="Time between checks during the start period."
     )
     disable: StrictBoolean = Field(default=False, description="Turn the health check off.")
+
+    @property
+    def is_request(self) -> bool:
+        """Whether a check needs a reply from the service."""
+        if self.calls_service is not None:
+            return self.calls_service
+        return not self.test or is_request_command(self.test)
 
 
 #: The IPVS schedulers in the Linux kernel. Docker uses only `rr`.
@@ -482,6 +503,11 @@ class ServiceSpec(SchemaModel):
     def is_job(self) -> bool:
         """Whether the service's tasks run to completion."""
         return self.mode.endswith("-job")
+
+    @property
+    def enabled_healthcheck(self) -> Healthcheck | None:
+        """The health check, or None if there is none or it is disabled."""
+        return None if self.healthcheck is None or self.healthcheck.disable else self.healthcheck
 
     @property
     def initial_task_count(self) -> int:

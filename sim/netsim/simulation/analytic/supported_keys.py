@@ -58,7 +58,9 @@ SUPPORTED_FIELDS_BY_SECTION: dict[type, str] = {
     services.Resources: "limits reservations",
     services.ResourceAmounts: "cpus memory pids",
     services.MemoryUse: "base",
-    services.Healthcheck: "test interval timeout retries start_period start_interval disable",
+    services.Healthcheck: (
+        "test calls_service interval timeout retries start_period start_interval disable"
+    ),
     services.Image: "name size startup_time shutdown_time",
     work.WorkSpec: "cpu io_wait workers blocking connections backlog receive_buffer",
     work.ConnectionPolicy: "kind pool requests congestion",

@@ -78,19 +78,29 @@ def _classify_recovery(
             "cause.run_ended", services=incomplete, event=record.label, elapsed_s=elapsed_s
         )
         where = incomplete[0] if incomplete else swarm.context.raft_group
-        return None, Cause(code="run_ended", where=where, message=reason)
+        unfinished = Cause(code="run_ended", where=where, message=reason)
+        return None, _explain_health_check_kills(swarm, record) or unfinished
     if no_quorum is not None and _has_caused_quorum_loss(swarm, record):
         return "degraded", prepend_consequence_to_cause_message(
             no_quorum, message("cause.swarm_frozen")
         )
     if cause := record.cause or _explain_degradation(swarm, record):
         return "degraded", cause
+    if cause := _explain_health_check_kills(swarm, record):
+        return "recovered", cause
     for name in record.affected_services:
         kill = swarm.blockers.last_forced_kills.get(name)
         if kill is not None and kill.at_ps >= record.at_ps:
             consequence = message("cause.drops_requests", service=name)
             return "recovered", prepend_consequence_to_cause_message(kill.cause, consequence)
     return "recovered", None
+
+
+def _explain_health_check_kills(swarm: SwarmCluster, record: FailoverRecord) -> Cause | None:
+    """Return the cause of the first kill by a health check between an event and the next one."""
+    later_ps = (each.at_ps for each in swarm.failovers.records if each.at_ps > record.at_ps)
+    until_ps, kills = min(later_ps, default=swarm.env.now_ps), swarm.blockers.health_check_kills
+    return next((kill.cause for kill in kills if record.at_ps <= kill.at_ps <= until_ps), None)
 
 
 def _explain_degradation(swarm: SwarmCluster, record: FailoverRecord) -> Cause | None:

@@ -73,6 +73,8 @@ class RecoveryBlockerTracker(SwarmComponent):
         )
         self.last_failures: dict[str, TaskFailure] = {}
         self.last_forced_kills: dict[str, TaskFailure] = {}
+        #: The tasks whose health checks timed out under load, in time order.
+        self.health_check_kills: list[TaskFailure] = []
         self.quorum_lost_at_ps: int | None = None
         self._logged_codes: set[tuple[str, str]] = set()
         self._initial_managers = frozenset(raft.peers)

@@ -12,6 +12,7 @@ from netsim.simulation.dataplane import tables
 from netsim.simulation.dataplane.memory import DataPlaneMemory
 
 _THROTTLING_COUNTERS = ("active_period_count", "throttled_period_count", "throttled_ps")
+_HEALTH_CHECK_COUNTERS = ("finished_count", "timeout_count", "unhealthy_count")
 
 
 def collect_endpoint_records(
@@ -31,6 +32,8 @@ def collect_endpoint_records(
     counters = memory.view_table("resources", tables.ResourceCounters)
     requests = counters["wait_count"][servers["counters_id"]].tolist()
     pool_utilization = _measure_busiest_pools(memory, len(servers)).tolist()
+    checks = memory.view_table("health_checks", tables.HealthCheckRow)[list(_HEALTH_CHECK_COUNTERS)]
+    checks_by_task = dict(zip(memory.builder.health_check_ids, checks.tolist(), strict=True))
     records: dict[str, EndpointRecord] = {}
     for name, server in memory.topology.servers.items():
         row, endpoint = memory.builder.server_ids[name], server.task.endpoint
@@ -44,6 +47,7 @@ def collect_endpoint_records(
             pool_utilization[row],
             accepted[row],
             fallbacks[row],
+            *checks_by_task.get(name, (0, 0, 0)),
             *(() if quota_ids[row] == NULL_ROW_INDEX else quotas[quota_ids[row]]),
         )
     return records

@@ -54,6 +54,8 @@ class CommandKind(IntEnum):
     SANDBOX_REMOVED = 13  # Its address no longer responds at all.
     TASK_RESTARTED = 14  # A standalone container restarts, at least 100 ms after it exited.
     SLOT_REMOVED = 16  # `subject` is a service that was scaled down, and `value` is the slot.
+    HEALTH_CHECKS_STARTED = 18  # The task is healthy, and its next check is one interval from now.
+    HEALTH_CHECKS_STOPPED = 19
 
     # Nodes and links. `subject` is the node.
     NODE_DOWN = 20

@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from heapq import heappop, heappush
+from typing import NamedTuple
 
 import numpy as np
 import numpy.typing as npt
@@ -19,7 +20,9 @@ from netsim.simulation.dataplane import address_holders, apply_commands, endpoin
 from netsim.simulation.dataplane.collect import collect_run_record
 from netsim.simulation.dataplane.command_registry import COMMAND_HANDLERS
 from netsim.simulation.dataplane.commands import DataPlaneCommand
-from netsim.simulation.dataplane.handlers import meters
+from netsim.simulation.dataplane.handlers import meters, primitives
+from netsim.simulation.dataplane.handlers.opcodes import NotificationKind
+from netsim.simulation.dataplane.health_checks import start_health_checks
 from netsim.simulation.dataplane.link_state import LinkConditions
 from netsim.simulation.dataplane.memory import DataPlaneMemory
 from netsim.simulation.dataplane.setup.topology import Topology
@@ -31,6 +34,15 @@ REQUEST_DRAIN_STEP_PS = PS_PER_S // 10
 StopCallback = Callable[[int], bool]
 #: Measurements with one row for each link or machine.
 MeasurementArray = npt.NDArray[np.int64]
+
+
+class Notification(NamedTuple):
+    """An event that SimPy must react to. `NotificationKind` explains the subject and the value."""
+
+    kind: int
+    subject: int
+    value: int
+    at_ps: int
 
 
 class DataPlane:
@@ -69,11 +81,13 @@ class DataPlane:
         if topology.scenario.outside.has_packet_faults:
             apply_commands.sync_link_conditions_to_tables(self)
         self.memory.start_workloads()
+        for task in self.memory.builder.health_check_ids:
+            start_health_checks(self.memory, task, has_random_phase=True)
 
     def advance(self, until_ps: int) -> int:
         """Run all events and due commands before `until_ps`, and return the time reached.
 
-        That time is earlier if a request of `LoadControl.send_request` has finished.
+        That time is earlier if there is a notification, which the caller must then pop.
         """
         # A caller that advances in small steps never completes a batch, so check here too.
         memory, pending, now_ps = self.memory, self._pending_commands, self.now_ps
@@ -85,9 +99,23 @@ class DataPlane:
             while pending and pending[0][0] <= now_ps:
                 command = heappop(pending)[2]
                 COMMAND_HANDLERS[command.kind](self, command)
-            if now_ps >= until_ps or memory.run.awaited_responses.head != NULL_ROW_INDEX:
+            if now_ps >= until_ps or self.has_notifications:
                 break
         return int(now_ps)
+
+    @property
+    def has_notifications(self) -> bool:
+        """Whether `pop_notifications` would yield anything."""
+        return self.memory.run.notifications.head != NULL_ROW_INDEX
+
+    def pop_notifications(self) -> Iterator[Notification]:
+        """Remove and yield the notifications, oldest first."""
+        while self.has_notifications:
+            entry = self.memory.run.queue_entries[self.memory.run.notifications.head]
+            subject, kind = divmod(entry.first, NotificationKind.COUNT)
+            notification = Notification(kind, subject, entry.second, entry.third)
+            self.memory.call(primitives.discard_first_notification)
+            yield notification
 
     def apply(self, commands: Sequence[DataPlaneCommand]) -> None:
         """Apply each command at its scheduled time, `at_ps`.

@@ -2,12 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
-from typing import NamedTuple
-
-from netsim.core.jit.records import NULL_ROW_INDEX
 from netsim.core.time_units import PS_PER_S
-from netsim.results.records.run_record import REQUEST_OUTCOMES
 from netsim.simulation.dataplane.arrival_process import (
     PROFILE_PREVIOUS_ARRIVAL,
     PiecewiseLinearRate,
@@ -15,14 +10,6 @@ from netsim.simulation.dataplane.arrival_process import (
 from netsim.simulation.dataplane.handlers import arrivals
 from netsim.simulation.dataplane.handlers.requests import schedule_closed_loop_user_request
 from netsim.simulation.dataplane.memory import DataPlaneMemory
-
-
-class FinishedRequest(NamedTuple):
-    """The end of a request that `LoadControl.send_request` started."""
-
-    request_number: int
-    outcome: str  # One of `REQUEST_OUTCOMES`.
-    finish_ps: int
 
 
 class LoadControl:
@@ -78,18 +65,10 @@ class LoadControl:
     def send_request(self, workload: str) -> int:
         """Send one more request of a workload, and return the number that identifies it.
 
-        The data plane pauses when the request finishes. `pop_finished_requests` then reports it.
+        The data plane reports its end with the notification `AWAITED_RESPONSE`.
         """
         self._request_count += 1
         self.memory.reserve_event_and_thread_rows()
         workload_id = self.workload_ids[workload]
         self.memory.call(arrivals.schedule_awaited_request, workload_id, self._request_count)
         return self._request_count
-
-    def pop_finished_requests(self) -> Iterator[FinishedRequest]:
-        """Yield the requests of `send_request` that have finished since the previous call."""
-        while (entry_id := self.memory.run.awaited_responses.head) != NULL_ROW_INDEX:
-            entry = self.memory.run.queue_entries[entry_id]
-            finished = FinishedRequest(entry.first, REQUEST_OUTCOMES[entry.second], entry.third)
-            self.memory.call(arrivals.discard_first_awaited_response)
-            yield finished

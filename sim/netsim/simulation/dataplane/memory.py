@@ -203,7 +203,7 @@ class DataPlaneMemory:
             run.tied_events_time_ps
         ) = -tables.NEVER  # The first event then finds its slice.
         run.floating_vip_node_id = tables.NO_FLOATING_VIP
-        run.awaited_responses.head = NULL_ROW_INDEX
+        run.notifications.head = NULL_ROW_INDEX
         run.random_key = (
             make_random_stream_key(topology.seed, topology.replication, "", "draws") >> 2
         )
@@ -266,6 +266,7 @@ class DataPlaneMemory:
             "backend_policies": builder.backend_policies.rows,
             "servers": builder.servers.rows,
             "task_limits": builder.task_limits.rows,
+            "health_checks": builder.health_checks.rows,
             "route_works": builder.route_works.rows,
             "message_queues": builder.message_queues.rows,
             "dns_costs": builder.dns_costs.rows,

@@ -6,7 +6,15 @@ finder, list it in `FINDERS` and add its cause code to `root_cause.CAUSAL_ORDER`
 
 from __future__ import annotations
 
-from netsim.analysis.advice.bottlenecks import connections, cpu, links, memory, timeouts, workers
+from netsim.analysis.advice.bottlenecks import (
+    connections,
+    cpu,
+    health_checks,
+    links,
+    memory,
+    timeouts,
+    workers,
+)
 from netsim.analysis.advice.bottlenecks.base import BottleneckCandidate, TrialMeasurements
 
 FINDERS = (
@@ -16,6 +24,7 @@ FINDERS = (
     connections.find_port_and_conntrack_limits,
     cpu.find_node_cpu_bottlenecks,
     cpu.find_cpu_limit_bottlenecks,
+    health_checks.find_health_check_bottlenecks,
     links.find_node_link_bottlenecks,
     links.find_fabric_link_bottlenecks,
     links.find_cloud_baseline_rate_bottlenecks,

@@ -23,6 +23,15 @@ from netsim.scenario.schema.root import Scenario
 SCALE_UP_FACTOR_TO_CONFIRM_BOTTLENECK = 8
 # Changes aim for this utilization at the current load, so that queues stay short.
 TARGET_UTILIZATION = 0.7
+_CAUSES_DETECTED_BY_ERRORS = (
+    "backlog",
+    "timeout",
+    "dns",
+    "mtu",
+    "connections",
+    "open_files",
+    "health_check",
+)
 
 
 @dataclass(frozen=True, slots=True)
@@ -81,7 +90,7 @@ class BottleneckCandidate:
         Such a limit, for example a short timeout, has no real utilization. Its `utilization` only
         serves to rank the bottleneck candidates.
         """
-        return self.cause_code in ("backlog", "timeout", "dns", "mtu", "connections", "open_files")
+        return self.cause_code in _CAUSES_DETECTED_BY_ERRORS
 
     def has_same_cause(self, other: BottleneckCandidate) -> bool:
         """Return whether both candidates have the same cause code (such as "cpu") and owner."""

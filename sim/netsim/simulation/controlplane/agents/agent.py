@@ -8,6 +8,7 @@ from functools import partial
 import simpy
 
 from netsim.core.messages import Message, message
+from netsim.results.metrics.health_checks import explain_health_check_timeouts
 from netsim.simulation.controlplane.agents.container import TaskContainer
 from netsim.simulation.controlplane.agents.health import HealthMonitor
 from netsim.simulation.controlplane.agents.memory import OomKiller
@@ -210,11 +211,22 @@ class Agents(SwarmComponent):
         self.blockers.record_task_failure_cause(task, "memory", reason)
         self.kill_task(task)
 
-    def _on_unhealthy(self, container: TaskContainer, reason: Message) -> None:
+    def on_health_checks_timed_out(self, name: str) -> None:
+        """Shut down a task, given by its name in the data plane, that the load made unhealthy."""
+        task = next(task for task, known in self.channel.task_names.items() if known == name)
+        container = self.get_container(task)
+        if container and container.is_serving and task.desired_state <= TaskState.RUNNING:
+            cause = explain_health_check_timeouts(task.service, task.spec)
+            self._on_unhealthy(container, cause.message, cause.code)
+            self.blockers.health_check_kills.append(self.blockers.last_failures[task.service])
+
+    def _on_unhealthy(
+        self, container: TaskContainer, reason: Message, code: str = "unhealthy"
+    ) -> None:
         container.is_unhealthy = True
         location = message("swarm.on_node", node=self.underlay.names[container.node])
         self.log("unhealthy", container.task.name, location)
-        self.blockers.record_task_failure_cause(container.task, "unhealthy", reason)
+        self.blockers.record_task_failure_cause(container.task, code, reason)
         self._wake_container_controller(container)
 
     def _on_process_exit(self, container: TaskContainer) -> None:
@@ -264,6 +276,8 @@ class Agents(SwarmComponent):
         try:
             if container.task.started_at_ps is None:
                 yield from self.health.wait_until_healthy(container)
+            else:
+                self.health.start_periodic_checks(container)
             self.health.simulate_checks_if_failing(container)
         except simpy.Interrupt:
             return

@@ -1,8 +1,9 @@
 """Container health checks as dockerd runs them (Moby daemon/health.go).
 
 The first check comes one interval after the start, and each later one an interval after the end
-of the previous check. The first successful check takes CPU time, because a new task waits for it.
-Later successful checks change nothing and are not simulated as events.
+of the previous check. This module runs the checks of a starting task, which gets no traffic yet,
+and those that a fault makes fail. Once a task is healthy, the data plane runs its checks, because
+their result depends on the load (`dataplane.handlers.health_checks`).
 """
 
 from __future__ import annotations
@@ -13,18 +14,12 @@ import simpy
 
 from netsim.core.messages import Message, message
 from netsim.core.time_units import PS_PER_S
-from netsim.scenario.schema.services import Healthcheck
 from netsim.simulation.controlplane.agents.container import TaskContainer
 from netsim.simulation.controlplane.agents.node_cpus import NodeCpus
 from netsim.simulation.controlplane.context import SwarmComponent, SwarmContext
 from netsim.simulation.controlplane.managers.store import TaskState
+from netsim.simulation.dataplane.commands import CommandKind
 from netsim.simulation.environment import SimpyProcessGenerator
-
-
-def get_healthcheck(container: TaskContainer) -> Healthcheck | None:
-    """Return a container's health check, or None if it has none or it is disabled."""
-    check = container.task.spec.healthcheck
-    return None if check is None or check.disable else check
 
 
 class HealthMonitor(SwarmComponent):
@@ -50,7 +45,7 @@ class HealthMonitor(SwarmComponent):
         The time of its last check is chosen at random, so that containers are not all checked at
         once.
         """
-        if check := get_healthcheck(container):
+        if check := container.task.spec.enabled_healthcheck:
             age_ps = self.rng.uniform(container.task.name, "health phase", 0, check.interval)
             container.last_healthy_check_at_ps = self.env.now_ps - round(age_ps)
 
@@ -59,7 +54,7 @@ class HealthMonitor(SwarmComponent):
 
         Checks fail until the process has started up. Failures in the start period do not count.
         """
-        task, check = container.task, get_healthcheck(container)
+        task, check = container.task, container.task.spec.enabled_healthcheck
         if check is None:
             return
         has_start_interval = self.context.engines[
@@ -78,8 +73,10 @@ class HealthMonitor(SwarmComponent):
                 yield from self.cpus.run_dockerd_operation(
                     container.node, "check", self.constants.check_work_ps
                 )
-                container.last_healthy_check_at_ps = self.env.now_ps
+                self.start_periodic_checks(container)
                 return
+            work_ps = self.constants.check_work_ps
+            self.channel.record_node_event(CommandKind.DOCKERD_WORK, container.node, work_ps)
             failures += self.env.now_ps - start_ps >= check.start_period
         reason = message(
             "cause.slow_startup",
@@ -87,6 +84,12 @@ class HealthMonitor(SwarmComponent):
             startup_s=task.spec.image.startup_time / PS_PER_S,
         )
         self._on_unhealthy(container, reason)
+
+    def start_periodic_checks(self, container: TaskContainer) -> None:
+        """Have the data plane check a healthy container, starting one interval from now."""
+        container.last_healthy_check_at_ps = self.env.now_ps
+        if container.task.spec.enabled_healthcheck:
+            self.channel.record_task_event(CommandKind.HEALTH_CHECKS_STARTED, container.task)
 
     def start_failing_checks(self, container: TaskContainer, check_duration_ps: int) -> None:
         """Make a container's health checks fail from now on.
@@ -111,10 +114,7 @@ class HealthMonitor(SwarmComponent):
             yield monitor
 
     def simulate_checks_if_failing(self, container: TaskContainer) -> None:
-        """Start simulating a container's health checks if an active fault makes them fail.
-
-        Health checks that keep passing change nothing, so they are not simulated.
-        """
+        """Start counting a container's failed checks if an active fault makes them fail."""
         monitor = container.health_check_process
         if container.failing_check_durations_ps and (monitor is None or not monitor.is_alive):
             container.health_check_process = self.env.process(self._run_failing_checks(container))
@@ -124,9 +124,11 @@ class HealthMonitor(SwarmComponent):
         if container.health_check_process is not None and container.health_check_process.is_alive:
             container.health_check_process.interrupt()
         container.health_check_process = None
+        if container.task.spec.enabled_healthcheck:
+            self.channel.record_task_event(CommandKind.HEALTH_CHECKS_STOPPED, container.task)
 
     def _run_failing_checks(self, container: TaskContainer) -> SimpyProcessGenerator:
-        check = get_healthcheck(container)
+        check = container.task.spec.enabled_healthcheck
         assert check is not None
         wait_ps = (
             check.interval - (self.env.now_ps - container.last_healthy_check_at_ps) % check.interval

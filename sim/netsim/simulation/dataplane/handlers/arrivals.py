@@ -12,10 +12,9 @@ from netsim.simulation.dataplane.arrival_process import (
     PROFILE_SEGMENT,
     invert_rate_integral,
 )
-from netsim.simulation.dataplane.handlers.opcodes import Opcode
-from netsim.simulation.dataplane.handlers.primitives import pop_front, schedule_event
+from netsim.simulation.dataplane.handlers.opcodes import NotificationKind, Opcode
+from netsim.simulation.dataplane.handlers.primitives import notify, schedule_event
 from netsim.simulation.dataplane.handlers.requests import (
-    report_awaited_response,
     select_workload_client,
     start_request,
 )
@@ -127,15 +126,9 @@ def start_awaited_request(run: RunState, workload_id: int, index: int) -> None:
     workload = run.workloads[workload_id]
     client_id = select_workload_client(run, workload, index)
     if client_id == NULL_ROW_INDEX:
-        report_awaited_response(run, index, RequestOutcome.RESET)
+        notify(run, NotificationKind.AWAITED_RESPONSE, index, RequestOutcome.RESET)
         return
     key = derive_key(workload.entity_key, DerivedRandomKeyTag.AWAITED_REQUEST, index)
     request_id = start_request(run, client_id, key, workload_id, index)
     run.requests[request_id].is_awaited = 1
     mark_request_if_in_measured_period(run, request_id)
-
-
-@entry_point
-def discard_first_awaited_response(run: RunState) -> None:
-    """Remove the oldest entry from `run.awaited_responses`."""
-    pop_front(run, run.awaited_responses)

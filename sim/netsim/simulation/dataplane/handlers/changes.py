@@ -78,9 +78,9 @@ def stop_workers(run: RunState, server_id: int) -> None:
         worker_id = worker.previously_created_worker_id
     server.first_idle_worker_id = NULL_ROW_INDEX
     while server.waiting_attempts.head != NULL_ROW_INDEX:
-        _, attempt_id, _ = primitives.pop_front(run, server.waiting_attempts)
+        _, row_id, op = primitives.pop_front(run, server.waiting_attempts)
         primitives.record_drop(run, server.counters_id)
-        primitives.release_attempt(run, attempt_id)
+        primitives.release_operation_attempt_or_transfer(run, op, row_id)
 
 
 @entry_point

@@ -10,7 +10,7 @@ from netsim.core.jit.records import MemoryBlockReference
 from netsim.network.linux.ipvs import dispatch
 from netsim.scenario.call_graph import has_conditional_calls
 from netsim.scenario.schema.root import Scenario
-from netsim.simulation.dataplane.handlers import message_queues, route_choice, udp
+from netsim.simulation.dataplane.handlers import health_checks, message_queues, route_choice, udp
 from netsim.simulation.dataplane.handlers.bulk import (
     finish_bulk_flow,
     finish_skb_read,
@@ -125,6 +125,15 @@ def run_message_queue_op(
 
 
 @LazyUnit
+def run_health_check_op(
+    memory: MemoryBlockReference, op: int, check_id: int, worker_id: int
+) -> int:
+    """Run one operation of a task's health check. Always return 0."""
+    health_checks.handle_health_check_op(view_run_state(memory), op, check_id, worker_id)
+    return 0
+
+
+@LazyUnit
 def run_prefetch(
     memory: MemoryBlockReference, _unused_1: int, _unused_2: int, _unused_3: int
 ) -> None:
@@ -145,6 +154,7 @@ ALL_LAZILY_COMPILED_HANDLERS = (
     run_udp_op,
     run_transmit_with_link_faults,
     dispatch_per_request_decision,
+    run_health_check_op,
     run_prefetch,
     *LAZILY_COMPILED_IPVS_SCHEDULERS,
 )
@@ -191,6 +201,8 @@ def list_lazy_handlers_to_precompile(scenario: Scenario) -> list[LazyUnit]:
         or len(scenario.node_names()) > 1
     ) and scenario.load:
         units.append(run_transmit_with_link_faults)
+    if any(service.enabled_healthcheck for service in scenario.services.values()):
+        units.append(run_health_check_op)
     for scheduler in {service.ipvs.scheduler for service in scenario.services.values()} & set(
         dispatch.SCHEDULER_NAMES
     ):

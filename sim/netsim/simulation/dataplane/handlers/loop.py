@@ -316,6 +316,8 @@ def dispatch_rare_op(
         )
     elif op == Opcode.START_AWAITED_REQUEST:
         start_awaited_request(run, workload_id=operated_on_row_id, index=first_operand)
+    elif op >= Opcode.HEALTH_CHECK_TIMER and op <= Opcode.HEALTH_CHECK_REQUEST_DONE:
+        call_at(run.health_check_code_address, run, op, operated_on_row_id, first_operand)
 
 
 def deliver_skb(run: RunState, skb_id: int) -> None:
@@ -422,7 +424,7 @@ def handle_rx_ring_arrival(run: RunState, skb_id: int, hop_id: int) -> bool:
 def run_events_until(
     run: RunState, until_ps: int, reserve_rows: int, max_events: int, max_finished: int
 ) -> int:
-    """Run the events that are due before `until_ps`, or until an awaited request has finished.
+    """Run the events that are due before `until_ps`, or until there is a notification for SimPy.
 
     Args:
         run: The data plane's memory.
@@ -434,7 +436,7 @@ def run_events_until(
     Returns:
         A `LoopStatus`. Unless it is `DONE`, the caller resolves it and calls again.
     """
-    if run.awaited_responses.head == NULL_ROW_INDEX:  # Otherwise the batch is about to end.
+    if run.notifications.head == NULL_ROW_INDEX:  # Otherwise the batch is about to end.
         run.advance_until_ps = until_ps
     unchecked_events = 0  # Events that can run before the free rows must be checked again.
     while True:

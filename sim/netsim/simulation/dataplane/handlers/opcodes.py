@@ -32,6 +32,12 @@ class Opcode:
         NO_OP,
         BACKGROUND_WORK_DONE,  # thread
         DOCKERD_WORK_DONE,  # thread
+        # The subject is a health check.
+        HEALTH_CHECK_TIMER,
+        HEALTH_CHECK_EXEC_DONE,
+        HEALTH_CHECK_COMMAND_DONE,
+        START_HEALTH_CHECK_REQUEST,  # worker ID
+        HEALTH_CHECK_REQUEST_DONE,  # worker ID
         # The subject is a transfer.
         START_TRANSFER,
         RETRANSMIT_TIMER,  # timer number
@@ -69,7 +75,7 @@ class Opcode:
         DNS_RESOLVED,
         SEND_DATAGRAM,
         DATAGRAM_SEND_DONE,  # route ID
-    ) = range(55)
+    ) = range(60)
 
 
 #: The loop handles the opcodes up to this one directly, because they are the most frequent.
@@ -142,6 +148,14 @@ class DisconnectFlag:
     PUBLISHED_PORT = 16  # The published port. Its node then replies to all packets with RST.
     PACKET_BLOCKING_MASK = CLIENT_ENDPOINT | TARGET_ENDPOINT | FDB_ENTRY
     DNS_BLOCKING_MASK = CLIENT_ENDPOINT | DNS_RECORD
+
+
+class NotificationKind:
+    """The events that the data plane reports to SimPy, each with its subject and value."""
+
+    AWAITED_RESPONSE = 0  # The number of the request; its outcome.
+    TASK_UNHEALTHY = 1  # The ID of the health check.
+    COUNT = 2
 
 
 class LoopStatus:

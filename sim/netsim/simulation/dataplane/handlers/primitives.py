@@ -2,7 +2,7 @@
 
 from typing import Any
 
-from netsim.core.jit.compiled import always_inline
+from netsim.core.jit.compiled import always_inline, entry_point
 from netsim.core.jit.records import (
     NULL_ROW_INDEX,
     IntView,
@@ -19,6 +19,7 @@ from netsim.simulation.dataplane.events.queue import enqueue_event, make_event_t
 from netsim.simulation.dataplane.handlers.opcodes import (
     FIRST_REQUEST_ATTEMPT_OPCODE,
     FIRST_TCP_TRANSFER_OPCODE,
+    NotificationKind,
 )
 from netsim.simulation.dataplane.tables import NEVER, RunState
 
@@ -219,6 +220,19 @@ def clear_queue(run: RunState, queue: LinkedQueueHeadAndTail) -> None:
     """Remove all entries of a linked queue."""
     while queue.head != NULL_ROW_INDEX:
         pop_front(run, queue)
+
+
+def notify(run: RunState, kind: int, subject: int, value: int) -> None:
+    """Report an event of a `NotificationKind`, and end the batch so that SimPy can react to it."""
+    kind_and_subject = subject * NotificationKind.COUNT + kind
+    append_queue_entry(run, run.notifications, kind_and_subject, value, run.now_ps)
+    run.advance_until_ps = run.now_ps + 1
+
+
+@entry_point
+def discard_first_notification(run: RunState) -> None:
+    """Remove the oldest entry from `run.notifications`."""
+    pop_front(run, run.notifications)
 
 
 def is_in_measured_period(run: RunState) -> bool:

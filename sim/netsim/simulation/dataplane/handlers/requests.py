@@ -24,7 +24,7 @@ from netsim.simulation.dataplane.handlers.latency_breakdown import (
     merge_attempt_breakdown,
     merge_breakdown,
 )
-from netsim.simulation.dataplane.handlers.opcodes import Opcode, RequestDecision
+from netsim.simulation.dataplane.handlers.opcodes import NotificationKind, Opcode, RequestDecision
 from netsim.simulation.dataplane.keys import (
     DerivedRandomKeyTag,
     SimultaneousEventPriority,
@@ -385,16 +385,12 @@ def finish_request(run: RunState, request_id: int, outcome: int) -> None:
                 run, request.workload_id, request.user_index, request.sequence_number + 1, 0
             )
         elif request.is_awaited:
-            report_awaited_response(run, request.sequence_number, outcome)
+            primitives.notify(
+                run, NotificationKind.AWAITED_RESPONSE, request.sequence_number, outcome
+            )
     elif run.clients[request.client_id].message_queue_id != NULL_ROW_INDEX:
         call_at(run.queue_code_address, run, Opcode.RETRY_OR_FINISH_REQUEST, request_id, outcome)
     primitives.free_row(run, run.requests, request_id)
-
-
-def report_awaited_response(run: RunState, index: int, outcome: int) -> None:
-    """Store the outcome of an awaited request, and end the batch so that SimPy can react to it."""
-    primitives.append_queue_entry(run, run.awaited_responses, index, outcome, run.now_ps)
-    run.advance_until_ps = run.now_ps + 1
 
 
 def add_request_to_workload_totals(

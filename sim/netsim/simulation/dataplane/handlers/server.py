@@ -95,6 +95,16 @@ def assign_worker(
     primitives.push_operation(run, op, attempt_id, worker_id)
 
 
+def assign_worker_to_health_check(
+    run: RunState, worker_id: int, deadline_ps: int, check_id: int
+) -> None:
+    """Let a worker serve the request of the check with this deadline, which may have passed."""
+    run.workers[worker_id].busy_since_ps = run.now_ps
+    if run.health_checks[check_id].timer_at_ps == deadline_ps:
+        run.health_checks[check_id].worker_id = worker_id
+    primitives.push_operation(run, Opcode.START_HEALTH_CHECK_REQUEST, check_id, worker_id)
+
+
 def record_worker_wait(run: RunState, attempt_id: int) -> None:
     """Record the time that an attempt has waited for a worker."""
     worker_wait_started_at_ps = run.attempts[attempt_id].worker_wait_started_at_ps
@@ -122,8 +132,11 @@ def release_worker(run: RunState, server_id: int, worker_id: int) -> None:
         worker_wait_started_at_ps, attempt_id, op = primitives.pop_front(
             run, server.waiting_attempts
         )
-        assign_worker(run, worker_id, worker_wait_started_at_ps, attempt_id, op)
-        primitives.release_attempt(run, attempt_id)
+        if op == Opcode.START_HEALTH_CHECK_REQUEST:
+            assign_worker_to_health_check(run, worker_id, worker_wait_started_at_ps, attempt_id)
+        else:
+            assign_worker(run, worker_id, worker_wait_started_at_ps, attempt_id, op)
+            primitives.release_attempt(run, attempt_id)
     else:
         worker.busy_since_ps = NEVER
         worker.next_free_id = server.first_idle_worker_id

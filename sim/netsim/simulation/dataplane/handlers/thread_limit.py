@@ -13,11 +13,15 @@ from netsim.simulation.dataplane.tables import CpuThread, RunState
 
 
 def applies_to(run: RunState, thread: CpuThread) -> bool:
-    """Return whether a thread's current work counts against a limit. Background work does not."""
+    """Return whether a thread's current work counts against a limit.
+
+    Background work does not, and neither does a health check's command, which is another process.
+    """
     return (
         thread.server_id != NULL_ROW_INDEX
         and run.servers[thread.server_id].max_threads > 0
         and thread.completion_opcode != Opcode.BACKGROUND_WORK_DONE
+        and thread.completion_opcode != Opcode.HEALTH_CHECK_COMMAND_DONE
     )
 
 

@@ -39,6 +39,7 @@ from netsim.simulation.dataplane.random_streams import (
 )
 from netsim.simulation.dataplane.setup.backend_sets import BackendSet
 from netsim.simulation.dataplane.setup.client import RequestSettings, SimulatedClient
+from netsim.simulation.dataplane.setup.health_checks import add_health_check
 from netsim.simulation.dataplane.setup.machine_rows import add_links, add_nodes
 from netsim.simulation.dataplane.setup.packet_stream import PacketStream
 from netsim.simulation.dataplane.setup.route_rows import RouteTables
@@ -79,6 +80,8 @@ class TableBuilder:
         self.task_limit_ids: dict[str, int] = {}  # By task.
         # By the `id` of a spec, its service or container, and the node group.
         self._has_connection_cap: dict[tuple[int, str, str], bool] = {}
+        self.health_checks = RowBuffer(tables.HealthCheckRow)
+        self.health_check_ids: dict[str, int] = {}  # By task.
         self.message_queues = RowBuffer(tables.MessageQueue)
         self.queue_ids: dict[tuple[str, str], int] = {}  # By queue and broker task.
         self.route_works = RowBuffer(tables.UrlRouteHandlerWork)
@@ -194,6 +197,7 @@ class TableBuilder:
             ],
         )
         for server in servers:
+            add_health_check(self, server)
             for client in server.backend_clients:
                 self._add_discovered_backend_rows(client)
         for queue_key, clients in self.topology.deliveries.items():

@@ -46,6 +46,8 @@ from netsim.simulation.dataplane.tables.applications import (
     BackendPolicy,
     ClientRow,
     DnsCostRow,
+    HealthCheckRow,
+    HealthCheckStep,
     MessageQueue,
     PacketStreamRow,
     PoolSlot,
@@ -182,7 +184,7 @@ class RunState(Row):
     open_request_count: int  # Measured requests that have not finished.
     started_request_count: int
     finished_request_count: int  # Used rows of `finished_requests`.
-    awaited_responses: LinkedQueueHeadAndTail  # Entries: request index, outcome, finish time.
+    notifications: LinkedQueueHeadAndTail  # See `primitives.notify`.
     random_key: int  # Derived from the seed and the replication; salts all draws.
     uses_quasi_random_draws: int  # Spread shares evenly, so that few requests give a good mean.
 
@@ -236,6 +238,7 @@ class RunState(Row):
     request_choice_code_address: int
     queue_code_address: int
     prefetch_code_address: int
+    health_check_code_address: int
 
     # The event queue; see the `events` package.
     bucket_width_log2: int
@@ -268,6 +271,7 @@ class RunState(Row):
     dns_costs: Table[DnsCostRow]
     servers: Table[ServerRow]
     task_limits: Table[TaskConnectionAndDnsLimits]
+    health_checks: Table[HealthCheckRow]
     route_works: Table[UrlRouteHandlerWork]
     message_queues: Table[MessageQueue]
     workers: Table[ServerWorker]

@@ -181,7 +181,8 @@ class ServerRow(Row):
     worker_count: int
     newest_worker_id: int
     first_idle_worker_id: int  # The top of the stack of idle workers.
-    waiting_attempts: LinkedQueueHeadAndTail  # Entries: arrival time, attempt ID, next opcode.
+    # Entries: arrival time, attempt ID, next opcode. For a health check: deadline, its ID, opcode.
+    waiting_attempts: LinkedQueueHeadAndTail
     is_listening: int
     process_epoch: int  # See `has_exited`.
     is_unreachable: int  # Whether packets to its address get no reply at all.
@@ -201,6 +202,35 @@ class ServerRow(Row):
     waiting_threads: LinkedQueueHeadAndTail  # Linked by `CpuThread.next_waiting_thread_id`.
     thread_released_at_ps: int
     thread_counters_id: int
+
+
+class HealthCheckStep:
+    """What a task's health check is waiting for."""
+
+    STOPPED, INTERVAL, EXEC, COMMAND, REQUEST = range(5)
+
+
+class HealthCheckRow(Row):
+    """The settings and the state of a task's health check. The counts include the warm-up."""
+
+    entity_key: int
+    server_id: int
+    interval_ps: int
+    timeout_ps: int
+    retries: int
+    calls_service: int
+    exec_cpu_ps: int  # On the node, outside the container.
+    command_cpu_ps: int  # In the container.
+    request_cpu_ps: int  # On a worker.
+    exec_thread_id: int  # `NO_ROW` until the first check, which also creates the next thread.
+    command_thread_id: int
+    step: int  # A `HealthCheckStep`.
+    timer_at_ps: int  # The end of the interval or the timeout. A timer for another time is stale.
+    worker_id: int  # The worker that serves the current check.
+    failing_streak: int
+    finished_count: int
+    timeout_count: int
+    unhealthy_count: int  # How often the streak has reached `retries`.
 
 
 class TaskConnectionAndDnsLimits(Row, line=False):

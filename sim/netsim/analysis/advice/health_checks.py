@@ -1,0 +1,53 @@
+"""Proposes changes for a service whose health checks time out under load."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from netsim.analysis.advice.change import ScenarioChange
+from netsim.core.messages import message
+from netsim.core.time_units import PS_PER_S
+from netsim.scenario.schema.root import Scenario
+from netsim.scenario.schema.work import UNLIMITED_WORKERS
+
+MIN_PROPOSED_TIMEOUT_S = 30  # Docker's default.
+MIN_PROPOSED_RETRIES = 5
+
+
+def propose_tolerant_health_check(scenario: Scenario, service: str) -> Iterator[ScenarioChange]:
+    """Propose a longer timeout and more retries, so that a task outlasts a peak."""
+    if (check := scenario.services[service].healthcheck) is None:
+        return
+    path = ("services", service, "healthcheck")
+    timeout_s = max(MIN_PROPOSED_TIMEOUT_S, 2 * check.timeout // PS_PER_S)
+    retries = max(MIN_PROPOSED_RETRIES, check.retries)
+    step = message("change.tolerant_check", service=service, timeout_s=timeout_s, retries=retries)
+    prefix = ".".join(path)
+    yield ScenarioChange(
+        {(*path, "timeout"): timeout_s * PS_PER_S, (*path, "retries"): retries},
+        {f"{prefix}.timeout": f"{timeout_s}s", f"{prefix}.retries": str(retries)},
+        (step,),
+        (message("change.slower_detection"),),
+    )
+
+
+def propose_fixes_for_check_timeouts(scenario: Scenario, where: str) -> Iterator[ScenarioChange]:
+    """Propose a more tolerant check, and then that check with twice the CPU limit and workers.
+
+    The second change is for a task that cannot keep up, and so would fail any check in the end.
+    """
+    spec = scenario.services[where]
+    for change in propose_tolerant_health_check(scenario, where):
+        yield change
+        larger = change
+        if old := spec.resources.limits.cpus:
+            step = message("change.cpu_limit", service=where, old=old, new=2 * old)
+            path = ("services", where, "resources", "limits", "cpus")
+            more = ScenarioChange.from_keys_and_value([path], 2 * old, step, f'"{2 * old:g}"')
+            larger = larger.combine(more)
+        if (old := spec.work.workers) < UNLIMITED_WORKERS:
+            step = message("change.workers", service=where, old=old, new=2 * old)
+            key = ("services", where, "work", "workers")
+            larger = larger.combine(ScenarioChange.from_keys_and_value([key], 2 * old, step))
+        if larger is not change:
+            yield larger

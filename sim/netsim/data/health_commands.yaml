@@ -1,0 +1,25 @@
+# Tells health check commands that call the service from those that do not. Each entry is a regular
+# expression that must match whole words of the command.
+#
+# A command that matches `calls_service` sends a request. Otherwise, it does not if each of its parts
+# (separated by ;, &&, || or |) starts with an entry of `local`. Any other command, such as a script,
+# is assumed to send a request.
+calls_service:
+  source: the manuals of the clients. Each waits for a reply from the server process
+  confidence: high
+  patterns:
+    - curl|wget|httpie|grpc[-_]health[-_]probe|grpcurl|cgi-fcgi|php-fpm-healthcheck
+    - pg_isready|psql|mysql|mysqladmin|mariadb|mariadb-admin|mongo|mongosh|cqlsh|sqlcmd|clickhouse-client
+    - redis-cli|valkey-cli|keydb-cli|etcdctl|rabbitmqctl|rabbitmq-diagnostics
+    - https?://\S+
+    # A request that is written to a socket by hand.
+    - (?:GET|HEAD) /\S*
+    - (?:echo|printf) [^|;&]*\|\s*(?:nc|ncat|socat)
+local:
+  source: the manuals of the commands. The kernel completes a TCP handshake without the server process
+  confidence: high
+  patterns:
+    - "true|false|exit|echo|:|NONE"
+    - test|\[\[?|stat|ls|cat|find|touch|grep|egrep|wc|awk|head|tail|date
+    - pgrep|pidof|ps|kill -0|killall -0|pkill -0
+    - netstat|ss|(?:nc|ncat) (?:\S+ )*-\w*z\w*|(?:exec )?\d*[<>]+ ?/dev/tcp/\S+

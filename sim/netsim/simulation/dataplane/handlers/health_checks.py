@@ -1,0 +1,128 @@
+"""Runs the periodic checks of a healthy task as dockerd does (Moby daemon/health.go).
+
+A check has up to three steps. dockerd starts an exec, which uses CPU time on the node. The command
+runs in the container, under its CPU limit. If it calls the service, its request then waits for a
+worker like any other. The timeout covers the last two steps, and the next check starts one
+interval after this one has ended.
+"""
+
+from netsim.core.jit.compiled import entry_point
+from netsim.core.jit.records import NULL_ROW_INDEX
+from netsim.simulation.dataplane.handlers import primitives
+from netsim.simulation.dataplane.handlers.attempt import draw_uniform
+from netsim.simulation.dataplane.handlers.cpu import create_thread, start_cpu_work
+from netsim.simulation.dataplane.handlers.opcodes import NotificationKind, Opcode
+from netsim.simulation.dataplane.handlers.server import (
+    assign_worker_to_health_check,
+    take_idle_worker,
+)
+from netsim.simulation.dataplane.keys import (
+    DerivedRandomKeyTag,
+    SimultaneousEventPriority,
+    derive_key,
+)
+from netsim.simulation.dataplane.tables import NEVER, HealthCheckStep, RunState, has_exited
+
+
+@entry_point
+def schedule_first_health_check(run: RunState, check_id: int, has_random_phase: int) -> None:
+    """Schedule a task's next check one interval from now, or at a random time in that interval."""
+    check = run.health_checks[check_id]
+    delay_ps = check.interval_ps
+    if has_random_phase:
+        delay_ps = int(delay_ps * draw_uniform(run, check.entity_key, 0))
+    check.failing_streak = 0
+    start_timer(run, check_id, HealthCheckStep.INTERVAL, delay_ps)
+
+
+def start_timer(run: RunState, check_id: int, step: int, delay_ps: int) -> None:
+    """Enter a step that ends after `delay_ps` at the latest. Any earlier timer becomes stale."""
+    check = run.health_checks[check_id]
+    check.step, check.timer_at_ps, check.worker_id = step, run.now_ps + delay_ps, NULL_ROW_INDEX
+    primitives.schedule_event(
+        run,
+        check.timer_at_ps,
+        SimultaneousEventPriority.TIMEOUT,
+        check.entity_key,
+        Opcode.HEALTH_CHECK_TIMER,
+        check_id,
+    )
+
+
+def handle_health_check_op(run: RunState, op: int, check_id: int, worker_id: int) -> None:
+    """Run one operation of a health check, unless its task has exited."""
+    check = run.health_checks[check_id]
+    if has_exited(run.servers[check.server_id].process_epoch):
+        return
+    if op == Opcode.HEALTH_CHECK_TIMER and check.timer_at_ps == run.now_ps:
+        if check.step == HealthCheckStep.INTERVAL:
+            start_exec(run, check_id)
+        else:
+            finish_check(run, check_id, has_passed=False)
+    elif op == Opcode.HEALTH_CHECK_EXEC_DONE and check.step == HealthCheckStep.EXEC:
+        start_timer(run, check_id, HealthCheckStep.COMMAND, check.timeout_ps)
+        done = Opcode.HEALTH_CHECK_COMMAND_DONE
+        run_unless_busy(run, check.command_thread_id, check.command_cpu_ps, done, check_id)
+    elif op == Opcode.HEALTH_CHECK_COMMAND_DONE and check.step == HealthCheckStep.COMMAND:
+        if check.calls_service:
+            send_request_to_task(run, check_id)
+        else:
+            finish_check(run, check_id, has_passed=True)
+    elif op == Opcode.START_HEALTH_CHECK_REQUEST:
+        thread_id, done = run.workers[worker_id].thread_id, Opcode.HEALTH_CHECK_REQUEST_DONE
+        start_cpu_work(run, thread_id, check.request_cpu_ps, done, check_id, worker_id)
+    elif op == Opcode.HEALTH_CHECK_REQUEST_DONE:
+        primitives.push_operation(run, Opcode.RELEASE_WORKER, check.server_id, worker_id)
+        if worker_id == check.worker_id:
+            finish_check(run, check_id, has_passed=True)
+
+
+def start_exec(run: RunState, check_id: int) -> None:
+    """Start the work of dockerd, containerd and runc for a check, outside the task's CPU limit."""
+    check = run.health_checks[check_id]
+    if check.exec_thread_id == NULL_ROW_INDEX:
+        server = run.servers[check.server_id]
+        key = derive_key(check.entity_key, DerivedRandomKeyTag.DOCKERD, 0)
+        check.exec_thread_id = create_thread(run, key, server.node_id)
+        check.command_thread_id = create_thread(
+            run, check.entity_key, server.node_id, server.quota_id, check.server_id
+        )
+    check.step, check.timer_at_ps = HealthCheckStep.EXEC, NEVER
+    done = Opcode.HEALTH_CHECK_EXEC_DONE
+    run_unless_busy(run, check.exec_thread_id, check.exec_cpu_ps, done, check_id)
+
+
+def run_unless_busy(run: RunState, thread_id: int, cost_ps: int, op: int, check_id: int) -> None:
+    """Give a thread work. If it is still busy with an abandoned check, this one takes that over."""
+    if run.threads[thread_id].remaining_ps == 0:
+        start_cpu_work(run, thread_id, cost_ps, op, check_id)
+
+
+def send_request_to_task(run: RunState, check_id: int) -> None:
+    """Pass a check's request to an idle worker, or put it at the end of the task's queue.
+
+    The task serves the request even if the check has timed out by then.
+    """
+    check = run.health_checks[check_id]
+    server = run.servers[check.server_id]
+    check.step = HealthCheckStep.REQUEST
+    primitives.record_arrival(run, server.counters_id)
+    worker_id = take_idle_worker(run, check.server_id)
+    if worker_id == NULL_ROW_INDEX:
+        op = Opcode.START_HEALTH_CHECK_REQUEST
+        primitives.append_queue_entry(run, server.waiting_attempts, check.timer_at_ps, check_id, op)
+    else:
+        assign_worker_to_health_check(run, worker_id, check.timer_at_ps, check_id)
+
+
+def finish_check(run: RunState, check_id: int, *, has_passed: bool) -> None:
+    """Count the result of a check, report a task that is now unhealthy, and wait for the next."""
+    check = run.health_checks[check_id]
+    check.failing_streak = 0 if has_passed else check.failing_streak + 1
+    if run.now_ps < run.duration_ps:
+        check.finished_count += 1
+        check.timeout_count += not has_passed
+        if check.failing_streak == check.retries:
+            check.unhealthy_count += 1
+            primitives.notify(run, NotificationKind.TASK_UNHEALTHY, check_id, 0)
+    start_timer(run, check_id, HealthCheckStep.INTERVAL, check.interval_ps)

@@ -1,0 +1,38 @@
+"""Starts and stops the periodic health checks of tasks. `handlers.health_checks` runs them."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from netsim.core.jit.records import NULL_ROW_INDEX
+from netsim.simulation.dataplane.command_registry import register_handler
+from netsim.simulation.dataplane.commands import CommandKind, DataPlaneCommand
+from netsim.simulation.dataplane.handlers import lazy_units
+from netsim.simulation.dataplane.handlers.health_checks import schedule_first_health_check
+from netsim.simulation.dataplane.memory import DataPlaneMemory
+from netsim.simulation.dataplane.tables import NEVER, HealthCheckStep
+
+if TYPE_CHECKING:
+    from netsim.simulation.dataplane.engine import DataPlane
+
+
+def start_health_checks(memory: DataPlaneMemory, task: str, *, has_random_phase: bool) -> None:
+    """Start the checks of a healthy task that has a health check."""
+    if not memory.run.health_check_code_address:
+        address = memory.compile_lazy_handler_and_get_address(lazy_units.run_health_check_op)
+        memory.run.health_check_code_address = address
+    memory.reserve_event_and_thread_rows()
+    check_id = memory.builder.health_check_ids[task]
+    memory.call(schedule_first_health_check, check_id, int(has_random_phase))
+
+
+@register_handler(CommandKind.HEALTH_CHECKS_STARTED)
+def _start_checks(plane: DataPlane, command: DataPlaneCommand) -> None:
+    start_health_checks(plane.memory, command.subject, has_random_phase=False)
+
+
+@register_handler(CommandKind.HEALTH_CHECKS_STOPPED)
+def _stop_checks(plane: DataPlane, command: DataPlaneCommand) -> None:
+    """Abandon a task's current check, and start no further one."""
+    check = plane.memory.run.health_checks[plane.memory.builder.health_check_ids[command.subject]]
+    check.step, check.timer_at_ps, check.worker_id = HealthCheckStep.STOPPED, NEVER, NULL_ROW_INDEX

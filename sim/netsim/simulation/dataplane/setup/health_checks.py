@@ -1,0 +1,39 @@
+"""Builds the table rows of the tasks' health checks."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from netsim.core.jit.records import NULL_ROW_INDEX
+from netsim.network.model.swarm_constants import load_swarm_constants
+from netsim.scenario.schema.services import ServiceSpec
+from netsim.simulation.dataplane.keys import hash_name
+
+if TYPE_CHECKING:
+    from netsim.simulation.dataplane.setup.builder import TableBuilder
+    from netsim.simulation.dataplane.setup.server import SimulatedServer
+
+
+def add_health_check(builder: TableBuilder, server: SimulatedServer) -> None:
+    """Add the row of a task's health check, if it has one. The checks do not start yet."""
+    spec = server.task.spec
+    if not isinstance(spec, ServiceSpec) or (check := spec.enabled_healthcheck) is None:
+        return
+    constants = load_swarm_constants()
+    total_ps = round(constants.check_work_ps / server.task.node.profile.speed)
+    command_ps = round(constants.check_container_fraction * total_ps)
+    own_ps = check.cpu
+    if own_ps is None:
+        own_ps = min(constants.check_request_work_ps, spec.work.cpu.mean) * check.is_request
+    builder.health_check_ids[server.name] = builder.health_checks.add(
+        entity_key=hash_name(f"{server.name}/healthcheck"),
+        server_id=builder.server_ids[server.name],
+        interval_ps=check.interval,
+        timeout_ps=check.timeout,
+        retries=check.retries,
+        calls_service=check.is_request,
+        exec_cpu_ps=total_ps - command_ps,
+        command_cpu_ps=command_ps + (0 if check.is_request else own_ps),
+        request_cpu_ps=own_ps,
+        exec_thread_id=NULL_ROW_INDEX,
+    )
