@@ -119,3 +119,20 @@ def test_samples_of_a_bonded_nic_are_those_of_its_busiest_link() -> None:
         samples = result.samples[f"nodes.m-1.{direction}"]
         mean = getattr(result.node_metrics["m-1"], direction).value
         assert sum(samples) / 3 == pytest.approx(mean, rel=1e-5)
+
+
+def test_bottleneck_is_the_ephemeral_ports_if_they_fill_before_the_cpu() -> None:
+    """200 new connections a second spend 60 s in TIME_WAIT, on 28,232 ports."""
+    text = """
+    netsim: 1
+    duration: 1s
+    warmup: 100ms
+    nodes: {node: {role: manager, cores: 4}}
+    services:
+      proxy: {ports: ["80:80"], calls: [{to: web, connection: new}]}
+      web: {work: {cpu: 100us}}
+    load: {users: {from: outside, to: "proxy:80", rate: 200/s, connection: {pool: 10}}}
+    """
+    bottleneck = netsim.run(loads(text), runs=1, advice="none").bottleneck
+    assert bottleneck.resource == "proxy -> web/ephemeral_ports"
+    assert bottleneck.utilization.value == pytest.approx(200 * 60 / 28_232, rel=0.02)

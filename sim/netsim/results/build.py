@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from dataclasses import replace
 from itertools import islice
 
 from netsim.core.stats.intervals import CONFIDENCE_LEVEL
@@ -11,6 +12,7 @@ from netsim.network.limits import check_limits
 from netsim.network.model.entities import Model
 from netsim.results.findings import collect_findings
 from netsim.results.metrics.burst_credit import compute_nic_burst_credit_metrics
+from netsim.results.metrics.connection_limits import find_tighter_connection_limit
 from netsim.results.metrics.failovers import compute_failover_metrics
 from netsim.results.metrics.failure_domains import compute_failure_domain_metrics
 from netsim.results.metrics.queues import compute_queue_metrics
@@ -63,6 +65,8 @@ def build_result(
     """
     scenario, first = model.scenario, records[0]
     metrics = compute_run_metrics(model, records)
+    limit = find_tighter_connection_limit(model, metrics.bottleneck)
+    metrics = replace(metrics, bottleneck=limit or _add_source_position_to_bottleneck(metrics))
     samples = collect_per_run_values_by_metric(metrics, MAX_RESOURCES_IN_JSON)
     baseline_samples = (
         None
@@ -87,7 +91,7 @@ def build_result(
         ],
         findings=findings,
         workloads=metrics.workloads,
-        bottleneck=_add_source_position_to_bottleneck(metrics),
+        bottleneck=metrics.bottleneck,
         nodes=metrics.nodes,
         resources=dict(islice(metrics.resources.items(), MAX_RESOURCES_IN_JSON)),
         failure_domains=compute_failure_domain_metrics(model, metrics.resources, records),

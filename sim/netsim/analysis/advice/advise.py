@@ -304,7 +304,9 @@ class _SummaryBuilder:
                 user_tester, steady, 1.0, current, self.effort.max_bottlenecks_tested
             )
 
-        load_rps = compute_load_rps(scenario, records)
+        if scenario.has_task_changes and (trial := search.outcome_by_load_factor[1.0].trial):
+            records = trial.records  # Faults slow down a fixed number of users.
+        load_rps = findings.load_rps = compute_load_rps(scenario, records)
         findings.load_status = _classify_load_status(search, bottleneck)
         findings.capacity = self._describe_capacity(scenario, search, bottleneck, load_rps)
         findings.causes = (current_cause.bottleneck.to_cause(),) if current_cause else ()

@@ -239,7 +239,12 @@ def _log_schema_violations(tree: YamlNode, version: str, findings: FindingLog) -
                 message("stack_fix.use_version", version=newest),
             )
         version = newest
+    forbidden = {
+        f"Additional property {key} is not allowed" for key in load_compose_schema()["forbidden"]
+    }
     for violation in find_schema_violations(tree, version):
+        if len(violation.path) == 2 and violation.text in forbidden:
+            continue  # `_log_forbidden_keys` has reported it, with a better fix.
         findings.add_docker_rejection(violation.location, violation.docker_error, violation.fix)
 
 

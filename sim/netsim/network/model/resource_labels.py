@@ -44,6 +44,12 @@ def resource_label(name: str) -> Message:
         return message("resource.threads", service=service)
     if device == "cpu_limit":
         return message("resource.cpu_limit", service=service)
+    if device in ("snat_ports", "ephemeral_ports"):
+        return message("bottleneck.ports", path=owner, is_snat=device == "snat_ports")
+    if device == "conntrack":
+        return message("bottleneck.conntrack", node=owner)
+    if device == "connections":
+        return message("resource.connection_limit", service=owner)
     if device == "pool":
         return message("resource.connection_pool", client=service)
     if re.search(r"\.tx\d*$", device):

@@ -4,6 +4,7 @@ workers: worker pool of {{ service }}
 threads: threads of {{ service }}
 cpu_limit: CPU limit of {{ service }}
 connection_pool: connection pool of {{ client }}
+connection_limit: limit on connections or open files of {{ service }}
 nic_tx: NIC of {{ node }} (outbound)
 nic_rx: NIC receive queues of {{ node }}
 switch_port: switch port to {{ node }}

@@ -1,0 +1,50 @@
+"""Ports, conntrack tables and connection limits as the bottleneck of a result."""
+
+from __future__ import annotations
+
+from netsim.core.stats.intervals import Estimate
+from netsim.network.limits.connections import (
+    check_conntrack_table_capacity,
+    check_ephemeral_port_exhaustion,
+    check_snat_port_exhaustion,
+)
+from netsim.network.limits.max_connections import enforced_connection_limits
+from netsim.network.model.entities import Model
+from netsim.results.schema.resources import Bottleneck
+
+#: Below this usage, a table is of no interest even if the CPUs are less busy still.
+MIN_LIMIT_USAGE_FOR_BOTTLENECK = 0.01
+
+
+def find_tighter_connection_limit(model: Model, busiest: Bottleneck) -> Bottleneck | None:
+    """Return the limit on connections that is closer to its maximum than the busiest resource.
+
+    The usage of ports and conntrack tables is calculated, because they fill over minutes. The
+    usage of a server's connection limit follows from its callers' pools and not from the load, so
+    that limit counts only if it is exceeded.
+    """
+    limits = {
+        "snat_ports": check_snat_port_exhaustion(model),
+        "ephemeral_ports": check_ephemeral_port_exhaustion(model),
+        "conntrack": check_conntrack_table_capacity(model),
+        "connections": (
+            limit for limit in enforced_connection_limits(model) if limit.used > (limit.max or 0)
+        ),
+    }
+    tightest, highest_usage = (
+        None,
+        max(busiest.utilization.value or 0, MIN_LIMIT_USAGE_FOR_BOTTLENECK),
+    )
+    for kind, limits_of_kind in limits.items():
+        for limit in limits_of_kind:
+            if limit.max and (usage := limit.used / limit.max) > highest_usage:
+                highest_usage, utilization, headroom = usage, min(usage, 1.0), 1 / usage - 1
+                line, column = model.scenario.get_position(limit.key_path)
+                tightest = Bottleneck(
+                    resource=f"{limit.where}/{kind}",
+                    utilization=Estimate(utilization, utilization, utilization),
+                    headroom=Estimate(headroom, headroom, headroom),
+                    line=line,
+                    column=column,
+                )
+    return tightest
