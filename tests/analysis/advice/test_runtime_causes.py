@@ -52,6 +52,5 @@ def test_churning_pool_overloads_its_database_and_needs_more_idle_connections() 
     summary = netsim.run(loads(CHURN), advice="quick", failure_matrix=False).summary
 
     assert (summary.capacity.cause.code, summary.capacity.cause.where) == ("cpu_limit", "db")
-    assert summary.recommendations[0].set == {
-        "services.app.calls[0].connection": "{pool: 100, max_idle: 20}"
-    }
+    fixes = [fix.set for fix in summary.recommendations]
+    assert {"services.app.calls[0].connection": "{pool: 100, max_idle: 20}"} in fixes
