@@ -22,3 +22,8 @@ work.connections:
   formula: max_connections
   source: >-
     measured with the default: further connections get an error
+work.connect_cpu:
+  value: 12ms
+  source: >-
+    measured with PostgreSQL 17: behind Django, a request takes 14 to 17 ms with a new connection
+    and 2.9 ms with a kept one

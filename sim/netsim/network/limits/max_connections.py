@@ -64,7 +64,9 @@ def check_max_connections(model: Model) -> Iterator[Limit]:
             ]
             if calls:
                 pools = [
-                    call.connection.pool for call in calls if "connection" in call.model_fields_set
+                    call.connection.max_idle or call.connection.pool
+                    for call in calls
+                    if "connection" in call.model_fields_set
                 ]
                 count = len(model.tasks_of(name))
                 default = _estimate_pool_size(scenario, name)
