@@ -97,6 +97,9 @@ def test_check_does_not_tell_a_singleton_to_scale_or_start_first(tmp_path: Path)
 
     subjects = {finding.code: finding.subjects for finding in findings}
     assert subjects["single-replica"] == subjects["update-downtime"] == ("web",)
+    assert not any(
+        "beat" in finding.subjects for finding in findings if finding.code != "assumed-input"
+    )
 
 
 @pytest.mark.parametrize(

@@ -7,6 +7,7 @@ from collections.abc import Iterator
 from netsim.core.messages import message
 from netsim.network.limits.base import Limit, limit_rule, make_limit
 from netsim.network.model.entities import Model
+from netsim.scenario.programs import identify_endpoint
 
 
 @limit_rule
@@ -43,9 +44,10 @@ def check_key_value_store_redundancy(model: Model) -> Iterator[Limit]:
 
 @limit_rule
 def check_single_node_services(model: Model) -> Iterator[Limit]:
-    """Report services whose tasks all run on one node of a multi-node swarm."""
+    """Report services whose tasks all run on one node of a multi-node swarm, except singletons."""
     for name, tasks in model.services.items():
-        if len({task.node.name for task in tasks}) == 1 and len(model.nodes) > 1:
+        is_on_one_node = len({task.node.name for task in tasks}) == 1 and len(model.nodes) > 1
+        if is_on_one_node and not identify_endpoint(model.scenario, name).is_singleton:
             yield make_limit(
                 "single-point.service",
                 name,
