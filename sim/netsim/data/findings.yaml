@@ -59,7 +59,7 @@ stack:
   local-data:
     title: Data stays on one node
     why: Local volumes do not follow a task. If Swarm reschedules the task on another node, it starts there with an empty volume.
-    fix: Pin the service to one node, or use shared storage.
+    fix: Use shared storage or replication, so that the service can survive the loss of its node. Until then, pin it to one node.
   pinned-data:
     title: Service and data depend on one node
     why: The constraint keeps the service with its data, so Swarm cannot move it when that node fails.

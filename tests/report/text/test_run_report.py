@@ -119,3 +119,46 @@ def test_table_wraps_its_last_column_below_itself() -> None:
     first, second = format_table([("label", "word " * 30)]).splitlines()
 
     assert first.index("word") == second.index("word")
+
+
+def _make_fatal_row(target: str, **fields):
+    return samples.make_matrix_row(
+        target, 60, 3000, outcome="not_recovered", is_ongoing=True, **fields
+    )
+
+
+@pytest.mark.parametrize(("lost", "is_any"), [(11, True), (10, False)])
+def test_verdict_says_any_node_only_if_every_loss_is_fatal(lost: int, *, is_any: bool) -> None:
+    row = _make_fatal_row("n-0", equivalent=[f"n-{index}" for index in range(1, lost)])
+
+    sentence = build_run_view(make_result({"failure_matrix": [row]})).verdict.sentence
+
+    assert ("any one node" in sentence, "n-0" in sentence) == (is_any, not is_any)
+
+
+def test_verdict_does_not_name_a_hidden_leader_row() -> None:
+    rows = [_make_fatal_row("leader", equivalent=["manager-1"]), _make_fatal_row("manager-1")]
+
+    view = build_run_view(make_result({"failure_matrix": rows}))
+
+    assert [row.label for row in view.matrix.rows] == ["manager-1"]
+    assert "leader" not in view.verdict.sentence
+
+
+def test_figure_from_one_run_has_two_digits() -> None:
+    figure = {"value": 42964, "low": 14000, "high": 130000, "samples": [42964]}
+    row = samples.make_matrix_row("worker-1", 194, 1, failed_requests=figure)
+
+    (shown,) = build_run_view(make_result({"failure_matrix": [row]})).matrix.rows
+
+    assert (shown.errors_for, shown.failed_requests) == ("about 190 s", "about 43,000")
+
+
+def test_no_resource_is_named_if_even_the_lowest_load_fails() -> None:
+    result = make_result({"capacity": samples.make_capacity(0, cause=None)})
+
+    assert build_run_view(result).bottleneck is None
+
+
+def test_table_narrows_its_gaps_if_that_makes_it_fit() -> None:
+    assert len(format_table([("a" * 40, "b" * 40, "c" * 14)])) == 100

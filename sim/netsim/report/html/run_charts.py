@@ -23,6 +23,7 @@ from netsim.report.html.tiles import (
 )
 from netsim.report.html.utilization import list_busiest_resources
 from netsim.report.presentation.capacity import choose_max_load_significant_digits
+from netsim.report.presentation.events import label_event
 from netsim.report.text.run_sections import RECOVERY_MILESTONE_LABELS
 from netsim.results.result import ResultData
 from netsim.results.schema.summary import Summary
@@ -227,7 +228,7 @@ def _create_time_figure(
     )
     events = result.failovers[:MAX_EVENT_MARKERS]
     for number, event in enumerate(events, 1):
-        label = event.fault if len(events) == 1 else f"#{number}"
+        label = label_event(event) if len(events) == 1 else f"#{number}"
         anchor = "left" if event.at_s < result.setup.duration_s / 2 else "right"
         charts.add_labeled_vertical_line(figure, event.at_s, label, anchor=anchor)
     return figure
@@ -241,7 +242,7 @@ def build_recovery_time_chart(result: ResultData) -> Figure:
             (label, getattr(event, field)) for field, label in RECOVERY_MILESTONE_LABELS.items()
         )
         reached = sorted((delay.value, label) for label, delay in delays if delay and delay.value)
-        series[f"#{number} {event.fault}"] = {label: delay_s for delay_s, label in reached}
+        series[f"#{number} {label_event(event)}"] = {label: delay_s for delay_s, label in reached}
     return charts.build_bar_chart(series, "s")
 
 

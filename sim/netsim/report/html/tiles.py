@@ -15,10 +15,14 @@ from netsim.core.formatting import (
     format_quantity,
     format_rps,
 )
+from netsim.report.messages import render
+from netsim.report.presentation.events import name_all_events
 from netsim.report.presentation.failure_matrix import (
     describe_client_impact,
+    describe_failed_requests,
     find_worst_node_failure,
     name_case,
+    name_fatal_nodes,
 )
 from netsim.report.presentation.recommendations import HOURS_PER_MONTH
 from netsim.report.presentation.verdict import MIN_ERROR_RATE_IN_VERDICT
@@ -114,7 +118,7 @@ def _list_workload_tiles(result: ResultData, name: str) -> Iterator[StatTile]:
         median = f"p50 {format_duration(p50_s)}"
         yield build_tile("p99 latency", "latency.p99", format_duration(p99_s), median)
     if workload.failed or result.price_per_h is None:
-        detail = "including faults and operations" if result.failovers else "with all nodes up"
+        detail = f"including {name_all_events(result)}" if result.failovers else "with all nodes up"
         error_rate = workload.error_rate.value
         tone = "warning" if error_rate and error_rate >= MIN_ERROR_RATE_IN_VERDICT else ""
         yield build_tile("Error rate", "errors", format_percent(error_rate), detail, tone)
@@ -136,9 +140,12 @@ def _build_event_tile(result: ResultData, events: EventsView) -> StatTile:
 def _build_node_failure_tile(result: ResultData) -> StatTile:
     label, row = "If a node fails", find_worst_node_failure(result)
     if row is None:
-        is_off = result.summary.failure_matrix_note is None
-        return StatTile(label, "not simulated", "the failure matrix is off" if is_off else "")
-    failed = format_count(round(row.failed_requests.value or 0), "failed request")
+        note = result.summary.failure_matrix_note
+        return StatTile(
+            label, "not simulated", render(note) if note else "the failure matrix is off"
+        )
+    failed = describe_failed_requests(row)
     detail = row.outcome.replace("_", " ") if row.outcome != "recovered" else failed
+    case = f"losing {nodes}" if (nodes := name_fatal_nodes(result)) else name_case(row)
     tone = "bad" if row.is_ongoing else "good" if row.outcome == "unaffected" else "warning"
-    return StatTile(label, describe_client_impact(row), f"{name_case(row)}: {detail}", tone)
+    return StatTile(label, describe_client_impact(row), f"{case}: {detail}", tone)

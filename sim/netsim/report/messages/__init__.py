@@ -16,6 +16,7 @@ import yaml
 
 from netsim.core import formatting
 from netsim.core.messages import Message, Param
+from netsim.scenario.findings import get_finding_kind
 from netsim.scenario.sanitize import sanitize_strings
 
 #: The formatters that templates can use, as in `{{ timeout_s | duration }}`.
@@ -30,6 +31,7 @@ TEMPLATE_FILTERS: dict[str, Callable[..., str]] = {
     "quantity": formatting.format_quantity,
     "plural": formatting.format_count,
     "listed": formatting.join_with_conjunction,
+    "finding_title": lambda code: get_finding_kind(code).title,
 }
 
 JINJA_ENVIRONMENT = jinja2.Environment(undefined=jinja2.StrictUndefined)

@@ -4,7 +4,7 @@ node_cpu: >-
 hypervisor_cpu: CPU on hypervisor {{ hypervisor }}
 cpu_limit: >-
   CPU limit of {{ service }} ({{ replicas | plural("replica") }} x {{ cpus | number }} {{ "CPU" if cpus == 1 else "CPUs" }})
-together: "{{ limits | listed }}, which are reached together"
+together: "{{ limits | listed }}"
 open_files: open file limit of {{ service }} (room for {{ connections | plural("connection") }} per replica)
 connections: connection limit of {{ service }} ({{ connections | number }} per replica)
 memory_limit: memory limit of {{ service }} ({{ limit_bytes | bytes }})

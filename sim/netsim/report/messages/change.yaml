@@ -65,11 +65,11 @@ processes_need_support: >-
 connect_cpu: Accepting connections to {{ service }} takes {{ fraction | percent }} of the CPU time.
 callers_hang: Without a timeout, calls to a dead task never return.
 slower_detection: Swarm then also takes longer to replace a task that really hangs.
-healthcheck_test: Its test must succeed only once the task can serve requests.
-two_at_once: Two tasks then run at the same time for a moment.
+healthcheck_test: The check must fail until the task can serve requests.
+two_at_once: The old and the new task then run side by side for a moment.
 retry_budget: A retry budget or a circuit breaker has a similar effect and keeps some retries.
 must_be_idempotent: Requests must be safe to repeat.
-move_data_first: Move its data to shared storage first, or it starts empty on another node.
+move_data_first: Do this only after moving its data to shared storage, or it starts empty on another node.
 traefik_refresh: In Traefik, set providers.swarm.refreshSeconds=1.
 next_limit: >-
   The swarm is then no longer the limit, but the {{ resource }} is. Enlarge that pool only if your

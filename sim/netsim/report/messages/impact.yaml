@@ -9,7 +9,7 @@ undetected_node: >-
 hanging_calls: >-
   calls from {{ caller }} to the lost {{ service }} task hang, because they have no timeout
 single_replica: >-
-  no task of {{ services | listed }} was left until a replacement ran, after {{ replaced_s | duration }}
+  {{ services | listed }} had no running task for {{ replaced_s | duration }}
 not_ready: >-
   {{ service }} has no health check, so its new tasks get traffic during the {{ startup_s | duration }}
   that they need to start

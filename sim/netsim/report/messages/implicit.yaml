@@ -1,13 +1,15 @@
 # The conditions of implicit thresholds.
 errors: "{{ threshold }}{{ ' outside faults and operations' if has_events }}"
-sustained: no growing backlog in {{ workload }}
-queue: no growing backlog in queue {{ queue }}
-recovers: requests of {{ workload }} succeed again
-limit: the limit {{ limit }} is not exceeded
+sustained: no growing backlog in workload "{{ workload }}"
+queue: no growing backlog in queue "{{ queue }}"
+recovers: workload "{{ workload }}" recovers
+# A limit is listed only if it is exceeded.
+limit: "{{ limit | finding_title }}"
 update: the update of {{ service }} completes
 
 # Why they are not met.
 still_failing: >-
-  {{ error_rate | percent }} of the requests still fail at the end of the run, after "{{ event }}"
+  {{ error_rate | percent }} of the requests still fail at the end of the run, after
+  {% if event.startswith("oom_kill ") %}{{ event.split()[1] }} ran out of memory{% else %}"{{ event }}"{% endif %}
   {%- if not is_final %}; use a longer duration to see whether they recover{% endif %}
 update_in_progress: the run ended during the update; use a longer duration

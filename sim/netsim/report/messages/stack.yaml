@@ -85,8 +85,8 @@ replicas_split_volume: >-
   Replicas on different nodes do not see each other's files.
 single_replica: >-
   {{ services | listed(limit=6) }} {{ "has" if services | length == 1 else "each have" }} a single
-  replica. A node failure takes the service down for 15-21 s plus startup time, or indefinitely
-  if no other node can run it.
+  replica. A node failure takes the service down for 15-21 s plus startup time. The outage
+  is longer if that node is the leader, and does not end if no other node can run the service.
 open_port: >-
   {{ service }} publishes port {{ ports | listed }} on every node, which exposes
   {{ {"docker": "the Docker API", "queue": "its messages"}.get(role, "its data") }} to anyone who

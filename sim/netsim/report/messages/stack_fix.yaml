@@ -63,9 +63,9 @@ pin_or_share: >-
   Pin {{ services | listed(limit=3) }} to one node (constraints: [node.hostname == NODE]), or use
   shared storage.
 pin_data: >-
-  Pin {{ service }} to one node (constraints: [node.hostname == NODE]), or use shared storage.
-  Pinning keeps {{ service }} with its data, but {{ service }} is still unavailable while that node
-  is down.
+  Move the data to shared storage or replicate it, so that {{ service }} can survive the loss of its
+  node. Until then, pin {{ service }} to one node (constraints: [node.hostname == NODE]), which keeps
+  it with its data but leaves it down while that node is down.
 start_first: >-
   {% if stateless %}Set update_config.order to start-first and add a health check for
   {{ stateless | listed(limit=6) }}.{% endif %}

@@ -15,6 +15,7 @@ from netsim.report.presentation.failure_matrix import describe_failure_matrix
 from netsim.report.presentation.findings import list_findings
 from netsim.report.presentation.recommendations import list_recommendations
 from netsim.report.presentation.verdict import (
+    describe_threshold_scope,
     describe_verdict,
     explain_failover_metric,
     format_measured_threshold_value,
@@ -56,6 +57,7 @@ def build_run_view(result: ResultData) -> RunView:
             )
             for each in result.thresholds
         ],
+        threshold_scope=describe_threshold_scope(result),
         current_load=None if summary.load_rps is None else KeyFigure(load_label, load),
         max_load=capacity.describe_max_load(result),
         bottleneck=capacity.describe_bottleneck(result),

@@ -14,6 +14,8 @@ from netsim.report.presentation.view import AssumptionRow, KeyFigure
 from netsim.results.result import ResultData
 from netsim.results.schema.summary import AssumedInput, Capacity, Summary
 
+# Throttling is reported if it occurs in at least this fraction of the quota periods.
+MIN_THROTTLED_SHOWN = 0.01
 MEASURED_OVERLOAD_MESSAGE_CODES = ("overload.threshold", "overload.errors")
 # The effect of exceeding a limit that is calculated, because trials are too short to reach it.
 _EXHAUSTION_TEXT_BY_BOTTLENECK_CODE = {
@@ -80,7 +82,8 @@ def describe_max_load(result: ResultData) -> KeyFigure | None:
 def describe_bottleneck(result: ResultData) -> KeyFigure | None:
     """Describe the resource that limits the maximum load.
 
-    If the capacity search found no bottleneck, describe the busiest resource instead.
+    If the capacity search found no bottleneck, describe the busiest resource instead, unless
+    requests fail at any load, which no busy resource explains.
     """
     summary, busiest = result.summary, result.bottleneck
     load = "the assumed load" if summary.is_load_assumed else "the current load"
@@ -89,8 +92,17 @@ def describe_bottleneck(result: ResultData) -> KeyFigure | None:
         detail = f"{format_percent(utilization, 2)} utilized at {load}" if utilization else ""
         if utilization and utilization > 1:
             detail = f"{format_percent(utilization - 1, 2)} over capacity at {load}"
-        return KeyFigure("Bottleneck", render(summary.capacity.cause.message), detail)
-    if busiest.resource is None or not result.workload_metrics:
+        name = summary.capacity.cause.message
+        if name.code == "bottleneck.together" and detail:
+            detail = f"the first one {detail}"
+        elif name.code == "bottleneck.cpu_limit" and (utilization or 0) <= 1:
+            # Bursts are throttled long before the average usage reaches the limit.
+            service = result.services.get(str(name.params["service"]))
+            if service and (throttled := service.throttled.value or 0) >= MIN_THROTTLED_SHOWN:
+                detail = f"throttled in {format_percent(throttled, 2)} of periods at {load}"
+        return KeyFigure("Bottleneck", render(name), detail)
+    always_fails = summary.capacity is not None and summary.capacity.factor.value == 0
+    if busiest.resource is None or not result.workload_metrics or always_fails:
         return None
     detail = f"{format_percent(busiest.utilization.value, 2)} utilized"
     return KeyFigure("Busiest resource", render(resource_label(busiest.resource)), detail)
@@ -108,6 +120,8 @@ def list_capacity_notes(result: ResultData) -> Iterator[str]:
     if reason and (result.failovers or reason.code not in MEASURED_OVERLOAD_MESSAGE_CODES):
         yield f"At the current load, {render(reason)}."
     if capacity is not None:
+        if capacity.cause and capacity.cause.message.code == "bottleneck.together":
+            yield "These limits are reached at about the same load, so raise them together."
         if capacity.factor.value and (effect := _describe_excess_load(capacity)):
             yield f"Above the max load, {effect}."
         bottleneck = capacity.cause and (capacity.cause.code, capacity.cause.where)
@@ -165,7 +179,7 @@ def describe_assumption(assumed: AssumedInput) -> AssumptionRow:
         at_low, at_high = (
             format_rps(rps, 2) for rps in (assumed.at_low_per_s, assumed.at_high_per_s)
         )
-        effect = f"{assumed.low}: {at_low}, {assumed.high}: {at_high}"
+        effect = f"{at_low} if {assumed.low}; {at_high} if {assumed.high}"
     return AssumptionRow(
         labels.get(assumed.kind, assumed.path),
         assumed.value.replace("/s", " req/s") if assumed.kind == "load" else assumed.value,
@@ -183,10 +197,7 @@ def describe_next_step(summary: Summary) -> str:
     for assumed in summary.assumptions[:1]:
         if assumed.at_low_per_s and assumed.at_high_per_s:
             low, high = sorted((assumed.at_low_per_s, assumed.at_high_per_s))
-            effect = (
-                "Depending on this value, the max load is between "
-                f"{format_number(low, 2)} and {format_number(high, 2)} req/s."
-            )
+            effect = f"Depending on this value, the max load is {format_rps_range(low, high, 2)}."
             if assumed.kind == "cpu_time":
                 return (
                     f"Measure {assumed.name}'s CPU time per request (`netsim import --live`). "

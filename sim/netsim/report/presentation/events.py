@@ -5,6 +5,7 @@ from __future__ import annotations
 from netsim.core.formatting import (
     MISSING_VALUE_TEXT,
     format_duration,
+    join_with_conjunction,
 )
 from netsim.report.messages import render
 from netsim.report.presentation.phrases import format_seconds
@@ -26,11 +27,30 @@ TEXT_AND_TONE_BY_RECOVERY_STATE: dict[RecoveryState | None, tuple[str, Tone]] = 
 _PLANNED_SERVICE_CHANGE_KINDS = ("update", "rollback", "scale")
 # A recovery that ends this soon after the last task started is attributed to the tasks.
 _MAX_CONVERGENCE_DELAY_S = 1.0
+_MAX_EVENTS_NAMED = 2
 
 
-def format_event(event: FailoverMetrics) -> str:
-    """Return the name of a fault or operation for use in a sentence: `"crash worker-3" at 5 s`."""
-    return f'"{event.fault}" at {format_duration(event.at_s)}'
+def label_event(event: FailoverMetrics, quote: str = "") -> str:
+    """Name a fault or operation as the scenario does, between two `quote` characters.
+
+    An out-of-memory kill is an outcome of the run and not part of the scenario, so it is described.
+    """
+    if event.kind == "oom_kill":
+        return f"{event.target}'s out-of-memory crash"
+    return f"{quote}{event.fault}{quote}"
+
+
+def format_event(event: FailoverMetrics, quote: str = '"') -> str:
+    """Return the name and the time of a fault or operation: `"crash worker-3" at 5 s`."""
+    return f"{label_event(event, quote)} at {format_duration(event.at_s)}"
+
+
+def name_all_events(result: ResultData) -> str:
+    """Name the faults and operations of a run in a few words, or count them if there are many."""
+    names = dict.fromkeys(label_event(event, '"') for event in result.failovers)
+    if len(names) > _MAX_EVENTS_NAMED:
+        return f"{len(result.failovers)} faults and operations"
+    return join_with_conjunction(names)
 
 
 def format_recovery_outcome(outcome: RecoveryState | None, recovered_s: float | None) -> str:
@@ -79,7 +99,9 @@ def describe_events(result: ResultData) -> EventsView | None:
     runs = result.manifest.runs
     scope = f"mean of {runs} runs" if runs > 1 else "1 run"
     rows = [_describe_event(result, event) for event in events]
-    return EventsView(scope, rows, notes)
+    return EventsView(
+        scope, rows, notes, [format_event(each, quote="") for each in result.failovers]
+    )
 
 
 def _describe_event(result: ResultData, event: FailoverMetrics) -> EventRow:
@@ -95,7 +117,7 @@ def _describe_event(result: ResultData, event: FailoverMetrics) -> EventRow:
     if event.outcome == "recovered" and recovered_s is not None and None in samples:
         text += f" in {len(samples) - samples.count(None)} of {len(samples)} runs"
     return EventRow(
-        f"{event.fault} at {format_duration(event.at_s)}",
+        format_event(event, quote=""),
         text,
         _format_outage(event.outage_s.value, result.setup.duration_s - event.at_s),
         f"{event.failed_requests:,.0f}" if result.workload_metrics else MISSING_VALUE_TEXT,

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from netsim.core.formatting import format_count, format_number, join_with_conjunction
+from netsim.core.messages import Message
 from netsim.report.messages import render
 from netsim.report.presentation.phrases import format_seconds, to_sentence
 from netsim.report.presentation.view import MatrixRow, MatrixView, Tone
@@ -18,8 +19,9 @@ from netsim.results.schema.failure_matrix import (
     MatrixOutcome,
 )
 
-MAX_SERVICES_IN_LABEL = 3
+MAX_LABEL_LENGTH = 34
 MAX_SKIPPED_CASES_NAMED = 4
+MAX_NODES_NAMED = 3
 _TONE_BY_OUTCOME: dict[MatrixOutcome, Tone] = {
     "not_recovered": "bad",
     "degraded": "warning",
@@ -35,7 +37,7 @@ _SHORT_CAUSES = {
     "no_room": "no room for tasks",
     "no_address": "subnet is full",
     "not_ready": "tasks not ready",
-    "task_stopped": "tasks stop",
+    "task_stopped": "abrupt shutdown",
     "old_list": "stale task list",
     "grace_period": "tasks killed",
     "unserved": "errors continue",
@@ -52,20 +54,60 @@ def name_case(case: FailureCase) -> str:
     return "losing the leader" if case.equivalent[1:] else f"losing {case.equivalent[0]} (leader)"
 
 
+def _list_distinct_rows(result: ResultData) -> list[FailureImpact]:
+    """Return the rows, except the loss as the leader of a node whose loss is fatal anyway."""
+    rows = result.summary.failure_matrix
+    fatal = {row.target for row in rows if row.kind == "node" and row.is_ongoing}
+    return [row for row in rows if row.target != LEADER_TARGET or fatal.isdisjoint(row.equivalent)]
+
+
 def find_worst_node_failure(result: ResultData) -> FailureImpact | None:
     """Return the node failure that is worst for clients, whatever the state of the swarm."""
-    rows = (row for row in result.summary.failure_matrix if row.kind == "node")
+    rows = (row for row in _list_distinct_rows(result) if row.kind == "node")
     return max(rows, key=_rank_by_client_impact, default=None)
 
 
 def describe_worst_case(result: ResultData) -> str | None:
     """Return a sentence about the case that is worst for clients, or None if none affects them."""
-    row = max(result.summary.failure_matrix, key=_rank_by_client_impact, default=None)
+    row = max(_list_distinct_rows(result), key=_rank_by_client_impact, default=None)
     if row is None or not round(row.failed_requests.value or 0):
         return None
-    if row.is_ongoing:
-        return f"After {name_case(row)}, the service does not recover."
-    return to_sentence(f"{name_case(row)} causes {describe_client_impact(row)}")
+    if not row.is_ongoing:
+        return to_sentence(f"{name_case(row)} causes {describe_client_impact(row)}")
+    if nodes := name_fatal_nodes(result):
+        return f"After losing {nodes}, requests keep failing."
+    consequence = row.cause.message.params.get("consequence") if row.cause else None
+    if isinstance(consequence, Message) and consequence.code == "cause.services_not_replaced":
+        return f"After {name_case(row)}, {render(consequence)}."
+    return f"After {name_case(row)}, requests keep failing."
+
+
+def name_fatal_nodes(result: ResultData) -> str:
+    """Name the nodes whose loss clients do not recover from, if there are several: `a or b`."""
+    groups = result.setup.nodes
+    has_followers = sum(group.count for group in groups if group.role == "manager") > 1
+    fatal = {
+        node
+        for row in result.summary.failure_matrix
+        if row.kind == "node" and row.is_ongoing
+        if not (row.target == LEADER_TARGET and has_followers)
+        for node in (row.target, *row.equivalent)
+    } - {LEADER_TARGET}
+    if len(fatal) <= 1:
+        return ""
+    if len(fatal) == sum(group.count for group in groups):
+        return "any one node"
+    return join_with_conjunction(sorted(fatal), "or", limit=MAX_NODES_NAMED)
+
+
+def _is_rough(row: FailureImpact) -> bool:
+    """Return whether a row has too few runs for confidence intervals."""
+    return len(row.failed_requests.samples) < MIN_RUNS_FOR_T_INTERVAL and not row.is_ongoing
+
+
+def round_to_row_precision(row: FailureImpact, value: float) -> float:
+    """Round a figure to two significant digits if its row is based on only one or two runs."""
+    return float(f"{value:.2g}") if _is_rough(row) else value
 
 
 def _rank_by_client_impact(row: FailureImpact) -> tuple[bool, float]:
@@ -77,20 +119,26 @@ def describe_client_impact(row: FailureImpact) -> str:
     if row.is_ongoing:
         return "no recovery"
     if row.errors_for_s.value:
-        return f"{format_seconds(row.errors_for_s.value)} of errors"
-    failed = round(row.failed_requests.value or 0)
+        duration = format_seconds(round_to_row_precision(row, row.errors_for_s.value))
+        return f"{'about ' * _is_rough(row)}{duration} of errors"
+    return describe_failed_requests(row)
+
+
+def describe_failed_requests(row: FailureImpact) -> str:
+    """Return the number of requests that a case costs, such as `120 failed requests`."""
+    failed = round(round_to_row_precision(row, row.failed_requests.value or 0))
     return format_count(failed, "failed request") if failed else "no errors"
 
 
 def describe_failure_matrix(result: ResultData) -> MatrixView:
     """Describe the failure matrix. The view has no rows, but a note, if it was not simulated."""
     summary = result.summary
-    # If clients do not recover from the loss of a follower, its loss as the leader adds nothing.
-    fatal = {row.target for row in summary.failure_matrix if row.kind == "node" and row.is_ongoing}
+    distinct = _list_distinct_rows(result)
+    addressed = {each.failure_matrix_index for each in summary.recommendations}
     rows = [
         _describe_row(row)
-        for row in summary.failure_matrix
-        if row.target != LEADER_TARGET or fatal.isdisjoint(row.equivalent)
+        for index, row in enumerate(summary.failure_matrix)
+        if row in distinct or index in addressed
     ]
     notes = list(_list_data_losses(result))
     reason = summary.failure_matrix_note and render(summary.failure_matrix_note)
@@ -105,23 +153,25 @@ def describe_failure_matrix(result: ResultData) -> MatrixView:
     return MatrixView(rows, notes)
 
 
+def _label_row(row: FailureImpact) -> str:
+    """Name a row, and count the services of a node if their names would make the label too long."""
+    if row.kind == "update":
+        return f"update {row.target}"
+    is_leader = row.target == LEADER_TARGET
+    first, *others = (row.target, *row.equivalent)[is_leader:]
+    node = f"{first} as leader" if is_leader else first
+    alike = f" or {len(others)} like it" if others else ""
+    if not row.services:
+        return node + alike
+    named = f"{node} ({', '.join(row.services)}){alike}"
+    counted = f"{node} ({format_count(len(row.services), 'service')}){alike}"
+    return named if len(named) <= max(MAX_LABEL_LENGTH, len(counted)) else counted
+
+
 def _describe_row(row: FailureImpact) -> MatrixRow:
-    label = f"update {row.target}"
-    if row.kind == "node":
-        is_short = len(row.services) <= MAX_SERVICES_IN_LABEL
-        tasks = ", ".join(row.services) if is_short else format_count(len(row.services), "service")
-        is_leader = row.target == LEADER_TARGET
-        first, *others = (row.target, *row.equivalent)[is_leader:]
-        parts = (
-            "leader" * is_leader,
-            first,
-            f"+{len(others)}" if others else "",
-            tasks and f"({tasks})",
-        )
-        label = " ".join(filter(None, parts))
     cause = row.cause
     return MatrixRow(
-        label=label,
+        label=_label_row(row),
         equivalent=", ".join(row.equivalent),
         errors_for=_format_figure(row, row.errors_for_s, " s"),
         failed_requests=_format_figure(row, row.failed_requests, ""),
@@ -137,12 +187,12 @@ def _describe_row(row: FailureImpact) -> MatrixRow:
 def _format_figure(row: FailureImpact, estimate: SampledEstimate, unit: str) -> str:
     """Format a figure with its confidence interval, such as `35 s (22-48)`, if it has one."""
     value, low, high = (
-        format_number(round(number or 0, 1 if unit else 0), 2)
+        format_number(round(round_to_row_precision(row, number or 0), 1 if unit else 0), 2)
         for number in (estimate.value, estimate.low, estimate.high)
     )
     if row.is_ongoing:
         return f"over {value}{unit}"
-    if estimate.value and len(estimate.samples) < MIN_RUNS_FOR_T_INTERVAL:
+    if estimate.value and _is_rough(row):
         return f"about {value}{unit}"
     return f"{value}{unit} ({low}-{high})" if estimate.value else f"0{unit}"
 

@@ -12,8 +12,8 @@ def to_sentence(clause: str) -> str:
 
 
 def format_rps_range(low: float, high: float, digits: int = 3) -> str:
-    """Format a range of request rates, such as `263-315 req/s`."""
-    return f"{format_rps(low, digits).removesuffix(' req/s')}-{format_rps(high, digits)}"
+    """Format a range of request rates, such as `263 to 315 req/s`."""
+    return f"{format_rps(low, digits).removesuffix(' req/s')} to {format_rps(high, digits)}"
 
 
 def format_max_load(rps: Estimate, digits: int = 3) -> str:

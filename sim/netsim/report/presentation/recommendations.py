@@ -9,7 +9,7 @@ from netsim.core.formatting import format_count, format_duration, format_number,
 from netsim.report.messages import render
 from netsim.report.presentation.capacity import choose_max_load_significant_digits
 from netsim.report.presentation.events import format_event, format_recovery_outcome
-from netsim.report.presentation.failure_matrix import name_case
+from netsim.report.presentation.failure_matrix import name_case, round_to_row_precision
 from netsim.report.presentation.phrases import format_max_load, to_sentence
 from netsim.report.presentation.view import RecommendationEffect, RecommendationView
 from netsim.results.result import ResultData
@@ -81,11 +81,12 @@ def _iter_recommendation_effects(
             format_percent(after.error_rate),
             _is_clearly_higher(after.error_rate, before.error_rate),
         )
-    label, event = "Failed requests", ""
+    label, event, row = "Failed requests", "", None
     if recommendation.failover_index is not None:
         event = format_event(result.failovers[recommendation.failover_index])
     elif recommendation.failure_matrix_index is not None:
-        event = name_case(result.summary.failure_matrix[recommendation.failure_matrix_index])
+        row = result.summary.failure_matrix[recommendation.failure_matrix_index]
+        event = name_case(row)
     if event and before.outcome != after.outcome:
         old, new = (
             format_recovery_outcome(each.outcome, each.recovered_s) for each in (before, after)
@@ -94,11 +95,12 @@ def _iter_recommendation_effects(
     elif event:
         label += f" after {event}"
     if before.failed_requests is not None and after.failed_requests is not None:
+        old, new = (
+            f"{round_to_row_precision(row, count) if row else count:,.0f}"
+            for count in (before.failed_requests, after.failed_requests)
+        )
         yield RecommendationEffect(
-            label,
-            f"{before.failed_requests:,.0f}",
-            f"{after.failed_requests:,.0f}",
-            _is_clearly_higher(after.failed_requests, before.failed_requests),
+            label, old, new, _is_clearly_higher(after.failed_requests, before.failed_requests)
         )
     if before.p99_s and after.p99_s:
         is_slower = after.p99_s >= MIN_REPORTED_P99_SLOWDOWN_FACTOR * before.p99_s

@@ -14,7 +14,7 @@ from netsim.core.formatting import (
     format_signed_percent,
 )
 from netsim.report.messages import render
-from netsim.report.presentation.events import format_event
+from netsim.report.presentation.events import format_event, name_all_events
 from netsim.report.presentation.failure_matrix import describe_worst_case
 from netsim.report.presentation.view import Verdict
 from netsim.results.result import ResultData
@@ -24,6 +24,7 @@ from netsim.scenario.findings import FINDING_WILL_NOT_DEPLOY
 # A workload with at least this error rate is mentioned in the verdict.
 MIN_ERROR_RATE_IN_VERDICT = 0.01
 _LABEL_BY_RUN_QUANTILE = {0.5: "median run", 1.0: "worst run"}
+_ALL_NODES_UP = "all nodes up"
 # Threshold metrics that limit failed requests.
 _ERROR_METRIC_SUFFIXES = (".errors", ".failed", ".outage")
 _MEANING_BY_FAILOVER_METRIC = {
@@ -50,7 +51,7 @@ def explain_failover_metric(threshold: ThresholdResult) -> str:
 
 def format_threshold(threshold: ThresholdResult) -> str:
     """Return a threshold as it was written, or the condition of an implicit one."""
-    return f"{render(threshold.implicit)} (implicit)" if threshold.implicit else threshold.text
+    return f"{render(threshold.implicit)} (default)" if threshold.implicit else threshold.text
 
 
 def format_measured_threshold_value(threshold: ThresholdResult) -> str:
@@ -99,6 +100,13 @@ def explain_differing_throughput_figures(result: ResultData, name: str) -> str:
     )
 
 
+def describe_threshold_scope(result: ResultData) -> str:
+    """Say what the thresholds were checked on, such as `all nodes up`."""
+    scope = f"run with {name_all_events(result)}" if result.failovers else _ALL_NODES_UP
+    has_matrix = any(each.metric.startswith("failure_matrix.") for each in result.thresholds)
+    return f"{scope}, and the failure matrix" if has_matrix else scope
+
+
 def describe_verdict(result: ResultData) -> Verdict:
     """Return the overall verdict of a run, such as PASS or FAIL, with a short explanation.
 
@@ -120,10 +128,12 @@ def describe_verdict(result: ResultData) -> Verdict:
         sentence = f"{counts['inconclusive']} of {total} could not be decided.{suffix}"
         return Verdict("INCONCLUSIVE", sentence, "warning")
     if result.status == "estimate":
-        sentence = f"The load is assumed.{suffix}"
+        sentence = f"No load given, so no pass or fail.{suffix}"
         return Verdict("ESTIMATE", sentence, "warning" if problem else "neutral")
     if result.thresholds:
-        sentence = f"{counts['pass']} of {total} met.{suffix}"
+        scope = describe_threshold_scope(result)
+        condition = f" with {scope}" if scope == _ALL_NODES_UP else ""
+        sentence = f"{counts['pass']} of {total} met{condition}.{suffix}"
         return Verdict("PASS", sentence, "warning" if problem else "good")
     if problem:
         return Verdict("PASS", f"Only because no thresholds are set.{suffix}", "warning")
@@ -143,10 +153,11 @@ def _iter_run_problem_sentences(result: ResultData) -> Iterator[str]:
     if rates.get(worst, 0.0) >= MIN_ERROR_RATE_IN_VERDICT:
         of_workload = f' of "{worst}"' if len(rates) > 1 else ""
         metrics = [threshold.metric for threshold in result.thresholds if not threshold.implicit]
-        is_unchecked = metrics and not any(m.endswith(_ERROR_METRIC_SUFFIXES) for m in metrics)
-        needs_caveat = is_unchecked and result.status == "pass"
-        caveat = ", but no threshold limits errors during faults" if needs_caveat else ""
-        yield f"{format_percent(rates[worst])} of the requests{of_workload} failed{caveat}."
+        is_unchecked = not any(metric.endswith(_ERROR_METRIC_SUFFIXES) for metric in metrics)
+        caveat = ""
+        if is_unchecked and result.thresholds and result.failovers and result.status == "pass":
+            caveat = f", but errors during {name_all_events(result)} do not count"
+        yield f"{format_percent(rates[worst])} of requests{of_workload} failed{caveat}."
     if summary.load_status == "overloaded":
         yield "The load is above the max load."
     if summary.load_status == "failing":

@@ -73,18 +73,20 @@ class EventsView(NamedTuple):
         scope: What was simulated, to be shown next to the title.
         rows: The events, the worst first.
         notes: Sentences to show below the rows.
+        labels: The name and time of each event, in the order of `failovers`.
     """
 
     scope: str
     rows: list[EventRow]
     notes: list[str]
+    labels: list[str]
 
 
 class MatrixRow(NamedTuple):
     """A row of the failure matrix.
 
     Attributes:
-        label: The case, such as "worker-1 +5 (api, web)" or "update web".
+        label: The case, such as "worker-1 (api, web) or 5 like it" or "update web".
         errors_for: How long clients saw errors, with its confidence interval.
         failed_requests: The number of failed requests, with its confidence interval.
         result: The outcome, such as "recovered".
@@ -197,6 +199,7 @@ class RunView(NamedTuple):
         runs: The number and length of the runs, such as "5 runs of 25 s".
         verdict: The overall result.
         thresholds: The thresholds in scenario order.
+        threshold_scope: What the thresholds were checked on, such as "all nodes up".
         current_load: The load in req/s. None if there are no requests.
         max_load: The maximum load with its headroom. None if there are no requests.
         bottleneck: The resource that limits the load, with its utilization. None if it is unknown.
@@ -215,6 +218,7 @@ class RunView(NamedTuple):
     runs: str
     verdict: Verdict
     thresholds: list[ThresholdRow]
+    threshold_scope: str
     current_load: KeyFigure | None
     max_load: KeyFigure | None
     bottleneck: KeyFigure | None

@@ -50,13 +50,15 @@ def format_table(
         The table without a final newline; an empty string if there are no rows.
     """
     widths = [max(map(len, column)) for column in zip(*rows, strict=True)]
+    excess = indent + sum(widths) + len(COLUMN_GAP) * (len(widths) - 1) - get_output_width()
+    gap = COLUMN_GAP[1:] if 0 < excess < len(widths) else COLUMN_GAP  # Narrower, if that fits.
     lines = []
     for row in rows:
         *cells, last = (
             cell.rjust(width) if index in right else cell.ljust(width)
             for index, (cell, width) in enumerate(zip(row, widths, strict=True))
         )
-        prefix = " " * indent + "".join(cell + COLUMN_GAP for cell in cells)
+        prefix = " " * indent + "".join(cell + gap for cell in cells)
         can_wrap = len(cells) not in right and last.strip()
         lines.append(wrap(last, prefix) if can_wrap else (prefix + last).rstrip())
     return "\n".join(lines)

@@ -36,7 +36,7 @@ def render_run_markdown(result: ResultData) -> str:
         f"{view.header} ({view.runs})",
     ]
     for title, scope, blocks in build_sections(result, view, verbose=False):
-        paragraphs.append(f"### {title} ({scope})" if scope else f"### {title}")
+        paragraphs.append(f"### {title} ({escape_markdown(scope)})" if scope else f"### {title}")
         paragraphs += map(_format_block, blocks)
     notes = [("Warning", render(warning)) for warning in result.warnings]
     notes.append(("Next", view.next_step))

@@ -39,7 +39,7 @@ def render_plan_text(
     """
     explicit_count = len(plan.thresholds) - plan.implicit_thresholds
     thresholds = (
-        f"  {text}" + (" (implicit)" if index >= explicit_count else "")
+        f"  {text}" + (" (default)" if index >= explicit_count else "")
         for index, text in enumerate(plan.thresholds)
     )
     facts = [

@@ -16,6 +16,8 @@ from netsim.core.formatting import (
     format_rps,
 )
 from netsim.report.messages import render
+from netsim.report.presentation.capacity import MIN_THROTTLED_SHOWN
+from netsim.report.presentation.events import format_event, name_all_events
 from netsim.report.presentation.findings import list_findings, summarize_not_modeled
 from netsim.report.presentation.phrases import format_seconds
 from netsim.report.presentation.verdict import explain_differing_throughput_figures
@@ -32,8 +34,6 @@ MAX_RECOMMENDATIONS_SHOWN = 3
 MAX_FINDINGS_SHOWN = 4
 # Unfinished requests get a column if they are at least this fraction of a workload.
 MIN_UNFINISHED_FRACTION_SHOWN = 0.005
-# A service gets a row if it is throttled in at least this fraction of the quota periods.
-MIN_THROTTLED_SHOWN = 0.01
 HEADLINE_LATENCY_PERCENTILES = ("p50", "p95", "p99")
 RECOVERY_MILESTONE_LABELS = {
     "exit_detected_s": "Exit detected",
@@ -115,7 +115,7 @@ def build_sections(result: ResultData, view: RunView, *, verbose: bool) -> list[
         ),
         TextSection(
             "Thresholds",
-            "including faults and operations" if has_events else "all nodes up",
+            view.threshold_scope,
             _truncate_table((), [row[:3] for row in thresholds], limit),
         ),
         TextSection(
@@ -128,7 +128,7 @@ def build_sections(result: ResultData, view: RunView, *, verbose: bool) -> list[
             list(_list_capacity_section_content(view, None if workloads else main)),
         ),
         TextSection(
-            "Workloads", "including faults and operations" if has_events else "", workloads
+            "Workloads", f"including {name_all_events(result)}" if has_events else "", workloads
         ),
         TextSection("Services", "", _list_service_load_table(result, verbose=verbose)),
         TextSection("Jobs, autoscaling and queues", "per run", list(list_service_tables(result))),
@@ -322,11 +322,9 @@ def _build_matrix_section(matrix: MatrixView, *, verbose: bool) -> TextSection:
     limit = None if verbose else MAX_TABLE_ROWS_SHOWN
     blocks = _truncate_table(header, [row[:5] for row in matrix.rows], limit)
     blocks += [row.cause for row in matrix.rows[: None if verbose else 1] if row.cause]
-    scope = (
-        'worst first; 95% CI, or "about" after 1 or 2 runs; +N: equivalent nodes'
-        if matrix.rows
-        else ""
-    )
+    scope = "worst result first" if matrix.rows else ""
+    if any("(" in row.failed_requests for row in matrix.rows[:limit]):
+        scope += "; ranges are 95% confidence intervals"
     return TextSection("Failure matrix", scope, [*blocks, *matrix.notes])
 
 
@@ -335,7 +333,7 @@ def _list_recovery_milestones(
 ) -> Iterator[SectionContentBlock]:
     rows = []
     for event in result.failovers[:limit]:
-        name = f"{event.fault} at {format_duration(event.at_s)}"
+        name = format_event(event, quote="")
         times = (
             (label, getattr(event, field)) for field, label in RECOVERY_MILESTONE_LABELS.items()
         )

@@ -166,7 +166,7 @@ class Scenario(SchemaModel):
     thresholds: tuple[ThresholdText, ...] = Field(
         default=(),
         description="Pass/fail criteria, such as `users.latency.p99 < 50ms`. An empty list also "
-        "turns off the implicit thresholds.",
+        "turns off the default thresholds.",
     )
     extension: ExtensionSpec = Field(
         default=ExtensionSpec.defaults(),
