@@ -66,7 +66,7 @@ def installed(driver: Driver) -> Iterator[None]:
 
 
 class DriverContract:
-    """Base class of a driver's test class. Each `test_` method checks one rule.
+    """Base class for a network driver's pytest tests, with the checks that all drivers must pass.
 
     Attributes:
         driver: The driver under test.
@@ -89,11 +89,15 @@ class DriverContract:
         return NetworkSpec.model_validate({"driver": self.driver.name, **settings})
 
     def _chains(self, network: NetworkSpec) -> dict[str, Devices]:
-        """Return each of the driver's chains of devices, by the name of its method."""
+        """Return the devices on each of the driver's packet paths, by driver method name."""
         return {name: getattr(self.driver, name)(network) for name in CHAIN_METHODS}
 
     def _stages_by_call(self, network: NetworkSpec) -> dict[tuple[str, Direction, bool], Stages]:
-        """Return the stages of each chain, by method name, direction and `is_new`."""
+        """Return the packet processing steps on each of the driver's paths.
+
+        The keys are the driver's method name, the direction, and whether the packet is the first of
+        its connection.
+        """
         return {
             (name, direction, is_new): list_chain_stages(devices, direction, is_new=is_new)
             for name, devices in self._chains(network).items()
@@ -109,7 +113,7 @@ class DriverContract:
         ]
 
     def test_chains_consist_of_devices(self) -> None:
-        """Check that the driver describes its paths with devices, and not with stage names."""
+        """Check that the driver's packet paths consist of `Device` objects, not stage names."""
         unused = [name for name in dir(self.driver) if name.endswith("_stages")]
         assert not unused, f"netsim never calls {unused}; override one of {CHAIN_METHODS}"
         for network in self._network_specs():
@@ -127,7 +131,7 @@ class DriverContract:
         assert isinstance(self.driver, type(built_in)), "a built-in driver cannot be replaced"
 
     def test_valid_networks_are_accepted(self) -> None:
-        """Check that the driver supports all settings in `networks`."""
+        """Check that the driver accepts all valid network settings that the test class lists."""
         for network in self._network_specs():
             assert list(self.driver.validate(network)) == []
             assert network.mode is None or network.mode in self.driver.modes

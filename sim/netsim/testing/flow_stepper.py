@@ -88,7 +88,7 @@ def _run_conntrack_step(
 
 
 class FlowStepper(FlowTable):
-    """A `FlowTable` whose compiled conntrack and IPVS operations can be called from Python."""
+    """Conntrack and IPVS state whose operations a test can run one at a time from Python."""
 
     def _step(
         self, step: int, record_id: int, now_ps: int, option: int = 0, nat_space: int = 0
@@ -120,7 +120,11 @@ class FlowStepper(FlowTable):
         return self._step(_STEP_CHOOSE_DESTINATION, flow_id, now_ps)
 
     def track_connection(self, flow_id: int, namespaces: int, nat_space: int, now_ps: int) -> int:
-        """Create the conntrack entries of a SYN and return the result code."""
+        """Create the conntrack entries of a SYN and return the result code.
+
+        `namespaces` is the offset of the stored list of network namespaces that the SYN passes.
+        `nat_space` identifies the group in which its NAT port must be unique, or is 0 without NAT.
+        """
         return self._step(_STEP_TRACK_CONNECTION, flow_id, now_ps, namespaces, nat_space)
 
     def match_datagram(self, flow_id: int, now_ps: int) -> int:
@@ -128,11 +132,15 @@ class FlowStepper(FlowTable):
         return self._step(_STEP_MATCH_DATAGRAM, flow_id, now_ps)
 
     def track_datagram(self, flow_id: int, namespaces: int, nat_space: int, now_ps: int) -> int:
-        """Create the conntrack entries for a UDP datagram's flow, and return a result code."""
+        """Create the conntrack entries for a UDP datagram's flow, and return a result code.
+
+        `namespaces` is the offset of the stored list of network namespaces that the flow passes.
+        `nat_space` identifies the group in which its NAT port must be unique, or is 0 without NAT.
+        """
         return self._step(_STEP_TRACK_DATAGRAM, flow_id, now_ps, namespaces, nat_space)
 
     def establish_connection(self, flow_id: int, now_ps: int) -> None:
-        """Complete the handshake of a connection."""
+        """Mark a tracked connection as established, as when its TCP handshake completes."""
         self._step(_STEP_ESTABLISH_CONNECTION, flow_id, now_ps)
 
     def use_connection(self, flow_id: int, now_ps: int) -> bool:
@@ -140,11 +148,11 @@ class FlowStepper(FlowTable):
         return bool(self._step(_STEP_SEND_REQUEST, flow_id, now_ps))
 
     def refuse_connection(self, flow_id: int, now_ps: int) -> None:
-        """Reply to a SYN with an RST."""
+        """Update conntrack and IPVS as when the server answers a connection's SYN with a reset."""
         self._step(_STEP_REFUSE_CONNECTION, flow_id, now_ps)
 
     def reset_connection(self, flow_id: int, now_ps: int) -> None:
-        """Reply to a packet of an open connection with an RST."""
+        """Update conntrack and IPVS as when an open connection is reset (TCP RST)."""
         self._step(_STEP_RESET_CONNECTION, flow_id, now_ps)
 
     def end_connection(self, flow_id: int, now_ps: int, *, by_server: bool = False) -> None:

@@ -46,7 +46,7 @@ class TraceError(NetsimError, ValueError):
 
 @dataclass(frozen=True, slots=True)
 class ReplayResult:
-    """The outcome of replaying one trace.
+    """How many of a real kernel's IPVS backend choices netsim reproduced in one recorded trace.
 
     Attributes:
         choices: The number of connections for which the kernel chose a backend or refused.
@@ -84,7 +84,7 @@ def _add_backend(
 
 @dataclass(slots=True)
 class _PossibleKernelState:
-    """One state that the kernel may be in, given the trace so far.
+    """One state that the real kernel's IPVS may be in, given the recorded operations so far.
 
     Attributes:
         service: The IPVS service.
@@ -131,7 +131,7 @@ def _add_states_with_closes_processed(
 
 
 def replay(trace: Trace) -> ReplayResult:
-    """Run the operations of a trace and compare the results with the kernel's.
+    """Replay a recorded IPVS trace in netsim, and compare the backend choices with the kernel's.
 
     Raises:
         TraceError: The trace has an unknown operation.
@@ -242,7 +242,7 @@ def _apply_ipvsadm_command(
 
 
 def read_traces(path: Path) -> list[Trace]:
-    """Read the traces in a JSON file.
+    """Read recordings of a real kernel's IPVS decisions from a JSON file.
 
     Raises:
         TraceError: The file cannot be read, or a trace is incomplete or has an unknown scheduler.
@@ -272,7 +272,7 @@ def read_traces(path: Path) -> list[Trace]:
 
 
 def main(argv: list[str] | None = None) -> int:
-    """Replay the file named on the command line and return the exit code."""
+    """Replay the IPVS traces in the file named on the command line, and return the exit code."""
     parser = argparse.ArgumentParser(prog="python -m netsim.testing.ipvs", description=__doc__)
     parser.add_argument("traces", type=Path, metavar="TRACES.json")
     options = parser.parse_args(argv)

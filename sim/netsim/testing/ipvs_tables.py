@@ -37,7 +37,10 @@ DEFAULT_SYSCTLS = {
 
 
 def is_time_dependent_trace(trace: Mapping[str, Any]) -> bool:
-    """Return whether a trace uses persistence, sysctls or operations that depend on time."""
+    """Return whether a recorded IPVS trace needs a simulated clock to be replayed.
+
+    It does if it uses persistence, sysctls, or operations such as `wait`.
+    """
     return bool(
         trace.get("persistent")
         or trace.get("sysctls")
@@ -54,7 +57,7 @@ def parse_trace_address(pattern: str, **number: int) -> int:
 
 
 class TimedTraceReplayer:
-    """One node with a single IPVS service and a clock, which executes the operations of a trace."""
+    """Replays a recorded kernel IPVS trace, including its timeouts, on one simulated node."""
 
     def __init__(self, trace: Mapping[str, Any], flags: int = 0, seed: int = 0) -> None:
         """Set up a node with the IPVS service that a recorded kernel trace describes.
@@ -166,7 +169,10 @@ class TimedTraceReplayer:
         return int(self.numbers[index])
 
     def templates(self) -> list[list[int]]:
-        """Return the client network, backend and remaining seconds of each persistence template."""
+        """Return IPVS's sticky sessions, each as client network, backend and remaining seconds.
+
+        The client network and the backend are given as the last octet of their address.
+        """
         self.table.expire_entries(self.now_ps, self.balancer)
         memory, rows = self.table.memory, []
         template_id = y.balancer_at(memory, self.balancer).templates.head
@@ -198,7 +204,7 @@ class TimedTraceReplayer:
 def is_same_result(
     op: list[Any], kernel_result: Any, netsim_result: Any, *, drops_at_random: bool
 ) -> bool:
-    """Return whether netsim's result of an operation matches the kernel's.
+    """Return whether netsim and the real kernel gave the same result for an IPVS trace operation.
 
     The remaining time of a template may differ by one second. If entries are dropped at random,
     their number is not compared.

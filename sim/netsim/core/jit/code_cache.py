@@ -32,7 +32,10 @@ BUNDLED_CODE_DIR = str(Path(__file__).with_name("code"))
 
 @cache
 def describe_platform() -> str:
-    """Describe the OS, the CPU level and the object header sizes that the code relies on."""
+    """Return a string that identifies the platform, for use in the key of the compiled code cache.
+
+    It has the OS, the CPU feature level and the sizes of Python's object headers.
+    """
     cpu = f"{platform.machine()} {load_llvm().get_cpu_feature_level()}"
     return f"{platform.system()} {cpu} {object.__basicsize__} {tuple.__basicsize__}"
 
@@ -80,7 +83,7 @@ def hash_module_and_imports(module: str) -> str:
 
 
 def _has_source_file(function: FunctionType) -> bool:
-    """Return whether the hash covers a function's source. If not, its code must not be cached."""
+    """Return whether a function's source file is readable, which the code cache requires."""
     return bool(_hash_source_and_list_imports(function.__module__)[0])
 
 

@@ -172,13 +172,13 @@ def build_module_ir(function: TranslatedFunction, entry_ir: str) -> str:
 
 
 class CompileJob(NamedTuple):
-    """A function to compile for one combination of argument types.
+    """A request to compile one function for one combination of argument types.
 
     Attributes:
         function: The function.
         arg_types: The types of its arguments.
-        emit_entry_wrapper_ir: `emit_python_entry` or `emit_wrapper_for_native_callers`, depending
-            on the caller.
+        emit_entry_wrapper_ir: `emit_wrapper_for_python_callers` or
+            `emit_wrapper_for_native_callers`, depending on the caller.
     """
 
     function: CompiledFunction
@@ -203,7 +203,7 @@ class CompileJob(NamedTuple):
         store_cached_code(self.function.__wrapped__, self.cache_key, CODE_CACHE_DIR, object_code)
 
     def generate_ir(self) -> str:
-        """Translate the function to an LLVM module.
+        """Translate the Python function and everything that it calls to the text of an LLVM module.
 
         Raises:
             CompileError: The function uses unsupported Python.
@@ -220,7 +220,7 @@ _object_code_by_job: dict[CompileJob, bytes] = {}
 
 
 def load_or_compile(job: CompileJob) -> int:
-    """Load a job's machine code, compiling it if it is not cached, and return its address."""
+    """Load a function's machine code, compiling it if it is not cached, and return its address."""
     object_code = _object_code_by_job.get(job) or job.read_cache()
     if object_code is None:
         ir = job.generate_ir()
@@ -242,7 +242,7 @@ COMPILE_TO_IR_GENERATION_TIME_RATIO = 25
 def precompile_uncached_functions(
     jobs: Iterable[CompileJob], on_progress: Callable[[float, float], None] | None = None
 ) -> None:
-    """Compile the jobs that are not cached yet, on all cores.
+    """Compile, in parallel, those of the given functions that are not in the code cache yet.
 
     Args:
         jobs: The functions and their argument types.
@@ -304,9 +304,9 @@ def wraps_at_64_bits(function: Callable[..., Any]) -> Callable[..., Any]:
 
 
 def accesses_free_rows(function: Callable[..., Any]) -> Callable[..., Any]:
-    """Mark a function that deliberately looks at free rows, such as a scan of a whole table.
+    """Mark a function that deliberately reads freed table records, such as a full table scan.
 
-    The checked build then allows this in the function itself, but not in its callees.
+    Runtime checks then report no use after free in this function, but still do in its callees.
     """
     function.accesses_free_rows = True  # type: ignore[attr-defined]
     return function

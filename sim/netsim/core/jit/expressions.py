@@ -113,7 +113,7 @@ zero:
 
 
 class ExpressionEmitter:
-    """Appends the instructions for expressions to the body of one function.
+    """Translates Python expressions to LLVM IR, collecting the instructions of one function.
 
     Attributes:
         global_names: The globals of the Python function.
@@ -147,7 +147,7 @@ class ExpressionEmitter:
         return self._last_id
 
     def emit(self, text: str) -> str:
-        """Append an instruction and return the register that receives its result."""
+        """Append the LLVM instruction `text`, and return the register that holds its result."""
         register = f"%.{self.next_id()}"
         self.lines.append(f"{register} = {text}")
         return register
@@ -171,7 +171,7 @@ class ExpressionEmitter:
         raise CompileError(f"cannot convert {value.kind.name} to {kind.name}")
 
     def widen(self, value: IrValue, kind: JitType) -> IrValue:
-        """Convert a value to the type of the variable or result that receives it.
+        """Emit the conversion of a value to the type `kind` of the variable that receives it.
 
         Python would keep an integer exact, so only a small constant may become a float.
         """
@@ -184,7 +184,7 @@ class ExpressionEmitter:
         return self.cast(value, kind)
 
     def to_int(self, value: IrValue) -> IrValue:
-        """Convert a bool or an unsigned integer to a signed integer. Floats are an error."""
+        """Emit the conversion of a bool or unsigned integer to a signed one. Floats are errors."""
         if value.kind not in (INT, UINT, BOOL):
             raise CompileError(f"expected an integer, got {value.kind.name}")
         if value.kind == UINT and value.known is not None:
@@ -224,7 +224,7 @@ class ExpressionEmitter:
         raise LookupError
 
     def emit_expression(self, node: ast.expr) -> IrValue:
-        """Emit any expression by calling the `_emit_*` method for its node type."""
+        """Emit the LLVM IR for a Python expression of any supported kind, and return its value."""
         try:
             result = self.resolve_global(node)
         except LookupError:
@@ -259,13 +259,13 @@ class ExpressionEmitter:
 
     @staticmethod
     def make_tuple(parts: Sequence[IrValue]) -> IrValue:
-        """Group values into a tuple without emitting any instruction."""
+        """Combine IR values into one tuple value at compile time, without emitting instructions."""
         return IrValue(
             jit_types.get_tuple_type(tuple(element.kind for element in parts)), "", tuple(parts)
         )
 
     def unpack_tuple(self, value: IrValue) -> list[IrValue]:
-        """Return the elements of a tuple."""
+        """Return the IR values of a tuple's elements, emitting code to extract them if needed."""
         kind = value.kind
         if not isinstance(kind, jit_types.TupleType):
             raise CompileError(f"{kind.name} is not a tuple")
@@ -277,7 +277,7 @@ class ExpressionEmitter:
         ]
 
     def emit_extract_struct_member(self, value: IrValue, index: int) -> str:
-        """Extract one member of an LLVM struct and return its register."""
+        """Emit an instruction that extracts one member of an LLVM struct. Return its register."""
         return self.emit(f"extractvalue {value.kind.llvm} {value.text}, {index}")
 
     def to_operand(self, value: IrValue) -> str:
@@ -374,11 +374,14 @@ class ExpressionEmitter:
         return self.emit(f"getelementptr {item}, ptr {pointer}, i64 {index}")
 
     def emit_access(self, pointer: str) -> str:
-        """Return the operand with which to read or write memory. The checked build tests it."""
+        """Return the pointer operand to use for a load or store, which here is `pointer` itself.
+
+        A subclass overrides this to insert bounds checks.
+        """
         return pointer
 
     def load(self, pointer: IrValue) -> IrValue:
-        """Load the number that a pointer points to."""
+        """Emit a load of the number that a pointer points to, and return the loaded value."""
         assert isinstance(pointer.kind, jit_types.PointerType)
         item = "i8" if pointer.kind.item == "i1" else pointer.kind.item
         result = self.emit(f"load {item}, ptr {self.emit_access(pointer.text)}")
@@ -387,7 +390,7 @@ class ExpressionEmitter:
         return IrValue(FLOAT if item == "double" else INT, result)
 
     def store(self, pointer: IrValue, value: IrValue) -> None:
-        """Store a number through a pointer, converting it to the element type."""
+        """Emit a store of a number through a pointer, converting it to the element type."""
         if not isinstance(pointer.kind, jit_types.PointerType):
             raise CompileError(f"{pointer.kind.name} is not a number")
         item = pointer.kind.item
@@ -451,20 +454,27 @@ class ExpressionEmitter:
         return self.load(result) if table.ITEM_TYPE is int else result
 
     def emit_row_address(self, root: IrValue, header_offset: int, table: Any, row: IrValue) -> str:
-        """Emit the address of a table's row, given the arguments of `emit_table_row_access`."""
+        """Emit the address of record number `row` in a table, and return its register.
+
+        `root` is the struct that has the table as a field, at `header_offset`. `table` is the
+        table's class, which gives the size of a record.
+        """
         address = self.emit(f"getelementptr inbounds i64, ptr {root.text}, i64 {header_offset}")
         first = self.emit(f"load i64, ptr {address}")
         cell = self.emit(f"add i64 {first}, {self.emit(f'mul i64 {row.text}, {table.ITEM_WIDTH}')}")
         return self.emit(f"getelementptr i64, ptr {root.text}, i64 {cell}")
 
     def emit_pointer_index(self, index: IrValue) -> str:
-        """Return the operand for the index of a pointer, which has no end to count from."""
+        """Return the LLVM operand for indexing a raw pointer, rejecting a negative constant index.
+
+        Unlike an array, a pointer has no end from which a negative index could count.
+        """
         if index.known is not None and index.known < 0:
             raise CompileError("the index of a pointer cannot be negative")
         return index.text
 
     def emit_array_index(self, index: IrValue, size: str) -> str:
-        """Emit the position on an axis of length `size`. A negative index counts from the end."""
+        """Emit code that turns a negative array index into `size + index`. Return the result."""
         from_end = self.emit(f"add i64 {index.text}, {size}")
         is_negative = self.emit(f"icmp slt i64 {index.text}, 0")
         return self.emit(f"select i1 {is_negative}, i64 {from_end}, i64 {index.text}")
@@ -502,7 +512,7 @@ class ExpressionEmitter:
         return IrValue(jit_types.get_pointer_type(kind.item), text)
 
     def emit_slice(self, value: IrValue, first: str, last: str) -> IrValue:
-        """Return the array `value[first:last]`. Unlike in Python, the bounds are not clipped."""
+        """Emit the slice `value[first:last]`. Unlike in Python, the bounds are not clipped."""
         kind = value.kind
         if isinstance(kind, jit_types.ArrayType) and kind.dimensions == 1:
             value = IrValue(
@@ -589,7 +599,7 @@ class ExpressionEmitter:
         return self.emit_binary_op(ast.BitXor, IrValue(kind, "-1"), value)
 
     def emit_comparison(self, op: type, a: IrValue, b: IrValue) -> str:
-        """Emit a comparison or a membership test, and return its `i1` register."""
+        """Emit the IR for a comparison or an `in` test, and return the register with its result."""
         if op in (ast.In, ast.NotIn):
             result = "false"
             for element in self.unpack_tuple(b):
@@ -612,12 +622,12 @@ class ExpressionEmitter:
     # Calls
 
     def emit_external_float_function_call(self, name: str, args: Sequence[IrValue]) -> IrValue:
-        """Call an external function whose arguments and result are floats."""
+        """Emit a call to an external math function whose arguments and result are floats."""
         operands = ", ".join(f"double {self.cast(element, FLOAT).text}" for element in args)
         return IrValue(FLOAT, self.emit(f"call double @{name}({operands})"))
 
     def emit_call(self, name: str, result: JitType, args: Sequence[IrValue]) -> IrValue:
-        """Call another compiled function by its symbol name."""
+        """Emit a call to another compiled function, given its symbol name and `result` type."""
         operands = ", ".join(f"{element.kind.llvm} {self.to_operand(element)}" for element in args)
         text = f'call {result.llvm} @"{name}"({operands})'
         if result == VOID:
@@ -627,7 +637,10 @@ class ExpressionEmitter:
 
 
 def _refuse_undefined_operation(op: type, a: IrValue, b: IrValue) -> None:
-    """Raise `CompileError` if an operation is certain to differ from Python."""
+    """Raise `CompileError` for an operation that cannot give Python's result in compiled code.
+
+    These are division by a constant zero, `int ** int`, and a constant shift outside 0 to 63 bits.
+    """
     is_constant = a.known is not None and b.known is not None
     if op in (ast.Div, ast.FloorDiv, ast.Mod) and b.known == 0:
         raise CompileError("division by zero")

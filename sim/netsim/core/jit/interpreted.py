@@ -40,7 +40,7 @@ class _NumpyWithIntegerOverflow:
 
 
 class Interpreter:
-    """Converts compiled functions to interpreted ones.
+    """Runs functions written for the JIT compiler as ordinary Python instead, for debugging.
 
     Args:
         hooks: Wrappers for selected functions, to observe or replace them wherever they are called.

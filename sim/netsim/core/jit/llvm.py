@@ -84,7 +84,7 @@ def check_code_can_run() -> None:
 
 
 def _create_execution_engine() -> Any:
-    """Create an MCJIT engine, which takes ownership of its target machine.
+    """Create the LLVM execution engine (MCJIT) that loads object code into this process.
 
     llvmlite's memory manager keeps the sections close enough together for the small code model.
     """
@@ -94,7 +94,7 @@ def _create_execution_engine() -> Any:
 
 
 def load_object_code(code: bytes, name: str) -> int:
-    """Load an object file into executable memory, and return the address of a symbol in it."""
+    """Load compiled object code into executable memory, and return the address of symbol `name`."""
     engine = _create_execution_engine()  # One for each file, because they export the same name.
     engine.add_object_file(llvm.ObjectFileRef.from_data(code))
     engine.finalize_object()

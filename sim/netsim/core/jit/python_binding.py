@@ -182,7 +182,7 @@ def _emit_array_checks(body: ExpressionEmitter, array: str, kind: jit_types.Arra
 
 
 def _emit_unbox(body: ExpressionEmitter, obj: str, kind: JitType) -> IrValue:
-    """Convert a Python argument to a value of the given type."""
+    """Emit the IR that converts the Python object `obj` to a native value of the type `kind`."""
     if kind not in _CPYTHON_UNBOX_FUNCTION_BY_TYPE:
         return body.unbox_object(obj, kind)
     body.declare(_CPYTHON_UNBOX_FUNCTION_BY_TYPE[kind], kind.llvm, "ptr")

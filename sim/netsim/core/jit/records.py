@@ -37,7 +37,7 @@ _ItemT = TypeVar("_ItemT")
 
 
 class Row:
-    """Base class of structs whose fields are 64-bit integers or nested rows.
+    """Base class of C-like structs of 64-bit integers that Python and compiled code share.
 
     A subclass starts with the fields of its base class. It accepts two class arguments:
     `line=False` packs rows instead of padding them to whole cache lines, and `behind=N` reserves
@@ -106,12 +106,15 @@ class Row:
 
     @classmethod
     def array(cls, *shape: int) -> Any:
-        """Create a zeroed array of rows. In Python, `rows["field"]` selects a whole column."""
+        """Create a zeroed NumPy array of these structs. `array["field"]` selects a whole column."""
         return np.zeros(shape, np.dtype((np.record, cls.DTYPE), metadata={"row": cls}))
 
 
 def list_table_fields(row_class: type[Row]) -> dict[str, tuple[int, Any]]:
-    """List the `Table` fields of a row class, each with its offset in 64-bit words."""
+    """Return the fields of a struct class that are tables, by name, each with offset and class.
+
+    Offsets count 64-bit integers.
+    """
     return {
         name: (offset, field_class)
         for name, (offset, field_class) in row_class.FIELDS.items()
@@ -133,7 +136,7 @@ def _resolve_field_type(owner: type, annotation: Any) -> type[Row] | None:
 
 
 class LinkedQueueHeadAndTail(Row, line=False):
-    """The indices of the first and last row of a linked queue. `head` is -1 if it is empty."""
+    """The IDs of the first and last record of a linked list. `head` is -1 if the list is empty."""
 
     head: int
     tail: int
@@ -170,7 +173,7 @@ class Table(Row, Generic[_ItemT], line=False):
 
 @cache
 def _make_table_class(item_type: Any) -> Any:
-    """Create the class `Table[item_type]`."""
+    """Create the class `Table[item_type]`, for a table whose elements have that type."""
     is_row = isinstance(item_type, type) and issubclass(item_type, Row)
     width = item_type.WIDTH if is_row else 1 if item_type is int else item_type
     kind: Any = jit_types.get_record_type(item_type) if is_row else _INT64_POINTER_TYPE
@@ -228,7 +231,10 @@ def _emit_base_pointer(body: ExpressionEmitter, memory: IrValue) -> str:
 
 
 def _make_cached_view_factory(kind: type[ctypes.Structure]) -> Callable[[int], Any]:
-    """Return a function that maps an address to a cached ctypes view."""
+    """Return a function that views the memory at an address as the ctypes struct `kind`.
+
+    The views are cached, because creating one is slow.
+    """
     views: dict[int, Any] = {}
 
     def get_view(address: int) -> Any:
@@ -280,7 +286,7 @@ def view_table_rows_as_numpy(memory: Any, table: Table[Any], begin: int, end: in
 
 
 def get_address(memory: Any) -> int:
-    """Return the start address of a row, an array or a view. An integer is returned as it is."""
+    """Return the memory address of a struct, array or view. An integer is returned as it is."""
     if isinstance(memory, ctypes.Structure):
         return ctypes.addressof(memory)
     if isinstance(memory, (int, np.integer)):
@@ -342,31 +348,43 @@ def make_row_accessor(
 
 
 def view_as_int64_array(memory: Any) -> Any:
-    """Return a view of the 64-bit integers of a row or an array, without bounds checks."""
+    """Return the memory of a struct or an array as a sequence of int64, without bounds checks."""
     return int64_view_at(get_address(memory))
 
 
 def view_ints_at(memory: Any, offset: int) -> Any:
-    """Return an unchecked int64 view that starts `offset` integers into a row or an array."""
+    """Return a view of the int64 values from index `offset` on in a struct's or array's memory.
+
+    The view has no end and no bounds checks.
+    """
     return int64_view_at(get_address(memory) + 8 * int(offset))
 
 
 def view_int64s_after_row(row: Any) -> Any:
-    """Return an unchecked view of the 64-bit integers that follow a row in memory."""
+    """Return a view of the 64-bit integers that are stored directly after a struct in memory.
+
+    The view has no end and no bounds checks.
+    """
     return int64_view_at(ctypes.addressof(row) + ctypes.sizeof(row))
 
 
 def clear_row(row: Any) -> None:
-    """Set all fields of a row to 0."""
+    """Set all fields of the struct `row` to 0."""
     ctypes.memset(ctypes.addressof(row), 0, ctypes.sizeof(row))
 
 
 def mark_row_allocated(table: Table[Any], row_id: int) -> None:
-    """Tell the checked build that a row leaves its table's free list. Other builds ignore this."""
+    """Declare that a table's record is now in use, so that runtime checks allow access to it.
+
+    This does nothing unless the code is compiled with runtime checks.
+    """
 
 
 def mark_row_freed(table: Table[Any], row_id: int) -> None:
-    """Tell the checked build that a row must no longer be used. Other builds ignore this."""
+    """Declare that a table's record is freed, so that runtime checks report any later use of it.
+
+    This does nothing unless the code is compiled with runtime checks.
+    """
 
 
 register_intrinsic(mark_row_allocated, mark_row_freed)(lambda *_: IrValue(jit_types.VOID, ""))

@@ -41,7 +41,7 @@ EmitterClass = Callable[..., "FunctionEmitter"]
 
 @dataclass(frozen=True, slots=True, eq=False)
 class TranslatedFunction:
-    """The IR of a function for one combination of argument types.
+    """The LLVM IR that was generated for a Python function and one set of argument types.
 
     Attributes:
         name: The symbol name, which includes the argument types.
@@ -95,7 +95,9 @@ def _parse_functions(file: str) -> dict[int, ast.FunctionDef]:
 def translate_function(
     function: FunctionType, arg_types: tuple[JitType, ...], emitter_class: EmitterClass
 ) -> TranslatedFunction:
-    """Translate a function for the given argument types, with the emitter of a build.
+    """Translate a Python function to LLVM IR for the given argument types.
+
+    `emitter_class` generates the code, either with or without runtime checks.
 
     Raises:
         CompileError: The function or one of its callees uses unsupported Python.
@@ -144,7 +146,7 @@ def _bind_arguments(
 
 
 class FunctionEmitter(ExpressionEmitter):
-    """Emits the statements and control flow of one function.
+    """Translates the statements and control flow of one Python function to LLVM IR.
 
     Attributes:
         function: The Python function.
@@ -180,7 +182,7 @@ class FunctionEmitter(ExpressionEmitter):
         self.line = node.lineno
 
     def emit_body(self, node: ast.FunctionDef, arg_types: Sequence[JitType]) -> None:
-        """Emit all statements of the function."""
+        """Emit the LLVM IR for a function's parameters and statements, given its argument types."""
         names = self.parameters
         self.assigned_on_all_paths = frozenset(names)
         if free_names := self.function.__code__.co_freevars:
@@ -201,7 +203,7 @@ class FunctionEmitter(ExpressionEmitter):
             self.terminate_block("ret void")
 
     def format_definition(self, name: str, arg_types: Sequence[JitType]) -> str:
-        """Return the complete IR definition of the function, after `emit_body`."""
+        """Return the text of the function's LLVM definition. Call `emit_body` first."""
         result = self.variable_types["return"]
         parameters_ir = ", ".join(
             f"{kind.llvm} %{item}" for item, kind in zip(self.parameters, arg_types, strict=True)
@@ -236,13 +238,16 @@ class FunctionEmitter(ExpressionEmitter):
         return self.emit_function_call(callee, args, type(self))
 
     def emit_intrinsic(self, function: Any, args: list[IrValue]) -> IrValue:
-        """Emit the instructions that take the place of a call of an intrinsic."""
+        """Emit inline code for a call that the compiler implements itself, such as `min`."""
         return INTRINSIC_EMITTER_BY_FUNCTION[function](self, args)
 
     def emit_function_call(
         self, callee: Any, args: list[IrValue], emitter_class: EmitterClass
     ) -> IrValue:
-        """Translate a Python function with `emitter_class`, and emit a call of it."""
+        """Translate the Python function `callee` to LLVM IR, and emit a call to it.
+
+        `emitter_class` generates the callee's code, either with or without runtime checks.
+        """
         callers = (*_callers.get(), self.function)
         if callee in callers:
             raise CompileError(f"the call of {callee.__name__} is recursive")
@@ -261,7 +266,10 @@ class FunctionEmitter(ExpressionEmitter):
         return f"l.{self.next_id()}"
 
     def terminate_block(self, text: str, *targets: str) -> None:
-        """End the current basic block with a return, or with a branch to the labels `targets`."""
+        """End the current LLVM basic block with the instruction `text`, a return or a branch.
+
+        `targets` are the labels to which it can jump.
+        """
         assigned = self.assigned_on_all_paths
         for label in targets:
             self.assigned_by_label[label] = self.assigned_by_label.get(label, assigned) & assigned
@@ -288,7 +296,7 @@ class FunctionEmitter(ExpressionEmitter):
             self.current_label, self.is_terminated = label, False
 
     def branch_on_condition(self, node: ast.expr, if_true: str, if_false: str) -> None:
-        """Jump to one of two labels depending on a condition, with short-circuit evaluation."""
+        """Emit a jump to one of two labels based on a Python condition, with short-circuiting."""
         if isinstance(node, ast.BoolOp):
             is_and = isinstance(node.op, ast.And)
             for item in node.values[:-1]:
@@ -319,7 +327,7 @@ class FunctionEmitter(ExpressionEmitter):
                 self.branch(self.to_bool(value), if_true, if_false)
 
     def branch(self, condition: str, if_true: str, if_false: str) -> None:
-        """Jump to one of two labels depending on an `i1` operand."""
+        """Emit a jump to one of two labels, depending on the LLVM boolean operand `condition`."""
         self.terminate_block(
             f"br i1 {condition}, label %{if_true}, label %{if_false}", if_true, if_false
         )
@@ -436,7 +444,10 @@ class FunctionEmitter(ExpressionEmitter):
         self.terminate_block(f"ret {kind.llvm} {self.to_operand(self.widen(value, kind))}")
 
     def unify_variable_type(self, name: str, kind: JitType) -> JitType:
-        """Record that a variable receives a value of this type, and return the variable's type."""
+        """Widen a variable's inferred type so that it can hold a `kind` value. Return that type.
+
+        If the type changes, an exception makes the compiler translate the function again.
+        """
         previous = self.variable_types.setdefault(name, kind)
         unified = jit_types.unify_types(previous, kind)
         if unified != previous:
@@ -445,7 +456,7 @@ class FunctionEmitter(ExpressionEmitter):
         return unified
 
     def assign_local(self, name: str, value: IrValue) -> None:
-        """Store a value in a local variable, reserving its stack slot on first use."""
+        """Emit a store to a local variable, reserving its stack space on first use."""
         kind = self.unify_variable_type(name, value.kind)
         if name not in self.variables:
             pointer = f"%.{self.next_id()}"
@@ -481,7 +492,7 @@ class FunctionEmitter(ExpressionEmitter):
             self.store(self.emit_target_pointer(target), value)
 
     def emit_target_pointer(self, target: ast.expr) -> IrValue:
-        """Return a pointer to the field or element on the left of an assignment."""
+        """Emit a pointer to the struct field or array element that an assignment writes to."""
         if isinstance(target, ast.Attribute):
             return self.emit_field_pointer(self.emit_expression(target.value), target.attr)
         if isinstance(target, ast.Subscript):

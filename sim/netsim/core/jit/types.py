@@ -19,7 +19,7 @@ class CompileError(NetsimError):
 
 @dataclass(frozen=True, slots=True, eq=False)
 class JitType:
-    """A type of compiled code, with a `name` for error messages and its spelling in LLVM IR."""
+    """A type in the JIT compiler, with a `name` for error messages and its spelling in LLVM IR."""
 
     name: str
     llvm: str
@@ -38,7 +38,7 @@ class PointerType(JitType):
 
 @dataclass(frozen=True, slots=True, eq=False)
 class RecordType(JitType):
-    """A pointer to a row with named fields (`netsim.core.jit.records.Row`)."""
+    """The compiler's type for a pointer to a struct of 64-bit integers (a `Row` subclass)."""
 
     row: Any
 
@@ -53,7 +53,7 @@ class ArrayType(JitType):
 
 @dataclass(frozen=True, slots=True, eq=False)
 class RecordArrayType(ArrayType):
-    """An array of rows with named fields (`netsim.core.jit.records.Row.array`)."""
+    """The compiler's type for a NumPy array of structs, as created by `Row.array`."""
 
     row: Any
 
@@ -111,7 +111,7 @@ def get_tuple_type(kinds: tuple[JitType, ...]) -> TupleType:
 
 
 class IrValue(NamedTuple):
-    """The result of an expression in LLVM IR.
+    """A typed value in generated LLVM IR: a register, a literal or a tuple of such values.
 
     Attributes:
         kind: The type of the value.

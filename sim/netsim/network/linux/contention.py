@@ -16,7 +16,7 @@ def compute_cpu_time_with_contention_ps(
     entries: int,
     buckets: int,
 ) -> int:
-    """Return the CPU time of a stage, including contention.
+    """Return the CPU time of a packet processing step, including contention for conntrack.
 
     Args:
         cost_ps: The CPU time without contention.

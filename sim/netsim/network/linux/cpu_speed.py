@@ -24,7 +24,7 @@ STAGES_WITHOUT_CPU_TIME = ("irq.moderation", "core.wake")
 
 
 def compute_smt_slowdown_ppm(busy: int, threads: int, speed: int) -> int:
-    """Return the average slowdown of a busy hardware thread, in parts per million.
+    """Return how much hyperthreading (SMT) slows the average busy thread, in parts per million.
 
     Args:
         busy: The number of busy hardware threads.
@@ -82,7 +82,7 @@ def _compute_utilization(load: float, threads: int, speed: float) -> float:
 
 @cache
 def load_cpu_generation_speeds() -> dict[str, float]:
-    """Return the speed of each CPU generation, relative to the built-in profiles."""
+    """Return each CPU generation's speed, relative to the CPU of the built-in host profiles."""
     return extract_data_table_values(load_data_table("generations.yaml"))
 
 

@@ -17,7 +17,7 @@ CONCURRENT_FLOW_HASH_BUCKET_COUNT = 64
 
 @cache
 def load_napi_poll_budget() -> int:
-    """Return the maximum number of packets in one NAPI poll."""
+    """Return the most packets that the kernel takes from a NIC in one receive (NAPI) poll."""
     return int(extract_data_table_values(load_data_table("gro.yaml"))["poll_packets"])
 
 
@@ -31,7 +31,7 @@ def hash_to_concurrent_flow_bucket(flow_hash: int) -> int:
 
 
 def count_merged_packets(poll_budget: int, gap_ps: int, window_ps: int, flows: int) -> int:
-    """Return how many packets of a flow are merged into one skb.
+    """Return how many packets of a flow generic receive offload (GRO) merges into one buffer.
 
     Args:
         poll_budget: The maximum number of packets in a poll.

@@ -61,7 +61,7 @@ FOLLOW_UP_STAGE_RULES: dict[str, tuple[list[str], bool]] = {
 
 @dataclass(frozen=True, slots=True)
 class StageCost:
-    """The CPU time of one stage: a fixed part, a part per wire packet and a part per byte.
+    """The CPU time of one packet processing step, with parts per buffer, per packet and per byte.
 
     Attributes:
         fixed_ps: Cost per skb.
@@ -93,13 +93,13 @@ class StageCost:
 
     @property
     def has_cost(self) -> bool:
-        """Whether the stage takes any CPU time."""
+        """Whether this packet processing step takes any CPU time."""
         return bool(self.fixed_ps or self.per_packet_ps or self.per_byte_fs)
 
 
 @dataclass(frozen=True)
 class HostProfile:
-    """The stage costs and kernel settings of one kind of machine.
+    """The CPU costs of packet processing and the kernel settings of one kind of machine.
 
     Attributes:
         name: The name of the profile.
@@ -118,12 +118,12 @@ class HostProfile:
     speed: float = 1.0
 
     def cost(self, stage: str) -> StageCost:
-        """Return the cost of a stage that is listed in `data/stages.yaml`."""
+        """Return the CPU cost of the named packet processing step, such as `tcp.send`."""
         return self.stages[stage]
 
 
 def load_profile(name: str, base_dir: str | os.PathLike[str] = ".") -> HostProfile:
-    """Load a built-in profile or a profile file.
+    """Load a host profile (packet CPU costs and kernel settings) by built-in name or from a file.
 
     Args:
         name: "stock", "tuned", "lab", or the path of a YAML file.
@@ -255,7 +255,10 @@ class _ProfileParser:
     def parse_kernel_settings(
         self, base: Mapping[str, float], given: object
     ) -> Mapping[str, float]:
-        """Apply the given kernel version, and then the given sysctls, to the base settings."""
+        """Return the `base` kernel settings, overridden by a profile's `kernel` section (`given`).
+
+        The kernel version is applied first, because it changes the defaults of some sysctls.
+        """
         values = dict(base)
         if self.check_mapping(given, ("kernel",), VALID_RANGE_BY_KERNEL_SETTING):
             for name, value in sorted(given.items(), key=lambda item: item[0] != "version"):

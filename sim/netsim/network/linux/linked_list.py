@@ -1,4 +1,4 @@
-"""Doubly linked lists of records, as in include/linux/list.h. A `Queue` is the list head."""
+"""Doubly linked lists of records, as in include/linux/list.h."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ def insert_after(
 ) -> None:
     """Insert the record `row_id` into a linked list, after the record `before_id`.
 
-    If `before_id` is `NO_ROW`, the record becomes the head of the list.
+    If `before_id` is -1, the record becomes the head of the list.
     """
     row = list_node_at(tables, row_id)
     row.prev = before_id

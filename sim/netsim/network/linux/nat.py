@@ -49,7 +49,7 @@ def get_nat_port_range(port: int) -> tuple[int, int]:
 
 
 def choose_nat_port(tables: ConntrackState, nat_space: int, port: int, can_evict: int) -> int:
-    """Choose the source port of a new NAT tuple.
+    """Choose a free source port for a connection that is translated by source NAT.
 
     The original port is kept if it is free. Otherwise, up to 128 ports are tried from a random
     start, then half as many from another start, until a round of fewer than 16 fails.

@@ -14,7 +14,7 @@ from netsim.core.jit.compiled import entry_point
 
 @entry_point
 def compute_skb_bytes(offset_bytes: int, write_bytes: int, max_bytes: int, mss: int) -> int:
-    """Return the size in bytes of the skb that starts at an offset in a stream.
+    """Return the size in bytes of the TCP send buffer (skb) that starts at a stream offset.
 
     If an skb holds only one segment, as on loopback, the end of a write waits for the next write to
     fill it (tcp_nagle_check in net/ipv4/tcp_output.c).

@@ -43,7 +43,10 @@ def refill_burst_credit(
 def spend_burst_credit(
     credit: int, since_ps: int, wire_bytes: int, baseline_bytes_per_s: int
 ) -> tuple[int, int, int]:
-    """Take the credit for an skb from a refilled bucket, waiting for it if necessary.
+    """Take the tokens for sending `wire_bytes` from a token bucket, waiting for any it lacks.
+
+    `credit` is the bucket's level at `since_ps`, in millionths of a byte. It refills at
+    `baseline_bytes_per_s`.
 
     Returns:
         The remaining credit, the time up to which it has been refilled, and the wait in ps.
@@ -60,7 +63,10 @@ def spend_burst_credit(
 def count_packets_fitting_in_queue(
     free_bytes: int, packet_bytes: int, packets: int, spread_ps: int, rate_bps: int
 ) -> int:
-    """Return how many packets of a burst fit in a queue that drains while the burst arrives."""
+    """Return how many packets of a burst fit in a queue that drains while the burst arrives.
+
+    The burst consists of `packets` packets that arrive over `spread_ps`.
+    """
     drained_bytes = rate_bps // 8 * min(spread_ps // THOUSAND, MAX_QUEUE_DRAIN_TIME_NS) // 10**9
     return max(0, min(packets, (free_bytes + drained_bytes) // packet_bytes))
 
@@ -81,6 +87,10 @@ def compute_last_packet_transmit_ps(service_ps: int, first_ps: int, packets: int
 def can_shared_buffer_admit(
     queue_bytes: int, wire_bytes: int, used_bytes: int, memory_bytes: int, alpha_thousandths: int
 ) -> bool:
-    """Return whether a switch port can add a frame to the shared buffer."""
+    """Return whether a switch port can add a frame to the shared buffer.
+
+    The frame must fit, and the port's queue must be shorter than `alpha_thousandths` / 1000 times
+    the buffer's free memory.
+    """
     free = memory_bytes - used_bytes
     return wire_bytes <= free and queue_bytes * THOUSAND < alpha_thousandths * free

@@ -57,7 +57,7 @@ def _load_sysctls() -> Mapping[str, Mapping[str, Any]]:
 
 @cache
 def load_default_settings() -> Mapping[str, float]:
-    """Return the kernel settings of a profile that specifies none."""
+    """Return the default kernel version and sysctl values, for host profiles that set none."""
     sysctls = extract_data_table_values(_load_sysctls())
     return sysctls | {"version": KernelVersion(sysctls["version"])}
 
@@ -124,7 +124,7 @@ def keeps_orphaned_ipvs_entries(version: float) -> bool:
 
 
 def has_tunnel_pmtu_discovery(version: float) -> bool:
-    """Return whether a bridged tunnel reports oversized packets to their sender.
+    """Return whether a kernel version's bridged tunnels report oversized packets to the sender.
 
     Added in Linux 5.9 ("tunnels: PMTU discovery support for directly bridged IP packets",
     4cb47a8644cc).
@@ -133,7 +133,7 @@ def has_tunnel_pmtu_discovery(version: float) -> bool:
 
 
 def has_pmtu_checksum_bug(version: float) -> bool:
-    """Return whether a tunnel's ICMP errors for TCP packets have a wrong checksum.
+    """Return whether a kernel version's tunnels send "packet too big" errors with a bad checksum.
 
     The sender ignores them, so the packet and every retransmission are lost. Fixed in August 2023
     ("tunnels: fix kasan splat when generating ipv4 pmtu error", 6a7ac3d20593).
@@ -144,7 +144,7 @@ def has_pmtu_checksum_bug(version: float) -> bool:
 
 
 def has_esp_gso_bug(version: float) -> bool:
-    """Return whether ESP fails to segment a tunneled GSO skb, which is then lost.
+    """Return whether a kernel version loses large (GSO) tunnel packets when IPsec encrypts them.
 
     Affects Linux 4.12 and 4.13 ("xfrm: Fix GSO for IPsec with GRE tunnel", 73b9fc49b4c0).
     """

@@ -17,7 +17,10 @@ from netsim.network.linux.sysctl import parse_kernel_version
 
 @cache
 def compute_truesize_bytes(datagram_bytes: int, *, via_nic: bool) -> int:
-    """Return the memory charged for a datagram. `via_nic` is true if it came from another node."""
+    """Return how much of a UDP socket's receive buffer a datagram uses, including overhead.
+
+    The kernel calls this truesize. `via_nic` is true if the datagram came from another node.
+    """
     constants: dict[str, int] = extract_data_table_values(load_data_table("udp.yaml"))
     if via_nic and datagram_bytes + constants["overhead_bytes"] <= constants["nic_max_frame_bytes"]:
         return constants["skb_bytes"] + constants["nic_buffer_bytes"]

@@ -91,7 +91,10 @@ class BulkConnectionOpener:
     def _wrap_transfer_start_handler(
         self, start_transfer: DataPlaneEventHandler
     ) -> DataPlaneEventHandler:
-        """Wrap the handler that starts a transfer, so that bulk data is recorded and not sent."""
+        """Return a data plane handler that records a bulk transfer's route instead of sending it.
+
+        All other transfers, such as handshakes, are passed on to `start_transfer`.
+        """
 
         def start_or_record(run: RunState, transfer_id: int) -> None:
             transfer = run.transfers[transfer_id]
@@ -103,7 +106,11 @@ class BulkConnectionOpener:
         return start_or_record
 
     def _wrap_flow_end_handler(self, end_flow: DataPlaneEventHandler) -> DataPlaneEventHandler:
-        """Wrap the handler that ends a flow, so that failures to connect are recorded."""
+        """Return a version of the data plane handler `end_flow` that also records failed connects.
+
+        No data is sent here, so a bulk flow ends only if its connection could not be opened. The
+        wrapper saves the time and the kind of that failure.
+        """
 
         def record_and_end(run: RunState, attempt_id: int, outcome: int) -> None:
             if not run.attempts[attempt_id].is_finished:
@@ -114,7 +121,7 @@ class BulkConnectionOpener:
         return record_and_end
 
     def _copy_endpoints_and_routes_to_flow(self, run: RunState, transfer: TcpTransfer) -> None:
-        """Copy the endpoints and routes of a newly opened connection to its flow."""
+        """Save the sender, receiver and packet routes of a bulk transfer's new connection."""
         flow = self._find_flow(run, transfer.attempt_id)
         connection = run.connections[transfer.connection_id]
         client, network = self._builder.client_and_network_by_row[connection.client_id]

@@ -35,7 +35,7 @@ TSO_AUTOSIZE_RTT_STEP_PS = 512 * 1_000_000
 
 @dataclass(slots=True)
 class FlowCost:
-    """The resource usage of a flow, per byte of payload.
+    """The time that one payload byte of a bulk transfer takes on each link and CPU of its route.
 
     Attributes:
         mss_bytes: Payload of a full segment.
@@ -141,7 +141,7 @@ class FlowCostCalculator:
         return cost
 
     def _add_cpu_time(self, usage_s: defaultdict[str, float], node: str, cpu_ps: float) -> None:
-        """Charge CPU time to a node and, if it is a virtual machine, to its hypervisor."""
+        """Add CPU time to a node's entry in `usage_s`, and to its hypervisor's if it has one."""
         for machine in dict.fromkeys(
             (node, self._world.resources.cpus_by_node[node].cores[0].node)
         ):

@@ -16,7 +16,7 @@ from netsim.simulation.analytic.maxmin import FlowNetwork
 
 #: Room for this many concurrent transfers at first. It doubles whenever it runs out.
 INITIAL_ACTIVE_TRANSFER_CAPACITY = 1024
-#: The indices into `ActiveTransfers.counters`.
+#: The indices into `ActiveTransfers.solver_counters`.
 (
     COUNTER_ACTIVE_TRANSFERS,
     COUNTER_STARTED_TRANSFERS,
@@ -26,7 +26,7 @@ INITIAL_ACTIVE_TRANSFER_CAPACITY = 1024
 
 
 class Transfers(NamedTuple):
-    """The transfers to simulate, sorted by start time.
+    """The bulk transfers for the fluid simulation, as parallel arrays sorted by start time.
 
     Attributes:
         start_times_s: The start time of each transfer.
@@ -226,7 +226,7 @@ class FluidSimulation:
 
     @property
     def busy_s_by_resource(self) -> Float64Array:
-        """The used capacity of each resource, integrated over the time so far."""
+        """The busy time of each link or CPU so far: its used capacity integrated over time."""
         net = self._net
         return np.asarray(
             net.busy_s_by_resource + net.used_capacity * (self.now_s - net.busy_time_updated_at_s)
@@ -251,6 +251,6 @@ class FluidSimulation:
 
     @property
     def mean_flows_recomputed_per_event(self) -> float:
-        """The mean number of flows whose rates were recomputed after an event."""
+        """The mean number of flow rates that were recomputed when a transfer started or ended."""
         counters = self._active.solver_counters
         return float(counters[COUNTER_RECOMPUTED_FLOWS] / max(1, counters[COUNTER_SOLVER_CALLS]))

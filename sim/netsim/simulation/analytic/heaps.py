@@ -17,7 +17,7 @@ def push(heap: Int64Array, keys: Float64Array, size: int, item: int) -> int:
 
 
 def sift_down(heap: Int64Array, keys: Float64Array, size: int, position: int) -> None:
-    """Restore the heap order after the key at a position has increased."""
+    """Move the item at `position` down a min-heap until it is in order, after its key has grown."""
     item = heap[position]
     while 2 * position + 1 < size:
         child = 2 * position + 1

@@ -82,7 +82,11 @@ class FlowNetwork(NamedTuple):
 
 
 def create_flow_network(capacities: Float64Array, slots: int, max_path_length: int) -> FlowNetwork:
-    """Create the solver state for the given resources, with room for `slots` concurrent flows."""
+    """Create the max-min fairness solver's state, with room for `slots` concurrent flows.
+
+    `capacities` has the capacity of each link or CPU. One flow can use at most `max_path_length` of
+    them.
+    """
     resources, path_bits = len(capacities), max(0, max_path_length - 1).bit_length()
     hops = slots << path_bits
     return FlowNetwork(
@@ -126,6 +130,9 @@ def add_flow(
     max_rate: float,
 ) -> None:
     """Add a flow to the network, in the unused array position `slot`.
+
+    `path` lists the resources that the flow uses, and `coefficients` how much capacity it takes
+    from each per unit of rate.
 
     The flow's rate is 0 until `recompute_rates_around_flow` is called.
     """
@@ -389,7 +396,11 @@ def _run_progressive_filling(net: FlowNetwork, resource_count: int, flow_count: 
 
 
 def _freeze_flow_rate(net: FlowNetwork, slot: int, rate: float, bottleneck: int) -> None:
-    """Fix a flow's new rate, and subtract its usage from the spare capacity on its path."""
+    """Fix a flow's new rate, and subtract its usage from the spare capacity on its path.
+
+    `slot` is the flow's index in the solver's arrays. `bottleneck` is the resource that limits it,
+    or a negative constant if there is none.
+    """
     net.flow_state[slot] = FLOW_RATE_FROZEN
     net.new_flow_rate[slot] = rate
     net.bottleneck_resource_by_flow[slot] = bottleneck

@@ -50,7 +50,7 @@ NO_END_TIME = -1
 
 @dataclass(slots=True)
 class FluidSolution:
-    """The progress of all open flows, sampled at the boundaries of the time slices.
+    """The result of the fluid simulation: bytes sent and resource usage, sampled over time.
 
     Attributes:
         flow_costs: The cost of each flow.
@@ -80,10 +80,10 @@ def simulate(
     on_progress: Callable[[int], None] | None = None,
     stop: Callable[[], bool] | None = None,
 ) -> RunRecord:
-    """Run one replication of a scenario that has only bulk transfers.
+    """Simulate one run of a scenario that has only bulk transfers, treating them as fluids.
 
     Args:
-        scenario: A scenario that `supported_keys.find_unsupported_key` accepts.
+        scenario: A scenario that `find_unsupported_scenario_setting` accepts.
         model: The network model of the scenario.
         seed: Random seed of the run.
         replication: Index of the replication, from 0.
@@ -380,7 +380,11 @@ def _find_cores_saturated_after_loss(
 
 
 def _find_accuracy_warnings(flows: Sequence[BulkFlow], solution: FluidSolution) -> list[Message]:
-    """Warn once about each situation in which TCP is known to deviate from max-min fairness."""
+    """Return warnings about situations in this run that the fluid model predicts poorly.
+
+    In these, such as a saturated CPU or several bottlenecks, real TCP does not share bandwidth
+    max-min fairly. Each kind is reported once.
+    """
     flows_at = {
         name: {
             k for k, cost in enumerate(solution.flow_costs) if name in cost.data_busy_s_by_resource

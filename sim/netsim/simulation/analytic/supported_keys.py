@@ -113,7 +113,7 @@ def _find_unsupported_setting_paths(value: object, prefix: str) -> Iterator[str]
 
 
 def _list_section_fields(section: type) -> list[tuple[str, str, object]]:
-    """Return the attribute name, scenario key and default of each field of a section."""
+    """Return the attribute name, YAML key and default of each field of a scenario schema class."""
     if issubclass(section, BaseModel):
         return [
             (name, field.alias or name, field.get_default(call_default_factory=True))

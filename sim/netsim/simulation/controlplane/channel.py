@@ -21,7 +21,9 @@ CommandSink = Callable[[DataPlaneCommand], None]
 
 
 class CommandChannel:
-    """Passes each command to its subscribers at the moment when the control plane issues it.
+    """Delivers the control plane's commands, such as "task exited", to the data plane.
+
+    Each command is passed to all subscribers at the moment when it is issued.
 
     Attributes:
         runtime_tasks: The tasks that were started during the run.
@@ -65,7 +67,7 @@ class CommandChannel:
                 sink(command)
 
     def send(self, command: DataPlaneCommand) -> None:
-        """Issue a command, which must take effect now or later."""
+        """Pass a data plane command to its subscribers. Its time must not be in the past."""
         assert command.at_ps >= self.env.now_ps, "a command cannot change the past"
         if self.env.now_ps == self._start_ps:
             self._initial_commands.append(command)
@@ -171,7 +173,7 @@ class CommandChannel:
     def record_background_traffic_rate(self, source: str, group: int, rate_bps: int) -> None:
         """Record the bandwidth that image pulls or gossip now use on a group of parallel links.
 
-        `source` is "pulls" or "gossip". `group` is the index of the links in `TransmitterGroups`.
+        `source` is "pulls" or "gossip". `group` is the index of the links in `ParallelLinkGroups`.
         """
         rates_bps = self._background_bps.setdefault(group, {})
         rates_bps[source] = rate_bps
@@ -198,7 +200,7 @@ class CommandChannel:
                     self.send(DataPlaneCommand(CommandKind.EXTERNAL_LB_REMOVE, other, now_ps))
 
     def record_topology_changes(self) -> None:
-        """Record the links and partitions that have changed since the previous call."""
+        """Tell the data plane about link states and partitions that changed since the last call."""
         underlay = self.underlay
         for node in range(len(underlay.names)):
             for row, direction in enumerate(("sends", "receives")):

@@ -17,7 +17,7 @@ from netsim.simulation.environment import PicosecondEnvironment, SimpyProcessGen
 
 
 class SwarmContext:
-    """The clock, network, object store and output logs of one run.
+    """The state that all control plane components share: clock, network, Swarm store and logs.
 
     Nothing in the context runs a process or refers to a component. A component that needs another
     component receives it, or a callback, as a constructor argument.
@@ -60,15 +60,19 @@ class SwarmContext:
         self.kv_nodes = frozenset(model.nodes[name].index for name in kv_names)
 
     def notify_store_change(self) -> None:
-        """Wake the processes in `wait_for_next_useful_poll`: a task, node or spec has changed."""
+        """Signal that a task, node or service spec has changed in the managers' store.
+
+        This wakes the SimPy processes that wait for such a change, such as rolling updates.
+        """
         if self._store_changed.callbacks:
             self._store_changed.succeed()
             self._store_changed = self.env.event()
 
     def wait_for_next_useful_poll(self, interval_ps: int) -> SimpyProcessGenerator:
-        """Wait for the first multiple of a polling interval after the store has changed.
+        """Wait until the managers' store changes, and then until the next poll would see it.
 
-        Skipping the other polls matters, because each of them would pause the data plane.
+        This acts like polling every `interval_ps`, but skips the polls that would find nothing new,
+        because each of them would pause the data plane.
         """
         start_ps = self.env.now_ps
         yield self._store_changed

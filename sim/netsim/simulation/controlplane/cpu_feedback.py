@@ -26,7 +26,7 @@ MIN_GRANTED_CPU_FRACTION = 1e-3
 
 
 class CpuLoad(NamedTuple):
-    """How the load used one machine's CPU in a sample interval. The default is an idle machine.
+    """How much of one machine's CPU requests used in one sampling interval. The default is none.
 
     Attributes:
         busy_cores: The mean number of cores that requests used.
@@ -66,7 +66,10 @@ class CpuMonitor:
         env.process(self._run())
 
     def get_load(self, machine: int) -> CpuLoad:
-        """Return the load on a machine in the latest interval, given the machine's index."""
+        """Return how much CPU requests used in the latest sampling interval on one machine.
+
+        `machine` is the index of the physical machine.
+        """
         runnable = int(self._latest[machine, 3])
         if not self._is_measured:
             # Cores count their time only in the measured period. A runnable thread uses one core.

@@ -21,7 +21,7 @@ MAX_TASKS_TRACKED_PER_FAILOVER = 8
 
 @dataclass(eq=False, slots=True)
 class FailoverRecord:
-    """A fault or operation, and the progress of the recovery from it.
+    """One fault or operation, such as a node crash, and how far the swarm has recovered from it.
 
     Attributes:
         label: The verb and target, such as `crash worker-1`.
@@ -120,7 +120,7 @@ class FailoverTimeline(SwarmComponent):
             )
 
     def on_task_exit(self, task: StoredTask) -> None:
-        """Record that the managers have learned of a task's exit."""
+        """Record when the managers learned of a task's exit, for the faults that caused it."""
         for record in self.records:
             if task in record.ended_tasks and not record.failed_nodes:
                 self._record_recovery_milestone_time(record, "exit_detected_s")
@@ -199,7 +199,10 @@ class FailoverTimeline(SwarmComponent):
                 self._record_recovery_milestone_time(record, "gossip_removed_s")
 
     def update_replacement_milestones(self) -> None:
-        """Record `replaced_s` for each failover whose services have all their replicas again."""
+        """Record the time at which a fault's affected services have all their replicas again.
+
+        The time is stored as the `replaced_s` milestone of each such fault or operation.
+        """
         for record in self.records:
             if (
                 record.affected_services

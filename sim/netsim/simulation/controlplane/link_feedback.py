@@ -25,7 +25,7 @@ MAX_TICKS_BETWEEN_UNMEASURED_SAMPLES = 4
 
 
 class LinkMonitor:
-    """A process that samples the links of the data plane.
+    """Measures how much application traffic queues on links, where it delays control messages.
 
     Links are normally sampled once per gossip interval. They are sampled more often while a queue
     is building up, and less often while all links are nearly idle.
@@ -73,7 +73,7 @@ class LinkMonitor:
         env.process(self._run())
 
     def get_received_bps(self, node: int) -> float:
-        """Return the rate at which a node received the load's data in the latest interval."""
+        """Return the application traffic (bit/s) into a node in the last sampling interval."""
         group = self.transmitters.node_count + node
         first, stop = self._group_offsets[group : group + 2]
         return int(self._recent_bytes[first:stop].sum()) * 8 * PS_PER_S / self._recent_interval_ps

@@ -172,7 +172,11 @@ def _explain_missing_replicas(
 def _build_service_impact_message(
     swarm: SwarmCluster, record: FailoverRecord, names: Sequence[str], cause_code: str
 ) -> Message:
-    """Build the message that says how the named services are affected, such as "not scaled"."""
+    """Build the message that says how a fault or operation affected the services in `names`.
+
+    Examples are a stuck rollout or replicas that were not replaced. `cause_code` identifies the
+    reason, such as "no_address".
+    """
     services = swarm.store.services
     if cause_code == "no_address":
         if len(names) == 1 and services[names[0]].replicas == 1:
@@ -192,7 +196,7 @@ def _build_service_impact_message(
 
 
 def _is_service_missing_replicas(swarm: SwarmCluster, record: FailoverRecord, name: str) -> bool:
-    """Return whether a service still has too few tasks because of an event."""
+    """Return whether the service `name` still has too few tasks after a fault or operation."""
     if not record.failed_nodes:
         return not swarm.failovers.has_all_replicas(record, name)
     # If the nodes came back before they were marked Down, missing tasks belong to a later event.

@@ -47,7 +47,7 @@ def prepend_consequence_to_cause_message(cause: Cause, consequence: Message) -> 
 
 
 class RecoveryBlockerTracker(SwarmComponent):
-    """Tracks why tasks stay pending or keep exiting.
+    """Records why a service lacks tasks, such as a lost quorum, no free IP address or crashes.
 
     Attributes:
         last_failures: The latest unwanted task exit of each service.
@@ -117,7 +117,7 @@ class RecoveryBlockerTracker(SwarmComponent):
         self.last_forced_kills[task.service] = TaskFailure(self.env.now_ps, task.id, cause)
 
     def update_quorum_loss_time(self) -> None:
-        """Update `quorum_lost_at_ps` after a change of nodes, links or managers."""
+        """Record when the managers lose their Raft quorum, and clear that time when it returns."""
         cause = self.explain_lost_quorum()
         if cause is None:
             self.quorum_lost_at_ps = None
@@ -147,7 +147,7 @@ class RecoveryBlockerTracker(SwarmComponent):
         return Cause(code="no_majority", where=self.context.raft_group, message=reason)
 
     def explain_missing_tasks(self, name: str, since_ps: int, last_task_id: int) -> Cause | None:
-        """Return why a service has not got all its tasks back after an event.
+        """Return why a service has not got all its tasks back after a fault or operation.
 
         Args:
             name: The name of the service.
@@ -257,7 +257,11 @@ class RecoveryBlockerTracker(SwarmComponent):
 def _describe_unmet_node_requirement(
     refusal: NodeRejectionReason, task: StoredTask, scarce_resources: Collection[str | None]
 ) -> Message:
-    """Describe what a node would need in order to pass one of the scheduler's filters."""
+    """Describe what a node lacks to run a task: CPU or memory, a free port or a replica slot.
+
+    `refusal` is the scheduler's reason for rejecting the node. `scarce_resources` names the
+    resources that are short: "cpus", "memory" or both.
+    """
     spec, reserved = task.spec, task.spec.resources.reservations
     if refusal == NodeRejectionReason.RESOURCES:
         return message(

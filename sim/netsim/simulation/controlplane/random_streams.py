@@ -55,22 +55,34 @@ class SwarmRandomStreams:
         return min(int(self.uniform(entity, purpose) * stop), stop - 1)
 
     def choice(self, entity: str, purpose: str, items: Sequence[ItemT]) -> ItemT:
-        """Pick one of the items with equal probability."""
+        """Pick one of the items with equal probability.
+
+        `entity` (such as a node name) and `purpose` (such as "target") select the random stream.
+        """
         return items[self.randrange(entity, purpose, len(items))]
 
     def lognormal(self, entity: str, purpose: str, mean: float, cv: float) -> float:
-        """Draw a lognormal number with the given mean and coefficient of variation."""
+        """Draw a lognormal number with the given mean and coefficient of variation.
+
+        `entity` (such as a node name) and `purpose` (such as "start") select the random stream.
+        """
         log_variance = math.log1p(cv * cv)
         u, v = self.uniform(entity, purpose), self.uniform(entity, purpose)
         normal = math.sqrt(-2.0 * math.log(u)) * math.cos(2.0 * math.pi * v)  # Box-Muller
         return mean * math.exp(math.sqrt(log_variance) * normal - log_variance / 2)
 
     def exponential(self, entity: str, purpose: str, mean: float) -> float:
-        """Draw an exponentially distributed number with the given mean."""
+        """Draw an exponentially distributed number with the given mean.
+
+        `entity` (such as a node name) and `purpose` (such as "fsync") select the random stream.
+        """
         return -mean * math.log(self.uniform(entity, purpose))
 
     def draw_duration_ps(self, entity: str, purpose: str, distribution: Distribution) -> int:
-        """Draw a duration from a distribution that the scenario specifies."""
+        """Draw a duration from a distribution that the scenario specifies.
+
+        `entity` (such as a task name) and `purpose` (such as "run") select the random stream.
+        """
         if distribution.kind == "lognormal":
             return round(self.lognormal(entity, purpose, distribution.mean, distribution.cv))
         if distribution.kind == "exponential":

@@ -19,7 +19,7 @@ Bools = npt.NDArray[np.bool_]
 
 #: First index of the arrays that have one value for each direction of a node's link.
 DIRECTION_TX, DIRECTION_RX = 0, 1
-#: Second index of `UnderlayArrays.layers`; see `TransmitterGroups.layers`.
+#: Second index of `UnderlayArrays.layers`; see `ParallelLinkGroups.layers`.
 (
     TOPOLOGY_LAYER_ZONE_COLUMN,
     TOPOLOGY_LAYER_EGRESS_LINKS_COLUMN,

@@ -18,7 +18,7 @@ from netsim.simulation.environment import PicosecondEnvironment
 
 
 class ControlPlane(NamedTuple):
-    """A swarm and the two components that disturb it."""
+    """A simulated swarm, with the components that run its faults and operator commands."""
 
     swarm: SwarmCluster
     fault_injector: FaultInjector
@@ -45,13 +45,16 @@ def build_control_plane(
 
 
 def build_swarm(model: Model, seed: int, replication: int) -> SwarmCluster:
-    """Create a control plane on an environment of its own, to study it without load."""
+    """Create a simulated swarm with its own clock and no traffic, to study its control plane."""
     env = PicosecondEnvironment(-model.scenario.warmup_ps)
     return build_control_plane(model, seed, replication, env).swarm
 
 
 def collect_control_plane_results(swarm: SwarmCluster) -> dict[str, Any]:
-    """Return the fields of `RunRecord` that describe the control plane, as they are now."""
+    """Return a run's control plane results so far: timeline, failovers, outcomes and counters.
+
+    The keys are field names of `RunRecord`.
+    """
     return {
         "timeline": list(swarm.timeline),
         "failovers": collect_failovers(swarm),
@@ -62,7 +65,10 @@ def collect_control_plane_results(swarm: SwarmCluster) -> dict[str, Any]:
 
 
 def collect_failovers(swarm: SwarmCluster) -> list[dict[str, str | float | None]]:
-    """Return the label, start time and milestones (s) of each fault and operation so far."""
+    """Return the label, start time and recovery times of each fault and operation so far.
+
+    Times are in seconds. A recovery step that has not been reached, such as `replaced_s`, is None.
+    """
     names = [name for name in FAILOVER_MILESTONES if name != "takeover_s" or swarm.vrrp is not None]
     return [
         {

@@ -140,7 +140,7 @@ class SwarmCluster(SwarmComponent):
     def observe_load(
         self, plane: DataPlane, links: LinkMonitor | None, cpus: CpuMonitor | None
     ) -> None:
-        """Let the load affect autoscaling, memory usage, image pulls and the speed of dockerd."""
+        """Let application traffic affect autoscaling, memory, image pulls and dockerd's speed."""
         self.env.process(self.oom_killer.watch_request_memory(plane))
         self.autoscaler.observe_load(plane)
         if links is not None:
@@ -149,7 +149,10 @@ class SwarmCluster(SwarmComponent):
             self.cpus.observe_load(cpus)
 
     def on_congestion(self, queue_delay_ps: Int64Array, drop_rate: Float64Array) -> None:
-        """Delay and drop control messages as the queues of each group of links now do."""
+        """Apply newly measured link congestion to control messages, such as heartbeats and gossip.
+
+        The arrays hold the queueing delay and the drop rate of each group of parallel links.
+        """
         self.underlay.shorten_delays_for_ending_rate_limits(queue_delay_ps, self.env.now_ps)
         if self.underlay.set_congestion(queue_delay_ps, drop_rate):
             self.on_connectivity_change()
@@ -251,7 +254,7 @@ class SwarmCluster(SwarmComponent):
         self.failovers.on_member_dead(observers)
 
     def on_topology_change(self) -> None:
-        """Propagate a change of links, switches or partitions in the underlay."""
+        """Update gossip, Raft, image pulls and the data plane after a physical network change."""
         self.underlay.recompute_delay_and_loss_flags()
         self.on_connectivity_change()
         self.agents.pulls.reallocate_rates()
@@ -278,7 +281,10 @@ class SwarmCluster(SwarmComponent):
         yield self.env.timeout_ps(0)
 
     def announce_endpoint(self, container: str, network: str, *, attached: bool) -> None:
-        """Add or remove a container's endpoint on its node, and gossip the change to the others."""
+        """Announce that a container has joined a network (if `attached`) or left it.
+
+        DNS on the container's own node changes at once. Other nodes learn of it by gossip.
+        """
         node = self.model.tasks[container].node.index
         entry_id = self._get_endpoint_id(container, network)
         self.views.record_endpoint_change(container, network, node, entry_id, attached=attached)

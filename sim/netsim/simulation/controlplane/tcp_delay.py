@@ -37,7 +37,10 @@ class TcpDelayModel:
         )
 
     def draw_round_trip_ps(self, purpose: str, src: int, dst: int) -> int:
-        """Draw the total time of a request and its response, including retransmissions."""
+        """Draw the total time of a request and its response, including retransmissions.
+
+        `src` and `dst` are node indices, and `purpose` selects the random stream.
+        """
         return (
             self.underlay.get_delay_ps(src, dst)
             + self.draw_retransmission_delay_ps(purpose, src, dst)
@@ -46,7 +49,11 @@ class TcpDelayModel:
         )
 
     def draw_retransmission_delay_ps(self, purpose: str, src: int, dst: int) -> int:
-        """Draw the time that a message loses to retransmission timeouts, which double each time."""
+        """Draw the delay that packet loss adds to a TCP message from node `src` to node `dst`.
+
+        Each loss costs a retransmission timeout, which doubles each time. `purpose` selects the
+        random stream.
+        """
         underlay = self.underlay
         loss_rate = underlay.get_loss_rate(src, dst)
         if not loss_rate or src == dst:

@@ -23,7 +23,7 @@ HOST_STACK_DELAY_PS = 40_000_000
 
 
 class Underlay:
-    """The state of all nodes and their links, in arrays indexed by node.
+    """The physical network as control messages see it: each node's power, link, loss and delay.
 
     Change a node's state with `set_node_state`. After changing any other array, call
     `recompute_delay_and_loss_flags`.

@@ -37,7 +37,7 @@ NO_TASK_ID = 0
 
 @dataclass(slots=True, eq=False)
 class AddressLease:
-    """A task's use of an IP address that other tasks also use, before or after it.
+    """One task's tenure of an IP address that an earlier or later task also has.
 
     Attributes:
         holder_ids: By node, the ID of the task that answers when the node sends to this task.
@@ -54,7 +54,9 @@ class AddressLease:
 
 
 class AddressReuse(SwarmComponent):
-    """Sends the nodes' backend changes to the data plane, adjusted for reused addresses.
+    """Models misrouted traffic when a new task gets an IP address that nodes map to an old task.
+
+    All backend changes pass through this component on their way to the data plane.
 
     It keeps per-node state only for an address whose earlier task some client may still use.
     """
@@ -104,7 +106,7 @@ class AddressReuse(SwarmComponent):
         return AddressLease(task, np.full(count, task.id), np.zeros(count, np.bool_))
 
     def _may_be_used(self, task: StoredTask) -> bool:
-        """Return whether a node or a client's DNS cache may still have a task's address."""
+        """Return whether a node's load balancer or a DNS cache may still hold a task's address."""
         is_known = bool(self.views.find_nodes_with_backend(task).any())
         return is_known or task.service in self._cached_services
 
@@ -119,7 +121,7 @@ class AddressReuse(SwarmComponent):
             self._update_address(key)
 
     def _find_leases(self, name: str) -> dict[str, AddressLease]:
-        """Return a task's leases on reused addresses, by network."""
+        """Return the records of a task's IP addresses that other tasks also had, by network."""
         return {
             key[0]: lease
             for key in self._get_addresses(name).items()
@@ -154,7 +156,10 @@ class AddressReuse(SwarmComponent):
         )
 
     def _update_address(self, key: tuple[str, str]) -> None:
-        """Bring the data plane up to date with what each node now knows about an address."""
+        """Tell the data plane where each node now sends traffic for a reused IP address.
+
+        `key` is the network name and the address.
+        """
         network, leases = key[0], self._leases[key]
         *earlier, current = leases
         hosts = np.full(len(self.model.nodes), NO_NODE)  # Where each node forwards the address.
@@ -176,7 +181,12 @@ class AddressReuse(SwarmComponent):
     def _redirect_traffic(
         self, network: str, leases: list[AddressLease], hosts: Int64Array
     ) -> None:
-        """Let the newest task of an address answer the nodes that forward it to the task's host."""
+        """Decide which task answers each node's traffic to a reused IP address.
+
+        `leases` lists the tasks that have had the address, oldest first. `hosts` gives, for each
+        node, the host to which it forwards the address. Only traffic that arrives at the newest
+        task's host reaches that task.
+        """
         *earlier, current = leases
         is_reached = hosts == current.task.node
         is_misrouted = ~is_reached & (hosts != NO_NODE)
@@ -191,7 +201,11 @@ class AddressReuse(SwarmComponent):
     def _set_holder(
         self, lease: AddressLease, network: str, is_affected: Bools, holder: StoredTask | None
     ) -> None:
-        """Set which task, if any, answers when the affected nodes send to the task of `lease`."""
+        """Tell the data plane that traffic for the IP address in `lease` reaches the task `holder`.
+
+        This applies to traffic from the nodes in the mask `is_affected`. If `holder` is None,
+        nothing answers.
+        """
         holder_id, names = NO_TASK_ID if holder is None else holder.id, self.channel.task_names
         nodes = np.flatnonzero(is_affected & (lease.holder_ids != holder_id))
         if not len(nodes):

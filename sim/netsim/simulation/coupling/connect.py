@@ -12,7 +12,7 @@ from netsim.simulation.coupling.network_changes import ClientNetworks
 
 
 def connect_data_plane(swarm: SwarmCluster, sink: CommandSink) -> None:
-    """Send all commands of a control plane to `sink`, each at the moment when it is issued.
+    """Send all commands of a control plane, such as backend changes, to the callback `sink`.
 
     This also creates the components that matter only to traffic. They react to the control plane's
     events, and schedule none of their own while nothing changes. Call it before the clock runs.

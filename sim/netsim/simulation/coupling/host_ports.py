@@ -42,7 +42,7 @@ def _find_host_port_routes(model: Model) -> dict[str, Reachability]:
 
 @dataclass(slots=True)
 class HostPort:
-    """A service's port at one address, and the tasks behind it.
+    """A host-mode published port at one address, and the tasks that listen on it.
 
     Attributes:
         target: The load balancer's view of the address.
@@ -58,7 +58,10 @@ class HostPort:
 
 
 class ExternalHostPorts(SwarmComponent):
-    """Lists the task that has a host-mode port while the load balancer uses the port's address."""
+    """Keeps the external load balancer pointed at the right tasks for host-mode published ports.
+
+    A task gets connections while it has the port and the port's address passes health checks.
+    """
 
     def __init__(self, checks: LoadBalancerHealthChecks, growing_model: Model) -> None:
         super().__init__(checks.context)
@@ -82,7 +85,10 @@ class ExternalHostPorts(SwarmComponent):
         )
 
     def _add_task(self, task: Task, route: Reachability) -> tuple[str, str]:
-        """Register a task that publishes a port, and return the key of its `HostPort`."""
+        """Register a task's host-mode port with the external load balancer, and return its key.
+
+        The key is the service name, and the name of the node or task whose address is used.
+        """
         name, node = task.name, task.node.name
         key = task.endpoint, node if uses_node_address(self.model, route) else name
         self._live_task_keys[name] = key
@@ -129,7 +135,7 @@ class ExternalHostPorts(SwarmComponent):
 
 
 class LocalhostPorts(SwarmComponent):
-    """Sends a node's connections to a host-mode port on 127.0.0.1 to the task that has the port.
+    """Routes a node's connections to a host-mode port on 127.0.0.1 to the task now using the port.
 
     Docker's userland proxy for such a port starts and exits with its task, so connections are
     refused while no task runs.

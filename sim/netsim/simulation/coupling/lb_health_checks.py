@@ -11,7 +11,7 @@ from netsim.simulation.environment import AFTER_OTHER_EVENTS, SimpyProcessGenera
 
 
 class HealthCheckTarget:
-    """An address behind the external load balancer.
+    """A backend address that the external load balancer checks, with its current health status.
 
     Attributes:
         node: The node that has the address.
@@ -32,7 +32,7 @@ class HealthCheckTarget:
 
 
 class LoadBalancerHealthChecks(SwarmComponent):
-    """Checks the ingress nodes and the targets passed to `add_target` at a fixed interval.
+    """Simulates the external load balancer's periodic health checks of nodes and published ports.
 
     One successful check adds a target, and `failures` consecutive failures remove it. A refused
     check fails after a round trip, and an unanswered check after its timeout. A node is silent
@@ -56,12 +56,12 @@ class LoadBalancerHealthChecks(SwarmComponent):
         )
 
     def add_target(self, target: HealthCheckTarget) -> None:
-        """Start checking a target."""
+        """Add a backend address to those that the external load balancer health checks."""
         self._targets.setdefault(target.node, []).append(target)
         self.resume_checks(target)
 
     def resume_checks(self, target: HealthCheckTarget) -> None:
-        """Simulate the checks of a target if its status no longer matches its condition."""
+        """Start simulating a backend's health checks if their result would change its status."""
         if (
             self._check
             and not target.is_being_checked

@@ -35,7 +35,7 @@ from netsim.simulation.environment import AFTER_OTHER_EVENTS
 def _list_client_and_target_pairs(
     model: Model, sources: Iterable[str]
 ) -> Iterator[tuple[str, str]]:
-    """Yield each of the given sources with each target of its workloads and calls."""
+    """Yield a (sender, target) pair for each target to which one of `sources` sends requests."""
     for source in sources:
         task = model.tasks.get(source)
         senders = (source, task.endpoint) if task else (source,)
@@ -45,7 +45,7 @@ def _list_client_and_target_pairs(
 
 @dataclass(slots=True)
 class NetworkChoice:
-    """A client whose connections to a target can move to another network.
+    """Which Docker network one sender currently uses to reach one target, if that can change.
 
     Attributes:
         name: The container, task or service on whose networks the choice depends.
@@ -62,7 +62,7 @@ class NetworkChoice:
 
 
 class ClientNetworks(SwarmComponent):
-    """Sends `CHANGE_CLIENT_NETWORK` whenever a client's new connections move to another network.
+    """Tells the data plane when a sender must reach its target through another Docker network.
 
     It is idle until a container joins or leaves a network, or a service gets a new network.
     """
@@ -92,7 +92,7 @@ class ClientNetworks(SwarmComponent):
         views.on_backend_change.append(self._on_backend_change)
 
     def _detach_later_networks(self) -> None:
-        """Disconnect containers from the networks that the model has prepared for later use."""
+        """Disconnect containers at the start from networks that they join only later in the run."""
         for name, task in self.model.containers.items():
             for network in task.networks:
                 if network not in task.spec.networks and network != DEFAULT_BRIDGE_NAME:
@@ -106,7 +106,10 @@ class ClientNetworks(SwarmComponent):
         self._add_choices(self.channel.task_names, [*self.model.containers, *senders])
 
     def _add_choices(self, tasks: Iterable[StoredTask], other_sources: Iterable[str] = ()) -> None:
-        """Register tasks as DNS records, and find the choices that they and other sources have."""
+        """Find the connections of new senders that could move to another Docker network.
+
+        The senders are `tasks` and `other_sources`. The tasks are also indexed by name, for DNS.
+        """
         sources = [name for name in other_sources if name not in self.model.services]
         for task in tasks:
             name = self.channel.task_names[task]
@@ -192,7 +195,10 @@ class ClientNetworks(SwarmComponent):
         self._note_change(task.service, self.channel.task_names[task])
 
     def _note_change(self, *names: str) -> None:
-        """Have the clients that depend on these names resolve again at the end of this instant."""
+        """Note that the DNS records or networks of the named containers or services have changed.
+
+        Affected senders resolve their targets again after the other events of this instant.
+        """
         if self._choices:
             if not self._changed_names:
                 self.env.call_later(0, self._resolve_changed_names, AFTER_OTHER_EVENTS)
@@ -208,7 +214,10 @@ class ClientNetworks(SwarmComponent):
                     self._switch_network(choice, network)
 
     def _can_resolve(self, choice: NetworkChoice, network: str) -> bool:
-        """Return whether a client is on a network on which its node has a record of the target."""
+        """Return whether a sender can resolve its target's name through DNS on the given network.
+
+        The sender must be attached to the network, and its node must have the target's record.
+        """
         if choice.source not in self._attached:
             node = self._tasks_by_name[choice.source][0].node
             assert node is not None

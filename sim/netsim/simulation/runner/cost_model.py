@@ -85,7 +85,7 @@ class RunTimeAndMemoryEstimate(NamedTuple):
 
     @property
     def setup_time_fraction(self) -> float:
-        """The fraction of a replication's run time that is spent on setup."""
+        """The fraction of one simulation run's wall-clock time that is spent on setup."""
         return self.setup_time_s / (self.setup_time_s + self.simulation_time_s or 1)
 
 

@@ -66,7 +66,7 @@ def _init_worker_channel(channel: SharedWorkerStopAndProgress) -> None:
 
 
 class WorkerPool:
-    """Local processes or the workers of a Dask cluster. Use it as a context manager.
+    """Runs tasks in parallel on local processes or a Dask cluster. Use it as a context manager.
 
     The workers are started on first use and are kept until the pool is closed.
 

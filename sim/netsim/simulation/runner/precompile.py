@@ -142,13 +142,16 @@ def precompile_engine(
 
 
 def _compile_control_plane() -> None:
-    """Compile the control plane's loops by running them, which reveals their argument types."""
+    """Compile the control plane's functions by simulating a small scenario with a node crash.
+
+    Running them is how the compiler learns their argument types.
+    """
     scenario = parse_scenario(NODE_CRASH_SCENARIO, driver_checks=NetworkDriverValidator)
     simulate(scenario, build_model(scenario), 1, 0)
 
 
 def _list_entry_points(*modules: ModuleType) -> list[CompiledFunction]:
-    """Return the `@entry_point` functions that these modules define."""
+    """Return the functions in these modules that are compiled to be called from Python."""
     return [
         value
         for module in modules

@@ -40,7 +40,7 @@ MAX_GC_TIME_FRACTION = 0.02
 
 
 class SimulationJob(NamedTuple):
-    """The inputs that all replications of a scenario share.
+    """The model, engine and seed that all repeated runs (replications) of a scenario share.
 
     Attributes:
         model: The network model, which includes the scenario.
@@ -59,7 +59,7 @@ class SimulationJob(NamedTuple):
 
 
 class Simulator(Protocol):
-    """A function that simulates one replication."""
+    """The interface of a function that simulates one run (replication) of a scenario."""
 
     def __call__(
         self,
@@ -109,7 +109,7 @@ def check_engine(engine: str, scenario: Scenario) -> str:
 
 
 def get_simulator(engine: str, **options: Any) -> Simulator:
-    """Return the function that simulates one replication with an engine from `check_engine`.
+    """Return the function that simulates one run of a scenario with the named simulation engine.
 
     The options are the keyword arguments of `SimulationRun`. The flow engine ignores them.
     """
@@ -214,7 +214,9 @@ def simulate_replication_batch(
     stop: Callable[[], bool],
     on_progress: Callable[[float], object] = lambda done: None,
 ) -> list[RunRecord]:
-    """Simulate a range of replications. The results do not depend on the pool.
+    """Simulate several independent runs (replications) of a scenario on a pool of workers.
+
+    The results do not depend on the number or kind of workers.
 
     Args:
         job: The model, engine and seed.

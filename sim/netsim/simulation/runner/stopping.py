@@ -27,7 +27,9 @@ HARD_MAX_RUNS = 10_000
 
 @dataclass(slots=True)
 class StoppingRule:
-    """Plans replications in batches, with a check of the precision after each.
+    """Decides how many runs to simulate: a fixed number, or enough to reach a target precision.
+
+    Runs are planned in batches, and the precision is checked after each batch.
 
     Batch sizes depend only on the results, so they are the same for any number of workers. Only
     the time budget depends on the machine.
@@ -42,7 +44,7 @@ class StoppingRule:
         run_counts_at_precision_checks: The number of replications at each check so far.
         least_precise_metric: The path and relative half-width of the worst metric at the last
             check.
-        stop_reason: `target_precision`, `max_runs`, `max_time` or `no_data`, once the rule has
+        stop_reason: `precision`, `max_runs`, `max_time` or `no_data`, once the rule has
             stopped.
     """
 
@@ -110,7 +112,7 @@ class StoppingRule:
         self.least_precise_metric = find_least_precise_metric(samples_by_path)
 
     def build_report(self) -> PrecisionReport | None:
-        """Return the precision that was reached, or None if no precision was requested."""
+        """Return how narrow the confidence intervals became, or None if there was no target."""
         if self.target_precision is None:
             return None
         metric, achieved = self.least_precise_metric or (None, None)
@@ -132,7 +134,9 @@ def build_stopping_rule(
     max_runs: int | None,
     max_time_s: float | None,
 ) -> StoppingRule:
-    """Create the stopping rule. An argument that is None defaults to the scenario's setting.
+    """Create the rule that decides how many runs to simulate.
+
+    An argument that is None defaults to the scenario's setting.
 
     Args:
         scenario: The scenario.

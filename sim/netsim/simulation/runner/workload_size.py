@@ -53,7 +53,10 @@ class _EndpointPairTraffic(NamedTuple):
 
 
 def estimate_workload_size(model: Model) -> CountsByCostItem:
-    """Count the objects and events of one replication of the model's scenario."""
+    """Estimate how many requests, events, connections and tasks one run of a scenario involves.
+
+    The counts are used to predict run time and memory before anything is simulated.
+    """
     scenario = model.scenario
     started = _count_started_tasks(model)
     clients = defaultdict[str, float](float)
@@ -106,7 +109,10 @@ def _compute_simulated_time_s(scenario: Scenario) -> float:
 def _list_endpoint_pair_traffic(
     scenario: Scenario, load: WorkloadSpec, requests: float
 ) -> Iterator[_EndpointPairTraffic]:
-    """Yield a workload's own requests and all the service calls that they cause."""
+    """Yield a workload's traffic by sender and target, including the service calls it causes.
+
+    `requests` is the number of requests that the workload itself sends.
+    """
     if load.bulk is not None:  # Each skb counts as a request. Transfers cause no calls.
         yield _EndpointPairTraffic(load.from_, load.to, requests, (0, 0), ConnectionPolicy("pool"))
         return
@@ -260,7 +266,7 @@ def _compute_mean_rate(arrivals: ArrivalRate, start_ps: int, end_ps: int) -> flo
 
 
 def _estimate_skb_bytes(model: Model, load: WorkloadSpec) -> float:
-    """Return the size of a bulk transfer's skbs. They are smaller if the receiver has no GRO."""
+    """Estimate the size of a bulk transfer's packet buffers (skbs). Without GRO it is smaller."""
     source = model.services[load.from_][0].name if model.services.get(load.from_) else load.from_
     try:
         reached = determine_how_target_is_reached(model, source, load.to)

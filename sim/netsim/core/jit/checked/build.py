@@ -22,7 +22,7 @@ SCRATCH_CELLS = 1 << 10  # More than the width of any row.
 
 
 class SourceLine(NamedTuple):
-    """A line of compiled code."""
+    """The file, line number and function name of a line of Python that was compiled."""
 
     file: str
     line: int
@@ -31,7 +31,7 @@ class SourceLine(NamedTuple):
 
 @dataclass(eq=False)
 class CheckError(NetsimError):
-    """The checked build found a mistake in compiled code.
+    """Raised when a runtime check in compiled code fails, such as a bounds or overflow check.
 
     Attributes:
         violation: The kind of mistake.
@@ -56,7 +56,9 @@ class CheckError(NetsimError):
 
 
 class WatchedMemory(NamedTuple):
-    """The memory that a call may access, in addition to the arrays among its arguments.
+    """The arrays and tables against which a compiled call's memory accesses are bounds-checked.
+
+    Arrays among the call's arguments are checked too.
 
     Attributes:
         arrays: The arrays that the code reaches through rows and addresses, by name.
@@ -86,7 +88,10 @@ def _get_c_string(text: str) -> Any:
 
 
 class CheckedBuild:
-    """Runs compiled functions with checks. It tracks the free rows of one set of tables."""
+    """Runs compiled functions with runtime checks for bad indices, use after free and overflow.
+
+    One instance tracks which records are free in one set of tables.
+    """
 
     def __init__(self) -> None:
         self._extents = runtime.Extent.array(runtime.TAG_COUNT)
@@ -101,7 +106,9 @@ class CheckedBuild:
         self._state.checker_address = get_address(self._state)
 
     def call(self, memory: WatchedMemory, function: Any, *args: Any) -> Any:
-        """Call the checked version of a function, compiling it first if needed.
+        """Call a compiled function with bounds and overflow checks, and return its result.
+
+        `memory` lists the arrays and tables that the function may access, besides its arguments.
 
         Raises:
             CheckError: A check failed.
@@ -123,7 +130,7 @@ class CheckedBuild:
         return result
 
     def address(self, unit: LazyUnit) -> int:
-        """Return the address of a lazily compiled function's checked version, for `call_at`."""
+        """Return the code address of a separately compiled function, built with runtime checks."""
         return _load_checked_unit(unit)
 
     def _watch_arrays(self, arrays: Mapping[str, Any]) -> None:
@@ -133,7 +140,10 @@ class CheckedBuild:
             self._extents[tag] = array.ctypes.data, array.nbytes, array.itemsize, name_address, 0
 
     def _watch_tables(self, root: Any, names: Collection[str]) -> None:
-        """Extend the flags of each table to its current size. New rows are free."""
+        """Start tracking which records of the named tables are free, to detect use after free.
+
+        `root` is the struct that holds the table headers. Newly added records count as free.
+        """
         self._state.root_address = get_address(root or 0)
         for name in names:
             table, flags = getattr(root, name), self._free_flags_by_table.get(name, ())

@@ -27,7 +27,7 @@ _BYTES_BY_LLVM_TYPE = {"i1": 1, "i8": 1, "i32": 4, "i64": 8, "double": 8}
 
 
 class CheckedEmitter(FunctionEmitter):
-    """Emits one function of the checked build.
+    """Translates one Python function to LLVM IR, adding bounds, overflow and use-after-free checks.
 
     Attributes:
         may_wrap: Whether integer overflow is intended in the current expression.
@@ -46,7 +46,7 @@ class CheckedEmitter(FunctionEmitter):
         self.expression: ast.AST = ast.Name(node.name)
 
     def emit_body(self, node: ast.FunctionDef, arg_types: Sequence[JitType]) -> None:
-        """Emit the function's frame, its statements, and the exit that follows a violation."""
+        """Emit a function's body, with a traceback frame and an exit for failed runtime checks."""
         self.allocas.append(f"{_FRAME.text} = alloca [{Frame.WIDTH} x i64]")
         caller = IrValue(CALLER_TYPE, "%.caller")
         checker = self.emit_field_pointer(caller, "checker_address").text
@@ -66,36 +66,42 @@ class CheckedEmitter(FunctionEmitter):
     # Calls of the runtime
 
     def emit_string(self, text: str) -> IrValue:
-        """Return the address of a constant C string."""
+        """Declare a constant C string in the LLVM module, and return its address as an IR value."""
         escaped = "".join(f"\\{byte:02X}" for byte in text.encode())
         name, kind = f"@s.{text.encode().hex()}", f"[{len(text.encode()) + 1} x i8]"
         self.declarations.add(f'{name} = private constant {kind} c"{escaped}\\00"')
         return self.to_address(name)
 
     def describe_expression(self) -> IrValue:
-        """Return the text of the current expression or, if it is indexed, of the array."""
+        """Emit the source text of the expression being compiled as a C string, for error messages.
+
+        For an indexed expression, the text is only that of the array.
+        """
         node = self.expression
         return self.emit_string(
             ast.unparse(node.value if isinstance(node, ast.Subscript) else node)
         )
 
     def to_address(self, pointer: str) -> IrValue:
-        """Convert a pointer to an integer."""
+        """Emit the IR that converts a pointer to a 64-bit integer address."""
         return IrValue(INT, self.emit(f"ptrtoint ptr {pointer} to i64"))
 
     def call_runtime(self, function: Any, *args: IrValue | int) -> IrValue:
-        """Call a function of `runtime` with the current frame and integer arguments."""
+        """Emit a call to one of the checking functions in the `runtime` module.
+
+        The current traceback frame is passed first, followed by `args` as integers.
+        """
         self.lines.append(f"store i64 {self.line}, ptr {_FRAME.text}")
         values = [self.to_int(make_constant(x) if isinstance(x, int) else x) for x in args]
         return super().emit_function_call(function, [_FRAME, *values], FunctionEmitter)
 
     def call_for_pointer(self, function: Any, pointer: str, *args: IrValue | int) -> str:
-        """Call a function of `runtime` that takes and returns a pointer."""
+        """Emit a call to a runtime checking function that takes a pointer and returns one."""
         address = self.call_runtime(function, self.to_address(pointer), *args)
         return self.emit(f"inttoptr i64 {address.text} to ptr")
 
     def report_if(self, instruction: str, violation: Violation) -> None:
-        """Report a violation in the current expression if an instruction gives true."""
+        """Emit code that records the error `violation` if the LLVM `instruction` gives true."""
         wrong_label, end_label = self.new_label(), self.new_label()
         self.branch(self.emit(instruction), wrong_label, end_label)
         self.start_block(wrong_label)
@@ -103,7 +109,7 @@ class CheckedEmitter(FunctionEmitter):
         self.start_block(end_label)
 
     def exit_if_failed(self) -> None:
-        """Return from the function if there has been a violation."""
+        """Emit code that returns from the compiled function if any runtime check has failed."""
         label = self.new_label()
         self.branch(self.call_runtime(runtime.has_failed).text, ".failed", label)
         self.start_block(label)
@@ -111,7 +117,7 @@ class CheckedEmitter(FunctionEmitter):
     # Memory
 
     def emit_field_pointer(self, value: IrValue, name: str) -> IrValue:
-        """Emit a pointer to a field, and note whether it needs no check."""
+        """Emit a pointer to a struct's field, and remember if it needs no bounds check."""
         pointer = super().emit_field_pointer(value, name)
         assert isinstance(value.kind, jit_types.RecordType)
         if value.kind.row is Table or list_table_fields(value.kind.row):
@@ -119,7 +125,7 @@ class CheckedEmitter(FunctionEmitter):
         return pointer
 
     def emit_access(self, pointer: str) -> str:
-        """Check that a pointer is within its table or array, and not in a free row."""
+        """Emit bounds and use-after-free checks of a pointer, and return the pointer to use."""
         if pointer in self.root_fields:
             address = self.emit(f"and i64 {self.to_address(pointer).text}, {runtime.ADDRESS_MASK}")
             return self.emit(f"inttoptr i64 {address} to ptr")
@@ -127,30 +133,36 @@ class CheckedEmitter(FunctionEmitter):
         return self.call_for_pointer(runtime.check_access, pointer, allows_free_rows)
 
     def emit_offset(self, pointer: str, item: str, index: str) -> str:
-        """Add an index to a pointer, and remember which array it belongs to."""
+        """Emit pointer arithmetic that tags the result with its array, for later bounds checks.
+
+        `item` is the LLVM type of the array's elements.
+        """
         step = IrValue(INT, index), _BYTES_BY_LLVM_TYPE[item], self.describe_expression()
         return self.call_for_pointer(runtime.offset_pointer, pointer, *step)
 
     def emit_row_address(self, root: IrValue, header_offset: int, table: Any, row: IrValue) -> str:
-        """Compute the address of a row, and remember which table it belongs to."""
+        """Emit the address of a table's record, tagged with that table for later bounds checks.
+
+        `header_offset` is the position of the table's header in the struct `root`.
+        """
         assert isinstance(root.kind, jit_types.RecordType)
         names = {offset: name for name, (offset, _) in root.kind.row.FIELDS.items()}
         name = self.emit_string(names[header_offset])
         return self.call_for_pointer(runtime.locate_row, root.text, header_offset, row, name)
 
     def emit_array_index(self, index: IrValue, size: str) -> str:
-        """Check an index against the length of an array's axis."""
+        """Emit a check that an array index is within `size`, and return the position to access."""
         name = self.describe_expression()
         return self.call_runtime(runtime.check_index, index, IrValue(INT, size), name).text
 
     def emit_pointer_index(self, index: IrValue) -> str:
-        """Check that the index of a pointer is not negative. Python would count from the end."""
+        """Emit a check that the index of a raw pointer is not negative, and return the index."""
         if index.known is None:
             self.report_if(f"icmp slt i64 {index.text}, 0", Violation.NEGATIVE_INDEX)
         return super().emit_pointer_index(index)
 
     def emit_slice(self, value: IrValue, first: str, last: str) -> IrValue:
-        """Check that Python would neither clip the bounds of a slice nor count from the end."""
+        """Emit an array slice, with a check that `first` and `last` are in order and in bounds."""
         self.report_if(f"icmp ugt i64 {first}, {last}", Violation.INVALID_SLICE)
         size = str(runtime.MAX_INDEX)
         if isinstance(value.kind, jit_types.ArrayType):
@@ -159,7 +171,7 @@ class CheckedEmitter(FunctionEmitter):
         return super().emit_slice(value, first, last)
 
     def store(self, pointer: IrValue, value: IrValue) -> None:
-        """Store a number, and check that it fits in an element of fewer than 64 bits."""
+        """Emit a store through a pointer, with an overflow check for 8-bit and 32-bit elements."""
         item = getattr(pointer.kind, "item", "")
         if item in ("i8", "i32"):
             number = self.to_int(value).text
@@ -170,7 +182,10 @@ class CheckedEmitter(FunctionEmitter):
     # Control flow
 
     def emit_expression(self, node: ast.expr) -> IrValue:
-        """Emit an expression. The argument of `np.int64` or `np.uint64` may overflow."""
+        """Emit the IR of an expression, and remember it so that a failed check can quote it.
+
+        Overflow is not reported inside `np.int64(...)` or `np.uint64(...)`, where it is intended.
+        """
         outer = self.expression, self.may_wrap
         self.expression = node
         if isinstance(node, ast.Call) and ast.unparse(node.func) in ("np.int64", "np.uint64"):
@@ -180,7 +195,7 @@ class CheckedEmitter(FunctionEmitter):
         return value
 
     def emit_target_pointer(self, target: ast.expr) -> IrValue:
-        """Return a pointer to the left side of an assignment."""
+        """Emit a pointer to an assignment's target, and remember the target for error messages."""
         self.expression = target
         return super().emit_target_pointer(target)
 
@@ -191,7 +206,10 @@ class CheckedEmitter(FunctionEmitter):
     def emit_loop_body(
         self, node: ast.While | ast.For, continue_label: str, end_label: str
     ) -> None:
-        """Emit a loop's body. After a violation, the loop might otherwise never end."""
+        """Emit a loop's body, preceded by an exit that is taken once any runtime check has failed.
+
+        Without that exit, the loop might never end.
+        """
         if not self.is_terminated:
             self.exit_if_failed()
         super().emit_loop_body(node, continue_label, end_label)
@@ -199,13 +217,16 @@ class CheckedEmitter(FunctionEmitter):
     def emit_function_call(
         self, callee: Any, args: list[IrValue], emitter_class: EmitterClass
     ) -> IrValue:
-        """Call the checked version of a function."""
+        """Emit a call to another compiled function, passing the caller's frame for tracebacks."""
         self.lines.append(f"store i64 {self.line}, ptr {_FRAME.text}")
         caller = IrValue(CALLER_TYPE, _FRAME.text)
         return super().emit_function_call(callee, [*args, caller], emitter_class)
 
     def emit_intrinsic(self, function: Any, args: list[IrValue]) -> IrValue:
-        """Emit an intrinsic, and check its arguments or its result."""
+        """Emit a call to a function that the compiler implements itself, with runtime checks.
+
+        The checks catch double frees, calls of a null address, and floats too large for an integer.
+        """
         if function in (mark_row_allocated, mark_row_freed):
             header = self.to_address(args[0].text)
             return self.call_runtime(runtime.mark_row, header, args[1], function is mark_row_freed)
@@ -223,13 +244,13 @@ class CheckedEmitter(FunctionEmitter):
     # Arithmetic
 
     def to_int(self, value: IrValue) -> IrValue:
-        """Convert a value to a signed integer, and check that an unsigned one fits."""
+        """Emit a conversion to a signed integer, with a check that an unsigned value fits."""
         if value.kind == UINT and not self.may_wrap:
             self.report_if(f"icmp slt i64 {value.text}, 0", Violation.INTEGER_OVERFLOW)
         return super().to_int(value)
 
     def emit_comparison(self, op: type, a: IrValue, b: IrValue) -> str:
-        """Emit a comparison, and check that rounding an integer to a float does not decide it."""
+        """Emit a comparison, with a check that int-to-float rounding does not decide it."""
         if FLOAT in (a.kind, b.kind) and {a.kind, b.kind} & {INT, UINT}:
             x, y = self.cast(a, FLOAT), self.cast(b, FLOAT)
             is_equal = self.emit(f"fcmp oeq double {x.text}, {y.text}")
@@ -238,7 +259,7 @@ class CheckedEmitter(FunctionEmitter):
         return super().emit_comparison(op, a, b)
 
     def emit_external_float_function_call(self, name: str, args: Sequence[IrValue]) -> IrValue:
-        """Call a math function, and check that its result is defined."""
+        """Emit a call to a math function like `log`, with a check for a NaN or infinite result."""
         result = super().emit_external_float_function_call(name, args)
         if name != "llvm.fabs.f64":
             is_wrong = self.emit_magnitude_test("ueq", result, math.inf)
@@ -250,12 +271,12 @@ class CheckedEmitter(FunctionEmitter):
         return result
 
     def emit_magnitude_test(self, predicate: str, number: IrValue, limit: float) -> str:
-        """Compare the absolute value of a float with a limit, using an LLVM `fcmp` predicate."""
+        """Emit a comparison of a float's absolute value with `limit`, using an `fcmp` predicate."""
         magnitude, bound = self.emit_intrinsic(abs, [number]), make_constant(float(limit))
         return self.emit(f"fcmp {predicate} double {magnitude.text}, {bound.text}")
 
     def emit_binary_op(self, op: type, a: IrValue, b: IrValue) -> IrValue:
-        """Emit an operation, and check for overflow, division by zero and invalid shifts."""
+        """Emit a binary operation, with checks for overflow, division by zero and bad shifts."""
         result = super().emit_binary_op(op, a, b)
         if result.known is not None:
             return result
@@ -268,7 +289,10 @@ class CheckedEmitter(FunctionEmitter):
         return result
 
     def check_overflow(self, op: type, a: str, b: str, result: str) -> None:
-        """Check that the result of an operation on two signed integers fits in 64 bits."""
+        """Emit a check that the operation `op` on two signed integers has not overflowed 64 bits.
+
+        `a`, `b` and `result` are LLVM operands.
+        """
         if op is ast.LShift:
             restored = self.emit(f"ashr i64 {result}, {b}")
             self.report_if(f"icmp ne i64 {restored}, {a}", Violation.INTEGER_OVERFLOW)

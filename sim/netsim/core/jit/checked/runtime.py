@@ -34,7 +34,7 @@ MAX_TRACEBACK_FRAMES = 64
 
 
 class Violation(IntEnum):
-    """The kinds of mistake that the checked build detects."""
+    """The kinds of error that runtime checks detect in compiled code, such as a bad index."""
 
     OUT_OF_BOUNDS = 1
     USE_AFTER_FREE = 2
@@ -51,7 +51,10 @@ class Violation(IntEnum):
 
 
 class Frame(Row, line=False):
-    """A call in progress. Checked functions take their caller's frame as a hidden argument."""
+    """A stack frame of a compiled function, kept so that a failed check can print a traceback.
+
+    Functions with runtime checks take their caller's frame as a hidden argument.
+    """
 
     line: int
     function_name_address: int
@@ -60,7 +63,10 @@ class Frame(Row, line=False):
 
 
 class CheckerState(Frame):
-    """The state of one `CheckedBuild`. It also serves as the outermost frame."""
+    """The shared state of the runtime checks: the valid memory ranges and the first error found.
+
+    It also serves as the outermost stack frame.
+    """
 
     root_address: int  # The row that holds the table headers.
     extents_address: int
@@ -75,7 +81,7 @@ class CheckerState(Frame):
 
 
 class Extent(Row, line=False):
-    """The valid addresses of a table or an array."""
+    """The address range of one table or array, against which accesses are bounds-checked."""
 
     start_address: int
     size_bytes: int
@@ -92,12 +98,16 @@ extent_at = make_row_accessor(Extent, width=Extent.WIDTH)
 
 @always_inline
 def has_failed(frame: Frame) -> bool:
-    """Return whether a violation has been recorded."""
+    """Return whether any runtime check has failed during the current call from Python."""
     return checker_at(frame.checker_address).violation != 0
 
 
 def report(frame: Frame, kind: int, name: int, index: int, size: int) -> None:
-    """Record a violation and the calls that led to it, unless there has been one already."""
+    """Record a failed runtime check and its traceback, unless an earlier check has failed.
+
+    `kind` is a `Violation`, and `name` the address of the array's name or the expression's text.
+    `size` is the array's length, or negative if no index is involved.
+    """
     if has_failed(frame):
         return
     checker = checker_at(frame.checker_address)
@@ -125,7 +135,11 @@ def _clip(index: int) -> int:
 
 
 def check_access(frame: Frame, pointer: int, allows_free_rows: int) -> int:
-    """Test a tagged pointer that is about to be read or written, and return the address to use."""
+    """Check that a pointer is in bounds and not in a freed record, and return the address to use.
+
+    The pointer's upper bits identify its table or array. After any failed check, the result points
+    to a scratch buffer, so that memory is not damaged.
+    """
     checker, tag = checker_at(frame.checker_address), _get_tag(pointer)
     address = pointer - (tag << TAG_SHIFT)
     if tag:
@@ -139,7 +153,11 @@ def check_access(frame: Frame, pointer: int, allows_free_rows: int) -> int:
 
 
 def offset_pointer(frame: Frame, pointer: int, index: int, item_bytes: int, name: int) -> int:
-    """Add an index to a pointer. A pointer without a tag gets that of the array it points into."""
+    """Return `pointer` advanced by `index` elements, with its array's ID in the upper bits.
+
+    That ID lets later accesses be bounds-checked. `name` is the address of the text to report if
+    the pointer is in no known array.
+    """
     checker = checker_at(frame.checker_address)
     if _get_tag(pointer) == 0:
         for tag in range(1, checker.array_count + 1):
@@ -153,7 +171,11 @@ def offset_pointer(frame: Frame, pointer: int, index: int, item_bytes: int, name
 
 
 def locate_row(frame: Frame, root: int, header_offset: int, row: int, name: int) -> int:
-    """Return a tagged pointer to a row of the table whose header is at a cell of `root`."""
+    """Return a pointer to record `row` of a table, with the table's ID in the upper bits.
+
+    That ID lets later accesses be bounds-checked. The table's header is `header_offset` integers
+    after the address `root`, and `name` is the address of its name.
+    """
     root, tag = root - (_get_tag(root) << TAG_SHIFT), FIRST_TABLE_TAG + header_offset
     checker = checker_at(frame.checker_address)
     if checker.violation:
@@ -167,7 +189,10 @@ def locate_row(frame: Frame, root: int, header_offset: int, row: int, name: int)
 
 
 def mark_row(frame: Frame, header: int, row: int, is_free: int) -> None:
-    """Record that a row is allocated or freed, given a pointer to the header of its table."""
+    """Mark a table's record as allocated or freed, and report an error if it already was.
+
+    `header` is the address of the table's header.
+    """
     checker = checker_at(frame.checker_address)
     header_offset = (check_access(frame, header, 0) - checker.root_address) >> 3
     if checker.violation:
@@ -187,7 +212,10 @@ def mark_row(frame: Frame, header: int, row: int, is_free: int) -> None:
 
 
 def check_index(frame: Frame, index: int, size: int, name: int) -> int:
-    """Test an index of an array with `size` elements, and return the position that it selects."""
+    """Bounds-check an array index, and return it with negative values counted from the end.
+
+    `name` is the address of the array's name, for the error. After any failure, this returns 0.
+    """
     if not -size <= index < size:
         report(frame, Violation.OUT_OF_BOUNDS, name, index, size)
     return 0 if has_failed(frame) else index + size if index < 0 else index

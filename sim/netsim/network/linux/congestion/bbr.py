@@ -80,7 +80,10 @@ def get_cwnd_gain(flow: CongestionState) -> int:
 
 
 def compute_bdp(flow: CongestionState, gain: int) -> int:
-    """Return the bandwidth-delay product times a gain, in packets (bbr_bdp)."""
+    """Return BBR's estimate of the bandwidth-delay product, in packets, multiplied by `gain`.
+
+    `gain` is in fixed point: 256 means 1. The kernel's function is bbr_bdp.
+    """
     if flow.bbr.min_rtt_ps == NEVER_PS:
         return INITIAL_CWND_PACKETS
     return (
@@ -141,7 +144,11 @@ def init_pacing_rate(flow: CongestionState) -> None:
 def on_ack(
     flow: CongestionState, now_ps: int, packets: int, in_flight: int, sent_ps: int, rtt_ps: int
 ) -> None:
-    """Update the model, mode, pacing rate and window after an ACK (bbr_main)."""
+    """Update BBR's path estimates, mode, pacing rate and congestion window after an ACK.
+
+    The ACK covers `packets` packets that were sent at `sent_ps`, and `in_flight` packets were
+    unacknowledged before it. The kernel's function is bbr_main.
+    """
     update_bandwidth(flow, now_ps, packets, sent_ps)
     if flow.bbr.is_round_start:
         flow.bbr.is_conserving_packets = 0
@@ -154,10 +161,11 @@ def on_ack(
 
 
 def update_cycle_phase(flow: CongestionState, now_ps: int, in_flight: int) -> None:
-    """Advance to the next PROBE_BW phase when it is due (bbr_is_next_cycle_phase).
+    """Move BBR to the next phase of its bandwidth probing cycle, if the current phase is over.
 
-    A phase lasts one minimum RTT. The probing phase also lasts until its target is in flight, and
-    the draining phase ends as soon as the queue is gone.
+    A phase lasts one minimum round-trip time. The phase that sends faster also lasts until its
+    target amount of data is in flight, and the phase that sends slower ends as soon as the queue is
+    gone (bbr_is_next_cycle_phase).
     """
     if flow.bbr.mode != MODE_PROBE_BW:
         return
@@ -216,7 +224,10 @@ def update_pipe_full_flag(flow: CongestionState) -> None:
 
 
 def update_drain_mode(flow: CongestionState, now_ps: int, in_flight: int) -> None:
-    """Drain the queue that STARTUP has built, then enter PROBE_BW (bbr_check_drain)."""
+    """Switch BBR from STARTUP to DRAIN mode once the path is full, and later to PROBE_BW.
+
+    DRAIN sends slowly until the queue that STARTUP built is gone (bbr_check_drain).
+    """
     if flow.bbr.mode == MODE_STARTUP and flow.bbr.is_pipe_full:
         flow.bbr.mode = MODE_DRAIN
     if flow.bbr.mode == MODE_DRAIN and predict_in_flight(
@@ -257,7 +268,11 @@ def update_min_rtt(flow: CongestionState, now_ps: int, rtt_ps: int, in_flight: i
 
 
 def leave_probe_rtt_if_done(flow: CongestionState, now_ps: int) -> None:
-    """Leave PROBE_RTT if its time is up (bbr_check_probe_rtt_done)."""
+    """End BBR's PROBE_RTT mode if its time is up, and restore the congestion window.
+
+    In that mode, BBR sends very little in order to measure the round-trip time without queueing.
+    The kernel's function is bbr_check_probe_rtt_done.
+    """
     if flow.bbr.probe_rtt_end_ps == NEVER_PS or now_ps <= flow.bbr.probe_rtt_end_ps:
         return
     flow.bbr.min_rtt_measured_at_ps = now_ps
@@ -269,7 +284,10 @@ def leave_probe_rtt_if_done(flow: CongestionState, now_ps: int) -> None:
 
 
 def save_cwnd(flow: CongestionState) -> None:
-    """Remember the window to restore after recovery or PROBE_RTT (bbr_save_cwnd)."""
+    """Remember the congestion window before BBR shrinks it, so that it can be restored later.
+
+    BBR shrinks it during loss recovery and to measure the round-trip time (bbr_save_cwnd).
+    """
     if flow.loss_recovery_state == CA_STATE_OPEN and flow.bbr.mode != MODE_PROBE_RTT:
         flow.bbr.cwnd_to_restore = flow.cwnd
     else:
@@ -323,14 +341,20 @@ def on_recovery_end(flow: CongestionState) -> None:
 
 
 def on_timeout(flow: CongestionState) -> None:
-    """Handle a retransmission timeout (bbr_set_state with TCP_CA_Loss)."""
+    """Save BBR's congestion window and restart its full-path check after a TCP timeout.
+
+    The kernel's function is bbr_set_state with TCP_CA_Loss.
+    """
     save_cwnd(flow)
     flow.bbr.startup_baseline_rate = 0
     flow.bbr.is_conserving_packets = 0
 
 
 def on_idle_restart(flow: CongestionState, now_ps: int) -> None:
-    """Handle a restart after an idle period (bbr_cwnd_event with CA_EVENT_TX_START)."""
+    """Prepare BBR to send again after an idle period, without probing for more bandwidth.
+
+    The kernel's function is bbr_cwnd_event with CA_EVENT_TX_START.
+    """
     if flow.bbr.pacing_rate == 0:
         init_pacing_rate(flow)
     if flow.bbr.app_limited_until_packet == 0:

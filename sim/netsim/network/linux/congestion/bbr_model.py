@@ -60,7 +60,10 @@ def compute_tso_packets_per_skb(flow: CongestionState) -> int:
 
 
 def update_bandwidth(flow: CongestionState, now_ps: int, packets: int, sent_ps: int) -> None:
-    """Take a delivery rate sample from an ACK (tcp_rate_gen, bbr_update_bw)."""
+    """Update BBR's bandwidth estimate from an ACK of `packets` packets sent at `sent_ps`.
+
+    The kernel's functions are tcp_rate_gen and bbr_update_bw.
+    """
     flow.bbr.delivered_packets += packets
     flow.bbr.last_delivery_at_ps = now_ps
     flow.bbr.is_round_start = 0

@@ -38,7 +38,10 @@ HYSTART_MIN_RTT_INCREASE_PS, HYSTART_MAX_RTT_INCREASE_PS = (
 
 
 def reset_state(flow: CongestionState) -> None:
-    """Forget all losses and RTT samples (bictcp_reset, bictcp_hystart_reset)."""
+    """Reset CUBIC's state, so that it forgets all earlier losses and round-trip times.
+
+    The kernel's functions are bictcp_reset and bictcp_hystart_reset.
+    """
     flow.cubic.cwnd_before_last_loss = 0
     flow.cubic.cwnd_at_last_update = 0
     flow.cubic.last_update_jiffy = -NEVER_PS

@@ -71,7 +71,7 @@ def init_congestion_state(
 
 
 def set_handshake_rtt(flow: CongestionState, rtt_ps: int) -> None:
-    """Record the first RTT sample, which comes from the handshake."""
+    """Initialize a connection's round-trip time estimates with the time of its TCP handshake."""
     flow.srtt_ps = max(rtt_ps, 1)
     flow.min_rtt_ps = max(rtt_ps, 1)
 
@@ -96,7 +96,10 @@ def compute_skb_packets(flow: CongestionState) -> int:
 
 
 def count_packets_per_ms(flow: CongestionState) -> int:
-    """Return the packets sent in 1 ms at the pacing rate (tcp_update_pacing_rate)."""
+    """Return how many packets a TCP connection sends in 1 ms at its current pacing rate.
+
+    The kernel computes that rate in tcp_update_pacing_rate.
+    """
     if flow.algorithm == ALGORITHM_BBR:
         return flow.bbr.pacing_rate * SKB_PACING_TIME_NS >> RATE_FIXED_POINT_BITS
     ratio = 200 if flow.cwnd < flow.ssthresh // 2 else 120
@@ -116,8 +119,9 @@ def compute_tsq_limit_bytes(flow: CongestionState, skb_bytes: int, mss: int, max
 def on_send(flow: CongestionState, now_ps: int, is_only_skb: int) -> int:
     """Record that a buffer of packets (skb) is sent, and return a unique send time for it.
 
-    `is_only_skb` is nonzero if nothing else is in flight. With BBR, the caller must save the flow's
-    three `prior_*` fields with the skb and restore them when the skb is acknowledged.
+    `is_only_skb` is nonzero if nothing else is in flight. With BBR, this also stores a snapshot of
+    the delivery counters in `flow`. The caller must save it with the skb and restore it when the
+    skb is acknowledged.
     """
     flow.last_sent_ps = max(now_ps, flow.last_sent_ps + 2)
     if flow.algorithm == ALGORITHM_BBR:
@@ -160,7 +164,7 @@ def on_ack(
     rtt_ps: int,
     is_retransmission: int,
 ) -> None:
-    """Process an ACK.
+    """Update a TCP sender's round-trip time, loss recovery and congestion window for an ACK.
 
     Args:
         flow: The congestion state.

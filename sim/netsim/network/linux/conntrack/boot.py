@@ -63,7 +63,7 @@ def clear_node_flows_without_timers(
 
 
 def is_established_through_node(tables: ConntrackState, flow_id: int, node_id: int) -> bool:
-    """Return whether a connection is established through a node's IPVS."""
+    """Return whether a connection is open and is load balanced by IPVS on the given node."""
     flow = tracked_flow_at(tables, flow_id)
     return flow.state == STATE_ESTABLISHED and _has_ipvs_entry_on_node(tables, flow, node_id)
 

@@ -35,7 +35,7 @@ from netsim.network.linux.ipvs.layout import DEST_FLAG_AVAILABLE, dest_at
 
 
 def look_up_and_refresh_udp_flow(tables: ConntrackState, flow_id: int, now_ps: int) -> int:
-    """Look up the entries of a datagram and refresh their timeouts.
+    """Look up the conntrack and IPVS entries for a UDP datagram, and restart their timeouts.
 
     Returns:
         `RESULT_ACCEPTED` if the datagram follows its entries, `RESULT_DESTINATION_REMOVED` if it is

@@ -31,7 +31,10 @@ RECORDS_PER_DESTINATION_CHANGE = 1
 
 
 def get_destination_id(tables: ConntrackState, balancer: IpvsBalancer, number: int) -> int:
-    """Return the record ID of a destination of a balancer whose list is not lazy."""
+    """Return the record ID of the backend with the given number in an IPVS load balancer.
+
+    This works only for balancers whose backend records are all allocated in advance.
+    """
     # In most lists, the position of a destination is its number.
     dest_ids, position = view_ints_at(tables, balancer.dest_list_offset), number
     while dest_at(tables, dest_ids[position]).number != number:
@@ -42,7 +45,9 @@ def get_destination_id(tables: ConntrackState, balancer: IpvsBalancer, number: i
 def change_destination(
     tables: ConntrackState, balancer_id: int, number: int, kind: int, weight: int
 ) -> None:
-    """Add, reweight or remove a destination now. `kind` is a `CHANGE_*` constant.
+    """Add a backend to an IPVS load balancer, remove it, or change its weight, at once.
+
+    `number` identifies the backend, and `kind` is the `CHANGE_*` constant that selects the action.
 
     Adding a destination that the virtual service has, or changing one that it lacks, does nothing.
     """
@@ -81,7 +86,10 @@ def change_destination(
 def schedule_destination_change(
     tables: ConntrackState, balancer_id: int, number: int, kind: int, weight: int, due_ps: int
 ) -> None:
-    """Schedule a call of `change_destination` for time `due_ps`."""
+    """Queue a backend's addition, removal or weight change, to take effect in IPVS at `due_ps`.
+
+    `number` identifies the backend, and `kind` is the `CHANGE_*` constant that selects the action.
+    """
     change_id = allocate_record(tables)
     tables.free_record_count -= RECORDS_PER_DESTINATION_CHANGE
     change = destination_change_at(tables, change_id)

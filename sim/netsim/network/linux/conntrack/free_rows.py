@@ -6,7 +6,7 @@ from netsim.network.linux.conntrack.layout import ConntrackState, timed_record_a
 
 
 def allocate_record(tables: ConntrackState) -> int:
-    """Take a record from the pool and return its ID. The pool must not be empty."""
+    """Take an unused conntrack record from the non-empty free list, and return its ID."""
     row_id = tables.first_free_record_id
     tables.first_free_record_id = timed_record_at(tables, row_id).next
     tables.free_record_count -= 1
@@ -14,7 +14,7 @@ def allocate_record(tables: ConntrackState) -> int:
 
 
 def free_record(tables: ConntrackState, row_id: int) -> None:
-    """Return a record that is no longer referenced to the pool."""
+    """Put a conntrack record that is no longer used on the free list, so that it can be reused."""
     timed_record_at(tables, row_id).next = tables.first_free_record_id
     tables.first_free_record_id = row_id
     tables.free_record_count += 1

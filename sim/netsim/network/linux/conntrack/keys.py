@@ -30,7 +30,7 @@ def hash_pair(a: int, b: int) -> int:
 
 
 def draw_random(tables: ConntrackState, key: int) -> int:
-    """Return the next 62-bit random number."""
+    """Return a 62-bit pseudorandom number, by hashing `key` with a counter of the draws so far."""
     tables.random_draw_count += 1
     return hash_pair(tables.random_draw_count, key)
 
@@ -41,7 +41,10 @@ def make_client_port_key(client: int, server: int, port: int) -> int:
 
 
 def make_nat_tuple_key(nat_space: int, port: int) -> int:
-    """Return the hash key of a translated source port."""
+    """Return the hash table key that finds the connection to which NAT gave a source port.
+
+    `nat_space` identifies the group of connections within which the port must be unique.
+    """
     return hash_pair(nat_space, (port << 2) | KEY_KIND_NAT_TUPLE)
 
 
@@ -72,7 +75,7 @@ def _matches_key(
 def _find_record(
     tables: ConntrackState, key: int, kind: int, first_part: int, second_part: int, port: int
 ) -> int:
-    """Look up a hash key and return the ID of its record, or `NO_ROW` if there is none.
+    """Look up a hash key and return the ID of its record, or -1 if there is none.
 
     `kind`, `first_part`, `second_part` and `port` are the values from which the key was computed.
     They are compared with the record to rule out hash collisions.
@@ -93,7 +96,7 @@ def _find_record(
 def find_flow_by_port(tables: ConntrackState, client: int, server: int, port: int) -> int:
     """Return the ID of the flow from a client's source port to a server.
 
-    Returns `NO_ROW` if there is no such flow.
+    Returns -1 if there is no such flow.
     """
     return _find_record(
         tables,
@@ -106,7 +109,7 @@ def find_flow_by_port(tables: ConntrackState, client: int, server: int, port: in
 
 
 def find_flow_by_nat_tuple(tables: ConntrackState, nat_space: int, port: int) -> int:
-    """Return the ID of the flow to which NAT has assigned a source port, or `NO_ROW` if none.
+    """Return the ID of the flow to which NAT has assigned a source port, or -1 if none.
 
     `nat_space` identifies the group of connections within which the port is unique.
     """
@@ -118,7 +121,7 @@ def find_flow_by_nat_tuple(tables: ConntrackState, nat_space: int, port: int) ->
 def find_persistence_template(tables: ConntrackState, balancer_id: int, network: int) -> int:
     """Return the ID of the record in which IPVS remembers the backend for a client network.
 
-    Returns `NO_ROW` if there is no such record.
+    Returns -1 if there is no such record.
     """
     return _find_record(
         tables,
@@ -131,7 +134,7 @@ def find_persistence_template(tables: ConntrackState, balancer_id: int, network:
 
 
 def insert_into_hash_table(tables: ConntrackState, key: int, entry_id: int) -> None:
-    """Insert a key that is not in the hash table yet."""
+    """Add a record to the conntrack hash table, under a key that is not in the table yet."""
     slots = view_ints_at(tables, tables.hash_table_offset)
     mask = tables.hash_slot_mask
     fingerprint = key >> 1 & FINGERPRINT_MASK

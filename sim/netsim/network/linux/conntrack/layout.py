@@ -1,7 +1,7 @@
 """The records that hold conntrack, NAT and IPVS connection state.
 
 All records are in one array, which starts with `ConntrackState` and the timer lists. The array
-grows, but records never move. The ID of a record is its offset, and `NO_ROW` means none unless a
+grows, but records never move. The ID of a record is its offset, and -1 means none unless a
 comment says otherwise.
 """
 
@@ -147,7 +147,7 @@ class IpvsBalancer(Row, line=False):
     random_key: int  # The key for its random numbers.
     virtual_service_id: int
     #: The offset of the IDs of its destinations, in the order of DNS answers. It includes those
-    #: that are not in the virtual service now. NO_ROW if destinations are allocated on first use.
+    #: that are not in the virtual service now. -1 if destinations are allocated on first use.
     dest_list_offset: int
     dest_count: int  # The length of that list.
     vip: int  # 32 bits in host order.

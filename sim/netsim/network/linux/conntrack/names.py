@@ -25,7 +25,7 @@ from netsim.network.linux.ipvs.layout import (
 def get_destination_at(
     tables: ConntrackState, balancer: IpvsBalancer, position: int
 ) -> Destination:
-    """Return the destination at a position below `balancer.dest_count`."""
+    """Return the backend at a given index in a load balancer's list, which is in DNS order."""
     return dest_at(tables, view_ints_at(tables, balancer.dest_list_offset)[position])
 
 
@@ -35,7 +35,10 @@ def has_dns_record(dest: Destination) -> bool:
 
 
 def count_dns_records(tables: ConntrackState, balancer_id: int, now_ps: int) -> int:
-    """Return how many of a service's backends a DNS response currently lists."""
+    """Return how many task addresses Docker's DNS server on a node now lists for a service.
+
+    `balancer_id` identifies the node's IPVS backend list for the service, which DNS shares.
+    """
     apply_due_destination_changes(tables, balancer_id, now_ps)
     balancer, count = balancer_at(tables, balancer_id), 0
     for position in range(balancer.dest_count):
@@ -62,14 +65,20 @@ def find_nth_dns_record(tables: ConntrackState, balancer_id: int, which: int) ->
 def is_destination_available(
     tables: ConntrackState, balancer_id: int, number: int, now_ps: int
 ) -> int:
-    """Return 1 if the destination with this number can receive new connections, otherwise 0."""
+    """Return 1 if a load balancer's backend can receive new connections now, and otherwise 0.
+
+    `number` identifies the backend within the balancer.
+    """
     apply_due_destination_changes(tables, balancer_id, now_ps)
     dest_id = get_destination_id(tables, balancer_at(tables, balancer_id), number)
     return 1 if has_dns_record(dest_at(tables, dest_id)) else 0
 
 
 def has_vip_record(tables: ConntrackState, balancer_id: int, now_ps: int) -> int:
-    """Return 1 if the service's VIP has a DNS record, otherwise 0."""
+    """Return 1 if a service's name resolves to its virtual IP (VIP), and otherwise 0.
+
+    The name resolves as long as the service's IPVS load balancer has any backend.
+    """
     apply_due_destination_changes(tables, balancer_id, now_ps)
     return (
         1

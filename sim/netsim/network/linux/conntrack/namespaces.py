@@ -56,7 +56,7 @@ def find_early_drop_victim(tables: ConntrackState, namespace_id: int) -> int:
 
     Only unassured entries, which have seen no reply, can be evicted, and older ones are preferred.
     The kernel searches just 8 hash buckets, so the search fails with probability (1 - unassured
-    fraction) ** 8. It then returns `NO_ROW`.
+    fraction) ** 8. It then returns -1.
     """
     namespace = namespace_at(tables, namespace_id)
     if namespace.unassured_entry_count <= 0:

@@ -119,7 +119,7 @@ def _find_ephemeral_port(
     failed search is not repeated until a port is freed.
 
     Returns the port, or 0 if none is free, and the ID of the closed flow that last used the port.
-    That ID is `NO_ROW` if there is no such flow.
+    That ID is -1 if there is no such flow.
     """
     cursors = view_ints_at(tables, tables.port_cursors_offset)
     cursor = client & tables.port_cursor_index_mask
@@ -164,7 +164,7 @@ def begin_connection(
         client: Identifies the client.
         server: Identifies the server. Ports are unique for each client and server.
         source: The client's address, 32 bits in host order.
-        balancer_id: The balancer that will schedule the connection, or `NO_ROW`.
+        balancer_id: The balancer that will schedule the connection, or -1.
         first: The client's lowest ephemeral port.
         ports: The number of its ephemeral ports.
         now_ps: The current time.
@@ -201,7 +201,7 @@ def begin_connection(
 
 
 def _handle_port_reuse(tables: ConntrackState, flow: TrackedFlow, old_id: int) -> None:
-    """Handle a SYN that matches the TIME_WAIT entry of an earlier connection.
+    """Handle a new connection that reuses the source port of a closed flow, `old_id`.
 
     With conn_reuse_mode 0, the connection goes to the same backend, unless its weight is 0 and
     expire_nodest_conn is set. With mode 1, it is scheduled again (is_new_conn_expected in

@@ -49,7 +49,11 @@ _FREE_RECORD_COUNT_OFFSET = layout.ConntrackState.PLACES["free_record_count"]
 def _start_virtual_service(
     table: Int64Array, virtual_service_id: int, first: int, weights: Int64Array
 ) -> None:
-    """Start an IPVS virtual service's scheduler and add the service's initial backends."""
+    """Start an IPVS virtual service's scheduler and add the service's initial backends.
+
+    The backend records are consecutive and start at offset `first`. `weights` has the weight of
+    each, and a backend with a negative weight is not added.
+    """
     tables = layout.conntrack_state_at(table)
     notify_scheduler(tables, virtual_service_id, -1, EVENT_SERVICE_STARTED)
     for index in range(len(weights) - 1, -1, -1):
@@ -84,7 +88,11 @@ def _clear_node_connections(
 
 @entry_point
 def _find_list_without_state(table: Int64Array, balancers: Int64Array, number: int) -> int:
-    """Return the first balancer whose lazy list has no room for a destination's state, or -1."""
+    """Return the first load balancer whose array of backend states is too short, or -1 if none.
+
+    The array is too short if it has no entry for the backend `number`. Only balancers that allocate
+    their backend records on first use have such an array.
+    """
     tables = layout.conntrack_state_at(table)
     for i in range(len(balancers)):
         balancer = layout.balancer_at(tables, balancers[i])
@@ -96,7 +104,10 @@ def _find_list_without_state(table: Int64Array, balancers: Int64Array, number: i
 
 @entry_point
 def _change_destinations(table: Int64Array, balancers: Int64Array, changes: Int64Array) -> None:
-    """Apply changes to each balancer. A change is a destination's number, a kind and a weight."""
+    """Add, remove or reweight backends in each of the given IPVS load balancers.
+
+    `changes` is a flat array of triples: backend number, `CHANGE_*` constant and weight.
+    """
     tables = layout.conntrack_state_at(table)
     for i in range(len(balancers)):
         for k in range(0, len(changes), 3):
@@ -143,7 +154,7 @@ def _round_up_to_power_of_two(count: int) -> int:
 
 
 class PersistenceSettings(NamedTuple):
-    """The persistence settings of a virtual service (`ipvsadm -p` and `-M`).
+    """The sticky session settings of an IPVS virtual service (`ipvsadm -p` and `-M`).
 
     Attributes:
         time_ps: How long a client keeps its destination.
@@ -228,7 +239,7 @@ class FlowTable:
         return layout.conntrack_state_at(self.memory)
 
     def _allocate_zeroed_integers(self, cells: int) -> int:
-        """Reserve zeroed integers at the end of the array and return their offset."""
+        """Reserve `cells` zeroed integers at the end of the state array. Return their offset."""
         first, self._used = self._used, self._used + cells
         if self._used > len(self.memory):
             grown = np.zeros(len(self.memory) + max(3 * len(self.memory), cells), np.int64)
@@ -262,7 +273,10 @@ class FlowTable:
             _rehash_records(self.memory, first, rows)
 
     def reserve_port_cursors(self, clients: int) -> None:
-        """Keep as many ephemeral port cursors as clients. Every client keeps its position."""
+        """Double the array of ephemeral port search positions if it has fewer than `clients` items.
+
+        Each client continues its search for a free source port where it last stopped.
+        """
         count = self.tables.port_cursor_index_mask + 1
         if count < min(clients, MAX_EPHEMERAL_PORT_CURSORS):
             first = self._allocate_zeroed_integers(4 * count)
@@ -273,7 +287,7 @@ class FlowTable:
             tables.failed_port_search_cache_offset = first + 2 * count
 
     def add_node(self) -> int:
-        """Add a node and return its ID."""
+        """Create the record that counts a node's conntrack entries, and return its ID."""
         node_id = self._allocate_zeroed_integers(layout.ConntrackNode.WIDTH)
         node, tables = layout.conntrack_node_at(self.memory, node_id), self.tables
         node.previously_added_node_id, node.next_gc_scan_ps, tables.last_node_id = (
@@ -286,7 +300,11 @@ class FlowTable:
     def add_namespace(
         self, node: int, max_entries: int, *, has_ipvs: bool, can_evict_nat: bool = False
     ) -> int:
-        """Add a network namespace and return its ID. See `ConntrackNamespace` for the arguments."""
+        """Create the conntrack counters of a network namespace on a node, and return their ID.
+
+        `max_entries` is nf_conntrack_max, and `has_ipvs` says whether IPVS runs in the namespace.
+        With `can_evict_nat`, NAT may evict a connection in TIME_WAIT to reuse its source port.
+        """
         namespace_id = self._allocate_zeroed_integers(layout.ConntrackNamespace.WIDTH)
         namespace = layout.namespace_at(self.memory, namespace_id)
         namespace.max_entries, namespace.node_id, namespace.has_ipvs, namespace.can_evict_nat = (
@@ -328,7 +346,7 @@ class FlowTable:
         keeps_entries_of_removed_backends: bool = False,
         order: Sequence[int] | None = None,
     ) -> int:
-        """Add a virtual service on a node and return its balancer ID.
+        """Create an IPVS load balancer for one virtual service on one node, and return its ID.
 
         Args:
             key: The key for its random numbers.
@@ -429,7 +447,7 @@ class FlowTable:
     def append_destination(
         self, balancers: Int64Array, scheduler: str, address: int, position: int
     ) -> None:
-        """Give balancers with equally long lists another destination, which is not added yet.
+        """Append a record for a new backend to several IPVS load balancers, without enabling it.
 
         Its number is the previous length of the lists. Lazy lists need no such call.
 
@@ -463,7 +481,10 @@ class FlowTable:
         return self._allocate_zeroed_integers(count * size) + size * np.arange(count)
 
     def _move_to_larger_blocks(self, offset_fields: Int64Array, size: int, new_size: int) -> None:
-        """Enlarge the blocks whose offsets are stored at `offset_fields`, and keep their data."""
+        """Move memory blocks of `size` integers to new blocks of `new_size`, keeping their data.
+
+        `offset_fields` are the array positions that point to the blocks. They are updated.
+        """
         blocks, cells = self._allocate_blocks(len(offset_fields), new_size), np.arange(size)
         old_blocks = self.memory[offset_fields]
         self.memory[blocks[:, None] + cells] = self.memory[old_blocks[:, None] + cells]
@@ -483,7 +504,10 @@ class FlowTable:
             self.grow()
 
     def _reserve_lazy_states(self, balancers: Int64Array, number: int) -> None:
-        """Make room for the states of the destinations up to `number`, in lists that are lazy."""
+        """Enlarge the load balancers' arrays of backend states, so that backend `number` fits.
+
+        Only balancers that allocate their backend records on first use have such an array.
+        """
         while (balancer_id := _find_list_without_state(self.memory, balancers, number)) >= 0:
             service_id = layout.balancer_at(self.memory, balancer_id).virtual_service_id
             old = virtual_service_at(self.memory, service_id)
@@ -498,9 +522,9 @@ class FlowTable:
     def change_backends(
         self, balancers: Int64Array, changes: Sequence[tuple[int, int, int]]
     ) -> None:
-        """Apply changes to each of the balancers now.
+        """Add, remove or reweight backends in each of the given IPVS load balancers, at once.
 
-        A change is the number of a destination, a `CHANGE_*` constant and a weight.
+        Each change consists of the backend's number, a `CHANGE_*` constant and a weight.
         """
         records = destinations.RECORDS_PER_DESTINATION_CHANGE * len(changes)
         self.reserve_records(records * len(balancers))

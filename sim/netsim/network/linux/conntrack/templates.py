@@ -82,7 +82,7 @@ def _drop_template(tables: ConntrackState, template_id: int) -> None:
 
 
 def _mark_template_stale(tables: ConntrackState, template_id: int) -> None:
-    """Remove a template from the hash table, so that lookups no longer find it."""
+    """Remove an IPVS sticky session record from the hash table, so that lookups miss it."""
     template = persistence_template_at(tables, template_id)
     if template.state == STATE_PERSISTENCE_TEMPLATE:
         remove_from_hash_table(
@@ -96,7 +96,7 @@ def _mark_template_stale(tables: ConntrackState, template_id: int) -> None:
 def find_valid_persistence_template(tables: ConntrackState, balancer_id: int, source: int) -> int:
     """Return the ID of the record in which IPVS remembers a client's backend.
 
-    Returns `NO_ROW` if there is none, or if the backend was removed. With
+    Returns -1 if there is none, or if the backend was removed. With
     expire_quiescent_template, a backend with weight 0 counts as removed (ip_vs_check_template).
     """
     balancer = balancer_at(tables, balancer_id)

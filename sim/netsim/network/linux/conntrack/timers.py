@@ -41,7 +41,7 @@ from netsim.network.linux.linked_list import insert_after, remove_from_list
 def set_flow_state_and_start_timeout(
     tables: ConntrackState, flow_id: int, state: int, now_ps: int
 ) -> None:
-    """Put a flow in a state and start that state's timeout."""
+    """Put a flow in a conntrack state, such as TIME_WAIT, and start that state's timeout."""
     flow, timer_list = tracked_flow_at(tables, flow_id), flow_expiry_queue_at(tables, state)
     flow.state = state
     flow.due_ps = now_ps + timer_list.timeout_ps
@@ -60,7 +60,7 @@ def cancel_flow_timeout(tables: ConntrackState, flow_id: int) -> None:
 
 
 def expire_flows(tables: ConntrackState, now_ps: int) -> None:
-    """Handle all flows whose timeout has passed."""
+    """Remove the conntrack and IPVS entries whose timeout has passed by `now_ps`."""
     for state in range(STATE_WITH_TIMEOUT_COUNT):
         flows = flow_expiry_queue_at(tables, state).flows
         while flows.head != NULL_ROW_INDEX and tracked_flow_at(tables, flows.head).due_ps <= now_ps:
@@ -79,7 +79,7 @@ def expire_flows(tables: ConntrackState, now_ps: int) -> None:
 
 
 def update_next_due_time(tables: ConntrackState) -> None:
-    """Recompute the time of the next timeout or scan."""
+    """Recompute when the next conntrack timeout or cleanup scan is due, and store that time."""
     tables.next_timeout_or_scan_ps = min(
         tables.next_gc_scan_ps, tables.next_ipvs_drop_entry_scan_ps
     )
@@ -92,7 +92,7 @@ def update_next_due_time(tables: ConntrackState) -> None:
 
 
 def remove_ipvs_entry(tables: ConntrackState, flow: TrackedFlow) -> None:
-    """Remove a flow's IPVS entry."""
+    """Remove a flow's IPVS entry, so that it no longer counts as a connection of its backend."""
     if flow.dest_id != NULL_ROW_INDEX:
         unbind_connection(dest_at(tables, flow.dest_id), flow.active)
         flow.dest_id = NULL_ROW_INDEX
@@ -104,7 +104,7 @@ def remove_ipvs_entry(tables: ConntrackState, flow: TrackedFlow) -> None:
 
 
 def free_nat_tuple(tables: ConntrackState, flow_id: int) -> None:
-    """Free a flow's translated source port."""
+    """Release the source port that NAT assigned to a flow, so that other flows can use it."""
     flow = tracked_flow_at(tables, flow_id)
     if flow.nat_source_port:
         remove_from_hash_table(
@@ -253,7 +253,7 @@ def reset_connection(tables: ConntrackState, flow_id: int, now_ps: int) -> None:
 def move_flow_to_inactive_state(
     tables: ConntrackState, flow_id: int, state: int, now_ps: int
 ) -> None:
-    """Move a flow to a state in which IPVS counts it as inactive."""
+    """Move a flow to a state, such as TIME_WAIT, in which IPVS counts it as inactive."""
     flow = tracked_flow_at(tables, flow_id)
     cancel_flow_timeout(tables, flow_id)
     if flow.dest_id != NULL_ROW_INDEX and flow.active == 1:

@@ -54,7 +54,7 @@ def choose_destination_by_source_hash(
     """Return the ID of the backend that the hash of a packet's source address selects.
 
     If that backend is unavailable and the service has the fallback flag, other hash buckets are
-    tried. Returns `NO_ROW` if no available backend is found.
+    tried. Returns -1 if no available backend is found.
     """
     buckets = view_scheduler_state(tables, service)
     count = service.sched_data_size

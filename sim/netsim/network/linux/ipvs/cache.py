@@ -23,9 +23,12 @@ CACHE_ENTRY_LIFETIME_PS = 86_400 * 10**12  # net.ipv4.vs.lblc_expiration and lbl
 
 
 class LocalityCacheEntry(Row, line=False):
-    """The cache entry of one address (struct ip_vs_lblcr_entry)."""
+    """The backends that the lblc or lblcr scheduler has cached for one target IP address.
 
-    next: int  # The next entry in the same bucket, or NO_ROW.
+    The kernel's equivalent is struct ip_vs_lblcr_entry.
+    """
+
+    next: int  # The next entry in the same bucket, or -1.
     addr: int  # 32 bits in host order.
     last_used_ps: int
     last_modified_ps: int  # When the set of servers last changed.
@@ -37,7 +40,9 @@ cache_entry_at = make_row_accessor(LocalityCacheEntry)
 
 
 def compute_cache_size_in_integers(entry_count: int, servers: int) -> int:
-    """Return the size, in integers, of a cache of `entry_count` addresses with `servers` each.
+    """Return how many integers the lblc or lblcr scheduler needs for its address cache.
+
+    The cache holds `entry_count` target addresses with up to `servers` backends each.
 
     The buckets come first, then the entries, then the first server of every entry, then the second
     one, and so on. The cache therefore only grows at its end when the service gets more servers.
@@ -67,7 +72,10 @@ def init_locality_cache(
 def view_servers(
     tables: MemoryBlockReference, service: VirtualService, entry: LocalityCacheEntry
 ) -> IntView:
-    """Return an entry's servers. Server `i` is at index `i` times the number of entries."""
+    """Return an array view of the backend IDs that are cached for one target address.
+
+    The IDs are not adjacent: the i-th is at index i times the cache's number of entries.
+    """
     return view_ints_at(tables, service.sched_data + entry.servers_offset)
 
 
@@ -97,7 +105,7 @@ def get_or_create_cache_entry(
 
 
 def _evict_oldest_entry(tables: MemoryBlockReference, buckets: IntView) -> int:
-    """Remove the least recently used entry from its bucket and return its ID."""
+    """Evict the least recently used address from the scheduler's cache, and return its entry ID."""
     oldest_id, before_id, oldest_bucket = NULL_ROW_INDEX, NULL_ROW_INDEX, 0
     for bucket in range(BUCKET_COUNT):
         last_id, entry_id = NULL_ROW_INDEX, buckets[bucket]

@@ -31,7 +31,7 @@ def changed(
 def schedule(tables: MemoryBlockReference, service: VirtualService, packet: FirstPacket) -> int:
     """Return the ID of the backend that the hash of the packet's target address selects.
 
-    Returns `NO_ROW` if that backend is unavailable.
+    Returns -1 if that backend is unavailable.
     """
     dest_id = view_scheduler_state(tables, service)[hash_32(packet.target, HASH_BUCKET_INDEX_BITS)]
     if dest_id == NULL_ROW_INDEX:

@@ -35,7 +35,10 @@ SCHEDULER_NAMES = tuple(BUILT_IN_SCHEDULERS)
 
 
 def run_scheduler(tables: MemoryBlockReference, virtual_service_id: int, packet_id: int) -> int:
-    """Return the destination for a new connection, or `NO_ROW` if none is available."""
+    """Let a service's IPVS scheduler pick the backend for a new connection, and return its ID.
+
+    Returns -1 if no backend is available.
+    """
     service = virtual_service_at(tables, virtual_service_id)
     if service.schedule:
         return call_at(
@@ -99,9 +102,10 @@ def make_scheduler_adapter(function_name: str, scheduler_function: Any) -> Calla
 
 @cache
 def get_compiled_scheduler_functions(name: str) -> dict[str, LazyUnit]:
-    """Return the lazily compiled functions of a built-in scheduler.
+    """Return the functions of a built-in IPVS scheduler by name, each compiled on first use.
 
-    rr has none, because it is the only scheduler that Docker uses and is compiled into the caller.
+    The result is empty for round robin (`rr`). It is the only scheduler that Docker uses, so it is
+    compiled directly into its callers.
     """
     module = BUILT_IN_SCHEDULERS[name]
     return {

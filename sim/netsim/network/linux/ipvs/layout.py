@@ -19,13 +19,13 @@ from netsim.network.linux.linked_list import ListNode
 
 
 class VirtualService(Row, line=False):
-    """An IPVS virtual service (struct ip_vs_service)."""
+    """An IPVS virtual service: its list of backends and its scheduler (struct ip_vs_service)."""
 
     flags: int  # A combination of the SCHEDULER_FLAG_* constants.
     # The newest first (list_add_rcu in net/netfilter/ipvs/ip_vs_ctl.c).
     destinations: LinkedQueueHeadAndTail
     num_dests: int
-    last_dest_id: int  # The destination that rr or wrr chose last, or NO_ROW for the list head.
+    last_dest_id: int  # The destination that rr or wrr chose last, or -1 for the list head.
     sched_data: int  # The offset of the scheduler's private integers.
     sched_data_size: int  # The number of those integers.
     schedule: int  # The address of the scheduler's `schedule` function, or 0 for rr.
@@ -39,7 +39,7 @@ class VirtualService(Row, line=False):
 
 
 class Destination(ListNode, line=False):
-    """A real server of a virtual service (struct ip_vs_dest).
+    """A backend of an IPVS virtual service, with its weight and connection counts (ip_vs_dest).
 
     A removed destination keeps its counters and its `prev`, to which round robin steps back.
 

@@ -26,7 +26,11 @@ STATES_PER_INTEGER = 31
 
 
 def get_state(tables: MemoryBlockReference, service: VirtualService, number: int) -> int:
-    """Return a destination's state. `STATE_UNCHANGED` means a positive weight and no record."""
+    """Return whether a backend is drained, is absent or has a record, as a `STATE_*` constant.
+
+    Backend records are allocated on first use. `STATE_UNCHANGED` means that the backend accepts
+    connections but has no record yet.
+    """
     if number < service.state_count:
         cell = view_ints_at(tables, service.states_offset)[number // STATES_PER_INTEGER]
         state = cell >> 2 * (number % STATES_PER_INTEGER) & 3
@@ -40,7 +44,10 @@ def get_state(tables: MemoryBlockReference, service: VirtualService, number: int
 def set_state(
     tables: MemoryBlockReference, service: VirtualService, number: int, state: int
 ) -> None:
-    """Set the state of a destination whose number is below `service.state_count`."""
+    """Store whether a backend is drained, is absent or has a record, as a `STATE_*` constant.
+
+    The backend's `number` must be below `service.state_count`.
+    """
     # One scheduling decision can pass many drained destinations, so each reserves a record.
     was_drained = get_state(tables, service, number) == STATE_DRAINED
     conntrack_state_at(tables).free_record_count += int(was_drained) - int(state == STATE_DRAINED)
@@ -50,7 +57,7 @@ def set_state(
 
 
 def create_destination(tables: MemoryBlockReference, service: VirtualService, number: int) -> int:
-    """Allocate the record of a destination that is in no list yet, and return its ID."""
+    """Allocate an empty record for the backend with the given number, and return its ID."""
     if number < service.state_count:
         set_state(tables, service, number, STATE_HAS_RECORD)
     dest_id = allocate_record(conntrack_state_at(tables))
@@ -61,7 +68,11 @@ def create_destination(tables: MemoryBlockReference, service: VirtualService, nu
 
 
 def append_next_destination(tables: MemoryBlockReference, service: VirtualService) -> int:
-    """Allocate the first destination that has no record, and return its ID or else `NO_ROW`."""
+    """Create the record of a service's next backend that has none yet, and append it to the list.
+
+    Records are created only when round robin reaches them, to save memory. Returns the record's ID,
+    or -1 if all backends have one.
+    """
     dest_id = NULL_ROW_INDEX
     while dest_id == NULL_ROW_INDEX and service.next_lazy_number < service.initial_count:
         state = get_state(tables, service, service.next_lazy_number)
@@ -77,7 +88,10 @@ def append_next_destination(tables: MemoryBlockReference, service: VirtualServic
 
 
 def find_destination(tables: MemoryBlockReference, service: VirtualService, number: int) -> int:
-    """Return the record ID of a destination whose state is `STATE_HAS_RECORD`."""
+    """Search a service's current and removed backends by number, and return the record's ID.
+
+    The backend must already have a record.
+    """
     dest_id = service.destinations.head
     while dest_id != NULL_ROW_INDEX and dest_at(tables, dest_id).number != number:
         dest_id = dest_at(tables, dest_id).next

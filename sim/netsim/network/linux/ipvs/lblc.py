@@ -23,7 +23,7 @@ CELLS = cache.compute_cache_size_in_integers(MAX_CACHE_ENTRIES, 1)
 def changed(
     tables: MemoryBlockReference, service: VirtualService, dest_id: int, event: int
 ) -> None:
-    """Initialize the cache when the service starts."""
+    """Initialize the scheduler's address-to-backend cache if `event` is the service's start."""
     if event == EVENT_SERVICE_STARTED:
         cache.init_locality_cache(tables, service, MAX_CACHE_ENTRIES)
 

@@ -35,7 +35,7 @@ CELLS = partial(
 def changed(
     tables: MemoryBlockReference, service: VirtualService, dest_id: int, event: int
 ) -> None:
-    """Initialize the cache when the service starts."""
+    """Initialize the scheduler's address-to-backend cache if `event` is the service's start."""
     if event == EVENT_SERVICE_STARTED:
         cache.init_locality_cache(tables, service, MAX_CACHE_ENTRIES)
 
@@ -43,7 +43,7 @@ def changed(
 def _find_least_loaded(
     tables: MemoryBlockReference, entry: LocalityCacheEntry, servers: IntView
 ) -> int:
-    """Return the least loaded available backend among those cached for an address, or `NO_ROW`."""
+    """Return the least loaded available backend among those cached for an address, or -1."""
     best_id, lowest_load = NULL_ROW_INDEX, 0
     for index in range(entry.server_count - 1, -1, -1):
         dest = dest_at(tables, servers[index * MAX_CACHE_ENTRIES])

@@ -16,7 +16,7 @@ from netsim.network.linux.ipvs.lazy_destinations import append_next_destination
 
 
 def accepts_new_connections(dest: Destination) -> bool:
-    """Return whether a destination can receive new connections."""
+    """Return whether an IPVS backend has a positive weight and is not overloaded."""
     return dest.weight > 0 and not dest.flags & DEST_FLAG_OVERLOADED
 
 
@@ -31,9 +31,9 @@ def compute_connection_overhead(dest: Destination) -> int:
 def get_next_destination(
     tables: MemoryBlockReference, service: VirtualService, dest_id: int
 ) -> int:
-    """Return the ID of the backend after `dest_id` in a service's list, or `NO_ROW` at the end.
+    """Return the ID of the backend after `dest_id` in a service's list, or -1 at the end.
 
-    Passing `NO_ROW` as `dest_id` returns the first backend.
+    Passing -1 as `dest_id` returns the first backend.
     """
     next_id = (
         service.destinations.head if dest_id == NULL_ROW_INDEX else dest_at(tables, dest_id).next
@@ -68,7 +68,7 @@ def is_less_loaded(
 ) -> bool:
     """Return whether backend `dest` has less load per unit of weight than backend `best_id`.
 
-    `load` and `lowest_load` are their respective loads. Returns True if `best_id` is `NO_ROW`.
+    `load` and `lowest_load` are their respective loads. Returns True if `best_id` is -1.
     """
     return (
         best_id == NULL_ROW_INDEX
@@ -79,7 +79,7 @@ def is_less_loaded(
 def find_least_loaded_destination(tables: MemoryBlockReference, service: VirtualService) -> int:
     """Return the ID of the available backend with the fewest connections per unit of weight.
 
-    An active connection counts as much as 256 inactive ones. Returns `NO_ROW` if no backend is
+    An active connection counts as much as 256 inactive ones. Returns -1 if no backend is
     available.
     """
     best_id, lowest_load = NULL_ROW_INDEX, 0

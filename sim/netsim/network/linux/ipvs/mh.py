@@ -25,7 +25,7 @@ MAX_WEIGHT_BITS = 6  # Half of that index. Weights are scaled down to this many 
 def changed(
     tables: MemoryBlockReference, service: VirtualService, dest_id: int, event: int
 ) -> None:
-    """Refill the lookup table after the list of destinations has changed."""
+    """Rebuild the Maglev table that maps address hashes to backends, after the backends change."""
     cells = view_scheduler_state(tables, service)
     for cell in range(CELLS):
         cells[cell] = NULL_ROW_INDEX

@@ -23,7 +23,7 @@ _CALLBACK_TYPE = ctypes.CFUNCTYPE(*[ctypes.c_int64] * 5)
 
 
 class PluginScheduler(NamedTuple):
-    """The callable form of a plug-in scheduler.
+    """The functions of a third-party IPVS scheduler, as addresses that compiled code can call.
 
     Attributes:
         function_addresses: The address of each of its functions, by name.
@@ -42,7 +42,10 @@ FIRST_ERROR_BY_SCHEDULER: dict[str, BaseException] = {}
 
 @cache
 def load_plugin_scheduler(name: str) -> PluginScheduler:
-    """Compile or wrap a plug-in scheduler. Raises `KeyError` if it is not installed."""
+    """Load a third-party IPVS scheduler and make its functions callable from compiled code.
+
+    Raises `KeyError` if no scheduler with this name is installed.
+    """
     module, compile_error, callables = load_installed_schedulers()[name], "", {}
     for function_name in dispatch.SCHEDULER_CALL_ADAPTERS:
         if hasattr(module, function_name):
@@ -73,6 +76,8 @@ def init_virtual_service(
     memory: Any, virtual_service_id: int, scheduler: str, flags: int, sched_data: int, cells: int
 ) -> None:
     """Initialize the record of an IPVS virtual service that has no backends yet.
+
+    The scheduler may keep its own state in the `cells` integers at offset `sched_data`.
 
     The caller must then notify the scheduler with `EVENT_SERVICE_STARTED`.
     """

@@ -28,7 +28,7 @@ SCHEDULER_ENTRY_POINT_GROUP = "netsim.schedulers"
 
 
 class SchedulerError(NetsimError, RuntimeError):
-    """A plug-in scheduler cannot be used."""
+    """Raised if a third-party IPVS scheduler cannot be imported or is not a valid scheduler."""
 
 
 @cache

@@ -24,7 +24,7 @@ def changed(
 
 
 def schedule(tables: MemoryBlockReference, service: VirtualService, packet: FirstPacket) -> int:
-    """Return the ID of the next available backend in round-robin order, or `NO_ROW` if none."""
+    """Return the ID of the next available backend in round-robin order, or -1 if none."""
     last = service.last_dest_id
     dest_id = last
     for _ in range(2):

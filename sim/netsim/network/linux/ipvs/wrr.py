@@ -17,7 +17,7 @@ from netsim.network.linux.ipvs.lists import compute_weight_gcd_and_max, get_next
 
 
 class WrrCyclePosition(Row, line=False):
-    """The position of weighted round robin in its cycle (struct ip_vs_wrr_mark)."""
+    """The position of the weighted round-robin scheduler in its cycle (struct ip_vs_wrr_mark)."""
 
     current_weight: int  # The weight that a destination needs in this pass.
     max_weight: int  # The highest weight, minus (weight_step - 1).
@@ -46,7 +46,7 @@ def changed(
 
 
 def schedule(tables: MemoryBlockReference, service: VirtualService, packet: FirstPacket) -> int:
-    """Return the next backend in weighted round-robin order, or `NO_ROW` if none is available.
+    """Return the next backend in weighted round-robin order, or -1 if none is available.
 
     Each pass over the list skips the backends whose weight is below a threshold, which falls from
     pass to pass.

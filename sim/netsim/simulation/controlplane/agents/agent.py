@@ -24,7 +24,9 @@ from netsim.simulation.environment import SimpyProcessGenerator
 
 
 class Agents(SwarmComponent):
-    """The agents of all nodes. Each container is managed by one SimPy process, its controller.
+    """Simulates the Swarm agents of all nodes, which start, watch and stop tasks' containers.
+
+    Each container is managed by one SimPy process, called its controller.
 
     Attributes:
         containers: The containers on each node, by task.

@@ -91,13 +91,15 @@ class CpuBoundThreadScheduler(MachineCpu):
 
     @property
     def has_recent_work(self) -> bool:
-        """Whether threads have run since the last sample of the load but one."""
+        """Whether CPU-bound threads ran in the current or the previous CPU sampling interval."""
         return bool(self._demanded_ps) or self._measured_fraction is not None
 
     def on_load_sample(self) -> None:
-        """Correct the threads' progress to the CPU time that they got in the data plane.
+        """Correct the progress of CPU-bound threads after a new measurement of CPU usage.
 
-        Until the next sample, they are expected to get the same fraction of their demand.
+        The data plane measures how much CPU time the threads really got while competing with
+        requests. Until the next measurement, they are expected to get the same fraction of what
+        they ask for.
         """
         self._update_remaining_work()
         received_ps, self._measured_fraction = self.get_load().job_cpu_ps, None
@@ -114,7 +116,7 @@ class CpuBoundThreadScheduler(MachineCpu):
         self._allocate_rates_and_set_timer()
 
     def get_granted_fraction(self) -> float:
-        """Return the fraction of `demand_cores` that the threads are expected to get."""
+        """Return the fraction of their CPU demand that threads get when competing with requests."""
         if self._measured_fraction is None:
             return super().get_granted_fraction()
         return max(MIN_GRANTED_CPU_FRACTION, self._measured_fraction)

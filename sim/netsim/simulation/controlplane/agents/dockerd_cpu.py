@@ -104,16 +104,19 @@ class MachineCpu(FairShareResource):
         self.reallocate_rates()
 
     def on_load_sample(self) -> None:
-        """Adjust the speed of the running jobs to a new sample of the load."""
+        """Adjust the speed of running control plane jobs to the latest CPU usage of requests."""
         if self.get_granted_fraction() != self.granted_fraction:
             self.reallocate_rates()
 
     def get_granted_fraction(self) -> float:
-        """Return the fraction of `demand_cores` that the load leaves."""
+        """Return the fraction of their CPU demand that jobs get while competing with requests."""
         return self.get_load().get_granted_fraction(self.demand_cores, self.total_cores)
 
     def slow_jobs_for_cpu_contention(self, demand_cores: float) -> None:
-        """Slow down the jobs, which together ask for `demand_cores`, as much as the load does."""
+        """Slow down the control plane's jobs according to how much CPU request processing takes.
+
+        `demand_cores` is the number of cores that the jobs would use on an otherwise idle machine.
+        """
         self.demand_cores = demand_cores
         self.granted_fraction = self.get_granted_fraction()
         for job in self.jobs.values():
@@ -182,5 +185,5 @@ class DockerdCpu(MachineCpu):
             self._on_slowdown({})
 
     def get_time_to_rate_change_ps(self) -> float:
-        """Return the time until the number of unrelated threads may change."""
+        """Return the time (ps) until the number of unrelated threads on the CPU may change."""
         return math.inf if self.background is None else self.background.get_sample_interval_ps()

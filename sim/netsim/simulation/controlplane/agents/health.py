@@ -120,7 +120,7 @@ class HealthMonitor(SwarmComponent):
             container.health_check_process = self.env.process(self._run_failing_checks(container))
 
     def stop_monitoring(self, container: TaskContainer) -> None:
-        """Stop the checks of a container that is being stopped or whose dockerd has exited."""
+        """Stop the health checks of a container that is stopping or whose dockerd has exited."""
         if container.health_check_process is not None and container.health_check_process.is_alive:
             container.health_check_process.interrupt()
         container.health_check_process = None

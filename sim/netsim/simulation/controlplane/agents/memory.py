@@ -45,7 +45,11 @@ def select_oom_victims(
     *,
     under_load: bool = False,
 ) -> Iterator[tuple[ContainerMemoryAccountingEntry, Message]]:
-    """Yield the processes that the kernel kills at the given memory usage, each with the reason."""
+    """Yield the processes that the out-of-memory killer kills, each with the reason.
+
+    A process is killed if `usage_bytes` exceeds its container's limit, or if it is the largest on a
+    node that is out of memory. `under_load` affects only the wording of the reason.
+    """
     by_node: dict[int, list[ContainerMemoryAccountingEntry]] = defaultdict(list)
     for process, used_bytes in usage_bytes.items():
         limit_bytes = process.spec.resources.limits.memory or math.inf
@@ -110,12 +114,12 @@ class OomKiller(SwarmComponent):
         return process
 
     def remove_process(self, process: ContainerMemoryAccountingEntry | None) -> None:
-        """Free the memory of a process, unless it has already ended."""
+        """Stop counting a process's memory against its node. Does nothing if it is not tracked."""
         if process is not None and process in self._running_by_node[process.node]:
             self._running_by_node[process.node].remove(process)
 
     def watch_request_memory(self, plane: DataPlane) -> SimpyProcessGenerator:
-        """Kill the processes whose requests in progress use too much memory."""
+        """Check memory once per second, and kill containers whose open requests use too much."""
         while self.env.now_ps + MEMORY_SAMPLE_INTERVAL_PS < self.scenario.duration:
             yield self.env.next_sample(MEMORY_SAMPLE_INTERVAL_PS)
             if self._uses_memory_per_request and self.env.now_ps >= 0:

@@ -14,7 +14,9 @@ from netsim.simulation.environment import SimpyProcessGenerator
 
 
 class NodeCpus(SwarmComponent):
-    """The CPU models of all machines. Nodes on the same hypervisor share one machine.
+    """Models the CPU time that dockerd and CPU-bound containers get on each physical machine.
+
+    Nodes on the same hypervisor share one machine.
 
     `on_daemon_slow` is called when a busy dockerd starts to delay control messages.
 
@@ -82,7 +84,10 @@ class NodeCpus(SwarmComponent):
                 threads.on_load_sample()
 
     def draw_cpu_time_ps(self, node: int, purpose: str, mean_ps: int) -> int:
-        """Draw the CPU time of a dockerd operation, scaled by the speed of the node's CPU."""
+        """Draw the CPU time of a dockerd operation, scaled by the speed of the node's CPU.
+
+        `mean_ps` is the mean on the reference CPU. `purpose` names the random stream to draw from.
+        """
         name = self.underlay.names[node]
         scaled_ps = mean_ps / self.model.nodes[name].profile.speed
         return round(self.rng.lognormal(name, purpose, scaled_ps, self.constants.work_cv))

@@ -56,7 +56,7 @@ class ImagePulls(FairShareResource):
             ended.succeed(succeeded)
 
     def observe_load(self, monitor: LinkMonitor) -> None:
-        """Limit pulls to the bandwidth that the load leaves, from now on."""
+        """Limit image pulls to the bandwidth that application traffic leaves, from now on."""
         self._get_received_bps = monitor.get_received_bps
         monitor.on_rates_measured = self._on_rates_measured
 
@@ -81,7 +81,7 @@ class ImagePulls(FairShareResource):
         return max(link_bps - load_bps, self._get_guaranteed_bps(node))
 
     def allocate_rates(self) -> None:
-        """Divide the registry's bandwidth max-min fairly between the pulls."""
+        """Divide the registry's bandwidth fairly among the image downloads in progress."""
         counts = Counter(job.node for job in self.jobs.values())
         available_bps = self._available_bps = {n: self._get_available_bps(n) for n in counts}
         groups = [(float(count), float(available_bps[node])) for node, count in counts.items()]
@@ -98,7 +98,10 @@ class ImagePulls(FairShareResource):
             self._record_pull_rate(node, rates_bps[node])
 
     def _record_pull_rate(self, node: int, exact_bps: float) -> None:
-        """Record a node's pull rate as background traffic, ignoring small rates and changes."""
+        """Tell the data plane how much of a node's link its image downloads now use.
+
+        Very small rates and changes are not reported.
+        """
         threshold_bps = self._get_link_bps(node) * self.constants.min_link_fraction
         old_bps = self._reported_bps.get(node, 0)
         new_bps = round(exact_bps) if exact_bps >= threshold_bps else 0

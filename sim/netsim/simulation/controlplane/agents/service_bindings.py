@@ -56,7 +56,7 @@ class ServiceBindings(SwarmComponent):
         self._held_tasks = {key: tasks for key, tasks in self._held_tasks.items() if key[0] != node}
 
     def join_networks(self, task: StoredTask, node: int) -> SimpyProcessGenerator:
-        """Create the networks of a task that its node does not have yet."""
+        """Wait while dockerd sets up those of a task's overlay networks that its node lacks."""
         for network in self.traffic.join_networks(node, task.spec.networks):
             yield from self.cpus.run_dockerd_operation(
                 node, "network", self.context.engines[node].overlay_setup_cpu_ps
@@ -67,7 +67,7 @@ class ServiceBindings(SwarmComponent):
                 self._enqueue_service_binding(node, service, backends, 1)
 
     def leave_network(self, node: int, network: str) -> SimpyProcessGenerator:
-        """Remove a network from a node."""
+        """Wait while dockerd removes an overlay network from a node."""
         yield from self.cpus.run_dockerd_operation(
             node, "network", self.constants.network_removal_work_ps
         )

@@ -34,7 +34,7 @@ class EndpointAnnouncer(Protocol):
 
 @dataclass(eq=False, slots=True)
 class StandaloneContainer:
-    """A container outside any service.
+    """The state of a container that belongs to no Swarm service, as from `docker run`.
 
     Attributes:
         networks: The networks that the container is connected to.
@@ -168,7 +168,7 @@ class StandaloneContainers(SwarmComponent):
         ]
 
     def restart_containers_on_daemon_start(self, containers: list[StandaloneContainer]) -> None:
-        """Start containers without delay, as dockerd does when it starts."""
+        """Restart the given standalone containers without backoff, as dockerd does at startup."""
         for container in containers:
             self.env.process(self._start(container, 0))
 

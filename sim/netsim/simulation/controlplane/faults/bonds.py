@@ -15,7 +15,10 @@ from netsim.simulation.environment import SimpyProcessGenerator
 
 
 class BondDrivers(SwarmComponent):
-    """Tracks which links of each bond are down and which are in use. Links count from 1."""
+    """Models Linux NIC bonding: which links of each bonded NIC are down and which are in use.
+
+    The links of a bond are numbered from 1.
+    """
 
     def __init__(self, context: SwarmContext, on_topology_change: Callable[[], None]) -> None:
         super().__init__(context)

@@ -28,7 +28,7 @@ DEFAULT_DISK_SLOWDOWN = 10.0
 
 
 class FaultInjector(SwarmComponent):
-    """Runs one SimPy process for each fault of the scenario.
+    """Starts each of the scenario's faults at its time, and reverts it when it ends.
 
     Each public method but `start` is named after a fault's key in the scenario. It starts the
     fault, waits for its duration and reverts it. Faults that target nodes also receive the node
@@ -44,7 +44,7 @@ class FaultInjector(SwarmComponent):
             self.env.process(self._inject_after_timeout(fault))
 
     def start(self, fault: FaultSpec) -> None:
-        """Inject a fault that is not in the scenario. It may be due immediately."""
+        """Schedule an additional fault during a running simulation, for now or a later time."""
         self.context.faults.append(fault)
         is_due = fault.at == self.env.now_ps
         self.env.process(self._inject(fault) if is_due else self._inject_after_timeout(fault))
@@ -141,7 +141,10 @@ class FaultInjector(SwarmComponent):
         self.swarm.on_topology_change()
 
     def partition(self, fault: FaultSpec) -> SimpyProcessGenerator:
-        """Split the network. Nodes that the Raft quorum cannot reach count as failed."""
+        """Split the network into the fault's groups of nodes, for the duration of the fault.
+
+        Nodes that a majority of the managers cannot reach count as failed.
+        """
         underlay, raft = self.underlay, self.swarm.raft
         saved = underlay.partition_side.copy()
         underlay.partition([underlay.index[name] for name in group] for group in fault.target)
@@ -161,7 +164,7 @@ class FaultInjector(SwarmComponent):
         self.swarm.on_topology_change()
 
     def switch_down(self, fault: FaultSpec) -> SimpyProcessGenerator:
-        """Take down the leaf switch of a rack, or all switches."""
+        """Take down a rack's switch, or all switches if no rack is named, until the fault ends."""
         if rack := nodes_by_rack(self.model).get(str(fault.target)):
             yield from self.link_down(fault, [node.index for node in rack])
             return
@@ -261,7 +264,7 @@ class FaultInjector(SwarmComponent):
             raft.disk_faults.pop(node, None)
 
     def registry_down(self, fault: FaultSpec) -> SimpyProcessGenerator:
-        """Make all image pulls fail."""
+        """Make all image pulls fail until the fault ends, as if the registry were unreachable."""
         self._start_failover_record(fault.verb)
         self.swarm.agents.is_registry_up = False
         yield from self._wait_for_fault_end(fault)

@@ -17,7 +17,7 @@ from netsim.simulation.environment import SimpyProcessGenerator
 
 
 class OperationRunner(SwarmComponent):
-    """Runs one SimPy process for each operation of the scenario."""
+    """Runs each of the scenario's operator commands, such as scale or drain, at its time."""
 
     def __init__(self, swarm: SwarmCluster, power: NodePower) -> None:
         super().__init__(swarm.context)
@@ -27,7 +27,7 @@ class OperationRunner(SwarmComponent):
             self.env.process(self._run_after_timeout(operation))
 
     def start(self, operation: OperationSpec) -> None:
-        """Run an operation that is not in the scenario. It may be due immediately."""
+        """Schedule an additional operator command during a simulation, for now or a later time."""
         is_due = operation.at == self.env.now_ps
         self.env.process((self._run_operation if is_due else self._run_after_timeout)(operation))
 

@@ -10,7 +10,7 @@ from netsim.simulation.environment import SimpyProcessGenerator
 
 
 class NodePower(SwarmComponent):
-    """Stops and starts nodes and their daemons, and notifies the swarm's components in order."""
+    """Simulates power loss, boot, reboot and freezing of nodes, and restarts of their dockerd."""
 
     def __init__(self, swarm: SwarmCluster) -> None:
         super().__init__(swarm.context)

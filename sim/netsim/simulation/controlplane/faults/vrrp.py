@@ -25,7 +25,7 @@ NEVER_PS = 1 << 62
 
 @dataclass(frozen=True, slots=True)
 class VrrpConstants:
-    """The values in `data/keepalived.yaml` that a scenario cannot change."""
+    """Fixed VRRP and ARP parameters of keepalived and Linux, which a scenario cannot change."""
 
     adverts_missed: int
     skew_steps: int
@@ -95,8 +95,7 @@ class VrrpInstance:
 
     Attributes:
         advert_or_master_down_timer_expiry_ps: When a master sends its next advertisement, or a
-            backup takes
-            over.
+            backup takes over.
         repeat_gratuitous_arp_at_ps: When a new master repeats its gratuitous ARP.
         preempt_at_ps: When `preempt_delay` ends, if it has begun.
     """
@@ -111,7 +110,7 @@ class VrrpInstance:
 
     @property
     def priority(self) -> int:
-        """The effective priority, including the weights of the track scripts."""
+        """The node's VRRP priority: its base priority adjusted by its health check scripts."""
         if self.base_priority == VRRP_OWNER_PRIORITY:
             return VRRP_OWNER_PRIORITY
         limits = load_vrrp_constants()
@@ -131,7 +130,7 @@ class VrrpInstance:
         return self.priority, self.node
 
     def deactivate(self, state: VrrpState) -> None:
-        """Enter the state OFF or FAULT, and cancel all timers."""
+        """Take this node out of the VRRP election by entering OFF or FAULT, and stop its timers."""
         self.state, self.advert_or_master_down_timer_expiry_ps, self.repeat_gratuitous_arp_at_ps = (
             state,
             NEVER_PS,
@@ -140,7 +139,7 @@ class VrrpInstance:
 
 
 class VrrpGroup(SwarmComponent):
-    """The VRRP instances of all ingress nodes, and the ARP cache of the upstream router.
+    """Simulates keepalived (VRRP), which moves one virtual IP between the ingress nodes.
 
     `on_vip_moved` receives the previous and the new value of `holder`.
 
@@ -190,7 +189,7 @@ class VrrpGroup(SwarmComponent):
         return self.env.now_ps + round(self._generator.random() * interval_ps)
 
     def reevaluate_instances(self) -> None:
-        """Re-evaluate all instances after a change of power, links, daemons or the Raft leader."""
+        """Update each node's keepalived state after a change of power, links, dockerd or leader."""
         self._fast_forward_timers()
         self._stopped_nodes = {node for node in self._stopped_nodes if self.underlay.powered[node]}
         for instance in self.instances:
@@ -363,7 +362,7 @@ class VrrpGroup(SwarmComponent):
         return leader == node or self.underlay.can_connect(node, leader)
 
     def _multicast_advertisement(self, sender: VrrpInstance, priority: int) -> None:
-        """Multicast an advertisement. Priority 0 announces that the master is stepping down."""
+        """Send a VRRP advertisement to all other nodes. Priority 0 means the master steps down."""
         for receiver in self.instances:
             is_listening = receiver is not sender and receiver.state >= VrrpState.BACKUP
             if is_listening and self.underlay.can_deliver(sender.node, receiver.node):

@@ -35,7 +35,10 @@ class NetworkAttachments:
         self.is_lossless = bool(self.keeps_entries.all())
 
     def forget_member_attachments_and_entries(self, observers: Int64Array, member: int) -> None:
-        """Make the observer nodes forget a dead member's network attachments and entries."""
+        """Make the nodes in `observers` forget a dead node's networks and NetworkDB entries.
+
+        Observers whose Docker version keeps the entries of dead nodes are not affected.
+        """
         if not self.is_lossless:
             self.members.get_beliefs_about_members(member)["has_forgotten_attachments"][
                 observers[~self.keeps_entries[observers]]

@@ -42,7 +42,7 @@ class BackendTable(NamedTuple):
 
 
 class EndpointEntry(NamedTuple):
-    """The latest version of a standalone container's DNS record or FDB entry."""
+    """A gossiped change to a standalone container's DNS record or VXLAN forwarding (FDB) entry."""
 
     kind: CommandKind
     container: str
@@ -202,7 +202,10 @@ class PerNodeLoadBalancerBackends(SwarmComponent):
         )
 
     def _apply_endpoint_entry(self, entry: EndpointEntry, nodes: Int64Array) -> None:
-        """Send the command for a DNS record or FDB entry to those nodes that do not have it yet."""
+        """Tell the data plane to apply a container's DNS or VXLAN forwarding entry on some nodes.
+
+        Nodes that have already applied the entry are skipped.
+        """
         nodes = nodes[entry.is_pending_on_node[nodes]]
         entry.is_pending_on_node[nodes] = False
         if len(nodes):
@@ -272,7 +275,7 @@ class PerNodeLoadBalancerBackends(SwarmComponent):
                     callback(node, task)
 
     def _is_added_on_all(self, entry_id: int, nodes: Int64Array) -> bool:
-        """Return whether an entry adds a backend that all of the given nodes already have."""
+        """Return whether a NetworkDB entry adds a backend that all given nodes already have."""
         is_addition = self._latest_entry_kinds.get(entry_id) == CommandKind.BACKEND_ADD
         return is_addition and not self._table.is_missing_on_node[entry_id, nodes].any()
 
@@ -334,11 +337,11 @@ class PerNodeLoadBalancerBackends(SwarmComponent):
                 )
 
     def withhold_backend_from_node(self, node: int, task: StoredTask) -> None:
-        """Keep a node from using a backend until `release_withheld_backend` is called."""
+        """Remove a task from one node's load balancer until `release_withheld_backend`."""
         self._change_backend_without_gossip(CommandKind.BACKEND_REMOVE, task, node)
 
     def release_withheld_backend(self, node: int, task: StoredTask) -> None:
-        """Let a node use a backend that was held back, if the task is still serving."""
+        """Add a task to a node's load balancer after it was held back, if it is still serving."""
         if self._table.is_missing_on_node[task.id, node] and self._is_serving(task):
             self._change_backend_without_gossip(CommandKind.BACKEND_ADD, task, node)
 
@@ -370,14 +373,19 @@ class PerNodeLoadBalancerBackends(SwarmComponent):
         self._report_change(kind, task.id, changed)
 
     def _report_change(self, kind: CommandKind, task_id: int, nodes: Int64Array) -> None:
-        """Queue a change for `on_backend_change`, if there is any such callback."""
+        """Note that the given nodes have added, drained or removed a backend, to report it later.
+
+        The `on_backend_change` callbacks receive all changes at the end of the current instant.
+        """
         if self.on_backend_change and len(nodes):
             if not self._unreported_changes:
                 self.env.call_later(0, self._flush_changes, AFTER_OTHER_EVENTS)
             self._unreported_changes.append((kind, task_id, nodes))
 
     def _flush_changes(self) -> None:
-        """Report the changes of the current instant, merging those of the same kind and task.
+        """Pass the queued backend changes to the `on_backend_change` callbacks.
+
+        Changes of the same kind and task are merged into one call.
 
         The order in which backends are added affects IPVS. Changes that reach a node at the same
         time apply in the order in which their entries were written.

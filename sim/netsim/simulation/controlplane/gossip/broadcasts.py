@@ -196,14 +196,14 @@ def fill_packet_from_broadcast_queue(queues, node):
 
 
 def count_sent_packet(queues, node, header_bytes, message_count):
-    """Add a packet to the traffic that a node has sent."""
+    """Add the size of a gossip packet with `message_count` messages to a node's sent traffic."""
     bits = BITS_PER_BYTE * (header_bytes + message_count * queues.counters.message_bytes)
     queues.sent_bits[node] += bits
     queues.sent_bits[-1] += bits
 
 
 def add_delayed_message(queues, arrival_ps, receiver, message, version):
-    """Store a message that arrives in a later step, and return its `DelayedMessage` record."""
+    """Store a gossip message until it arrives in a later time step, and return its record."""
     delayed = queues.delayed_messages[queues.counters.delayed_message_count]
     queues.counters.delayed_message_count += 1
     delayed.arrival_ps, delayed.receiver = arrival_ps, receiver

@@ -27,7 +27,7 @@ def draw_integer_below(rng, stop):
 
 
 def draw_datagram_delivery_success(links, rng, src, dst):
-    """Draw whether a datagram from one daemon reaches another."""
+    """Decide at random whether a UDP packet from node `src` reaches dockerd on node `dst`."""
     if not can_reach_daemon(links, src, dst):
         return False
     probability = get_delivery_probability(links, src, dst)

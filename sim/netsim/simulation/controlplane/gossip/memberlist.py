@@ -65,7 +65,7 @@ def gossip_to_peers(state, node, now_ps):
 
 
 def deliver_delayed_messages(state, now_ps):
-    """Deliver the messages whose delay has passed, if their receiver is live."""
+    """Deliver the in-flight membership messages that arrive by `now_ps` at running nodes."""
     for index in range(state.queues.counters.delayed_message_count):
         sent = state.queues.delayed_messages[index]
         if sent.arrival_ps <= now_ps and state.links.live[sent.receiver]:
@@ -270,7 +270,7 @@ class Memberlist(SwarmComponent):
             due_ps -= np.minimum(0, (due_ps - self.env.now_ps) // interval_ps) * interval_ps
 
     def drop_messages_and_connections(self) -> None:
-        """Drop all queued messages and connection attempts."""
+        """Discard all nodes' queued gossip messages and pending state exchange connections."""
         self._clear_queues(slice(None))
         self.nodes["reconnect"]["next_stage_at_ps"] = self.nodes["push_pull"][
             "next_stage_at_ps"

@@ -136,7 +136,7 @@ def run_networkdb_step(table, members, due_nodes, now_ps):
 
 @entry_point
 def remove_message_from_all_nodes(table, message):
-    """Remove a message from all nodes, so that its index can be reused."""
+    """Erase a NetworkDB update from every node's gossip queue, so that its index can be reused."""
     table.updates[message].owner_node, table.updates[message].version = NO_NODE, 0
     for node in range(len(table.is_received_by_node)):
         table.is_received_by_node[node, message] = False
@@ -167,7 +167,10 @@ def has_undelivered_updates(table, members, nodes):
 
 @entry_point
 def pick_sync_peer(table, members, node):
-    """Return a random peer for a node's bulk sync, or `NO_NODE`."""
+    """Pick a random peer with which a node exchanges all of its NetworkDB entries (bulk sync).
+
+    Returns `NO_NODE` if the node has no peer.
+    """
     return views.pick_random_member(
         members, table.queues.rng, node, PICK_FROM_NETWORKDB_PEERS, 0, 0
     )
@@ -387,7 +390,9 @@ class NetworkDB(SwarmComponent):
                 self.env.call_later(self.constants.gossip_interval_ps, relay)
 
     def _relay_recovered_entries(self, source: int, owners: list[int]) -> None:
-        """Pass the entries that `source` has recovered on to all reachable nodes that lack them.
+        """Pass the NetworkDB entries that node `source` has recovered on to nodes that lack them.
+
+        `owners` are the nodes that wrote the entries.
 
         In reality this takes a few gossip intervals. The model does it in one.
         """

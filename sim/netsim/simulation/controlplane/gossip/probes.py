@@ -208,7 +208,10 @@ def send_indirect_pings(state, node, now_ps):
 
 
 def try_tcp_ping(state, node, now_ps):
-    """Draw whether a TCP handshake and a ping both complete before the probe's deadline."""
+    """Decide at random whether a node's fallback ping over TCP reaches the member it is probing.
+
+    The TCP handshake and the ping must both complete before the probe's deadline.
+    """
     probe, links = state.nodes[node].probe, state.links
     target = probe.target
     if (

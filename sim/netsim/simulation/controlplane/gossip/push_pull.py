@@ -52,14 +52,16 @@ def start_due_state_exchanges(state, node, now_ps):
 
 
 def dial_peer(connection, peer, now_ps, deadline_ps):
-    """Start connecting to a peer, unless the peer is `NO_NODE`."""
+    """Start a TCP connection for exchanging membership state, unless `peer` is `NO_NODE`."""
     if peer != NO_NODE:
         connection.peer, connection.stage, connection.backoff_ps = peer, STAGE_DIALING, 0
         connection.next_stage_at_ps, connection.deadline_ps = now_ps, deadline_ps
 
 
 def run_next_state_exchange_stage(state, node, connection, is_reconnect, now_ps):
-    """Advance a TCP state exchange by one stage: dialing, streaming state or announcing a join.
+    """Advance a TCP exchange of membership state to its next stage: dial, stream or announce.
+
+    `is_reconnect` is true if the node is contacting a peer that it considered dead.
 
     The state is exchanged two round trips after the SYN.
     """

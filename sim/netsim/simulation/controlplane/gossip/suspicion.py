@@ -41,7 +41,10 @@ LAST_TWO_ACCUSERS_MASK = (1 << 2 * BITS_PER_ACCUSER_ID) - 1
 def compute_suspicion_timeout_range_ps(
     multiplier: int, max_multiplier: int, member_count: int, probe_interval_ps: int
 ) -> tuple[int, int]:
-    """Return the shortest and the longest suspicion timeout (util.go, suspicionTimeout)."""
+    """Return the shortest and longest time before memberlist declares a suspected node dead.
+
+    The formula is that of suspicionTimeout in memberlist's util.go.
+    """
     min_ps = round(multiplier * max(1.0, math.log10(max(1, member_count))) * probe_interval_ps)
     return min_ps, min_ps * max_multiplier
 
@@ -213,7 +216,10 @@ def send_member_state_message(state, sender, receiver, slot, delay_ps, now_ps):
 
 
 def send_packet(state, sender, receiver, header_bytes, delay_ps, now_ps):
-    """Send a packet of queued messages. It is lost if `delay_ps` is `NEVER_PS`."""
+    """Send a gossip packet with the sender's queued membership messages to another node.
+
+    The packet arrives after `delay_ps`, or is lost if that is `NEVER_PS`.
+    """
     size = fill_packet_from_broadcast_queue(state.queues, sender)
     if size > 0:
         count_sent_packet(state.queues, sender, header_bytes, size)
@@ -229,7 +235,7 @@ def send_packet(state, sender, receiver, header_bytes, delay_ps, now_ps):
 
 
 def expire_suspicions(state, node, now_ps):
-    """Declare dead the members whose suspicion timeout has passed on a node."""
+    """Make a node declare dead each member that it has suspected for longer than the timeout."""
     local = state.nodes[node]
     local.next_suspicion_expiry_ps = NEVER_PS
     for slot in range(1, state.queues.counters.message_count):

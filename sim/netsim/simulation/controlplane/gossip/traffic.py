@@ -25,7 +25,7 @@ from netsim.simulation.environment import SimpyProcessGenerator
 def build_idle_gossip_commands(
     model: Model, transmitters: ParallelLinkGroups, at_ps: int
 ) -> Iterator[DataPlaneCommand]:
-    """Yield the commands that set the gossip traffic of a swarm in which nothing changes."""
+    """Yield the data plane commands that put an idle swarm's gossip traffic on each link."""
     node_bps = steady_gossip_bps(model, load_swarm_constants())
     group_bps = np.rint(transmitters.compute_traffic_bps_by_link_group(node_bps, node_bps)).astype(
         np.int64

@@ -63,7 +63,7 @@ class ProbeState(Row, line=False):
 
 
 class StateExchangeConnection(Row, line=False):
-    """A node's periodic TCP connection for exchanging state with a peer."""
+    """The state of a node's periodic TCP connection for exchanging its member list with a peer."""
 
     next_start_ps: int
     next_stage_at_ps: int  # When the current connection advances; `NEVER_PS` if there is none.
@@ -154,6 +154,8 @@ def is_networkdb_peer(state, node, member):
 
 def can_pick_member(state, node, member, member_set, picked_count, now_ps):
     """Return whether a node may pick a member as a peer for gossip or an indirect ping.
+
+    The members picked so far are the first `picked_count` in `state.randomly_picked_members`.
 
     The member must be in `member_set`, a `PICK_FROM_*` constant, and must not be picked already.
     """

@@ -153,17 +153,27 @@ class KvCluster(SwarmCluster):
         self.watches.end_watches_of_disconnected_hosts()
 
     def on_member_dead(self, observers: Int64Array, member: int) -> None:
-        """Do nothing, because hosts keep the entries of a member that Serf declares dead."""
+        """Ignore that nodes have declared the node `member` dead.
+
+        Without swarm mode, hosts keep their DNS and forwarding entries for a dead node's
+        containers.
+        """
 
     def can_force_disconnect(self) -> bool:
-        """Return whether any host reaches the store to run `docker network disconnect -f`."""
+        """Return whether any host can reach the key-value store to force a network disconnect.
+
+        This is what `docker network disconnect -f` needs for a container on a dead host.
+        """
         hosts = set(range(len(self.underlay.names))) - self.context.kv_nodes
         return any(self.sessions.is_connected(node) for node in hosts)
 
     def set_network_attachment(
         self, container: str, network: str, *, attached: bool
     ) -> SimpyProcessGenerator:
-        """Connect or disconnect a container. The operation fails if the store cannot commit it."""
+        """Run `docker network connect` (if `attached`) or `disconnect` for a container.
+
+        The operation fails if the key-value store cannot commit it in time.
+        """
         node, env, kv = self.model.tasks[container].node.index, self.env, self.kv_constants
         verb = "connect" if attached else "disconnect"
         record = self.failovers.add_record(
@@ -231,7 +241,10 @@ class KvCluster(SwarmCluster):
         return self._get_endpoint_id(container, f"{network} by Serf")
 
     def announce_endpoint(self, container: str, network: str, *, attached: bool) -> None:
-        """Publish a container's name through the store, and its address through Serf."""
+        """Tell all hosts that a container has joined a network (if `attached`) or left it.
+
+        The container's name spreads through the key-value store, and its address by Serf gossip.
+        """
         node = self.model.tasks[container].node.index
         name_id = self._get_endpoint_id(container, network)
         self.views.record_endpoint_change(container, network, node, name_id, attached=attached)

@@ -49,6 +49,6 @@ class KvStoreConstants:
 
 @cache
 def load_kv_constants(kind: str) -> KvStoreConstants:
-    """Return the constants of "consul", "etcd" or "zookeeper"."""
+    """Return the timing parameters of a key-value store: "consul", "etcd" or "zookeeper"."""
     data = load_data_table("kv.yaml")
     return KvStoreConstants(**extract_data_table_values({**data[kind], **data["serf"]}))

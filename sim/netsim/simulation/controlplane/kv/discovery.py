@@ -18,7 +18,7 @@ PINGS_PER_SESSION_TIMEOUT = 3
 
 
 class KvDiscovery(SwarmComponent):
-    """Tracks which hosts are alive through the expiring keys that they refresh in the store."""
+    """Tracks which hosts are alive by the expiring keys that they refresh in a key-value store."""
 
     def __init__(
         self,
@@ -52,7 +52,7 @@ class KvDiscovery(SwarmComponent):
             self.env.process(self._expire_node_registration_after_ttl(node))
 
     def on_daemon_start(self, node: int) -> None:
-        """Register a host at once when its dockerd starts."""
+        """Register a host in the key-value store as soon as its dockerd starts."""
         if node in self._epochs:
             self._epochs[node] += 1
             self.env.process(
@@ -60,12 +60,12 @@ class KvDiscovery(SwarmComponent):
             )
 
     def on_daemon_stop(self, node: int) -> None:
-        """Stop refreshing a host's key, which stays until it expires."""
+        """Stop refreshing a host's registration in the key-value store, so that it expires."""
         if node in self._epochs:
             self._epochs[node] += 1
 
     def on_daemon_resume(self, node: int) -> None:
-        """Refresh a host's key immediately when its frozen virtual machine runs again."""
+        """Refresh a host's key-value store registration when its frozen virtual machine resumes."""
         self.on_daemon_start(node)
 
     def get_path_to_leader(self, node: int) -> tuple[int, ...]:
@@ -77,7 +77,7 @@ class KvDiscovery(SwarmComponent):
         return () if leader is None else (node, leader)
 
     def is_connected(self, node: int) -> bool:
-        """Return whether a host's writes reach a store that can commit them."""
+        """Return whether a host can reach a key-value store leader that has a quorum."""
         leader = self.raft.leader_with_quorum
         return leader is not None and self.underlay.can_connect(node, leader)
 

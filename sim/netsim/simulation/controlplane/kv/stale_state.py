@@ -46,7 +46,10 @@ class OverlayAddresses(SwarmComponent):
         owners[offset] = container
 
     def release(self, container: str, network: str) -> None:
-        """Free a container's address, if it has one."""
+        """Free a container's IP address on an overlay network, if it has one.
+
+        If the container's host is down, the other hosts keep an outdated route to the address.
+        """
         offset = self._find_address_offset(container, network)
         if offset is None:
             return
@@ -93,7 +96,10 @@ class KvStoreWatchConnections(SwarmComponent):
         self._resumed_events: dict[int, simpy.Event] = {}  # For the nodes whose watch has ended.
 
     def end_watches_of_disconnected_hosts(self) -> None:
-        """End the watch of each live host that reaches no member of the store."""
+        """Cancel the update subscription of each host that cannot reach the key-value store.
+
+        Each such host then tries periodically to subscribe again.
+        """
         underlay, members = self.underlay, self.context.kv_nodes
         for node in set(range(len(underlay.names))) - members - set(self._resumed_events):
             if underlay.is_daemon_active_in_swarm(node) and not any(
@@ -109,6 +115,6 @@ class KvStoreWatchConnections(SwarmComponent):
         self._resumed_events.pop(node).succeed()
 
     def wait_until_watching(self, node: int) -> SimpyProcessGenerator:
-        """Wait until a host's watch is running."""
+        """Wait until a host is subscribed to updates from the key-value store."""
         while node in self._resumed_events:
             yield self._resumed_events[node]

@@ -61,7 +61,10 @@ class AddressAllocator(SwarmComponent):
             )
 
     def adopt_initial_tasks(self, tasks: Sequence[StoredTask], names: Iterable[str]) -> None:
-        """Register the addresses that the model gave to the initial tasks of one service."""
+        """Record the IP addresses of a service's tasks that run when the simulation starts.
+
+        `names` are the tasks' names in the network model, which has assigned the addresses.
+        """
         networks = self._get_networks(tasks[0])
         swarm_scoped = [network.name for network in networks if network.driver.scope == "swarm"]
         local = [network for network in networks if network.driver.scope != "swarm"]
@@ -107,7 +110,10 @@ class AddressAllocator(SwarmComponent):
             self._update_load_balancer_address(key)
 
     def is_load_balancer_awaiting_address(self, task: StoredTask) -> bool:
-        """Return whether a load balancer that the task needs is still waiting for an address."""
+        """Return whether a task is blocked because its node's load balancer has no IP address.
+
+        A node needs one address for its load balancer on each overlay network that it uses.
+        """
         return any(key in self._waiting_balancers for key in self._list_load_balancer_keys(task))
 
     def release(self, task: StoredTask) -> list[StoredTask]:
@@ -164,7 +170,7 @@ class AddressAllocator(SwarmComponent):
         return True
 
     def release_node_local_addresses(self, task: StoredTask) -> None:
-        """Free the local addresses of a container whose sandbox has been removed."""
+        """Free a removed container's IP addresses on node-local networks, such as bridges."""
         for key, address in self.local_addresses.pop(task, {}).items():
             self._get_pool(*key).release(address)
 

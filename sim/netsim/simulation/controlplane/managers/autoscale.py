@@ -53,7 +53,7 @@ class Autoscaler(SwarmComponent):
         self.decisions: list[ScalingDecision] = []
 
     def observe_load(self, plane: DataPlane) -> None:
-        """Start one process for each service that has a rule."""
+        """Start autoscaling each service that has an `autoscale` rule, using data plane metrics."""
         for name, spec in sorted(self.scenario.services.items()):
             if spec.autoscale is not None:
                 self.env.process(self._follow_rule(plane, name, spec.autoscale))

@@ -188,7 +188,7 @@ class Dispatcher(SwarmComponent):
         )
 
     def _send_heartbeats(self, session: AgentSession, wait_ps: int) -> SimpyProcessGenerator:
-        """Send heartbeats until one times out, and then reconnect."""
+        """Send an agent's periodic heartbeats, starting after `wait_ps`. Reconnect if one fails."""
         epoch, unreachable_since_ps = session.connection_generation, None
         while True:
             yield self.env.timeout_ps(wait_ps)
@@ -249,7 +249,10 @@ class Dispatcher(SwarmComponent):
     def _establish_session_with_backoff(
         self, session: AgentSession, epoch: int
     ) -> SimpyProcessGenerator:
-        """Try to establish a session, with exponential backoff, until one attempt succeeds."""
+        """Connect an agent to a manager, retrying with exponential backoff until it succeeds.
+
+        The attempts stop if the session's `connection_generation` no longer equals `epoch`.
+        """
         node, constants = session.node, self.constants
         while self._is_session_current(session, epoch):
             pause_ps = self.rng.uniform(
@@ -308,7 +311,7 @@ class Dispatcher(SwarmComponent):
             return
 
     def _is_registration_rate_limited(self, session: AgentSession) -> bool:
-        """Return whether the node has registered too often recently."""
+        """Return whether an agent is rejected because it has registered too often recently."""
         since_ps = self.env.now_ps - self.constants.registration_window_ps
         session.registration_times_ps = [t for t in session.registration_times_ps if t > since_ps]
         return len(session.registration_times_ps) >= self.constants.registrations_per_window

@@ -28,7 +28,7 @@ def draw_first_leader(rng: SwarmRandomStreams, members: Sequence[ItemT]) -> Item
 
 
 class RaftPeer:
-    """The Raft state of one manager.
+    """One manager's state in the Raft consensus protocol: its role, term, vote and timers.
 
     Attributes:
         leader: The node that this peer believes to be the leader.
@@ -66,7 +66,10 @@ class RaftPeer:
         self.elapsed_ticks, self.timeout_ticks = 0, minimum + jitter
 
     def change_role(self, role: str, term: int, leader: int | None) -> None:
-        """Become a follower, candidate or leader. A new term clears the peer's vote."""
+        """Make this manager a Raft follower, candidate or leader in the given term.
+
+        `leader` is the node that it now considers the leader. A new term clears its vote.
+        """
         group, was_leader = self.group, self.role == ROLE_LEADER
         if term != self.term:
             self.voted_for = None
@@ -139,7 +142,7 @@ class RaftGroup(SwarmComponent):
         self.peers[leader].change_role(ROLE_LEADER, 1, leader)
 
     def add_member(self, node: int) -> None:
-        """Add a node as a follower whose log is up to date."""
+        """Add a node to the Raft cluster of managers, as a follower whose log is up to date."""
         peer = RaftPeer(self, node)
         if (leader := self.leader_with_quorum) is not None:
             peer.leader = leader
@@ -148,7 +151,7 @@ class RaftGroup(SwarmComponent):
         self.env.process(self._run_ticker(peer))
 
     def remove_member(self, node: int) -> None:
-        """Remove a demoted manager from the group."""
+        """Remove a demoted manager from the Raft cluster."""
         self._revoke_leadership(self.peers.pop(node))
 
     @property
@@ -158,7 +161,7 @@ class RaftGroup(SwarmComponent):
 
     @property
     def leader(self) -> int | None:
-        """The running leader with the highest term, even if it has lost its quorum."""
+        """The node index of the newest running Raft leader, even without a quorum; None if none."""
         newest = None
         for peer in self.self_declared_leaders:
             if (newest is None or peer.term > newest.term) and self.transport.is_running(peer.node):
@@ -174,7 +177,7 @@ class RaftGroup(SwarmComponent):
         return leader if len(self._list_replicating_members(leader)) >= self.quorum_size else None
 
     def _list_replicating_members(self, leader: int) -> list[int]:
-        """Return the members, including the leader, that can store a new entry now."""
+        """Return the managers, including the leader, that can store a new Raft log entry now."""
         return [
             node
             for node in self.peers
@@ -186,11 +189,11 @@ class RaftGroup(SwarmComponent):
         return self.peers[node].leader if node in self.peers else None
 
     def count_connected_peers(self, node: int) -> int:
-        """Count the members, including the node itself, that a node has a network path to."""
+        """Return how many managers a node can reach over the network, including itself."""
         return sum(self.underlay.can_connect(node, peer) for peer in self.peers)
 
     def find_best_connected_peer(self) -> int | None:
-        """Return the live member that reaches the most members, or None if all are down."""
+        """Return the running manager that can reach the most managers, or None if all are down."""
         live = filter(self.underlay.is_daemon_active_in_swarm, self.peers)
         return max(live, key=self.count_connected_peers, default=None)
 
@@ -202,7 +205,7 @@ class RaftGroup(SwarmComponent):
         return self.underlay.find_reachable_nodes(self.find_best_connected_peer())
 
     def announce_election(self, peer: RaftPeer) -> None:
-        """Tell the `on_leader_change` callbacks that `peer` has been elected leader."""
+        """Notify the leader change callbacks that the manager `peer` has won a Raft election."""
         winner = self.leader_by_term.setdefault(peer.term, peer.node)
         assert winner == peer.node, f"term {peer.term} has two leaders"
         for callback in self.on_leader_change:
@@ -276,7 +279,10 @@ class RaftGroup(SwarmComponent):
         return round(fsync_ps * slowdown) + delay_ps
 
     def _send_raft_message(self, src: int, dst: int, handle: Callable[[RaftPeer], None]) -> None:
-        """Send a Raft message, which `handle` processes if the receiver is still a member."""
+        """Send a Raft message from manager `src` to manager `dst`.
+
+        On arrival, `handle` is called with the receiver's Raft state, unless it has been demoted.
+        """
         self.transport.send(
             src, dst, lambda: handle(self.peers[dst]) if dst in self.peers else None
         )

@@ -14,7 +14,9 @@ from netsim.simulation.environment import SimpyProcessGenerator
 
 
 class TaskScheduler(SwarmComponent):
-    """Assigns tasks to nodes, and calls `on_scheduled` for each.
+    """Models SwarmKit's scheduler, which assigns pending tasks to nodes.
+
+    It calls `on_scheduled` with each task that it has assigned.
 
     `netsim.network.model.ranking` has the filters and the ranking of nodes.
 

@@ -14,7 +14,7 @@ from netsim.simulation.controlplane.context import SwarmComponent, SwarmContext
 
 
 class RaftSnapshots(SwarmComponent):
-    """Takes snapshots and sends them to managers that have fallen behind.
+    """Models Raft log snapshots, which managers that have fallen far behind must download.
 
     Attributes:
         log_index: The number of entries committed since the simulation started.
@@ -30,7 +30,7 @@ class RaftSnapshots(SwarmComponent):
         self._log_index_at_stop: dict[int, int] = {}
 
     def on_entry_committed(self) -> None:
-        """Count a log entry, and take a snapshot if one is due."""
+        """Count a committed Raft log entry, and take a snapshot of the store if one is due."""
         self.log_index += 1
         settings = self.scenario.swarm
         is_due = self.log_index - self.snapshot_index >= settings.snapshot_interval

@@ -134,7 +134,7 @@ class StoredService:
 
     @property
     def job_concurrency(self) -> int:
-        """The number of tasks that a job should be running now."""
+        """The number of tasks that this service should be running now, if it is a Swarm job."""
         if self.spec.is_global:
             return len(self.job.active_tasks)
         remaining = self.replicas - self.job.completed_task_count
@@ -183,7 +183,7 @@ class StoredNode:
 
     @property
     def is_down_or_drained(self) -> bool:
-        """Whether the node's tasks must be replaced (orchestrator/task.go, InvalidNode)."""
+        """Whether the node is down or drained, so that its tasks must move to other nodes."""
         return self.state == "down" or self.availability == "drain"
 
 

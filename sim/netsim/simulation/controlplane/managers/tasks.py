@@ -129,7 +129,10 @@ class TaskLifecycle(SwarmComponent):
         self.env.call_later(self.constants.assignment_batch_ps + network_ps, deliver)
 
     def report_status(self, task: StoredTask, state: TaskState, node: int) -> SimpyProcessGenerator:
-        """Send an agent's status update to the dispatcher, and apply it once it is committed."""
+        """Report from the agent on `node` to the managers that a task has reached a new state.
+
+        The report waits until the agent is connected, and takes effect after a Raft commit.
+        """
         if task.state >= state:
             return
         while not self.sessions.is_connected(node):
@@ -144,7 +147,10 @@ class TaskLifecycle(SwarmComponent):
         self.set_observed_state(task, state)
 
     def set_observed_state(self, task: StoredTask, state: TaskState) -> None:
-        """Apply a committed status update. Updates that do not advance the state are ignored."""
+        """Set a task's state in the managers' store, and react if the task has started or ended.
+
+        A state that is not later than the current one is ignored.
+        """
         if state <= task.state:
             return
         task.state = state

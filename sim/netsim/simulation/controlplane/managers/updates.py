@@ -22,7 +22,7 @@ MONITOR_POLL_INTERVAL_PS = 5 * TASK_POLL_INTERVAL_PS
 
 
 class ServiceUpdater(SwarmComponent):
-    """Runs the updates of all services. A new update of a service cancels the one in progress."""
+    """Runs rolling updates and rollbacks of services. A new update cancels the one in progress."""
 
     def __init__(
         self,
