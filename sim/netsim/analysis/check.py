@@ -60,7 +60,7 @@ class CheckData(AnalysisModel):
 
     @property
     def exceeded(self) -> list[Limit]:
-        """The hard limits that are exceeded, unless their findings are ignored."""
+        """The hard limits, such as a subnet's size, that are exceeded and not ignored."""
         reported = {finding.detail for finding in self.findings}
         return [
             limit
@@ -78,7 +78,10 @@ def check(
     scenario: Scenario | str | os.PathLike[str],
     overrides: Mapping[str, object] | Overrides | None = None,
 ) -> CheckData:
-    """Validate a scenario and count its limits. `netsim.check` documents the arguments."""
+    """Validate a scenario and compare it with capacity limits, such as subnet sizes.
+
+    `netsim.check` documents the arguments.
+    """
     try:
         if not isinstance(scenario, Scenario):
             scenario = load(scenario, overrides)

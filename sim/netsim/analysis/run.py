@@ -217,7 +217,11 @@ def run(
 
 
 def summarize_single_run(model: Model, record: RunRecord, engine: str, wall_s: float) -> ResultData:
-    """Build the result of a run that cannot be repeated, and therefore gets no further trials."""
+    """Build the result of a single run, without the capacity search and recommendations.
+
+    Those need further simulations, which a run driven by user code does not allow. `engine` is the
+    name of the simulation engine, and `wall_s` the real time that the run took.
+    """
     result = build_result(model, [record], engine, wall_s)
     completed = CompletedSimulation(model.scenario, model, [record], engine)
     summary = build_capacity_and_advice_summary(completed, "none", lambda: False)

@@ -24,7 +24,7 @@ class CheckReport(analysis.CheckData, JsonDocument):
 
     @property
     def frame(self) -> pd.DataFrame:
-        """A table with one row per limit, worst first."""
+        """A table of the capacity checks, such as subnet size or conntrack entries, worst first."""
         import pandas as pd
 
         return pd.DataFrame(

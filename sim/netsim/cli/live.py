@@ -71,7 +71,10 @@ LogFormatOption = Annotated[
 
 @dataclass(frozen=True)
 class TrafficSource:
-    """The values of `--requests`, `--log-format` and `--prometheus`."""
+    """Where to read real request data from: a log or load test file, or a Prometheus counter.
+
+    The fields are the values of `--requests`, `--log-format` and `--prometheus`.
+    """
 
     requests: Path | None
     log_format: str | None

@@ -189,7 +189,7 @@ def parse_overrides(
 
 
 def parse_load(text: str | None) -> tuple[float, float | None]:
-    """Parse `--load` to a factor and a rate in req/s. The factor of a rate is 1.
+    """Parse `--load` to (factor, req/s): `3x` is `(3, None)`, and `120/s` is `(1, 120)`.
 
     Raises:
         UsageError: The value is neither a factor nor a rate, or is zero.

@@ -29,7 +29,7 @@ _VALUE_PATTERN = r"""["']?([^\s"';]+)"""
 
 @dataclass(slots=True)
 class ProgramOptions:
-    """The options that a container's settings give its program.
+    """The options, such as a worker count, found in a container's command, variables and files.
 
     Attributes:
         values: The value of each option that is set.
@@ -55,7 +55,10 @@ class CommandLine:
         self.text = " ".join(self._expand_variables(text.replace("\\\n", " ")).split())
 
     def recognize_software(self, image: str, service: str) -> str | None:
-        """Return the program that the command or the environment shows, if the image does not."""
+        """Identify a container's software from its command or environment variables.
+
+        Returns None if they reveal nothing beyond what the image and service names already do.
+        """
         default = identify_program(image, service)
         files = load_program_files().items()
         matches = (
@@ -95,7 +98,11 @@ class CommandLine:
         return options
 
     def _find_option(self, program: Program, name: str, config: str) -> Iterator[tuple[str, str]]:
-        """Yield the spelling and text of each setting of an option, the one that applies first."""
+        """Yield each place that sets a program's option `name`, the highest precedence first.
+
+        Each item is the flag, directive or variable as it is written, and its value. `config` is
+        the text of the configuration files.
+        """
         option = program.facts["options"][name]
         extra = [self.environment.get(key, "") for key in program.facts.get("flag_variables", ())]
         arguments = " ".join([*extra, self.text])

@@ -45,8 +45,7 @@ class SwarmNode:
         hypervisor_nic: The physical NIC that it shares through a virtual switch, or None if its
             own NIC connects to the fabric.
         speed_with_busy_smt_sibling: The relative speed of a hardware thread while its sibling is
-            busy, or None
-            without SMT.
+            busy, or None without SMT.
         fabric_mtu_bytes: The largest IP packet that the switches forward, or None for no limit.
         memory_bytes: Its memory, or None if memory never runs out.
         hostname: The value that `node.hostname` constraints match. If empty, they match `name`.

@@ -19,7 +19,7 @@ STAGES_WITH_FOLLOW_UPS = {name for after, _ in FOLLOW_UP_STAGE_RULES.values() fo
 
 
 class PathBuilder:
-    """A packet on its way between two endpoints. Each device that it passes adds its stages.
+    """Collects the processing steps (stages) of a packet as it passes one device after another.
 
     Args:
         mtu_bytes: The largest IP packet that the sender creates.
@@ -74,7 +74,7 @@ class PathBuilder:
     def run_on(
         self, node: SwarmNode, context: StageExecutionContext, *, is_destination: bool = False
     ) -> None:
-        """Set where the following CPU stages run.
+        """Set the node and execution context for the CPU processing steps that are added next.
 
         Args:
             node: The node that runs them.
@@ -85,16 +85,22 @@ class PathBuilder:
         self._cpu_resource_name = node.cpu_resource_name
 
     def has_passed_on_this_node(self, name: str) -> bool:
-        """Return whether the packet has passed a stage since it last crossed a link."""
+        """Return whether the packet has already passed the step `name` on the current node."""
         return any(stage.stage == name for stage in self.stages[self._first_stage_on_node :])
 
     def get_cost(self, name: str) -> StageCost:
-        """Return a stage's cost for this packet, which is higher once it has been segmented."""
+        """Return the CPU cost of the processing step `name` for this packet on the current node.
+
+        The cost is higher once a large buffer has been split into individual packets.
+        """
         cost = self.node.profile.cost(name)
         return self.add_cross_core_cost(charge_per_packet(cost) if self.is_segmented else cost)
 
     def add_cross_core_cost(self, cost: StageCost) -> StageCost:
-        """Increase a cost if the application reads the data on another CPU than the kernel."""
+        """Return `cost` plus the penalty for handing received data from one CPU core to another.
+
+        The penalty applies only on a destination node with several cores and without RFS.
+        """
         if not (
             self.is_destination
             and cost.cross_core_slowdown_per_mille
@@ -149,7 +155,9 @@ class PathBuilder:
         )
 
     def list_follow_up_stages(self, name: str) -> list[str]:
-        """Return the stages that `data/stages.yaml` inserts after a stage on the current node.
+        """Return the extra processing steps that follow the step `name` on the current node.
+
+        The rules are in `data/stages.yaml`.
 
         An example is the hypervisor's vhost processing, which follows a virtual machine's NIC.
         """
@@ -162,7 +170,7 @@ class PathBuilder:
         ]
 
     def add_follow_up_stages(self, name: str) -> None:
-        """Add the stages that follow a stage on the current node."""
+        """Append the extra steps, such as hypervisor processing, that follow the step `name`."""
         for stage in self.list_follow_up_stages(name) if name in STAGES_WITH_FOLLOW_UPS else ():
             self.add_cpu_stage(stage)
 
@@ -194,5 +202,5 @@ class PathBuilder:
 
 
 def charge_per_packet(cost: StageCost) -> StageCost:
-    """Return the cost of a stage that handles each wire packet as a separate skb."""
+    """Convert a cost per packet buffer (skb) to a cost per packet, for already segmented data."""
     return replace(cost, fixed_ps=0, per_packet_ps=cost.per_packet_ps + cost.fixed_ps)

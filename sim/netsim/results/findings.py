@@ -35,7 +35,11 @@ def collect_findings(model: Model, warnings: Iterable[Message] = ()) -> list[Fin
 
 
 def _is_redundant(limit: Limit, scenario: Scenario) -> bool:
-    """Return whether a limit repeats a stack file finding or describes only a default of netsim."""
+    """Return whether a limit check need not be reported to the user.
+
+    That is so if a stack file warning already covers it, or if it is about the single switch of
+    netsim's default network.
+    """
     if limit.id == "single-point.service":
         return any(
             ("single-replica", limit.where) in finding.keys for finding in scenario.findings
@@ -50,7 +54,7 @@ def _is_redundant(limit: Limit, scenario: Scenario) -> bool:
 
 
 def convert_limit_to_finding(limit: Limit, scenario: Scenario) -> Finding:
-    """Return the finding for a limit whose status is not "ok"."""
+    """Convert a limit that is exceeded, nearly reached or at risk to a warning or error."""
     path = limit.key_path
     finding = make_finding(limit.id, scenario.get_location(path), limit.detail, limit.fix)
     is_over = limit.max is not None and limit.used > limit.max

@@ -186,7 +186,7 @@ def _flatten_groups(
 
 
 class CallCondition(NamedTuple):
-    """A random draw that a request must win to make a call.
+    """A random condition that decides whether a request makes an optional downstream call.
 
     Attributes:
         draw_index: Identifies the draw within the request. The calls of a group share it.
@@ -198,7 +198,11 @@ class CallCondition(NamedTuple):
 
 
 def list_call_conditions(spec: EndpointSpec, path: PathTuple) -> list[CallCondition]:
-    """Return the conditions of a call and its groups, given its key path from `iter_calls`."""
+    """Return the random conditions that must all hold for a request to make a call.
+
+    The call and each group around it add one if their `share` is below 1. `path` is the call's key
+    path, as `iter_calls` yields it.
+    """
     entry: Any = spec
     if isinstance(spec, ServiceSpec) and path[0] == "routes":
         entry, path = spec.routes[str(path[1])], path[2:]

@@ -37,7 +37,7 @@ _SUBJECT_PARAMETERS = ("service", "caller", "services", "workload")
 
 
 class FindingKind(NamedTuple):
-    """An entry of the registry. `data/findings.yaml` describes the fields."""
+    """The title, explanation, fix and severity of a kind of warning in `data/findings.yaml`."""
 
     group: FindingGroup
     title: str
@@ -49,7 +49,7 @@ class FindingKind(NamedTuple):
 
 @cache
 def load_finding_kinds() -> dict[str, FindingKind]:
-    """Return the registry of findings by code."""
+    """Load the description of every kind of warning from `data/findings.yaml`, by code."""
     return {
         code: FindingKind(group, **({"severity": "note"} if group == "not_modeled" else {}) | entry)
         for group in get_args(FindingGroup)
@@ -58,7 +58,10 @@ def load_finding_kinds() -> dict[str, FindingKind]:
 
 
 def get_finding_kind(code: str) -> FindingKind:
-    """Return the registry entry of a code. A result from another release can have unknown codes."""
+    """Return the title, explanation and fix for a finding code such as `single-replica`.
+
+    An unknown code, as in a result from another netsim release, gets a placeholder.
+    """
     return load_finding_kinds().get(code) or FindingKind("stack", code, "", "")
 
 
@@ -99,12 +102,15 @@ class Finding(BaseModel):
 
     @property
     def kind(self) -> FindingKind:
-        """The registry entry of the code."""
+        """The general title, explanation and fix for findings with this code."""
         return get_finding_kind(self.code)
 
     @property
     def keys(self) -> frozenset[tuple[str, str]]:
-        """The code paired with each subject: an identity that survives edits to the file."""
+        """The finding's code paired with the name of each service or other object it is about.
+
+        Unlike line numbers, these pairs still identify the finding after the file has been edited.
+        """
         return frozenset((self.code, subject) for subject in self.subjects or ("",))
 
     @property
@@ -116,7 +122,10 @@ class Finding(BaseModel):
 def make_finding(
     code: str, location: SourceLocation, detail: Message, fix: Message | None = None
 ) -> Finding:
-    """Create a finding. The code determines its severity, and `detail` names its subjects."""
+    """Create a warning or error about the input, with the default severity of its `code`.
+
+    The services or other objects that it is about are taken from the parameters of `detail`.
+    """
     file, line = location if isinstance(location, tuple) else (location.file, location.line)
     named = next(filter(None, map(detail.params.get, _SUBJECT_PARAMETERS)), ())
     return Finding(

@@ -16,7 +16,7 @@ _SOFTWARE_KEYS = ("software", "software_options")
 
 
 class IgnoreRule(NamedTuple):
-    """One code in an `ignore` list.
+    """A user's request, from an `x-netsim` `ignore` list, to suppress one kind of warning.
 
     Attributes:
         code: The code to silence.
@@ -59,7 +59,7 @@ def read_ignore_rules(tree: YamlNode) -> tuple[list[IgnoreRule], list[Finding]]:
 def drop_ignored_findings(
     findings: Iterable[Finding], rules: Iterable[IgnoreRule]
 ) -> Iterator[Finding]:
-    """Yield the findings that the rules do not silence.
+    """Yield the findings (warnings and errors) that no `ignore` rule suppresses.
 
     A service's rule applies to findings about that service, and to findings without a subject that
     point at one of its lines. A finding about several services needs a rule for each of them.

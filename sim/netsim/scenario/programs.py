@@ -38,7 +38,7 @@ _COUNT_PATTERN = r"([1-9]\d{0,5})"
 
 
 class Program(NamedTuple):
-    """What a service or container runs.
+    """The software that a service or container runs, such as nginx, and what is known about it.
 
     Attributes:
         name: The file that describes the program, or "" if the program is not known.
@@ -68,7 +68,7 @@ class Program(NamedTuple):
         return bool(self.facts.get("singleton"))
 
     def parse_option(self, name: str, text: str) -> int | str | None:
-        """Return the value that `text` gives one of the program's options, or None if invalid."""
+        """Parse the value of the option `name`, such as a worker count. None if invalid."""
         option = self.facts["options"][name]
         if text in option.get("per_core", ()):
             return OPTION_PER_CORE
@@ -127,7 +127,10 @@ def load_program_files() -> dict[str, dict[str, Any]]:
 
 
 def list_lineage(name: str) -> list[str]:
-    """Return the files that a file extends, directly or not, followed by the file itself."""
+    """Return the names of all software descriptions that `name` inherits from, then `name` itself.
+
+    The descriptions are the files in `data/software`, which inherit through their `extends` key.
+    """
     parents = load_program_files()[name].get("extends", ()) if name else ()
     return [*(each for parent in parents for each in list_lineage(parent)), *filter(None, [name])]
 
@@ -137,7 +140,10 @@ def _list_files(*names: str) -> list[str]:
 
 
 def merge_program_files(*names: str) -> dict[str, Any]:
-    """Merge files and those that they extend. Later files take precedence."""
+    """Merge the named software descriptions in `data/software` with those they inherit from.
+
+    Later descriptions take precedence.
+    """
     facts: dict[str, Any] = {"options": {}}
     for name in _list_files(*names):
         file = load_program_files()[name]
@@ -184,7 +190,7 @@ def find_well_known_image_name(image: str) -> str:
 
 
 def _find_program_for_image(image: str) -> str:
-    """Return the file whose `images` match an image most closely, or "" if none does.
+    """Return the name of the software description that best matches an image, or "" if none does.
 
     The pattern `php:fpm` matches any `php` image with `fpm` as a part of its tag.
     """
@@ -200,7 +206,10 @@ def _find_program_for_image(image: str) -> str:
 
 
 def _match_image_families(image: str) -> Iterator[tuple[str, str]]:
-    """Yield each family that a part of an image's name indicates, with that part."""
+    """Yield each software family, such as a type of database, that an image's name suggests.
+
+    Each family is paired with the part of the name that matched.
+    """
     repository = re.sub(r":[^:/]*$", "", image.lower().partition("@")[0])
     for family, file in load_program_files().items():
         for part in file.get("image_contains", ()):
@@ -209,7 +218,10 @@ def _match_image_families(image: str) -> Iterator[tuple[str, str]]:
 
 
 def _match_name_families(service: str) -> Iterator[tuple[str, str]]:
-    """Yield each family that a service's name indicates, with the text that matched."""
+    """Yield each software family, such as a type of database, that a service's name suggests.
+
+    Each family is paired with the part of the name that matched.
+    """
     for family, file in load_program_files().items():
         for pattern in file.get("service_names", ()):
             if match := re.search(pattern, service.lower()):

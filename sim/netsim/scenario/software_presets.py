@@ -92,7 +92,7 @@ def _apply_preset(
 
 
 def compute_preset_values(scenario: Scenario, name: str, callee: str = "") -> _ValuesByKey:
-    """Return the values that the preset of a service or container gives, by key.
+    """Return the default settings that follow from the software a service or container runs.
 
     Args:
         scenario: The scenario.
@@ -121,7 +121,10 @@ def compute_preset_values(scenario: Scenario, name: str, callee: str = "") -> _V
 
 
 def _parse_values(model: type[SchemaModel], values: _ValuesByKey, **required: str) -> _ValuesByKey:
-    """Convert values from scenario notation to the form in which `model` stores them."""
+    """Parse scenario values, such as `30s`, with the Pydantic class `model`. Drop invalid ones.
+
+    `required` supplies the model's mandatory fields, which validation needs.
+    """
     parsed = {}
     for key, value in values.items():
         # A product of options can exceed the largest value allowed, which amounts to no limit.
@@ -154,7 +157,10 @@ def describe_preset_entry(key: str, entry: Mapping[str, Any], value: Any) -> Pre
 
 
 def _apply_to_call(scenario: Scenario, caller: str, call: CallSpec, used: _ValuesByKey) -> CallSpec:
-    """Fill in a call's omitted settings from the caller's preset, and add them to `used`."""
+    """Fill in a call's omitted settings with the defaults of the software that the caller runs.
+
+    The settings that were filled in are also added to `used`, for the report.
+    """
     if call.publish is not None:
         return call
     callee = resolve_target_to_endpoint(scenario, call.to)

@@ -146,8 +146,7 @@ class _SteadyStateFindings:
         scenario: The scenario, without the workloads that fail at any load.
         capacity_search: The capacity search, if there was one.
         helpful_changes_with_load_rps: The changes that helped, each with the load in req/s that its
-            search refers
-            to.
+            search refers to.
         max_rps_range_by_assumption: The effect of the most influential assumed inputs.
     """
 

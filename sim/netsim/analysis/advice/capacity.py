@@ -91,7 +91,10 @@ class CapacitySearchResult:
         return Estimate(value, low, high)
 
     def get_highest_passing_trial(self) -> tuple[float, Trial | None]:
-        """Return the highest load that passed and its trial, which is None if none passed."""
+        """Return the highest load factor that met the thresholds, and the measurements at it.
+
+        Returns `(1.0, None)` if no load met them.
+        """
         passing = {
             x: each.trial
             for x, each in self.outcome_by_load_factor.items()
@@ -116,7 +119,7 @@ class LoadTester:
         return self.runner.evaluate(variant, self.objectives)
 
     def reevaluate_thresholds(self, outcome: TrialOutcome) -> TrialOutcome:
-        """Check an earlier trial against this tester's thresholds without simulating it again."""
+        """Judge earlier measurements by this tester's thresholds, without simulating again."""
         if outcome.trial is None:
             return outcome
         scenario = self.objectives.apply_to(outcome.trial.scenario)

@@ -62,7 +62,7 @@ class ScenarioChange(NamedTuple):
         return replace_values(scenario, self.values_by_key_path)
 
     def is_allowed(self, scenario: Scenario) -> bool:
-        """Return whether the change avoids running two copies of a program that cannot have them.
+        """Return False if the change would add copies of a program that must run only once.
 
         A singleton such as Celery beat would repeat its work, and the replicas of a known data
         store would not share their data.

@@ -92,7 +92,11 @@ def explain_failed_requests(
 def _explain_stale_task_list(
     scenario: Scenario, target: str | None
 ) -> Iterator[tuple[float, Cause]]:
-    """Yield the mean age in ps of a proxy's task list with its cause, if a proxy polls one."""
+    """Yield a proxy's outdated task list as a possible cause of failed requests.
+
+    A proxy that polls for the tasks of the service `target` keeps using stopped ones until its next
+    poll. The cause is paired with that mean delay in picoseconds.
+    """
     polled = find_services_discovered_by_polling(scenario)
     if (service := target or next(iter(polled), None)) in polled:
         caller, interval_ps = polled[service]
@@ -108,7 +112,10 @@ def _explain_stale_task_list(
 def _explain_task_replacement(
     scenario: Scenario, service: str, event: FailoverMetrics
 ) -> Iterator[tuple[float, Cause]]:
-    """Yield each reason why replacing tasks fails requests, with roughly its duration in ps."""
+    """Yield the reasons why requests fail while the tasks of a service are being replaced.
+
+    Each reason is paired with roughly how long it lasts, in picoseconds.
+    """
     spec = scenario.services[service]
     is_rollout = event.kind in ("update", "rollback")
     is_alone = spec.replicas == 1 and not spec.is_global and event.kind != "scale"
@@ -240,7 +247,9 @@ class FaultRemedyExperiment:
         event_index: int | None,
         before: FaultRemedyExperiment | None = None,
     ) -> Recommendation:
-        """Simulate more runs with a change, and describe its effect.
+        """Build the recommendation for a fix, with a fault's impact before and after the fix.
+
+        More runs are simulated first, so that the comparison rests on averages.
 
         Args:
             change: The change.

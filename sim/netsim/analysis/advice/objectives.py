@@ -180,7 +180,7 @@ def parse_scenario_threshold(scenario: Scenario, text: str) -> Threshold:
 
 
 def is_threshold_of_workload(text: str, workload: str) -> bool:
-    """Return whether a threshold refers to the workload by name, not through a pattern."""
+    """Return whether the text of a threshold starts with this workload's exact name."""
     return text.replace('"', "").strip().startswith(f"{workload}.")
 
 

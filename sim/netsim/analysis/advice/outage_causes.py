@@ -56,7 +56,7 @@ def explain_long_outage_after_crash(scenario: Scenario, event: FailoverMetrics) 
 def explain_overload(
     scenario: Scenario, event: FailoverMetrics, records: Sequence[RunRecord]
 ) -> Cause | None:
-    """Return the cause `overload` if the tasks that an event left could not handle the load.
+    """Return an `overload` cause if too few tasks were left after a fault or operation.
 
     The signs are queueing, and more failures than requests to dead or starting tasks can explain.
     """

@@ -35,7 +35,10 @@ PROXY_TASK_LIST_UPDATE_DELAY_S = 5
 
 
 def propose_more_managers(scenario: Scenario, where: str) -> Iterator[ScenarioChange]:
-    """Propose the next higher odd number of managers, so that a failure leaves a quorum."""
+    """Propose the next higher odd number of managers, so that a failure leaves a quorum.
+
+    `where` is unused. All functions that propose remedies share this signature.
+    """
     groups = {name: spec.count for name, spec in scenario.nodes.items() if spec.role == "manager"}
     # If operations promote or demote nodes, their order is the problem.
     if not groups or any(step.promote or step.demote for step in scenario.operations):
@@ -173,14 +176,20 @@ def _propose_start_first(
 
 
 def propose_overlapping_tasks(scenario: Scenario, where: str) -> Iterator[ScenarioChange]:
-    """Propose `start-first` or a second replica, so that one task serves while another starts."""
+    """Propose `start-first` updates or a second replica for the service named `where`.
+
+    Either change lets one task serve requests while another one starts.
+    """
     if where in scenario.services:
         yield from _propose_start_first(scenario, where)
     yield from propose_second_replica(scenario, where)
 
 
 def propose_graceful_shutdown(scenario: Scenario, where: str) -> Iterator[ScenarioChange]:
-    """Propose that stopping tasks keep serving for a while, and then that clients retry."""
+    """Propose fixes for requests that fail when tasks of the service `where` are stopped.
+
+    The first fix keeps tasks serving for a while after SIGTERM. The second adds client retries.
+    """
     if where in scenario.services and _list_updates(scenario, where):
         yield _propose_serving_after_sigterm(scenario, where, PROPOSED_DRAIN_TIME_S)
     yield from propose_client_retries(scenario, where)
@@ -359,7 +368,11 @@ def propose_second_replica(scenario: Scenario, where: str) -> Iterator[ScenarioC
 
 
 def propose_timeouts_or_another_node(scenario: Scenario, where: str) -> Iterator[ScenarioChange]:
-    """Propose fixes for clients that stay unserved: blocked callers, retries or overload."""
+    """Propose fixes for requests that keep failing after the swarm itself has recovered.
+
+    The fixes are, in order: timeouts, no retries, and spare capacity. `where` names the affected
+    service, if there is one.
+    """
     yield from propose_call_timeouts(scenario)
     yield from _propose_timeouts_for_closed_loops(scenario)
     yield from propose_no_retries(scenario)
@@ -367,7 +380,10 @@ def propose_timeouts_or_another_node(scenario: Scenario, where: str) -> Iterator
 
 
 def _propose_timeouts_for_closed_loops(scenario: Scenario) -> Iterator[ScenarioChange]:
-    """Propose a timeout for closed loops, whose users can wait forever on a dead connection."""
+    """Propose a request timeout for workloads with a fixed number of users and no timeout.
+
+    After a fault, such users can wait forever on a dead connection.
+    """
     names = [name for name, load in scenario.load.items() if load.users and not load.timeout]
     if names and scenario.faults:
         yield ScenarioChange.from_keys_and_value(
@@ -380,7 +396,11 @@ def _propose_timeouts_for_closed_loops(scenario: Scenario) -> Iterator[ScenarioC
 
 
 def propose_spare_capacity(scenario: Scenario, where: str) -> Iterator[ScenarioChange]:
-    """Propose `start-first` for an update, or one more node and replica to cover a fault."""
+    """Propose changes that leave enough capacity during an update or after a node failure.
+
+    These are `start-first` updates for the service named `where`, and one more node together with
+    one more replica of each replicated stateless service.
+    """
     if where in scenario.services:
         yield from _propose_start_first(scenario, where, is_overloaded=True)
     if not scenario.faults:

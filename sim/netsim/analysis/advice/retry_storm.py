@@ -39,14 +39,14 @@ def find_retry_storm(experiment: FaultRemedyExperiment) -> tuple[Cause, Recommen
 
 
 def _has_trigger(scenario: Scenario) -> bool:
-    """Return whether the scenario has a fault, an operation or a peak in its load."""
+    """Return whether something could start a retry storm: a task change or a peak in the load."""
     profiles = (load.rate.points for load in scenario.load.values() if load.rate)
     has_peak = any(points[-1][1] < max(rate for _, rate in points) for points in profiles)
     return has_peak or scenario.has_task_changes
 
 
 def _measure_final_error_rate(record: RunRecord) -> float:
-    """Return the highest fraction of any workload's last requests that did not succeed."""
+    """Return the error rate in the final part of a run, for the workload where it is highest."""
     rates = [0.0]
     for workload in record.workloads.values():
         outcomes = workload.outcome_counts_by_start_slice

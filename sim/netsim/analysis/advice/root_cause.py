@@ -108,7 +108,10 @@ def find_bottleneck(
 
 
 def _list_equally_busy_candidates(trial: Trial | None) -> list[BottleneckCandidate]:
-    """Return the swarm's busiest resource in a trial that passed, and those nearly as busy."""
+    """Return the busiest resource in a simulation, and those that are nearly as busy.
+
+    They may limit the load together. The load generator and estimated utilizations are left out.
+    """
     candidates = [
         each
         for each in (trial.bottleneck_candidates if trial else ())
@@ -128,7 +131,11 @@ def _list_equally_busy_candidates(trial: Trial | None) -> list[BottleneckCandida
 def _find_joint_bottleneck(
     tester: LoadTester, scenario: Scenario, factor: float, candidates: list[BottleneckCandidate]
 ) -> RootCause | None:
-    """Find limits that must all be removed before a failing load passes."""
+    """Find the resources that together limit the load when no single one does.
+
+    Returns a minimal set of `candidates` that must all be enlarged for the scenario to sustain
+    `factor` times its load, or None if enlarging all of them is not enough.
+    """
 
     def passes_without(parts: list[BottleneckCandidate]) -> bool:
         relief = BottleneckCandidate.join(parts).overrides_that_remove_bottleneck
@@ -227,5 +234,5 @@ def _rank_bottleneck_candidates(trial: Trial) -> list[BottleneckCandidate]:
 
 
 def _get_severity_sort_key(outcome: TrialOutcome) -> tuple[int, float]:
-    """Return a sort key that puts better outcomes first."""
+    """Return a key that sorts simulated outcomes from passing to failing by the widest margin."""
     return ("pass", "inconclusive", "fail").index(outcome.status), outcome.log_ratio_to_limit or 0.0

@@ -204,7 +204,11 @@ class TrialDurationPolicy:
 
 
 def _fit_users_to_trial(workload: WorkloadSpec, warmup_ps: int) -> WorkloadSpec:
-    """Adapt a closed-loop workload to a trial that is short and has another number of users."""
+    """Adapt a workload with a fixed number of users to a short simulation at another load.
+
+    Think times become exponential if they are long compared with `warmup_ps`, and the connection
+    pool is limited to the number of users.
+    """
     if workload.users is None:
         return workload
     think_time, connection = workload.think_time, workload.connection

@@ -57,7 +57,7 @@ HARD_LIMITS_THAT_EXPLAIN_REQUEST_ERROR = {
 
 @dataclass(slots=True)
 class TrialOutcome:
-    """The verdict on one scenario variant.
+    """Whether a modified scenario sustained its load in simulation, and why or why not.
 
     Attributes:
         status: Whether the load is sustained.
@@ -78,7 +78,7 @@ class TrialOutcome:
 
     @property
     def runs(self) -> int:
-        """The number of runs behind the verdict."""
+        """The number of simulation runs on which this outcome is based."""
         return 0 if self.trial is None else len(self.trial.records)
 
     @property
@@ -96,7 +96,7 @@ class TrialOutcome:
     def to_search_point_verdict(
         self, predicted_pass_fail_boundary: float | None = None
     ) -> SearchPointVerdict:
-        """Convert the verdict to a `SearchSample` for the bisection over loads or node counts."""
+        """Convert this outcome to the form that the bisection over loads or node counts uses."""
         return SearchPointVerdict(
             self.status, self.log_ratio_to_limit, predicted_pass_fail_boundary
         )

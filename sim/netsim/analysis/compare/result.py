@@ -48,8 +48,7 @@ class MetricChange(AnalysisModel):
             "same" if its whole interval is within 1%; otherwise "unclear".
         higher_is_worse: Whether an increase is a regression.
         can_be_regression: Whether the metric can be a regression. The utilization of a single node
-            or
-            resource cannot, because it moves whenever tasks are placed differently.
+            or resource cannot, because it moves whenever tasks are placed differently.
     """
 
     metric: str

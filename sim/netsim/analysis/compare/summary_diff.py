@@ -54,14 +54,19 @@ def list_summary_changes(a: Summary, b: Summary) -> Iterator[MetricChange]:
 
 
 def _get_capacity_bounds(rps: Estimate) -> Estimate:
-    """Return the max load. If no load failed, it is at least the highest load that passed."""
+    """Return a maximum load estimate that always has a value, so that it can be compared.
+
+    If no simulated load failed, the value is the highest load that passed, with no upper bound.
+    """
     return Estimate(rps.low or 0.0, rps.low, math.inf) if rps.value is None else rps
 
 
 def _pair_failure_cases(
     a: Summary, b: Summary
 ) -> Iterator[tuple[str, list[FailureImpact], list[FailureImpact]]]:
-    """Yield the name and the rows of each case that both results simulated.
+    """Pair up the node failures and rolling updates that two compared results both simulated.
+
+    Each item is a name, the failure matrix rows of `a`, and those of `b`.
 
     All node failures are one case, because a change can move tasks to other nodes.
     """
@@ -81,7 +86,10 @@ def _get_worst_impact(rows: Sequence[FailureImpact], metric: str) -> Estimate:
 
 
 def _to_seconds(impact: Estimate, per_s: float) -> Estimate:
-    """Convert an impact to seconds, of at least `MIN_IMPACT_S`."""
+    """Express the impact of a failure in seconds of outage, of at least `MIN_IMPACT_S`.
+
+    `per_s` is the request rate if `impact` counts failed requests, and 1 if it is a duration.
+    """
     value, low, high = (
         None if end is None else max(end / per_s, MIN_IMPACT_S)
         for end in (impact.value, impact.low, impact.high)
@@ -92,7 +100,11 @@ def _to_seconds(impact: Estimate, per_s: float) -> Estimate:
 def _judge(
     before: Estimate, after: Estimate, min_factor: float, clear_factor: float
 ) -> ChangeVerdict:
-    """Judge the change of a figure for which higher is worse."""
+    """Return "worse", "better", "same" or "unclear" for a metric for which higher is worse.
+
+    A change counts if it exceeds `min_factor` and the confidence intervals do not overlap, or if it
+    exceeds `clear_factor`.
+    """
 
     def is_higher(this: Estimate, other: Estimate) -> bool:
         value, reference = this.value or 0.0, other.value or 0.0
@@ -131,7 +143,11 @@ def _build_change(
 
 
 def list_new_failures(a: ResultData, b: ResultData) -> Iterator[Message]:
-    """Yield the thresholds that only `b` fails, and the failures that only `a` recovers from."""
+    """Yield a message for each regression from `a` to `b` that is not a change in a metric.
+
+    These are thresholds that only `b` fails, and node failures or updates that do more lasting harm
+    in `b`.
+    """
     for case, rows_a, rows_b in _pair_failure_cases(a.summary, b.summary):
         before, after = (max(rows, key=_rank_lasting_harm) for rows in (rows_a, rows_b))
         if _rank_lasting_harm(after) > _rank_lasting_harm(before):

@@ -105,7 +105,11 @@ def add_failure_matrix(
 def _create_observer(
     scenario: Scenario, run: CompletedSimulation, runner: TrialRunner
 ) -> Observer | Message:
-    """Prepare the simulation of the cases, or return why it would be meaningless or impossible."""
+    """Create the `Observer` that simulates node failures and updates for the failure matrix.
+
+    Returns a message with the reason instead if that is impossible or meaningless, for example
+    because the scenario already fails without any fault.
+    """
     if all(load.bulk is not None for load in scenario.load.values()):
         return message("matrix.no_requests")
     crash = FaultSpec(crash=scenario.node_names()[0])
@@ -134,7 +138,7 @@ def _create_observer(
 
 @dataclass
 class _Series:
-    """The runs of one case so far, and the indexes of its next runs."""
+    """The simulation runs so far of one node failure or update, and the run indexes to use next."""
 
     case: Case
     run_indexes: Iterator[int]
@@ -146,7 +150,7 @@ class _Series:
 
 
 class _MatrixBuilder:
-    """Simulates the cases of one scenario in the order of their importance."""
+    """Builds the failure matrix by simulating node failures and updates, the riskiest first."""
 
     def __init__(self, observer: Observer, run: CompletedSimulation, budget_factor: float) -> None:
         self.observer, self.seed = observer, observer.runner.seed
@@ -165,7 +169,10 @@ class _MatrixBuilder:
         ]
 
     def simulate_cases(self, on_progress: Callable[[float], None]) -> None:
-        """Give each case one run, and then further runs, until the budgets are spent."""
+        """Simulate each node failure and update once, then repeat them while the budget lasts.
+
+        The budget limits the number of simulated events. `on_progress` receives the fraction done.
+        """
         for number, series in enumerate(self.series):
             on_progress(number / len(self.series) / 2)
             self._add_run(series, self.first_runs_budget)
@@ -189,7 +196,10 @@ class _MatrixBuilder:
             series.runs += [run] if run else []
 
     def list_rows_worst_first(self) -> list[tuple[FailureImpact, _Series]]:
-        """Return the simulated cases. Of the managers that can be the leader, the worst is kept."""
+        """Return the impact and the runs of each simulated node failure or update, worst first.
+
+        If several managers were simulated as the failing Raft leader, only the worst one is kept.
+        """
         rows = [(series.row, series) for series in self.series if series.runs]
         rows.sort(key=lambda pair: pair[0].severity, reverse=True)
         worst = {(row.kind, row.target): row for row, _ in reversed(rows)}
@@ -198,7 +208,11 @@ class _MatrixBuilder:
     def find_fixes(
         self, rows: Sequence[tuple[FailureImpact, _Series]], max_rows: int
     ) -> Iterator[Recommendation]:
-        """Try fixes for the worst rows with different causes, and yield those that help."""
+        """Simulate fixes for the most harmful failures, and yield the fixes that help.
+
+        `rows` are the rows of the failure matrix, worst first. At most `max_rows` of them are
+        tried, each with a different cause.
+        """
         observer, tried = self.observer, set[tuple[str, str]]()
         for index, (row, series) in enumerate(rows):
             lost_s = (row.failed_requests.value or 0) / observer.load_rps
@@ -231,7 +245,9 @@ class _MatrixBuilder:
     def _simulate_fix(
         self, case: Case, cause: Cause, scenario: Scenario, number: int
     ) -> RunRecord | None:
-        """Simulate a run of a case in a changed scenario.
+        """Simulate a node failure or update again in a scenario that contains a proposed fix.
+
+        `cause` is the problem that the fix addresses, and `number` counts the repetitions from 0.
 
         A change can move tasks. The node that crashes is then the one that took over the tasks,
         because otherwise any change that empties the original node would look like a fix.

@@ -36,7 +36,7 @@ class Case:
 
     @property
     def label(self) -> str:
-        """The name of the event in the record of a run."""
+        """The name that this failure or update has in a run's record, such as `crash worker-1`."""
         return f"{'crash' if self.description.kind == 'node' else 'update'} {self.subject}"
 
     def add_to(self, scenario: Scenario, at_ps: int) -> Scenario:
@@ -51,7 +51,9 @@ class Case:
         return scenario.model_copy(update={"faults": (), "operations": (update,)})
 
     def iter_run_indexes(self, model: Model, seed: int) -> Iterator[int]:
-        """Yield the runs in which the node has the Raft role that this case is about.
+        """Yield the run indexes in which the crashing node has the intended Raft role.
+
+        A manager's crash is simulated separately as the leader and as a follower.
 
         The first leader of each run is drawn at random.
         """
@@ -67,7 +69,9 @@ class Case:
 
 
 def list_cases(model: Model, baseline: RunRecord) -> list[Case]:
-    """List the distinct cases, with node failures and updates in turn and the riskiest first.
+    """List the node failures and rolling updates to simulate for the failure matrix.
+
+    The two kinds alternate, and the riskiest come first.
 
     Each distinct manager appears twice, as the leader and as a follower.
 
@@ -105,7 +109,7 @@ def list_cases(model: Model, baseline: RunRecord) -> list[Case]:
 
 
 def _list_managers(model: Model) -> list[str]:
-    """Return the nodes that can be the Raft leader of a swarm. An external store has none."""
+    """Return the nodes that can be the Raft leader, or none with an external key-value store."""
     if model.scenario.cluster_store is not None:
         return []
     managers = [name for name, node in model.nodes.items() if node.role == "manager"]

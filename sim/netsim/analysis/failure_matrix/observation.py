@@ -49,7 +49,7 @@ WORK_PER_RUN, WORK_PER_NODE, WORK_PER_TASK = 50_000, 2_000, 500
 
 
 class Observation(NamedTuple):
-    """One run of a case.
+    """One simulation run of a node failure or rolling update, with its impact on clients.
 
     Attributes:
         scenario: The scenario that was simulated, with the event.
@@ -66,7 +66,9 @@ class Observation(NamedTuple):
 
 @dataclass
 class Observer:
-    """Simulates runs of cases, and counts the work in a way that is the same on every machine.
+    """Simulates single node failures and updates, and tracks how much computation they take.
+
+    Computation is counted in simulated events, not in time, so it is the same on every machine.
 
     Attributes:
         runner: Simulates the runs.
@@ -86,7 +88,7 @@ class Observer:
         return max(1, count_requests(self.baseline)) * PS_PER_S / self.baseline.duration_ps
 
     def estimate_work(self, simulated_s: float) -> float:
-        """Estimate the work of a run of this length."""
+        """Estimate the cost of simulating this many seconds, as a number of simulated events."""
         events = self.baseline.events * simulated_s * PS_PER_S / self.baseline.simulated_ps
         nodes, tasks = len(self.model.nodes), len(self.model.tasks)
         return events + WORK_PER_RUN + WORK_PER_NODE * nodes + WORK_PER_TASK * tasks
@@ -94,7 +96,7 @@ class Observer:
     def observe(
         self, scenario: Scenario, case: Case, run_index: int, max_work: float = math.inf
     ) -> Observation | None:
-        """Simulate a run of a case until its clients have recovered or clearly cannot.
+        """Simulate a node failure or update until clients have recovered or clearly cannot.
 
         Args:
             scenario: The scenario to add the case to.
@@ -171,7 +173,7 @@ class Observer:
 
 
 def _is_down_for_good(case: Case, outcome: RecoveryOutcome) -> bool:
-    """Return whether a service that gets requests has lost all its tasks for good."""
+    """Return whether a node failure has permanently removed all tasks of a service in use."""
     cause = outcome.cause
     if cause is None or not outcome.is_permanent or not case.sole_services:
         return False
@@ -180,7 +182,7 @@ def _is_down_for_good(case: Case, outcome: RecoveryOutcome) -> bool:
 
 @dataclass
 class _RecoveryWatch:
-    """Tells a run to finish when its clients appear to have recovered.
+    """Ends the simulation of a failure early once clients appear to be served normally again.
 
     It only saves time. If the record of the run shows otherwise, the run is repeated in full.
 
@@ -198,7 +200,7 @@ class _RecoveryWatch:
     _samples: list[tuple[Int64Array, int]] = field(default_factory=list)
 
     def __call__(self, run: SimulationRun) -> bool:
-        """Take the sample of one second, and return whether the run can end."""
+        """Sample the request counters, once per simulated second, and return whether to stop."""
         plane = run.data_plane
         assert plane is not None
         self._samples.append((plane.count_finished_requests(), plane.count_open_requests()))

@@ -34,7 +34,7 @@ SINGLE_RUN_ERROR_FACTOR = 3.0
 
 
 def build_row(case: Case, runs: Sequence[Observation]) -> FailureImpact:
-    """Return the impact of a case from at least one run."""
+    """Summarize the runs of one node failure or update as a row of the failure matrix."""
     records = [run.record for run in runs]
     event = compute_failover_metrics(records)[0]
     failed = [run.impact.failed_requests for run in runs]
@@ -87,7 +87,10 @@ def _estimate(samples: Sequence[float], count: float, resolution: float) -> Samp
 
 
 def _compute_error_rates(runs: Sequence[Observation]) -> tuple[float, ...]:
-    """Return the error rate of all runs and workloads in equal steps after the event."""
+    """Return the error rate over time after a node failure or update, pooled over all runs.
+
+    The observed period is divided into `ERROR_RATE_STEPS` equal intervals.
+    """
     step_ps = round(max(run.observed_s for run in runs) * PS_PER_S / ERROR_RATE_STEPS)
     counts = np.zeros((ERROR_RATE_STEPS, 2))
     for run in runs:

@@ -18,7 +18,10 @@ from netsim.scenario.schema.services import ServiceSpec
 
 
 class PendingTasks(NamedTuple):
-    """A service of whose `wanted` tasks only `running` have a node, and the scheduler's error."""
+    """A service with tasks that fit on no node: only `running` of its `wanted` tasks were placed.
+
+    `error` is the scheduler's explanation.
+    """
 
     service: str
     running: int

@@ -327,7 +327,10 @@ class _CapacityPlanner:
         return edge
 
     def _add_notes_about_points(self, answer: float | None) -> None:
-        """Note the tasks that stay pending at the answer, and why a point is inconclusive."""
+        """Add notes to the plan about unschedulable tasks and inconclusive simulations.
+
+        `answer` is the load or node count that the search found, if it found one.
+        """
         self.notes += self.pending_notes.get(answer, {}).values()
         for point in self.evaluated_points:
             reason, threshold = point.reason, point.worst_threshold
@@ -401,7 +404,11 @@ class _CapacityPlanner:
             self.options.on_point(point)
 
     def _simulate(self, scenario: Scenario) -> TrialOutcome:
-        """Judge a variant. If netsim cannot simulate it, that says nothing about the swarm."""
+        """Simulate a modified scenario and return whether it meets the plan's thresholds.
+
+        An invalid scenario is inconclusive, because it says nothing about the swarm. One that
+        exceeds a hard limit fails without being simulated.
+        """
         try:
             for text in scenario.thresholds:
                 parse_scenario_threshold(scenario, text)

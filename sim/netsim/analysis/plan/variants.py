@@ -62,7 +62,7 @@ def _list_nodes_named_in_scenario(scenario: Scenario) -> set[str]:
 
 
 def _map_nodes_to_fixed_users(scenario: Scenario) -> dict[str, Message]:
-    """Map each node that a container or workload cannot do without to the effect of its loss."""
+    """Map each node that a standalone container or workload is tied to, to what its loss breaks."""
     effects = {
         node: message("analysis.workload_lost", workload=name)
         for name, workload in scenario.load.items()
@@ -142,7 +142,10 @@ def explain_unrecoverable_node_loss(
 
 
 def explain_dependency_on_nodes(scenario: Scenario, nodes_down: Collection[str]) -> Message | None:
-    """Return what cannot move away from these nodes, apart from services, or None if nothing."""
+    """Return a message if a container, workload or all ingress traffic depends on these nodes.
+
+    Unlike the tasks of a service, these cannot move to another node. Returns None otherwise.
+    """
     for node, effect in _map_nodes_to_fixed_users(scenario).items():
         if node in nodes_down:
             return effect

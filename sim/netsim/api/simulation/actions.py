@@ -21,7 +21,7 @@ class FaultAndOperationMethods(ABC):
 
     @abstractmethod
     def _start_event(self, key: EventListKey, entry: Mapping[str, object]) -> None:
-        """Validate an entry of `faults` or `operations` that has no `at` yet, and start it."""
+        """Validate and start a fault or operation, written as in a scenario but without `at`."""
 
     def _inject(self, verb: str, target: object, duration_s: float | None, **options: Any) -> None:
         entry = {verb: target}

@@ -263,7 +263,11 @@ class Simulation(FaultAndOperationMethods):
         return self._wait_for(lambda *entry: entry == (f"node {state}", node.name) and node.name)
 
     def _wait_for(self, match: Callable[[str, str], object]) -> simpy.Event:
-        """Return an event for the first timeline entry for which `match` returns a true value."""
+        """Return a SimPy event that occurs at the next control plane event that `match` accepts.
+
+        `match` receives the event's name and what it is about, such as a node. The first true value
+        that it returns becomes the value of the SimPy event.
+        """
         listeners = self._run.swarm.context.timeline_listeners
         if self._notify_waiters not in listeners:
             listeners.append(self._notify_waiters)

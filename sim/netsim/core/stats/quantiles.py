@@ -121,7 +121,7 @@ def _effective_sample_size(batches: HistogramCountMatrix, p: float) -> float | N
 
 
 def _merge_batches(excess: Sequence[float]) -> list[float]:
-    """Shorten a list of per-batch values to `MERGED_BATCH_COUNT` sums of consecutive values.
+    """Shorten a list of per-batch values to `BATCH_COUNT_AFTER_MERGING` sums of neighbors.
 
     If the list does not divide evenly, the first sum includes the extra values.
     """

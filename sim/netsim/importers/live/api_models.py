@@ -310,7 +310,10 @@ def _convert_service_to_compose(
 
 
 def _describe_program(spec: Mapping[str, Any], command: CommandLine) -> dict[str, Any]:
-    """Return a service's program and its options, which are recorded instead of the command."""
+    """Return the name and options of the software that a service runs, as scenario settings.
+
+    A recording stores these instead of the command line.
+    """
     image = str((spec["TaskTemplate"].get("ContainerSpec") or {}).get("Image", ""))
     name = _strip_stack_prefix(spec)
     program = identify_program(image, name, command.recognize_software(image, name))

@@ -20,7 +20,7 @@ CALL_ROUND_TRIP_S = 0.0002
 
 
 class ServiceCapacity(NamedTuple):
-    """The CPUs that all tasks of a service can use, and the requests that they can have open."""
+    """The total CPUs and the total concurrent requests available to all tasks of a service."""
 
     cpus: float
     workers: float
@@ -45,7 +45,7 @@ def compute_request_rate_by_service(draft: ScenarioDraft) -> dict[str, float]:
 def find_sustainable_rate(
     draft: ScenarioDraft, capacities: Mapping[str, ServiceCapacity], node_cpus: int, rate: float
 ) -> float:
-    """Lower an assumed load to a round rate that the assumed CPU times allow.
+    """Return a round request rate, at most `rate`, that a draft scenario can handle easily.
 
     Args:
         draft: The scenario, whose workloads add up to `rate`.

@@ -174,13 +174,19 @@ def _add_services(
 
 
 def _get_call_cost(stack: Stack, call: StackCall) -> dict[str, Any]:
-    """Return the measured count and CPU time of a call, or nothing if they are not known."""
+    """Return the typical count and CPU time of a call from a known program to its backend.
+
+    The figures come from the caller's file in `data/software`. The result is empty if it has none.
+    """
     costs = identify_service(stack.services[call.source]).facts["cost"].get("calls", {})
     return dict(costs.get(infer_service_role(stack.services[call.to]), {}))
 
 
 def _find_cost(stack: Stack, tree: CallTree, name: str) -> tuple[dict[str, Any], str]:
-    """Return the `cost` in the data file that fits a service best, and what it applies to."""
+    """Return the typical CPU time and memory of the service `name`, from `data/software`.
+
+    The second item is a phrase for comments that says what the figures were taken from.
+    """
     program = identify_service(stack.services[name])
     for call in (call for calls in tree.calls.values() for call in calls if call.to == name):
         if program.is_stateful and (cost := _get_call_cost(stack, call)):
@@ -191,7 +197,11 @@ def _find_cost(stack: Stack, tree: CallTree, name: str) -> tuple[dict[str, Any],
 def _assume_cost(
     draft: ScenarioDraft, name: str, service: StackService, basis: tuple[dict[str, Any], str]
 ) -> None:
-    """Give a service its CPU time and, if it was measured and fits the limit, its memory."""
+    """Set a service's assumed CPU time and memory use in a draft scenario.
+
+    `basis` is the result of `_find_cost`. The memory is set only if it is known and fits within the
+    service's memory limit.
+    """
     cost, subject = basis
     low, value, high = cost["cpu"]
     draft.services[name]["work"] = {"cpu": {"exponential": {"mean": value}}}

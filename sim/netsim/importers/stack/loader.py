@@ -66,7 +66,7 @@ class Stack:
         return os.path.dirname(self.files[0])
 
     def list_services_to_check(self, code: str) -> list[StackService]:
-        """Return the services that do not silence a finding, for checks that name several."""
+        """Return the services that have no `ignore` rule for the warning `code`."""
         silent = {rule.service for rule in self.ignore_rules if rule.code == code}
         return [service for name, service in self.services.items() if name not in silent]
 

@@ -47,7 +47,7 @@ class AssumedNodes:
 
 
 class _Demand(NamedTuple):
-    """What a service requires of its nodes: attributes with and without certain values."""
+    """A service's placement requirements: required and excluded node attributes, and host ports."""
 
     service: StackService
     required: dict[str, str]
@@ -70,14 +70,17 @@ class _Demand(NamedTuple):
 
 @dataclass(slots=True, eq=False)
 class _Node:
-    """An assumed node. An attribute that is not set yet can still take any value not excluded."""
+    """A node that the importer invents, with attributes chosen to satisfy placement constraints.
+
+    An attribute that is not set yet can still take any value that is not excluded.
+    """
 
     attributes: dict[str, str]
     excluded: set[tuple[str, str]] = field(default_factory=set)
     host_ports: set[tuple[int, str]] = field(default_factory=set)
 
     def can_satisfy(self, demand: _Demand) -> bool:
-        """Return whether the node could get a service's attributes without losing any."""
+        """Return whether more attributes could make the node meet a service's constraints."""
         merged = {
             (key, v.casefold()) for key, v in (*self.attributes.items(), *demand.required.items())
         }
@@ -88,7 +91,7 @@ class _Node:
         return self.can_satisfy(demand) and demand.required.keys() <= self.attributes.keys()
 
     def claim(self, demand: _Demand) -> None:
-        """Give the node the attributes that a service requires."""
+        """Set the node's attributes, such as labels, so that it meets a service's constraints."""
         self.attributes = demand.required | self.attributes
         self.excluded |= demand.excluded
 
@@ -139,7 +142,10 @@ def estimate_cluster_nodes(stack: Stack, size: tuple[int, int] | None) -> Assume
 
 
 def _read_demand(service: StackService) -> _Demand | None:
-    """Return what a service requires of its nodes, or None if no real node can provide that."""
+    """Convert a service's placement constraints and host ports to requirements on its nodes.
+
+    Returns None if no real node could meet them, for example because they contradict each other.
+    """
     ports = {(p.published, p.protocol) for p in service.ports if p.published and p.mode == "host"}
     demand = _Demand(service, {}, set(), ports)
     for key, operator, value, _ in parse_constraints(service):
@@ -155,7 +161,11 @@ def _read_demand(service: StackService) -> _Demand | None:
 
 
 def _claim_nodes(nodes: list[_Node], demands: Sequence[_Demand], limit: int, managers: int) -> None:
-    """Give nodes the attributes that services require, and add nodes up to `limit` if needed."""
+    """Set the labels and roles of `nodes` so that every service's placement constraints are met.
+
+    Nodes are added as needed, up to `limit` in total. An added node is a manager while there are
+    fewer than `managers` nodes, unless a constraint sets its role.
+    """
     for demand in sorted(demands, key=lambda d: (_HOSTNAME not in d.required, -len(d.required))):
         host = demand.required.get(_HOSTNAME, "").casefold()
         named = [n for n in nodes if host and n.attributes.get(_HOSTNAME, "").casefold() == host]

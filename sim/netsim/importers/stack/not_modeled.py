@@ -26,7 +26,7 @@ _MAX_SETTING_CHARS = 2000
 
 
 def find_unmodeled_settings(stack: Stack) -> Iterator[Finding]:
-    """Yield a finding for each setting of the merged stack files that is not on the allow-list."""
+    """Yield a note for each stack file setting that could matter but that netsim does not model."""
     reported = set()
     for section, name, node in _iter_definitions(stack):
         options = ProgramOptions()
@@ -70,7 +70,10 @@ def _iter_definitions(stack: Stack) -> Iterator[tuple[str, str, YamlNode]]:
 
 
 def _classify(setting: str) -> tuple[str, str | None]:
-    """Return the class of the first rule that matches `PATH=VALUE`, and its captured text."""
+    """Return the category of a stack file setting, which is given as `PATH=VALUE`.
+
+    The first matching rule decides. The second item is the text that its regex captured, if any.
+    """
     for name, pattern in _load_rules():
         if match := pattern.match(setting[:_MAX_SETTING_CHARS]):
             return name, next(filter(None, match.groups()), None)

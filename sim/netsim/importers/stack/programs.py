@@ -29,7 +29,9 @@ _CONFIG_FILE_NAME_PATTERN = re.compile(
 
 
 def find_software(service: StackService) -> str | None:
-    """Return the program that a service's `x-netsim`, command or environment names.
+    """Return the name of the software that a service runs, judging by more than its image.
+
+    The sources are `x-netsim.software`, the command and the environment variables.
 
     Returns None if they add nothing to what the image shows.
     """

@@ -21,13 +21,13 @@ def list_traefik_services(stack: Stack) -> list[StackService]:
 
 
 def has_default_network(stack: Stack) -> bool:
-    """Return whether a Traefik of the stack is told on which network to reach services."""
+    """Return whether a Traefik proxy in the stack sets a default network for reaching services."""
     proxies = list_traefik_services(stack)
     return any("network" in read_service_options(stack, each).values for each in proxies)
 
 
 def read_proxy_options(stack: Stack, service: StackService) -> dict[str, str]:
-    """Return the `proxy_options` of a service, according to `labels` in Traefik's data file.
+    """Convert a service's Traefik labels to the `proxy_options` of a scenario.
 
     A middleware counts if one of the service's routers uses it, directly or through a chain. Any
     service of the stack can define it.

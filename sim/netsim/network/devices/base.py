@@ -59,11 +59,11 @@ class Device:
 
     @property
     def counter_name(self) -> str:
-        """The name under which the simulation counts its traffic, or "" if it does not."""
+        """The name under which the device's traffic is counted, or "" if it is not counted."""
         return ""
 
     def list_stages(self, direction: Direction, *, is_new: bool) -> Stages:
-        """Return the stages that a packet passes.
+        """Return the names of the processing steps that a packet goes through in this device.
 
         Args:
             direction: The packet's direction.
@@ -80,7 +80,11 @@ class Device:
         return outer_mtu_bytes - self.header_bytes * self.is_header_in_mtu
 
     def _add_stage(self, path: PathBuilder, name: str, **fields: Any) -> None:
-        """Add one of the device's stages to a path. A subclass can also change the packet here."""
+        """Append the device's processing step `name` to a packet's path.
+
+        `fields` are passed on to the new `PacketStage`. Subclasses override this to change the
+        packet.
+        """
         path.add_cpu_stage(name, **fields)
 
     def _read_traffic(self, direction: str = "", counter_name: str = "") -> Traffic:
@@ -90,7 +94,7 @@ class Device:
 
 
 class Tunnel(Device):
-    """Base class of devices that wrap packets for the way between two nodes.
+    """Base class of devices that encapsulate packets between two nodes, such as VXLAN and IPsec.
 
     Byte counts are the sizes of the IP packets including the tunnel's headers, without padding.
     """
@@ -100,27 +104,27 @@ class Tunnel(Device):
     inbound_stages: ClassVar[Stages]
 
     def list_stages(self, direction: Direction, *, is_new: bool) -> Stages:
-        """Return `outbound_stages` or `inbound_stages`."""
+        """Return the encapsulation steps if outbound, or the decapsulation steps if inbound."""
         return self.outbound_stages if direction is Direction.OUTBOUND else self.inbound_stages
 
     @property
     def tx_packets(self) -> int:
-        """The packets that it has wrapped."""
+        """The number of packets that the tunnel has encapsulated."""
         return self._read_traffic(Direction.OUTBOUND).packets
 
     @property
     def tx_bytes(self) -> int:
-        """The size of the packets that it has wrapped."""
+        """The total size in bytes of the packets that the tunnel has encapsulated."""
         return self._read_traffic(Direction.OUTBOUND).bytes
 
     @property
     def rx_packets(self) -> int:
-        """The packets that it has unwrapped."""
+        """The number of packets that the tunnel has decapsulated."""
         return self._read_traffic(Direction.INBOUND).packets
 
     @property
     def rx_bytes(self) -> int:
-        """The size of the packets that it has unwrapped."""
+        """The total size in bytes of the packets that the tunnel has decapsulated."""
         return self._read_traffic(Direction.INBOUND).bytes
 
 
@@ -129,7 +133,7 @@ Devices = Sequence[Device]
 
 
 class Crossing(NamedTuple):
-    """One passage of a packet through a device, with the stages that it takes there."""
+    """One pass of a packet through a network device, with the processing steps that it involves."""
 
     device: Device
     direction: Direction
@@ -137,7 +141,10 @@ class Crossing(NamedTuple):
     stages: Stages
 
     def add_to(self, path: PathBuilder) -> None:
-        """Add the stages to a path, together with the device's header and counter."""
+        """Append the device's processing steps to a packet's path.
+
+        The device's header is added to or removed from the packet, and its traffic counter is set.
+        """
         device, is_outbound = self.device, self.direction is Direction.OUTBOUND
         outermost = len(self.stages) - 1 if is_outbound else 0
         for index, name in enumerate(self.stages):
@@ -162,7 +169,7 @@ Crossings = tuple[Crossing, ...]
 def cross(
     devices: Devices, direction: Direction, network: str = "", *, is_new: bool = False
 ) -> Crossings:
-    """Return a packet's passage through a chain of devices. Inbound, it passes them in reverse.
+    """Return a `Crossing` for each device that a packet passes, in reverse order if inbound.
 
     Args:
         devices: The chain, starting at the container.
@@ -182,6 +189,9 @@ def cross(
 
 
 def list_chain_stages(devices: Devices, direction: Direction, *, is_new: bool = False) -> Stages:
-    """Return the names of the stages that a packet passes in a chain of devices."""
+    """Return the names of a packet's processing steps in a sequence of network devices.
+
+    `is_new` says whether the packet is the first of its connection.
+    """
     crossings = cross(devices, direction, is_new=is_new)
     return tuple(stage for crossing in crossings for stage in crossing.stages)

@@ -30,10 +30,10 @@ class Bridge(Device):
 
     @property
     def packets(self) -> int:
-        """The packets that it has forwarded."""
+        """The number of packets that the bridge has forwarded."""
         return self._read_traffic().packets
 
     @property
     def bytes(self) -> int:
-        """The size of those packets, including their IP and TCP or UDP headers."""
+        """The total size of the forwarded packets, including their IP and TCP or UDP headers."""
         return self._read_traffic().bytes

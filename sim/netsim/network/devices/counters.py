@@ -81,7 +81,7 @@ class CounterSource(Protocol):
 
 
 def require_source(source: CounterSource | None) -> CounterSource:
-    """Return a device's counter source.
+    """Return the simulation that a device reads its live counters from, which must not be None.
 
     Raises:
         NetsimError: The device is not part of a simulation.

@@ -56,12 +56,12 @@ class Host:
 
     @cached_property
     def cpu(self) -> Cpu:
-        """Its CPUs."""
+        """The node's CPUs, with their live utilization counters."""
         return Cpu(self.node, self._source)
 
     @cached_property
     def bridges(self) -> dict[str, Bridge]:
-        """Its bridges by network name, including "docker_gwbridge" and "ingress".
+        """The node's Linux bridges by network name, including "docker_gwbridge" and "ingress".
 
         A network is listed even while it has no container on this node.
         """
@@ -72,44 +72,56 @@ class Host:
 
     @cached_property
     def vxlan(self) -> VxlanTunnel:
-        """The tunnels of all its overlay networks together."""
+        """The VXLAN tunnels of all overlay networks on the node, counted as one device."""
         return VxlanTunnel(node=self.name, source=self._source)
 
     @cached_property
     def ipsec(self) -> IpsecTunnel:
-        """The encryption of all its encrypted overlay networks together."""
+        """The IPsec encryption of all encrypted overlay networks on the node, as one device."""
         return IpsecTunnel(node=self.name, source=self._source)
 
     @cached_property
     def nat(self) -> Nat:
-        """Its address translation for outgoing connections and published ports."""
+        """The node's network address translation for outgoing connections and published ports."""
         return Nat(node=self.name, source=self._source)
 
     @cached_property
     def ipvs(self) -> Ipvs:
-        """Its load balancer for service VIPs and the routing mesh."""
+        """The node's IPVS load balancer for service VIPs and the routing mesh."""
         return Ipvs(node=self.name, source=self._source)
 
     def send(self, path: PathBuilder, crossings: Crossings, *, is_new: bool) -> None:
-        """Add the way from a socket to the wire. All of it runs in the sender's thread."""
+        """Append a packet's processing steps from the sending socket to the NIC to `path`.
+
+        `crossings` are the devices in between, and `is_new` marks a connection's first packet. All
+        steps run in the sender's thread.
+        """
         self._socket.write(path, is_new=is_new)
         _add_crossings(path, crossings)
         self.nic.transmit(path)
 
     def send_locally(self, path: PathBuilder, crossings: Crossings, *, is_new: bool) -> None:
-        """Add the way between two sockets. The sender's thread also processes a veth's backlog."""
+        """Append a packet's processing steps between two sockets on this node to `path`.
+
+        `crossings` are the devices in between, and `is_new` marks a connection's first packet. The
+        sender's thread also processes the backlog of a veth.
+        """
         self._socket.write(path, is_new=is_new)
         _add_crossings(path, crossings)
         self._socket.enqueue(path)
         self._socket.read(path)
 
     def forward(self, path: PathBuilder, crossings: Crossings) -> None:
-        """Add the way from the wire back to the wire, as on an entry node of the routing mesh."""
+        """Append the steps of receiving a packet and sending it on to another node to `path`.
+
+        This is what the entry node of the routing mesh does. `crossings` are the devices in
+        between.
+        """
         self._accept(path, crossings)
         self.nic.transmit(path)
 
     def receive(self, path: PathBuilder, crossings: Crossings, balancer: Crossings = ()) -> None:
-        """Add the way from the wire to a socket.
+        """Append a packet's processing steps from the NIC to the receiving socket to `path`.
 
         Args:
             path: The packet.
@@ -130,7 +142,7 @@ class Host:
         self._socket.read(path)
 
     def _accept(self, path: PathBuilder, crossings: Crossings) -> None:
-        """Add the reception of a packet that is not yet known to be for a local socket."""
+        """Append the steps of receiving a packet that may be forwarded to another node."""
         path.run_on(self.node, StageExecutionContext.SOFTIRQ)
         self.nic.receive(path, uses_lro=False)
         _add_crossings(path, crossings)

@@ -19,7 +19,7 @@ from netsim.network.path_builder import PathBuilder
 
 @dataclass(frozen=True)
 class Ipvs(Conntrack):
-    """The load balancer in a network's sandbox, which selects a backend for each connection.
+    """The IPVS load balancer of a Docker network, which selects a backend for each connection.
 
     The counters of `Host.ipvs` cover all services and networks on the node.
 
@@ -46,17 +46,17 @@ class Ipvs(Conntrack):
 
     @property
     def packets(self) -> int:
-        """The packets that it has forwarded, in both directions."""
+        """The number of packets that IPVS has forwarded, in both directions."""
         return self._read_traffic().packets
 
     @property
     def bytes(self) -> int:
-        """The size of those packets, including their IP and TCP or UDP headers."""
+        """The total size of the forwarded packets, including their IP and TCP or UDP headers."""
         return self._read_traffic().bytes
 
     @property
     def scheduled_connections(self) -> int:
-        """The TCP connections and UDP flows for which it has selected a backend."""
+        """The number of TCP connections and UDP flows for which IPVS has selected a backend."""
         return require_source(self.source).read_scheduled_connections(self.node)
 
     @property

@@ -61,17 +61,17 @@ class Nat(Conntrack):
 
     @property
     def snat_packets(self) -> int:
-        """The packets of masqueraded connections."""
+        """The number of packets of outgoing connections whose source address was translated."""
         return self._read_traffic(counter_name="nat.snat").packets
 
     @property
     def dnat_packets(self) -> int:
-        """The packets of connections to published ports."""
+        """The number of packets of connections to published ports, which use destination NAT."""
         return self._read_traffic(counter_name="nat.dnat").packets
 
     @property
     def translated_packets(self) -> int:
-        """The sum of `snat_packets` and `dnat_packets`."""
+        """The number of packets that went through either source or destination NAT."""
         return self.snat_packets + self.dnat_packets
 
     @property

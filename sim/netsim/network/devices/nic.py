@@ -56,12 +56,12 @@ class Nic:
 
     @property
     def tx_bytes(self) -> int:
-        """The bytes sent."""
+        """The number of bytes that the NIC has sent on all its links."""
         return sum(link.bytes for link in self._read_queues())
 
     @property
     def tx_packets(self) -> int:
-        """The frames sent."""
+        """The number of Ethernet frames that the NIC has sent on all its links."""
         return sum(link.packets for link in self._read_queues())
 
     @property
@@ -76,17 +76,17 @@ class Nic:
 
     @property
     def rx_bytes(self) -> int:
-        """The bytes received."""
+        """The number of bytes that the NIC has received on all its links."""
         return sum(link.bytes for link in self._read_ports())
 
     @property
     def rx_packets(self) -> int:
-        """The frames received."""
+        """The number of Ethernet frames that the NIC has received on all its links."""
         return sum(link.packets for link in self._read_ports())
 
     @property
     def rx_drops(self) -> int:
-        """The packet buffers (skbs) dropped because a receive queue was full or for their size."""
+        """The number of packet buffers (skbs) dropped by a full receive queue or as too large."""
         return require_source(self._source).read_receive_drops(self.node.name)
 
     def _read_queues(self) -> list[LinkCounters]:
@@ -97,7 +97,10 @@ class Nic:
         return list(map(source.read_link, self.node.switch_port_names_per_link))
 
     def transmit(self, path: PathBuilder) -> None:
-        """Add the stages from IP output to the wire, with the work that the NIC cannot offload."""
+        """Append the steps of sending a packet through this NIC to `path`.
+
+        They include fragmentation and segmentation if the NIC cannot offload them.
+        """
         node = self.node
         if path.is_encapsulated:
             self._fragment(path)
@@ -114,7 +117,9 @@ class Nic:
         path.add_link(node.name, "nic.tx", node.tx_resource, self.header_bytes, node.link_count)
 
     def receive(self, path: PathBuilder, *, uses_lro: bool) -> None:
-        """Add the stages from the interrupt to the IP layer.
+        """Append the steps of receiving a packet, from the interrupt to the IP layer, to `path`.
+
+        `uses_lro` says whether the NIC merges packets in hardware (large receive offload).
 
         Between two VMs on one hypervisor, the receiver gets a large buffer in one piece
         (VIRTIO_NET_F_GUEST_TSO4). If the sender's kernel has segmented it, vhost handles each

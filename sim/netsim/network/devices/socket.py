@@ -18,7 +18,11 @@ class Socket:
         self.node = node
 
     def write(self, path: PathBuilder, *, is_new: bool) -> None:
-        """Add the send system call. A TCP connection's first packet also creates the socket."""
+        """Append the send system call to a packet's path.
+
+        For the first packet of a TCP connection (`is_new`), the creation of the socket is added
+        too.
+        """
         path.run_on(self.node, StageExecutionContext.THREAD)
         name = "udp.send" if path.udp else "tcp.send"
         path.add_cpu_stage(name, bytes_added=path.transport_header_bytes)
@@ -33,7 +37,9 @@ class Socket:
         path.add_follow_up_stages("ip.recv")
 
     def acknowledge(self, path: PathBuilder, return_stages: Stages) -> None:
-        """Add the CPU time of the TCP acknowledgment, which leaves through `return_stages`.
+        """Append the CPU time of acknowledging a received TCP packet to its path.
+
+        `return_stages` names the processing steps that the ACK goes through on its way out.
 
         TCP acknowledges every second segment, or a merged skb immediately, on the CPU that received
         it (RFC 9293, 3.8.6.3; __tcp_ack_snd_check in net/ipv4/tcp_input.c).

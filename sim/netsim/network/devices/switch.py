@@ -64,7 +64,7 @@ class Switch:
         return node.labels[self.spec.wan.label] if self.spec.wan is not None else ""
 
     def carry(self, path: PathBuilder, sender: SwarmNode | None, target: SwarmNode | None) -> None:
-        """Add the ports and wires between two NICs.
+        """Append the switch ports and cable delays between two nodes' NICs to a packet's path.
 
         None stands for an external host, which is half a round trip away from the spine switches.
         """
@@ -88,7 +88,10 @@ class Switch:
     def _cross_fabric(
         self, path: PathBuilder, sender: SwarmNode | None, target: SwarmNode | None
     ) -> None:
-        """Add the hypervisors' NICs, the backplane and the links between racks and sites."""
+        """Append the links between the sender's NIC and the target's switch port to `path`.
+
+        These are hypervisor NICs, the switch backplane, and links between racks and sites.
+        """
         fabric = self.spec
         if sender is not None and sender.hypervisor_nic is not None:
             queue = nic_tx_queue_name(sender.machine, sender.hypervisor_nic)

@@ -161,7 +161,7 @@ class Driver(Protocol):
         return ()
 
     def vip_devices(self, network: NetworkSpec) -> Devices:
-        """Return the devices from a client to the `Ipvs` on its node, which comes last."""
+        """Return the devices between a calling container and its node's IPVS, ending with IPVS."""
         return ()
 
     def egress_devices(self, network: NetworkSpec) -> Devices:

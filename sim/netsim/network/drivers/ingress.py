@@ -21,9 +21,9 @@ class IngressDriver(OverlayDriver):
     name = "ingress"
 
     def sandbox_devices(self, network: NetworkSpec) -> Devices:
-        """Return the devices from IPVS in the ingress sandbox to the NIC of the entry node."""
+        """Return the devices between the routing mesh's IPVS and the NIC of the entry node."""
         return (Ipvs(), Veth(), Bridge(network=GWBRIDGE_NAME), Nat("dnat"))
 
     def task_devices(self, network: NetworkSpec) -> Devices:
-        """Return the devices inside a task's network namespace, in front of its socket."""
+        """Return the devices that routing mesh traffic passes inside the receiving task."""
         return (PortRedirect(),)

@@ -57,7 +57,7 @@ class AddressPool:
     __slots__ = ("first", "last", "free_count", "next_candidate", "serial", "taken")
 
     def __init__(self, subnet: str, taken: Iterable[int] = (), *, serial: bool = True) -> None:
-        """Create a pool.
+        """Create an allocator for the addresses of `subnet`.
 
         Args:
             subnet: The subnet in CIDR notation.

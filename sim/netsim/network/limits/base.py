@@ -111,7 +111,7 @@ LIMIT_RULES: list[LimitCheckFunction] = []
 
 
 def limit_rule(function: LimitCheckFunction) -> LimitCheckFunction:
-    """Register a function that yields limits, so that `check_limits` calls it."""
+    """Register a function that checks a capacity limit, so that `check_limits` calls it."""
     LIMIT_RULES.append(function)
     return function
 

@@ -100,7 +100,7 @@ def check_max_connections(model: Model) -> Iterator[Limit]:
 
 
 class ConnectionCap(NamedTuple):
-    """The number of connections that a task accepts, with the cause code of the limit."""
+    """The most connections that a task accepts, and whether a setting or open files limit them."""
 
     connections: int
     cause_code: Literal["connections", "open_files"]
@@ -125,7 +125,9 @@ def find_connection_cap(model: Model, task: Task) -> ConnectionCap | None:
 
 @cached_per_model
 def _find_known_maximums(model: Model) -> dict[str, int]:
-    """Return the default limits of the server programs whose callers all set their pool sizes.
+    """Return the default connection limit of each server program that should be enforced.
+
+    That requires all callers of the service to set their connection pool sizes explicitly.
 
     An assumed pool size must not make requests fail.
     """

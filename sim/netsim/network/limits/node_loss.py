@@ -74,7 +74,7 @@ def check_tasks_fit_after_node_loss(model: Model) -> Iterator[Limit]:
 def check_addresses_after_node_loss(model: Model) -> Iterator[Limit]:
     """Find networks that have too few free addresses to replace the tasks of one node."""
     if any(fault.downed_nodes_target for fault in model.scenario.faults):
-        return  # `check_addresses_after_faults` covers the nodes that the faults name.
+        return  # `check_free_addresses_after_faults` covers the nodes that the faults name.
     counts = count_tasks_by_network_and_node(_iter_reschedulable_tasks(model))
     for deployed_network in model.networks.values():
         if (

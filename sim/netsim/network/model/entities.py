@@ -110,7 +110,7 @@ class DeployedNetwork:
     driver: Driver = field(init=False)
 
     def __post_init__(self) -> None:
-        """Look up the driver."""
+        """Look up the network's driver by the name in its settings."""
         self.driver = get_network_driver(self.name, self.spec)
 
     @property
@@ -176,7 +176,7 @@ class Model:
     )
 
     def __post_init__(self) -> None:
-        """Create the switch."""
+        """Create the model of the switching fabric that connects the nodes."""
         self.switch = Switch(self.fabric, self.outside.rtt)
 
     @property

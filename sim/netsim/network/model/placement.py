@@ -15,7 +15,7 @@ class InitialTaskPlacer(TaskPlacementRanker):
     """A scheduler that places services one at a time and reports tasks that fit nowhere."""
 
     def __init__(self, nodes: Iterable[SwarmNode], problems: ModelProblems) -> None:
-        """Start with empty nodes."""
+        """Start with no tasks on `nodes`. Tasks that fit nowhere are reported to `problems`."""
         super().__init__(nodes)
         self.problems = problems
 

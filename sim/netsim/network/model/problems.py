@@ -19,7 +19,7 @@ class ModelProblems:
     """Collects the problems found while building a model, with their positions in the file."""
 
     def __init__(self, scenario: Scenario) -> None:
-        """Start without problems."""
+        """Start with an empty list of problems. `scenario` provides their file positions."""
         self.scenario = scenario
         self.problems: list[Problem] = []
 

@@ -62,7 +62,7 @@ class TaskPlacementRanker:
     """
 
     def __init__(self, nodes: Iterable[SwarmNode]) -> None:
-        """Start with empty nodes."""
+        """Start with no tasks or reservations on any of `nodes`."""
         self.nodes = list(nodes)
         self.task_counts: Counter[str] = Counter()
         self.reserved_nano_cpus: Counter[str] = Counter()

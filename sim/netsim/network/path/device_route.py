@@ -16,7 +16,7 @@ OUTBOUND, INBOUND = Direction.OUTBOUND, Direction.INBOUND
 
 
 class Chain(NamedTuple):
-    """A driver's chain of devices, and the direction in which a packet passes it.
+    """The virtual devices of one Docker network that a packet passes, and in which direction.
 
     Attributes:
         network: The name of the driver's network.
@@ -33,7 +33,10 @@ class Chain(NamedTuple):
     is_symmetric: bool = False
 
     def reverse(self) -> Chain:
-        """Return the chain as the reply passes it."""
+        """Return the same devices with the direction in which the reply passes them.
+
+        With direct server return, the reply bypasses them, so the result has no devices.
+        """
         if any(isinstance(device, Ipvs) and device.direct_return for device in self.devices):
             return self._replace(devices=())
         is_outbound = self.is_symmetric or self.direction is INBOUND
@@ -55,13 +58,16 @@ class Visit(NamedTuple):
 
 
 class DeviceRoute(NamedTuple):
-    """The nodes that a packet visits, with the switch between each two, and its mesh entry node."""
+    """The nodes that a packet visits in order, each with the devices that it passes there.
+
+    `entry` is the node at which the packet enters the routing mesh, if it does.
+    """
 
     visits: tuple[Visit, ...]
     entry: SwarmNode | None
 
     def reverse(self) -> DeviceRoute:
-        """Return the route of the reply."""
+        """Return the nodes and devices that the reply passes, in the opposite order."""
         visits = (
             Visit(node, tuple(chain.reverse() for chain in reversed(balancer + chains)))
             for node, chains, balancer in reversed(self.visits)
@@ -70,7 +76,10 @@ class DeviceRoute(NamedTuple):
 
 
 def cross_chains(chains: tuple[Chain, ...], *, is_new: bool) -> Crossings:
-    """Return a packet's passage through consecutive chains of devices."""
+    """Return a `Crossing` for each device that a packet passes in `chains`, in order.
+
+    `is_new` says whether the packet is the first of its connection.
+    """
     return tuple(
         crossing if chain.is_forwarded else _remove_forwarding(crossing)
         for chain in chains
@@ -85,7 +94,10 @@ def _remove_forwarding(crossing: Crossing) -> Crossing:
 def plan_route(
     model: Model, reachability: Reachability, src: str, dst: str, entry_node: str | None
 ) -> DeviceRoute:
-    """Return the route of a request. `build_request_packet_path` describes the arguments."""
+    """Work out which nodes and network devices a request passes from `src` to `dst`.
+
+    `build_request_packet_path` describes the arguments.
+    """
     client, server = _node_of(model, src), _node_of(model, dst)
     entry = model.nodes[entry_node] if entry_node else None
     network, egress = (
@@ -127,7 +139,10 @@ def _cross_network(
     before: tuple[Chain, ...],
     after: tuple[Chain, ...],
 ) -> tuple[Visit, ...]:
-    """Return the visits between two endpoints of a network, with extra chains at each end."""
+    """Return the devices that a packet passes on each node between two endpoints of a network.
+
+    `before` are additional devices on the sender's node, and `after` on the receiver's.
+    """
     name, driver, spec = network.name, network.driver, network.spec
     if sender is not None and sender is receiver and not driver.needs_hairpin(spec):
         local = Chain(name, driver.local_devices(spec), OUTBOUND, is_symmetric=True)
@@ -140,7 +155,10 @@ def _cross_network(
 
 
 def _plan_same_node_chain(network: DeployedNetwork, kind: str) -> Chain:
-    """Return the devices between a node and a container on it, for a request from either."""
+    """Return the devices between a process on a node and a container on the same node.
+
+    `kind` is the `Reachability.kind` of the connection, which determines the direction.
+    """
     name, driver, spec = network.name, network.driver, network.spec
     if kind == "own":
         return Chain(name, driver.published_port_devices(spec), INBOUND, is_forwarded=False)

@@ -87,9 +87,8 @@ class DnsLookupCost(NamedTuple):
         wake_ps: Delay for waking up the threads involved.
         upstream_ps: Delay for the external resolver.
         conntrack_race_probability_ppb: Probability, in parts per billion, that the A and AAAA
-            queries
-            race to create the same conntrack entry. One is dropped (nf_conntrack_confirm), and the
-            client retries.
+            queries race to create the same conntrack entry. One is dropped (nf_conntrack_confirm),
+            and the client retries.
     """
 
     client_query_cpu_ps: int

@@ -33,16 +33,13 @@ class Reachability:
     """The way in which a source reaches a target.
 
     Attributes:
-        kind: One of the following.
-            "ingress": through the routing mesh of another node.
-            "vip": through IPVS on the source's node.
-            "direct": at the target's own address.
-            "host": at a host-mode port of another node, or at an underlay address.
-            "own": at a host-mode port of the source's own node.
-            "proxy": from a node to its own localhost, through docker-proxy.
-            "node": from a node to the bridge address of a local container.
-            "nat", "routed": along the default route, with or without masquerading.
-            "loopback": within one network namespace.
+        kind: One of the following. "ingress": through the routing mesh of another node. "vip":
+            through IPVS on the source's node. "direct": at the target's own address. "host": at a
+            host-mode port of another node, or at an underlay address. "own": at a host-mode port of
+            the source's own node. "proxy": from a node to its own localhost, through docker-proxy.
+            "node": from a node to the bridge address of a local container. "nat", "routed": along
+            the default route, with or without masquerading. "loopback": within one network
+            namespace.
         balancer: "ipvs" if IPVS selects the backend, otherwise None.
         candidates: The tasks or nodes that can respond. For IPVS, the newest comes first.
         entry_nodes: The nodes through which the routing mesh can be entered.

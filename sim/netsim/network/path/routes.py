@@ -65,7 +65,10 @@ def _build_path(
     is_new: bool = False,
     udp: bool = False,
 ) -> PacketPath:
-    """Send a packet along a route, and let each host and the switch add their stages."""
+    """Convert a route of nodes and devices to the list of a packet's processing steps.
+
+    `is_new` says whether the packet is the first of its connection.
+    """
     network, visits = model.networks[reachability.network], route.visits
     path = PathBuilder(
         _path_mtu_bytes(model, reachability, visits[0].node, visits[-1].node, route.entry, udp=udp),

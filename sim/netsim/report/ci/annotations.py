@@ -138,7 +138,7 @@ def render_sarif(result: ResultData) -> str:
 
 
 def _to_sarif_rule(rule: str) -> dict[str, Any]:
-    """Describe a rule. A finding's help is embedded, so it needs no published documentation."""
+    """Return the SARIF description of one kind of annotation, with its help text embedded."""
     if rule in ANNOTATION_RULE_DESCRIPTIONS:
         return {"id": rule, "shortDescription": {"text": ANNOTATION_RULE_DESCRIPTIONS[rule]}}
     kind = get_finding_kind(rule)

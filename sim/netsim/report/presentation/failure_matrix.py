@@ -46,7 +46,7 @@ _SHORT_CAUSES = {
 
 
 def name_case(case: FailureCase) -> str:
-    """Name a case for use in a sentence, such as `losing worker-1` or `updating web`."""
+    """Name a simulated failure or update in a sentence: `losing worker-1`, `updating web`."""
     if case.kind == "update":
         return f"updating {case.target}"
     if case.target != LEADER_TARGET:
@@ -62,13 +62,13 @@ def _list_distinct_rows(result: ResultData) -> list[FailureImpact]:
 
 
 def find_worst_node_failure(result: ResultData) -> FailureImpact | None:
-    """Return the node failure that is worst for clients, whatever the state of the swarm."""
+    """Return the simulated node failure that harms clients most, or None if none was simulated."""
     rows = (row for row in _list_distinct_rows(result) if row.kind == "node")
     return max(rows, key=_rank_by_client_impact, default=None)
 
 
 def describe_worst_case(result: ResultData) -> str | None:
-    """Return a sentence about the case that is worst for clients, or None if none affects them."""
+    """Return a sentence on the node failure or update that harms clients most, if any does."""
     row = max(_list_distinct_rows(result), key=_rank_by_client_impact, default=None)
     if row is None or not round(row.failed_requests.value or 0):
         return None
@@ -115,7 +115,7 @@ def _rank_by_client_impact(row: FailureImpact) -> tuple[bool, float]:
 
 
 def describe_client_impact(row: FailureImpact) -> str:
-    """Describe what a case costs in a few words, such as `35 s of errors`."""
+    """Describe the effect of a node failure or update on clients, such as `35 s of errors`."""
     if row.is_ongoing:
         return "no recovery"
     if row.errors_for_s.value:
@@ -131,7 +131,10 @@ def describe_failed_requests(row: FailureImpact) -> str:
 
 
 def describe_failure_matrix(result: ResultData) -> MatrixView:
-    """Describe the failure matrix. The view has no rows, but a note, if it was not simulated."""
+    """Build the report's table of simulated node failures and updates (the failure matrix).
+
+    If they were not simulated, the table has no rows and a note says why.
+    """
     summary = result.summary
     distinct = _list_distinct_rows(result)
     addressed = {each.failure_matrix_index for each in summary.recommendations}

@@ -15,7 +15,7 @@ MAX_NOT_MODELED_KINDS = 3
 
 
 def list_findings(findings: Iterable[Finding]) -> list[FindingRow]:
-    """Return the rows for the findings of a run."""
+    """Convert the warnings and errors of a run to rows for a report."""
     return [
         FindingRow(
             finding.severity,
@@ -31,7 +31,10 @@ def list_findings(findings: Iterable[Finding]) -> list[FindingRow]:
 
 
 def summarize_not_modeled(findings: Iterable[Finding]) -> str:
-    """Name the first setting of each kind that is not modeled. Return "" if there is none."""
+    """List the kinds of settings that netsim does not model, each with its first location.
+
+    Returns "" if there are none.
+    """
     by_code: dict[str, list[Finding]] = {}
     for finding in findings:
         by_code.setdefault(finding.code, []).append(finding)

@@ -111,7 +111,7 @@ class MatrixRow(NamedTuple):
 
 
 class MatrixView(NamedTuple):
-    """The rows of the failure matrix, worst first, and sentences about what is missing."""
+    """A report's table of simulated node failures and updates, worst first, with notes below it."""
 
     rows: list[MatrixRow]
     notes: list[str]

@@ -250,7 +250,10 @@ def _iter_workload_tables(result: ResultData, limit: int | None) -> Iterator[Sec
 
 
 def _list_service_load_table(result: ResultData, *, verbose: bool) -> list[SectionContentBlock]:
-    """Return a table of the throttled services, or with `verbose` of all that serve requests."""
+    """Return a table of the request rate, latency and CPU use of the CPU-throttled services.
+
+    With `verbose`, it has all services that receive requests.
+    """
     rows = [
         (
             name,

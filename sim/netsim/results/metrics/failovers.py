@@ -144,7 +144,11 @@ def collect_longest_recovery_step_times_s(
 def _get_time_s(
     event: Mapping[str, str | float | None], impact: ClientImpact, name: str
 ) -> float | None:
-    """Return the time of a milestone, or `outage_s`. Two of them depend on what clients saw."""
+    """Return the seconds from a fault to the recovery step `name`, or the outage's length.
+
+    `outage_s` and `recovered_s` depend on what clients saw, so they come from `impact`. All other
+    times come from the control plane's record, `event`.
+    """
     if name == "outage_s":
         return None if impact.outages_s is None else sum(impact.outages_s)
     time_s = impact.recovered_s if name == "recovered_s" else event.get(name)

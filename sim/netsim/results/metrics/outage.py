@@ -25,7 +25,7 @@ MIN_Z_SCORE = 3.0
 
 
 class ServiceHistory(NamedTuple):
-    """How well the clients of one workload were served in one run.
+    """The requests that one workload's clients wanted served, and those that were not, over time.
 
     The arrays have an item for each time bucket, and count requests by their start.
 
@@ -43,7 +43,7 @@ class ServiceHistory(NamedTuple):
 
     @classmethod
     def from_record(cls, record: WorkloadRecord) -> ServiceHistory:
-        """Derive the history from the record of a workload."""
+        """Count a workload's wanted and unserved requests per time bucket from a run's record."""
         bucket_ps = record.outage_bucket_duration_ps
         started, failed = record.started_and_failed_by_outage_bucket.T.astype(np.float64)
         usual_ps = min(list_mean_latencies_ps(record), default=None)
@@ -61,7 +61,10 @@ class ServiceHistory(NamedTuple):
         return cls(bucket_ps, usual_ps, started + unsent, failed + hung + unsent)
 
     def sum_period(self, since_ps: int, until_ps: int | None) -> tuple[float, float]:
-        """Return the demand and the unserved requests of a period. None is the end of the run."""
+        """Return how many requests clients wanted to send in a period, and how many went unserved.
+
+        If `until_ps` is None, the period lasts until the end of the run.
+        """
         period = slice(
             max(0, since_ps) // self.bucket_ps,
             None if until_ps is None else max(0, until_ps) // self.bucket_ps,

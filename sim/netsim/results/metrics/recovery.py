@@ -44,7 +44,7 @@ MIN_BACKLOG = 20
 
 
 class ClientImpact(NamedTuple):
-    """What a fault or operation cost the clients in one run, up to the next one.
+    """The effect of one fault or operation on clients, until the next fault or operation.
 
     Attributes:
         outcome: The state of the recovery, of both the swarm and its clients.
@@ -157,7 +157,7 @@ def _get_success_rate(problem: Cause) -> float:
 
 
 class _Clients:
-    """The clients of one workload in one run, compared with the time before the first event."""
+    """Compares how a workload's clients are served after a fault with how they were before it."""
 
     def __init__(self, workload: WorkloadRecord, record: RunRecord) -> None:
         self.workload = workload
@@ -179,7 +179,11 @@ class _Clients:
         return max(0.0, unserved - self.usual_error_rate * demand)
 
     def find_problem(self, since_ps: int, until_ps: int, where: str) -> Cause | None:
-        """Return what is wrong for the clients at the end of a period, if anything is."""
+        """Return why clients are still badly served at the end of a period, or None.
+
+        The reasons are failed requests, low throughput and a backlog. `where` is copied to the
+        cause.
+        """
         history = self.history
         demand, _ = history.sum_period(since_ps, until_ps)
         if not demand:

@@ -11,10 +11,10 @@ from netsim.results.records.run_record import RunRecord
 
 
 def add_task_limit_resources(record: RunRecord) -> ResourceTable:
-    """Return the resources of a run, with `TASK/cpu_limit` and `TASK/pool` where they apply.
+    """Return a run's resource table with rows added for CPU limits and connection pools.
 
-    `TASK/pool` is the task's busiest connection pool. Tasks that served no request are left out,
-    because their limits do not limit the load.
+    The rows are named `TASK/cpu_limit` and `TASK/pool`, which is the task's busiest pool. Tasks
+    that served no request are left out, because their limits do not limit the load.
     """
     table = ResourceTable.from_records(record.resources)
     rows = [

@@ -103,7 +103,7 @@ class ResourceTable(Mapping[str, ResourceRecord]):
         return {name: index for index, name in enumerate(self.names)}
 
     def get_counter(self, name: str) -> Int64Array:
-        """Return one of `RESOURCE_COUNTERS` for all resources."""
+        """Return one counter, such as `busy_ps`, as an array with an item per resource."""
         values: Int64Array = self.counts[RESOURCE_COUNTERS.index(name)]
         return values
 

@@ -104,14 +104,13 @@ class WorkloadRecord:
         outage_bucket_duration_ps: The length of the finer time buckets of
             `started_and_failed_by_outage_bucket`.
         outcome_counts_by_start_slice: A row per slice in which the requests started. There is a
-            column for each of
-            `REQUEST_OUTCOMES`, and a last one for requests still in flight at the end.
+            column for each of `REQUEST_OUTCOMES`, and a last one for requests still in flight at
+            the end.
         request_totals_by_end_slice: A row per slice in which the requests ended. The columns are
-            the completed
-            requests, the failed requests and the response bytes.
+            the completed requests, the failed requests and the response bytes.
         latency_sum_and_max_by_start_slice: A row per start slice, for completed requests. The
-            columns are the whole
-            seconds of the summed latency, its remaining picoseconds, and the maximum in ps.
+            columns are the whole seconds of the summed latency, its remaining picoseconds, and the
+            maximum in ps.
         histogram: The completed requests, with a row per start slice and a column per bucket.
         components_ps: The summed time of the completed requests, with a row per latency bucket and
             a column per latency component.
@@ -121,8 +120,7 @@ class WorkloadRecord:
             still in flight at the end, and the change in the number of waiting requests that ended
             after `STALLED_REQUEST_AGE_PS` or more.
         completed_in_measured_period: The requests that completed in the measured period, including
-            those
-            that started in the warm-up.
+            those that started in the warm-up.
         goodput_bytes_in_period: The payload delivered in the measured period.
         requests: The individual requests, if the engine was asked to keep them.
         jitter_sum_ps: The summed latency differences between consecutive datagrams of a socket.

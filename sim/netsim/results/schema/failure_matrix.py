@@ -60,7 +60,7 @@ class FailureImpact(FailureCase):
 
     @property
     def severity(self) -> tuple[int, bool, float, float]:
-        """A sort key that is larger for worse rows."""
+        """A sort key that is larger the more harm this node failure or update does to clients."""
         return (
             -MATRIX_OUTCOMES_WORST_FIRST.index(self.outcome),
             self.is_ongoing,

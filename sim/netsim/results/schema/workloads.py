@@ -44,7 +44,10 @@ class ErrorsOverTime(ResultModel):
 
 
 def _list_latency_statistics(schema: dict[str, Any]) -> None:
-    """Name the statistics in the JSON Schema. None is required, so that older results load."""
+    """Add the latency statistics, such as `p99`, to a JSON Schema as optional properties.
+
+    They are optional so that older result files still load.
+    """
     schema["properties"] = dict.fromkeys(LATENCY_STATISTICS, schema["additionalProperties"])
 
 

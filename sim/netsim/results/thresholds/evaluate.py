@@ -62,7 +62,10 @@ def evaluate_thresholds(
 def reevaluate_matrix_thresholds(
     scenario: Scenario, verdicts: Sequence[ThresholdResult], summary: Summary
 ) -> list[ThresholdResult]:
-    """Return the verdicts of a result, with those on the failure matrix taken from its summary."""
+    """Return `verdicts` with the failure matrix thresholds evaluated again from `summary`.
+
+    The failure matrix is simulated after the other thresholds have been evaluated.
+    """
     verdicts = list(verdicts)
     for index, threshold in enumerate(_parse_thresholds(scenario)):
         if threshold.kind == "failure_matrix":
@@ -73,7 +76,7 @@ def reevaluate_matrix_thresholds(
 
 
 def check_threshold_resources(model: Model) -> None:
-    """Check that the resources and cases named in thresholds exist, which needs the model.
+    """Check that the resources, nodes and services that thresholds name exist in the model.
 
     Raises:
         ScenarioError: The name or pattern in a threshold matches no resource.

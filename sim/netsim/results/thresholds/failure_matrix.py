@@ -18,7 +18,7 @@ from netsim.scenario.thresholds import Threshold
 
 
 def evaluate_matrix_threshold(threshold: Threshold, summary: Summary) -> ThresholdResult:
-    """Return the verdict on the worst case that a threshold covers.
+    """Evaluate a failure matrix threshold on the worst node failure or update that it covers.
 
     The threshold cannot pass unless all of those cases were simulated.
     """
@@ -34,7 +34,10 @@ def evaluate_matrix_threshold(threshold: Threshold, summary: Summary) -> Thresho
 
 
 def matches_any_target(threshold: Threshold, names: Iterable[str]) -> bool:
-    """Return whether the node or service that a threshold names, if any, is among the names."""
+    """Return whether a failure matrix threshold applies to one of these nodes or services.
+
+    A threshold that names no node or service applies to all of them.
+    """
     pattern = threshold.name.partition(".")[2]
     return not pattern or any(fnmatchcase(name, pattern) for name in names)
 

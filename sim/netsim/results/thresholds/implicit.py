@@ -119,7 +119,10 @@ def _judge_workload(
 def _judge_error_rate(
     name: str, metrics: RunMetrics, events: Sequence[FailoverMetrics]
 ) -> Iterator[ThresholdResult]:
-    """Judge a workload's errors before the first fault or operation, and after the last."""
+    """Check the error rate of the workload `name` against the default limit.
+
+    With faults or operations, only the undisturbed periods before and after them count.
+    """
     scenario, records = metrics.model.scenario, metrics.records
     has_events = bool(scenario.faults or scenario.operations)
     estimate = metrics.workloads[name].error_rate
@@ -249,7 +252,10 @@ def _judge_queues(scenario: Scenario, records: Sequence[RunRecord]) -> Iterator[
 
 
 def _list_exceeded_limits(model: Model, findings: Sequence[Finding]) -> Iterator[ThresholdResult]:
-    """Fail for each kind of limit that is exceeded, even if a run is too short to reach it."""
+    """Yield a failed verdict for each kind of exceeded capacity limit, such as a conntrack table.
+
+    The limits are calculated, so they fail even if a run is too short to reach them.
+    """
     certain = {limit.detail for limit in enforced_connection_limits(model)}
     exceeded = {
         finding.code: finding

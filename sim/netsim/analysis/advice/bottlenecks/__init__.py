@@ -40,7 +40,7 @@ FINDERS = (
 
 
 def find_bottleneck_candidates(trial: TrialMeasurements) -> list[BottleneckCandidate]:
-    """Return all bottleneck candidates of a trial, by decreasing utilization."""
+    """Return the resources and settings that could limit a simulated load, the busiest first."""
     candidates = [candidate for find in FINDERS for candidate in find(trial)]
     return sorted(
         candidates, key=lambda each: (-each.utilization, each.cause_code, each.owner_name)

@@ -47,8 +47,7 @@ class BottleneckCandidate:
             no other.
         proposed_changes: Realistic changes that raise the limit, the most promising first.
         is_utilization_analytical_estimate: Whether it takes minutes to run out, so that its
-            utilization is
-            calculated instead of measured.
+            utilization is calculated instead of measured.
         is_on_load_generator: Whether it belongs to the clients of a workload, not to the swarm.
         is_throttling: Whether it delays requests even at a low utilization, as a CPU limit does.
         parts: If it stands for several limits that are reached together, those limits.
@@ -67,7 +66,10 @@ class BottleneckCandidate:
 
     @classmethod
     def join(cls, parts: Sequence[BottleneckCandidate]) -> BottleneckCandidate:
-        """Return a candidate for several limits, with the cause code and owner of the first."""
+        """Combine limits that must be raised together into a single bottleneck candidate.
+
+        The result takes its cause code, location and utilization from the first of `parts`.
+        """
         changes = [part.proposed_changes[0] for part in parts if part.proposed_changes]
         relief = (part.overrides_that_remove_bottleneck.items() for part in parts)
         return replace(
@@ -93,7 +95,10 @@ class BottleneckCandidate:
         return self.cause_code in _CAUSES_DETECTED_BY_ERRORS
 
     def has_same_cause(self, other: BottleneckCandidate) -> bool:
-        """Return whether both candidates have the same cause code (such as "cpu") and owner."""
+        """Return whether both have the same kind of limit, such as "cpu", in the same place.
+
+        The place is `owner_name`, such as a service or a node group.
+        """
         return (self.cause_code, self.owner_name) == (other.cause_code, other.owner_name)
 
     def find_candidate_for_same_resource(
@@ -116,15 +121,14 @@ class BottleneckCandidate:
 
 @dataclass
 class TrialMeasurements:
-    """The complete runs of a scenario variant.
+    """The simulated runs of one modified scenario, from which bottlenecks are identified.
 
     Attributes:
         scenario: The variant.
         model: Its model.
         records: One record for each run.
         skip_resource_confidence_intervals: Whether to skip the confidence intervals of resources,
-            which saves
-            time.
+            which saves time.
         load_to_capacity_ratio: The load divided by the maximum load, if that is above 1. A
             saturated resource does not show how much more of it is needed, so changes are scaled
             by this factor.

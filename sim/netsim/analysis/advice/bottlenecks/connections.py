@@ -136,7 +136,7 @@ def _build_pool_bottleneck_candidate(
 def propose_connection_reuse(
     trial: TrialMeasurements, tasks: Sequence[Task]
 ) -> Iterator[ScenarioChange]:
-    """Propose that callers keep their connections, if accepting them is what loads these tasks."""
+    """Propose connection reuse if accepting connections takes much of these tasks' CPU time."""
     total_ps, connect_ps = 0, Counter[str]()
     for task, record in product(tasks, trial.records):
         if (endpoint := record.endpoints.get(task.endpoint)) and task.name in endpoint.tasks:
@@ -162,7 +162,11 @@ def propose_connection_reuse(
 
 
 def _propose_keeping_connections(path: PathTuple, call: CallSpec) -> ScenarioChange:
-    """Propose a pool for a call that has none, or else a higher `max_idle`."""
+    """Propose a scenario change that makes a call keep more connections open for reuse.
+
+    A call without a `max_idle` setting gets a connection pool, and any other a higher `max_idle`.
+    `path` is the call's key path in the scenario.
+    """
     old, client = call.connection, str(path[1])
     if old.max_idle is None:
         new = dataclasses.replace(old, kind="pool", pool=PROPOSED_IDLE_CONNECTIONS, requests=None)
@@ -240,7 +244,10 @@ def find_port_and_conntrack_limits(trial: TrialMeasurements) -> Iterator[Bottlen
 
 
 def find_connection_cap_bottlenecks(trial: TrialMeasurements) -> Iterator[BottleneckCandidate]:
-    """Yield the limits on connections and open files as candidates if requests were refused."""
+    """Yield each service's connection or open file limit as a possible bottleneck.
+
+    Nothing is yielded unless the simulation had refused requests.
+    """
     if not has_errors(trial, "refused"):
         return
     demands = open_connections_per_task(trial.model)

@@ -110,7 +110,11 @@ def find_thread_bottlenecks(trial: TrialMeasurements) -> Iterator[BottleneckCand
 def _multiply_processes(
     trial: TrialMeasurements, name: str, threads: int, scale: float
 ) -> ScenarioChange:
-    """Return the change to about `scale` times as many processes, each with its own workers."""
+    """Propose running about `scale` times as many processes in each task of service `name`.
+
+    `threads` is the current number of processes (`work.threads`). The number of workers grows in
+    proportion, because each process has its own.
+    """
     path = trial.scenario.get_endpoint_path(name)
     workers = trial.scenario.endpoints[name].work.workers
     new = min(MAX_WORKERS_PER_TASK, max(threads + 1, math.ceil(threads * scale)))
