@@ -47,9 +47,11 @@ def _apply_address_reuse(plane: DataPlane, command: DataPlaneCommand) -> None:
 def invalidate_cached_routes(
     memory: DataPlaneMemory, client_row: int, address: tuple[str, str], nodes: Container[str]
 ) -> None:
-    """Make a client row ask Python who answers at a reused address when it connects from `nodes`.
+    """Discard a caller's cached packet routes to an IP address that has changed hands.
 
-    `address` is the network and the name of the task that had the address first.
+    Its next connection then looks up which container has the address now. `client_row` is the ID of
+    the caller's connection pool, and `address` is the network and the task that had the address
+    first. Only connections that start at or enter through one of `nodes` are affected.
     """
     client, network = memory.builder.client_and_network_by_row[client_row]
     reach, number = (

@@ -117,7 +117,7 @@ def _remove_sandbox(plane: DataPlane, command: DataPlaneCommand) -> None:
 
 
 def _mark_client_running(memory: DataPlaneMemory, client: SimulatedClient) -> None:
-    """Mark a client's process as running again."""
+    """Let a caller send requests again after its container or node has restarted."""
     row = memory.run.clients[memory.builder.client_ids[client]]
     row.process_epoch += has_exited(row.process_epoch)
 
@@ -217,7 +217,11 @@ def _move_floating_vip(plane: DataPlane, command: DataPlaneCommand) -> None:
     CommandKind.PROBE_FAILED,
 )
 def _change_backend_lists(plane: DataPlane, command: DataPlaneCommand) -> None:
-    """Change the backend lists of IPVS, DNS, host ports or API discovery."""
+    """Add a task to the backends that get new connections, remove it or change its weight.
+
+    The command's kind says whose list changes: that of the nodes' IPVS and DNS, of the external
+    load balancer, or of callers that poll the Swarm API for tasks.
+    """
     flow_tables = plane.topology.flow_tables
     array = flow_tables.table.memory
     flow_tables.apply_backend_command(command)

@@ -28,11 +28,17 @@ class PiecewiseLinearRate(NamedTuple):
 
     @classmethod
     def from_points(cls, points: Sequence[tuple[int, float]], start_ps: int) -> Self:
-        """Convert (time in ps, rate) pairs for a workload that starts at `start_ps`."""
+        """Create a rate profile from (simulation time in ps, req/s) pairs.
+
+        The times are converted to seconds since `start_ps`, the start of the workload.
+        """
         return cls([(at - start_ps) / PS_PER_S for at, _ in points], [rate for _, rate in points])
 
     def with_step(self, at_s: float, rate_per_s: float, keep_from_s: float) -> Self:
-        """Return a profile that equals this one from `keep_from_s` to `at_s`, then is constant."""
+        """Return a copy of this profile whose rate jumps to `rate_per_s` at `at_s` for good.
+
+        Points that only matter before `keep_from_s` are left out, which keeps the copy short.
+        """
         first = max(0, bisect_right(self.times_s, keep_from_s) - 1)
         end = bisect_left(self.times_s, at_s)
         old_rate = float(np.interp(at_s, self.times_s[: end + 1], self.rates_per_s[: end + 1]))
@@ -42,7 +48,10 @@ class PiecewiseLinearRate(NamedTuple):
         )
 
     def to_floats(self, previous_arrival_s: float = 0.0) -> list[float]:
-        """Return the profile as the event loop stores it: a header, the times and the rates."""
+        """Flatten the profile to one list for compiled code: a header, the times and the rates.
+
+        The header stores `previous_arrival_s`, from which the next arrival time is computed.
+        """
         segment = bisect_right(self.times_s, previous_arrival_s)
         header = [len(self.times_s), segment, previous_arrival_s, previous_arrival_s]
         return [*header, *self.times_s, *self.rates_per_s]
@@ -51,7 +60,9 @@ class PiecewiseLinearRate(NamedTuple):
 def invert_rate_integral(
     times_s: Sequence[float], rates_per_s: Sequence[float], segment: int, at_s: float, amount: float
 ) -> tuple[int, float, bool]:
-    """Find the time at which the integral of the rate, starting at `at_s`, reaches `amount`.
+    """Find the time of the next request when the request rate changes over time.
+
+    That is when the integral of the rate, starting at `at_s`, reaches `amount`.
 
     Args:
         times_s: The times of the rate profile's points.

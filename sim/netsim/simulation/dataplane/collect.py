@@ -70,7 +70,7 @@ def collect_queue_records(memory: DataPlaneMemory) -> dict[str, QueueRecord]:
 
 
 def collect_resource_table(memory: DataPlaneMemory, *, meters: bool = False) -> ResourceTable:
-    """Return the counters and wait histograms of the resources.
+    """Return the busy time, waits and drops of every core, link, NIC ring, pool and queue.
 
     Args:
         memory: The state of the data plane.

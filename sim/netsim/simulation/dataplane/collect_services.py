@@ -18,7 +18,7 @@ _HEALTH_CHECK_COUNTERS = ("finished_count", "timeout_count", "unhealthy_count")
 def collect_endpoint_records(
     memory: DataPlaneMemory, meters: ResourceTable
 ) -> dict[str, EndpointRecord]:
-    """Return the record of each service and standalone container that had a task, by name.
+    """Return the latency, request counts and CPU usage of each service and container, by name.
 
     Args:
         memory: The state of the data plane.

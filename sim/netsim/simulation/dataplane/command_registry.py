@@ -16,7 +16,7 @@ COMMAND_HANDLERS: dict[CommandKind, CommandHandler] = {}
 
 
 def register_handler(*kinds: CommandKind) -> Callable[[CommandHandler], CommandHandler]:
-    """Return a decorator that registers a function as the handler of these kinds of command."""
+    """Return a decorator that registers a function to apply these kinds of data plane command."""
 
     def register(handler: CommandHandler) -> CommandHandler:
         assert not COMMAND_HANDLERS.keys() & kinds, "each kind of command has one handler"

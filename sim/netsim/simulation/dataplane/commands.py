@@ -85,7 +85,7 @@ class CommandKind(IntEnum):
 
 
 class AddressHolder(IntEnum):
-    """The kinds of owner that an IP address can have after its original task has exited."""
+    """What answers at an IP address after the task that had it has exited."""
 
     TASK = 0  # Another task, which the command names.
     UNUSED = 1  # Nothing answers.
@@ -105,7 +105,11 @@ class LinkState:
 
 @dataclass(frozen=True, slots=True)
 class DataPlaneCommand:
-    """One change of the data plane, effective at `at_ps`. `CommandKind` explains the fields."""
+    """A change that Swarm or a fault makes to the simulated network at the time `at_ps`.
+
+    Examples are a task that exits and a link that goes down. `subject` names the affected task,
+    service or node. `CommandKind` explains which other fields each kind of change uses.
+    """
 
     kind: CommandKind
     subject: str

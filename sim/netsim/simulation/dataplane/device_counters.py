@@ -29,12 +29,15 @@ CPU_CONTEXTS = (StageExecutionContext.THREAD, StageExecutionContext.SOFTIRQ)
 
 
 def attach_hosts(plane: DataPlane) -> Mapping[str, Host]:
-    """Return the hosts of a run by node name or hostname, with live counters."""
+    """Return an object for each node through which its network devices' counters can be read.
+
+    The keys are node names, and hostnames work too. The counters follow the running simulation.
+    """
     return _Hosts(plane)
 
 
 def attach_switch(plane: DataPlane) -> Switch:
-    """Return the switch of a run, with live counters."""
+    """Return the network switch, with port counters that follow the running simulation."""
     return replace(plane.topology.model.switch, source=DataPlaneCounters(plane))
 
 
@@ -65,13 +68,19 @@ class _Hosts(Mapping[str, Host]):
 
 
 class DataPlaneCounters:
-    """Implements `CounterSource` by reading the data plane's tables. It never writes to them."""
+    """Reads the current packet, CPU and connection counters of a running simulation.
+
+    It implements `CounterSource`, and never changes the simulation.
+    """
 
     def __init__(self, plane: DataPlane) -> None:
         self._memory = plane.memory
 
     def read_traffic(self, node: str, device: str, network: str, direction: str) -> Traffic:
-        """Add up the traffic of the node's hops that pass the device."""
+        """Return the packets and bytes that have passed a node's device, such as its bridge.
+
+        An empty `network` or `direction` selects all of them.
+        """
         memory, packets, size_bytes = self._memory, 0, 0
         # Compiled code appends hops, so `free` is the number of rows in use.
         rows = view_table_rows_as_numpy(memory.cells, memory.run.hops, 0, memory.run.hops.free)
@@ -89,7 +98,7 @@ class DataPlaneCounters:
         return Traffic(packets, size_bytes)
 
     def read_link(self, resource: str) -> LinkCounters:
-        """Return the counters of a transmit queue or a switch port."""
+        """Return the traffic, drops and current queueing delay of a NIC queue or switch port."""
         run = self._memory.run
         link = run.links[self._memory.builder.link_ids[resource]]
         row = run.resources[link.counters_id]
@@ -111,7 +120,7 @@ class DataPlaneCounters:
         yield link.busy_until_ps, link.newest_skb_bytes, link.newest_skb_packet_count
 
     def read_receive_drops(self, node: str) -> int:
-        """Return the drops of the node's NIC rings and RPS backlogs."""
+        """Return the number of packet buffers that a node has dropped on receiving them."""
         rings = self._memory.topology.resources.rings_by_node[node]
         resources = self._memory.run.resources
         return sum(resources[ring.resource.row_id].measured_drop_count for ring in rings)
@@ -130,11 +139,11 @@ class DataPlaneCounters:
         return CpuCounters(busy_ps / PS_PER_S, len(cores) * elapsed_ps / PS_PER_S, threads)
 
     def read_conntrack_entries(self, node: str) -> int:
-        """Return the node's conntrack entries."""
+        """Return the current number of entries in a node's conntrack table."""
         return self._get_conntrack_node(node).count
 
     def read_scheduled_connections(self, node: str) -> int:
-        """Return the connections that the node's IPVS services have scheduled."""
+        """Return how many connections a node's IPVS has assigned to backends since the warm-up."""
         return self._get_conntrack_node(node).scheduled_connection_count
 
     def read_active_connections(self, node: str) -> dict[str, int]:

@@ -43,10 +43,10 @@ def _get_client_row(plane: DataPlane, client: SimulatedClient, network: str) -> 
 def _iter_affected_clients(
     plane: DataPlane, command: DataPlaneCommand
 ) -> Iterator[tuple[SimulatedClient, tables.ClientRow, int]]:
-    """Yield the clients that send from or to the container that a command names.
+    """Yield the connection pools from or to the container that a command names.
 
-    Each item is the client, its table row for the network, and the `DisconnectFlag` that it gets if
-    the container is disconnected.
+    Each item is the pool, its table row for the command's network, and the `DisconnectFlag` that
+    blocks its traffic while the container is disconnected from that network.
 
     Raises:
         ValueError: If the command names a task of a service.
@@ -70,10 +70,10 @@ def _iter_affected_clients(
 
 
 def _get_target_disconnect_flag(client: SimulatedClient, network: str) -> int:
-    """Return what a client loses when its target container is disconnected from a network.
+    """Return the `DisconnectFlag` that a caller gets when its target leaves a Docker network.
 
-    A client that uses a published port loses only that port, because the node is still reachable.
-    Any other client loses the target's endpoint.
+    A caller that uses a published port finds that port closed, because the node is still reachable.
+    Any other caller gets no reply at all.
     """
     return (
         DisconnectFlag.PUBLISHED_PORT
@@ -83,7 +83,10 @@ def _get_target_disconnect_flag(client: SimulatedClient, network: str) -> int:
 
 
 def load_new_client_rows(plane: DataPlane) -> None:
-    """Copy the builder's new rows into memory, and apply earlier commands to new clients."""
+    """Copy newly created connection pools into the running simulation.
+
+    Earlier network disconnects and reuses of IP addresses are applied to them too.
+    """
     memory, first_row = plane.memory, plane.memory.run.clients.rows
     memory.sync_from_builder()
     for row in range(first_row, memory.run.clients.rows):
@@ -107,7 +110,11 @@ def _remember_endpoint_change(
     *,
     is_missing: bool,
 ) -> None:
-    """Record a command's effect for the client rows that are created later."""
+    """Remember that a container's network attachment, DNS record or FDB entry came or went.
+
+    Callers that start later on one of `nodes` need this. `flag` is the `DisconnectFlag` for the
+    item, and `is_missing` says whether it is now absent.
+    """
     state = plane.missing_endpoint_state
     for network, node in product(
         [command.network] if command.network else plane.topology.model.networks, nodes

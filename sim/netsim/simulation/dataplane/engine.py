@@ -85,9 +85,10 @@ class DataPlane:
             start_health_checks(self.memory, task, has_random_phase=True)
 
     def advance(self, until_ps: int) -> int:
-        """Run all events and due commands before `until_ps`, and return the time reached.
+        """Simulate all events and scheduled commands before `until_ps`.
 
-        That time is earlier if there is a notification, which the caller must then pop.
+        Returns the time reached. It is earlier if the run is stopped, or if there is a notification
+        for SimPy, which the caller must then pop.
         """
         # A caller that advances in small steps never completes a batch, so check here too.
         memory, pending, now_ps = self.memory, self._pending_commands, self.now_ps
@@ -173,19 +174,20 @@ class DataPlane:
         return np.add.reduceat(samples, self._first_core_by_machine)
 
     def end_measured_period(self) -> None:
-        """End the measured period now, before the scenario's duration. The load goes on."""
+        """Stop recording statistics now instead of at the scenario's end. The load goes on."""
         self.memory.run.duration_ps = self.topology.request_stats.duration_ps = self.now_ps
 
     def count_finished_requests(self) -> npt.NDArray[np.int64]:
-        """Return the measured requests that have finished and those that have failed so far.
+        """Return how many requests of each workload have finished so far, and how many failed.
 
-        The array has a row for each of `topology.request_stats.names`.
+        The array has these two columns, and a row for each of `topology.request_stats.names`.
+        Requests that started in the warm-up are left out.
         """
         self.memory.flush_finished_requests()
         return np.asarray(self.topology.request_stats.outage[:, :, :2].sum(axis=1))
 
     def count_open_requests(self) -> int:
-        """Return the number of measured requests that have not finished."""
+        """Return the number of requests in flight, not counting those of the warm-up."""
         return int(self.memory.run.open_request_count)
 
     def get_worker_counters(self, task: str) -> tuple[int, int]:
@@ -199,9 +201,10 @@ class DataPlane:
 
 
 def create_interpreter(engine: str) -> Interpreter | CheckedBuild | None:
-    """Return what runs the handlers for an engine, or None for ordinary machine code.
+    """Return the object that runs the event handlers in a debugging mode, or None at full speed.
 
-    `reference` is plain Python. `checked` raises `CheckError` at an invalid access or an overflow.
+    The `engine` "reference" runs them as plain Python. "checked" raises `CheckError` at an invalid
+    memory access or an integer overflow.
     """
     if engine == "checked":
         return CheckedBuild()

@@ -12,7 +12,7 @@ _HEALTHY_LINK = LinkState()
 class LinkConditions:
     """The faults, partitions and background traffic that currently affect the network links.
 
-    `apply_commands.update_links` copies this state into the data plane's tables.
+    `apply_commands.sync_link_conditions_to_tables` copies this state into the data plane's tables.
     """
 
     def __init__(self, topology: Topology) -> None:
@@ -78,7 +78,10 @@ class LinkConditions:
         )
 
     def set_background_traffic(self, command: DataPlaneCommand) -> list[str]:
-        """Apply a `BACKGROUND_TRAFFIC` command, and return the names of the links that it affects.
+        """Set the bit rate that other traffic, such as image pulls, takes away from a link.
+
+        `command.subject` names a node or a link between switches, and `command.value` is the rate
+        in bit/s. Returns the names of the affected links.
 
         Raises:
             KeyError: If the subject does not exist.
@@ -115,7 +118,10 @@ def decode_bond_cable_mask(mask: int, cable_count: int) -> list[int]:
 
 
 def validate_cpu_steal(command: DataPlaneCommand) -> int:
-    """Return a command's CPU steal in parts per million. Raise `ValueError` if out of range."""
+    """Return the CPU steal that a command sets, in parts per million.
+
+    Raise `ValueError` if it is negative or at least 100%.
+    """
     if not 0 <= command.value < MILLION:
         raise ValueError(
             f"expected a CPU steal from 0 to 999999 parts per million, got {command.value}"

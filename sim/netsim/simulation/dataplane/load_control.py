@@ -13,7 +13,10 @@ from netsim.simulation.dataplane.memory import DataPlaneMemory
 
 
 class LoadControl:
-    """Controls the workloads of one data plane. Every change takes effect at its current time."""
+    """Changes the request rates and user counts of a running simulation, or sends one request.
+
+    Every change takes effect at the current simulation time.
+    """
 
     def __init__(self, memory: DataPlaneMemory) -> None:
         self.memory = memory

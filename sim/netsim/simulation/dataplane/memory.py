@@ -96,15 +96,15 @@ def _allocate_cache_aligned_zeros(size: int) -> Int64Array:
 
 
 def _allocate_sparse_counts(size: int) -> npt.NDArray[np.int32]:
-    """Allocate 32-bit zeros of which only the small pages that get written use memory.
+    """Allocate an array of 32-bit zeros that uses physical memory only where it is written.
 
-    NumPy asks for huge pages, so a few writes would make a large array resident as a whole.
+    `np.zeros` asks for huge pages, so a few writes would make a large array resident as a whole.
     """
     return np.frombuffer(mmap.mmap(-1, 4 * size, access=mmap.ACCESS_COPY), np.int32)
 
 
 class DataPlaneMemory:
-    """Owns the array that holds all tables of one run, and calls the handlers on it.
+    """Holds all state of one run in one integer array, and calls the event handlers on it.
 
     Args:
         topology: The resources, servers and clients of the run.
@@ -160,7 +160,7 @@ class DataPlaneMemory:
         return (handler if self.interpreter is None else self.interpreter(handler))(self.run, *args)
 
     def _describe_memory(self) -> WatchedMemory:
-        """List the memory that the handlers may access, for the checked build."""
+        """List the arrays that event handlers may access, for the debug mode that checks this."""
         arrays = {
             "cells": self.cells,
             "flow_tables": self.topology.flow_tables.table.memory,
@@ -183,7 +183,10 @@ class DataPlaneMemory:
                 self.flush_finished_requests()
 
     def compile_lazy_handler_and_get_address(self, unit: LazyUnit) -> int:
-        """Return the memory address of an optional handler, compiling it first if needed."""
+        """Return the address of an event handler's machine code, compiling it first if needed.
+
+        Handlers that few scenarios use, such as those for UDP, are compiled only on demand.
+        """
         return unit.address if self.interpreter is None else self.interpreter.address(unit)
 
     def view_table(self, name: str, row_class: type[Row]) -> Any:
@@ -284,7 +287,10 @@ class DataPlaneMemory:
         }
 
     def _count_required_rows(self, contents: dict[str, TableContents]) -> dict[str, int]:
-        """Return the number of rows that each table needs now."""
+        """Return how many rows each of the simulation's tables needs now, by table name.
+
+        `contents` holds the rows that Python has built, such as those of nodes and links.
+        """
         return {
             **{name: len(rows) for name, rows in contents.items()},
             **self.pool_capacities,
@@ -405,7 +411,7 @@ class DataPlaneMemory:
             table.left += count - first
 
     def deliver_queued_messages(self) -> None:
-        """Deliver waiting queue messages after a consumer has started."""
+        """Deliver the waiting messages of all message queues after a consumer has started."""
         while self.run.queue_code_address and self.call(
             message_queues.deliver_pending_messages, QUEUE_DELIVERIES_PER_FREE_ROW_CHECK
         ):
@@ -441,7 +447,7 @@ class DataPlaneMemory:
             self.histograms[row * BUCKET_COUNT + buckets] = counts[buckets]
 
     def _pad_builder_route_tables(self) -> None:
-        """Pad the Python copies of the route tables to the length of the tables in memory.
+        """Pad Python's lists of packet routes to the length of those in the running simulation.
 
         Compiled code also adds routes. Placeholder rows keep the row IDs the same in both copies.
         """
@@ -472,6 +478,8 @@ class DataPlaneMemory:
 
         The loop needs this help if no template for such routes exists yet, if the route tables are
         full, or if the backend's IP address has been given to another container.
+
+        The two indexes are positions in the client's lists of ingress nodes and of backends.
         """
         builder = self.builder
         requester, network = builder.client_and_network_by_row[client_id]
@@ -519,7 +527,10 @@ class DataPlaneMemory:
     def cache_routes(
         self, client_id: int, ingress_node_index: int, backend_index: int, route_set_id: int
     ) -> None:
-        """Store the ID of the packet routes from a client to a backend in the route cache."""
+        """Remember which packet routes (`route_set_id`) lead from a caller to one backend.
+
+        The two indexes are positions in the caller's lists of ingress nodes and of backends.
+        """
         self._grow_route_tables()
         requester, network = self.builder.client_and_network_by_row[client_id]
         target = self.builder.encode_destination_name_as_int(
@@ -535,10 +546,7 @@ class DataPlaneMemory:
         )
 
     def _grow_route_tables(self) -> bool:
-        """Enlarge the route tables if they are nearly full.
-
-        Returns True if the tables were enlarged.
-        """
+        """Enlarge the arrays that store packet routes if they are nearly full, and say if so."""
         if not route_cache.are_route_tables_full(self.run):
             return False
         if self.run.route_cache.left < route_cache.MIN_FREE_CACHE_ENTRIES:
@@ -560,7 +568,10 @@ class DataPlaneMemory:
         self._resize_tables()
 
     def reserve_rows_to_reschedule_events(self) -> None:
-        """Make sure that the event table can hold a second copy of every event."""
+        """Make sure that the event table can hold a second copy of every event.
+
+        A change of a link's or a CPU's speed may have to queue every pending event again.
+        """
         events = self.run.events
         if events.left < events.rows - events.left + self.reserve_rows:
             self.pool_capacities["events"] *= 2
@@ -603,7 +614,7 @@ class DataPlaneMemory:
             self.call(changes.start_background_cpu_load_thread, self.builder.server_ids[task])
 
     def reserve_event_and_thread_rows(self) -> None:
-        """Grow the event and thread tables until they have room for one handler call."""
+        """Enlarge the tables of events and threads so that the next handler has enough room."""
         while min(self.run.events.left, self.run.threads.left) < self.reserve_rows:
             self.grow_tables()
 

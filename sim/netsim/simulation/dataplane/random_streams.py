@@ -71,7 +71,7 @@ uniform: Callable[[int, int], float] = entry_point(_uniform)
 def sample_distribution(
     kind: int, mean: float, cv: float, low: float, high: float, key: int, index: int
 ) -> float:
-    """Return draw `index` of a stream from a distribution.
+    """Return the reproducible random value number `index` of the sequence that `key` seeds.
 
     Args:
         kind: A `DistributionKind`.

@@ -87,9 +87,9 @@ def build_request_rows(
 
 
 class RequestAggregator:
-    """The request statistics of all workloads in one run.
+    """Counts the outcomes and latencies of all workloads' requests in one run, over time.
 
-    `WorkloadRecord` documents the arrays. Here they have an extra first axis for the workload.
+    Its arrays are those that `WorkloadRecord` documents, with an extra first axis for the workload.
 
     Args:
         names: The workloads. A row's workload ID is an index into them.
@@ -114,7 +114,10 @@ class RequestAggregator:
         self.kept_rows: list[Int64Array] | None = [] if keep else None
 
     def add(self, rows: Int64Array) -> None:
-        """Count finished requests, given as rows of `REQUEST_ROW_COLUMN_COUNT` integers."""
+        """Add finished requests to the statistics. Each row of `rows` describes one request.
+
+        The columns are the `COLUMN_*` fields, followed by the request's latency split by cause.
+        """
         if not len(rows):
             return
         if self.kept_rows is not None:
@@ -148,7 +151,7 @@ class RequestAggregator:
         goodput_bytes: Sequence[int],
         jitters: Sequence[tuple[int, int]] = (),
     ) -> dict[str, WorkloadRecord]:
-        """Return the record of each workload, by name.
+        """Return the final request statistics of each workload, by workload name.
 
         Args:
             completed: For each workload, the requests that completed during the measured period.
@@ -206,7 +209,12 @@ def aggregate_requests(
     breakdowns: npt.NDArray[np.float64],
     outage: Int64Array,
 ) -> None:
-    """Add the requests that started in the measured period to a `RequestAggregator`'s arrays."""
+    """Add each row of `requests` to the statistics arrays, which are updated in place.
+
+    Only requests that started between 0 and `duration_ps` count. `outage` counts failures in time
+    buckets of `outage_width_ps`. `breakdowns` splits latencies by cause. The other arrays hold
+    outcomes and latencies for each time slice of `slice_width_ps`.
+    """
     for i in range(requests.shape[0]):
         workload, outcome = requests[i, COLUMN_WORKLOAD_ID], requests[i, COLUMN_OUTCOME]
         start_ps, finish_ps = requests[i, COLUMN_START_PS], requests[i, COLUMN_FINISH_PS]

@@ -19,7 +19,10 @@ if TYPE_CHECKING:
 
 @register_handler(CommandKind.TASK_CREATED)
 def _create_task(plane: DataPlane, command: DataPlaneCommand) -> None:
-    """Add a task's rows as a server and as a client, and make it known to its possible callers."""
+    """Add a newly created task to the running simulation, with its calls to other services.
+
+    Its possible callers learn of it as a backend, but it does not listen yet.
+    """
     assert command.task is not None
     server, grown_sets = plane.topology.add_task(command.task)
     plane.memory.builder.add_runtime_server(server, grown_sets)
@@ -41,7 +44,11 @@ def _update_clients_of_backend_set(
 
 
 def _keep_turn_of_queue_consumers(memory: DataPlaneMemory, task: str) -> None:
-    """Keep the round-robin position of each queue whose list of consumers has gained a task."""
+    """Keep the same consumer next in line after `task` has joined a message queue's consumers.
+
+    Consumers get messages round-robin from a sorted list. If the task was inserted before the next
+    one in line, the queue's index into that list must move up by one.
+    """
     for key, clients in memory.topology.deliveries.items():
         queue = memory.run.message_queues[memory.builder.queue_ids[key]]
         queue.next_consumer_index += any(

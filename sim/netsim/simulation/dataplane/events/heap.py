@@ -5,7 +5,7 @@ from netsim.simulation.dataplane.tables import HEAP_ENTRY_CELLS, RunState
 
 
 def heap_push(run: RunState, time_ps: int, tiebreak_order: int, event_id: int) -> None:
-    """Add an event to the heap. Each entry holds the time, the sort order and the event ID."""
+    """Add an event to the min-heap of events, which is ordered by time, then `tiebreak_order`."""
     memory = view_as_int64_array(run)
     heap = run.event_heap.first
     index = run.heap_size
@@ -31,7 +31,10 @@ def heap_push(run: RunState, time_ps: int, tiebreak_order: int, event_id: int) -
 def heap_replace_root(
     run: RunState, size: int, time_ps: int, tiebreak_order: int, event_id: int
 ) -> None:
-    """Replace the root of a heap of `size` entries with an event, and restore the heap order."""
+    """Overwrite the earliest entry of the event heap with an event, and sift that event down.
+
+    The heap has `size` entries, and is ordered by time, then by `tiebreak_order`.
+    """
     memory = view_as_int64_array(run)
     heap = run.event_heap.first
     index = 0

@@ -41,7 +41,7 @@ MAX_BUCKET_WIDTH_LOG2 = 50
 def make_event_tiebreak_order(phase: int, key: int) -> int:
     """Return the integer that orders events which have the same time.
 
-    Events are ordered by `phase`, an `EventPhase`, and then by the 62-bit tiebreaker `key`.
+    Events are ordered by `phase`, a `SimultaneousEventPriority`, and then by the 62-bit hash `key`.
     """
     return ((phase - 2) << 62) + key
 
@@ -56,7 +56,12 @@ def enqueue_event(
     first_operand: int,
     second_operand: int,
 ) -> None:
-    """Allocate an event and add it to the queue; see also `make_event_tiebreak_order`."""
+    """Create an event that calls the handler for the `Opcode` `op` at `time_ps`, and queue it.
+
+    `operated_on_row_id` is the ID of the object to act on, such as a packet or a request, and the
+    meaning of any operand depends on the opcode. Of events with the same time, the one with the
+    lowest `tiebreak_order` runs first.
+    """
     event_id = run.events.free
     event = run.events[event_id]
     run.events.free = event.next_id
@@ -125,7 +130,10 @@ def try_insert_in_wheel(
 
 
 def peek_wheel(run: RunState) -> int:
-    """Return the ID of the earliest event in the wheel, or `NO_ROW` if the wheel is empty."""
+    """Return the ID of the earliest event in the timing wheel, without removing the event.
+
+    The result is `NULL_ROW_INDEX` if the wheel is empty.
+    """
     memory = view_as_int64_array(run)
     bits = run.nonempty_bitmap_words_mask
     if bits == 0:
@@ -147,14 +155,21 @@ def peek_wheel(run: RunState) -> int:
 
 
 def sort_simultaneous_head_events(run: RunState, event_id: int) -> int:
-    """Sort the simultaneous events at the front of the wheel, and return the first one's ID."""
+    """Put the earliest events in order when several are due at the same time.
+
+    `event_id` is the first of them in the timing wheel. Return the ID of the one that runs first.
+    """
     event = run.events[event_id]
     set_bucket_head(run, event, collect_simultaneous_events(run, event_id))
     return peek_tied_event(run)
 
 
 def set_bucket_head(run: RunState, event: QueuedEvent, head_id: int) -> None:
-    """Make `head_id` the first event of the bucket that holds `event`. `NO_ROW` empties it."""
+    """Make `head_id` the first event in the timing wheel bucket that holds `event`.
+
+    Each bucket is a linked list, so this removes the events before it. `NULL_ROW_INDEX` empties the
+    bucket.
+    """
     memory = view_as_int64_array(run)
     slot = (event.time_ps >> run.bucket_width_log2) & (WHEEL_BUCKET_COUNT - 1)
     memory[run.wheel_buckets.first + slot] = head_id
@@ -166,7 +181,10 @@ def set_bucket_head(run: RunState, event: QueuedEvent, head_id: int) -> None:
 
 
 def peek_next_event(run: RunState) -> int:
-    """Return the ID of the earliest event without removing it, or `NO_ROW` if there is none."""
+    """Return the ID of the earliest event in the event queue, without removing the event.
+
+    The result is `NULL_ROW_INDEX` if the queue is empty.
+    """
     memory = view_as_int64_array(run)
     event_id = peek_tied_event(run)
     if event_id == NULL_ROW_INDEX:
@@ -220,7 +238,10 @@ def pop_event(run: RunState, event_id: int) -> QueuedEvent:
 
 
 def tune_bucket_width(run: RunState) -> None:
-    """Resize the wheel's buckets to about the mean time between the most recent events."""
+    """Adapt the time span of the timing wheel's buckets to the recent rate of events.
+
+    The event queue is fastest if a bucket holds about one event. The order of events is unaffected.
+    """
     memory = view_as_int64_array(run)
     gap = (run.now_ps - run.wheel_tuned_at_ps) // EVENTS_BETWEEN_BUCKET_WIDTH_TUNINGS
     run.wheel_tuned_at_ps = run.now_ps

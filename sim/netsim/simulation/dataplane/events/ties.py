@@ -31,7 +31,11 @@ TIE_BUFFER_SORTED_EVENT_IDS_OFFSET = 3 * MAX_SIMULTANEOUS_EVENTS + 2 * SIMD_WIDT
 def count_smaller_sort_orders(
     run: RunState, first_cell: int, length: int, tiebreak_order: int
 ) -> int:
-    """Count the values in an array that are below `tiebreak_order`, using SIMD comparisons."""
+    """Count the simultaneous events that must run before one with this `tiebreak_order`.
+
+    Their sort keys are the `length` integers from index `first_cell` of the run's memory, and are
+    compared with SIMD instructions.
+    """
     memory = view_as_int64_array(run)
     count = 0
     for j in vector_range(
@@ -42,7 +46,10 @@ def count_smaller_sort_orders(
 
 
 def pad_sort_orders_for_simd(run: RunState, first_cell: int, length: int) -> None:
-    """Pad an array with maximal values, so that SIMD code can safely read past its end."""
+    """Append maximal values to an array of sort keys, so that SIMD code can read past its end.
+
+    The array is the `length` integers from index `first_cell` of the run's memory.
+    """
     memory = view_as_int64_array(run)
     for j in range(first_cell + length, first_cell + length + SIMD_WIDTH):
         memory[j] = MAX_SORT_ORDER
@@ -52,8 +59,8 @@ def collect_simultaneous_events(run: RunState, event_id: int) -> int:
     """Move the events that are due at the same time as `event_id` into a buffer, and sort them.
 
     The events are taken from the linked list that starts at `event_id`. Any that do not fit in the
-    buffer go to the heap. Return the ID of the list's first event with a later time, or `NO_ROW` if
-    there is none.
+    buffer go to the heap. Return the ID of the list's first event with a later time, or
+    `NULL_ROW_INDEX` if there is none.
     """
     memory = view_as_int64_array(run)
     buffer_cell, count = run.tied_events_buffer.first, 0
@@ -81,7 +88,10 @@ def collect_simultaneous_events(run: RunState, event_id: int) -> int:
 
 
 def rank_sort_tied_events(run: RunState, buffer_cell: int, count: int) -> None:
-    """Sort simultaneous events by counting, for each one, how many others must run earlier."""
+    """Sort simultaneous events by counting, for each one, how many others must run earlier.
+
+    The `count` events are in a buffer that starts at index `buffer_cell` of the run's memory.
+    """
     memory = view_as_int64_array(run)
     pad_sort_orders_for_simd(run, buffer_cell + TIE_BUFFER_UNSORTED_SORT_KEYS_OFFSET, count)
     rank_sum = 0
@@ -101,7 +111,10 @@ def rank_sort_tied_events(run: RunState, buffer_cell: int, count: int) -> None:
 
 
 def insertion_sort_tied_events(run: RunState, buffer_cell: int, count: int) -> None:
-    """Sort simultaneous events by insertion, which also works if two have equal sort orders."""
+    """Sort simultaneous events by insertion, the slow fallback for when two have equal sort keys.
+
+    The `count` events are in a buffer that starts at index `buffer_cell` of the run's memory.
+    """
     memory = view_as_int64_array(run)
     for i in range(count):
         tiebreak_order, j = memory[buffer_cell + TIE_BUFFER_UNSORTED_SORT_KEYS_OFFSET + i], i
@@ -151,7 +164,7 @@ def try_insert_tied_event(
 def peek_tied_event(run: RunState) -> int:
     """Return the ID of the next event in the sorted buffer of simultaneous events.
 
-    Return `NO_ROW` if the buffer is empty.
+    Return `NULL_ROW_INDEX` if the buffer is empty.
     """
     memory = view_as_int64_array(run)
     if run.next_tied_event_index == run.tied_event_count:

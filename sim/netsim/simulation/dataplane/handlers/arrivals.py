@@ -75,7 +75,7 @@ def draw_arrival_time_ps(run: RunState, workload_id: int, index: int) -> int:
 
 @entry_point
 def schedule_arrival(run: RunState, workload_id: int, index: int) -> None:
-    """Schedule the start of request `index`, unless the workload has ended by then."""
+    """Schedule a workload's request number `index`, unless the workload has ended by then."""
     workload = run.workloads[workload_id]
     workload.next_arrival_index = index
     time_ps = draw_arrival_time_ps(run, workload_id, index)
@@ -94,7 +94,11 @@ def schedule_arrival(run: RunState, workload_id: int, index: int) -> None:
 
 
 def handle_arrival(run: RunState, workload_id: int, index: int, profile_version: int) -> None:
-    """Start request `index` if its client is running, and schedule the next arrival."""
+    """Start a workload's request number `index`, and schedule the request after it.
+
+    The request is skipped if its sender is not running. The whole event is ignored if the request
+    rate has been changed since it was scheduled, which `profile_version` reveals.
+    """
     workload = run.workloads[workload_id]
     if profile_version != workload.rate_profile_version:
         return
@@ -114,7 +118,10 @@ def handle_arrival(run: RunState, workload_id: int, index: int, profile_version:
 
 @entry_point
 def schedule_awaited_request(run: RunState, workload_id: int, index: int) -> None:
-    """Schedule an additional request of a workload for now. `index` identifies its response."""
+    """Schedule one extra request of a workload for now, on behalf of a waiting SimPy process.
+
+    The outcome is later reported under the number `index`.
+    """
     workload = run.workloads[workload_id]
     key = derive_key(workload.entity_key, DerivedRandomKeyTag.AWAITED_REQUEST, index)
     priority, op = SimultaneousEventPriority.ARRIVAL, Opcode.START_AWAITED_REQUEST
@@ -122,7 +129,11 @@ def schedule_awaited_request(run: RunState, workload_id: int, index: int) -> Non
 
 
 def start_awaited_request(run: RunState, workload_id: int, index: int) -> None:
-    """Start a request that a SimPy process waits for. It is reset if its client is not running."""
+    """Start an extra request of a workload, whose outcome a SimPy process is waiting for.
+
+    The outcome is reported under the number `index`. If the sender is not running, the request
+    fails at once with a connection reset.
+    """
     workload = run.workloads[workload_id]
     client_id = select_workload_client(run, workload, index)
     if client_id == NULL_ROW_INDEX:

@@ -29,10 +29,11 @@ def draw_uniform(run: RunState, key: int, purpose_key: int, index: int = 0) -> f
 def draw_duration_ps(
     run: RunState, kind: int, parameters_offset: int, key: int, purpose_key: int, index: int = 0
 ) -> int:
-    """Draw a duration from a distribution, reproducibly like `draw_uniform`.
+    """Draw a reproducible random duration from a distribution of the given `DistributionKind`.
 
     The mean, coefficient of variation, minimum and maximum start at `parameters_offset` in the
-    float array.
+    run's array of floats. `key` identifies the simulated object, `purpose_key` says what the
+    duration is for, and `index` distinguishes repeated draws.
     """
     floats = float64_view_at(run.float_parameters_array_address)
     if kind == DistributionKind.CONSTANT:
@@ -51,7 +52,10 @@ def draw_duration_ps(
 
 
 def create_attempt(run: RunState, request_id: int, client_id: int, key: int) -> int:
-    """Create the record of one try of a request (the first or a retry), and return its ID."""
+    """Create the record of one try of a request (the first or a retry), and return its ID.
+
+    `client_id` is the connection pool that sends it, and `key` seeds its random draws.
+    """
     attempt_id = allocate_row(run, run.attempts)
     attempt = run.attempts[attempt_id]
     clear_row(attempt)
@@ -73,7 +77,7 @@ def create_attempt(run: RunState, request_id: int, client_id: int, key: int) -> 
 
 
 def get_client(run: RunState, attempt_id: int) -> ClientRow:
-    """Return the client that sends this attempt of a request."""
+    """Return the connection pool and settings with which a request attempt is sent."""
     return run.clients[run.attempts[attempt_id].client_id]
 
 
@@ -82,7 +86,7 @@ def get_client_thread_id(run: RunState, attempt_id: int) -> int:
 
     If a server worker is blocked on this request alone, its own thread does the work. Otherwise it
     is the thread that belongs to the pooled connection. An external client has no thread, so the
-    result is `NO_ROW`.
+    result is `NULL_ROW_INDEX`.
     """
     caller_thread_id = get_blocked_caller_thread_id(run, attempt_id)
     return (
@@ -95,7 +99,8 @@ def get_client_thread_id(run: RunState, attempt_id: int) -> int:
 def get_blocked_caller_thread_id(run: RunState, attempt_id: int) -> int:
     """Return the ID of the server thread that made this downstream call and is waiting for it.
 
-    Return `NO_ROW` if no thread is waiting, or if the call is one of several parallel calls.
+    Return `NULL_ROW_INDEX` if no thread is waiting, or if the call is one of several parallel
+    calls.
     """
     attempt = run.attempts[attempt_id]
     # A finished attempt's request row may have been reused.
@@ -112,7 +117,10 @@ def get_blocked_caller_thread_id(run: RunState, attempt_id: int) -> int:
 
 
 def get_server_id(run: RunState, attempt_id: int) -> int:
-    """Return the ID of the server that receives an attempt, or `NO_ROW` if it is external."""
+    """Return the ID of the task that serves a request attempt.
+
+    The result is `NULL_ROW_INDEX` if the server is an external host.
+    """
     attempt = run.attempts[attempt_id]
     if attempt.kind == AttemptKind.DATAGRAM:
         return run.route_sets[attempt.route_set_id].server_id
@@ -120,7 +128,7 @@ def get_server_id(run: RunState, attempt_id: int) -> int:
 
 
 def has_server_exited(run: RunState, attempt_id: int) -> bool:
-    """Return whether the server process has exited since it received the attempt."""
+    """Return whether the server process has exited since a request attempt reached it."""
     attempt = run.attempts[attempt_id]
     process_epoch = run.servers[get_server_id(run, attempt_id)].process_epoch
     if attempt.kind == AttemptKind.DATAGRAM:
@@ -129,5 +137,5 @@ def has_server_exited(run: RunState, attempt_id: int) -> bool:
 
 
 def is_connection_open(run: RunState, attempt_id: int) -> bool:
-    """Return whether the attempt's connection is still open."""
+    """Return whether the connection over which a request attempt is sent is still open."""
     return run.connections[run.attempts[attempt_id].connection_id].is_closed == 0

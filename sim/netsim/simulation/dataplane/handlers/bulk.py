@@ -45,7 +45,7 @@ from netsim.simulation.dataplane.tables import UNREAD_SKB_SIZE_BIT_WIDTH, Attemp
 
 @entry_point
 def schedule_bulk_flow(run: RunState, workload_id: int, flow_index: int, time_ps: int) -> None:
-    """Schedule the start of one flow of a bulk workload."""
+    """Schedule the start of one of the parallel TCP streams of an iperf-like workload."""
     key = derive_key(run.workloads[workload_id].entity_key, DerivedRandomKeyTag.FLOW, flow_index)
     primitives.schedule_event(
         run,
@@ -59,7 +59,11 @@ def schedule_bulk_flow(run: RunState, workload_id: int, flow_index: int, time_ps
 
 
 def start_bulk_flow(run: RunState, workload_id: int, flow_index: int) -> int:
-    """Start a bulk flow. Return its request ID, or `NO_ROW` if its client is not running."""
+    """Start one of the parallel TCP streams of an iperf-like workload.
+
+    Return the ID of the request that tracks the stream, or `NULL_ROW_INDEX` if its sender is not
+    running.
+    """
     workload = run.workloads[workload_id]
     client_id = select_workload_client(run, workload, flow_index)
     if client_id == NULL_ROW_INDEX:
@@ -88,7 +92,10 @@ def is_bulk_flow(run: RunState, attempt_id: int) -> bool:
 
 
 def send_bulk_data(run: RunState, attempt_id: int) -> None:
-    """Start sending on a newly opened connection, with a reader thread at the receiver."""
+    """Start to send a bulk transfer's data once its TCP connection is open.
+
+    The receiving task accepts the connection and gets a thread that reads the data.
+    """
     if not is_connection_open(run, attempt_id):
         return
     attempt = run.attempts[attempt_id]
@@ -191,7 +198,11 @@ def finish_skb_read(run: RunState, transfer_id: int) -> None:
 def acknowledge_bulk_data(
     run: RunState, transfer_id: int, size_bytes: int, transmission_id: int, sent_at_ps: int
 ) -> None:
-    """Acknowledge data that the receiver has read, and complete the flow after the last byte."""
+    """Acknowledge a segment of a bulk TCP transfer that the receiving application has read.
+
+    The transfer finishes after its last byte. The ACK echoes the segment's `transmission_id` and
+    `sent_at_ps`, which the sender needs to measure the RTT and detect losses.
+    """
     if acknowledge_segment(run, transfer_id, size_bytes, transmission_id, sent_at_ps):
         attempt_id = run.transfers[transfer_id].attempt_id
         attempt = run.attempts[attempt_id]
@@ -206,7 +217,7 @@ def acknowledge_bulk_data(
 
 
 def finish_bulk_flow(run: RunState, attempt_id: int, outcome: int) -> None:
-    """Record the outcome of a bulk flow and close its connection."""
+    """Record how a bulk TCP transfer ended (a `RequestOutcome`), and close its connection."""
     attempt = run.attempts[attempt_id]
     if attempt.is_finished:
         return

@@ -59,14 +59,17 @@ def start_background_cpu_load_thread(run: RunState, server_id: int) -> None:
 
 @entry_point
 def start_dockerd_work(run: RunState, node_id: int, key: int, cost_ps: int) -> None:
-    """Start a dockerd thread that uses the given CPU time on a node."""
+    """Start a dockerd thread that uses `cost_ps` of CPU time on a node.
+
+    `key` identifies the thread, so that simultaneous events have a reproducible order.
+    """
     thread_id = create_thread(run, key, node_id)
     start_cpu_work(run, thread_id, cost_ps, Opcode.DOCKERD_WORK_DONE, thread_id)
 
 
 @entry_point
 def stop_workers(run: RunState, server_id: int) -> None:
-    """Drop the requests that an exited task was serving or had queued, and retire its workers."""
+    """Drop the requests that an exited task was serving or had queued, and stop its workers."""
     server, now_ps = run.servers[server_id], run.now_ps
     worker_id = server.newest_worker_id
     while worker_id != NULL_ROW_INDEX:
@@ -85,7 +88,7 @@ def stop_workers(run: RunState, server_id: int) -> None:
 
 @entry_point
 def restart_workers(run: RunState, server_id: int) -> None:
-    """Mark a restarted task as running, and make all its workers idle, oldest first."""
+    """Mark a restarted task as running, and make all its worker threads available again."""
     server = run.servers[server_id]
     server.process_epoch += 1
     if server.task_limits_id != NULL_ROW_INDEX:
@@ -101,10 +104,11 @@ def restart_workers(run: RunState, server_id: int) -> None:
 @entry_point
 @accesses_free_rows
 def stop_client(run: RunState, client_id: int, reserve_rows: int, max_finished: int) -> bool:
-    """Close the connections of a client that has exited, and fail its requests with a reset.
+    """Close the connection pool of a process that has exited, and fail its requests with a reset.
 
-    Return False if the simulator's tables are nearly full. The caller must then make room and call
-    again.
+    Return False if the work is unfinished because the simulator needs more memory: a table has
+    fewer than `reserve_rows` free rows, or the buffer of `max_finished` finished requests is nearly
+    full. The caller must then make room and call again.
     """
     client = run.clients[client_id]
     if not has_exited(client.process_epoch):
@@ -135,7 +139,7 @@ def stop_client(run: RunState, client_id: int, reserve_rows: int, max_finished: 
 
 
 def abandon_attempt(run: RunState, attempt_id: int) -> None:
-    """Fail an attempt with a reset, without a retry, because its process has exited."""
+    """Fail a request with a reset and no retry, because its sender or receiver has exited."""
     attempt = run.attempts[attempt_id]
     client = run.clients[attempt.client_id]
     attempt.is_finished = 1
@@ -150,10 +154,11 @@ def abandon_attempt(run: RunState, attempt_id: int) -> None:
 
 
 def close_udp_sockets(run: RunState, client_id: int, reserve_rows: int, max_finished: int) -> bool:
-    """Close a client's UDP sockets and drop their unsent datagrams.
+    """Close the UDP sockets of a sender that has exited, and drop their unsent datagrams.
 
-    Return False if the simulator's tables are nearly full. The caller must then make room and call
-    again.
+    Return False if the work is unfinished because the simulator needs more memory: a table has
+    fewer than `reserve_rows` free rows, or the buffer of `max_finished` finished requests is nearly
+    full. The caller must then make room and call again.
     """
     for socket_id in range(run.udp_sockets.rows):
         socket = run.udp_sockets[socket_id]
@@ -180,8 +185,9 @@ def drop_buffered_datagrams(
 ) -> bool:
     """Drop the datagrams that an exited task had buffered or was processing.
 
-    Return False if the simulator's tables are nearly full. The caller must then make room and call
-    again.
+    Return False if the work is unfinished because the simulator needs more memory: a table has
+    fewer than `reserve_rows` free rows, or the buffer of `max_finished` finished requests is nearly
+    full. The caller must then make room and call again.
     """
     for attempt_id in range(run.attempts.rows):
         attempt = run.attempts[attempt_id]
@@ -205,11 +211,12 @@ def break_server_connections(
 ) -> bool:
     """Break all open connections to a task that has exited or become unreachable.
 
-    `server_socket_state` is `PeerState.RESET` if the process has exited, so that its kernel sends
-    RST. It is `PeerState.SILENT` if the task's address no longer responds.
+    `server_socket_state` is `ServerSocketState.RESET` if the process has exited, so that its kernel
+    sends RST. It is `ServerSocketState.SILENT` if the task's address no longer responds.
 
-    Return False if the simulator's tables are nearly full. The caller must then make room and call
-    again.
+    Return False if the work is unfinished because the simulator needs more memory: a table has
+    fewer than `reserve_rows` free rows, or the buffer of `max_finished` finished requests is nearly
+    full. The caller must then make room and call again.
     """
     for conn_id in range(run.connections.rows):
         conn = run.connections[conn_id]

@@ -50,10 +50,11 @@ def choose_ingress_node(
         nodes_offset: The start of the list of nodes in `run.int_lists`.
         count: The length of that list.
         machine_index: The external machine that connects, for source hashing.
-        dns_address_list_id: The list of nodes that currently serve a host-mode port, or `NO_ROW`.
+        dns_address_list_id: The list of nodes that currently serve a host-mode port, or
+        `NULL_ROW_INDEX`.
 
     Returns:
-        An index into the list, or `NO_ROW` if no node is in rotation.
+        An index into the list, or `NULL_ROW_INDEX` if no node is in rotation.
     """
     if dns_address_list_id == NULL_ROW_INDEX and run.nodes_out_of_lb_rotation_count == 0:
         return pick_node_index_by_lb_policy(run, count, machine_index)
@@ -113,7 +114,9 @@ def pick_node_index_by_lb_policy(run: RunState, count: int, machine_index: int) 
 
 
 def send_or_connect_on_pool_slot(run: RunState, attempt_id: int, slot_id: int) -> bool:
-    """Send an attempt over its pool slot's open connection, or start to open a new one.
+    """Send a request over the pooled connection assigned to it, or start to open a new one.
+
+    `slot_id` is the request's place in the connection pool, which may hold no connection yet.
 
     Returns:
         False if the packet route to the backend has not been built yet. The event loop then has
@@ -195,7 +198,7 @@ def handle_dns_answer(run: RunState, attempt_id: int) -> bool:
 
 
 def open_connection(run: RunState, attempt_id: int) -> bool:
-    """Open a new connection for an attempt, or fail it if no backend or port is left.
+    """Start to open a connection for a request, or fail it if no backend or port is left.
 
     Returns:
         False if the packet route to the backend has not been built yet. The event loop then has
@@ -301,6 +304,10 @@ def allocate_source_port_and_flow(
     run: RunState, client: ClientRow, ingress_node_index: int, machine_index: int, route_set_id: int
 ) -> int:
     """Reserve an ephemeral source port for a new connection.
+
+    `ingress_node_index` says through which of the caller's ingress nodes it connects,
+    `machine_index` which external machine it comes from, and `route_set_id` which packet routes
+    lead to its destination.
 
     Returns:
         The ID of the connection's record in the conntrack and IPVS tables, or

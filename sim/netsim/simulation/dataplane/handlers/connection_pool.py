@@ -28,7 +28,7 @@ from netsim.simulation.dataplane.tables import (
 
 
 def acquire_slot(run: RunState, client_id: int, attempt_id: int) -> None:
-    """Reserve a place in a client's connection pool for a request attempt.
+    """Reserve a place in the connection pool `client_id` for one try of a request.
 
     If the pool is full and all its connections are busy, the attempt waits in a queue.
     """
@@ -56,7 +56,7 @@ def acquire_slot(run: RunState, client_id: int, attempt_id: int) -> None:
 def create_client_thread(run: RunState, client_id: int) -> int:
     """Create a thread that will use one of a client's pooled connections, and return its ID.
 
-    Return `NO_ROW` for an external client, whose threads are not simulated.
+    Return `NULL_ROW_INDEX` for an external client, whose threads are not simulated.
     """
     client = run.clients[client_id]
     if not client.is_cpu_time_modeled:
@@ -85,7 +85,10 @@ def create_non_worker_thread(run: RunState, server_id: int) -> int:
 
 
 def create_slot(run: RunState, client_id: int, number: int) -> int:
-    """Create an empty place for one connection in a client's pool, and return its ID."""
+    """Create an empty place for one connection in a client's pool, and return its ID.
+
+    `number` counts the places of the pool from 1. Each place gets its own client thread.
+    """
     slot_id = allocate_row(run, run.pool_slots)
     slot = run.pool_slots[slot_id]
     slot.number = number
@@ -122,7 +125,8 @@ def return_attempt_slot_to_pool(run: RunState, attempt_id: int, *, has_response:
 def close_and_retire_pool_slot(run: RunState, attempt: RequestAttempt) -> None:
     """Close the pooled connection of a request attempt that no longer needs it.
 
-    Its slot in the pool is not reused. The slot is freed together with the attempt.
+    Its place in the pool is not reused, because the thread that belongs to it may still be running.
+    Both are freed together with the attempt.
     """
     attempt.abandoned_pool_slot_id = attempt.slot_id
     conn_id = run.pool_slots[attempt.slot_id].connection_id

@@ -60,7 +60,10 @@ def add_softirq_work(run: RunState, node_id: int, core_index: int, cost_ps: int)
 
 
 def compute_slowed_duration_ps(cost_ps: int, slowdown_ppm: int) -> int:
-    """Return how long work takes on a core that is slower by `slowdown_ppm`."""
+    """Return how long `cost_ps` of work takes on a core that has lost part of its speed.
+
+    `slowdown_ppm` is the lost part in parts per million: 500,000 doubles the duration.
+    """
     speed_ppm = MILLION - slowdown_ppm
     return cost_ps // speed_ppm * MILLION + cost_ps % speed_ppm * MILLION // speed_ppm
 
@@ -100,7 +103,11 @@ def create_thread(
     quota_id: int = NULL_ROW_INDEX,
     server_id: int = NULL_ROW_INDEX,
 ) -> int:
-    """Allocate an idle thread of a task or of the node itself, and return its ID."""
+    """Create an idle simulated thread on a node, and return its ID.
+
+    `server_id` is the task that it belongs to and `quota_id` is that task's CPU limit, if there are
+    any. `key` identifies the thread, so that simultaneous events have a reproducible order.
+    """
     thread_id = primitives.allocate_row(run, run.threads)
     thread = run.threads[thread_id]
     thread.entity_key = key
@@ -117,9 +124,10 @@ def create_thread(
 def start_cpu_work(
     run: RunState, thread_id: int, cost_ps: int, op: int, operated_on_row_id: int, operand: int = 0
 ) -> None:
-    """Run a thread for `cost_ps` of CPU time, then run the given operation.
+    """Let a thread compete for a core until it has used `cost_ps` of CPU time.
 
-    Work that costs nothing skips the scheduler, and the operation runs next.
+    Afterward the event loop calls the handler of the opcode `op` with `operated_on_row_id` (such as
+    a request's ID) and `operand`. Work that costs nothing skips the scheduler.
     """
     if cost_ps == 0:
         primitives.push_operation(run, op, operated_on_row_id, operand)
@@ -177,7 +185,7 @@ def wake_thread(run: RunState, thread_id: int) -> None:
 
 @always_inline
 def wake_thread_on_core(run: RunState, thread_id: int, core_index: int) -> None:
-    """Wake a thread on the given core of its node."""
+    """Make a sleeping thread runnable, and add it to the run queue of one core of its node."""
     thread = run.threads[thread_id]
     thread.core_index = core_index
     core_id = run_queue.get_core_id(run, thread.node_id, core_index)
@@ -240,7 +248,7 @@ def unthrottle_task(run: RunState, server_id: int) -> None:
 
 
 def discard_cpu_work(run: RunState, thread_id: int) -> None:
-    """Discard a thread's unfinished CPU work, and release the object that the work was for."""
+    """Discard a killed thread's unfinished CPU work, and release the request it was serving."""
     thread = run.threads[thread_id]
     thread.remaining_ps = 0
     if thread_limit.applies_to(run, thread):
@@ -267,8 +275,8 @@ def remove_killed_thread(run: RunState, core_id: int, thread_id: int) -> None:
 def belongs_to_killed_process(run: RunState, thread_id: int, node_id: int, server_id: int) -> int:
     """Return whether a thread belongs to the task `server_id`, which is being killed.
 
-    If `server_id` is `NO_ROW`, the whole node is being killed, and every thread on `node_id`
-    matches.
+    If `server_id` is `NULL_ROW_INDEX`, the whole node is being killed, and every thread on
+    `node_id` matches.
     """
     thread = run.threads[thread_id]
     return (
@@ -278,9 +286,10 @@ def belongs_to_killed_process(run: RunState, thread_id: int, node_id: int, serve
 
 @entry_point
 def kill_threads(run: RunState, node_id: int, server_id: int) -> None:
-    """Kill the threads of a task, or all threads of the node if `server_id` is `NO_ROW`.
+    """Kill the threads of the task `server_id`, and discard their unfinished work.
 
-    A node that loses power also loses its softirq work, unless other VMs share its cores.
+    If `server_id` is `NULL_ROW_INDEX`, the node has lost power. All its threads are then killed,
+    and its softirq work is lost too unless other VMs share its cores.
     """
     now_ps = run.now_ps
     for core_index in range(run.nodes[node_id].core_count):
@@ -336,7 +345,11 @@ def enqueue_thread(run: RunState, core_id: int, thread_id: int) -> None:
 
 
 def should_preempt(run: RunState, core: CpuCore, thread_id: int, ran_ps: int) -> bool:
-    """Return whether a waking thread takes the core from the running thread at once."""
+    """Return whether a waking thread takes the core from the running thread at once.
+
+    `ran_ps` is the CPU time that the core's running thread has used since it got the core, which
+    its virtual runtime does not include yet.
+    """
     if ran_ps >= core.running_thread_allotted_cpu_ps:  # The running thread's turn ends now anyway.
         return False
     thread, waking_thread = run.threads[core.running_thread_id], run.threads[thread_id]
@@ -400,8 +413,8 @@ def stop_running_thread_at_slice_end(run: RunState, core_id: int, ran_ps: int) -
 def run_next_thread(run: RunState, core_id: int, thread_id: int = NULL_ROW_INDEX) -> None:
     """Start running a waiting thread on a core.
 
-    The scheduler picks the thread if `thread_id` is `NO_ROW`. A thread whose task has used up its
-    CPU limit is throttled until the next quota period, and another thread is picked.
+    The scheduler picks the thread if `thread_id` is `NULL_ROW_INDEX`. A thread whose task has used
+    up its CPU limit is throttled until the next quota period, and another thread is picked.
     """
     core = run.cores[core_id]
     now_ps = run.now_ps
@@ -470,11 +483,11 @@ def try_migrate_starved_thread(run: RunState, core_id: int) -> bool:
 def handle_running_thread_stop(
     run: RunState, core_id: int, thread_stop_event_generation: int
 ) -> None:
-    """Stop a core's running thread because its work is done or its allotted CPU time is used up.
+    """Stop a core's running thread because its work is done or its time slice is used up.
 
-    If the work is done, the operation that was waiting for it runs next. Otherwise the thread
-    returns to the run queue. An outdated event, whose `thread_stop_event_generation` differs from
-    the core's, is ignored.
+    If the work is done, the handler that was waiting for it runs next. Otherwise the thread returns
+    to the run queue. `thread_stop_event_generation` is the core's count of scheduling decisions
+    when this event was queued. If that count has changed since, the event is outdated and ignored.
     """
     core = run.cores[core_id]
     if (
@@ -528,7 +541,11 @@ def handle_running_thread_stop(
 
 
 def end_attempt_with_deferred_outcome(run: RunState, attempt_id: int, thread_id: int) -> None:
-    """End a call whose result arrived while the calling thread was still running."""
+    """End a downstream call that failed or finished while its calling thread was still busy.
+
+    A thread notices such a result only when its current CPU work is done, which is when this runs.
+    It does nothing if no result is waiting for the thread.
+    """
     attempt = run.attempts[attempt_id]
     if (
         attempt.deferred_outcome != UNSET

@@ -43,7 +43,7 @@ PARTS_PER_BILLION = 10**9
 
 
 def count_dns_answer_addresses(run: RunState, requester: ClientRow) -> int:
-    """Count the IP addresses that a DNS lookup by this client would return right now."""
+    """Count the IP addresses that DNS would return right now for the target of a caller."""
     client = run.clients[requester.client_row_id_after_next_dns_lookup]
     if client.dns_address_list_id == NULL_ROW_INDEX:
         return (
@@ -99,7 +99,7 @@ def draw_lost_dns_queries(run: RunState, attempt_id: int) -> int:
 
 
 def start_dns_server_cpu_work(run: RunState, attempt_id: int) -> None:
-    """Start the CPU work of dockerd's embedded DNS server for a query."""
+    """Start the CPU work with which dockerd's embedded DNS server answers a request's lookup."""
     attribute_cpu_wait(run, attempt_id)
     attempt, client = run.attempts[attempt_id], get_client(run, attempt_id)
     dns_cost = run.dns_costs[client.dns_cost_id]
@@ -153,10 +153,11 @@ def schedule_dns_answer_arrival(run: RunState, attempt_id: int, thread_id: int) 
 def reserve_dns_forwarding_slot(
     run: RunState, attempt_id: int, dns_cost: DnsCostRow, upstream_ps: int
 ) -> int:
-    """Return how long a query for an external name waits for a forwarding slot in dockerd.
+    """Return how long a DNS query waits (ps) until dockerd may forward it to an upstream server.
 
-    dockerd limits the queries in flight for each container, and refuses one that has waited too
-    long (`forwardExtDNS` in daemon/libnetwork/resolver.go).
+    dockerd limits the forwarded queries in flight for each container, and refuses one that has
+    waited too long (`forwardExtDNS` in daemon/libnetwork/resolver.go). `upstream_ps` is the time
+    that the upstream server takes for each query.
     """
     server = run.servers[get_client(run, attempt_id).server_id]
     if server.task_limits_id == NULL_ROW_INDEX:

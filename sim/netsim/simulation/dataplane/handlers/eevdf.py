@@ -16,7 +16,10 @@ MAX_LAG_IN_TIME_SLICES = 2
 
 
 def compute_deadline_ps(thread: CpuThread, vruntime_ps: int) -> int:
-    """Return the EEVDF deadline that a thread has when its virtual runtime is `vruntime_ps`."""
+    """Return the virtual runtime at which a thread's time slice ends, its EEVDF deadline.
+
+    If `vruntime_ps` has reached the old deadline, the deadline advances by whole time slices.
+    """
     deadline_ps = thread.deadline_ps
     if vruntime_ps < deadline_ps:
         return deadline_ps
@@ -27,7 +30,11 @@ def compute_deadline_ps(thread: CpuThread, vruntime_ps: int) -> int:
 
 
 def compute_mean_vruntime_ps(core: CpuCore, ran_ps: int) -> int:
-    """Return the mean vruntime of the runnable threads on a core."""
+    """Return the mean virtual runtime (CPU time received) of the runnable threads on a core.
+
+    `ran_ps` is the CPU time that the core's running thread has used since it got the core, which
+    its virtual runtime does not include yet.
+    """
     return core.base_vruntime_ps + (core.vruntime_sum_ps + ran_ps) // core.runnable_count
 
 
@@ -35,6 +42,9 @@ def is_eligible(core: CpuCore, vruntime_ps: int, ran_ps: int) -> bool:
     """Return whether the EEVDF scheduler may run a thread with this virtual runtime.
 
     A thread may run if its virtual runtime is at most the mean of the core's runnable threads.
+
+    `ran_ps` is the CPU time that the core's running thread has used since it got the core, which
+    its virtual runtime does not include yet.
     """
     return (
         vruntime_ps - core.base_vruntime_ps
@@ -42,13 +52,13 @@ def is_eligible(core: CpuCore, vruntime_ps: int, ran_ps: int) -> bool:
 
 
 def add_thread_to_mean_vruntime(core: CpuCore, thread: CpuThread) -> None:
-    """Include a thread in the core's mean vruntime."""
+    """Count a thread that has become runnable in its core's mean virtual runtime."""
     core.runnable_count += 1
     core.vruntime_sum_ps += thread.vruntime_ps - core.base_vruntime_ps
 
 
 def remove_thread_from_mean_vruntime(core: CpuCore, thread: CpuThread) -> None:
-    """Exclude a thread from the core's mean vruntime."""
+    """Stop counting a thread that is no longer runnable in its core's mean virtual runtime."""
     core.runnable_count -= 1
     core.vruntime_sum_ps -= thread.vruntime_ps - core.base_vruntime_ps
     if core.runnable_count == 0:
@@ -60,6 +70,9 @@ def set_waking_thread_vruntime_and_deadline(core: CpuCore, thread: CpuThread, ra
 
     The thread keeps its lag, which is how far it was behind the other threads when it went to
     sleep. This follows `place_entity` in Linux.
+
+    `ran_ps` is the CPU time that the core's running thread has used since it got the core, which
+    its virtual runtime does not include yet.
     """
     other_count = core.runnable_count
     thread.vruntime_ps = core.base_vruntime_ps
@@ -88,6 +101,9 @@ def decay_negative_lag(core: CpuCore, thread: CpuThread, ran_ps: int) -> None:
     """Reduce the penalty of a sleeping thread that had used more than its fair share of a core.
 
     The penalty (negative lag) shrinks as the core's other threads catch up in CPU time.
+
+    `ran_ps` is the CPU time that the core's running thread has used since it got the core, which
+    its virtual runtime does not include yet.
     """
     if thread.lag_ps < 0:
         catch_up_ps = (
@@ -99,7 +115,12 @@ def decay_negative_lag(core: CpuCore, thread: CpuThread, ran_ps: int) -> None:
 
 
 def pick_next_thread(run: RunState, core: CpuCore, ran_ps: int) -> int:
-    """Return the eligible waiting thread with the earliest deadline, or `NO_ROW`."""
+    """Return the ID of the waiting thread that the EEVDF scheduler runs next on a core.
+
+    Of the threads that have not had more than their fair share of CPU time, it is the one with the
+    earliest deadline, or `NULL_ROW_INDEX` if there is none. `ran_ps` is the CPU time that the
+    running thread has used since it got the core.
+    """
     thread_id = core.first_waiting_thread_id
     for _ in range(core.waiting_thread_count):
         thread = run.threads[thread_id]

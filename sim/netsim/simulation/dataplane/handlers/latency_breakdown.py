@@ -8,7 +8,10 @@ from netsim.simulation.dataplane.tables import RequestAttempt, RequestRow, Route
 
 
 def attribute_elapsed_time(run: RunState, attempt_id: int, component: int) -> None:
-    """Add an attempt's time since the last update to one component of its latency breakdown."""
+    """Record what a request attempt has been waiting for since its latency was last updated.
+
+    The time up to now is added to `component`, a `LatencyComponent` such as the wait for a worker.
+    """
     attempt = run.attempts[attempt_id]
     now_ps = run.now_ps
     if now_ps > attempt.accounted_until_ps:
@@ -19,9 +22,10 @@ def attribute_elapsed_time(run: RunState, attempt_id: int, component: int) -> No
 def merge_attempt_breakdown(
     run: RunState, attempt_id: int, source: IntView, rest_component: int
 ) -> None:
-    """Add the latency breakdown of a packet or a call to that of an attempt.
+    """Add the latency of a packet or downstream call, split by cause, to a request attempt.
 
-    Any elapsed time that `source` does not explain is added to `rest_component`.
+    `source` holds the time of each `LatencyComponent`. Any elapsed time that it does not explain is
+    added to `rest_component`.
     """
     merge_breakdown(
         run, run.attempts[attempt_id], run.attempt_breakdowns[attempt_id], source, rest_component
@@ -36,7 +40,11 @@ def merge_breakdown(
     source: IntView,
     rest_component: int,
 ) -> None:
-    """Add one latency breakdown to another, and any unexplained time to `rest_component`."""
+    """Add the times in `source` to `breakdown`, which splits a request's latency by cause.
+
+    `owner` is the request or attempt that `breakdown` belongs to. Any time since its last update
+    that `source` does not explain is added to the cause `rest_component`.
+    """
     total_ps = 0
     for component in range(COMPONENT_COUNT):
         time_ps = source[component]
@@ -47,7 +55,10 @@ def merge_breakdown(
 
 
 def attribute_cpu_wait(run: RunState, attempt_id: int) -> None:
-    """Add the time that an attempt's thread waited for a CPU core to its latency breakdown."""
+    """Record how long a request's thread waited for a core, after its CPU work has finished.
+
+    The wait is the elapsed time minus the CPU time, and becomes part of the request's latency.
+    """
     attempt, now_ps = run.attempts[attempt_id], run.now_ps
     run.attempt_breakdowns[attempt_id][LatencyComponent.QUEUE_CPU] += (
         now_ps - attempt.accounted_until_ps - attempt.recorded_but_unspent_cpu_ps
@@ -57,7 +68,10 @@ def attribute_cpu_wait(run: RunState, attempt_id: int) -> None:
 
 
 def add_cpu_cost_to_breakdown(run: RunState, attempt_id: int, component: int, time_ps: int) -> int:
-    """Add `time_ps` of upcoming work to an attempt's latency breakdown, and return `time_ps`."""
+    """Record in advance that `time_ps` of a request's latency is spent on `component`.
+
+    `component` is a `LatencyComponent`, such as TLS. Return `time_ps`, so that callers can sum it.
+    """
     run.attempt_breakdowns[attempt_id][component] += time_ps
     run.attempts[attempt_id].recorded_but_unspent_cpu_ps += time_ps
     return time_ps
@@ -71,7 +85,11 @@ def compute_and_record_stage_costs_ps(
     stage_count: int,
     size_bytes: int,
 ) -> int:
-    """Return a thread's CPU time for one skb, and add it to the attempt's latency breakdown."""
+    """Return the CPU time that a thread needs to send or receive one packet buffer (skb).
+
+    The work consists of `stage_count` kernel processing steps from `first_stage_id` on. The time of
+    each step is also recorded as part of the request's latency.
+    """
     packets, total_ps = max(1, -(-size_bytes // route.mss_bytes)), 0
     for stage_id in range(first_stage_id, first_stage_id + stage_count):
         total_ps += add_cpu_cost_to_breakdown(
@@ -86,7 +104,10 @@ def compute_and_record_stage_costs_ps(
 def compute_and_record_message_cpu_ps(
     run: RunState, attempt_id: int, route_id: int, size_bytes: int, *, is_sender: bool
 ) -> int:
-    """Return the CPU time to send or receive a message, and add it to the latency breakdown."""
+    """Return the CPU time that a thread needs to send or receive a message over a packet route.
+
+    The time of each kernel processing step is also recorded as part of the request's latency.
+    """
     route = run.routes[route_id]
     first_stage_id = route.first_send_stage_id if is_sender else route.first_receive_stage_id
     stage_count = route.send_stage_count if is_sender else route.receive_stage_count

@@ -32,9 +32,11 @@ from netsim.simulation.dataplane.tables import NO_FLOATING_VIP, view_run_state
 def dispatch_bulk_flow_operation(
     memory: MemoryBlockReference, op: int, operated_on_row_id: int, operand: int
 ) -> int:
-    """Call the handler for one operation of a bulk TCP transfer.
+    """Call the handler for the opcode `op` of a bulk TCP transfer.
 
-    `Opcode.START_BULK_FLOW` returns the new flow's request ID. All other operations return 0.
+    `operated_on_row_id` is the ID of the object to act on, such as a packet or a request, and the
+    meaning of any operand depends on the opcode. `Opcode.START_BULK_FLOW` returns the new flow's
+    request ID, and all other opcodes return 0.
     """
     run = view_run_state(memory)
     if op == Opcode.SKB_DELIVERED:
@@ -54,7 +56,11 @@ def dispatch_bulk_flow_operation(
 def run_transmit_with_link_faults(
     memory: MemoryBlockReference, skb_id: int, hop_id: int, _unused: int
 ) -> int:
-    """Transmit an skb while link faults or a floating VIP are active. Return a `DropCause`."""
+    """Send a packet buffer (skb) over a link while faults or an IP failover may affect it.
+
+    Return a `DropCause`, which is `NONE` if the caller has no loss to handle. The last parameter
+    only pads the signature, which all separately compiled handlers share.
+    """
     run = view_run_state(memory)
     if run.floating_vip_node_id != NO_FLOATING_VIP and is_entering_node_without_floating_vip(
         run, skb_id
@@ -65,7 +71,11 @@ def run_transmit_with_link_faults(
 
 @LazyUnit
 def run_udp_op(memory: MemoryBlockReference, op: int, operated_on_row_id: int, operand: int) -> int:
-    """Call the handler for one operation of a UDP workload, and return its result."""
+    """Call the handler for the opcode `op` of a UDP workload, such as sending a datagram.
+
+    `operated_on_row_id` is the ID of the object to act on, such as a packet or a request, and the
+    meaning of any operand depends on the opcode. Return the handler's result, or 1 if it has none.
+    """
     run = view_run_state(memory)
     if op == Opcode.REQUEST_ARRIVAL:
         return udp.create_datagram(run, workload_id=operated_on_row_id, index=operand)
@@ -86,7 +96,11 @@ def run_udp_op(memory: MemoryBlockReference, op: int, operated_on_row_id: int, o
 def dispatch_per_request_decision(
     memory: MemoryBlockReference, choice: int, operated_on_row_id: int, operand: int
 ) -> int:
-    """Make one per-request decision, such as which backend to use; see `route_choice`."""
+    """Make a decision about one request, such as its URL route or backend, and return it.
+
+    `choice` is the `RequestDecision` to make. It determines which function of `route_choice`
+    receives `operated_on_row_id` and `operand` as its arguments.
+    """
     run = view_run_state(memory)
     if choice == RequestDecision.COMPUTE_RETRY_LIMIT:
         return route_choice.update_health_and_get_retry_limit(
@@ -111,8 +125,8 @@ def run_message_queue_op(
 ) -> int:
     """Publish a message to a message queue, or finish delivering one, depending on `op`.
 
-    Publishing returns 1 if the publisher can continue, and 0 if it must wait for space in the
-    queue. Finishing a delivery always returns 0.
+    Publishing takes the IDs of a request attempt and a queue, and returns 0 if the publisher must
+    wait for space, otherwise 1. Finishing takes a request ID and its outcome, and returns 0.
     """
     if op == Opcode.START_NEXT_DOWNSTREAM_CALLS:
         return message_queues.publish_message(
@@ -137,7 +151,10 @@ def run_health_check_op(
 def run_prefetch(
     memory: MemoryBlockReference, _unused_1: int, _unused_2: int, _unused_3: int
 ) -> None:
-    """Load the data that the next events will need into the CPU cache, for speed."""
+    """Speed up the simulator by loading the data of the next events into the real CPU's cache.
+
+    The unused parameters pad the signature, which all separately compiled handlers share.
+    """
     prefetch_upcoming_events(view_run_state(memory))
 
 
@@ -161,9 +178,9 @@ ALL_LAZILY_COMPILED_HANDLERS = (
 
 
 def select_lazy_handlers_needed_at_start(scenario: Scenario) -> dict[str, LazyUnit]:
-    """Return the optional handlers that a scenario needs from the start.
+    """Return the separately compiled event handlers, such as UDP's, that a scenario uses.
 
-    The keys are the `RunState` fields in which their addresses must be stored.
+    Each key is the `RunState` field in which the address of the handler's code must be stored.
     """
     loads = scenario.load.values()
     units = (

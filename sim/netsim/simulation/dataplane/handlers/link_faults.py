@@ -34,7 +34,10 @@ def get_next_link_id(run: RunState, skb_id: int) -> int:
 
 
 def find_origin_node(run: RunState, skb_id: int) -> int:
-    """Return the node whose NIC an skb last left, or `NO_ROW` if it did not come from a node."""
+    """Return the ID of the node whose NIC a packet buffer (skb) has last left.
+
+    The result is `NULL_ROW_INDEX` if it did not come from a node.
+    """
     skb = run.skbs[skb_id]
     for hop_index in range(skb.next_hop_index - 1, -1, -1):
         hop = get_hop(run, run.routes[skb.route_id], hop_index)
@@ -48,7 +51,10 @@ def find_origin_node(run: RunState, skb_id: int) -> int:
 
 
 def is_entering_node_without_floating_vip(run: RunState, skb_id: int) -> bool:
-    """Return whether an external client's skb is entering a node that lacks the floating VIP."""
+    """Return whether an external client's packet is about to enter the wrong node.
+
+    This happens after a failover has moved the swarm's floating (VRRP) address to another node.
+    """
     skb = run.skbs[skb_id]
     if skb.kind in (PacketKind.DATA, PacketKind.ACK):
         if run.transfers[skb.owner_id].is_to_client != (skb.kind == PacketKind.ACK):
@@ -78,10 +84,11 @@ def is_external_skb_entering_first_node(run: RunState, skb_id: int) -> bool:
 
 
 def reset_or_drop_misdirected_skb(run: RunState, skb_id: int) -> int:
-    """Handle an skb that has missed the holder of the floating VIP, and return a `DropCause`.
+    """Discard a packet for a node that has lost the swarm's floating (VRRP) address.
 
-    If another node has the VIP, that node does not know the connection, and its RST reaches the
-    client half a round trip later. SYNs and datagrams are dropped silently.
+    If another node has the address, it does not know the connection, and its RST reaches the client
+    half a round trip later. SYNs and datagrams are dropped silently. Return the `DropCause`, which
+    is `NONE` if the RST has been arranged and the packet freed.
     """
     skb = run.skbs[skb_id]
     if skb.kind in (PacketKind.SYN, PacketKind.UDP) or run.floating_vip_node_id == VIP_UNASSIGNED:

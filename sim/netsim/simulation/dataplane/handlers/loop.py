@@ -95,7 +95,10 @@ def handle_link_arrival(run: RunState, skb_id: int, hop_id: int) -> None:
 def dispatch_ring_stream_or_core_event(
     run: RunState, op: int, operated_on_row_id: int, operand: int
 ) -> bool:
-    """Run an event of a NIC receive ring, a packet stream or a CPU core.
+    """Call the handler for a packet that reaches a NIC, a test packet or a thread that stops.
+
+    `op` is the `Opcode` that says which. `operated_on_row_id` is the ID of the object to act on,
+    such as a packet or a request, and the meaning of any operand depends on the opcode.
 
     Returns:
         False if the packet route to the backend has not been built yet. The event loop then has
@@ -115,7 +118,10 @@ def dispatch_ring_stream_or_core_event(
 def dispatch_non_resource_operation(
     run: RunState, op: int, operated_on_row_id: int, first_operand: int, second_operand: int
 ) -> bool:
-    """Call the handler of any operation that is not an event of a link, ring or core.
+    """Call the handler for an `Opcode`, except the frequent ones of links, NICs and cores.
+
+    `operated_on_row_id` is the ID of the object to act on, such as a packet or a request, and the
+    meaning of any operand depends on the opcode.
 
     Returns:
         False if the packet route to the backend has not been built yet. The event loop then has
@@ -154,6 +160,8 @@ def dispatch_request_op(
     run: RunState, op: int, attempt_id: int, first_operand: int, second_operand: int
 ) -> bool:
     """Call the handler for one step of a request attempt, at its client or its server.
+
+    `op` is the step's `Opcode`, whose definition explains the two operands.
 
     Returns:
         False if the packet route to the backend has not been built yet. The event loop then has
@@ -228,6 +236,8 @@ def dispatch_connect_op(
 ) -> bool:
     """Call the handler for one step of a DNS lookup, a handshake or a UDP send.
 
+    `op` is the step's `Opcode`, whose definition explains the two operands.
+
     Returns:
         False if the packet route to the backend has not been built yet. The event loop then has
         Python build it and repeats the operation.
@@ -268,7 +278,10 @@ def dispatch_connect_op(
 def dispatch_transfer_op(
     run: RunState, op: int, transfer_id: int, first_operand: int, second_operand: int
 ) -> None:
-    """Run a timer of a TCP transfer, or continue after its thread has written or read an skb."""
+    """Call the handler for one step of sending a message over TCP, such as a retransmission.
+
+    `op` is the step's `Opcode`, whose definition explains the two operands.
+    """
     if op == Opcode.RETRANSMIT_TIMER:
         handle_retransmit_timer(run, transfer_id, retransmit_timer_generation=first_operand)
     elif op == Opcode.RESUME_TRANSFER:
@@ -293,7 +306,11 @@ def dispatch_transfer_op(
 def dispatch_rare_op(
     run: RunState, op: int, operated_on_row_id: int, first_operand: int, second_operand: int
 ) -> None:
-    """Call the handler of an infrequent operation, such as a retry or a bulk flow's start."""
+    """Call the handler for an infrequent `Opcode`, such as a retry or a bulk transfer's start.
+
+    `operated_on_row_id` is the ID of the object to act on, such as a packet or a request, and the
+    meaning of any operand depends on the opcode.
+    """
     if op == Opcode.RETRY_REQUEST:
         requests.retry_request(run, request_id=operated_on_row_id)
     elif op == Opcode.START_BULK_FLOW:
@@ -321,7 +338,7 @@ def dispatch_rare_op(
 
 
 def deliver_skb(run: RunState, skb_id: int) -> None:
-    """Deliver an skb that has reached the end of its route."""
+    """Pass a packet buffer (skb) that has reached its destination host to TCP or UDP."""
     add_skb_time_to_breakdown(
         run, skb_id, LatencyComponent.WIRE, run.skbs[skb_id].last_packet_arrival_ps
     )
@@ -334,7 +351,10 @@ def deliver_skb(run: RunState, skb_id: int) -> None:
 def start_closed_loop_user_request(
     run: RunState, workload_id: int, user_index: int, index: int
 ) -> None:
-    """Start a closed-loop user's next request, or skip it while the user's client is down."""
+    """Start request number `index` of a simulated user, who sends one request at a time.
+
+    If the process that sends for the user is down, the user tries again a second later.
+    """
     workload = run.workloads[workload_id]
     if user_index < workload.first_active_user_index:
         return
@@ -358,6 +378,9 @@ def handle_timeout_timer(run: RunState, queue_id: int, deadline_ps: int, key: in
     """Handle the timer of a queue of request timeouts, and set the timer for the next deadline.
 
     The request attempt that the timer was set for fails with a timeout if it is still waiting.
+
+    `deadline_ps` and `key` identify that attempt. A timer that has since been replaced by an
+    earlier one is ignored.
     """
     timeouts = run.timeout_queues[queue_id]
     if deadline_ps != timeouts.timer_at_ps or key != timeouts.timer_tiebreak_key:
@@ -374,7 +397,11 @@ def handle_timeout_timer(run: RunState, queue_id: int, deadline_ps: int, key: in
 
 
 def time_out_attempt(run: RunState, attempt_id: int) -> None:
-    """Fail an attempt whose timeout has expired, with the most specific outcome known."""
+    """Fail a request attempt whose timeout has expired.
+
+    If the cause is known, such as a full conntrack table or an MTU mismatch, it is reported instead
+    of a plain timeout.
+    """
     attempt = run.attempts[attempt_id]
     outcome = RequestOutcome.TIMEOUT
     if attempt.slot_id != NULL_ROW_INDEX:
@@ -424,7 +451,9 @@ def handle_rx_ring_arrival(run: RunState, skb_id: int, hop_id: int) -> bool:
 def run_events_until(
     run: RunState, until_ps: int, reserve_rows: int, max_events: int, max_finished: int
 ) -> int:
-    """Run the events that are due before `until_ps`, or until there is a notification for SimPy.
+    """Run the simulation's main loop, which handles events in time order until `until_ps`.
+
+    It stops early when something happens that a SimPy process must be notified of.
 
     Args:
         run: The data plane's memory.

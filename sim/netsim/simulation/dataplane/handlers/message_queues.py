@@ -23,7 +23,10 @@ from netsim.simulation.dataplane.tables import (
 
 
 def publish_message(run: RunState, attempt_id: int, queue_id: int) -> bool:
-    """Add a request's message to a queue. Return False if the publisher must wait for space."""
+    """Add the message that a broker has just received to a queue, and deliver what it can.
+
+    Return False if the queue is full and the publisher must wait for space.
+    """
     queue = run.message_queues[queue_id]
     if queue.depth >= queue.max_depth:
         if queue.overflow_policy == OVERFLOW_BLOCK:
@@ -43,7 +46,7 @@ def publish_message(run: RunState, attempt_id: int, queue_id: int) -> bool:
 
 
 def append_message(run: RunState, queue: MessageQueue) -> None:
-    """Append a new message to a queue."""
+    """Append a message with the current time and the next sequence number to a queue."""
     primitives.append_queue_entry(run, queue.messages, run.now_ps, queue.next_message_number)
     queue.next_message_number += 1
     queue.published_count += primitives.is_in_measured_period(run)
@@ -85,9 +88,9 @@ def try_unblock_publisher_or_deliver(run: RunState, queue_id: int) -> bool:
 
 
 def pick_free_consumer(run: RunState, queue: MessageQueue) -> int:
-    """Choose a queue's next consumer that has a free worker, in round-robin order.
+    """Choose a message queue's next consumer that has a free worker, in round-robin order.
 
-    Return the ID of the client through which the broker reaches that consumer, or `NO_ROW` if no
+    Return the ID of the broker's connection pool to that consumer, or `NULL_ROW_INDEX` if no
     consumer is available.
     """
     for step in range(queue.consumer_count):
@@ -105,7 +108,10 @@ def pick_free_consumer(run: RunState, queue: MessageQueue) -> int:
 
 
 def deliver_message(run: RunState, queue_id: int, client_id: int) -> None:
-    """Send the oldest message of a queue to a consumer."""
+    """Send the oldest message of a queue to a consumer.
+
+    `client_id` is the broker's connection pool to that consumer.
+    """
     queue, client = run.message_queues[queue_id], run.clients[client_id]
     published_at_ps, message_number, redelivery_count = primitives.pop_front(run, queue.messages)
     queue.depth -= 1

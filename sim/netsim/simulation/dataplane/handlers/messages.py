@@ -66,10 +66,10 @@ from netsim.simulation.dataplane.tables import SKB_TRACKS_LATENCY_AND_TSQ, RunSt
 def create_and_start_message_transfer(
     run: RunState, attempt_id: int, size_bytes: int, tag: int, kind: int
 ) -> int:
-    """Start to send a message over an attempt's TCP connection, and return the transfer's ID.
+    """Start to send a message over a request's TCP connection, and return the transfer's ID.
 
-    `kind` is a `MessageKind`, such as a request or a response. `tag` is the `ChildKeyKind` from
-    which the transfer's random key is derived.
+    `kind` is a `MessageKind`, such as a request or a response. `tag` is a `DerivedRandomKeyTag`,
+    which gives each message of a request its own random draws.
     """
     key = derive_key(run.attempts[attempt_id].entity_key, tag, 0)
     transfer_id = create_transfer(run, attempt_id, size_bytes, key, kind)
@@ -80,8 +80,8 @@ def create_and_start_message_transfer(
 def send_client_hello(run: RunState, attempt_id: int, thread_id: int) -> None:
     """Send the ClientHello that starts a TLS handshake.
 
-    `thread_id` is the client thread that prepared the message. It is `NO_ROW` for an external
-    client.
+    `thread_id` is the client thread that prepared the message. It is `NULL_ROW_INDEX` for an
+    external client.
     """
     if thread_id != NULL_ROW_INDEX:
         attribute_cpu_wait(run, attempt_id)
@@ -108,7 +108,7 @@ def finish_response_write(run: RunState, attempt_id: int, size_bytes: int) -> No
 
 
 def push_release_worker_operation(run: RunState, attempt_id: int) -> None:
-    """Release the server worker that handles an attempt, right after the current operation."""
+    """Free the server's worker thread that handles a request, once the current handler returns."""
     push_operation(
         run,
         Opcode.RELEASE_WORKER,
@@ -169,7 +169,11 @@ def compute_and_record_tls_cpu_ps(
 
 
 def handle_complete_message(run: RunState, transfer_id: int, skb_id: int) -> None:
-    """Continue an attempt whose request, response or TLS message has arrived completely."""
+    """Take the next step of a request once all bytes of one of its messages have arrived.
+
+    For example, a complete request goes to a worker, and a complete response is read by the client.
+    `skb_id` is the packet buffer that completed the message.
+    """
     transfer = run.transfers[transfer_id]
     attempt_id, kind, conn_id = transfer.attempt_id, transfer.kind, transfer.connection_id
     attempt, conn = run.attempts[attempt_id], run.connections[conn_id]
@@ -264,7 +268,10 @@ def update_conntrack_on_server_reset(run: RunState, conn_id: int) -> None:
 
 
 def send_reset(run: RunState, conn_id: int, key: int) -> None:
-    """Send an RST from the server's kernel to the client."""
+    """Send an RST from the server's kernel to the client.
+
+    `key` identifies the packet, for random loss and for ordering simultaneous events.
+    """
     route_id = get_connection_routes(run, conn_id).request_ack_route_id
     flow_hash = run.connections[conn_id].flow_hash
     skb_id = create_skb(run, route_id, key, flow_hash, PacketKind.RESET, conn_id)
@@ -287,6 +294,8 @@ def try_deliver_segment(
     """Deliver a TCP segment. Return False if the server has exited or is unreachable.
 
     A server that has exited replies with an RST. A segment for an unreachable server is lost.
+
+    `transmission_id` and `sent_at_ps` identify the segment in case it must be retransmitted.
     """
     transfer = run.transfers[transfer_id]
     conn_id = transfer.connection_id
@@ -337,7 +346,10 @@ def handle_dropped_skb(run: RunState, skb_id: int, cause: int) -> None:
 
 
 def handle_arrived_skb(run: RunState, skb_id: int) -> None:
-    """Deliver an skb to the protocol handler for its kind, and free it."""
+    """Handle a packet that has reached its destination, such as a SYN, data or an ACK.
+
+    Its packet buffer (skb) is freed afterward.
+    """
     skb = run.skbs[skb_id]
     kind = skb.kind
     owner_id = skb.owner_id

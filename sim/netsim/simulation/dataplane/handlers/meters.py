@@ -31,7 +31,11 @@ def get_earliest_new_flow_send_time_ps(run: RunState, link_id: int) -> int:
 
 @entry_point
 def write_link_queue_samples(run: RunState, wire_bytes: int, samples: Int64Array) -> None:
-    """Write each link's queueing delay, overflow flag and sent bytes to a row of `samples`."""
+    """Measure what a packet of `wire_bytes` would experience now at each link.
+
+    Each row of `samples` receives one link's queueing delay in picoseconds, 1 if the packet would
+    be dropped, and the bytes sent so far.
+    """
     for link_id in range(run.links.rows):
         link = run.links[link_id]
         samples[link_id, 0] = max(0, get_earliest_new_flow_send_time_ps(run, link_id) - run.now_ps)
@@ -41,10 +45,10 @@ def write_link_queue_samples(run: RunState, wire_bytes: int, samples: Int64Array
 
 @entry_point
 def write_core_usage_samples(run: RunState, samples: Int64Array) -> None:
-    """Write one row of `samples` for each core.
+    """Write the CPU usage of each core so far to one row of `samples`.
 
-    The columns are the busy time, the background threads' time, dockerd's time, and the number of
-    other runnable threads.
+    The columns are the total busy time, the parts of it used by tasks' background threads and by
+    dockerd (all in picoseconds), and the number of other runnable threads.
     """
     for core_id in range(run.cores.rows):
         core = run.cores[core_id]

@@ -39,7 +39,7 @@ from netsim.simulation.dataplane.tables import (
 
 
 def count_other_softirq_cores(run: RunState, node_id: int, core_index: int) -> int:
-    """Count the other cores of a node that are doing softirq work now."""
+    """Count the cores of a node, apart from `core_index`, that are processing packets now."""
     node, count = run.nodes[node_id], 0
     first = node.first_ring_id
     rings = (
@@ -89,9 +89,10 @@ def select_rfs_core(run: RunState, skb: Skb, node_id: int, core_index: int) -> i
 def raise_interrupt_and_get_cost_ps(
     run: RunState, ring: ReceiveRing, node_id: int, core_index: int, interrupt_ps: int
 ) -> int:
-    """Return the CPU time of the interrupt that a received skb causes.
+    """Raise the interrupt for a received packet if one is due, and return its CPU time.
 
-    The result is 0 if NAPI is already polling the ring or interrupt moderation suppresses it.
+    The result is `interrupt_ps`, or 0 if NAPI is already polling on that core or interrupt
+    moderation suppresses the interrupt.
     """
     now_ps = run.now_ps
     if (

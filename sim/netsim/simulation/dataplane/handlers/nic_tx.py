@@ -39,7 +39,10 @@ from netsim.simulation.dataplane.tables import HopRow, RunState, Skb, Transmitte
 
 
 def select_link_id(run: RunState, skb_id: int, hop: HopRow) -> int:
-    """Return the link that an skb takes at a hop. Parallel links are chosen by flow hash."""
+    """Return the ID of the link that a packet takes at one hop of its route.
+
+    If the hop has parallel links, as a bond has, the packet's flow hash chooses among them.
+    """
     first = hop.link_or_node_id
     if hop.parallel_link_count == 1:
         return first
@@ -107,6 +110,8 @@ def spend_burst_credit(link: Transmitter, start_ps: int, wire_bytes: int) -> int
     """Charge `wire_bytes` to the token bucket of a link with burstable bandwidth.
 
     Return how many picoseconds the packet must wait until the bucket holds enough credit.
+
+    `start_ps` is when the link would otherwise start to send it.
     """
     credit, updated_at_ps = shaping.refill_burst_credit(
         link.credit_microbytes,
@@ -131,7 +136,11 @@ def count_fragments_per_packet(skb: Skb, hop: HopRow) -> int:
 
 
 def draw_lost_packet_count(run: RunState, skb: Skb, loss_probability: int, fragments: int) -> int:
-    """Draw the number of an skb's packets that the wire loses. One lost fragment loses a packet."""
+    """Draw how many of the packets in a packet buffer (skb) a lossy link loses.
+
+    Each packet travels as `fragments` IP fragments, and is lost if any of them is.
+    `loss_probability` applies to each fragment, in units of 1 / `PROBABILITY_FIXED_POINT_SCALE`.
+    """
     key = derive_key(skb.entity_key ^ run.random_key, DerivedRandomKeyTag.LOSS, skb.next_hop_index)
     lost = 0
     probability = loss_probability * PROBABILITY_RESOLUTION
@@ -144,9 +153,10 @@ def draw_lost_packet_count(run: RunState, skb: Skb, loss_probability: int, fragm
 
 
 def drop_tail_packets(run: RunState, skb: Skb, link: Transmitter, overhead_bytes: int) -> int:
-    """Tail-drop the packets of an skb that do not fit a link's buffer, and return their number.
+    """Drop the last packets of a packet buffer (skb) that only partly fits in a link's queue.
 
-    The skb is left unchanged if none of its packets fit.
+    Return the number of packets that do not fit. If none fits, the skb is left unchanged for the
+    caller to drop. `overhead_bytes` is the size of each packet's headers and framing.
     """
     packets, mss_bytes = skb.packet_count, run.routes[skb.route_id].mss_bytes
     free_bytes = link.buffer_bytes - link.backlog_bytes
@@ -165,7 +175,7 @@ def drop_tail_packets(run: RunState, skb: Skb, link: Transmitter, overhead_bytes
 
 
 def shrink_skb_by_packets(skb: Skb, packets: int, mss_bytes: int) -> None:
-    """Shrink an skb by a number of full packets."""
+    """Remove `packets` lost packets of `mss_bytes` each from a packet buffer (skb)."""
     skb.packet_count -= packets
     skb.payload_bytes -= packets * mss_bytes
     skb.carried_or_acked_bytes -= packets * mss_bytes
@@ -174,7 +184,11 @@ def shrink_skb_by_packets(skb: Skb, packets: int, mss_bytes: int) -> None:
 def record_flows_sharing_link_in_skb(
     run: RunState, skb: Skb, link: Transmitter, until_ps: int, first_packet_ps: int
 ) -> None:
-    """Note in an skb how many flows share the link with it, which limits GRO at the receiver."""
+    """Store in a packet buffer (skb) how many flows are being sent over its link with it.
+
+    Their packets interleave, so the receiver's GRO can merge fewer of them. `until_ps` is when the
+    skb has left the link, and `first_packet_ps` is how long its first packet takes to send.
+    """
     departures_ps, flows = run.flow_departures_ps[link.flow_departure_times_id], 0
     departures_ps[hash_to_concurrent_flow_bucket(skb.flow_hash)] = until_ps
     for slot in range(CONCURRENT_FLOW_HASH_BUCKET_COUNT):
@@ -218,7 +232,7 @@ def transmit_skb_over_link(run: RunState, skb_id: int, hop_id: int, loss_probabi
     """Send an skb over the link of a hop, and start the recovery of any packets that are lost.
 
     Return `DropCause.NONE` if at least one packet is forwarded. `loss_probability` applies to each
-    frame on the wire, in units of 1 / `PROBABILITY_SCALE`.
+    frame on the wire, in units of 1 / `PROBABILITY_FIXED_POINT_SCALE`.
     """
     cause, tail_dropped, wire_lost = enqueue_at_link(run, skb_id, hop_id, loss_probability)
     if tail_dropped > 0:
@@ -233,6 +247,9 @@ def enqueue_at_link(
     run: RunState, skb_id: int, hop_id: int, loss_probability: int
 ) -> tuple[int, int, int]:
     """Queue an skb for transmission on a link, and schedule its arrival at the next hop.
+
+    `loss_probability` applies to each frame on the wire, in units of 1 /
+    `PROBABILITY_FIXED_POINT_SCALE`.
 
     Returns:
         A `DropCause`, the number of the skb's packets that did not fit in the link's buffer, and

@@ -2,10 +2,10 @@
 
 
 class Opcode:
-    """The kinds of operation that the event loop can run.
+    """The integer codes that tell the event loop which handler to call for an event.
 
-    Each operation applies to one object, its subject, such as an skb or a request. It has up to two
-    integer operands. The comments below name the subject and then the operands.
+    Each event acts on one object, such as a packet buffer (skb) or a request, and has up to two
+    integer operands. The comments below name the object and then the operands.
 
     An opcode that ends in `_DONE` runs when a thread has finished its CPU work. Its second operand
     is the time that the thread waited for a core. The order matters; see the constants below.
@@ -86,7 +86,10 @@ FIRST_REQUEST_ATTEMPT_OPCODE = Opcode.CONNECT_REFUSED
 
 
 class PacketKind:
-    """The contents of an skb. The kinds are grouped by the table that `Skb.owner_id` refers to."""
+    """The kinds of packet, such as SYN, data or ACK.
+
+    They are grouped by the kind of object that such a packet belongs to (`Skb.owner_id`).
+    """
 
     SYN, SYN_ACK, UDP, SYN_RESET = range(4)  # An attempt.
     DATA, ACK = 4, 5  # A transfer.
@@ -111,13 +114,17 @@ class MessageKind:
 
 
 class ServerSocketState:
-    """The server's end of a connection: open, closing after its response, resetting or silent."""
+    """The state of the server's end of a connection.
+
+    It is open (`ALIVE`), will close after its response (`CLOSING`), replies to packets with RST
+    (`RESET`), or does not reply at all (`SILENT`).
+    """
 
     ALIVE, CLOSING, RESET, SILENT = range(4)
 
 
 class ServerRequestPhase:
-    """The server's progress with the current request on a connection."""
+    """Whether the server of a connection is idle, is processing a request or has responded."""
 
     IDLE, PROCESSING, RESPONSE_WRITTEN = range(3)
 
@@ -129,7 +136,7 @@ class ExternalLbPolicy:
 
 
 class RequestDecision:
-    """The per-request decisions that `lazy_units.make_request_decision` can make."""
+    """The choices made for an individual request, such as its URL route, backend or retry limit."""
 
     (
         DRAW_URL_ROUTE,
@@ -141,7 +148,11 @@ class RequestDecision:
 
 
 class DisconnectFlag:
-    """Bit flags for what a client loses when a container is disconnected from a network."""
+    """Bit flags that say why a caller cannot reach its target after `docker network disconnect`.
+
+    The caller or the target may have left the network, the caller's node may lack the target's DNS
+    record or VXLAN forwarding (FDB) entry, or the target's published port may have moved.
+    """
 
     CLIENT_ENDPOINT, TARGET_ENDPOINT = 1, 2  # The endpoint of the client or of the target.
     DNS_RECORD, FDB_ENTRY = 4, 8  # The target's DNS record or FDB entry on the client's node.

@@ -43,7 +43,7 @@ CACHE_LINES_PER_LATENCY_BREAKDOWN = LATENCY_BREAKDOWN_CELLS // INT64_WORDS_PER_C
 
 
 class PrefetchRowKind:
-    """The kinds of table row that can be loaded into the CPU cache ahead of their use."""
+    """The kinds of object that the simulator loads into the real CPU's cache early, for speed."""
 
     EVENT, NEXT_HOP, ROUTE, LINK, NODE, RING, CORE = range(7)
     BUSY_CORE, BUSY_THREAD, ARRIVED_SKB, TRANSFER, ATTEMPT, REQUEST, CALLER = range(7, 14)
@@ -54,9 +54,11 @@ class PrefetchRowKind:
 def prefetch_row(
     run: RunState, row: Row, cache_lines: int, step: int, row_id: int, op: int = Opcode.NO_OP
 ) -> None:
-    """Load a table row into the CPU cache, and arrange to load the rows that it refers to.
+    """Start to load an object into the real CPU's cache, so that the simulator runs faster.
 
-    `step` is the row's `PrefetchRowKind`, and `op` is the operation that will use the row.
+    `cache_lines` is how much of `row` to load. The object is also queued with its `PrefetchRowKind`
+    (`step`) and the `Opcode` that will use it (`op`), so that the objects it refers to are loaded
+    next.
     """
     if row_id != NULL_ROW_INDEX and run.prefetch_queue_length < MAX_PREFETCH_ITEMS:
         prefetch(row, cache_lines)
@@ -66,9 +68,9 @@ def prefetch_row(
 
 
 def prefetch_upcoming_events(run: RunState) -> None:
-    """Load the data that the next events will use into the CPU cache.
+    """Speed up the simulator by loading the data of the next events into the real CPU's cache.
 
-    This covers the events in the current group of 64 buckets of the timing wheel.
+    This covers the next few dozen events: the current group of 64 buckets of the timing wheel.
     """
     memory, word = view_as_int64_array(run), run.now_ps >> run.bucket_width_log2 >> 6
     run.prefetched_until_ps, run.prefetch_queue_length, done = (
@@ -110,7 +112,11 @@ def prefetch_upcoming_events(run: RunState) -> None:
 
 @accesses_free_rows
 def prefetch_packet_route_rows(run: RunState, step: int, row_id: int) -> None:
-    """Prefetch the link, ring or core rows that an upcoming packet event will use."""
+    """Load the links, NIC rings and cores that an event will use into the real CPU's cache.
+
+    This only makes the simulator faster. `step` is the `PrefetchRowKind` of the already loaded
+    object `row_id`, whose references are followed.
+    """
     if step == PrefetchRowKind.EVENT:
         event = run.events[row_id]
         op, operated_on_row_id = event.opcode, event.operated_on_row_id
@@ -186,7 +192,11 @@ def prefetch_packet_route_rows(run: RunState, step: int, row_id: int) -> None:
 
 @accesses_free_rows
 def prefetch_attempt_rows(run: RunState, step: int, row_id: int, op: int) -> None:
-    """Prefetch the attempt and request rows that an upcoming event will use."""
+    """Load the request state that an upcoming event will use into the real CPU's cache.
+
+    This only makes the simulator faster. `step` is the `PrefetchRowKind` of the already loaded
+    object `row_id`, whose references are followed. `op` is the event's `Opcode`.
+    """
     if step == PrefetchRowKind.BUSY_CORE:
         prefetch_row(
             run,
@@ -259,7 +269,11 @@ def prefetch_attempt_rows(run: RunState, step: int, row_id: int, op: int) -> Non
 
 @accesses_free_rows
 def prefetch_connection_and_cwnd(run: RunState, conn_id: int, op: int) -> None:
-    """Prefetch a connection and the congestion window that the operation will use."""
+    """Load a connection's state into the real CPU's cache, so that the simulator runs faster.
+
+    `op` is the `Opcode` of the upcoming event. It determines whether the client's or the server's
+    congestion window is loaded too, or neither.
+    """
     conn = run.connections[conn_id]
     prefetch_row(run, conn, 3, PrefetchRowKind.CONNECTION, conn_id, op)
     if op not in (
@@ -277,7 +291,11 @@ def prefetch_connection_and_cwnd(run: RunState, conn_id: int, op: int) -> None:
 
 @accesses_free_rows
 def prefetch_connection_rows(run: RunState, step: int, row_id: int, op: int) -> None:
-    """Prefetch the connection, route and server rows that an upcoming request will use."""
+    """Load the connection and server state that an event will use into the real CPU's cache.
+
+    This only makes the simulator faster. `step` is the `PrefetchRowKind` of the already loaded
+    object `row_id`, whose references are followed. `op` is the event's `Opcode`.
+    """
     tables = conntrack_state_at(run.flow_tables_address)
     if step == PrefetchRowKind.CLIENT:
         prefetch_row(

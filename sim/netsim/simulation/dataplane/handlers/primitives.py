@@ -25,7 +25,7 @@ from netsim.simulation.dataplane.tables import NEVER, RunState
 
 
 def allocate_row(run: RunState, table: Table[Any]) -> int:
-    """Take an unused row from a table's free list, and return the row's ID."""
+    """Take an unused row of a table, such as for a new request, and return the row's ID."""
     row_id = table.free
     mark_row_allocated(table, row_id)
     table.free = view_as_int64_array(run)[table.first + row_id * table.width]
@@ -50,13 +50,17 @@ def copy_ints(target: IntView, source: IntView, count: int) -> None:
 
 @always_inline
 def clear_latency_breakdown(breakdown: IntView) -> None:
-    """Set all components of a latency breakdown to 0."""
+    """Reset an array that splits a latency by cause, such as CPU wait or wire time, to zeros."""
     for component in range(COMPONENT_COUNT):
         breakdown[component] = 0
 
 
 def retain_operation_attempt_or_transfer(run: RunState, op: int, operated_on_row_id: int) -> None:
-    """Keep the attempt or transfer of a pending operation from being freed before it runs."""
+    """Keep the request attempt or TCP transfer of a queued event from being freed too early.
+
+    This increments the reference count of the object `operated_on_row_id`. The opcode `op` says
+    which of the two it is. Other objects need no reference.
+    """
     if op >= FIRST_REQUEST_ATTEMPT_OPCODE:
         run.attempts[operated_on_row_id].reference_count += 1
     elif op >= FIRST_TCP_TRANSFER_OPCODE:
@@ -64,9 +68,10 @@ def retain_operation_attempt_or_transfer(run: RunState, op: int, operated_on_row
 
 
 def release_operation_attempt_or_transfer(run: RunState, op: int, operated_on_row_id: int) -> None:
-    """Drop the reference that a finished operation held to its request attempt or TCP transfer.
+    """Drop the reference that a handled event held to its request attempt or TCP transfer.
 
-    This undoes `retain_operation_attempt_or_transfer`.
+    The opcode `op` says which of the two `operated_on_row_id` is, if either. The object is freed if
+    this was its last reference.
     """
     if op >= FIRST_REQUEST_ATTEMPT_OPCODE:
         release_attempt(run, operated_on_row_id)
@@ -121,9 +126,11 @@ def release_connection(run: RunState, conn_id: int) -> None:
 def push_operation(
     run: RunState, op: int, operated_on_row_id: int, first_operand: int = 0, second_operand: int = 0
 ) -> None:
-    """Push an operation on the stack of work that runs now, before the next scheduled event.
+    """Arrange to call the handler for the `Opcode` `op` as soon as the current handler returns.
 
-    The operation that is pushed last runs first.
+    No simulated time passes, and the call that is pushed last runs first. `operated_on_row_id` is
+    the ID of the object to act on, such as a packet or a request, and the meaning of any operand
+    depends on the opcode.
     """
     retain_operation_attempt_or_transfer(run, op, operated_on_row_id)
     push_operation_without_retaining(run, op, operated_on_row_id, first_operand, second_operand)
@@ -132,7 +139,11 @@ def push_operation(
 def push_operation_without_retaining(
     run: RunState, op: int, operated_on_row_id: int, first_operand: int, second_operand: int
 ) -> None:
-    """Push an operation like `push_operation`, but without incrementing a reference count."""
+    """Arrange to call the handler for the `Opcode` `op` as soon as the current handler returns.
+
+    Unlike `push_operation`, this does not increment the reference count of the object
+    `operated_on_row_id`, because the caller hands over a reference that it already holds.
+    """
     top = run.operation_stack[run.operation_stack_depth]
     top.opcode = op
     top.operated_on_row_id = operated_on_row_id
@@ -152,10 +163,11 @@ def schedule_event(
     first_operand: int = 0,
     second_operand: int = 0,
 ) -> None:
-    """Schedule the operation `op` to run at the simulation time `time_ps`.
+    """Schedule a call of the handler for the `Opcode` `op` at the simulation time `time_ps`.
 
-    Events with the same time are ordered by `phase`, an `EventPhase`, and then by the tiebreaker
-    `key`.
+    `operated_on_row_id` is the ID of the object to act on, such as a packet or a request, and the
+    meaning of any operand depends on the opcode. Events with the same time are ordered by `phase`,
+    a `SimultaneousEventPriority`, and then by the hash `key`.
     """
     retain_operation_attempt_or_transfer(run, op, operated_on_row_id)
     enqueue_event(
@@ -172,10 +184,11 @@ def schedule_event(
 def schedule_after(
     run: RunState, wait_ps: int, phase: int, key: int, op: int, operated_on_row_id: int
 ) -> None:
-    """Schedule the operation `op` to run `wait_ps` from now.
+    """Schedule a call of the handler for the `Opcode` `op`, `wait_ps` from now.
 
-    If `wait_ps` is not positive, the operation skips the event queue and runs before the next
-    event.
+    The handler acts on the object `operated_on_row_id`. Events with the same time are ordered by
+    `phase`, a `SimultaneousEventPriority`, and then by the hash `key`. If `wait_ps` is not
+    positive, the call runs before all queued events.
     """
     if wait_ps <= 0:
         push_operation(run, op, operated_on_row_id)
@@ -186,7 +199,11 @@ def schedule_after(
 def append_queue_entry(
     run: RunState, queue: LinkedQueueHeadAndTail, first: int, second: int = 0, third: int = 0
 ) -> None:
-    """Append an entry of up to three integers to a linked queue."""
+    """Append an entry of up to three integers to a linked queue.
+
+    Their meaning depends on the queue. A link's queue, for example, holds the departure time, bytes
+    and packet count of each packet buffer.
+    """
     entry_id = run.queue_entries.free
     mark_row_allocated(run.queue_entries, entry_id)
     entry = run.queue_entries[entry_id]
@@ -236,12 +253,15 @@ def discard_first_notification(run: RunState) -> None:
 
 
 def is_in_measured_period(run: RunState) -> bool:
-    """Return whether the clock is in the measured period."""
+    """Return whether statistics are being recorded: after the warm-up and before the run's end."""
     return 0 <= run.now_ps < run.duration_ps
 
 
 def record_busy_time(run: RunState, counters_id: int, start_ps: int, end_ps: int) -> None:
-    """Add the part of an interval that lies in the measured period to a resource's busy time."""
+    """Record that a resource, such as a core or link, is busy from `start_ps` to `end_ps`.
+
+    `counters_id` identifies the resource. Time in the warm-up or after the run's end is left out.
+    """
     start_ps = max(start_ps, 0)
     end_ps = min(end_ps, run.duration_ps)
     if end_ps <= start_ps:
@@ -268,7 +288,11 @@ def spread_busy_time_over_time_slices(
 
 
 def cancel_busy_time(run: RunState, counters_id: int, start_ps: int, end_ps: int) -> None:
-    """Subtract busy time that was counted in advance but will no longer happen."""
+    """Take back busy time that was recorded in advance for a core, link or NIC ring.
+
+    This is needed when a change of speed ends its work early. `counters_id` identifies the
+    resource.
+    """
     start_ps, end_ps = max(start_ps, 0), min(end_ps, run.duration_ps)
     if end_ps <= start_ps:
         return
@@ -305,7 +329,11 @@ def advance_utilization_time_slice(run: RunState) -> None:
 def record_queueing_delay(
     run: RunState, counters_id: int, arrived_at_ps: int, wait_ps: int
 ) -> None:
-    """Record a queueing delay at a resource if the arrival was in the measured period."""
+    """Add a wait to the statistics of a resource, such as a core, a link or a worker pool.
+
+    `counters_id` identifies the resource. Arrivals in the warm-up or after the run's end are
+    ignored.
+    """
     if 0 <= arrived_at_ps < run.duration_ps:
         resource = run.resources[counters_id]
         resource.wait_count += 1
@@ -319,7 +347,10 @@ def record_queueing_delay(
 
 
 def record_drop(run: RunState, counters_id: int) -> None:
-    """Count a drop at a resource."""
+    """Count a packet or job that a resource, such as a link or a worker pool, has dropped.
+
+    `counters_id` identifies the resource.
+    """
     resource = run.resources[counters_id]
     resource.total_drop_count += 1
     if is_in_measured_period(run):
@@ -327,5 +358,8 @@ def record_drop(run: RunState, counters_id: int) -> None:
 
 
 def record_arrival(run: RunState, counters_id: int) -> None:
-    """Count an arrival at a resource."""
+    """Count a packet or job that has arrived at a resource, such as a link or a core.
+
+    `counters_id` identifies the resource.
+    """
     run.resources[counters_id].arrival_count += 1

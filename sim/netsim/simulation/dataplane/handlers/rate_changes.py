@@ -79,7 +79,10 @@ def change_cpu_speed(run: RunState, node_id: int, time_factor: float) -> None:
 
 
 def rescale_thread_work(run: RunState, thread_id: int, node_id: int, time_factor: float) -> None:
-    """Rescale a thread's remaining work if the thread belongs to this node."""
+    """Multiply a thread's remaining CPU work by `time_factor` after a node's speed has changed.
+
+    A thread on another node than `node_id` is left alone.
+    """
     thread = run.threads[thread_id]
     if thread.node_id == node_id and thread.remaining_ps > 0:
         remaining_ps = max(
@@ -103,7 +106,10 @@ def rescale_skb_departure_times(
 @entry_point
 @accesses_free_rows
 def change_link_rate(run: RunState, link_id: int, time_factor: float) -> None:
-    """Rescale the departure times of all skbs that are queued at a link."""
+    """Reschedule the packets that are queued at a link after its bit rate has changed.
+
+    Their remaining time is multiplied by `time_factor`, the old rate divided by the new one.
+    """
     link = run.links[link_id]
     if link.newest_skb_packet_count == 0 or link.busy_until_ps <= run.now_ps:
         return
@@ -135,7 +141,7 @@ def change_link_rate(run: RunState, link_id: int, time_factor: float) -> None:
 
 
 def is_first_link_of_transfer(run: RunState, transfer_id: int, link_id: int) -> bool:
-    """Return whether a link is the first hop of a transfer."""
+    """Return whether a link is the first one that a TCP message crosses after its sender."""
     hop = get_hop(run, get_data_route(run, transfer_id), 0)
     return (
         hop.context == StageExecutionContext.LINK
@@ -147,7 +153,7 @@ def reschedule_skbs(run: RunState, node_id: int, link_id: int, time_factor: floa
     """Reschedule the packets that a node or link is still working on, after its speed has changed.
 
     Their remaining time there is multiplied by `time_factor`. Pass either `node_id` or `link_id`,
-    and `NO_ROW` for the other.
+    and `NULL_ROW_INDEX` for the other.
     """
     run.rate_change_count += 1
     for event_id in range(run.events.rows):
@@ -193,9 +199,10 @@ def reschedule_skbs(run: RunState, node_id: int, link_id: int, time_factor: floa
 def compute_wire_delay_after_node_or_link_ps(
     run: RunState, skb_id: int, node_id: int, link_id: int
 ) -> int:
-    """Return the wire delay between the given node or link and an skb's next event.
+    """Return the propagation delay of a packet from the given node or link to its next stop.
 
-    The result is `UNSET` if that node or link is not the last one that the skb passed.
+    This part of its travel time stays the same when that node or link changes speed. The result is
+    `UNSET` if the packet did not come directly from there.
     """
     skb, delay_ps = run.skbs[skb_id], 0
     route = run.routes[skb.route_id]

@@ -57,9 +57,10 @@ THINK_TIME_RANDOM_KEY = hash_name("think")
 
 
 def select_workload_client(run: RunState, workload: WorkloadRow, number: int) -> int:
-    """Return the ID of the client that sends a workload's request, chosen round-robin by `number`.
+    """Choose which of a workload's senders sends request number `number`, in round-robin order.
 
-    Return `NO_ROW` if that client is not running or the workload has no clients.
+    Return the ID of that sender's connection pool, or `NULL_ROW_INDEX` if the sender is not running
+    or the workload has none.
     """
     if workload.client_count == 0:
         return NULL_ROW_INDEX
@@ -70,10 +71,11 @@ def select_workload_client(run: RunState, workload: WorkloadRow, number: int) ->
 def create_request(
     run: RunState, client_id: int, key: int, workload_id: int, index: int, user_index: int = UNSET
 ) -> int:
-    """Allocate a request, choose which URL route of its target it calls, and return its ID.
+    """Create a request, choose which URL route of its target it calls, and return its ID.
 
-    `key` seeds the request's random draws, and `index` numbers it within its workload. A call
-    between services has `NO_ROW` as its `workload_id`.
+    `client_id` is the connection pool that sends it, `key` seeds its random draws, and `index`
+    numbers it within its workload. `user_index` is the simulated user who waits for it, if any. A
+    call between services has `NULL_ROW_INDEX` as its `workload_id`.
     """
     request_id = primitives.allocate_row(run, run.requests)
     primitives.clear_latency_breakdown(run.request_breakdowns[request_id])
@@ -98,7 +100,11 @@ def create_request(
 def start_request(
     run: RunState, client_id: int, key: int, workload_id: int, index: int, user_index: int = UNSET
 ) -> int:
-    """Create a request, arrange for it to be sent immediately, and return its ID."""
+    """Create a request, arrange for it to be sent immediately, and return its ID.
+
+    `client_id` is the connection pool that sends it, `key` seeds its random draws, and `index`
+    numbers it within its workload. `user_index` is the simulated user who waits for it, if any.
+    """
     request_id = create_request(run, client_id, key, workload_id, index, user_index)
     primitives.push_operation(run, Opcode.START_ATTEMPT, request_id)
     return request_id
@@ -112,7 +118,13 @@ def start_downstream_call(
     call_repetition_index: int,
     holds_worker_during_calls: int,
 ) -> None:
-    """Start a downstream call that a server makes while it handles an attempt."""
+    """Start a request to another service, on behalf of the request that a server is handling.
+
+    `attempt_id` is the request being handled, and `client_id` is the connection pool to the other
+    service. `call_index` is the call's position among the server's calls, and
+    `call_repetition_index` counts repeats of that call. If `holds_worker_during_calls` is false,
+    nothing waits for the response.
+    """
     attempt = run.attempts[attempt_id]
     key = derive_key(
         attempt.entity_key, DerivedRandomKeyTag.CALL, call_index * 1024 + call_repetition_index
@@ -131,9 +143,10 @@ def start_downstream_call(
 def create_bulk_or_datagram_attempt(
     run: RunState, client_id: int, key: int, workload_id: int, index: int, kind: int
 ) -> int:
-    """Create a request for a bulk flow or a UDP datagram, neither of which is ever retried.
+    """Create a request for a bulk TCP flow or a UDP datagram, neither of which is ever retried.
 
-    Return the ID of the request's single attempt.
+    Return the ID of its only attempt. `kind` is an `AttemptKind`, `key` seeds the random draws, and
+    `index` numbers the request within its workload.
     """
     request_id = create_request(run, client_id, key, workload_id, index)
     run.requests[request_id].attempt_count = 1
@@ -228,7 +241,7 @@ def add_timeout(run: RunState, queue_id: int, attempt_id: int) -> None:
 
 
 def arm_timeout_timer(run: RunState, queue_id: int) -> None:
-    """Make sure that a timer event fires no later than the queue's first deadline."""
+    """Make sure that a timer fires by the earliest deadline in a queue of request timeouts."""
     timeouts = run.timeout_queues[queue_id]
     attempt_id = timeouts.first_attempt_id
     if attempt_id == NULL_ROW_INDEX:
@@ -253,7 +266,7 @@ def arm_timeout_timer(run: RunState, queue_id: int) -> None:
 
 
 def cancel_timeout(run: RunState, queue_id: int, attempt_id: int) -> None:
-    """Remove an attempt from its timeout queue."""
+    """Cancel the timeout of a request attempt, by removing it from the queue of deadlines."""
     timeouts, attempt = run.timeout_queues[queue_id], run.attempts[attempt_id]
     previous_id = attempt.previous_attempt_in_timeout_queue_id
     next_id = attempt.next_attempt_in_timeout_queue_id
@@ -270,9 +283,10 @@ def cancel_timeout(run: RunState, queue_id: int, attempt_id: int) -> None:
 def end_attempt(
     run: RunState, attempt_id: int, outcome: int, *, has_response: bool = False
 ) -> None:
-    """Stop the client's wait for an attempt, and release its connection.
+    """End one try of a request with a `RequestOutcome`, and return its connection to the pool.
 
-    `has_response` is True if a complete response has arrived, even one that reports an error.
+    The request then finishes or is retried. `has_response` is True if a complete response has
+    arrived, even one that reports an error.
     """
     attempt = run.attempts[attempt_id]
     if attempt.is_finished:
@@ -424,7 +438,11 @@ def record_finished_request(
 
 
 def resume_calling_attempt(run: RunState, request_id: int, outcome: int) -> None:
-    """Continue the attempt that was waiting for a downstream call."""
+    """Let a server continue with a request after its call to another service has finished.
+
+    `request_id` is the finished call. The server makes its next call or sends its response, unless
+    parallel calls are still in progress.
+    """
     request = run.requests[request_id]
     attempt_id, attempt = request.parent_attempt_id, run.attempts[request.parent_attempt_id]
     if has_server_exited(run, attempt_id):
@@ -463,7 +481,11 @@ def resume_calling_attempt(run: RunState, request_id: int, outcome: int) -> None
 def schedule_closed_loop_user_request(
     run: RunState, workload_id: int, user_index: int, index: int, extra_delay_ps: int
 ) -> None:
-    """Schedule a closed-loop user's request `index` after a think time and an extra delay."""
+    """Schedule request number `index` of a simulated user, who sends one request at a time.
+
+    It starts after a random think time plus `extra_delay_ps`, unless the workload has ended by
+    then.
+    """
     workload = run.workloads[workload_id]
     key = derive_key(workload.entity_key, DerivedRandomKeyTag.USER, user_index)
     think_ps = draw_duration_ps(

@@ -57,7 +57,7 @@ HOST_NAMESPACE, TASK_NAMESPACE = 1, 2
 #: Where a template's hop is. `HOP_LOCATION_FIRST_LINK + i` is the node's link field i, counted from
 #: `nic_link_id`.
 HOP_LOCATION_FIXED, HOP_LOCATION_NODE, HOP_LOCATION_FIRST_LINK = range(3)
-# Source, entry and target. `NODE_ROLE_COUNT + node_id` stands for a specific node.
+# Source, entry and target. `TEMPLATE_NODE_PLACEHOLDER_COUNT + node_id` stands for a specific node.
 TEMPLATE_NODE_PLACEHOLDER_COUNT = 3
 ENCODED_HOP_LOCATION_BIT_WIDTH, ENCODED_HOP_NODE_ROLE_BIT_WIDTH = 6, 2
 NODE_ROW_LINK_IDS_OFFSET = NodeRow.PLACES["nic_link_id"]
@@ -66,9 +66,10 @@ ESP_HASH_MASK = (1 << 30) - 1
 
 
 def find_cache_index(run: RunState, key_high: int, key_low: int) -> int:
-    """Return the position of a key in the route cache's hash table.
+    """Return the position of a key in the hash table that stores the packet routes built so far.
 
-    If the key is absent, return the empty position at which it would be inserted.
+    The key consists of two integers. If it is absent, return the empty position at which it would
+    be inserted.
     """
     mask = run.route_cache.rows - 1
     index = hash_pair(key_high, key_low) >> 1 & mask  # The lowest bit of the hash is always 1.
@@ -81,13 +82,21 @@ def find_cache_index(run: RunState, key_high: int, key_low: int) -> int:
 
 
 def cache_get(run: RunState, key_high: int, key_low: int) -> int:
-    """Return the cached value for a key, or `NO_ROW`."""
+    """Look up the ID of an already built packet route, or of a part of one, in a hash table.
+
+    `key_high` and `key_low` together form one 128-bit key, which encodes the kind of entry and its
+    endpoints. Return `NULL_ROW_INDEX` if there is no entry.
+    """
     entry = run.route_cache[find_cache_index(run, key_high, key_low)]
     return entry.value if entry.key_high else NULL_ROW_INDEX
 
 
 def cache_put(run: RunState, key_high: int, key_low: int, value: int) -> None:
-    """Store a value in the cache."""
+    """Store the ID of a packet route, or of a part of one, in a hash table for later reuse.
+
+    `key_high` and `key_low` together form one 128-bit key, which encodes the kind of entry and its
+    endpoints. `value` is the ID.
+    """
     entry = run.route_cache[find_cache_index(run, key_high, key_low)]
     if entry.key_high == 0:
         run.route_cache.left -= 1
@@ -105,15 +114,19 @@ def append_rows(table: Table[Any], count: int) -> int:
 
 
 def get_target_node(run: RunState, target: int) -> int:
-    """Return the node of a target, or `NO_ROW` if the target is external.
+    """Return the ID of the node on which a destination runs, or `NULL_ROW_INDEX` if it is external.
 
-    A target is a server ID, -1 for an external host, or `-2 - node_id` for a node itself.
+    `target` encodes the destination: a task's server ID, -1 for an external host, or `-2 - node_id`
+    for a node itself.
     """
     return run.servers[target].node_id if target >= 0 else -2 - target
 
 
 def make_target_cache_key(client: ClientRow, target: int) -> int:
-    """Return the first half of the cache key for the routes from a client to one target."""
+    """Return the upper half of the key under which the packet routes to a destination are cached.
+
+    It combines the kind of caller with `target`, the integer code of a task, node or external host.
+    """
     return (
         CACHE_KIND_ROUTES_TO_TARGET << CACHE_KEY_KIND_SHIFT
         | client.route_equivalence_class << CACHE_KEY_CLIENT_GROUP_SHIFT
@@ -122,7 +135,11 @@ def make_target_cache_key(client: ClientRow, target: int) -> int:
 
 
 def make_target_node_cache_key(entry_kind: int, client: ClientRow, target_node_id: int) -> int:
-    """Return the first half of a route cache key that identifies a target only by its node."""
+    """Return the upper half of the key under which the packet routes to a node are cached.
+
+    All tasks on that node share the entry. `entry_kind` is a `CACHE_KIND_*` constant that says
+    whether it holds finished routes or a template for them.
+    """
     return (
         entry_kind << CACHE_KEY_KIND_SHIFT
         | client.route_equivalence_class << CACHE_KEY_CLIENT_GROUP_SHIFT
@@ -131,14 +148,18 @@ def make_target_node_cache_key(entry_kind: int, client: ClientRow, target_node_i
 
 
 def make_source_cache_key(client: ClientRow, entry_node_id: int) -> int:
-    """Return the second half of a cache key, which encodes the source and ingress nodes."""
+    """Return the lower half of the key under which a caller's packet routes are cached.
+
+    It combines the caller's node with `entry_node_id`, the ingress node that its traffic enters by.
+    """
     return client.node_id + 1 << 32 | entry_node_id + 1
 
 
 def get_ingress_node(run: RunState, client: ClientRow, ingress_node_index: int) -> int:
-    """Return the ID of the node at `ingress_node_index` in a client's list of ingress nodes.
+    """Return the ID of one of the routing mesh nodes through which a caller can connect.
 
-    Return `NO_ROW` if the client connects without an ingress node.
+    `ingress_node_index` is the position in its list of such nodes. Return `NULL_ROW_INDEX` if the
+    caller does not use the routing mesh.
     """
     return (
         run.int_lists[client.ingress_node_list_offset + ingress_node_index]
@@ -153,7 +174,7 @@ def find_or_create_connection_routes(
     """Return the ID of the packet routes between a client and one of its backends.
 
     The routes are created from a template on first use. If no template exists yet, the function
-    stores what is missing in `run` for Python to build, and returns `NO_ROW`.
+    stores what is missing in `run` for Python to build, and returns `NULL_ROW_INDEX`.
     """
     client = run.clients[client_id]
     entry_node_id = get_ingress_node(run, client, ingress_node_index)
@@ -179,7 +200,7 @@ def find_or_create_connection_routes(
 
 
 def are_route_tables_full(run: RunState) -> bool:
-    """Return whether the route tables might lack the space for one more connection's routes."""
+    """Return whether the arrays that store packet routes must grow before more can be added."""
     return (
         run.route_sets.left < 2
         or run.route_templates.left < 2
@@ -190,7 +211,7 @@ def are_route_tables_full(run: RunState) -> bool:
 
 
 def compute_node_colocation_bitmask(run: RunState, first_node_id: int, second_node_id: int) -> int:
-    """Return a bit mask of what two nodes share: identity (1), rack (2) and hypervisor (4)."""
+    """Return a sum of flags: 1 if two nodes are the same, 2 for one rack, 4 for one hypervisor."""
     if first_node_id == NULL_ROW_INDEX or second_node_id == NULL_ROW_INDEX:
         return 0
     first_node, second_node = run.nodes[first_node_id], run.nodes[second_node_id]
@@ -204,10 +225,11 @@ def compute_node_colocation_bitmask(run: RunState, first_node_id: int, second_no
 def make_template_cache_key(
     run: RunState, client: ClientRow, entry_node_id: int, target_node_id: int
 ) -> tuple[int, int]:
-    """Return the cache key of the route template that fits these nodes.
+    """Return the two-part cache key of the generic packet routes that suit a connection's nodes.
 
-    Nodes with equal hardware and settings share templates, so the key uses their equivalence
-    classes.
+    Routes are built once, with placeholders, for all nodes that have the same hardware and relative
+    location. The key therefore describes the caller's node, the ingress node (`entry_node_id`) and
+    the target node only by these properties.
     """
     entry_class = (
         0 if entry_node_id == NULL_ROW_INDEX else run.nodes[entry_node_id].node_equivalence_class
@@ -235,8 +257,12 @@ def instantiate_connection_routes(
 ) -> int:
     """Create a connection's packet routes by filling specific nodes into a template.
 
+    A template is a set of routes with placeholders for the caller's node, the ingress node
+    (`entry_node_id`) and the node of `target`, which encodes a task, node or external host.
+
     Returns:
-        The ID of the new routes, or `NO_ROW` if there is no template yet or the tables are full.
+        The ID of the new routes, or `NULL_ROW_INDEX` if there is no template yet or the tables are
+        full.
     """
     if are_route_tables_full(run):
         return NULL_ROW_INDEX
@@ -337,7 +363,10 @@ def resolve_template_node_placeholder(
 def instantiate_route(
     run: RunState, route_id: int, source_node_id: int, entry_node_id: int, target_node_id: int
 ) -> int:
-    """Copy one route of a template with specific nodes filled in, and return the copy's ID."""
+    """Copy a packet route that has placeholders for its nodes, and fill in the given nodes.
+
+    `entry_node_id` is the ingress node, if there is one. Return the ID of the copy.
+    """
     hop_count = run.routes[route_id].hop_count + 1  # Including the sender's hop.
     new_route_id = append_rows(run.routes, 1 + (hop_count + RouteRow.WIDTH - 1) // RouteRow.WIDTH)
     old = view_as_int64_array(run.routes[route_id])
@@ -392,7 +421,11 @@ def instantiate_template_hop(
 def store_syn_conntrack_namespaces(
     run: RunState, template: RouteTemplate, source_node_id: int, entry_node_id: int, target: int
 ) -> int:
-    """Store the network namespaces whose conntrack tables a SYN passes, and return the ID."""
+    """Store the list of network namespaces in which a new connection gets conntrack entries.
+
+    `template` lists them with placeholders for the source, ingress (entry) and target nodes, which
+    are filled in here. Return the ID of the stored list.
+    """
     tables = conntrack_state_at(run.flow_tables_address)
     set_id, template_cells = allocate_record(tables), view_as_int64_array(template)
     ids = view_ints_at(tables, set_id)
@@ -413,7 +446,11 @@ def store_syn_conntrack_namespaces(
 def get_or_create_conntrack_namespace_id(
     run: RunState, kind: int, node_id: int, target: int
 ) -> int:
-    """Return the ID of a conntrack namespace, creating it on first use."""
+    """Return the ID of a network namespace's conntrack state, creating it on first use.
+
+    `kind` says whether it is the host namespace of `node_id`, one of that node's load balancer
+    sandboxes, or the namespace of the task `target`.
+    """
     key_high = CACHE_KIND_NAMESPACE << CACHE_KEY_KIND_SHIFT | kind
     key_low = target if kind == TASK_NAMESPACE else node_id
     namespace_id = cache_get(run, key_high, key_low)
@@ -434,10 +471,10 @@ def get_or_create_conntrack_namespace_id(
 def create_connection_routes(
     run: RunState, client_id: int, ingress_node_index: int, target: int
 ) -> int:
-    """Create the packet routes from a client to a target, and return their ID.
+    """Create the packet routes from a caller to a task, node or external host (`target`).
 
-    This is the entry point through which Python calls `instantiate_connection_routes`. It returns
-    `NO_ROW` if there is no route template yet or the route tables are full.
+    Python calls this when the event loop lacks these routes. Return their ID, or `NULL_ROW_INDEX`
+    if the generic routes to copy them from have not been built yet or there is no space for them.
     """
     client = run.clients[client_id]
     return instantiate_connection_routes(
@@ -454,9 +491,10 @@ def store_in_route_cache(
     entry_kind: int,
     row_id: int,
 ) -> None:
-    """Cache the ID of a route set or route template for traffic from a client to a target.
+    """Remember the packet routes from a caller to a destination (`target`) for later connections.
 
-    `entry_kind` is a `CACHE_KIND_*` constant that says what `row_id` refers to.
+    `row_id` is the ID of either finished routes or a template for them, which has placeholders for
+    the nodes. `entry_kind` is the `CACHE_KIND_*` constant that says which.
     """
     client = run.clients[client_id]
     entry_node_id = get_ingress_node(run, client, ingress_node_index)

@@ -35,18 +35,28 @@ INVERSE_GOLDEN_RATIO = 0.6180339887498949
 
 
 def draw_uniform_int(run: RunState, key: int, purpose_key: int, index: int = 0) -> int:
-    """Draw a uniform integer below `PROBABILITY_SCALE`."""
+    """Draw a reproducible random integer below `PROBABILITY_FIXED_POINT_SCALE`.
+
+    `key` identifies the simulated object, such as a request, `purpose_key` says what the number is
+    for, and `index` distinguishes repeated draws.
+    """
     return int(draw_uniform(run, key, purpose_key, index) * PROBABILITY_FIXED_POINT_SCALE)
 
 
 def get_quasi_random_int(index: int) -> int:
-    """Return a quasi-random integer below `PROBABILITY_SCALE`, from the golden ratio sequence."""
+    """Return item `index` of a sequence that covers 0 to `PROBABILITY_FIXED_POINT_SCALE` evenly.
+
+    This golden ratio sequence replaces random draws where few requests must give a good mean.
+    """
     steps = index * INVERSE_GOLDEN_RATIO
     return int((steps - int(steps)) * PROBABILITY_FIXED_POINT_SCALE)
 
 
 def draw_url_route_index(run: RunState, client_id: int, key: int) -> int:
-    """Draw the URL route that a request calls, weighted by share, and return its index."""
+    """Draw which URL route of its target a request calls, and return the route's index.
+
+    Routes are weighted by their share of the traffic. `key` is the request's random seed.
+    """
     client, steps = run.clients[client_id], draw_uniform_int(run, key, APP_ROUTE_RANDOM_KEY)
     if run.uses_quasi_random_draws:
         client.round_robin_counter += 1
@@ -58,10 +68,11 @@ def draw_url_route_index(run: RunState, client_id: int, key: int) -> int:
 
 
 def select_discovered_backend(run: RunState, request_id: int) -> int:
-    """Pick the next backend in turn for a caller that gets its task list from the Swarm API.
+    """Pick a request's backend round-robin from the task list that its caller polls from Swarm.
 
     Returns:
-        The ID of the client row that connects to that backend, or `NO_ROW` if none is available.
+        The ID of the client row that connects to that backend, or `NULL_ROW_INDEX` if none is
+        available.
     """
     request = run.requests[request_id]
     client, tables = run.clients[request.client_id], conntrack_state_at(run.flow_tables_address)
@@ -93,14 +104,18 @@ def select_discovered_backend(run: RunState, request_id: int) -> int:
 
 
 def get_backend_policy(run: RunState, client: ClientRow) -> BackendPolicy:
-    """Return a client's rules for choosing, health-checking and retrying backends."""
+    """Return a caller's rules for choosing, health-checking and retrying backends."""
     return run.backend_policies[client.backend_policy_id]
 
 
 def is_backend_available(
     run: RunState, policy: BackendPolicy, last_tried_backend_client_id: int
 ) -> bool:
-    """Return whether a caller's passive health check lets it use a backend now."""
+    """Return whether a backend may be used now, or is skipped because it has failed too often.
+
+    This is a passive health check like nginx's `max_fails`. `last_tried_backend_client_id` is the
+    caller's connection pool to that backend, which counts the failures.
+    """
     if policy.max_fails == 0:
         return True
     health = get_backend_policy(run, run.clients[last_tried_backend_client_id])
@@ -112,7 +127,7 @@ def is_backend_available(
 
 
 def update_health_and_get_retry_limit(run: RunState, attempt_id: int, outcome: int) -> int:
-    """Return how many retries a request may have, given how its last attempt ended.
+    """Return how many retries a request may have, given the `RequestOutcome` of its last try.
 
     The result of the attempt also counts toward the passive health check of its backend.
     """

@@ -18,12 +18,15 @@ def get_core_id(run: RunState, node_id: int, core_index: int) -> int:
 
 
 def get_core(run: RunState, node_id: int, core_index: int) -> CpuCore:
-    """Return the row of a node's core."""
+    """Return the scheduler state of the CPU core that has index `core_index` within a node."""
     return run.cores[get_core_id(run, node_id, core_index)]
 
 
 def compute_load_score(run: RunState, core: CpuCore) -> int:
-    """Return a core's load score: 2 for each runnable thread, plus 1 during softirq."""
+    """Return a number that ranks how busy a core is, for choosing where a thread should run.
+
+    Each runnable thread counts 2, and softirq work counts 1. An idle core scores 0.
+    """
     return (
         0 if core.running_thread_id == NULL_ROW_INDEX else 2 * (1 + core.waiting_thread_count)
     ) + (core.softirq_until_ps > run.now_ps)
@@ -116,7 +119,10 @@ def pop_thread(run: RunState, queue: LinkedQueueHeadAndTail) -> int:
 
 
 def record_cpu_usage(run: RunState, core: CpuCore, thread_id: int, cpu_ps: int) -> None:
-    """Add CPU time to the thread's task, and to the core if it is background or dockerd work."""
+    """Add `cpu_ps` that a thread has just used to the CPU usage statistics of its task.
+
+    The core also keeps separate totals for tasks' background threads and for dockerd.
+    """
     server_id = run.threads[thread_id].server_id
     if server_id != NULL_ROW_INDEX:
         measured_ps = min(run.now_ps, run.duration_ps) - max(run.now_ps - cpu_ps, 0)

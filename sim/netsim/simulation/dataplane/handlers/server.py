@@ -47,9 +47,9 @@ CONNECT_CPU_RANDOM_KEY = hash_name("connect")
 
 
 def acquire_worker(run: RunState, attempt_id: int, op: int) -> None:
-    """Assign a free server worker to a request attempt, and then run the operation `op`.
+    """Assign one of the server's worker threads to a request, or queue it if all are busy.
 
-    If all workers are busy, the attempt waits in the server's queue.
+    `op` is the `Opcode` of the step that the worker then performs: processing or responding.
     """
     server_id = get_server_id(run, attempt_id)
     server = run.servers[server_id]
@@ -66,7 +66,7 @@ def take_idle_worker(run: RunState, server_id: int) -> int:
     """Take a worker from a server's pool, and return the worker's ID.
 
     The worker that became idle last is preferred. If none is idle, a new one is created. Return
-    `NO_ROW` if the server has reached its worker limit or has exited.
+    `NULL_ROW_INDEX` if the server has reached its worker limit or has exited.
     """
     server = run.servers[server_id]
     worker_id = server.first_idle_worker_id
@@ -88,7 +88,10 @@ def take_idle_worker(run: RunState, server_id: int) -> int:
 def assign_worker(
     run: RunState, worker_id: int, worker_wait_started_at_ps: int, attempt_id: int, op: int
 ) -> None:
-    """Mark a server worker as busy with an attempt, and run the operation `op` next."""
+    """Mark one of a server's worker threads as busy with a request that was waiting for it.
+
+    `op` is the `Opcode` of the step that the worker performs next: processing or responding.
+    """
     run.workers[worker_id].busy_since_ps = run.now_ps
     run.attempts[attempt_id].worker_wait_started_at_ps = worker_wait_started_at_ps
     run.attempts[attempt_id].worker_id = worker_id
@@ -106,7 +109,7 @@ def assign_worker_to_health_check(
 
 
 def record_worker_wait(run: RunState, attempt_id: int) -> None:
-    """Record the time that an attempt has waited for a worker."""
+    """Record how long a request has waited in the server's queue for a free worker thread."""
     worker_wait_started_at_ps = run.attempts[attempt_id].worker_wait_started_at_ps
     primitives.record_queueing_delay(
         run,
@@ -191,7 +194,7 @@ def start_request_processing(run: RunState, attempt_id: int, worker_id: int) -> 
 
 
 def start_app_non_cpu_wait(run: RunState, attempt_id: int) -> None:
-    """Draw the application's wait time, which uses no CPU, and schedule its end."""
+    """Start the random time in which a request waits at its server without CPU use, as for I/O."""
     attempt = run.attempts[attempt_id]
     server = run.servers[get_server_id(run, attempt_id)]
     work = run.route_works[server.first_url_route_work_id + attempt.app_route_index]
@@ -232,7 +235,10 @@ def finish_app_non_cpu_wait(run: RunState, attempt_id: int) -> None:
 
 
 def get_url_route_work(run: RunState, attempt_id: int) -> UrlRouteHandlerWork:
-    """Return the CPU time, wait time and calls for the URL route that an attempt requests."""
+    """Return the CPU time, I/O wait and downstream calls that a server needs for a request.
+
+    They depend on the URL route that the request is for.
+    """
     server = run.servers[get_server_id(run, attempt_id)]
     return run.route_works[
         server.first_url_route_work_id + run.attempts[attempt_id].app_route_index
@@ -240,7 +246,10 @@ def get_url_route_work(run: RunState, attempt_id: int) -> UrlRouteHandlerWork:
 
 
 def is_blocking_call(run: RunState, attempt_id: int, call_index: int) -> bool:
-    """Return whether a request makes a conditional call and waits for its response."""
+    """Decide whether a request makes its downstream call `call_index` and must wait for it.
+
+    A conditional call is drawn at random. An asynchronous call is started here, and gives False.
+    """
     return (
         call_at(
             run.request_choice_code_address,

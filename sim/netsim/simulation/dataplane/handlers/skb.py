@@ -39,12 +39,15 @@ def make_transmission_id(skb_number: int, loss_count: int) -> int:
 
 
 def get_skb_number_from_transmission_id(transmission_id: int) -> int:
-    """Extract the skb's sequence number within its message from a transmission ID."""
+    """Return which TCP segment of a message a transmission ID refers to.
+
+    The ID packs the segment's number together with how often the segment has been lost.
+    """
     return transmission_id // TRANSMISSION_IDS_PER_SKB
 
 
 def get_loss_count_from_transmission_id(transmission_id: int) -> int:
-    """Return how often the data with this transmission ID was lost before."""
+    """Return how often a TCP segment has been lost before, which is packed into its ID."""
     return transmission_id % TRANSMISSION_IDS_PER_SKB
 
 
@@ -59,9 +62,11 @@ def create_skb(
     payload_bytes: int = 0,
     transmission_id: int = 0,
 ) -> int:
-    """Allocate an skb at the start of a packet route, and return its ID.
+    """Create a packet buffer (skb) at the start of a packet route, and return its ID.
 
-    The skb keeps its owner, such as a TCP transfer, from being freed while it is in flight.
+    `kind` is a `PacketKind`. `owner_id` is the request attempt, TCP transfer or connection that
+    sends it, which is not freed while the skb is in flight. `key` seeds its random draws, and
+    `transmission_id` tells retransmissions apart.
     """
     skb_id = run.skbs.free
     mark_row_allocated(run.skbs, skb_id)
@@ -142,7 +147,11 @@ def free_skb(run: RunState, skb_id: int) -> None:
 
 
 def add_skb_time_to_breakdown(run: RunState, skb_id: int, component: int, until_ps: int) -> None:
-    """Add an skb's time up to `until_ps` to one component of its latency breakdown."""
+    """Record what a packet has spent its time on, from the last such record to `until_ps`.
+
+    `component` is a `LatencyComponent`, such as time on the wire. Packets that no request waits for
+    are not tracked.
+    """
     skb = run.skbs[skb_id]
     if skb.accounting and until_ps > skb.accounted_until_ps:
         run.skb_breakdowns[skb_id][component] += until_ps - skb.accounted_until_ps
@@ -162,12 +171,12 @@ def compute_stage_processing_time_ps(
 
 
 def get_hop(run: RunState, route: RouteRow, hop_index: int) -> HopRow:
-    """Return the hop at this index of a route."""
+    """Return step number `hop_index` of a packet route: a link, a delay or softirq work."""
     return run.hops[view_int64s_after_row(route)[hop_index]]
 
 
 def get_next_hop(run: RunState, skb: Skb) -> HopRow:
-    """Return the hop that an skb reaches next."""
+    """Return the next step on the route of a packet buffer: a link, a delay or softirq work."""
     return get_hop(run, run.routes[skb.route_id], skb.next_hop_index)
 
 
@@ -210,7 +219,11 @@ def compute_contended_stage_ps(
 def compute_contended_hop_ps(
     run: RunState, hop: HopRow, payload_bytes: int, packets: int, extra_ps: int, other_cores: int
 ) -> int:
-    """Return an skb's processing time at a hop while other cores compete for shared locks."""
+    """Return a node's softirq time for a packet buffer, including lock contention.
+
+    `other_cores` is the number of other cores that are processing packets at the same time.
+    `extra_ps` is additional work, such as the interrupt, which is slowed down too.
+    """
     total_ps, first = 0, hop.first_stage_id
     for stage_id in range(first, first + hop.stage_count):
         cost_ps = compute_stage_processing_time_ps(run, stage_id, payload_bytes, packets) + extra_ps
@@ -224,7 +237,11 @@ def compute_contended_hop_ps(
 def add_hop_stage_times_to_breakdown(
     run: RunState, skb_id: int, hop: HopRow, time_ps: int, extra_ps: int, other_cores: int
 ) -> None:
-    """Add the time of each processing stage at a hop to the skb's latency breakdown."""
+    """Record how much of a packet's latency each processing step of a hop causes, such as VXLAN.
+
+    The steps start at `time_ps`. `extra_ps`, such as the interrupt's cost, is added to the first
+    one. `other_cores` is the number of other cores that compete for the same locks.
+    """
     skb = run.skbs[skb_id]
     payload_bytes = skb.payload_bytes
     packets = skb.packet_count
@@ -246,14 +263,18 @@ def add_hop_stage_times_to_breakdown(
 
 
 def count_passed_skb(run: RunState, hop: HopRow, skb: Skb) -> None:
-    """Count an skb that has passed the devices of a hop."""
+    """Add a packet buffer (skb) to the traffic counters of the network devices at one hop."""
     if is_in_measured_period(run):
         hop.passed_packet_count += skb.packet_count
         hop.passed_payload_bytes += skb.payload_bytes
 
 
 def forward_skb(run: RunState, skb_id: int, first_packet_at_ps: int) -> None:
-    """Move an skb along its route, and schedule its arrival at the next queue or its end."""
+    """Move an skb along its route, and schedule its arrival at the next queue or its end.
+
+    `first_packet_at_ps` is when the first of its packets leaves the current hop. Hops that are pure
+    delays are passed without an event.
+    """
     skb = run.skbs[skb_id]
     route = run.routes[skb.route_id]
     payload_bytes, packets = skb.payload_bytes, skb.packet_count

@@ -110,7 +110,7 @@ def choose_backend_and_reroute_syn(run: RunState, skb: Skb) -> int:
     """Let IPVS on the ingress node choose a SYN's backend, and send the SYN there.
 
     Returns:
-        `ACCEPTED`, or a negative code for the reason why the SYN cannot continue.
+        `RESULT_ACCEPTED`, or a negative code for the reason why the SYN cannot continue.
     """
     conn_id = run.attempts[skb.owner_id].connection_id
     if run.clients[run.connections[conn_id].client_id].is_backend_chosen_by_sender:
@@ -180,7 +180,10 @@ def start_syn_send_cpu_work(run: RunState, attempt_id: int, retry_count: int) ->
 
 
 def send_syn(run: RunState, attempt_id: int, retry_count: int, cpu_wait_ps: int) -> None:
-    """Create a SYN packet and start it on its way, after its thread has done the CPU work."""
+    """Create a SYN packet and start it on its way, after its thread has done the CPU work.
+
+    `retry_count` is 0 for the first SYN. `cpu_wait_ps` is how long the thread waited for a core.
+    """
     attempt = run.attempts[attempt_id]
     conn_id = attempt.connection_id
     route_id = get_connection_routes(run, conn_id).syn_route_id
@@ -267,7 +270,8 @@ def is_destination_unreachable(run: RunState, conn: ConnectionRow, server_id: in
 def is_port_closed(run: RunState, attempt_id: int, conn: ConnectionRow, server: ServerRow) -> bool:
     """Return whether traffic to a server is refused because its port is closed.
 
-    That is the case if the server is not listening, or if its published port has moved.
+    That is the case if the server is not listening, or if `docker network connect` or `disconnect`
+    has moved or removed its published port.
     """
     has_port_moved = (
         run.clients[conn.client_id].disconnect_flags & DisconnectFlag.PUBLISHED_PORT != 0

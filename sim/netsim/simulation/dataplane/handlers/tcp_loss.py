@@ -74,7 +74,7 @@ def handle_ack(
 
 
 def detect_loss(run: RunState, transfer_id: int) -> None:
-    """Let the sender notice its oldest loss: queue the retransmission and reduce the window."""
+    """Let a TCP sender notice its oldest lost segment, queue it again and reduce its window."""
     transfer, mss_bytes = run.transfers[transfer_id], get_mss_bytes(run, transfer_id)
     size_bytes, transmission_id, sent_at_ps = pop_front(run, transfer.undetected_losses)
     transfer.in_flight_bytes -= size_bytes
@@ -92,7 +92,10 @@ def detect_loss(run: RunState, transfer_id: int) -> None:
 def handle_lost_ack(
     run: RunState, transfer_id: int, size_bytes: int, transmission_id: int, sent_at_ps: int
 ) -> None:
-    """Replace a dropped ACK with a cumulative one that arrives a round trip later."""
+    """Model the loss of a TCP ACK: a later cumulative ACK covers its data one round trip later.
+
+    `size_bytes`, `transmission_id` and `sent_at_ps` describe the segment that was acknowledged.
+    """
     transfer = run.transfers[transfer_id]
     time_ps = run.now_ps + run.connections[transfer.connection_id].handshake_rtt_ps
     key = derive_key(
@@ -146,7 +149,11 @@ def record_lost_segment(
 
 
 def record_partial_loss(run: RunState, skb_id: int, packets: int, *, is_tail: bool) -> None:
-    """Record that some packets of an skb were lost, so that TCP later retransmits them."""
+    """Record that some packets of an skb were lost, so that TCP later retransmits them.
+
+    `is_tail` is True if they were its last packets. The ACK of the others then does not reveal the
+    loss.
+    """
     skb = run.skbs[skb_id]
     transfer_id, size_bytes = skb.owner_id, packets * run.routes[skb.route_id].mss_bytes
     transfer = run.transfers[transfer_id]
@@ -168,7 +175,7 @@ def compute_rto_deadline_ps(run: RunState, transfer_id: int) -> int:
 
 
 def compute_probe_deadline_ps(run: RunState, transfer_id: int) -> int:
-    """Return when a tail loss probe is due, or `NEVER`."""
+    """Return when a TCP sender should send a tail loss probe, or `NEVER` if it should not."""
     transfer = run.transfers[transfer_id]
     window = get_sender_congestion_state(run, transfer_id)
     packets = -(-transfer.in_flight_bytes // get_mss_bytes(run, transfer_id))
@@ -254,7 +261,10 @@ def reset_if_backend_removed(run: RunState, transfer_id: int) -> bool:
 def handle_retransmit_timer(
     run: RunState, transfer_id: int, retransmit_timer_generation: int
 ) -> None:
-    """Send a tail loss probe, or handle a retransmission timeout. A stale timer is ignored."""
+    """Send a TCP tail loss probe or handle a retransmission timeout, whichever is due.
+
+    `retransmit_timer_generation` numbers the timers of a transfer. All but the latest are ignored.
+    """
     transfer = run.transfers[transfer_id]
     if retransmit_timer_generation != transfer.retransmit_timer_generation:
         return

@@ -56,12 +56,18 @@ MAX_SKBS_PER_EVENT = 100
 
 
 def compute_rto_ps(run: RunState, srtt_ps: int, backoff: int) -> int:
-    """Return the retransmission timeout after `backoff` consecutive timeouts."""
+    """Return the retransmission timeout after `backoff` consecutive timeouts.
+
+    `srtt_ps` is the smoothed round-trip time. Each timeout doubles the result, up to a maximum.
+    """
     return min(run.rto_max_ps, (srtt_ps + run.rto_min_ps) << min(backoff, 12))
 
 
 def create_transfer(run: RunState, attempt_id: int, size_bytes: int, key: int, kind: int) -> int:
-    """Allocate a transfer of this `MessageKind` on an attempt's connection, and return its ID."""
+    """Create the state for sending one message over a request's connection, and return its ID.
+
+    `kind` is a `MessageKind`, such as a request or a response, and `key` seeds the random draws.
+    """
     transfer_id = allocate_row(run, run.transfers)
     run.attempts[attempt_id].reference_count += 1
     transfer = run.transfers[transfer_id]
@@ -84,7 +90,11 @@ def create_transfer(run: RunState, attempt_id: int, size_bytes: int, key: int, k
 def create_connection(
     run: RunState, attempt_id: int, route_set_id: int, flow_hash: int, congestion_algorithm: int
 ) -> int:
-    """Allocate an attempt's connection and both congestion windows, and return its ID."""
+    """Create the state of a new connection for a request attempt, and return its ID.
+
+    `route_set_id` identifies the routes of its packets, and `flow_hash` selects its NIC queues and
+    parallel links. Both directions get an initial congestion window.
+    """
     conn_id = allocate_row(run, run.connections)
     conn = run.connections[conn_id]
     clear_row(conn)
@@ -113,14 +123,14 @@ def record_handshake_rtt(conn: ConnectionRow, rtt_ps: int) -> None:
 
 
 def get_sender_congestion_state(run: RunState, transfer_id: int) -> CongestionState:
-    """Return the congestion state of a transfer's sender."""
+    """Return the congestion window and RTT estimates of the side that sends a TCP message."""
     transfer = run.transfers[transfer_id]
     conn = run.connections[transfer.connection_id]
     return conn.server_congestion_state if transfer.is_to_client else conn.client_congestion_state
 
 
 def get_data_route(run: RunState, transfer_id: int) -> RouteRow:
-    """Return the route of a transfer's data."""
+    """Return the network path that the data packets of a TCP message take, unlike its ACKs."""
     transfer = run.transfers[transfer_id]
     route_set = get_connection_routes(run, transfer.connection_id)
     return run.routes[
@@ -134,14 +144,14 @@ def get_connection_routes(run: RunState, conn_id: int) -> ConnectionRoutesRow:
 
 
 def get_mss_bytes(run: RunState, transfer_id: int) -> int:
-    """Return the maximum segment size on a transfer's route."""
+    """Return the maximum segment size (MSS) on the network path of a TCP message."""
     return get_data_route(run, transfer_id).mss_bytes
 
 
 def get_packets_per_bulk_io_step(run: RunState, transfer_id: int) -> int:
-    """Return how many packets a bulk flow's threads write or read in one step.
+    """Return how many packets the threads of a bulk TCP transfer write or read at a time.
 
-    0 means that they handle a whole skb in each step.
+    The result is 0 if they handle a whole packet buffer (skb) at a time, as other traffic does.
     """
     return (
         0
@@ -151,7 +161,7 @@ def get_packets_per_bulk_io_step(run: RunState, transfer_id: int) -> int:
 
 
 def start_transfer(run: RunState, transfer_id: int) -> None:
-    """Start a TCP transfer by sending as much data as the congestion window allows.
+    """Start to send a message over TCP, with as much data as the congestion window allows.
 
     If the connection has been idle, the window is reduced first (slow start after idle).
     """
@@ -174,10 +184,11 @@ def start_transfer(run: RunState, transfer_id: int) -> None:
 
 
 def send_pending_data(run: RunState, transfer_id: int, *, is_new_write: bool) -> None:
-    """Send retransmissions and then new data, as far as windows, pacing and TSQ allow.
+    """Send a TCP message's lost segments and then new data, until something blocks the sender.
 
-    With `is_new_write`, an skb holds no more than the thread has just written. A sender that had to
-    wait for its window has accumulated enough data for a full skb.
+    The limits are the congestion and receive windows, pacing and TCP small queues. `is_new_write`
+    is True if the application has just written the data, so that a packet buffer can hold at most
+    one write. A sender that had to wait has enough data for a full buffer.
     """
     transfer, window = run.transfers[transfer_id], get_sender_congestion_state(run, transfer_id)
     mss_bytes = get_mss_bytes(run, transfer_id)
@@ -298,10 +309,10 @@ def compute_skb_thread_cpu_time_ps(
     *,
     continues_syscall: bool,
 ) -> int:
-    """Return the CPU time that a thread needs to send or receive one skb.
+    """Return the CPU time that a thread needs to send or receive one packet buffer (skb).
 
-    If the skb is handled within the same system call as the previous one, the fixed costs are
-    skipped.
+    The work consists of `stage_count` kernel processing steps from `first_stage_id` on. If
+    `continues_syscall` is True, the previous skb has already paid the system call's fixed costs.
     """
     packets, cost_ps = max(1, -(-size_bytes // route.mss_bytes)), 0
     for stage_id in range(first_stage_id, first_stage_id + stage_count):
@@ -314,11 +325,11 @@ def compute_skb_thread_cpu_time_ps(
 def start_skb_write(
     run: RunState, transfer_id: int, size_bytes: int, gso_bytes: int, *, is_split_tail: bool
 ) -> None:
-    """Start the writer thread's CPU work for the next skb of a large message.
+    """Start the CPU work with which a thread writes the next `size_bytes` of a large message.
 
-    `gso_bytes` is the size of the GSO skb that would start here. Further batches of the same GSO
-    skb skip the fixed costs. `is_split_tail` marks the first of two skbs that hold the end of a
-    write.
+    The kernel builds packet buffers (skbs) of `gso_bytes`. If one is written in several parts, only
+    the first pays the fixed costs. `is_split_tail` is True if the rest of the application's write
+    call needs two skbs, which costs extra.
     """
     transfer = run.transfers[transfer_id]
     transfer.is_writing = 1
@@ -350,7 +361,10 @@ def start_skb_write(
 
 
 def finish_skb_write(run: RunState, transfer_id: int, size_bytes: int) -> bool:
-    """Send the skb that the writer has prepared. Return False if the connection has closed."""
+    """Send the TCP segment that a thread has just written, and continue with the next one.
+
+    Return False, without sending, if the connection has been closed in the meantime.
+    """
     transfer = run.transfers[transfer_id]
     transfer.is_writing = 0
     if run.connections[transfer.connection_id].is_closed:
@@ -363,7 +377,11 @@ def finish_skb_write(run: RunState, transfer_id: int, size_bytes: int) -> bool:
 def send_segment(
     run: RunState, transfer_id: int, size_bytes: int, skb_number: int, loss_count: int
 ) -> None:
-    """Create the skb for one TCP data segment, and start it on its way to the receiver."""
+    """Create the skb for one TCP data segment, and start it on its way to the receiver.
+
+    `skb_number` numbers the segment within its message, and `loss_count` is how often it has been
+    lost before.
+    """
     transfer = run.transfers[transfer_id]
     conn_id = transfer.connection_id
     conn = run.connections[conn_id]
@@ -463,7 +481,11 @@ def load_bbr_delivery_rate_snapshot(
 def acknowledge_segment(
     run: RunState, transfer_id: int, size_bytes: int, transmission_id: int, sent_at_ps: int
 ) -> bool:
-    """Acknowledge a received segment, and return whether it completes the message."""
+    """Acknowledge a received TCP segment, and return whether the whole message has now arrived.
+
+    An ACK packet is simulated only while the sender has more to send. It echoes the segment's
+    `transmission_id` and `sent_at_ps`, which the sender needs to measure the RTT and detect losses.
+    """
     transfer = run.transfers[transfer_id]
     if transfer.sent_bytes < transfer.size_bytes or transfer.lost_unretransmitted_bytes > 0:
         conn = run.connections[transfer.connection_id]
@@ -544,10 +566,10 @@ def close_gracefully(run: RunState, conn_id: int) -> None:
 
 
 def send_fin(run: RunState, conn_id: int, side: int) -> None:
-    """Send the `CLIENT_FIN` or `SERVER_FIN` of a connection.
+    """Send a TCP FIN from the client or the server: `side` is `CLIENT_FIN` or `SERVER_FIN`.
 
-    The client's skb also stands for its ACKs of the handshake and of the server's FIN. All three
-    packets cost the same, and nothing waits for them.
+    The client's FIN counts as three packets, to include the CPU cost of its ACKs of the handshake
+    and of the server's FIN. Nothing waits for these packets.
     """
     conn, route_set = run.connections[conn_id], get_connection_routes(run, conn_id)
     route_id = (

@@ -22,7 +22,10 @@ from netsim.simulation.dataplane.tables import SKB_TRACKS_LATENCY, RunState
 
 
 def pause_transfer(run: RunState, transfer_id: int, until_ps: int) -> None:
-    """Pause a transfer until the given time, unless it is already paused."""
+    """Stop sending a TCP message until `until_ps`, as pacing or TCP small queues require.
+
+    A pause that is already in effect is not changed.
+    """
     transfer = run.transfers[transfer_id]
     if not transfer.is_paused:
         transfer.is_paused = 1
@@ -39,7 +42,10 @@ def pause_transfer(run: RunState, transfer_id: int, until_ps: int) -> None:
 
 
 def resume_when_skb_reaches_nic(run: RunState, transfer_id: int, time_ps: int) -> None:
-    """Resume a transfer at `time_ps` if TSQ had blocked it until an skb reached the NIC."""
+    """Let a TCP sender continue at `time_ps` if it was waiting for its packets to reach the NIC.
+
+    TCP small queues (TSQ) blocks a sender that has too much data queued inside its own host.
+    """
     transfer = run.transfers[transfer_id]
     if transfer.is_waiting_for_nic:
         transfer.is_waiting_for_nic = 0
@@ -81,7 +87,10 @@ def is_throttled(
 
 
 def record_nic_departure(run: RunState, skb_id: int, time_ps: int) -> None:
-    """Record when an skb that has reached its sender's NIC queue will have left the host."""
+    """Note that a packet buffer (skb) in its sender's NIC queue will have left at `time_ps`.
+
+    From then on, it no longer counts toward the limit of TCP small queues (TSQ).
+    """
     skb = run.skbs[skb_id]
     transfer_id = skb.owner_id
     transfer = run.transfers[transfer_id]

@@ -83,12 +83,15 @@ from netsim.simulation.dataplane.tables import (
 
 
 def get_socket(run: RunState, attempt_id: int) -> UdpSocket:
-    """Return the socket that sends a datagram."""
+    """Return the UDP socket that sends the datagram whose record has the ID `attempt_id`."""
     return run.udp_sockets[run.attempts[attempt_id].socket_id]
 
 
 def create_datagram(run: RunState, workload_id: int, index: int) -> int:
-    """Create a datagram and queue it. Return its request ID, or `NO_ROW` if the client is down."""
+    """Create a UDP workload's datagram number `index`, and queue it at its socket.
+
+    Return its request ID, or `NULL_ROW_INDEX` if the sender is not running.
+    """
     workload = run.workloads[workload_id]
     socket_id = run.int_lists[workload.socket_list_offset + index % workload.flow_count]
     socket = run.udp_sockets[socket_id]
@@ -106,7 +109,7 @@ def create_datagram(run: RunState, workload_id: int, index: int) -> int:
 
 
 def send_next_datagram(run: RunState, socket: UdpSocket) -> None:
-    """Remove the first datagram from a socket's queue, and start to send the next one."""
+    """Remove the datagram just handled from a socket's queue, and start to send the next one."""
     pop_front(run, socket.unsent_datagrams)
     if socket.unsent_datagrams.head != NULL_ROW_INDEX:
         push_operation(

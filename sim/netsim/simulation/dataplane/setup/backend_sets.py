@@ -25,7 +25,10 @@ def _view_model_with_only(model: Model, service: str, tasks: list[Task]) -> Mode
 
 
 def _find_target_service(model: Model, target: str) -> str | None:
-    """Return the service that a target stands for, or None if it is one task, node or container."""
+    """Return the service that a destination such as `web:80` refers to.
+
+    Return None if it refers to something else, such as a single task or container.
+    """
     name = target.partition(":")[0]
     endpoint = (
         find_endpoint_publishing_port(model.scenario, target)
@@ -36,9 +39,10 @@ def _find_target_service(model: Model, target: str) -> str | None:
 
 
 def resolve_target(model: Model, source: str, target: str, network: str | None) -> Reachability:
-    """Return how a source reaches a target, even if no task of the target is within reach yet.
+    """Return how a sender reaches a destination, such as through a VIP or a published port.
 
-    The arguments are those of `determine_how_target_is_reached`.
+    Unlike `determine_how_target_is_reached`, this also works for a service that has no reachable
+    task yet. `network` is the Docker network to use, or None for the default choice.
     """
     try:
         reach = determine_how_target_is_reached(model, source, target, network)
@@ -60,7 +64,7 @@ def resolve_target(model: Model, source: str, target: str, network: str | None) 
 
 
 class BackendSet:
-    """Every task that is or was a possible backend of a target, for the clients that share them.
+    """The numbered list of all tasks that can or once could serve connections to one target.
 
     The set only grows, so connections and caches can refer to a backend by its number. Whether a
     backend gets new connections is up to the lists in `flow_tables`.
@@ -86,7 +90,7 @@ class BackendSet:
         self.client_rows = array("q")
 
     def add_if_reachable(self, model: Model, task: Task) -> bool:
-        """Add a new task of the target's service, unless the clients cannot reach it."""
+        """Add a new task as a backend if the callers can reach it, and return whether they can."""
         if self.reach.balancer is None and not self._can_reach(model, task):
             return False
         self.order.insert(self._find_position(model, task), len(self.names))
@@ -103,7 +107,7 @@ class BackendSet:
         return False
 
     def _find_position(self, model: Model, task: Task) -> int:
-        """Return where a new task is listed, by the rules of `Reachability.candidates`."""
+        """Return the index at which a new task appears in the ordered list of backends."""
         if self.reach.balancer is not None:
             return 0
         if uses_node_address(model, self.reach):
@@ -114,7 +118,9 @@ class BackendSet:
 
 
 class BackendSets:
-    """The backend sets of one run.
+    """The lists of possible backend tasks for all destinations that are called in one run.
+
+    Callers that reach a destination in the same way share one list.
 
     Args:
         model: The run's own model.
@@ -127,7 +133,11 @@ class BackendSets:
         self._sets_by_service: dict[str | None, list[BackendSet]] = {}
 
     def get_or_create(self, source: str, target: str, reach: Reachability) -> BackendSet:
-        """Return the set of the backends that a source reaches as `reach` describes."""
+        """Return the list of the tasks that may serve connections from `source` to `target`.
+
+        `reach` says how the target is reached, such as through a VIP. The list is created on first
+        use, and shared by all callers that reach the target in the same way.
+        """
         key: tuple[object, ...] = (target,)
         if reach.balancer is None:
             origin = source
@@ -156,10 +166,10 @@ class BackendSets:
         return self._sets[key]
 
     def add_task(self, task: Task) -> list[BackendSet]:
-        """Add a new task to the sets of its service, and return those that have grown."""
+        """Add a new task to the backend lists of its service, and return the lists that grew."""
         sets = self._sets_by_service.get(task.endpoint, ())
         return [backends for backends in sets if backends.add_if_reachable(self.model, task)]
 
     def find_containing(self, name: str) -> Iterator[BackendSet]:
-        """Yield the sets that have a task as a backend."""
+        """Yield the backend lists that contain the task with this name."""
         return (backends for backends in self._sets.values() if name in backends.numbers)

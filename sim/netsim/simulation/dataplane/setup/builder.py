@@ -56,9 +56,10 @@ from netsim.simulation.dataplane.setup.workloads import WorkloadSources
 
 
 class TableBuilder:
-    """Collects the rows of a run's tables, and maps names to row IDs.
+    """Converts a run's nodes, links, tasks and callers to integer tables for compiled code.
 
-    Each table attribute has the name of the `RunState` table that it fills.
+    Each table attribute has the name of the `RunState` table that it fills. Other attributes map
+    names to row IDs.
     """
 
     def __init__(self, topology: Topology, streams: Sequence[PacketStream] = ()) -> None:
@@ -127,7 +128,11 @@ class TableBuilder:
         self.workload_sources = WorkloadSources(proxy(self))
 
     def add_runtime_server(self, server: SimulatedServer, grown_sets: Sequence[BackendSet]) -> None:
-        """Add the rows for the result of `Topology.add_task`."""
+        """Add the table rows for a task that was created during the run, and for its calls.
+
+        `grown_sets` are the backend lists that the task has joined. Callers that discover these
+        backends through the Swarm API get a connection pool to the task.
+        """
         self._add_new_resources()
         self.server_ids[server.name] = len(self.servers.rows)
         self._add_servers([server])
@@ -137,7 +142,10 @@ class TableBuilder:
                 self._add_discovered_backend_rows(client)
 
     def enqueue_row_update(self, table: str, row: int, **fields: int) -> None:
-        """Queue an update of some fields of a row that may already be in memory."""
+        """Record new field values for a table row, to be written at the next copy into memory.
+
+        This is needed for rows that the running simulation may already have its own copy of.
+        """
         self.pending_updates.append((table, row, fields))
 
     def _add_new_resources(self) -> None:
@@ -172,7 +180,7 @@ class TableBuilder:
         ]
 
     def _add_servers(self, servers: Sequence[SimulatedServer]) -> None:
-        """Add a server row for each task, and client rows for the requests that the tasks send.
+        """Add table rows for these tasks, and for the connection pools of their outgoing requests.
 
         Tasks send requests to call other services and to deliver queue messages.
         """
@@ -212,7 +220,7 @@ class TableBuilder:
                 )
 
     def _add_discovered_backend_rows(self, client: SimulatedClient) -> None:
-        """Add the client rows for the new backends of a call with API discovery."""
+        """Add a connection pool row for each new backend that a caller finds in the Swarm API."""
         start = self.int_lists.get_length(client)
         rows = [
             NULL_ROW_INDEX if backend is None else self.add_client(backend)
@@ -269,7 +277,10 @@ class TableBuilder:
         )
 
     def _get_server_row_template(self, server: SimulatedServer) -> RowCells:
-        """Return the row template that all tasks of a service on the same kernel share."""
+        """Return the prefilled `ServerRow` from which the rows of similar tasks are copied.
+
+        Tasks are similar if they belong to the same service and their nodes have the same profile.
+        """
         work, endpoint, profile = server.work, server.task.endpoint, server.task.node.profile
         template_key = endpoint, id(server.task.spec), id(profile)
         if template_key not in self.server_templates:
@@ -356,7 +367,7 @@ class TableBuilder:
         )
 
     def _build_client_row_call_fields(self, client: SimulatedClient) -> dict[str, int]:
-        """Return the `ClientRow` field values that say what a client calls and how.
+        """Return the `ClientRow` values that describe one outgoing call of a task or workload.
 
         They cover the probability of the call, whether the caller waits for it, and the URL route
         or message queue that it uses.
@@ -407,10 +418,10 @@ class TableBuilder:
         return {**columns, "app_route_count": len(works), "app_route_share_list_offset": shares}
 
     def add_client(self, client: SimulatedClient) -> int:
-        """Add the table row for a client, and return the row's ID.
+        """Add the table row for one caller's connection pool to one target, and return its ID.
 
-        The row covers the first network over which the client reaches its target. See also
-        `add_client_network`.
+        The row covers the first Docker network over which the caller reaches the target.
+        `add_client_network` adds further networks.
         """
         settings = client.settings
         spec = client.settings.connection
@@ -478,7 +489,7 @@ class TableBuilder:
     def _add_backend_policy(self, settings: RequestSettings) -> int:
         """Store a client's rules for choosing and retrying backends, and return the new row's ID.
 
-        If the client uses the default rules, nothing is stored and the result is `NO_ROW`.
+        If the client uses the default rules, nothing is stored and the result is `NULL_ROW_INDEX`.
         """
         if not has_custom_backend_selection(settings):
             return NULL_ROW_INDEX
@@ -495,7 +506,7 @@ class TableBuilder:
         )
 
     def add_client_network(self, client: SimulatedClient, network: str) -> None:
-        """Add the extra row with which a client reaches its target over another network."""
+        """Add a table row that lets a caller reach its target over one more Docker network."""
         client.add_network(network)
         self._reserve_client_id(client, network)
         self.clients.add(
@@ -504,14 +515,17 @@ class TableBuilder:
         )
 
     def _reserve_client_id(self, client: SimulatedClient, network: str) -> int:
-        """Reserve the ID of the next client row for a client and network."""
+        """Assign the next row ID to a caller's connection pool on one network, and return it."""
         row = self.client_ids_by_network[client, network] = len(self.client_and_network_by_row)
         self.client_and_network_by_row.append((client, network))
         client.get_backends(network).client_rows.append(row)
         return row
 
     def _build_reachability_fields(self, client: SimulatedClient, network: str) -> dict[str, int]:
-        """Return the client fields that describe how it reaches its target over a network."""
+        """Return the `ClientRow` values that say how a caller reaches its target on a network.
+
+        They cover its DNS mode, IPVS services, ingress nodes and possible backends.
+        """
         settings, topology, reach = client.settings, self.topology, client.get_reachability(network)
         flow_tables, nodes = topology.flow_tables, reach.entry_nodes or (client.node,)
         backends = client.get_backends(network)
@@ -575,7 +589,11 @@ class TableBuilder:
         }
 
     def build_backend_list_fields(self, backends: BackendSet) -> dict[str, int]:
-        """Store the new backends of a set, and return the client fields that refer to the set."""
+        """Store a target's backends and their nodes as integer lists for compiled code.
+
+        Returns the `ClientRow` values with which a caller finds the lists: their length and
+        offsets.
+        """
         fields = {"backend_count": len(backends.names)}
         for field, encode in (
             ("backend_list_offset", self.encode_destination_name_as_int),
@@ -589,7 +607,7 @@ class TableBuilder:
         """Encode the name of a request's destination as one integer for compiled code.
 
         A task becomes its server ID, a node becomes -2 minus its node ID, and an external host
-        becomes `NO_ROW`. `route_cache.get_target_node` decodes the value.
+        becomes `NULL_ROW_INDEX`. `route_cache.get_target_node` decodes the value.
         """
         if name in self.server_ids:
             return self.server_ids[name]

@@ -21,7 +21,7 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True, slots=True)
 class RequestSettings:
-    """The target, sizes and policies of the requests that a client sends."""
+    """The destination, sizes, timeouts, retries and connection reuse of a caller's requests."""
 
     target: str
     request_bytes: int
@@ -40,7 +40,7 @@ class RequestSettings:
 
 
 class SimulatedClient:
-    """An external host, a task or a node that sends requests to one target.
+    """One caller's connection pool to one target. The caller is a task, node or external host.
 
     Args:
         topology: The run that the client registers with.
@@ -82,7 +82,10 @@ class SimulatedClient:
         topology.clients.append(self)
 
     def add_network(self, network: str | None) -> Reachability:
-        """Work out how the client reaches its target over a network, or over its default one."""
+        """Let the caller use a Docker network, and return how it reaches its target there.
+
+        None selects the network that it would use by default.
+        """
         source, target = self.source, self.settings.target
         reach = resolve_target(self.topology.model, source, target, network)
         self.networks.append(network or reach.network)
@@ -91,12 +94,12 @@ class SimulatedClient:
         return reach
 
     def get_reachability(self, network: str) -> Reachability:
-        """Return how the client reaches its target over one of its networks.
+        """Return how the caller reaches its target on a Docker network, such as through a VIP.
 
-        Its `candidates` lack the tasks that were created later; see `get_backends`.
+        The result lists only the backends that existed at first. `get_backends` has all of them.
         """
         return self._targets[network][0]
 
     def get_backends(self, network: str) -> BackendSet:
-        """Return the possible backends of the client's target on one of its networks."""
+        """Return the tasks that may serve this caller's requests on one Docker network."""
         return self._targets[network][1]

@@ -39,9 +39,9 @@ def copy_path_without_receiver_wakeup(path: PacketPath) -> PacketPath:
 
 
 class ConnectionRoutes:
-    """The routes of all packet kinds between one source and one destination.
+    """The network paths that a connection's SYN, SYN-ACK, requests, responses and ACKs take.
 
-    For UDP, `syn` is the route of a datagram that creates conntrack entries.
+    For UDP, `syn` is the path of a flow's first datagram, which creates the conntrack entries.
     """
 
     __slots__ = (

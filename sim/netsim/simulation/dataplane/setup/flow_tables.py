@@ -33,7 +33,7 @@ HOST_NETNS, SANDBOX_NETNS, TASK_NETNS = "host", "sandbox", "task"
 
 
 class BackendListKind(Enum):
-    """Who keeps a list of backends. Each kind has its own commands."""
+    """Who keeps a list of a service's backends: a node, the external load balancer or a caller."""
 
     NODE = auto()  # IPVS or the embedded DNS server.
     HOST_PORT = auto()  # The external load balancer.
@@ -97,7 +97,11 @@ def find_conntrack_path(path: PacketPath) -> ConntrackPath:
 
 
 class BackendChange(NamedTuple):
-    """A change of a task in the lists of one kind, on one network or on all if `network` is ""."""
+    """The addition, removal or reweighting of one task in the lists of a service's backends.
+
+    `list_kind` says whose lists change, such as those of IPVS. `change` is a `CHANGE_*` constant.
+    An empty `network` stands for all networks.
+    """
 
     list_kind: BackendListKind
     change: int
@@ -108,7 +112,9 @@ class BackendChange(NamedTuple):
 
 @dataclass(slots=True)
 class BackendListCopies:
-    """The copies of a target's backend list, which differ only in when changes reach them.
+    """All copies of one service's backend list, such as the one in each node's IPVS.
+
+    The copies differ only because changes reach them at different times.
 
     Attributes:
         kind: Who keeps the lists.
@@ -134,7 +140,10 @@ class BackendListCopies:
 
 
 def _compute_next_poll_times(schedules: Sequence[tuple[int, int]], at_ps: int) -> Int64Array:
-    """Return the first poll at or after `at_ps` for each interval and time of a first poll."""
+    """Return when each caller next polls the Swarm API for its backends, at or after `at_ps`.
+
+    Each schedule is a polling interval and the time of a first poll, in picoseconds.
+    """
     every_ps, first_ps = np.array(schedules, np.int64).T
     period_ps = np.maximum(every_ps, 1)
     next_ps = first_ps - (first_ps - at_ps) // period_ps * period_ps
@@ -190,7 +199,11 @@ class FlowTableRegistry:
     def hash_connection_destination(
         self, owner: str, target: str, reach: Reachability, dst: str
     ) -> int:
-        """Return a hash of a connection's destination. Source ports are unique per destination."""
+        """Return a hash of a connection's destination. Source ports are unique per destination.
+
+        If `target` is load balanced, the destination is its IPVS service on the node `owner`.
+        Otherwise it is the host or task `dst`.
+        """
         return hash_name(
             _make_backend_list_name(owner, target, reach) if reach.balancer is not None else dst
         )
@@ -200,7 +213,8 @@ class FlowTableRegistry:
     ) -> int:
         """Return the ID of the IPVS service with which node `owner` balances traffic to a target.
 
-        The service is created on first use. Returns `NO_ROW` if the target is not load balanced.
+        The service is created on first use. Returns `NULL_ROW_INDEX` if the target is not load
+        balanced.
         """
         if reach.balancer is None:
             return NULL_ROW_INDEX
@@ -242,8 +256,8 @@ class FlowTableRegistry:
     ) -> int:
         """Return the ID of the backend list from which node `owner` answers DNS for a target.
 
-        For a service with a VIP, this is the list of its IPVS service. Returns `NO_ROW` if the
-        target is a standalone container or an external host.
+        For a service with a VIP, this is the list of its IPVS service. Returns `NULL_ROW_INDEX` if
+        the target is a standalone container or an external host.
         """
         if reach.kind == "vip":
             return self.get_or_create_ipvs_service_id(owner, backends, reach)
@@ -264,7 +278,7 @@ class FlowTableRegistry:
     def get_host_port_backend_list_id(self, backends: BackendSet, reach: Reachability) -> int:
         """Return the ID of the list of tasks that publish the target's port in host mode.
 
-        Returns `NO_ROW` if the target is not a host-mode port of a service.
+        Returns `NULL_ROW_INDEX` if the target is not a host-mode port of a service.
         """
         if reach.kind != "host" or backends.target.partition(":")[0] not in self.model.services:
             return NULL_ROW_INDEX
@@ -322,14 +336,21 @@ class FlowTableRegistry:
         return copies[key]
 
     def can_be_listed(self, task: str, reach: Reachability) -> bool:
-        """Return whether a member of a backend set is a task on the network that `reach` uses."""
+        """Return whether a task can be a backend for callers that connect as `reach` says.
+
+        For a load-balanced service, the task must be on the network that those callers use.
+        """
         return reach.balancer is None or (
             task in self.model.tasks
             and reach.network in (self.model.ingress_network, *self.model.tasks[task].networks)
         )
 
     def _get_initial_destinations(self, copies: BackendListCopies) -> Int64Array | int:
-        """Return the `dests` of `FlowTable.add_balancer` for a list as it was at the start."""
+        """Return the backends with which a new copy of a service's backend list starts.
+
+        The result is an array of their addresses and weights. For round-robin IPVS, which needs
+        neither, it is only their number.
+        """
         names, reach = copies.backends.names, copies.reach
         if copies.addresses_and_weights is None:
             listed = [n not in self.runtime_tasks and self.can_be_listed(n, reach) for n in names]
@@ -342,7 +363,11 @@ class FlowTableRegistry:
     def _register_backend_list(
         self, key: BackendListKey, row: int, copies: BackendListCopies, owner: str
     ) -> None:
-        """Bring a new list up to date with its node, and let it receive future changes."""
+        """Register a new backend list, and replay the changes that its node has seen so far.
+
+        `row` is the list's ID, and `owner` is the node or task that keeps it. It joins `copies`,
+        the other lists of the same backends, and so receives future changes.
+        """
         tasks, nodes = self.model.tasks, self.model.nodes
         node = tasks[owner].node if owner in tasks else nodes.get(owner)
         index = 0 if node is None else node.index
@@ -357,7 +382,11 @@ class FlowTableRegistry:
             self.table.change_backends(np.array([row]), changes)
 
     def add_task(self, task: Task, grown_sets: Sequence[BackendSet]) -> None:
-        """Make room for a new task in the lists of the backend sets that it has joined."""
+        """Make room for a new task in the IPVS and DNS lists of its service's backends.
+
+        `grown_sets` are the groups of backends that it has joined. It gets no traffic until a later
+        command adds it.
+        """
         self.table.reserve_port_cursors(self.model.outside.clients + len(self.model.tasks))
         for copies in self._copies.get(task.endpoint, {}).values():
             if copies.scheduler is not None and copies.backends in grown_sets:
@@ -449,7 +478,7 @@ class FlowTableRegistry:
         return {name: peak for name, peak in sorted(peaks.items()) if peak}
 
     def collect_warnings(self) -> list[Message]:
-        """Return warnings about failed scheduler plug-ins and orphaned IPVS connections."""
+        """Return warnings about failed IPVS scheduler plug-ins and packets with no IPVS entry."""
         packets_without_ipvs_entry_count = self.table.tables.packets_without_ipvs_entry_count
         other = collect_plugin_warnings(
             {service.ipvs.scheduler for service in self.model.scenario.services.values()}

@@ -24,7 +24,7 @@ MAX_SKB_BYTES = 72_000
 
 
 def add_links(builder: TableBuilder) -> None:
-    """Add the rows of all links and shared switch buffers."""
+    """Add table rows for all NIC transmit queues, switch ports and shared switch buffers."""
     resources, model = builder.topology.resources, builder.topology.model
     # Packet interleaving matters only for GRO, which needs bulk flows and a NIC that polls.
     bulk = any(load.bulk is not None for load in model.scenario.load.values())
@@ -84,7 +84,7 @@ def _build_link_features(
     """Return the table field values for a link's optional features, such as burst credit.
 
     The `feature_flags` field says which features are enabled. `shared` is the ID of the switch
-    buffer that the link shares with other ports, or `NO_ROW` if it shares none.
+    buffer that the link shares with other ports, or `NULL_ROW_INDEX` if it shares none.
     """
     columns = {"min_packet_interval_ps": spec.min_packet_interval_ps, "switch_buffer_id": shared}
     features = tables.HAS_PACKET_RATE_LIMIT if spec.min_packet_interval_ps > 0 else 0
@@ -128,7 +128,7 @@ def _build_link_features(
 
 
 def add_nodes(builder: TableBuilder) -> None:
-    """Add the rows of all cores, nodes and receive rings."""
+    """Add table rows for all nodes, their CPU cores and their NIC receive rings."""
     resources, state = builder.topology.resources, builder.topology.flow_tables
     idle = builder.cores.make_template(
         softirq_until_ps=-tables.NEVER,

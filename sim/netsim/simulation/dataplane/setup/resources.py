@@ -12,7 +12,7 @@ from netsim.network.path.routes import build_link_specs_by_resource_name
 
 @dataclass(slots=True, eq=False)
 class SimulatedResource:
-    """A resource with a queue.
+    """Something that work queues for, such as a CPU core, a link or a task's worker pool.
 
     Attributes:
         name: Its unique name, such as `node-1/cpu0`.
@@ -48,7 +48,10 @@ class NodeCores(NamedTuple):
 
 
 class SwitchBufferSpec(NamedTuple):
-    """The size, dynamic threshold factor and ports of a switch's shared packet memory."""
+    """The packet memory that the switch ports in `links` share.
+
+    One port's queue may use at most `alpha_permille` / 1000 times the memory that is still free.
+    """
 
     size_bytes: int
     alpha_permille: int
@@ -56,7 +59,7 @@ class SwitchBufferSpec(NamedTuple):
 
 
 class ResourceInventory:
-    """All resources of a run.
+    """All CPU cores, NIC rings, links, worker pools and message queues of one run.
 
     Attributes:
         by_name: Every resource, in row order.
@@ -97,7 +100,10 @@ class ResourceInventory:
         }
 
     def add(self, name: str, kind: str, node: str, servers: int = 1) -> SimulatedResource:
-        """Create and register a resource."""
+        """Register something that work queues for, such as a core or a link, and return it.
+
+        `servers` is the number of jobs that it can serve at once.
+        """
         resource = self.by_name[name] = SimulatedResource(
             name, kind, node, servers, len(self.by_name)
         )

@@ -36,7 +36,10 @@ def compute_stage_cost_ps(stage: PacketStage, payload_bytes: int, packets: int) 
 
 
 class RouteHop:
-    """Consecutive stages of a path that run on the same resource. It becomes a `HopRow`."""
+    """One step of a packet's route: a link, a fixed delay, or softirq processing on one core.
+
+    Consecutive kernel stages that run on the same core, such as VXLAN and the bridge, form one hop.
+    """
 
     __slots__ = (
         "context",
@@ -167,14 +170,17 @@ class PacketRoute:
                 self.hops.append(RouteHop(stage, overhead, path.mss_bytes))
 
     def list_hops_and_sender(self) -> list[RouteHop]:
-        """Return the hops, followed by one that stands for the sending thread; see `RouteRow`."""
+        """Return the route's hops, followed by an extra hop with the sending thread's stages.
+
+        Packets never visit the extra hop. It only counts the traffic through the sender's devices.
+        """
         first, *others = self.send_stages or (NO_SENDER_STAGE,)
         sender = RouteHop(first, 0, self.mss_bytes)
         sender.stages += others
         return [*self.hops, sender]
 
     def count_packets(self, payload_bytes: int) -> int:
-        """Return the number of packets in an skb of this size."""
+        """Return the number of MSS-sized packets that this payload needs, which is at least 1."""
         return max(1, -(-payload_bytes // self.mss_bytes))
 
     def compute_send_costs(

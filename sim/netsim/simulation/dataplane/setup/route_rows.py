@@ -36,7 +36,7 @@ class RouteTables:
         self._stage_ids: dict[Any, int] = {}
 
     def add_route(self, route: PacketRoute) -> int:
-        """Add a route with its hops and stages, and return its ID."""
+        """Store a packet route as table rows for compiled code, and return the route's ID."""
         return self.add_route_row(
             tuple(self.add_hop_row(self.build_hop_fields(v)) for v in route.list_hops_and_sender()),
             self.build_route_fields(route),
@@ -57,10 +57,10 @@ class RouteTables:
         )
 
     def add_route_row(self, hops: tuple[int, ...], other_fields: tuple[int, ...]) -> int:
-        """Store a route and return its row ID. An identical existing route is reused.
+        """Store a packet route and return its row ID. An identical existing route is reused.
 
-        `hops` are the IDs of its hops and of the sender's hop. `other_fields` comes from
-        `build_route_fields`.
+        `hops` are the IDs of its steps, followed by one for the sending thread. `other_fields` are
+        the remaining values of its `RouteRow`, such as the MSS.
         """
         row = self._route_ids.get((hops, other_fields))
         if row is None:
@@ -73,9 +73,9 @@ class RouteTables:
         return row
 
     def add_hop_row(self, hop: tuple[int, ...]) -> int:
-        """Store a hop, given as the values from `build_hop_fields`, and return its row ID.
+        """Store one step of a packet route, such as a link, and return its row ID.
 
-        An identical existing hop is reused.
+        `hop` holds the field values of its `HopRow`. An identical existing row is reused.
         """
         row = self._hop_ids.get(hop)
         if row is None:
@@ -86,7 +86,7 @@ class RouteTables:
         return row
 
     def build_hop_fields(self, hop: RouteHop) -> tuple[int, ...]:
-        """Convert a hop to the integer values of its `HopRow`, without the cache fields."""
+        """Convert one step of a packet route to the integers that its table row starts with."""
         link_or_node_id = self.node_ids.get(hop.node, NULL_ROW_INDEX)
         if hop.context == StageExecutionContext.LINK:
             link_or_node_id = self.link_ids[

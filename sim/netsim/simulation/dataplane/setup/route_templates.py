@@ -1,4 +1,4 @@
-"""Builds route templates: templates that hold for all nodes with the same profile and NIC.
+"""Builds route templates: packet routes that hold for all nodes with the same profile and NIC.
 
 A swarm of hundreds of nodes has tens of thousands of combinations of source, entry and target.
 Their routes differ only in whose links and cores they use, so each kind is built once, with roles
@@ -68,7 +68,10 @@ class RouteTemplateBuilder:
         self._sandbox_kinds: dict[str, int] = {}
 
     def get_node_equivalence_class(self, name: str) -> int:
-        """Return a number that is equal for nodes whose packets take equivalent routes."""
+        """Return a group number that nodes share if they have the same hardware and settings.
+
+        Packet routes are built once for each group instead of once for each node.
+        """
         model, wan = self.builder.topology.model, self.builder.topology.model.fabric.wan
         node = model.nodes.get(name)
         class_key: object = name
@@ -80,7 +83,11 @@ class RouteTemplateBuilder:
         )
 
     def get_route_equivalence_class(self, source: str, reach: Reachability, *, udp: bool) -> int:
-        """Return a number that is equal for clients whose packets take equivalent routes."""
+        """Return a group number that callers share if their packets pass the same steps.
+
+        That requires similar `source` nodes, the same protocol and the same way of reaching the
+        target. Packet routes are built once for each group.
+        """
         return self._route_classes.setdefault(
             (
                 self.get_node_equivalence_class(source),
@@ -93,7 +100,10 @@ class RouteTemplateBuilder:
         )
 
     def build_node_row_routing_fields(self, node: SwarmNode) -> dict[str, int]:
-        """Return the `NodeRow` values that are needed to fill in route templates for a node."""
+        """Return the `NodeRow` values that say where a node is: its rack, hypervisor and links.
+
+        Compiled code uses them to adapt generic packet routes to this node.
+        """
         model, links = self.builder.topology.model, self.builder.link_ids
         place = f"{rack_of(model, node)} {site_of(model, node)}"
         machine = node.machine if node.hypervisor_nic else ""
@@ -216,7 +226,11 @@ class RouteTemplateBuilder:
     def _encode_snat_port_pool(
         self, conntrack_path: ConntrackPath, reach: Reachability, nodes: SourceIngressTargetNodes
     ) -> int:
-        """Return the code for which pool of ports source NAT allocates from on this route."""
+        """Return an integer code for the pool of ports that source NAT uses for a connection.
+
+        There is no pool without source NAT. A load-balanced connection uses the pool of its
+        destination, and any other that of the translating node, whose placeholder is in the code.
+        """
         if reach.balancer is not None:
             return (
                 SNAT_PORT_POOL_PER_DESTINATION
@@ -233,7 +247,11 @@ class RouteTemplateBuilder:
     def _map_names_to_hop_locations(
         self, nodes: SourceIngressTargetNodes
     ) -> dict[str, tuple[int, int]]:
-        """Map the names of the route's nodes and links to the placeholders that templates use."""
+        """Return a placeholder for the name of each node and link that a connection may pass.
+
+        Placeholders let other nodes reuse the routes. Each is a pair: the kind of device, and
+        whether it belongs to the source, ingress or target node (or its ID, for a fixed device).
+        """
         model = self.builder.topology.model
         locations = {
             name: (route_cache.HOP_LOCATION_FIXED, self.builder.link_ids.get(name, NULL_ROW_INDEX))
@@ -255,7 +273,11 @@ class RouteTemplateBuilder:
         return locations
 
     def _encode_hop(self, hop: RouteHop, locations: dict[str, tuple[int, int]]) -> int:
-        """Pack a hop and its node placeholder into the integer that `resolve_hop` decodes."""
+        """Store one step of a generic packet route, and return an integer that refers to it.
+
+        The integer packs the step's row ID with the placeholder, from `locations`, of the node or
+        link on which it runs. `route_cache.instantiate_template_hop` decodes it.
+        """
         routes = self.builder.route_tables
         if self._get_hop_link_or_node_name(hop) not in locations:
             return (

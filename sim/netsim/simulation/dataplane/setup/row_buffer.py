@@ -26,9 +26,10 @@ def encode_none_as_unset(limit: int | None) -> int:
 
 
 class RowBuffer:
-    """A growing list of table rows of one `Row` class, whose fields are set by name.
+    """A Python list of integer table rows, built by field name, for compiled code to use later.
 
-    A value given for a linked-queue field sets the head of that queue.
+    `row_class` defines the fields. A value given for a linked-queue field sets the head of that
+    queue.
     """
 
     def __init__(self, row_class: type[Row]) -> None:
@@ -62,7 +63,7 @@ class RowBuffer:
         self.rows.extend(block)
 
     def make_template(self, /, **values: int) -> RowCells:
-        """Return a row for use as a template, without appending it."""
+        """Return a row with these field values, to copy other rows from. It is not appended."""
         self.add(**values)
         return self.rows.pop()
 
@@ -73,7 +74,7 @@ class RowBuffer:
             row[offsets[name]] = value
 
     def get(self, row_id: int, name: str) -> int:
-        """Return one field of a row."""
+        """Return the value of the field `name` in the row with this ID."""
         return self.rows[row_id][self.row_class.PLACES[name]]
 
 
@@ -104,6 +105,8 @@ class IntLists:
         """Replace the items from `start` on in the list for a key, and return the list's offset.
 
         A list that outgrows its space moves to one that is twice as large.
+
+        The offset is the index in `cells` at which the list starts.
         """
         (offset, _, capacity), length = self._blocks.get(key, (0, 0, 0)), start + len(values)
         if length > capacity:

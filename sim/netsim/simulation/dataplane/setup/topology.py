@@ -31,7 +31,7 @@ UNBOUNDED_QUEUE_SIZE = 10**9
 
 
 class Topology:
-    """The resources, servers, clients and flow tables of one run.
+    """The hardware, tasks, callers and conntrack and IPVS tables that one run simulates.
 
     Args:
         scenario: The validated scenario.
@@ -90,7 +90,9 @@ class Topology:
             self._add_queue_delivery_clients(server)
 
     def add_task(self, new: TaskAddedDuringRun) -> tuple[SimulatedServer, list[BackendSet]]:
-        """Add a task with its clients, and return its server and the backend sets that have grown.
+        """Add a task that Swarm has created during the run, including its outgoing calls.
+
+        Returns the task as a server, and the lists of backends that it has joined.
 
         Raises:
             ValueError: A task of that name exists already.
@@ -110,7 +112,10 @@ class Topology:
         return server, grown_sets
 
     def make_stream_key(self, name: str, purpose: str) -> int:
-        """Return the key of a random stream in this run, as a signed 64-bit integer."""
+        """Return the seed of the random numbers that the object `name` draws for `purpose`.
+
+        The result is a signed 64-bit integer, and differs from run to run.
+        """
         key = make_random_stream_key(self.seed, self.replication, name, purpose)
         return key - (1 << 64) if key >= 1 << 63 else key
 
@@ -133,9 +138,9 @@ class Topology:
                     self._add_backend_client(client, task)
 
     def _add_backend_client(self, client: SimulatedClient, task: str) -> None:
-        """Create a client with its own connection pool that sends requests directly to one task.
+        """Give a caller a separate connection pool that sends requests directly to one task.
 
-        A caller that discovers its backends through the Swarm API has one such client per backend.
+        A caller that discovers its backends through the Swarm API has one such pool per backend.
         """
         server, reach = self.servers[client.source], client.get_reachability(client.networks[0])
         if not self.flow_tables.can_be_listed(task, reach):
@@ -180,10 +185,10 @@ class Topology:
         )
 
     def _add_queue_delivery_clients(self, server: SimulatedServer) -> None:
-        """Create the clients that deliver queue messages from broker tasks to consumer tasks.
+        """Create the connection pools over which message brokers deliver to their consumers.
 
-        If `server` is a broker, it gets a client for each consumer. If it is a consumer, each
-        broker of its queue gets a client for it.
+        If `server` is a broker, it gets a pool to each consumer. If it is a consumer, each broker
+        of its queue gets a pool to it.
         """
         for name, queue in self.scenario.queues.items():
             if server.task.endpoint == queue.at:
@@ -205,7 +210,7 @@ class Topology:
     def _add_queue_delivery_client(
         self, queue: str, broker: SimulatedServer, consumer: SimulatedServer
     ) -> None:
-        """Create the client that delivers a queue's messages to one consumer, without DNS."""
+        """Create the connection pool over which a broker delivers messages to one consumer."""
         calls = [
             call for service in self.scenario.services.values() for _, call in iter_calls(service)
         ]

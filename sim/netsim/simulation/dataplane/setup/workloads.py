@@ -19,7 +19,7 @@ if TYPE_CHECKING:
 
 
 class WorkloadSources:
-    """The clients that send each workload's requests.
+    """Tracks which tasks, nodes or external hosts currently send each workload's requests.
 
     Attributes:
         clients: By workload, the clients that currently share its requests.
@@ -84,7 +84,7 @@ class WorkloadSources:
             floats += [load.rate.cv, *profile.to_floats()]
 
     def _create_initial_clients(self, workload: str) -> None:
-        """Create a client for each task or host that sends a workload's requests."""
+        """Create a connection pool for each task or host that sends a workload's requests."""
         load = self.topology.scenario.load[workload]
         tasks = self.topology.model.services.get(load.from_)
         names = [load.from_] if tasks is None else [task.name for task in tasks]
@@ -92,7 +92,10 @@ class WorkloadSources:
         self.clients[workload] = [self._create_client(workload, name) for name in names]
 
     def create_task_clients(self, task: Task) -> None:
-        """Create a new task's clients, which stay inactive until `activate_task_clients`."""
+        """Create a new task's connection pools for the workloads that its service sends.
+
+        They stay unused until the task has started and `activate_task_clients` is called.
+        """
         self._future_clients[task.name] = [
             (workload, self._create_client(workload, task.name))
             for workload in self.names
@@ -100,7 +103,7 @@ class WorkloadSources:
         ]
 
     def _create_client(self, workload: str, source: str) -> SimulatedClient:
-        """Create and register the client that sends a workload's requests from one task or host."""
+        """Create the connection pool with which one task or host sends a workload's requests."""
         load = self.topology.scenario.load[workload]
         settings = RequestSettings(
             load.to,
@@ -158,7 +161,7 @@ class WorkloadSources:
         )
 
     def activate_task_clients(self, task: str) -> None:
-        """Activate the clients of a task that has just started."""
+        """Let a task that has just started send its share of its service's workloads."""
         for workload, client in self._future_clients.pop(task, []):
             self._replace_replica_client(workload, client)
 

@@ -4,9 +4,9 @@
 reach other rows by ID, as in `run.attempts[attempt_id].deadline_ps`. This package also exports the
 row classes of `hosts`, `routes`, `applications` and `in_flight`.
 
-All fields are integers. A field named `*_id` holds the ID of a row, or `NO_ROW`. A field named
-`is_*`, `has_*` or `uses_*` is 0 or 1. Times are on the simulation clock, where the measured period
-starts at 0. An `entity_key` identifies its row for random draws and tie-breaking; see
+All fields are integers. A field named `*_id` holds the ID of a row, or `NULL_ROW_INDEX`. A field
+named `is_*`, `has_*` or `uses_*` is 0 or 1. Times are on the simulation clock, where the measured
+period starts at 0. An `entity_key` identifies its row for random draws and tie-breaking; see
 `dataplane.keys`.
 """
 
@@ -133,9 +133,10 @@ class QueueEntry(Row, line=False):
 
 
 class PendingOperation(Row, line=False):
-    """A simulation step that is waiting to run: an opcode, the row it acts on and two operands.
+    """A handler call that is waiting to run, stored as four integers.
 
-    `handlers.opcodes.Op` documents what the operands mean for each opcode.
+    `opcode` selects the handler, and `operated_on_row_id` is the object that it acts on, such as a
+    packet or a request. `handlers.opcodes.Opcode` documents the two operands.
     """
 
     opcode: int
@@ -145,10 +146,10 @@ class PendingOperation(Row, line=False):
 
 
 class QueuedEvent(PendingOperation):
-    """An operation that is scheduled for a simulation time."""
+    """An entry of the event queue: a handler call and the simulation time at which it is due."""
 
     time_ps: int
-    tiebreak_order: int  # Orders simultaneous events; see `events.queue.make_sort_order`.
+    tiebreak_order: int  # Orders simultaneous events; see `events.queue.make_event_tiebreak_order`.
     next_id: int  # The next event in the same wheel bucket, or in the free list.
     location: int  # The structure that holds the event, such as `EVENT_IN_WHEEL`.
 
@@ -165,7 +166,10 @@ class PendingRowPrefetch(Row, line=False):
 
 
 class RunState(Row):
-    """The root of the data plane's memory: the clock, settings, counters and all table headers."""
+    """All state of one simulation run: its clock, settings, counters and tables of objects.
+
+    Every event handler receives it as `run`, and finds objects by ID, as in `run.nodes[node_id]`.
+    """
 
     now_ps: int
     heap_size: int
@@ -200,8 +204,8 @@ class RunState(Row):
     floating_vip_node_id: int  # The node that has its floating (VRRP) address.
     nodes_out_of_lb_rotation_count: int
 
-    # The probabilities, in units of 1 / `PROBABILITY_SCALE`, for each packet from an external
-    # client.
+    # The probabilities for each packet from an external client, in units of
+    # 1 / `PROBABILITY_FIXED_POINT_SCALE`.
     external_loss_probability: int
     external_reorder_probability: int
 

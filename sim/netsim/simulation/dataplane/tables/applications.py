@@ -32,10 +32,11 @@ def has_exited(process_epoch: int) -> bool:
 
 
 class ClientRow(Row):
-    """The state of a client, which sends requests to one target through a connection pool.
+    """One caller's connection pool to one target, with its timeout, retry and DNS settings.
 
-    A client that can use several networks has an extra row for each network after the first. An
-    extra row says only how the target is reached on that network, and whether it is disconnected.
+    The caller is a task, a node or an external host. If it can use several Docker networks, it has
+    an extra row for each network after the first, which says only how the target is reached on that
+    network and whether it is disconnected.
     """
 
     node_id: int
@@ -92,8 +93,8 @@ class ClientRow(Row):
     destination_key_list_offset: int  # For each ingress node, the key of its virtual service.
     disconnect_flags: int  # See `opcodes.DisconnectFlag`.
     congestion_algorithm: int
-    app_route_share_list_offset: int  # Cumulative, in units of 1 / `PROBABILITY_SCALE`.
-    call_probability: int  # In units of 1 / `PROBABILITY_SCALE`.
+    app_route_share_list_offset: int  # Cumulative, in units of 1 / `PROBABILITY_FIXED_POINT_SCALE`.
+    call_probability: int  # In units of 1 / `PROBABILITY_FIXED_POINT_SCALE`.
     call_condition_list_offset: int  # For each `CallCondition`, its draw index and probability.
     call_condition_count: int
     is_optional_call: int
@@ -104,7 +105,8 @@ class ClientRow(Row):
     message_queue_id: int  # The queue whose messages this client delivers.
     consumer_server_id: int
     free_consumer_workers: int  # As the broker counts them.
-    dns_address_list_id: int  # The DNS records or host ports to choose from. Static: `NO_ROW`.
+    # The DNS records or host ports to choose from. Static: `NULL_ROW_INDEX`.
+    dns_address_list_id: int
     connects_to_node_address: int  # If so, the node refuses SYNs when the task is gone.
     connect_timeout_ps: int  # Or `UNSET`, to wait for all SYN retries.
     slot_busy_ps: int  # How long a task's pooled connections were in use in the measured period.
@@ -115,7 +117,7 @@ class ClientRow(Row):
 
 
 class BackendPolicy(Row, line=False):
-    """A client's rules for choosing and retrying backends.
+    """A caller's rules for choosing a backend and for retrying failed requests.
 
     The row also counts a backend's recent failures, for passive health checks.
     """
@@ -161,10 +163,7 @@ class DnsCostRow(Row, line=False):
 
 
 class ServerRow(Row):
-    """The state of a task that serves requests, including its accept queue and worker pool.
-
-    The rows of its workers are created when they are first needed.
-    """
+    """The state of a task that serves requests, including its accept queue and worker pool."""
 
     entity_key: int
     node_id: int
@@ -259,7 +258,10 @@ class UrlRouteHandlerWork(Row, line=False):
 
 
 class MessageQueue(Row):
-    """A message queue at a broker task. The totals cover the measured period."""
+    """A message queue at a broker task: its waiting messages, its consumers and its counters.
+
+    The counters leave out the warm-up.
+    """
 
     entity_key: int
     server_id: int
@@ -284,7 +286,7 @@ class MessageQueue(Row):
 
 
 class ServerWorker(Row, line=False):
-    """One of a server's workers, which handles one request at a time."""
+    """A worker thread of a task, which handles one request at a time."""
 
     next_free_id: int
     busy_since_ps: int  # `NEVER` while it is idle.
@@ -293,7 +295,10 @@ class ServerWorker(Row, line=False):
 
 
 class WorkloadRow(Row):
-    """A workload's arrival process and its totals in the measured period."""
+    """The state of one load generator: when it sends requests, and how many have completed.
+
+    The totals leave out the warm-up.
+    """
 
     client_list_offset: int
     client_count: int
@@ -315,7 +320,7 @@ class WorkloadRow(Row):
     goodput_bytes: int
     bulk_bytes: int  # The total of all flows.
     flow_count: int
-    socket_list_offset: int  # `NO_ROW` unless it sends datagrams.
+    socket_list_offset: int  # `NULL_ROW_INDEX` unless it sends datagrams.
     jitter_sum_ps: int  # Latency differences between consecutive datagrams.
     jitter_sample_count: int
     write_bytes: int  # The size of each write call of a bulk flow.
@@ -336,7 +341,7 @@ class PacketStreamRow(Row):
 
 
 class UdpSocket(Row):
-    """A sending UDP socket."""
+    """The UDP socket of one flow of a workload, with the datagrams that wait to be sent."""
 
     client_id: int
     slot_id: int

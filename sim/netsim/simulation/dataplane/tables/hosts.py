@@ -13,7 +13,7 @@ HAS_FAIR_QUEUEING = 16
 
 
 class ResourceCounters(Row):
-    """The statistics of one resource: a core, a transmitter, a ring, a worker pool or a queue."""
+    """The busy time, waits and drops of one CPU core, link, NIC ring, worker pool or queue."""
 
     busy_ps: int  # This field and the next two cover the measured period.
     wait_sum_ps: int
@@ -54,7 +54,7 @@ class Transmitter(Row):
     node_id: int
     is_switch_port: int
     is_down: int
-    loss_probability: int  # In units of 1 / `PROBABILITY_SCALE`.
+    loss_probability: int  # In units of 1 / `PROBABILITY_FIXED_POINT_SCALE`.
     drops_across_partition: int  # Whether packets from another side of a partition are dropped.
     min_packet_interval_ps: int
     baseline_bytes_per_s: int  # The rate without burst credit.
@@ -78,13 +78,13 @@ class SwitchBufferRow(Row, line=False):
 
     size_bytes: int
     alpha_permille: int  # The factor of the dynamic threshold.
-    used_bytes: int  # Includes departed skbs until their port calls `dequeue_departed`.
+    used_bytes: int  # Includes departed skbs until their port calls `dequeue_transmitted_skbs`.
     link_list_offset: int
     link_count: int
 
 
 class CpuCore(Row):
-    """A CPU core with its run queue, which is sorted by virtual deadline."""
+    """The scheduler state of one CPU core: its running thread, run queue and softirq work."""
 
     entity_key: int
     counters_id: int
@@ -134,7 +134,7 @@ class NodeRow(Row):
     node_equivalence_class: int  # Nodes of one class differ only in name, location and hypervisor.
     rack_and_site_index: int  # Identifies the rack and site.
     hypervisor_index: int
-    # The links, in the order of `setup.route_templates.LINK_FIELDS`.
+    # The links, in the order of `setup.route_templates.NODE_ROW_LINK_FIELD_NAMES`.
     nic_link_id: int
     switch_port_link_id: int
     rack_uplink_id: int
@@ -148,7 +148,10 @@ class NodeRow(Row):
 
 
 class ReceiveRing(Row):
-    """A NIC receive ring, or the RPS backlog of a core."""
+    """A queue of received packets that wait for softirq processing on one core.
+
+    It is either a NIC receive ring or the per-core backlog of Receive Packet Steering (RPS).
+    """
 
     counters_id: int
     size_packets: int
@@ -176,11 +179,11 @@ class CpuQuota(Row, line=False):
 
 
 class CpuThread(Row):
-    """A schedulable thread, its current work, and the operation to run when that is done."""
+    """A simulated thread: its remaining CPU work, and the handler to call when that is done."""
 
     entity_key: int
     quota_id: int
-    core_index: int  # The core that it last ran on, or `NO_ROW`.
+    core_index: int  # The core that it last ran on, or `NULL_ROW_INDEX`.
     remaining_ps: int
     work_ps: int
     work_started_ps: int
@@ -189,7 +192,7 @@ class CpuThread(Row):
     completion_operand: int
     next_waiting_thread_id: int
     node_id: int
-    server_id: int  # `NO_ROW` for a thread outside any container.
+    server_id: int  # `NULL_ROW_INDEX` for a thread outside any container.
     vruntime_ps: int
     deadline_ps: int
     lag_ps: int  # The CPU time that it was owed when it went to sleep.

@@ -15,7 +15,7 @@ UNREAD_SKB_SIZE_BIT_WIDTH = 32
 
 
 class AttemptKind:
-    """The kinds of traffic that a `RequestAttempt` row can stand for."""
+    """Whether a `RequestAttempt` is a normal request, a UDP datagram or a bulk TCP transfer."""
 
     REQUEST, DATAGRAM, BULK = range(3)
 
@@ -121,7 +121,7 @@ class RequestRow(Row):
 
 
 class ConnectionRow(Row):
-    """A TCP connection, or the flow of a UDP socket."""
+    """The state of one TCP connection at both ends, or of the flow of one UDP socket."""
 
     route_set_id: int
     flow_hash: int
@@ -138,8 +138,8 @@ class ConnectionRow(Row):
     reference_count: int
     entity_key: int
     attempt_id: int  # The attempt that is using it.
-    server_socket_state: int  # A `PeerState`.
-    server_request_phase: int  # A `ServerPhase`.
+    server_socket_state: int  # A `ServerSocketState`.
+    server_request_phase: int  # A `ServerRequestPhase`.
     last_conntrack_verdict: int  # The verdict of conntrack and IPVS on its last SYN or datagram.
     worker_blocking_transfer_id: int  # A large response that occupies a worker.
     exceeded_mtu: int
@@ -164,7 +164,7 @@ class TcpTransfer(Row):
     arrived_bytes: int
     skb_count: int
     reference_count: int
-    writer_thread_id: int  # `NO_ROW` if the kernel already has the whole message.
+    writer_thread_id: int  # `NULL_ROW_INDEX` if the kernel already has the whole message.
     is_writing: int  # Whether the writer thread is preparing an skb.
     writing_skb_number: int
     blocks_server_worker: int

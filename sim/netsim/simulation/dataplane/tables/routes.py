@@ -10,10 +10,10 @@ NO_SNAT_PORT_POOL, SNAT_PORT_POOL_PER_DESTINATION, SNAT_PORT_POOL_PER_NODE_BASE_
 
 
 class RouteRow(Row):
-    """The one-way route that packets take from a sender to a receiver.
+    """The one-way sequence of links and processing steps that packets pass between two hosts.
 
-    The IDs of the route's hops are stored directly after this row. One more ID follows them: a hop
-    that stands for the sending thread, and only counts the traffic through its devices.
+    The IDs of the route's hops are stored directly after this row. One more ID follows them, which
+    only serves to count the traffic through the sender's own network devices.
     """
 
     hop_count: int
@@ -27,9 +27,9 @@ class RouteRow(Row):
 
 
 class HopRow(Row):
-    """Consecutive stages of a route that run on the same resource."""
+    """One step of a packet's route: a link, a fixed delay, or softirq processing on one core."""
 
-    context: int  # A `StageContext`: a link, softirq or a pure delay.
+    context: int  # A `StageExecutionContext`: a link, softirq or a pure delay.
     link_or_node_id: int  # A link or a node, depending on `context`.
     parallel_link_count: int  # Parallel links, as in a bond.
     overhead_bytes: int  # Headers and framing of each packet.
@@ -42,7 +42,7 @@ class HopRow(Row):
     fragment_count: int
     rps_mode: int  # 0 without RPS; 1 to queue whole skbs, 2 to queue single packets.
     cost_per_extra_skb_ps: int  # The cost of each further skb if GRO cannot merge all packets.
-    cached_payload_bytes: int  # The last arguments and result of `compute_hop_ps`.
+    cached_payload_bytes: int  # The last arguments and result of `compute_hop_processing_time_ps`.
     cached_packet_count: int
     cached_cost_ps: int
     # The traffic through a hop on a node's CPUs in the measured period, for `device_counters`.
@@ -65,7 +65,7 @@ class StageRow(Row):
 
 
 class RouteIdsByPacketKind(Row, line=False):
-    """The route of each kind of packet on a connection."""
+    """The IDs of the network paths that a connection's SYN, SYN-ACK, data and ACKs each take."""
 
     syn_route_id: int
     syn_ack_route_id: int
@@ -96,7 +96,10 @@ class RouteTemplate(RouteIdsByPacketKind, behind=7):
 
 
 class RouteCacheEntry(Row, line=False):
-    """An entry of the open-addressing hash table that caches routes. Its key has two words."""
+    """A key and value in the hash table that stores the packet routes built so far.
+
+    The key is too long for one integer, so it is split into `key_high` and `key_low`.
+    """
 
     key_high: int  # 0 if the entry is empty.
     key_low: int
