@@ -53,7 +53,7 @@ class PacketHarness:
         self.memory = DataPlaneMemory(topology, streams)
         # Tests enqueue thousands of packets at once.
         self.memory.pool_capacities |= dict.fromkeys(("skbs", "events", "queued"), 8192)
-        self.memory.sync_from_builder()
+        self.memory.copy_builder_changes_to_tables()
         self.sent = 0
 
     def send(self, at_ps: int, size_bytes: int, flow_hash: int = 0, path_index: int = 0) -> None:

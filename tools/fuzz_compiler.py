@@ -21,7 +21,7 @@ import numpy as np
 import typer
 
 from netsim.core.jit import compiled
-from netsim.core.jit.checked.build import CheckedBuild, CheckError, WatchedMemory
+from netsim.core.jit.checked.build import BoundsCheckedMemory, BoundsCheckingRunner, CheckError
 
 INPUTS_PER_PROGRAM = 30
 PROGRAMS_PER_MODULE = 25  # Compiling programs together saves the fixed cost of each compilation.
@@ -148,7 +148,7 @@ def _load_programs(seed: int, numbers: range, file: Path) -> Any:
 
 def _compare_builds(plain: Any, fast: Any, number: int, random: Random) -> str:
     """Run a program on random inputs, and return `agree`, `stopped` or `differ`."""
-    outcome, checked = "agree", partial(CheckedBuild().call, WatchedMemory({}), plain)
+    outcome, checked = "agree", partial(BoundsCheckingRunner().call, BoundsCheckedMemory({}), plain)
     for _ in range(INPUTS_PER_PROGRAM):
         cells = [random.randint(-50, 50) for _ in range(4)]
         args = [random.randint(-20, 20) for _ in VARIABLES]

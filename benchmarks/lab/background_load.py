@@ -23,7 +23,7 @@ from benchmarks.lab.compare_predictions import import_recording_yaml
 from netsim.analysis.loading import loads
 from netsim.analysis.verify import get_client_network_time_s
 from netsim.importers.live.recording import read_recording
-from netsim.scenario.load_factor import scale_scenario_load_and_duration
+from netsim.scenario.load_factor import scale_scenario_load
 from netsim.scenario.overrides import Overrides
 from netsim.scenario.schema.root import Scenario
 
@@ -104,7 +104,7 @@ def print_application(application: str) -> None:
     for factor, observer, measured_s in rows:
         scenario = scenarios[job_ms, utilization]
         if factor > 1:
-            scenario = scale_scenario_load_and_duration(scenario, factor, ["users"])
+            scenario = scale_scenario_load(scenario, factor, ["users"])
         values = zip(
             PERCENTILES, simulate_percentiles_s(scenario, "users"), measured_s, strict=True
         )

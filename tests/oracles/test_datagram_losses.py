@@ -12,7 +12,7 @@ from statistics import fmean, stdev
 import numpy as np
 import pytest
 
-from netsim.network.linux.udp import compute_truesize_bytes, count_buffer_capacity
+from netsim.network.linux.udp import compute_truesize_bytes, count_datagrams_fitting_in_buffer
 from netsim.results.records.run_record import REQUEST_OUTCOMES, RunRecord
 from tests.helpers import load_scenario_text, simulate_with_log
 
@@ -72,7 +72,9 @@ def test_receive_buffer_loss_matches_finite_queue(
     work: str, theory: object, load: float, tmp_path: Path
 ) -> None:
     buffer = 4000
-    waiting = count_buffer_capacity(buffer, compute_truesize_bytes(100, via_nic=False), 0)
+    waiting = count_datagrams_fitting_in_buffer(
+        buffer, compute_truesize_bytes(100, via_nic=False), 0
+    )
     text = SINGLE_QUEUE_TEMPLATE.format(
         work=work, workers=1, buffer=buffer, rate=round(load / MEAN_SERVICE_S)
     )

@@ -6,7 +6,7 @@ import pytest
 
 from netsim.analysis.loading import loads
 from netsim.scenario import Scenario, ScenarioError
-from netsim.scenario.load_factor import scale_scenario_load_and_duration
+from netsim.scenario.load_factor import scale_scenario_load
 
 TEXT = """
 netsim: 1
@@ -29,7 +29,7 @@ def scenario() -> Scenario:
 
 
 def test_factor_scales_rates_users_and_transfers(scenario: Scenario) -> None:
-    more = scale_scenario_load_and_duration(scenario, 2.5).load
+    more = scale_scenario_load(scenario, 2.5).load
     assert more["steady"].rate is not None
     assert more["steady"].rate.points == ((0, 250.0),)
     ramp, before = more["ramp"].rate, scenario.load["ramp"].rate
@@ -42,21 +42,21 @@ def test_factor_scales_rates_users_and_transfers(scenario: Scenario) -> None:
 
 
 def test_small_factor_leaves_one_user_and_one_flow(scenario: Scenario) -> None:
-    less = scale_scenario_load_and_duration(scenario, 0.01).load
+    less = scale_scenario_load(scenario, 0.01).load
     assert (less["people"].users, less["backup"].flows, less["backup"].bulk) == (1, 1, 100_000)
 
 
 def test_factor_changes_nothing_but_workload_volume(scenario: Scenario) -> None:
-    more = scale_scenario_load_and_duration(scenario, 3)
+    more = scale_scenario_load(scenario, 3)
     assert {**dict(more), "load": None} == {**dict(scenario), "load": None}
     assert more.load["people"].connection == scenario.load["people"].connection
     assert more.get_position(("load", "ramp")) == scenario.get_position(("load", "ramp")) != (0, 0)
     scenario.ignore_limits()
-    assert scale_scenario_load_and_duration(scenario, 3).ignores_limits
+    assert scale_scenario_load(scenario, 3).ignores_limits
 
 
 def test_only_named_workloads_are_scaled(scenario: Scenario) -> None:
-    more = scale_scenario_load_and_duration(scenario, 3, {"people"}).load
+    more = scale_scenario_load(scenario, 3, {"people"}).load
     assert more["people"].users == 15
     assert {n: x for n, x in more.items() if n != "people"} == {
         n: x for n, x in scenario.load.items() if n != "people"
@@ -65,7 +65,7 @@ def test_only_named_workloads_are_scaled(scenario: Scenario) -> None:
 
 def test_scaled_value_above_maximum_is_reported_at_its_line(scenario: Scenario) -> None:
     with pytest.raises(ScenarioError) as error:
-        scale_scenario_load_and_duration(scenario, 1e6)
+        scale_scenario_load(scenario, 1e6)
     assert [(p.path, p.line) for p in error.value.problems] == [
         ("load.people.users", 11),
         ("load.backup.flows", 12),
@@ -75,4 +75,4 @@ def test_scaled_value_above_maximum_is_reported_at_its_line(scenario: Scenario) 
 @pytest.mark.parametrize("factor", [0, -1, float("nan"), float("inf")])
 def test_factor_must_be_positive_and_finite(scenario: Scenario, factor: float) -> None:
     with pytest.raises(ValueError, match="positive"):
-        scale_scenario_load_and_duration(scenario, factor)
+        scale_scenario_load(scenario, factor)

@@ -25,7 +25,7 @@ from netsim.importers.live.usage import measure_container_usage, measure_service
 from netsim.importers.stack.assumption_comments import replace_assumed_values
 from netsim.results.result import ResultData
 from netsim.scenario.call_graph import count_requests_by_endpoint
-from netsim.scenario.load_factor import scale_scenario_load_and_duration
+from netsim.scenario.load_factor import scale_scenario_load
 from netsim.scenario.problems import ScenarioError, format_key_path
 from netsim.scenario.schema.root import Scenario
 
@@ -136,7 +136,7 @@ def verify(
     )
     load_factor = recorded_rps / scenario_rps if recorded_rps and scenario_rps else None
     if load_factor is not None:
-        scenario = scale_scenario_load_and_duration(scenario, load_factor)
+        scenario = scale_scenario_load(scenario, load_factor)
     result = simulate(scenario)
     rows = _compare_metrics(scenario, result, recording)
     if not rows:

@@ -13,7 +13,7 @@ from netsim.scenario.programs import (
     OPTION_UNKNOWN,
     Program,
     identify_program,
-    list_lineage,
+    list_program_and_ancestors,
     load_program_files,
 )
 
@@ -72,7 +72,7 @@ class CommandLine:
         if not name and default.role == "app" and not default.facts["options"]:
             is_set = self.environment.get
             name = next((n for n, file in files if any(map(is_set, file.get("variables", ())))), "")
-        return name if name and name not in list_lineage(default.name) else None
+        return name if name and name not in list_program_and_ancestors(default.name) else None
 
     def read_options(self, program: Program, config_texts: Sequence[str] = ()) -> ProgramOptions:
         """Read a program's options. Flags override configuration files, which override variables.

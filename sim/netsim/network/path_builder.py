@@ -6,7 +6,7 @@ from collections.abc import Callable
 from dataclasses import replace
 from typing import Any
 
-from netsim.network.linux.host_profile import FOLLOW_UP_STAGE_RULES, StageCost
+from netsim.network.linux.host_profile import INSERTED_STAGE_RULES, StageCost
 from netsim.network.node import SwarmNode
 from netsim.network.stage import PacketPath, PacketStage, StageExecutionContext
 
@@ -15,7 +15,7 @@ TCP_IP_HEADER_BYTES = 52
 #: IPv4 header 20, UDP header 8.
 UDP_IP_HEADER_BYTES = 28
 CPU_WAKEUP_STAGE = "core.wake"  # A pure delay that uses no CPU time.
-STAGES_WITH_FOLLOW_UPS = {name for after, _ in FOLLOW_UP_STAGE_RULES.values() for name in after}
+STAGES_WITH_FOLLOW_UPS = {name for after, _ in INSERTED_STAGE_RULES.values() for name in after}
 
 
 class PathBuilder:
@@ -29,7 +29,7 @@ class PathBuilder:
             drops TCP packets, or None if it drops none.
 
     Attributes:
-        node: The node that is processing the packet; see `run_on`.
+        node: The node that is processing the packet; see `set_cpu_context`.
         header_bytes: The headers that currently count against the MTU.
         is_encapsulated: Whether a tunnel on the current node has wrapped the packet.
         is_segmented: Whether each wire packet is currently a separate skb.
@@ -71,7 +71,7 @@ class PathBuilder:
             tuple(self.stages), self.mss_bytes, self.packets_per_rx_batch, self.tsq_limit_bytes
         )
 
-    def run_on(
+    def set_cpu_context(
         self, node: SwarmNode, context: StageExecutionContext, *, is_destination: bool = False
     ) -> None:
         """Set the node and execution context for the CPU processing steps that are added next.
@@ -94,9 +94,11 @@ class PathBuilder:
         The cost is higher once a large buffer has been split into individual packets.
         """
         cost = self.node.profile.cost(name)
-        return self.add_cross_core_cost(charge_per_packet(cost) if self.is_segmented else cost)
+        return self.with_cross_core_penalty(
+            convert_to_per_packet_cost(cost) if self.is_segmented else cost
+        )
 
-    def add_cross_core_cost(self, cost: StageCost) -> StageCost:
+    def with_cross_core_penalty(self, cost: StageCost) -> StageCost:
         """Return `cost` plus the penalty for handing received data from one CPU core to another.
 
         The penalty applies only on a destination node with several cores and without RFS.
@@ -164,7 +166,7 @@ class PathBuilder:
         node = self.node
         return [
             stage
-            for stage, (after, guests) in FOLLOW_UP_STAGE_RULES.items()
+            for stage, (after, guests) in INSERTED_STAGE_RULES.items()
             if name in after
             and (node.hypervisor_nic is not None if guests else node.profile.cost(stage).has_cost)
         ]
@@ -201,6 +203,6 @@ class PathBuilder:
         self._first_stage_on_node, self.is_encapsulated = len(self.stages), False
 
 
-def charge_per_packet(cost: StageCost) -> StageCost:
+def convert_to_per_packet_cost(cost: StageCost) -> StageCost:
     """Convert a cost per packet buffer (skb) to a cost per packet, for already segmented data."""
     return replace(cost, fixed_ps=0, per_packet_ps=cost.per_packet_ps + cost.fixed_ps)

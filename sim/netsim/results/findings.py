@@ -27,14 +27,14 @@ def collect_findings(model: Model, warnings: Iterable[Message] = ()) -> list[Fin
     scenario = model.scenario
     findings = [*scenario.findings]
     for limit in check_limits(model):
-        if limit.status != "ok" and not _is_redundant(limit, scenario):
+        if limit.status != "ok" and not _is_limit_finding_redundant(limit, scenario):
             rules = () if limit.blocks_simulation else scenario.ignore_rules
             findings += drop_ignored_findings([convert_limit_to_finding(limit, scenario)], rules)
     findings += drop_ignored_findings(convert_warnings(warnings, scenario), scenario.ignore_rules)
     return sorted(findings, key=lambda finding: finding.rank)
 
 
-def _is_redundant(limit: Limit, scenario: Scenario) -> bool:
+def _is_limit_finding_redundant(limit: Limit, scenario: Scenario) -> bool:
     """Return whether a limit check need not be reported to the user.
 
     That is so if a stack file warning already covers it, or if it is about the single switch of

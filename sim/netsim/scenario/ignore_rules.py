@@ -10,7 +10,7 @@ from netsim.scenario.findings import Finding, load_finding_kinds, make_finding
 from netsim.scenario.problems import find_closest_name
 from netsim.scenario.yaml_tree import YamlNode
 
-EXTENSION_KEY = "x-netsim"
+NETSIM_EXTENSION_KEY = "x-netsim"
 #: The keys with which a stack file names a program that its command does not show.
 _SOFTWARE_KEYS = ("software", "software_options")
 
@@ -34,7 +34,7 @@ def read_ignore_rules(tree: YamlNode) -> tuple[list[IgnoreRule], list[Finding]]:
     rules, findings = [], []
     owners = [((), tree), *tree.find_all("services", "*"), *tree.find_all("containers", "*")]
     for path, owner in owners:
-        if (settings := owner.get_child(EXTENSION_KEY)) is None or settings.value is None:
+        if (settings := owner.get_child(NETSIM_EXTENSION_KEY)) is None or settings.value is None:
             continue
         codes = settings.get_child("ignore")
         keys = set(settings.get_children())

@@ -13,7 +13,7 @@ from netsim.scenario.schema.load import MAX_FLOWS_PER_WORKLOAD, MAX_USERS_PER_WO
 from netsim.scenario.schema.root import Scenario
 
 
-def scale_scenario_load_and_duration(
+def scale_scenario_load(
     scenario: Scenario, factor: float, only: Collection[str] | None = None
 ) -> Scenario:
     """Return a copy of a scenario with its workloads multiplied by a factor.

@@ -20,7 +20,7 @@ from netsim.scenario.ignore_rules import IgnoreRule, drop_ignored_findings, read
 from netsim.scenario.key_paths import apply_overrides
 from netsim.scenario.load_factor import (
     compute_load_factor_for_rate,
-    scale_scenario_load_and_duration,
+    scale_scenario_load,
 )
 from netsim.scenario.load_series import inline_csv_rates
 from netsim.scenario.not_modeled import find_unmodeled_features
@@ -134,7 +134,7 @@ def parse_scenario(
     scenario._tree = tree
     scenario._overrides = replace(
         overrides, load=1.0, load_rps=None
-    )  # scale_scenario_load_and_duration records the factor.
+    )  # scale_scenario_load records the factor.
     rules, findings = read_ignore_rules(tree)
     findings += find_unmodeled_features(scenario)
     for warning in renamer.warnings.values():
@@ -148,7 +148,7 @@ def parse_scenario(
     factor = overrides.load
     if overrides.load_rps is not None:
         factor *= compute_load_factor_for_rate(scenario, overrides.load_rps)
-    return scenario if factor == 1 else scale_scenario_load_and_duration(scenario, factor)
+    return scenario if factor == 1 else scale_scenario_load(scenario, factor)
 
 
 def add_event(

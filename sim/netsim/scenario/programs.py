@@ -126,17 +126,20 @@ def load_program_files() -> dict[str, dict[str, Any]]:
     return dict(sorted(files.items(), key=lambda item: -item[1].get("priority", 0)))
 
 
-def list_lineage(name: str) -> list[str]:
+def list_program_and_ancestors(name: str) -> list[str]:
     """Return the names of all software descriptions that `name` inherits from, then `name` itself.
 
     The descriptions are the files in `data/software`, which inherit through their `extends` key.
     """
     parents = load_program_files()[name].get("extends", ()) if name else ()
-    return [*(each for parent in parents for each in list_lineage(parent)), *filter(None, [name])]
+    return [
+        *(each for parent in parents for each in list_program_and_ancestors(parent)),
+        *filter(None, [name]),
+    ]
 
 
-def _list_files(*names: str) -> list[str]:
-    return list(dict.fromkeys(each for name in names for each in list_lineage(name)))
+def _list_inherited_program_files(*names: str) -> list[str]:
+    return list(dict.fromkeys(each for name in names for each in list_program_and_ancestors(name)))
 
 
 def merge_program_files(*names: str) -> dict[str, Any]:
@@ -145,7 +148,7 @@ def merge_program_files(*names: str) -> dict[str, Any]:
     Later descriptions take precedence.
     """
     facts: dict[str, Any] = {"options": {}}
-    for name in _list_files(*names):
+    for name in _list_inherited_program_files(*names):
         file = load_program_files()[name]
         facts |= file | {"options": facts["options"] | file.get("options", {})}
     return facts
@@ -169,7 +172,9 @@ def identify_program(image: str, service: str = "", software: str | None = None)
     )
     family, product = next(matches, ("", name))
     facts = merge_program_files("app", name, family)
-    files = [load_program_files()[each] for each in _list_files("app", name, family)]
+    files = [
+        load_program_files()[each] for each in _list_inherited_program_files("app", name, family)
+    ]
     cost_basis = [file["description"] for file in files if "cost" in file][-1]
     if name:
         facts["description"] = load_program_files()[name]["description"]

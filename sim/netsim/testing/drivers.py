@@ -23,7 +23,7 @@ from netsim.network.devices.base import Devices, Stages, list_chain_stages
 from netsim.network.devices.subinterface import Vlan
 from netsim.network.drivers import registry
 from netsim.network.drivers.base import Driver
-from netsim.network.linux.host_profile import FOLLOW_UP_STAGE_RULES, STAGE_DESCRIPTIONS
+from netsim.network.linux.host_profile import INSERTED_STAGE_RULES, STAGE_DESCRIPTIONS
 from netsim.network.model.entities import Model
 from netsim.network.path.reachability import UnreachableError, determine_how_target_is_reached
 from netsim.network.path.routes import build_reply_packet_path, build_request_packet_path
@@ -44,10 +44,10 @@ STAGES_FORBIDDEN_TO_DRIVERS = {
     "ip.reassemble",
     "rps",
     "rps.backlog",
-    *FOLLOW_UP_STAGE_RULES,
+    *INSERTED_STAGE_RULES,
 }
 #: The methods of a driver that return a chain of devices.
-CHAIN_METHODS = tuple(name for name in vars(Driver) if name.endswith("_devices"))
+DEVICE_PATH_METHOD_NAMES = tuple(name for name in vars(Driver) if name.endswith("_devices"))
 #: ESP pads to four bytes, so a packet on the wire can be larger than its headers suggest.
 MAX_ESP_PADDING_BYTES = 3
 
@@ -90,9 +90,11 @@ class DriverContract:
 
     def _chains(self, network: NetworkSpec) -> dict[str, Devices]:
         """Return the devices on each of the driver's packet paths, by driver method name."""
-        return {name: getattr(self.driver, name)(network) for name in CHAIN_METHODS}
+        return {name: getattr(self.driver, name)(network) for name in DEVICE_PATH_METHOD_NAMES}
 
-    def _stages_by_call(self, network: NetworkSpec) -> dict[tuple[str, Direction, bool], Stages]:
+    def _stages_by_packet_path(
+        self, network: NetworkSpec
+    ) -> dict[tuple[str, Direction, bool], Stages]:
         """Return the packet processing steps on each of the driver's paths.
 
         The keys are the driver's method name, the direction, and whether the packet is the first of
@@ -115,7 +117,9 @@ class DriverContract:
     def test_chains_consist_of_devices(self) -> None:
         """Check that the driver's packet paths consist of `Device` objects, not stage names."""
         unused = [name for name in dir(self.driver) if name.endswith("_stages")]
-        assert not unused, f"netsim never calls {unused}; override one of {CHAIN_METHODS}"
+        assert not unused, (
+            f"netsim never calls {unused}; override one of {DEVICE_PATH_METHOD_NAMES}"
+        )
         for network in self._network_specs():
             for name, devices in self._chains(network).items():
                 assert all(isinstance(device, Device) for device in devices), name
@@ -170,7 +174,7 @@ class DriverContract:
         The devices must also not have the socket and NIC stages that netsim adds itself.
         """
         for network in self._network_specs():
-            for call, stages in self._stages_by_call(network).items():
+            for call, stages in self._stages_by_packet_path(network).items():
                 assert set(stages) <= set(STAGE_DESCRIPTIONS) - STAGES_FORBIDDEN_TO_DRIVERS, call
 
     def test_receiver_removes_added_headers(self) -> None:
@@ -219,7 +223,7 @@ class DriverContract:
         packets look them up (`.hit` stages).
         """
         for network in self._network_specs():
-            stages = self._stages_by_call(network)
+            stages = self._stages_by_packet_path(network)
             for name, direction, _ in stages:
                 first = [stage.replace(".new", ".hit") for stage in stages[name, direction, True]]
                 assert first == list(stages[name, direction, False]), name
@@ -227,7 +231,7 @@ class DriverContract:
     def test_replies_create_no_entries(self) -> None:
         """Check that no reply passes a stage that creates a conntrack or IPVS entry."""
         for network in self._network_specs():
-            for (name, _, is_new), stages in self._stages_by_call(network).items():
+            for (name, _, is_new), stages in self._stages_by_packet_path(network).items():
                 assert is_new or not any(stage.endswith(".new") for stage in stages), name
 
     def test_vip_path_selects_one_backend(self) -> None:
@@ -254,7 +258,7 @@ class DriverContract:
     def test_driver_is_stateless(self) -> None:
         """Check that repeated calls return the same results, because paths are cached."""
         for network in self._network_specs():
-            assert self._stages_by_call(network) == self._stages_by_call(network)
+            assert self._stages_by_packet_path(network) == self._stages_by_packet_path(network)
             assert self._isolation_reasons(network) == self._isolation_reasons(network)
 
     def test_isolation_reasons_are_phrases(self) -> None:

@@ -87,7 +87,7 @@ def _run_conntrack_step(
     return 0
 
 
-class FlowStepper(FlowTable):
+class ConntrackTestHarness(FlowTable):
     """Conntrack and IPVS state whose operations a test can run one at a time from Python."""
 
     def _step(

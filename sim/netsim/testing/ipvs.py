@@ -29,8 +29,8 @@ from netsim.network.linux.ipvs.layout import SCHEDULER_FLAG_FALLBACK, SCHEDULER_
 from netsim.testing.ipvs_service import SchedulerHarness
 from netsim.testing.ipvs_tables import (
     TimedTraceReplayer,
-    is_same_result,
     is_time_dependent_trace,
+    matches_kernel_result,
     parse_trace_address,
 )
 
@@ -103,7 +103,7 @@ class _PossibleKernelState:
         )
 
 
-def _add_states_with_closes_processed(
+def _add_states_after_delayed_fins(
     states: list[_PossibleKernelState],
 ) -> list[_PossibleKernelState]:
     """Return the possible kernel states, plus those in which delayed FINs have reached IPVS.
@@ -145,7 +145,7 @@ def replay(trace: Trace) -> ReplayResult:
     first_difference = ""
     for step, (op, seen) in enumerate(zip(trace["ops"], trace["results"], strict=True)):
         if any(state.closes_not_yet_seen_by_ipvs for state in states):
-            states = _add_states_with_closes_processed(states)
+            states = _add_states_after_delayed_fins(states)
         if op[0] != "open":
             for state in states:
                 _apply_operation(state, trace, step, op)
@@ -168,9 +168,7 @@ def replay(trace: Trace) -> ReplayResult:
                 state.service.bind(seen, is_active=not trace.get("udp"))
                 state.open_connections[op[1]] = seen
     final = {int(number): tuple(row) for number, row in trace["final"].items()}
-    final_counters = [
-        state.service.counters() for state in _add_states_with_closes_processed(states)
-    ]
+    final_counters = [state.service.counters() for state in _add_states_after_delayed_fins(states)]
     if not first_difference and final not in final_counters:
         first_difference = f"final counters: the kernel has {final}, netsim {final_counters[0]}"
     return ReplayResult(choices, matched, first_difference)
@@ -185,7 +183,7 @@ def _replay_time_dependent_trace(trace: Trace) -> ReplayResult:
     steps = zip(trace["ops"], trace["results"], node.run(), strict=True)
     for step, (op, seen, tables) in enumerate(steps):
         expected = None if seen == CONNECTION_REFUSED_RESULT else seen
-        is_match = is_same_result(op, expected, tables, drops_at_random=drops_at_random)
+        is_match = matches_kernel_result(op, expected, tables, drops_at_random=drops_at_random)
         if op[0] == "open":
             choices += 1
             matched += is_match

@@ -22,7 +22,7 @@ from netsim.network.linux.conntrack.names import get_destination_at
 from netsim.network.linux.conntrack.table import PersistenceSettings
 from netsim.network.linux.ipvs.layout import dest_at
 from netsim.network.linux.sysctl import IPVS_DROP_ENTRY_ALWAYS
-from netsim.testing.flow_stepper import FlowStepper
+from netsim.testing.flow_stepper import ConntrackTestHarness
 
 DEFAULT_OPERATION_DURATION_PS = PS_PER_S // 100
 TIME_DEPENDENT_OPERATIONS = ("hang_up", "wait", "templates", "entries")
@@ -75,7 +75,7 @@ class TimedTraceReplayer:
         self.indexes = {number: index for index, number in enumerate(self.numbers)}
         self.trace = trace
         self.now_ps = 0
-        self.table = table = FlowStepper(256)
+        self.table = table = ConntrackTestHarness(256)
         table.tables.random_draw_count = seed << 32
         self.namespaces = table.get_or_store_namespace_id_list(
             [table.add_namespace(table.add_node(), UNLIMITED_CONNTRACK_ENTRIES, has_ipvs=True)]
@@ -101,7 +101,7 @@ class TimedTraceReplayer:
             drops_reused_syn=False,
             expire_nodest=bool(sysctls["expire_nodest_conn"]),
             persistence=persistence,
-            randomly_dropped_ipvs_entry_count=sysctls["drop_entry"] == IPVS_DROP_ENTRY_ALWAYS,
+            drops_entries_at_random=sysctls["drop_entry"] == IPVS_DROP_ENTRY_ALWAYS,
         )
         self.open_connections: dict[Any, int] = {}
 
@@ -201,7 +201,7 @@ class TimedTraceReplayer:
         return {n: (dest.weight, dest.activeconns, dest.inactconns) for n, dest in dests.items()}
 
 
-def is_same_result(
+def matches_kernel_result(
     op: list[Any], kernel_result: Any, netsim_result: Any, *, drops_at_random: bool
 ) -> bool:
     """Return whether netsim and the real kernel gave the same result for an IPVS trace operation.

@@ -62,7 +62,7 @@ def test_cases_that_take_down_a_whole_service_come_first() -> None:
         "crash worker-2",
         "update web",
     ]
-    assert cases[0].sole_services == ("db",)
+    assert cases[0].services_only_on_this_node == ("db",)
 
 
 @pytest.mark.parametrize("target", ["leader", "manager-1"])

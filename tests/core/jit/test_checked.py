@@ -9,9 +9,9 @@ from typing import Any
 import numpy as np
 import pytest
 
-from netsim.core.jit.checked.build import CheckedBuild, CheckError, WatchedMemory
+from netsim.core.jit.checked.build import BoundsCheckedMemory, BoundsCheckingRunner, CheckError
 from netsim.core.jit.checked.runtime import Violation
-from netsim.core.jit.compiled import LazyUnit, accesses_free_rows, call_at
+from netsim.core.jit.compiled import LazilyCompiledFunction, accesses_free_rows, call_at
 from netsim.core.jit.records import (
     Row,
     Table,
@@ -41,12 +41,12 @@ class Memory:
 
     def __init__(self) -> None:
         self.cells = np.zeros(Root.WIDTH + 16, np.int64)
-        self.root, self.build = root_at(self.cells), CheckedBuild()
+        self.root, self.build = root_at(self.cells), BoundsCheckingRunner()
         for table, first in ((self.root.items, Root.WIDTH), (self.root.others, Root.WIDTH + 8)):
             table.first, table.width, table.rows = first, Item.WIDTH, 4
 
     def call(self, function: Any, *args: Any) -> Any:
-        watched = WatchedMemory({"cells": self.cells}, self.root, ["items"])
+        watched = BoundsCheckedMemory({"cells": self.cells}, self.root, ["items"])
         return self.build.call(watched, function, self.root, *args)
 
     def fail(self, function: Any, *args: Any) -> tuple[Violation, str, int | None]:
@@ -180,7 +180,7 @@ def test_largest_product_and_intended_overflow_are_allowed() -> None:
     assert Memory().call(calculate, 3, 1 << 32, 1 << 32) == 0
 
 
-@LazyUnit
+@LazilyCompiledFunction
 def write_row_lazily(memory: Any, row_id: int, _b: int, _c: int) -> int:
     return write_row(root_at(memory), row_id)
 

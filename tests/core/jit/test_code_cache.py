@@ -15,7 +15,7 @@ PROGRAM = """
 import numpy as np
 from netsim.core.jit import compiled
 from netsim.core.jit import llvm as machine
-from netsim.core.jit.compiled import LazyUnit, call_at, entry_point, get_data_pointer
+from netsim.core.jit.compiled import LazilyCompiledFunction, call_at, entry_point, get_data_pointer
 
 modules = []
 write = machine.compile_ir
@@ -29,7 +29,7 @@ def triple_plus_one(x):
 @entry_point
 def outer(x):
     return triple(x) + triple_plus_one(x)
-@LazyUnit
+@LazilyCompiledFunction
 def unit(M, a, b, c):
     M[1] = triple_plus_one(a)
     return 100 * M[0] + 10 * b + c

@@ -13,7 +13,7 @@ from typing import Any
 import numpy as np
 import pytest
 
-from netsim.core.jit.checked.build import CheckedBuild, CheckError, WatchedMemory
+from netsim.core.jit.checked.build import BoundsCheckedMemory, BoundsCheckingRunner, CheckError
 from netsim.core.jit.checked.runtime import Violation
 from netsim.core.jit.compiled import entry_point
 from netsim.core.jit.types import CompileError
@@ -44,7 +44,7 @@ def define(tmp_path: Path) -> Define:
 
 
 def call_checked(function: Any, *args: Any) -> Any:
-    return CheckedBuild().call(WatchedMemory({}), function, *args)
+    return BoundsCheckingRunner().call(BoundsCheckedMemory({}), function, *args)
 
 
 @pytest.mark.parametrize(

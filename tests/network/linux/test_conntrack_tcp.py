@@ -9,7 +9,7 @@ import pytest
 from netsim.network.linux.conntrack import layout
 from netsim.network.linux.conntrack.names import get_destination_at
 from netsim.network.linux.conntrack.table import PersistenceSettings
-from netsim.testing.flow_stepper import FlowStepper
+from netsim.testing.flow_stepper import ConntrackTestHarness
 
 SECOND_PS = 10**12
 EPHEMERAL_PORTS = (32768, 28232)  # First port and number of ports.
@@ -27,9 +27,9 @@ class TcpBalancerNode:
         drops_reused_syn: bool = False,
         can_evict_nat: bool = False,
         persistence: PersistenceSettings | None = None,
-        randomly_dropped_ipvs_entry_count: bool = False,
+        drops_entries_at_random: bool = False,
     ) -> None:
-        self.stepper = FlowStepper(100)
+        self.stepper = ConntrackTestHarness(100)
         self.node = self.stepper.add_node()
         self.namespaces = self.stepper.get_or_store_namespace_id_list(
             [
@@ -49,7 +49,7 @@ class TcpBalancerNode:
             drops_reused_syn=drops_reused_syn,
             expire_nodest=True,
             persistence=persistence,
-            randomly_dropped_ipvs_entry_count=randomly_dropped_ipvs_entry_count,
+            drops_entries_at_random=drops_entries_at_random,
             node=self.node,
         )
 
@@ -370,8 +370,8 @@ def test_templates_survive_table_growth() -> None:
 
 def test_drop_entry_removes_one_32nd_of_unanswered_syns_per_second() -> None:
     """Ten scans leave 3,658 of 5,000 entries on average; 128 is four standard deviations."""
-    for randomly_dropped_ipvs_entry_count in (False, True):
-        node = TcpBalancerNode(randomly_dropped_ipvs_entry_count=randomly_dropped_ipvs_entry_count)
+    for drops_entries_at_random in (False, True):
+        node = TcpBalancerNode(drops_entries_at_random=drops_entries_at_random)
         for client in range(5_000):
             node.send_syn(node.begin_connection(client, 0), 0)
         for client in range(5_000, 6_000):
@@ -381,7 +381,7 @@ def test_drop_entry_removes_one_32nd_of_unanswered_syns_per_second() -> None:
         assert node.stepper.tables.randomly_dropped_ipvs_entry_count == 5_000 - remaining
         assert (
             abs(remaining - 5_000 * math.exp(-10 / 32)) < 128
-            if randomly_dropped_ipvs_entry_count
+            if drops_entries_at_random
             else remaining == 5_000
         )
 

@@ -5,9 +5,9 @@ from __future__ import annotations
 import pytest
 
 from netsim.network.linux.udp import (
-    can_buffer_accept,
+    can_receive_buffer_accept_datagram,
     compute_truesize_bytes,
-    count_buffer_capacity,
+    count_datagrams_fitting_in_buffer,
     requires_whole_datagram_to_fit,
 )
 
@@ -22,7 +22,7 @@ def test_default_buffer_capacity_matches_real_kernel(size_bytes: int, capacity: 
     """Measured on Linux 6.18 by sending 1,000 datagrams over loopback before reading any."""
     truesize_bytes = compute_truesize_bytes(size_bytes, via_nic=False)
     assert (
-        count_buffer_capacity(
+        count_datagrams_fitting_in_buffer(
             DEFAULT_BUFFER_BYTES, truesize_bytes, requires_whole_datagram_to_fit(6.18)
         )
         == capacity
@@ -41,6 +41,8 @@ def test_buffer_capacity_equals_datagrams_accepted_one_by_one(
     buffer_bytes: int, must_fit: int
 ) -> None:
     size_bytes, accepted = compute_truesize_bytes(1, via_nic=False), 0
-    while can_buffer_accept(accepted * size_bytes, size_bytes, buffer_bytes, must_fit):
+    while can_receive_buffer_accept_datagram(
+        accepted * size_bytes, size_bytes, buffer_bytes, must_fit
+    ):
         accepted += 1
-    assert accepted == count_buffer_capacity(buffer_bytes, size_bytes, must_fit)
+    assert accepted == count_datagrams_fitting_in_buffer(buffer_bytes, size_bytes, must_fit)

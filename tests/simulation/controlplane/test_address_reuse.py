@@ -19,9 +19,9 @@ from netsim.network.build import build_model
 from netsim.results.records.run_record import REQUEST_OUTCOMES, RequestLog
 from netsim.simulation.controlplane.simulate import build_swarm
 from netsim.simulation.dataplane.commands import (
-    AddressHolder,
     CommandKind,
     DataPlaneCommand,
+    ReusedIpAddressOwner,
 )
 from tests.helpers import load_scenario_text
 from tests.simulation.controlplane.loaded_swarms import simulate_with_load
@@ -190,8 +190,8 @@ def test_stale_entry_routes_to_old_node_until_it_is_removed() -> None:
     """m-3 learns of the db task at 6 s, but sends its traffic to m-1 until 8 s."""
     commands = simulate_reuse("db", 1, (5.5, 5.2, 6), (2, 3, 8))
     assert summarize_commands(commands, CommandKind.ADDRESS_REUSED) == [
-        ("db.1.3", AddressHolder.UNUSED, (), [2], 6),
-        ("db.1.3", AddressHolder.TASK, (("db.1.3",),), [2], 8),
+        ("db.1.3", ReusedIpAddressOwner.UNUSED, (), [2], 6),
+        ("db.1.3", ReusedIpAddressOwner.TASK, (("db.1.3",),), [2], 8),
     ]
     assert list_additions(commands, "shop") == [([1], 5.2), ([0], 5.5), ([2], 6)]
 
@@ -199,7 +199,7 @@ def test_stale_entry_routes_to_old_node_until_it_is_removed() -> None:
 def test_stale_entry_reaches_new_task_on_same_node() -> None:
     commands = simulate_reuse("db", 0, (5.2, 5.5, 6), (2, 3, 8))
     assert summarize_commands(commands, CommandKind.ADDRESS_REUSED) == [
-        ("web.1", AddressHolder.OTHER_CONTAINER, (), [2], 5),
+        ("web.1", ReusedIpAddressOwner.OTHER_CONTAINER, (), [2], 5),
     ]
 
 
@@ -212,7 +212,7 @@ def test_backend_list_contains_reused_address_once(node: int) -> None:
     commands = simulate_reuse("web", node, (5.2, 5.2, 6), (2, 3, 8))
     assert list_additions(commands, "shop") == [([0, 1], 5.2), ([2], 8)]
     assert summarize_commands(commands, CommandKind.ADDRESS_REUSED) == (
-        [("web.1", AddressHolder.TASK, (("web.1.3",),), [2], 5)] if node == 0 else []
+        [("web.1", ReusedIpAddressOwner.TASK, (("web.1.3",),), [2], 5)] if node == 0 else []
     )
 
 
@@ -224,6 +224,6 @@ def test_cached_dns_answer_reaches_new_owner_of_address() -> None:
     )
     commands = simulate_reuse("db", 1, (5.5, 5.2, 6), (2, 3, 4), text)
     assert summarize_commands(commands, CommandKind.ADDRESS_REUSED) == [
-        ("web.1", AddressHolder.OTHER_CONTAINER, (), [node], at_s)
+        ("web.1", ReusedIpAddressOwner.OTHER_CONTAINER, (), [node], at_s)
         for node, at_s in ((1, 5.2), (0, 5.5), (2, 6))
     ]

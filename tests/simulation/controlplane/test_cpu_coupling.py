@@ -131,6 +131,6 @@ def test_replacement_task_starts_later_on_saturated_node(tmp_path: Path) -> None
 
 def test_spare_cpu_matches_hand_calculation() -> None:
     """With two of four cores idle, work gets up to two. With none, it shares by thread count."""
-    assert [CpuLoad(2, 1).get_granted_fraction(cores, 4) for cores in (1, 2, 4)] == [1, 1, 0.5]
-    assert CpuLoad(4, 6).get_granted_fraction(2, 4) == pytest.approx(2 / 8 * 4 / 2)
-    assert CpuLoad().get_granted_fraction(4, 4) == 1
+    assert [CpuLoad(2, 1).get_granted_cpu_fraction(cores, 4) for cores in (1, 2, 4)] == [1, 1, 0.5]
+    assert CpuLoad(4, 6).get_granted_cpu_fraction(2, 4) == pytest.approx(2 / 8 * 4 / 2)
+    assert CpuLoad().get_granted_cpu_fraction(4, 4) == 1

@@ -43,7 +43,7 @@ def build_idle_cluster(members: int, *tracked_members: int) -> SwarmCluster:
 def test_probe_round_visits_every_other_member_once_in_random_order() -> None:
     gossip, first_targets = build_idle_cluster(10).members.state, Counter[tuple[int, ...]]()
     for _ in range(2000):
-        gossip.nodes[4].probe.positions_left_in_round = 0
+        gossip.nodes[4].probe.members_left_in_probe_round = 0
         targets = [int(interpreted(probes.pick_probe_target)(gossip, 4)) for _ in range(9)]
         assert sorted(targets) == [0, 1, 2, 3, 5, 6, 7, 8, 9]
         first_targets[targets[0],] += 1

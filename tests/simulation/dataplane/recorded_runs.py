@@ -27,12 +27,12 @@ from netsim.network.model.entities import Model
 from netsim.results.records.latency_components import LatencyComponent
 from netsim.results.records.run_record import REQUEST_OUTCOMES, RunRecord, WorkloadRecord
 from netsim.scenario import Scenario
-from netsim.scenario.load_factor import scale_scenario_load_and_duration
+from netsim.scenario.load_factor import scale_scenario_load
 from netsim.simulation.dataplane.commands import (
-    AddressHolder,
     CommandKind,
     DataPlaneCommand,
     LinkState,
+    ReusedIpAddressOwner,
 )
 from netsim.simulation.dataplane.engine import DataPlane, create_interpreter
 from netsim.simulation.dataplane.setup.topology import Topology
@@ -112,7 +112,7 @@ def apply_step(plane: DataPlane, step: Step) -> None:
             # In the recorded runs, the task sends its share of the load but does not listen.
             create_task_like(plane, old.name, new, list(model.nodes)[-1])
             plane.memory.builder.workload_sources.activate_task_clients(new)
-            plane.memory.sync_from_builder()
+            plane.memory.copy_builder_changes_to_tables()
     elif "control" in step:
         for name, node in model.nodes.items():
             rate_bps = round(step["control"].get(name, 0)) * len(node.tx_queue_names_per_link)
@@ -186,7 +186,7 @@ def can_apply(command: DataPlaneCommand, plane: DataPlane) -> bool:
         return cables > 1 and command.value >> cables == 0
     return (
         command.kind != CommandKind.ADDRESS_REUSED
-        or command.value != AddressHolder.TASK
+        or command.value != ReusedIpAddressOwner.TASK
         or () not in command.groups
     )
 
@@ -313,7 +313,7 @@ def load_shortened_scenario(path: Path) -> tuple[Scenario, Model]:
     """Load a cheap version of a scenario: at 5% load if its tasks change, else only its start."""
     scenario = load(path)
     if scenario.has_task_changes:
-        scenario = scale_scenario_load_and_duration(scenario, 0.05)
+        scenario = scale_scenario_load(scenario, 0.05)
     else:
         duration_ps = scenario.duration // 20 if path.stem == "idle-900s" else SECOND_PS // 10
         scenario = scenario.model_copy(update={"duration": duration_ps, "warmup": duration_ps // 5})

@@ -10,7 +10,7 @@ import pytest
 from netsim.core.time_units import PS_PER_S
 from netsim.scenario.schema.load import ArrivalRate
 from netsim.simulation.dataplane.arrival_process import (
-    PROFILE_SEGMENT,
+    RATE_PROFILE_SEGMENT_INDEX_OFFSET,
     PiecewiseLinearRate,
     invert_rate_integral,
 )
@@ -31,7 +31,7 @@ def iter_arrival_times_ps(
     """
     rate = PiecewiseLinearRate.from_points(points, start_ps)
     times_s, rates = rate.times_s, rate.rates_per_s
-    segment, at_s, index = int(rate.to_floats()[PROFILE_SEGMENT]), 0.0, 0
+    segment, at_s, index = int(rate.to_floats()[RATE_PROFILE_SEGMENT_INDEX_OFFSET]), 0.0, 0
     while True:
         segment, at_s, has_arrival = invert_rate_integral(
             times_s, rates, segment, at_s, sample_gap(index)

@@ -14,7 +14,7 @@ import netsim
 from netsim.core.jit.checked.build import CheckError
 from netsim.core.jit.checked.runtime import Violation
 from netsim.network.build import build_model
-from netsim.scenario.load_factor import scale_scenario_load_and_duration
+from netsim.scenario.load_factor import scale_scenario_load
 from netsim.simulation.dataplane.engine import DataPlane, create_interpreter
 from netsim.simulation.dataplane.handlers import lazy_units
 from netsim.simulation.dataplane.handlers.primitives import release_attempt
@@ -41,7 +41,7 @@ def load_shortened(name: str) -> netsim.Scenario:
     scenario.ignore_limits()
     factor = MAX_EVENTS / max(estimate_workload_size(build_model(scenario))["event"], 1)
     if factor < 1 and scenario.has_task_changes:
-        scenario = scale_scenario_load_and_duration(scenario, factor)
+        scenario = scale_scenario_load(scenario, factor)
     elif factor < 1:
         times_ps = {"duration": scenario.duration, "warmup": scenario.warmup_ps}
         scenario = load_shipped(

@@ -14,10 +14,10 @@ from netsim.simulation.dataplane.events.queue import (
     enqueue_event,
     peek_next_event,
     pop_event,
-    tune_bucket_width,
+    resize_timing_wheel_buckets,
 )
 from netsim.simulation.dataplane.memory import DataPlaneMemory
-from netsim.simulation.dataplane.tables import view_run_state
+from netsim.simulation.dataplane.tables import view_memory_as_run_state
 from netsim.testing.star_benchmark import StarBenchmark
 
 PUSH, POP, TUNE = range(3)
@@ -27,12 +27,12 @@ IntArray = npt.NDArray[np.int64]
 
 def _replay_steps(memory: Any, actions: Any, times_ps: Any, orders: Any, popped: Any) -> None:
     """Apply the steps to the queue and store each popped event's time, order and ID in `popped`."""
-    run = view_run_state(memory)
+    run = view_memory_as_run_state(memory)
     for i in range(len(actions)):
         if actions[i] == PUSH:
             enqueue_event(run, times_ps[i], orders[i], 0, i, 0, 0)
         elif actions[i] == TUNE:
-            tune_bucket_width(run)
+            resize_timing_wheel_buckets(run)
         else:
             event = pop_event(run, peek_next_event(run))
             run.now_ps = event.time_ps

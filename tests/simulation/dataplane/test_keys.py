@@ -5,11 +5,11 @@ from __future__ import annotations
 from hypothesis import given
 from hypothesis import strategies as st
 
-from netsim.simulation.dataplane.keys import DerivedRandomKeyTag, derive_key, hash_name
+from netsim.simulation.dataplane.keys import RandomKeyPurpose, derive_key, hash_name
 
 KEY_BITS = 62
 KEYS = st.integers(0, 2**KEY_BITS - 1)
-TAGS = [number for name, number in vars(DerivedRandomKeyTag).items() if name.isupper()]
+TAGS = [number for name, number in vars(RandomKeyPurpose).items() if name.isupper()]
 
 
 def splitmix64(z: int) -> int:

@@ -50,9 +50,9 @@ def is_compiled_in(function: Any, job: compiled.CompileJob) -> bool:
 def test_entry_point_is_compiled_with_its_callees_only() -> None:
     kill_job = _create_compile_job(cpu.kill_threads)
     lblc_job = dispatch.get_compiled_scheduler_functions("lblc")["schedule"].job
-    assert is_compiled_in(cpu.remove_killed_thread, kill_job)
-    assert is_compiled_in(primitives.record_drop, kill_job)
-    assert not is_compiled_in(loop.dispatch_non_resource_operation, kill_job)
+    assert is_compiled_in(cpu.remove_killed_thread_from_core, kill_job)
+    assert is_compiled_in(primitives.count_drop_at_resource, kill_job)
+    assert not is_compiled_in(loop.dispatch_protocol_or_app_event, kill_job)
     # It is called as a module attribute.
     assert is_compiled_in(cache.get_or_create_cache_entry, lblc_job)
 
@@ -70,7 +70,7 @@ EXTERNAL_WORKLOAD = 'from: outside, to: "s:80", users: 1, think_time: 1ms'
             "bulk: 1MB",
         ),
         (
-            lazy_units.run_udp_op,
+            lazy_units.dispatch_udp_operation,
             udp.receive_datagram,
             EXTERNAL_WORKLOAD,
             "from: s, to: outside, rate: 1/s, datagram: 9B",
@@ -90,7 +90,7 @@ EXTERNAL_WORKLOAD = 'from: outside, to: "s:80", users: 1, think_time: 1ms'
     ],
 )
 def test_optional_unit_is_compiled_only_for_scenarios_that_need_it(
-    unit: compiled.LazyUnit, function: Any, before: str, after: str
+    unit: compiled.LazilyCompiledFunction, function: Any, before: str, after: str
 ) -> None:
     assert is_compiled_in(function, unit.job)
     assert not any(

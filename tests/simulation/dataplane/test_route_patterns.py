@@ -62,13 +62,14 @@ def build_expected_rows(
     return rows
 
 
-def read_route_rows(memory: DataPlaneMemory, route_set_id: int) -> list[tuple[int, ...]]:
+def read_route_rows(memory: DataPlaneMemory, connection_routes_id: int) -> list[tuple[int, ...]]:
     """Return the route and hop rows of a route set in the data plane's memory."""
     run, rows = memory.run, []
     for name in RouteIdsByPacketKind.PLACES:
         route_offset = (
             run.routes.first
-            + getattr(memory.run.route_sets[route_set_id], name) * tables.RouteRow.WIDTH
+            + getattr(memory.run.connection_routes_table[connection_routes_id], name)
+            * tables.RouteRow.WIDTH
         )
         hop_count = int(memory.cells[route_offset])
         rows.append(
@@ -82,10 +83,12 @@ def read_route_rows(memory: DataPlaneMemory, route_set_id: int) -> list[tuple[in
     return rows
 
 
-def read_conntrack_path(memory: DataPlaneMemory, route_set_id: int) -> list[tuple[int, int]]:
+def read_conntrack_path(
+    memory: DataPlaneMemory, connection_routes_id: int
+) -> list[tuple[int, int]]:
     """Return the node of each namespace that tracks a SYN, and whether it has IPVS."""
     table = memory.topology.flow_tables.table.memory
-    first = memory.run.route_sets[route_set_id].conntrack_namespace_set_id
+    first = memory.run.connection_routes_table[connection_routes_id].conntrack_namespace_list_id
     ids = [
         namespace_id
         for namespace_id in table[first : first + MAX_NAMESPACES_PER_FLOW].tolist()
@@ -112,7 +115,7 @@ def test_pattern_routes_equal_routes_built_stage_by_stage(scenario_name: str) ->
         for entry_index in range(max(1, len(reachability.entry_nodes))):
             for candidate_index, name in enumerate(reachability.candidates):
                 memory.build_routes(client_id, entry_index, candidate_index)
-                route_set_id = memory.run.route_sets.free - 1
+                connection_routes_id = memory.run.connection_routes_table.free - 1
                 entry = reachability.entry_nodes[entry_index] if reachability.entry_nodes else None
                 connection_routes = ConnectionRoutes(
                     builder.topology.model,
@@ -122,20 +125,23 @@ def test_pattern_routes_equal_routes_built_stage_by_stage(scenario_name: str) ->
                     entry,
                     udp=client.settings.is_udp,
                 )
-                assert read_route_rows(memory, route_set_id) == build_expected_rows(
+                assert read_route_rows(memory, connection_routes_id) == build_expected_rows(
                     memory, connection_routes
                 )
                 conntrack_entries = connection_routes.conntrack_path.entries
-                assert read_conntrack_path(memory, route_set_id) == [
+                assert read_conntrack_path(memory, connection_routes_id) == [
                     (nodes[node], kind == SANDBOX_NETNS) for node, kind in conntrack_entries
                 ]
-                assert memory.run.route_sets[route_set_id].server_id == builder.server_ids.get(
-                    name, -1
-                )
+                assert memory.run.connection_routes_table[
+                    connection_routes_id
+                ].server_id == builder.server_ids.get(name, -1)
                 for position, (node, kind) in enumerate(conntrack_entries):
                     owner = {SANDBOX_NETNS: reachability.network, TASK_NETNS: name}.get(kind, "")
                     first = (
-                        memory.run.route_sets[route_set_id].conntrack_namespace_set_id + position
+                        memory.run.connection_routes_table[
+                            connection_routes_id
+                        ].conntrack_namespace_list_id
+                        + position
                     )
                     namespace_id = int(memory.topology.flow_tables.table.memory[first])
                     namespaces.setdefault((node, kind, owner), set()).add(namespace_id)

@@ -8,10 +8,10 @@ from pathlib import Path
 import numpy as np
 import pytest
 
-from netsim.core.jit.checked.build import CheckedBuild
+from netsim.core.jit.checked.build import BoundsCheckingRunner
 from netsim.network.build import TaskAddedDuringRun, build_model
 from netsim.results.records.run_record import RunRecord
-from netsim.simulation.dataplane.commands import AddressHolder, CommandKind, DataPlaneCommand
+from netsim.simulation.dataplane.commands import CommandKind, DataPlaneCommand, ReusedIpAddressOwner
 from netsim.simulation.dataplane.engine import DataPlane
 from netsim.simulation.dataplane.setup.topology import Topology
 from tests.helpers import SECOND_PS, load_scenario_text
@@ -138,7 +138,7 @@ def test_first_caller_on_a_node_gets_that_nodes_backends(method: str, tmp_path: 
 
 def test_new_caller_finds_the_current_holder_of_a_reused_address(tmp_path: Path) -> None:
     plane = build_plane(format_scenario(1), tmp_path)
-    holder = AddressHolder.OTHER_CONTAINER
+    holder = ReusedIpAddressOwner.OTHER_CONTAINER
     plane.apply(
         [
             DataPlaneCommand(CommandKind.ADDRESS_REUSED, "web.1", value=holder, network="net"),
@@ -206,7 +206,7 @@ def test_growth_under_load_passes_the_checked_build(
     """Eighty tasks start during the load, which moves the tables to a larger array."""
     scenario = load_scenario_text(format_scenario(1, **settings), tmp_path)
     topology = Topology(scenario, build_model(scenario), 1, 0, keep_requests=True)
-    plane = DataPlane(topology, interpreter=CheckedBuild())
+    plane = DataPlane(topology, interpreter=BoundsCheckingRunner())
     plane.advance(SECOND_PS)
     cells = plane.memory.cells
     for slot in range(2, 42):

@@ -26,7 +26,11 @@ def find_retry_storm(experiment: FaultRemedyExperiment) -> tuple[Cause, Recommen
     scenario = experiment.scenario
     change = next(propose_no_retries(scenario), None)
     error_rate = _measure_final_error_rate(experiment.records[0])
-    if change is None or error_rate < MIN_FINAL_ERROR_RATE or not _has_trigger(scenario):
+    if (
+        change is None
+        or error_rate < MIN_FINAL_ERROR_RATE
+        or not _has_retry_storm_trigger(scenario)
+    ):
         return None
     after = experiment.run_variant(change.apply_to(scenario))
     limit = MAX_ERRORS_LEFT_FRACTION * error_rate
@@ -38,7 +42,7 @@ def find_retry_storm(experiment: FaultRemedyExperiment) -> tuple[Cause, Recommen
     return cause, experiment.recommend(change, after, None)
 
 
-def _has_trigger(scenario: Scenario) -> bool:
+def _has_retry_storm_trigger(scenario: Scenario) -> bool:
     """Return whether something could start a retry storm: a task change or a peak in the load."""
     profiles = (load.rate.points for load in scenario.load.values() if load.rate)
     has_peak = any(points[-1][1] < max(rate for _, rate in points) for points in profiles)

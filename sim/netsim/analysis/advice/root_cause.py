@@ -21,7 +21,7 @@ SATURATED_UTILIZATION = 0.97
 # Candidates below this fraction of the highest utilization are not tested.
 MIN_CANDIDATE_TO_TOP_UTILIZATION_RATIO = 0.85
 # At most this many limits are named as being reached together.
-MAX_JOINT_LIMITS = 4
+MAX_SIMULTANEOUS_BOTTLENECKS = 4
 # Causes before symptoms: a busy CPU ties up workers, and busy workers tie up connections.
 CAUSAL_ORDER = (
     "cpu",
@@ -123,7 +123,7 @@ def _list_equally_busy_candidates(trial: Trial | None) -> list[BottleneckCandida
     ]
     return [
         each
-        for each in candidates[:MAX_JOINT_LIMITS]
+        for each in candidates[:MAX_SIMULTANEOUS_BOTTLENECKS]
         if each.utilization >= MIN_CANDIDATE_TO_TOP_UTILIZATION_RATIO * candidates[0].utilization
     ]
 

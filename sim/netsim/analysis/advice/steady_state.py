@@ -11,7 +11,7 @@ from netsim.core.time_units import PS_PER_S
 from netsim.network.model.entities import OUTSIDE_ENDPOINT
 from netsim.results.metrics.latency import compute_mean_latency_ps
 from netsim.results.records.run_record import RunRecord
-from netsim.scenario.load_factor import scale_scenario_load_and_duration
+from netsim.scenario.load_factor import scale_scenario_load
 from netsim.scenario.schema.load import WorkloadSpec
 from netsim.scenario.schema.root import Scenario
 from netsim.scenario.schema.work import Distribution
@@ -22,7 +22,7 @@ MAX_TRIAL_DURATION_PS = 3600 * PS_PER_S
 MIN_DURATION_TO_LATENCY_RATIO = 20
 WARMUP_FRACTION = 0.25
 # Users who start together are spread out after this many think times.
-MIN_WARMUP_THINK_TIMES = 10
+MIN_WARMUP_TO_THINK_TIME_RATIO = 10
 # A trial simulates this fraction of the events of the original runs, within the limits below. An
 # event takes about a microsecond.
 TRIAL_TO_ORIGINAL_EVENT_COUNT_RATIO = 0.1
@@ -178,9 +178,7 @@ class TrialDurationPolicy:
         """
         if factor == 1:
             return scenario
-        scaled = scale_scenario_load_and_duration(
-            scenario, factor, list_non_bulk_transfer_workloads(scenario)
-        )
+        scaled = scale_scenario_load(scenario, factor, list_non_bulk_transfer_workloads(scenario))
         return self.copy_scenario_with_trial_duration(scaled, factor)
 
     def copy_scenario_with_trial_duration(self, scenario: Scenario, factor: float) -> Scenario:
@@ -198,12 +196,15 @@ class TrialDurationPolicy:
             min(max(duration_s * PS_PER_S, self.min_duration_ps), MAX_TRIAL_DURATION_PS)
         )
         warmup_ps = max(MIN_TRIAL_DURATION_PS, round(WARMUP_FRACTION * duration_ps))
-        load = {name: _fit_users_to_trial(each, warmup_ps) for name, each in scenario.load.items()}
+        load = {
+            name: _adapt_closed_loop_to_short_run(each, warmup_ps)
+            for name, each in scenario.load.items()
+        }
         update = {"duration": duration_ps, "warmup": warmup_ps, "load": load}
         return scenario.model_copy(update=update)
 
 
-def _fit_users_to_trial(workload: WorkloadSpec, warmup_ps: int) -> WorkloadSpec:
+def _adapt_closed_loop_to_short_run(workload: WorkloadSpec, warmup_ps: int) -> WorkloadSpec:
     """Adapt a workload with a fixed number of users to a short simulation at another load.
 
     Think times become exponential if they are long compared with `warmup_ps`, and the connection
@@ -212,7 +213,7 @@ def _fit_users_to_trial(workload: WorkloadSpec, warmup_ps: int) -> WorkloadSpec:
     if workload.users is None:
         return workload
     think_time, connection = workload.think_time, workload.connection
-    if think_time.mean * MIN_WARMUP_THINK_TIMES > warmup_ps:
+    if think_time.mean * MIN_WARMUP_TO_THINK_TIME_RATIO > warmup_ps:
         # Only with exponential think times do users send at their long-term rate from the start.
         think_time = Distribution("exponential", think_time.mean, 1.0)
     # A pool opens all its connections in turn, but each user holds at most one.

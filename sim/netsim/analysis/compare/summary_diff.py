@@ -20,13 +20,13 @@ from netsim.scenario.findings import Finding, find_new_findings
 
 CAPACITY_METRIC = "capacity.rps"
 #: If the confidence intervals of the max load do not overlap, it must change by this factor...
-MIN_CAPACITY_FACTOR = 1.05
+MIN_CAPACITY_CHANGE_FACTOR = 1.05
 #: ...and otherwise by this one.
-CLEAR_CAPACITY_FACTOR = 1.5
+CONCLUSIVE_CAPACITY_CHANGE_FACTOR = 1.5
 #: The same for the impact of a failure. The time to detect a dead node varies by a factor of two.
 MIN_IMPACT_FACTOR, CLEAR_IMPACT_FACTOR = 2.0, 4.0
 #: A smaller impact counts as this many seconds of errors, or as the requests of that time.
-MIN_IMPACT_S = 0.25
+MIN_COMPARED_OUTAGE_S = 0.25
 
 
 def list_summary_changes(a: Summary, b: Summary) -> Iterator[MetricChange]:
@@ -34,7 +34,9 @@ def list_summary_changes(a: Summary, b: Summary) -> Iterator[MetricChange]:
     if a.capacity and b.capacity:
         before, after = _get_capacity_bounds(a.capacity.rps), _get_capacity_bounds(b.capacity.rps)
         # Lower is worse, so the sides are swapped.
-        verdict = _judge(after, before, MIN_CAPACITY_FACTOR, CLEAR_CAPACITY_FACTOR)
+        verdict = _judge_metric_change(
+            after, before, MIN_CAPACITY_CHANGE_FACTOR, CONCLUSIVE_CAPACITY_CHANGE_FACTOR
+        )
         yield _build_change(CAPACITY_METRIC, "/s", before, after, verdict, higher_is_worse=False)
     for case, rows_a, rows_b in _pair_failure_cases(a, b):
         for metric, unit in (("errors_for", "s"), ("failed_requests", "")):
@@ -44,9 +46,9 @@ def list_summary_changes(a: Summary, b: Summary) -> Iterator[MetricChange]:
             if not any(row.is_ongoing for row in (*rows_a, *rows_b)):
                 # More load alone fails more requests.
                 rps_a, rps_b = (1 if unit else side.load_rps or 1 for side in (a, b))
-                verdict = _judge(
-                    _to_seconds(before, rps_a),
-                    _to_seconds(after, rps_b),
+                verdict = _judge_metric_change(
+                    _convert_impact_to_outage_seconds(before, rps_a),
+                    _convert_impact_to_outage_seconds(after, rps_b),
                     MIN_IMPACT_FACTOR,
                     CLEAR_IMPACT_FACTOR,
                 )
@@ -85,19 +87,19 @@ def _get_worst_impact(rows: Sequence[FailureImpact], metric: str) -> Estimate:
     return max(estimates, key=lambda estimate: estimate.value or 0.0)
 
 
-def _to_seconds(impact: Estimate, per_s: float) -> Estimate:
-    """Express the impact of a failure in seconds of outage, of at least `MIN_IMPACT_S`.
+def _convert_impact_to_outage_seconds(impact: Estimate, per_s: float) -> Estimate:
+    """Express the impact of a failure in seconds of outage, of at least `MIN_COMPARED_OUTAGE_S`.
 
     `per_s` is the request rate if `impact` counts failed requests, and 1 if it is a duration.
     """
     value, low, high = (
-        None if end is None else max(end / per_s, MIN_IMPACT_S)
+        None if end is None else max(end / per_s, MIN_COMPARED_OUTAGE_S)
         for end in (impact.value, impact.low, impact.high)
     )
     return Estimate(value, low, high)
 
 
-def _judge(
+def _judge_metric_change(
     before: Estimate, after: Estimate, min_factor: float, clear_factor: float
 ) -> ChangeVerdict:
     """Return "worse", "better", "same" or "unclear" for a metric for which higher is worse.

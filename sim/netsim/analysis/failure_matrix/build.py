@@ -14,8 +14,8 @@ from netsim.analysis.advice.remedies import REMEDY_PROPOSERS_BY_CAUSE
 from netsim.analysis.advice.steady_state import count_requests, to_steady_state
 from netsim.analysis.advice.trial_runner import TrialRunner
 from netsim.analysis.failure_matrix.cases import Case, list_cases
-from netsim.analysis.failure_matrix.observation import Observation, Observer
-from netsim.analysis.failure_matrix.rows import build_row
+from netsim.analysis.failure_matrix.observation import FailureCaseRun, FailureCaseSimulator
+from netsim.analysis.failure_matrix.rows import build_failure_matrix_row
 from netsim.core.cause import Cause
 from netsim.core.messages import Message, message
 from netsim.core.time_units import PS_PER_S
@@ -72,11 +72,11 @@ def add_failure_matrix(
     scenario = to_steady_state(remove_workloads(run.scenario, summary.failing_workloads))
     scenario = scenario.model_copy(update={"thresholds": ()})
     with TrialRunner("fast", run.records[0].seed, [1], 1, stop) as runner:
-        observer = _create_observer(scenario, run, runner)
+        observer = _create_failure_case_simulator(scenario, run, runner)
         if isinstance(observer, Message):
             return summary.model_copy(update={"failure_matrix_note": observer})
-        builder = _MatrixBuilder(observer, run, THOROUGH_BUDGET_FACTOR if is_thorough else 1)
-        builder.simulate_cases(on_progress)
+        builder = _FailureMatrixBuilder(observer, run, THOROUGH_BUDGET_FACTOR if is_thorough else 1)
+        builder.simulate_failure_cases(on_progress)
         rows = builder.list_rows_worst_first()
         recommendations = list(summary.recommendations)
         for fix in builder.find_fixes(rows, MAX_ROWS_WITH_FIXES[level]):
@@ -102,10 +102,10 @@ def add_failure_matrix(
     )
 
 
-def _create_observer(
+def _create_failure_case_simulator(
     scenario: Scenario, run: CompletedSimulation, runner: TrialRunner
-) -> Observer | Message:
-    """Create the `Observer` that simulates node failures and updates for the failure matrix.
+) -> FailureCaseSimulator | Message:
+    """Create the object that simulates node failures and updates for the failure matrix.
 
     Returns a message with the reason instead if that is impossible or meaningless, for example
     because the scenario already fails without any fault.
@@ -133,26 +133,28 @@ def _create_observer(
         find_message_backlogs(baseline)
     ):
         return message("matrix.already_failing")
-    return Observer(runner, replace(model, scenario=scenario), baseline)
+    return FailureCaseSimulator(runner, replace(model, scenario=scenario), baseline)
 
 
 @dataclass
-class _Series:
+class _FailureCaseRuns:
     """The simulation runs so far of one node failure or update, and the run indexes to use next."""
 
     case: Case
     run_indexes: Iterator[int]
-    runs: list[Observation] = field(default_factory=list)
+    runs: list[FailureCaseRun] = field(default_factory=list)
 
     @property
     def row(self) -> FailureImpact:
-        return build_row(self.case, self.runs)
+        return build_failure_matrix_row(self.case, self.runs)
 
 
-class _MatrixBuilder:
+class _FailureMatrixBuilder:
     """Builds the failure matrix by simulating node failures and updates, the riskiest first."""
 
-    def __init__(self, observer: Observer, run: CompletedSimulation, budget_factor: float) -> None:
+    def __init__(
+        self, observer: FailureCaseSimulator, run: CompletedSimulation, budget_factor: float
+    ) -> None:
         self.observer, self.seed = observer, observer.runner.seed
         self.max_runs = max(MIN_RUNS_PER_CASE, len(run.records))
         events = sum(record.events for record in run.records)
@@ -164,11 +166,11 @@ class _MatrixBuilder:
             )
         )
         self.series = [
-            _Series(case, case.iter_run_indexes(observer.model, self.seed))
+            _FailureCaseRuns(case, case.iter_run_indexes(observer.model, self.seed))
             for case in list_cases(observer.model, observer.baseline)
         ]
 
-    def simulate_cases(self, on_progress: Callable[[float], None]) -> None:
+    def simulate_failure_cases(self, on_progress: Callable[[float], None]) -> None:
         """Simulate each node failure and update once, then repeat them while the budget lasts.
 
         The budget limits the number of simulated events. `on_progress` receives the fraction done.
@@ -187,7 +189,7 @@ class _MatrixBuilder:
             if len(series.runs) == runs:
                 self._add_run(series, self.further_runs_budget)
 
-    def _add_run(self, series: _Series, budget: float) -> None:
+    def _add_run(self, series: _FailureCaseRuns, budget: float) -> None:
         observer = self.observer
         expected = series.runs[-1].record.events if series.runs else 0
         if observer.work + expected <= budget and not observer.runner.stop():
@@ -195,7 +197,7 @@ class _MatrixBuilder:
             run = observer.observe(observer.model.scenario, series.case, index, budget)
             series.runs += [run] if run else []
 
-    def list_rows_worst_first(self) -> list[tuple[FailureImpact, _Series]]:
+    def list_rows_worst_first(self) -> list[tuple[FailureImpact, _FailureCaseRuns]]:
         """Return the impact and the runs of each simulated node failure or update, worst first.
 
         If several managers were simulated as the failing Raft leader, only the worst one is kept.
@@ -206,7 +208,7 @@ class _MatrixBuilder:
         return [(row, series) for row, series in rows if worst[row.kind, row.target] is row]
 
     def find_fixes(
-        self, rows: Sequence[tuple[FailureImpact, _Series]], max_rows: int
+        self, rows: Sequence[tuple[FailureImpact, _FailureCaseRuns]], max_rows: int
     ) -> Iterator[Recommendation]:
         """Simulate fixes for the most harmful failures, and yield the fixes that help.
 

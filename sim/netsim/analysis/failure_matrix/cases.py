@@ -27,12 +27,13 @@ class Case:
     Attributes:
         description: How the result names the case.
         subject: The node that crashes, or the service that is updated.
-        sole_services: The services that get requests and have all their tasks on that node.
+        services_only_on_this_node: The services that get requests and have all their tasks on that
+            node.
     """
 
     description: FailureCase
     subject: str
-    sole_services: tuple[str, ...] = ()
+    services_only_on_this_node: tuple[str, ...] = ()
 
     @property
     def label(self) -> str:

@@ -12,11 +12,11 @@ from netsim.analysis.failure_matrix.cases import Case
 from netsim.core.arrays import Int64Array
 from netsim.core.time_units import PS_PER_S
 from netsim.network.model.entities import Model
-from netsim.results.metrics.outage import MIN_Z_SCORE, OUTAGE_ERROR_THRESHOLD_PERCENT
+from netsim.results.metrics.outage import MIN_SIGNIFICANT_Z_SCORE, OUTAGE_ERROR_THRESHOLD_PERCENT
 from netsim.results.metrics.recovery import (
     FINAL_PERIOD_PS,
     FINAL_PERIOD_REQUESTS,
-    MIN_BACKLOG,
+    MIN_BACKLOG_REQUESTS,
     MIN_RECOVERED_THROUGHPUT_FRACTION,
     MIN_REQUEST_BACKLOG_S,
     ClientImpact,
@@ -27,7 +27,7 @@ from netsim.scenario.schema.root import Scenario
 from netsim.simulation.run import SimulationRun
 
 #: The control plane is simulated alone for each of these times, until it has nothing left to do.
-CONTROL_PLANE_HORIZONS_S: tuple[float, ...] = (150, 600, 2400, 9600)
+CONTROL_PLANE_RUN_DURATIONS_S: tuple[float, ...] = (150, 600, 2400, 9600)
 #: Clients are observed for up to this many times as long after that, because a backlog drains more
 #: slowly than it builds up. The lower limit is above the 127 s for which Linux tries to connect.
 CLIENT_HORIZON_TO_SETTLING_TIME_RATIO = 4
@@ -40,7 +40,7 @@ LONG_QUIET_PERIODS = 2
 PERMANENT_OUTAGE_OBSERVATION_S = 60
 #: The warm-up, and the time before the event that shows the usual service, each cover this many
 #: requests, within the limits below.
-LEAD_IN_REQUESTS = 300
+REQUESTS_BEFORE_FAULT = 300
 MIN_LEAD_IN_S, MAX_LEAD_IN_S = 1, 30
 #: Spreads the events of successive runs evenly over the phase of periodic checks.
 GOLDEN_RATIO = (math.sqrt(5) - 1) / 2
@@ -48,7 +48,7 @@ GOLDEN_RATIO = (math.sqrt(5) - 1) / 2
 WORK_PER_RUN, WORK_PER_NODE, WORK_PER_TASK = 50_000, 2_000, 500
 
 
-class Observation(NamedTuple):
+class FailureCaseRun(NamedTuple):
     """One simulation run of a node failure or rolling update, with its impact on clients.
 
     Attributes:
@@ -65,7 +65,7 @@ class Observation(NamedTuple):
 
 
 @dataclass
-class Observer:
+class FailureCaseSimulator:
     """Simulates single node failures and updates, and tracks how much computation they take.
 
     Computation is counted in simulated events, not in time, so it is the same on every machine.
@@ -87,7 +87,7 @@ class Observer:
         """The requests per second of all workloads."""
         return max(1, count_requests(self.baseline)) * PS_PER_S / self.baseline.duration_ps
 
-    def estimate_work(self, simulated_s: float) -> float:
+    def estimate_cost_in_events(self, simulated_s: float) -> float:
         """Estimate the cost of simulating this many seconds, as a number of simulated events."""
         events = self.baseline.events * simulated_s * PS_PER_S / self.baseline.simulated_ps
         nodes, tasks = len(self.model.nodes), len(self.model.tasks)
@@ -95,7 +95,7 @@ class Observer:
 
     def observe(
         self, scenario: Scenario, case: Case, run_index: int, max_work: float = math.inf
-    ) -> Observation | None:
+    ) -> FailureCaseRun | None:
         """Simulate a node failure or update until clients have recovered or clearly cannot.
 
         Args:
@@ -108,7 +108,7 @@ class Observer:
         Returns:
             The run, or None if it would take too long or was interrupted.
         """
-        lead_s = min(max(LEAD_IN_REQUESTS / self.load_rps, MIN_LEAD_IN_S), MAX_LEAD_IN_S)
+        lead_s = min(max(REQUESTS_BEFORE_FAULT / self.load_rps, MIN_LEAD_IN_S), MAX_LEAD_IN_S)
         at_ps = round(lead_s * PS_PER_S)
         check = scenario.outside.load_balancer.healthcheck
         phase_ps = (run_index * GOLDEN_RATIO % 1) * (check.interval if check else PS_PER_S)
@@ -116,24 +116,24 @@ class Observer:
         variant = case.add_to(scenario, at_ps).model_copy(update={"warmup": warmup_ps})
 
         def simulate(
-            observed_s: float, watch: _RecoveryWatch | None = None, **changes: object
-        ) -> Observation | None:
+            observed_s: float, watch: _ClientRecoveryDetector | None = None, **changes: object
+        ) -> FailureCaseRun | None:
             changes["duration"] = math.ceil(lead_s + observed_s) * PS_PER_S
             return self._simulate(variant.model_copy(update=changes), case, run_index, watch)
 
         def is_affordable(observed_s: float) -> bool:
-            return self.work + self.estimate_work(2 * lead_s + observed_s) <= max_work
+            return self.work + self.estimate_cost_in_events(2 * lead_s + observed_s) <= max_work
 
         # Without load, a run costs little and shows when the last task is replaced.
         swarm, busy_s = None, 0.0
-        for horizon_s in CONTROL_PLANE_HORIZONS_S:
+        for horizon_s in CONTROL_PLANE_RUN_DURATIONS_S:
             swarm = simulate(horizon_s, load={}) if is_affordable(busy_s) else None
             if swarm is None or swarm.impact.outcome.state is not None:
                 break
             swarm, busy_s = None, horizon_s
         if swarm is None:
             return None
-        if _is_down_for_good(case, swarm.impact.outcome):
+        if _is_service_permanently_down(case, swarm.impact.outcome):
             observed_s = PERMANENT_OUTAGE_OBSERVATION_S
             return simulate(observed_s) if is_affordable(observed_s) else None
         recovered_s = swarm.impact.recovered_s
@@ -143,7 +143,7 @@ class Observer:
         quiet_s = min(max(QUIET_PERIOD_S, FINAL_PERIOD_REQUESTS / self.load_rps), horizon_s)
         if not is_affordable(settled_s + quiet_s):
             return None
-        watch = _RecoveryWatch(
+        watch = _ClientRecoveryDetector(
             self.baseline, lead_s + settled_s, math.ceil(quiet_s), recovered_s is not None
         )
         run = simulate(settled_s + horizon_s, watch)
@@ -153,12 +153,12 @@ class Observer:
         return run
 
     def _simulate(
-        self, scenario: Scenario, case: Case, run_index: int, watch: _RecoveryWatch | None
-    ) -> Observation | None:
+        self, scenario: Scenario, case: Case, run_index: int, watch: _ClientRecoveryDetector | None
+    ) -> FailureCaseRun | None:
         record = self.runner.simulate(scenario, "fast", run_index, watch)
         if record is None:
             return None
-        self.work += record.events + self.estimate_work(0) / 2
+        self.work += record.events + self.estimate_cost_in_events(0) / 2
         # Out-of-memory kills are events of their own, but here they are part of the case.
         index = [event["fault"] for event in record.failovers].index(case.label)
         own = slice(index, index + 1)
@@ -169,19 +169,19 @@ class Observer:
             removed_by_node_s=[],
         )
         observed_s = record.duration_ps / PS_PER_S - float(record.failovers[0]["at_s"] or 0)
-        return Observation(scenario, record, measure_client_impact(record, 0), observed_s)
+        return FailureCaseRun(scenario, record, measure_client_impact(record, 0), observed_s)
 
 
-def _is_down_for_good(case: Case, outcome: RecoveryOutcome) -> bool:
+def _is_service_permanently_down(case: Case, outcome: RecoveryOutcome) -> bool:
     """Return whether a node failure has permanently removed all tasks of a service in use."""
     cause = outcome.cause
-    if cause is None or not outcome.is_permanent or not case.sole_services:
+    if cause is None or not outcome.is_permanent or not case.services_only_on_this_node:
         return False
-    return cause.code == "no_majority" or cause.where in case.sole_services
+    return cause.code == "no_majority" or cause.where in case.services_only_on_this_node
 
 
 @dataclass
-class _RecoveryWatch:
+class _ClientRecoveryDetector:
     """Ends the simulation of a failure early once clients appear to be served normally again.
 
     It only saves time. If the record of the run shows otherwise, the run is repeated in full.
@@ -214,13 +214,16 @@ class _RecoveryWatch:
             finished, failed = counts[name]
             usual, usual_failed = workload.started_and_failed_by_outage_bucket.sum(axis=0)
             expected = usual * self.quiet_s * PS_PER_S / self.baseline.duration_ps
-            least = MIN_RECOVERED_THROUGHPUT_FRACTION * expected - MIN_Z_SCORE * math.sqrt(expected)
+            least = (
+                MIN_RECOVERED_THROUGHPUT_FRACTION * expected
+                - MIN_SIGNIFICANT_Z_SCORE * math.sqrt(expected)
+            )
             allowed_rate = 2 * usual_failed / max(1, usual) + OUTAGE_ERROR_THRESHOLD_PERCENT / 100
             if finished < least or failed > allowed_rate * finished:
                 return False
         # Requests that hang forever are no reason to go on, but a backlog that is draining is.
         load_rps = count_requests(self.baseline) * PS_PER_S / self.baseline.duration_ps
-        if new_open <= max(MIN_BACKLOG, MIN_REQUEST_BACKLOG_S * load_rps) / 2:
+        if new_open <= max(MIN_BACKLOG_REQUESTS, MIN_REQUEST_BACKLOG_S * load_rps) / 2:
             return True
         earlier = [count for _, count in self._samples[-LONG_QUIET_PERIODS * self.quiet_s :]]
-        return max(earlier) - min(earlier) <= 2 * MIN_Z_SCORE * math.sqrt(min(earlier))
+        return max(earlier) - min(earlier) <= 2 * MIN_SIGNIFICANT_Z_SCORE * math.sqrt(min(earlier))

@@ -13,12 +13,12 @@ from netsim.analysis.advice.fault_impact import explain_failed_requests
 from netsim.analysis.advice.outage_causes import explain_overload
 from netsim.analysis.advice.steady_state import count_requests
 from netsim.analysis.failure_matrix.cases import Case
-from netsim.analysis.failure_matrix.observation import Observation
+from netsim.analysis.failure_matrix.observation import FailureCaseRun
 from netsim.core.stats.intervals import compute_poisson_interval
 from netsim.core.time_units import PS_PER_S
 from netsim.results.metrics.failovers import compute_failover_metrics
 from netsim.results.metrics.health_checks import is_health_check_cause
-from netsim.results.metrics.outage import MIN_REQUESTS_PER_ERROR_RATE_WINDOW, ServiceHistory
+from netsim.results.metrics.outage import MIN_REQUESTS_PER_ERROR_RATE_WINDOW, ServedRequestHistory
 from netsim.results.metrics.recovery import get_fault_and_next_fault_times_ps
 from netsim.results.schema.base import SampledEstimate
 from netsim.results.schema.failure_matrix import (
@@ -27,13 +27,13 @@ from netsim.results.schema.failure_matrix import (
     MatrixOutcome,
 )
 
-ERROR_RATE_STEPS = 40
+ERROR_RATE_TIMELINE_STEP_COUNT = 40
 #: With too few runs for a t interval, one run is assumed to be within this factor of the mean.
 #: "Failure matrix" in docs/validation.md says how often that holds.
 SINGLE_RUN_ERROR_FACTOR = 3.0
 
 
-def build_row(case: Case, runs: Sequence[Observation]) -> FailureImpact:
+def build_failure_matrix_row(case: Case, runs: Sequence[FailureCaseRun]) -> FailureImpact:
     """Summarize the runs of one node failure or update as a row of the failure matrix."""
     records = [run.record for run in runs]
     event = compute_failover_metrics(records)[0]
@@ -86,16 +86,19 @@ def _estimate(samples: Sequence[float], count: float, resolution: float) -> Samp
     return replace(mean, low=low, high=high, reason=None)
 
 
-def _compute_error_rates(runs: Sequence[Observation]) -> tuple[float, ...]:
+def _compute_error_rates(runs: Sequence[FailureCaseRun]) -> tuple[float, ...]:
     """Return the error rate over time after a node failure or update, pooled over all runs.
 
-    The observed period is divided into `ERROR_RATE_STEPS` equal intervals.
+    The observed period is divided into `ERROR_RATE_TIMELINE_STEP_COUNT` equal intervals.
     """
-    step_ps = round(max(run.observed_s for run in runs) * PS_PER_S / ERROR_RATE_STEPS)
-    counts = np.zeros((ERROR_RATE_STEPS, 2))
+    step_ps = round(max(run.observed_s for run in runs) * PS_PER_S / ERROR_RATE_TIMELINE_STEP_COUNT)
+    counts = np.zeros((ERROR_RATE_TIMELINE_STEP_COUNT, 2))
     for run in runs:
         at_ps, _ = get_fault_and_next_fault_times_ps(run.record, 0)
-        for history in map(ServiceHistory.from_record, run.record.workloads.values()):
-            starts_ps = range(at_ps, at_ps + ERROR_RATE_STEPS * step_ps, step_ps)
-            counts += [history.sum_period(start_ps, start_ps + step_ps) for start_ps in starts_ps]
+        for history in map(ServedRequestHistory.from_record, run.record.workloads.values()):
+            starts_ps = range(at_ps, at_ps + ERROR_RATE_TIMELINE_STEP_COUNT * step_ps, step_ps)
+            counts += [
+                history.count_demand_and_unserved(start_ps, start_ps + step_ps)
+                for start_ps in starts_ps
+            ]
     return tuple(round(unserved / (demand or 1), 4) for demand, unserved in counts.tolist())

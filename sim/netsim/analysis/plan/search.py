@@ -57,7 +57,7 @@ from netsim.core.errors import EngineError
 from netsim.core.messages import Message, message
 from netsim.network.build import build_model
 from netsim.results.schema.manifest import ScenarioIdentity
-from netsim.scenario.load_factor import scale_scenario_load_and_duration
+from netsim.scenario.load_factor import scale_scenario_load
 from netsim.scenario.overrides import Overrides
 from netsim.scenario.problems import ScenarioError, suggest_valid_names
 from netsim.scenario.schema.root import Scenario
@@ -205,7 +205,7 @@ class _CapacityPlanner:
             )
 
         def evaluate(value: float) -> SearchPointVerdict:
-            variant = scale_scenario_load_and_duration(scenario, value / current, {name})
+            variant = scale_scenario_load(scenario, value / current, {name})
             variant = (
                 variant
                 if length is None

@@ -52,7 +52,7 @@ def list_failed_node_combinations(scenario: Scenario, size: int) -> list[tuple[s
 
 
 def _list_nodes_named_in_scenario(scenario: Scenario) -> set[str]:
-    names = set(_map_nodes_to_fixed_users(scenario))
+    names = set(_map_pinned_nodes_to_loss_effects(scenario))
     if scenario.outside.load_balancer.nodes != "all":
         names.update(scenario.outside.load_balancer.nodes)
     for service in scenario.services.values():
@@ -61,7 +61,7 @@ def _list_nodes_named_in_scenario(scenario: Scenario) -> set[str]:
     return names
 
 
-def _map_nodes_to_fixed_users(scenario: Scenario) -> dict[str, Message]:
+def _map_pinned_nodes_to_loss_effects(scenario: Scenario) -> dict[str, Message]:
     """Map each node that a standalone container or workload is tied to, to what its loss breaks."""
     effects = {
         node: message("analysis.workload_lost", workload=name)
@@ -87,7 +87,10 @@ def choose_nodes_to_remove(scenario: Scenario, group: str, count: int) -> list[s
         for key, operator, value in (rule.split(" ", 2) for rule in service.placement.constraints)
         if operator == "=="
     }
-    fixed, referenced = _map_nodes_to_fixed_users(scenario), _list_nodes_named_in_scenario(scenario)
+    fixed, referenced = (
+        _map_pinned_nodes_to_loss_effects(scenario),
+        _list_nodes_named_in_scenario(scenario),
+    )
     seen: Counter[frozenset[tuple[str, str]]] = Counter()
     priorities = {}
     for index in range(spec.count):
@@ -146,7 +149,7 @@ def explain_dependency_on_nodes(scenario: Scenario, nodes_down: Collection[str])
 
     Unlike the tasks of a service, these cannot move to another node. Returns None otherwise.
     """
-    for node, effect in _map_nodes_to_fixed_users(scenario).items():
+    for node, effect in _map_pinned_nodes_to_loss_effects(scenario).items():
         if node in nodes_down:
             return effect
     ingress_nodes = scenario.outside.load_balancer.nodes

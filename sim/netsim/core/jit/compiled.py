@@ -236,7 +236,7 @@ def load_or_compile(job: CompileJob) -> int:
 
 
 #: LLVM takes about this many times as long to compile IR as we take to generate it.
-COMPILE_TO_IR_GENERATION_TIME_RATIO = 25
+LLVM_TO_CODEGEN_TIME_RATIO = 25
 
 
 def precompile_uncached_functions(
@@ -261,10 +261,7 @@ def precompile_uncached_functions(
         for group in llvm.partition_modules_across_cores(modules)
     )
     expected_s = (
-        COMPILE_TO_IR_GENERATION_TIME_RATIO
-        * (time.perf_counter() - start_s)
-        * busiest_chars
-        / total_chars
+        LLVM_TO_CODEGEN_TIME_RATIO * (time.perf_counter() - start_s) * busiest_chars / total_chars
     )
     if on_progress is not None:
         on_progress(0.0, expected_s)
@@ -312,7 +309,7 @@ def accesses_free_rows(function: Callable[..., Any]) -> Callable[..., Any]:
     return function
 
 
-class LazyUnit:
+class LazilyCompiledFunction:
     """Decorator for a function that is compiled separately, and only if a simulation needs it.
 
     It is meant for optional features. Other compiled code calls the function by its address with
@@ -321,7 +318,7 @@ class LazyUnit:
     """
 
     #: The units whose address has been handed out.
-    instances_by_code_address: dict[int, LazyUnit] = {}
+    instances_by_code_address: dict[int, LazilyCompiledFunction] = {}
 
     def __init__(self, function: Callable[..., Any]) -> None:
         self.code = CompiledFunction(function)
@@ -335,7 +332,7 @@ class LazyUnit:
     def address(self) -> int:
         """The address of the machine code. The first access loads or compiles it."""
         address = load_or_compile(self.job)
-        LazyUnit.instances_by_code_address[address] = self
+        LazilyCompiledFunction.instances_by_code_address[address] = self
         return address
 
 
@@ -360,9 +357,9 @@ def _emit_data_pointer(body: ExpressionEmitter, args: list[IrValue]) -> IrValue:
 def call_at(address: int, memory: Any, a: Any, b: Any, c: Any) -> Any:
     """Call the compiled function at a memory address, and return its integer result.
 
-    The function, usually a `LazyUnit`, receives `memory` and the integers `a`, `b` and `c`.
-    `memory` points to the start of the shared int64 array. This Python body is only a stub, which
-    the compiler and the interpreter each replace.
+    The function, usually a `LazilyCompiledFunction`, receives `memory` and the integers `a`, `b`
+    and `c`. `memory` points to the start of the shared int64 array. This Python body is only a
+    stub, which the compiler and the interpreter each replace.
     """
     raise NotImplementedError
 

@@ -369,7 +369,7 @@ class ExpressionEmitter:
             text = self.emit(f"insertvalue {kind.llvm} {text}, i64 {size}, {1 + k}")
         return IrValue(kind, text)
 
-    def emit_offset(self, pointer: str, item: str, index: str) -> str:
+    def emit_pointer_offset(self, pointer: str, item: str, index: str) -> str:
         """Emit the address that is `index` elements of the LLVM type `item` after a pointer."""
         return self.emit(f"getelementptr {item}, ptr {pointer}, i64 {index}")
 
@@ -402,7 +402,7 @@ class ExpressionEmitter:
         self.lines.append(f"store {item} {text}, ptr {self.emit_access(pointer.text)}")
 
     def _emit_subscript(self, node: ast.Subscript) -> IrValue:
-        table = self.resolve_table_field_access(node.value)
+        table = self.match_table_field_expression(node.value)
         if table is not None:
             return self.emit_table_row_access(*table, self.emit_expression(node.slice))
         value = self.emit_expression(node.value)
@@ -423,7 +423,7 @@ class ExpressionEmitter:
             return IrValue(jit_types.get_record_type(value.kind.row), pointer.text)
         return self.load(pointer)
 
-    def resolve_table_field_access(self, node: ast.expr) -> tuple[IrValue, int, Any] | None:
+    def match_table_field_expression(self, node: ast.expr) -> tuple[IrValue, int, Any] | None:
         """Check whether an expression refers to a `Table` field of a struct, such as `run.skbs`.
 
         If it does, return the struct, the offset of the field within it, and the table's class.
@@ -493,7 +493,7 @@ class ExpressionEmitter:
         kind = value.kind
         if isinstance(kind, jit_types.PointerType) and len(indices) == 1:
             position_text = self.emit_pointer_index(indices[0])
-            return IrValue(kind, self.emit_offset(value.text, kind.item, position_text))
+            return IrValue(kind, self.emit_pointer_offset(value.text, kind.item, position_text))
         if not isinstance(kind, jit_types.ArrayType) or kind.dimensions != len(indices):
             raise CompileError(f"{kind.name} cannot be indexed with {len(indices)} indices")
         flat_index = ""
@@ -521,7 +521,7 @@ class ExpressionEmitter:
         elif not isinstance(kind, jit_types.PointerType):
             raise CompileError(f"{kind.name} cannot be sliced")
         result = jit_types.get_array_type(kind.item, 1)
-        address = self.emit_offset(value.text, kind.item, first)
+        address = self.emit_pointer_offset(value.text, kind.item, first)
         text = self.emit(f"insertvalue {result.llvm} poison, ptr {address}, 0")
         size = self.emit(f"sub i64 {last}, {first}")
         return IrValue(result, self.emit(f"insertvalue {result.llvm} {text}, i64 {size}, 1"))
@@ -538,7 +538,7 @@ class ExpressionEmitter:
 
         If both operands are constants, the result is computed at compile time instead.
         """
-        _refuse_undefined_operation(op, a, b)
+        _reject_unsupported_operation(op, a, b)
         if a.known is not None and b.known is not None:
             return _fold_constants(op, a.known, b.known)
         if op is ast.Pow:
@@ -636,7 +636,7 @@ class ExpressionEmitter:
         return IrValue(result, self.emit(text))
 
 
-def _refuse_undefined_operation(op: type, a: IrValue, b: IrValue) -> None:
+def _reject_unsupported_operation(op: type, a: IrValue, b: IrValue) -> None:
     """Raise `CompileError` for an operation that cannot give Python's result in compiled code.
 
     These are division by a constant zero, `int ** int`, and a constant shift outside 0 to 63 bits.

@@ -84,12 +84,12 @@ class Interpreter:
                 new_globals[name] = self(original_globals[name])
         return replacement
 
-    def address(self, unit: compiled.LazyUnit) -> int:
+    def address(self, unit: compiled.LazilyCompiledFunction) -> int:
         """Return a placeholder address for a lazily compiled function, without compiling it.
 
         The interpreted `call_at` uses this address to find the function and run it as Python.
         """
-        compiled.LazyUnit.instances_by_code_address[-id(unit)] = unit
+        compiled.LazilyCompiledFunction.instances_by_code_address[-id(unit)] = unit
         return -id(unit)
 
     def _call_function_at_address(
@@ -97,10 +97,10 @@ class Interpreter:
     ) -> int:
         """Call the function at an address, as the interpreter's replacement for `call_at`.
 
-        If the address belongs to a `LazyUnit`, its function runs as Python. Any other address is
-        called as machine code.
+        If the address belongs to a `LazilyCompiledFunction`, its function runs as Python. Any other
+        address is called as machine code.
         """
-        unit = compiled.LazyUnit.instances_by_code_address.get(int(address))
+        unit = compiled.LazilyCompiledFunction.instances_by_code_address.get(int(address))
         if unit is not None:
             return int(self(unit.code)(memory, a, b, c) or 0)
         number = ctypes.c_int64

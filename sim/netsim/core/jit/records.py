@@ -222,7 +222,7 @@ def _emit_base_pointer(body: ExpressionEmitter, memory: IrValue) -> str:
     `memory` can be a struct, an array, a pointer or an integer address.
     """
     if memory.kind == INT:
-        return body.emit_offset(body.emit(f"inttoptr i64 {memory.text} to ptr"), "i8", "0")
+        return body.emit_pointer_offset(body.emit(f"inttoptr i64 {memory.text} to ptr"), "i8", "0")
     if isinstance(memory.kind, jit_types.ArrayType):
         return body.emit_extract_struct_member(memory, 0)
     if memory.kind.llvm != "ptr":
@@ -337,7 +337,7 @@ def make_row_accessor(
     def emit_row_pointer(body: ExpressionEmitter, args: list[IrValue]) -> IrValue:
         memory = _emit_base_pointer(body, args[0])
         index = body.emit(f"mul i64 {body.to_int(args[1]).text}, {width}")
-        cells = body.emit_offset(memory, "i64", body.emit(f"add i64 {index}, {first}"))
+        cells = body.emit_pointer_offset(memory, "i64", body.emit(f"add i64 {index}, {first}"))
         return IrValue(record_type, cells)
 
     def get_row(memory: Any, index: int) -> Any:
@@ -360,7 +360,7 @@ def view_ints_at(memory: Any, offset: int) -> Any:
     return int64_view_at(get_address(memory) + 8 * int(offset))
 
 
-def view_int64s_after_row(row: Any) -> Any:
+def view_memory_after_struct(row: Any) -> Any:
     """Return a view of the 64-bit integers that are stored directly after a struct in memory.
 
     The view has no end and no bounds checks.
@@ -399,7 +399,8 @@ def _emit_view_as_int64_array(body: ExpressionEmitter, args: list[IrValue]) -> I
 def _emit_view_int64s_at_offset(body: ExpressionEmitter, args: list[IrValue]) -> IrValue:
     offset = body.to_int(args[1]).text
     return IrValue(
-        _INT64_POINTER_TYPE, body.emit_offset(_emit_base_pointer(body, args[0]), "i64", offset)
+        _INT64_POINTER_TYPE,
+        body.emit_pointer_offset(_emit_base_pointer(body, args[0]), "i64", offset),
     )
 
 
@@ -410,7 +411,7 @@ def _get_row_class(value: IrValue) -> type[Row]:
     return row_class
 
 
-@register_intrinsic(view_int64s_after_row)
+@register_intrinsic(view_memory_after_struct)
 def _emit_view_int64s_after_row(body: ExpressionEmitter, args: list[IrValue]) -> IrValue:
     width = _get_row_class(args[0]).WIDTH
     return IrValue(

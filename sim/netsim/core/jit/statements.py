@@ -154,8 +154,8 @@ class FunctionEmitter(ExpressionEmitter):
         variable_types: The types inferred so far for the locals and, under "return", for the
             result. The dictionary is shared between attempts at translating the function.
         allocas: The instructions that reserve the stack slots of the locals.
-        assigned_by_label: For each label that a branch jumps to, the locals that are assigned on
-            all those branches.
+        assigned_locals_by_label: For each label that a branch jumps to, the locals that are
+            assigned on all those branches.
         loops: The `continue` and `break` labels of the enclosing loops.
         line: The source line of the current statement, for error messages.
     """
@@ -177,7 +177,7 @@ class FunctionEmitter(ExpressionEmitter):
         self.attributes = "alwaysinline" if hasattr(function, "always_inline") else ""
         self.variable_types = variable_types
         self.allocas: list[str] = []
-        self.assigned_by_label: dict[str, frozenset[str]] = {}
+        self.assigned_locals_by_label: dict[str, frozenset[str]] = {}
         self.loops: list[tuple[str, str]] = []
         self.line = node.lineno
 
@@ -272,7 +272,9 @@ class FunctionEmitter(ExpressionEmitter):
         """
         assigned = self.assigned_on_all_paths
         for label in targets:
-            self.assigned_by_label[label] = self.assigned_by_label.get(label, assigned) & assigned
+            self.assigned_locals_by_label[label] = (
+                self.assigned_locals_by_label.get(label, assigned) & assigned
+            )
         self.lines.append(text)
         self.is_terminated = True
 
@@ -290,8 +292,8 @@ class FunctionEmitter(ExpressionEmitter):
         If no jump leads to the label, the block is unreachable and no code is emitted for it.
         """
         self.jump(label)
-        if label in self.assigned_by_label:
-            self.assigned_on_all_paths = self.assigned_by_label[label]
+        if label in self.assigned_locals_by_label:
+            self.assigned_on_all_paths = self.assigned_locals_by_label[label]
             self.lines.append(f"{label}:")
             self.current_label, self.is_terminated = label, False
 

@@ -11,7 +11,7 @@ from netsim.core.formatting import format_count
 from netsim.importers.live.api_models import RecordedNode, RecordedSwarm
 from netsim.importers.live.as_stack import strip_stack_prefixes
 from netsim.importers.logs.traffic import Traffic
-from netsim.scenario.ignore_rules import EXTENSION_KEY
+from netsim.scenario.ignore_rules import NETSIM_EXTENSION_KEY
 from netsim.scenario.programs import find_well_known_image_name
 
 _LABEL_CONSTRAINT_PATTERN = re.compile(r"(node|engine)\.labels\.([^\s=!]+)(?:\s*([=!]=)\s*(.*))?")
@@ -129,10 +129,10 @@ def _anonymize_service(
         {**item, "source": names.get_placeholder("volume", item["source"]), "target": "/data"}
         for item in settings.get("volumes", ())
     ]
-    if program := settings.get(EXTENSION_KEY):
+    if program := settings.get(NETSIM_EXTENSION_KEY):
         options = dict(program.get("software_options", {}))
         options |= {"network": "hidden"} if "network" in options else {}
-        renamed[EXTENSION_KEY] = {**program, "software_options": options}
+        renamed[NETSIM_EXTENSION_KEY] = {**program, "software_options": options}
     deploy = dict(settings.get("deploy", {}))
     deploy["labels"] = {
         re.sub(r"(routers|services)\.[^.]+", r"\1.hidden", key): "hidden"

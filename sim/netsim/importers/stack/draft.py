@@ -38,7 +38,7 @@ DEFAULT_CLIENT_TIMEOUT, DEFAULT_LLM_CLIENT_TIMEOUT = "10s", "2m"
 #: Assumed connections of all external clients, and of each task of a background worker.
 EXTERNAL_CLIENT_POOL_SIZE, WORKER_POOL_SIZE = 1000, 10
 #: All simulated nodes report this platform.
-_PLATFORM = {"node.platform.os": "linux", "node.platform.arch": "x86_64"}
+_ASSUMED_NODE_PLATFORM = {"node.platform.os": "linux", "node.platform.arch": "x86_64"}
 #: Name of the service that stands for a reverse proxy in another stack.
 EXTERNAL_PROXY_SERVICE_NAME = "outer-proxy"
 
@@ -151,7 +151,12 @@ def _add_services(
             entry_point.is_background and entry_point.service == name
             for entry_point in tree.entry_points
         ):
-            _assume_cost(draft, translator.names[name], service, _find_cost(stack, tree, name))
+            _set_assumed_cpu_and_memory(
+                draft,
+                translator.names[name],
+                service,
+                _find_typical_cpu_and_memory(stack, tree, name),
+            )
             calls = [
                 replace(
                     call,
@@ -182,7 +187,9 @@ def _get_call_cost(stack: Stack, call: StackCall) -> dict[str, Any]:
     return dict(costs.get(infer_service_role(stack.services[call.to]), {}))
 
 
-def _find_cost(stack: Stack, tree: CallTree, name: str) -> tuple[dict[str, Any], str]:
+def _find_typical_cpu_and_memory(
+    stack: Stack, tree: CallTree, name: str
+) -> tuple[dict[str, Any], str]:
     """Return the typical CPU time and memory of the service `name`, from `data/software`.
 
     The second item is a phrase for comments that says what the figures were taken from.
@@ -194,13 +201,13 @@ def _find_cost(stack: Stack, tree: CallTree, name: str) -> tuple[dict[str, Any],
     return program.facts["cost"], f"request of {program.cost_basis}"
 
 
-def _assume_cost(
+def _set_assumed_cpu_and_memory(
     draft: ScenarioDraft, name: str, service: StackService, basis: tuple[dict[str, Any], str]
 ) -> None:
     """Set a service's assumed CPU time and memory use in a draft scenario.
 
-    `basis` is the result of `_find_cost`. The memory is set only if it is known and fits within the
-    service's memory limit.
+    `basis` is the result of `_find_typical_cpu_and_memory`. The memory is set only if it is known
+    and fits within the service's memory limit.
     """
     cost, subject = basis
     low, value, high = cost["cpu"]
@@ -226,9 +233,9 @@ def _drop_platform_constraints(draft: ScenarioDraft, name: str, service: StackSe
     kept = [
         f"{key} {operator} {value}"
         for key, operator, value in rules
-        if key not in _PLATFORM
+        if key not in _ASSUMED_NODE_PLATFORM
         or value == "amd64"
-        or (value.casefold() == _PLATFORM[key]) == (operator == "==")
+        or (value.casefold() == _ASSUMED_NODE_PLATFORM[key]) == (operator == "==")
     ]
     if len(kept) < len(rules):
         draft.services[name]["placement"] = {"constraints": kept}

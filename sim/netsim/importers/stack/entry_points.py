@@ -9,7 +9,7 @@ from dataclasses import dataclass, field
 from netsim.importers.stack.call_graph import StackCall
 from netsim.importers.stack.loader import Stack
 from netsim.importers.stack.programs import (
-    find_software,
+    identify_software_from_settings,
     infer_service_role,
 )
 from netsim.importers.stack.service import StackPort, StackService
@@ -136,7 +136,9 @@ def _find_entry_points(
             )
             for name, service in services.items()
             if (port := pick_public_port(service)) is not None
-            and not (infer_service_role(service) == "worker" and find_software(service))
+            and not (
+                infer_service_role(service) == "worker" and identify_software_from_settings(service)
+            )
         ][:1]
     )
 

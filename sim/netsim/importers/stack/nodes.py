@@ -46,7 +46,7 @@ class AssumedNodes:
     min_cores: int
 
 
-class _Demand(NamedTuple):
+class _PlacementRequirements(NamedTuple):
     """A service's placement requirements: required and excluded node attributes, and host ports."""
 
     service: StackService
@@ -69,7 +69,7 @@ class _Demand(NamedTuple):
 
 
 @dataclass(slots=True, eq=False)
-class _Node:
+class _AssumedNode:
     """A node that the importer invents, with attributes chosen to satisfy placement constraints.
 
     An attribute that is not set yet can still take any value that is not excluded.
@@ -79,18 +79,18 @@ class _Node:
     excluded: set[tuple[str, str]] = field(default_factory=set)
     host_ports: set[tuple[int, str]] = field(default_factory=set)
 
-    def can_satisfy(self, demand: _Demand) -> bool:
+    def can_satisfy(self, demand: _PlacementRequirements) -> bool:
         """Return whether more attributes could make the node meet a service's constraints."""
         merged = {
             (key, v.casefold()) for key, v in (*self.attributes.items(), *demand.required.items())
         }
         return len(merged) == len(dict(merged)) and not merged & (self.excluded | demand.excluded)
 
-    def satisfies(self, demand: _Demand) -> bool:
+    def satisfies(self, demand: _PlacementRequirements) -> bool:
         """Return whether the node meets a service's constraints as it is."""
         return self.can_satisfy(demand) and demand.required.keys() <= self.attributes.keys()
 
-    def claim(self, demand: _Demand) -> None:
+    def claim(self, demand: _PlacementRequirements) -> None:
         """Set the node's attributes, such as labels, so that it meets a service's constraints."""
         self.attributes = demand.required | self.attributes
         self.excluded |= demand.excluded
@@ -112,7 +112,11 @@ def estimate_cluster_nodes(stack: Stack, size: tuple[int, int] | None) -> Assume
     `size` is the node count and the CPUs per node. If it is None, the cluster gets as many of both
     as the stack needs.
     """
-    read = {name: _read_demand(each) for name, each in stack.services.items() if each.has_tasks}
+    read = {
+        name: _read_placement_requirements(each)
+        for name, each in stack.services.items()
+        if each.has_tasks
+    }
     demands = [each for each in read.values() if each is not None]
     count, cores = size or DEFAULT_CLUSTER_SIZE
     reasons = ["this is a typical small swarm"]
@@ -130,24 +134,26 @@ def estimate_cluster_nodes(stack: Stack, size: tuple[int, int] | None) -> Assume
             if minimum > count:
                 count, reasons = min(minimum, MAX_ASSUMED_NODES), [reason]
     managers = (1 if count < MIN_NODES_WITH_WORKERS else 3) if has_workers else MAX_MANAGERS
-    nodes = [_Node({_ROLE: "manager" if k < managers else "worker"}) for k in range(count)]
-    _claim_nodes(nodes, demands, count if size else MAX_ASSUMED_NODES, managers)
+    nodes = [_AssumedNode({_ROLE: "manager" if k < managers else "worker"}) for k in range(count)]
+    _label_nodes_to_fit_constraints(nodes, demands, count if size else MAX_ASSUMED_NODES, managers)
     if len(nodes) > count:
         reasons = [f"the placement rules require {len(nodes)} nodes"]
-    min_cores = math.ceil(max((_bound_cpus(each, demands, nodes) for each in demands), default=1))
+    min_cores = math.ceil(
+        max((_compute_required_cpus_per_node(each, demands, nodes) for each in demands), default=1)
+    )
     if size is None and min_cores > DEFAULT_CLUSTER_SIZE[1]:
         reasons.append(f"the reservations require {min_cores} CPUs per node")
     groups = _build_node_groups(nodes, cores if size else max(cores, min_cores))
     return AssumedNodes(groups, reasons, [name for name in read if read[name] is None], min_cores)
 
 
-def _read_demand(service: StackService) -> _Demand | None:
+def _read_placement_requirements(service: StackService) -> _PlacementRequirements | None:
     """Convert a service's placement constraints and host ports to requirements on its nodes.
 
     Returns None if no real node could meet them, for example because they contradict each other.
     """
     ports = {(p.published, p.protocol) for p in service.ports if p.published and p.mode == "host"}
-    demand = _Demand(service, {}, set(), ports)
+    demand = _PlacementRequirements(service, {}, set(), ports)
     for key, operator, value, _ in parse_constraints(service):
         if (key, operator) == (_ROLE, "!="):
             operator, value = "==", "worker" if value == "manager" else "manager"  # noqa: PLW2901
@@ -157,10 +163,12 @@ def _read_demand(service: StackService) -> _Demand | None:
             return None
     # Docker reports the architecture as `uname -m` does, so it is never amd64.
     is_possible = demand.required.get("node.platform.arch") != "amd64"
-    return demand if is_possible and _Node({}).can_satisfy(demand) else None
+    return demand if is_possible and _AssumedNode({}).can_satisfy(demand) else None
 
 
-def _claim_nodes(nodes: list[_Node], demands: Sequence[_Demand], limit: int, managers: int) -> None:
+def _label_nodes_to_fit_constraints(
+    nodes: list[_AssumedNode], demands: Sequence[_PlacementRequirements], limit: int, managers: int
+) -> None:
     """Set the labels and roles of `nodes` so that every service's placement constraints are met.
 
     Nodes are added as needed, up to `limit` in total. An added node is a manager while there are
@@ -178,7 +186,7 @@ def _claim_nodes(nodes: list[_Node], demands: Sequence[_Demand], limit: int, man
         count = 1 if host else demand.node_count
         while len(usable) < count and len(nodes) < limit and not named:
             role = demand.required.get(_ROLE, "manager" if len(nodes) < managers else "worker")
-            nodes.append(_Node({_ROLE: role}))
+            nodes.append(_AssumedNode({_ROLE: role}))
             usable.append(nodes[-1])
         for node in usable[:count]:
             node.claim(demand)
@@ -195,7 +203,11 @@ def _claim_nodes(nodes: list[_Node], demands: Sequence[_Demand], limit: int, man
             other.claim(demand)
 
 
-def _bound_cpus(demand: _Demand, demands: Sequence[_Demand], nodes: Sequence[_Node]) -> float:
+def _compute_required_cpus_per_node(
+    demand: _PlacementRequirements,
+    demands: Sequence[_PlacementRequirements],
+    nodes: Sequence[_AssumedNode],
+) -> float:
     """Return a number of CPUs per node with which a service's tasks fit in any scheduling order.
 
     The emptiest of its nodes has no more than the mean of all reservations that can end up on them.
@@ -214,9 +226,9 @@ def _bound_cpus(demand: _Demand, demands: Sequence[_Demand], nodes: Sequence[_No
     return demand.reserved_cpus + (reserved - demand.reserved_cpus) / len(eligible)
 
 
-def _build_node_groups(nodes: Sequence[_Node], cores: int) -> dict[str, dict[str, object]]:
+def _build_node_groups(nodes: Sequence[_AssumedNode], cores: int) -> dict[str, dict[str, object]]:
     """Combine nodes with the same role and engine labels into the node groups of a scenario."""
-    members: dict[tuple[str, tuple[tuple[str, str], ...]], list[_Node]] = {}
+    members: dict[tuple[str, tuple[tuple[str, str], ...]], list[_AssumedNode]] = {}
     for node in nodes:
         engine_labels = tuple(sorted(_select_labels(node, _ENGINE_LABEL_PREFIX).items()))
         members.setdefault((node.attributes[_ROLE], engine_labels), []).append(node)
@@ -243,5 +255,5 @@ def _build_node_groups(nodes: Sequence[_Node], cores: int) -> dict[str, dict[str
     return groups
 
 
-def _select_labels(node: _Node, prefix: str) -> dict[str, str]:
+def _select_labels(node: _AssumedNode, prefix: str) -> dict[str, str]:
     return {k.removeprefix(prefix): v for k, v in node.attributes.items() if k.startswith(prefix)}

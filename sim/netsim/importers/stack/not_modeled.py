@@ -20,7 +20,7 @@ from netsim.scenario.findings import Finding, make_finding
 from netsim.scenario.yaml_tree import YamlNode
 
 #: The classes of `data/modeled_keys.yaml` that are not reported.
-_ALLOWED_CLASSES = ("modeled", "irrelevant")
+_UNREPORTED_SETTING_CLASSES = ("modeled", "irrelevant")
 #: Only this much of a setting is matched, which bounds the time for a very long value.
 _MAX_SETTING_CHARS = 2000
 
@@ -43,11 +43,11 @@ def find_unmodeled_settings(stack: Stack) -> Iterator[Finding]:
             key = ".".join(part for part in path if isinstance(part, str))
             # The long syntax of a port has lost the address, but the original text has it.
             value = leaf.text if key.startswith("ports.") else format_scalar(leaf.value)
-            code, shown = _classify(f"{section}.{key}".rstrip(".") + f"={value}")
+            code, shown = _classify_stack_setting(f"{section}.{key}".rstrip(".") + f"={value}")
             if code != "runtime-setting" or str(shown).lstrip("-") not in read:
                 settings.append((code, shown or key or section, leaf))
         for code, shown, leaf in settings:
-            if code in _ALLOWED_CLASSES or (section, name, shown) in reported:
+            if code in _UNREPORTED_SETTING_CLASSES or (section, name, shown) in reported:
                 continue
             reported.add((section, name, shown))
             detail = message(
@@ -69,19 +69,19 @@ def _iter_definitions(stack: Stack) -> Iterator[tuple[str, str, YamlNode]]:
     yield from ((key, "", node) for key, node in stack.unread_settings)
 
 
-def _classify(setting: str) -> tuple[str, str | None]:
+def _classify_stack_setting(setting: str) -> tuple[str, str | None]:
     """Return the category of a stack file setting, which is given as `PATH=VALUE`.
 
     The first matching rule decides. The second item is the text that its regex captured, if any.
     """
-    for name, pattern in _load_rules():
+    for name, pattern in _load_setting_classification_rules():
         if match := pattern.match(setting[:_MAX_SETTING_CHARS]):
             return name, next(filter(None, match.groups()), None)
     return "other-setting", None
 
 
 @cache
-def _load_rules() -> list[tuple[str, re.Pattern[str]]]:
+def _load_setting_classification_rules() -> list[tuple[str, re.Pattern[str]]]:
     return [
         (rule["class"], re.compile("|".join(rule["match"]), re.IGNORECASE | re.DOTALL))
         for rule in load_data_table("modeled_keys.yaml")["rules"]

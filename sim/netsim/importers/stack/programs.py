@@ -12,7 +12,7 @@ from netsim.importers.stack.loader import Stack
 from netsim.importers.stack.normalize import get_list_items
 from netsim.importers.stack.scalars import format_scalar
 from netsim.importers.stack.service import StackService
-from netsim.scenario.ignore_rules import EXTENSION_KEY
+from netsim.scenario.ignore_rules import NETSIM_EXTENSION_KEY
 from netsim.scenario.problems import ScenarioError
 from netsim.scenario.programs import Program, identify_program
 from netsim.scenario.schema.software import DISABLED_PRESET_NAME, list_presets
@@ -28,14 +28,14 @@ _CONFIG_FILE_NAME_PATTERN = re.compile(
 )
 
 
-def find_software(service: StackService) -> str | None:
+def identify_software_from_settings(service: StackService) -> str | None:
     """Return the name of the software that a service runs, judging by more than its image.
 
     The sources are `x-netsim.software`, the command and the environment variables.
 
     Returns None if they add nothing to what the image shows.
     """
-    named = service.get_text_at_path(EXTENSION_KEY, "software")
+    named = service.get_text_at_path(NETSIM_EXTENSION_KEY, "software")
     if named in (*list_presets(), DISABLED_PRESET_NAME):
         return named
     return _get_command_line(service).recognize_software(service.image, service.name)
@@ -44,7 +44,9 @@ def find_software(service: StackService) -> str | None:
 def identify_service(service: StackService) -> Program:
     """Identify what a service runs."""
     if not service.program_cache:
-        program = identify_program(service.image, service.name, find_software(service))
+        program = identify_program(
+            service.image, service.name, identify_software_from_settings(service)
+        )
         service.program_cache.append(program)
     return service.program_cache[0]
 
@@ -59,7 +61,7 @@ def read_service_options(stack: Stack, service: StackService) -> ProgramOptions:
     program = identify_service(service)
     files = read_config_files(stack, service) if program.facts["options"] else ()
     options = _get_command_line(service).read_options(program, [text for _, text in files])
-    for name, node in service.get_mapping_at_path(EXTENSION_KEY, "software_options").items():
+    for name, node in service.get_mapping_at_path(NETSIM_EXTENSION_KEY, "software_options").items():
         options.values[name] = format_scalar(node.value)
     return options
 

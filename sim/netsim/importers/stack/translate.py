@@ -21,7 +21,11 @@ from netsim.importers.stack.normalize import (
     get_list_items,
     get_mapping_entries,
 )
-from netsim.importers.stack.programs import find_software, identify_service, read_service_options
+from netsim.importers.stack.programs import (
+    identify_service,
+    identify_software_from_settings,
+    read_service_options,
+)
 from netsim.importers.stack.scalars import format_scalar
 from netsim.importers.stack.service import StackService
 from netsim.importers.stack.traefik import read_proxy_options
@@ -138,7 +142,7 @@ class StackTranslator:
         if (nofile := _read_open_file_limit(service)) is not None:
             node = service.get_yaml_node_at_path("ulimits") or service.node
             yield "ulimits", entry(node, {"nofile": entry(node, nofile)})
-        if software := find_software(service):
+        if software := identify_software_from_settings(service):
             yield "software", entry(service.node, software)
         for key, values in (
             ("software_options", read_service_options(self.stack, service).values),

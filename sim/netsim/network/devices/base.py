@@ -7,7 +7,7 @@ from dataclasses import dataclass, field
 from enum import StrEnum
 from typing import Any, ClassVar, NamedTuple
 
-from netsim.network.devices.counters import CounterSource, Traffic, require_source
+from netsim.network.devices.counters import CounterSource, Traffic, require_counter_source
 from netsim.network.path_builder import PathBuilder
 from netsim.network.stage import DeviceCounterKey
 
@@ -88,7 +88,7 @@ class Device:
         path.add_cpu_stage(name, **fields)
 
     def _read_traffic(self, direction: str = "", counter_name: str = "") -> Traffic:
-        return require_source(self.source).read_traffic(
+        return require_counter_source(self.source).read_traffic(
             self.node, counter_name or self.counter_name, self.network, direction
         )
 
@@ -132,7 +132,7 @@ class Tunnel(Device):
 Devices = Sequence[Device]
 
 
-class Crossing(NamedTuple):
+class DeviceCrossing(NamedTuple):
     """One pass of a packet through a network device, with the processing steps that it involves."""
 
     device: Device
@@ -163,13 +163,13 @@ class Crossing(NamedTuple):
             path.add_follow_up_stages(name)
 
 
-Crossings = tuple[Crossing, ...]
+DeviceCrossings = tuple[DeviceCrossing, ...]
 
 
 def cross(
     devices: Devices, direction: Direction, network: str = "", *, is_new: bool = False
-) -> Crossings:
-    """Return a `Crossing` for each device that a packet passes, in reverse order if inbound.
+) -> DeviceCrossings:
+    """Return a `DeviceCrossing` for each device that a packet passes, in reverse order if inbound.
 
     Args:
         devices: The chain, starting at the container.
@@ -178,7 +178,7 @@ def cross(
         is_new: Whether the packet is the first of its connection.
     """
     return tuple(
-        Crossing(
+        DeviceCrossing(
             device,
             direction,
             device.network or network,

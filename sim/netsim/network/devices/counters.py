@@ -73,14 +73,14 @@ class CounterSource(Protocol):
     def read_conntrack_entries(self, node: str) -> int:
         """Return the number of conntrack entries in all network namespaces of a node."""
 
-    def read_scheduled_connections(self, node: str) -> int:
+    def read_ipvs_connection_total(self, node: str) -> int:
         """Return the number of connections for which IPVS on a node has selected a backend."""
 
-    def read_active_connections(self, node: str) -> dict[str, int]:
+    def read_ipvs_connections_by_task(self, node: str) -> dict[str, int]:
         """Return the number of active connections in a node's IPVS, by the name of the task."""
 
 
-def require_source(source: CounterSource | None) -> CounterSource:
+def require_counter_source(source: CounterSource | None) -> CounterSource:
     """Return the simulation that a device reads its live counters from, which must not be None.
 
     Raises:

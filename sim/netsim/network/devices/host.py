@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable
 from functools import cached_property
 
-from netsim.network.devices.base import Crossings
+from netsim.network.devices.base import DeviceCrossings
 from netsim.network.devices.bridge import Bridge
 from netsim.network.devices.counters import CounterSource
 from netsim.network.devices.cpu import Cpu
@@ -90,7 +90,7 @@ class Host:
         """The node's IPVS load balancer for service VIPs and the routing mesh."""
         return Ipvs(node=self.name, source=self._source)
 
-    def send(self, path: PathBuilder, crossings: Crossings, *, is_new: bool) -> None:
+    def send(self, path: PathBuilder, crossings: DeviceCrossings, *, is_new: bool) -> None:
         """Append a packet's processing steps from the sending socket to the NIC to `path`.
 
         `crossings` are the devices in between, and `is_new` marks a connection's first packet. All
@@ -100,7 +100,7 @@ class Host:
         _add_crossings(path, crossings)
         self.nic.transmit(path)
 
-    def send_locally(self, path: PathBuilder, crossings: Crossings, *, is_new: bool) -> None:
+    def send_locally(self, path: PathBuilder, crossings: DeviceCrossings, *, is_new: bool) -> None:
         """Append a packet's processing steps between two sockets on this node to `path`.
 
         `crossings` are the devices in between, and `is_new` marks a connection's first packet. The
@@ -111,7 +111,7 @@ class Host:
         self._socket.enqueue(path)
         self._socket.read(path)
 
-    def forward(self, path: PathBuilder, crossings: Crossings) -> None:
+    def forward(self, path: PathBuilder, crossings: DeviceCrossings) -> None:
         """Append the steps of receiving a packet and sending it on to another node to `path`.
 
         This is what the entry node of the routing mesh does. `crossings` are the devices in
@@ -120,7 +120,9 @@ class Host:
         self._accept(path, crossings)
         self.nic.transmit(path)
 
-    def receive(self, path: PathBuilder, crossings: Crossings, balancer: Crossings = ()) -> None:
+    def receive(
+        self, path: PathBuilder, crossings: DeviceCrossings, balancer: DeviceCrossings = ()
+    ) -> None:
         """Append a packet's processing steps from the NIC to the receiving socket to `path`.
 
         Args:
@@ -131,7 +133,7 @@ class Host:
         stages = tuple(stage for crossing in crossings for stage in crossing.stages)
         if balancer:
             self._accept(path, balancer)
-        path.run_on(self.node, StageExecutionContext.SOFTIRQ, is_destination=True)
+        path.set_cpu_context(self.node, StageExecutionContext.SOFTIRQ, is_destination=True)
         if not balancer:
             # Forwarding turns off LRO (dev_disable_lro in net/core/dev.c).
             has_lro = not stages and "lro" in self.node.nic.offloads
@@ -141,13 +143,13 @@ class Host:
         self._socket.acknowledge(path, stages if balancer else ("nic.xmit", *stages))
         self._socket.read(path)
 
-    def _accept(self, path: PathBuilder, crossings: Crossings) -> None:
+    def _accept(self, path: PathBuilder, crossings: DeviceCrossings) -> None:
         """Append the steps of receiving a packet that may be forwarded to another node."""
-        path.run_on(self.node, StageExecutionContext.SOFTIRQ)
+        path.set_cpu_context(self.node, StageExecutionContext.SOFTIRQ)
         self.nic.receive(path, uses_lro=False)
         _add_crossings(path, crossings)
 
 
-def _add_crossings(path: PathBuilder, crossings: Crossings) -> None:
+def _add_crossings(path: PathBuilder, crossings: DeviceCrossings) -> None:
     for crossing in crossings:
         crossing.add_to(path)

@@ -9,7 +9,7 @@ from netsim.network.devices.nic import IP_HEADER_BYTES
 from netsim.network.linux.sysctl import has_esp_gso_bug
 from netsim.network.node import SwarmNode
 
-ALIGNMENT_BYTES = 4
+ESP_ALIGNMENT_BYTES = 4
 #: ESP pads a packet's payload together with its own 2-byte trailer, but not the IP header.
 UNPADDED_BYTES = IP_HEADER_BYTES - 2
 
@@ -30,12 +30,14 @@ class IpsecTunnel(Tunnel):
 
     @override
     def outer_size_bytes(self, inner_bytes: int) -> int:
-        return inner_bytes + (UNPADDED_BYTES - inner_bytes) % ALIGNMENT_BYTES + self.header_bytes
+        return (
+            inner_bytes + (UNPADDED_BYTES - inner_bytes) % ESP_ALIGNMENT_BYTES + self.header_bytes
+        )
 
     @override
     def inner_mtu_bytes(self, outer_mtu_bytes: int) -> int:
         inner_bytes = outer_mtu_bytes - self.header_bytes
-        return inner_bytes - (inner_bytes - UNPADDED_BYTES) % ALIGNMENT_BYTES
+        return inner_bytes - (inner_bytes - UNPADDED_BYTES) % ESP_ALIGNMENT_BYTES
 
     @staticmethod
     def drops_gso_packets(node: SwarmNode) -> bool:

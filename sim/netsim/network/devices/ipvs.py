@@ -12,7 +12,7 @@ from typing import Any
 from typing_extensions import override
 
 from netsim.network.devices.base import Direction, Stages
-from netsim.network.devices.counters import require_source
+from netsim.network.devices.counters import require_counter_source
 from netsim.network.devices.nat import Conntrack
 from netsim.network.path_builder import PathBuilder
 
@@ -57,9 +57,9 @@ class Ipvs(Conntrack):
     @property
     def scheduled_connections(self) -> int:
         """The number of TCP connections and UDP flows for which IPVS has selected a backend."""
-        return require_source(self.source).read_scheduled_connections(self.node)
+        return require_counter_source(self.source).read_ipvs_connection_total(self.node)
 
     @property
     def active_connections(self) -> dict[str, int]:
         """The open TCP connections by backend task. Tasks without any are left out."""
-        return require_source(self.source).read_active_connections(self.node)
+        return require_counter_source(self.source).read_ipvs_connections_by_task(self.node)

@@ -12,7 +12,7 @@ from typing import Literal
 from typing_extensions import override
 
 from netsim.network.devices.base import Device, Direction, Stages
-from netsim.network.devices.counters import require_source
+from netsim.network.devices.counters import require_counter_source
 
 FORWARDING_STAGE = "ip.forward"
 
@@ -80,4 +80,4 @@ class Nat(Conntrack):
 
         An expired entry is removed when the simulation next tracks a packet on any node.
         """
-        return require_source(self.source).read_conntrack_entries(self.node)
+        return require_counter_source(self.source).read_conntrack_entries(self.node)

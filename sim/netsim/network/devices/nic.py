@@ -7,10 +7,10 @@ from __future__ import annotations
 
 from dataclasses import replace
 
-from netsim.network.devices.counters import CounterSource, LinkCounters, require_source
+from netsim.network.devices.counters import CounterSource, LinkCounters, require_counter_source
 from netsim.network.linux.qdisc import count_flow_queues
 from netsim.network.node import SwarmNode
-from netsim.network.path_builder import PathBuilder, charge_per_packet
+from netsim.network.path_builder import PathBuilder, convert_to_per_packet_cost
 from netsim.network.stage import LinkSpec, StageExecutionContext
 from netsim.scenario.schema.nodes import NicSpec
 
@@ -87,13 +87,15 @@ class Nic:
     @property
     def rx_drops(self) -> int:
         """The number of packet buffers (skbs) dropped by a full receive queue or as too large."""
-        return require_source(self._source).read_receive_drops(self.node.name)
+        return require_counter_source(self._source).read_receive_drops(self.node.name)
 
     def _read_queues(self) -> list[LinkCounters]:
-        return list(map(require_source(self._source).read_link, self.node.tx_queue_names_per_link))
+        return list(
+            map(require_counter_source(self._source).read_link, self.node.tx_queue_names_per_link)
+        )
 
     def _read_ports(self) -> list[LinkCounters]:
-        source = require_source(self._source)
+        source = require_counter_source(self._source)
         return list(map(source.read_link, self.node.switch_port_names_per_link))
 
     def transmit(self, path: PathBuilder) -> None:
@@ -129,7 +131,7 @@ class Nic:
         has_gro = GRO_OFFLOADS.issubset(node.nic.offloads)
         path.add_delay(node.name, "irq.moderation", node.profile.cost("irq.moderation").fixed_ps)
         path.uses_lro = uses_lro
-        cost = path.add_cross_core_cost(node.profile.cost("lro" if uses_lro else "nic.rx"))
+        cost = path.with_cross_core_penalty(node.profile.cost("lro" if uses_lro else "nic.rx"))
         if path.is_between_guests and not was_segmented and has_gro:
             cost = replace(cost, fixed_ps=cost.fixed_ps + cost.per_packet_ps, per_packet_ps=0)
         limit_bytes = self._take_payload_limit_bytes(path)
@@ -147,7 +149,7 @@ class Nic:
         for name in path.list_follow_up_stages("nic.rx"):
             is_per_packet = name == "vhost" and path.is_between_guests and was_segmented
             cost = path.get_cost(name)
-            path.add_cpu_stage(name, charge_per_packet(cost) if is_per_packet else cost)
+            path.add_cpu_stage(name, convert_to_per_packet_cost(cost) if is_per_packet else cost)
             if name == "vhost":
                 self._steer(path)
 
@@ -172,7 +174,7 @@ class Nic:
         """
         for name in ("rps", "rps.backlog") if self.node.uses_rps else ():
             cost = self.node.profile.cost(name)
-            cost = charge_per_packet(cost) if path.is_segmented else cost
+            cost = convert_to_per_packet_cost(cost) if path.is_segmented else cost
             path.add_cpu_time(
                 name,
                 cost.fixed_ps,

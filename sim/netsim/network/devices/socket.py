@@ -23,7 +23,7 @@ class Socket:
         For the first packet of a TCP connection (`is_new`), the creation of the socket is added
         too.
         """
-        path.run_on(self.node, StageExecutionContext.THREAD)
+        path.set_cpu_context(self.node, StageExecutionContext.THREAD)
         name = "udp.send" if path.udp else "tcp.send"
         path.add_cpu_stage(name, bytes_added=path.transport_header_bytes)
         path.add_follow_up_stages(name)
@@ -56,11 +56,11 @@ class Socket:
 
     def read(self, path: PathBuilder) -> None:
         """Add the wakeup of the receiving thread and its read system call."""
-        path.run_on(self.node, StageExecutionContext.THREAD, is_destination=True)
+        path.set_cpu_context(self.node, StageExecutionContext.THREAD, is_destination=True)
         path.add_cpu_stage(CPU_WAKEUP_STAGE)
         name = "udp.recv" if path.udp else "tcp.recv"
         # One system call reads all packets, even if they arrived as separate skbs.
-        cost = path.add_cross_core_cost(self.node.profile.cost(name))
+        cost = path.with_cross_core_penalty(self.node.profile.cost(name))
         if path.uses_lro and not path.udp:
             # LRO fills complete pages, so there is no page fragment to free per packet.
             cost = replace(cost, per_packet_ps=0)

@@ -14,7 +14,7 @@ from __future__ import annotations
 from collections.abc import Collection, Iterator
 from dataclasses import dataclass, field
 
-from netsim.network.devices.counters import CounterSource, LinkCounters, require_source
+from netsim.network.devices.counters import CounterSource, LinkCounters, require_counter_source
 from netsim.network.devices.nic import Nic
 from netsim.network.node import OUTSIDE_ENDPOINT, SwarmNode, nic_tx_queue_name
 from netsim.network.path_builder import PathBuilder
@@ -53,7 +53,7 @@ class Switch:
         Raises:
             KeyError: There is no such port.
         """
-        return require_source(self.source).read_link(name)
+        return require_counter_source(self.source).read_link(name)
 
     def rack_of(self, node: SwarmNode) -> str:
         """Return a node's rack, or "" if the fabric has no racks."""

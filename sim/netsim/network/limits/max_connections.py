@@ -112,7 +112,10 @@ def find_connection_cap(model: Model, task: Task) -> ConnectionCap | None:
     The default limit on open files depends on the Docker Engine version, so it is enforced only if
     the scenario names the version.
     """
-    own, default = task.spec.work.connections, _find_known_maximums(model).get(task.endpoint)
+    own, default = (
+        task.spec.work.connections,
+        _find_default_connection_limits(model).get(task.endpoint),
+    )
     engine = model.scenario.nodes[task.node.group].engine or model.scenario.swarm.engine
     files = task.spec.ulimits.nofile or (
         open_file_limit(model, task.endpoint, [engine]) if engine else 0
@@ -124,7 +127,7 @@ def find_connection_cap(model: Model, task: Task) -> ConnectionCap | None:
 
 
 @cached_per_model
-def _find_known_maximums(model: Model) -> dict[str, int]:
+def _find_default_connection_limits(model: Model) -> dict[str, int]:
     """Return the default connection limit of each server program that should be enforced.
 
     That requires all callers of the service to set their connection pool sizes explicitly.

@@ -55,13 +55,13 @@ def compute_smt_throughput(utilization: float, threads: int, speed: float) -> fl
         load = (low + high) / 2
         low, high = (
             (load, high)
-            if _compute_utilization(load, threads, speed) < utilization
+            if _compute_busy_thread_fraction(load, threads, speed) < utilization
             else (low, load)
         )
     return high
 
 
-def _compute_utilization(load: float, threads: int, speed: float) -> float:
+def _compute_busy_thread_fraction(load: float, threads: int, speed: float) -> float:
     """Return the average fraction of hardware threads that are busy at a given load.
 
     `load` is in CPU seconds of work per second. `speed` is the relative speed of a thread while the

@@ -12,7 +12,7 @@ from functools import cache
 from netsim.core.data_files import extract_data_table_values, load_data_table
 
 #: Hash slots for counting the flows that are interleaved at a transmitter.
-CONCURRENT_FLOW_HASH_BUCKET_COUNT = 64
+FLOW_COUNTING_BUCKETS = 64
 
 
 @cache
@@ -27,7 +27,7 @@ def hash_to_concurrent_flow_bucket(flow_hash: int) -> int:
     The bucket comes from hash bits that RSS and RPS do not use, so it is independent of the
     receiving CPU.
     """
-    return (flow_hash >> 24) % CONCURRENT_FLOW_HASH_BUCKET_COUNT
+    return (flow_hash >> 24) % FLOW_COUNTING_BUCKETS
 
 
 def count_merged_packets(poll_budget: int, gap_ps: int, window_ps: int, flows: int) -> int:

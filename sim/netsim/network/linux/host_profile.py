@@ -52,7 +52,7 @@ OPTIONAL_STAGES = tuple(
 )
 #: Stages that are inserted after other stages on any network. Each value holds the names of those
 #: stages, and whether this applies only to virtual machines that share a NIC.
-FOLLOW_UP_STAGE_RULES: dict[str, tuple[list[str], bool]] = {
+INSERTED_STAGE_RULES: dict[str, tuple[list[str], bool]] = {
     name: (row["after"], row.get("guests", False))
     for name, row in _PACKET_STAGE_DEFINITIONS.items()
     if "after" in row

@@ -36,7 +36,9 @@ def requires_whole_datagram_to_fit(version: float) -> bool:
     return parse_kernel_version(version) >= (6, 18)
 
 
-def can_buffer_accept(buffered_bytes: int, truesize: int, buffer_bytes: int, must_fit: int) -> bool:
+def can_receive_buffer_accept_datagram(
+    buffered_bytes: int, truesize: int, buffer_bytes: int, must_fit: int
+) -> bool:
     """Return whether a UDP socket's receive buffer accepts another datagram.
 
     `truesize` is the memory charged for the datagram. `must_fit` is 1 for kernels that require room
@@ -46,7 +48,7 @@ def can_buffer_accept(buffered_bytes: int, truesize: int, buffer_bytes: int, mus
     return buffered_bytes == 0 or buffered_bytes + must_fit * truesize <= buffer_bytes
 
 
-def count_buffer_capacity(buffer_bytes: int, truesize: int, must_fit: int) -> int:
+def count_datagrams_fitting_in_buffer(buffer_bytes: int, truesize: int, must_fit: int) -> int:
     """Return how many datagrams of `truesize` bytes of memory a UDP receive buffer can hold.
 
     `must_fit` is 0 for kernels that let the last datagram exceed the buffer size, and otherwise 1.

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import NamedTuple
 
 from netsim.network.devices import Ipvs
-from netsim.network.devices.base import Crossing, Crossings, Devices, Direction, cross
+from netsim.network.devices.base import DeviceCrossing, DeviceCrossings, Devices, Direction, cross
 from netsim.network.devices.nat import FORWARDING_STAGE
 from netsim.network.devices.proxy import DockerProxy
 from netsim.network.drivers.ingress import IngressDriver
@@ -15,7 +15,7 @@ from netsim.network.path.reachability import Reachability
 OUTBOUND, INBOUND = Direction.OUTBOUND, Direction.INBOUND
 
 
-class Chain(NamedTuple):
+class DeviceChain(NamedTuple):
     """The virtual devices of one Docker network that a packet passes, and in which direction.
 
     Attributes:
@@ -32,7 +32,7 @@ class Chain(NamedTuple):
     is_forwarded: bool = True
     is_symmetric: bool = False
 
-    def reverse(self) -> Chain:
+    def reverse(self) -> DeviceChain:
         """Return the same devices with the direction in which the reply passes them.
 
         With direct server return, the reply bypasses them, so the result has no devices.
@@ -43,7 +43,7 @@ class Chain(NamedTuple):
         return self._replace(direction=OUTBOUND if is_outbound else INBOUND)
 
 
-class Visit(NamedTuple):
+class NodeVisit(NamedTuple):
     """The devices that a packet passes on one node.
 
     Attributes:
@@ -53,8 +53,8 @@ class Visit(NamedTuple):
     """
 
     node: SwarmNode | None
-    chains: tuple[Chain, ...]
-    balancer: tuple[Chain, ...] = ()
+    chains: tuple[DeviceChain, ...]
+    balancer: tuple[DeviceChain, ...] = ()
 
 
 class DeviceRoute(NamedTuple):
@@ -63,20 +63,20 @@ class DeviceRoute(NamedTuple):
     `entry` is the node at which the packet enters the routing mesh, if it does.
     """
 
-    visits: tuple[Visit, ...]
+    visits: tuple[NodeVisit, ...]
     entry: SwarmNode | None
 
     def reverse(self) -> DeviceRoute:
         """Return the nodes and devices that the reply passes, in the opposite order."""
         visits = (
-            Visit(node, tuple(chain.reverse() for chain in reversed(balancer + chains)))
+            NodeVisit(node, tuple(chain.reverse() for chain in reversed(balancer + chains)))
             for node, chains, balancer in reversed(self.visits)
         )
         return DeviceRoute(tuple(visits), self.entry)
 
 
-def cross_chains(chains: tuple[Chain, ...], *, is_new: bool) -> Crossings:
-    """Return a `Crossing` for each device that a packet passes in `chains`, in order.
+def list_device_crossings(chains: tuple[DeviceChain, ...], *, is_new: bool) -> DeviceCrossings:
+    """Return a `DeviceCrossing` for each device that a packet passes in `chains`, in order.
 
     `is_new` says whether the packet is the first of its connection.
     """
@@ -87,11 +87,11 @@ def cross_chains(chains: tuple[Chain, ...], *, is_new: bool) -> Crossings:
     )
 
 
-def _remove_forwarding(crossing: Crossing) -> Crossing:
+def _remove_forwarding(crossing: DeviceCrossing) -> DeviceCrossing:
     return crossing._replace(stages=tuple(s for s in crossing.stages if s != FORWARDING_STAGE))
 
 
-def plan_route(
+def plan_device_route(
     model: Model, reachability: Reachability, src: str, dst: str, entry_node: str | None
 ) -> DeviceRoute:
     """Work out which nodes and network devices a request passes from `src` to `dst`.
@@ -105,67 +105,71 @@ def plan_route(
     )
     name, driver, spec, kind = network.name, network.driver, network.spec, reachability.kind
     # These take a container to a port of a remote or local node. Nodes need no such devices.
-    to_remote_port = Chain(egress.name, egress.driver.egress_devices(egress.spec), OUTBOUND)
-    to_local_port = Chain(egress.name, egress.driver.host_devices(egress.spec), OUTBOUND)
-    visits: tuple[Visit, ...]
+    to_remote_port = DeviceChain(egress.name, egress.driver.egress_devices(egress.spec), OUTBOUND)
+    to_local_port = DeviceChain(egress.name, egress.driver.host_devices(egress.spec), OUTBOUND)
+    visits: tuple[NodeVisit, ...]
     if kind in ("ingress", "vip") and isinstance(driver, IngressDriver):
-        sandbox = Chain(name, driver.sandbox_devices(spec), INBOUND, is_forwarded=kind == "ingress")
-        in_task = (Chain(name, driver.task_devices(spec), INBOUND),)
+        sandbox = DeviceChain(
+            name, driver.sandbox_devices(spec), INBOUND, is_forwarded=kind == "ingress"
+        )
+        in_task = (DeviceChain(name, driver.task_devices(spec), INBOUND),)
         if kind == "vip":  # The client enters the mesh on its own node.
-            visits = _cross_network(network, client, server, (to_local_port, sandbox), in_task)
+            visits = _plan_visits_across_network(
+                network, client, server, (to_local_port, sandbox), in_task
+            )
         else:
-            visits = _cross_network(network, entry, server, (sandbox,), in_task)
+            visits = _plan_visits_across_network(network, entry, server, (sandbox,), in_task)
             if len(visits) == 1:
-                visits = (Visit(server, visits[0].chains[1:], balancer=(sandbox,)),)
-            visits = (Visit(client, (to_remote_port,)), *visits)
+                visits = (NodeVisit(server, visits[0].chains[1:], balancer=(sandbox,)),)
+            visits = (NodeVisit(client, (to_remote_port,)), *visits)
     elif kind == "host":
-        published = Chain(name, driver.published_port_devices(spec), INBOUND)
-        visits = Visit(client, (to_remote_port,)), Visit(server, (published,))
+        published = DeviceChain(name, driver.published_port_devices(spec), INBOUND)
+        visits = NodeVisit(client, (to_remote_port,)), NodeVisit(server, (published,))
     elif kind in ("vip", "direct"):
-        to_ipvs = (Chain(name, driver.vip_devices(spec), OUTBOUND),) if kind == "vip" else ()
-        visits = _cross_network(network, client, server, to_ipvs, ())
+        to_ipvs = (DeviceChain(name, driver.vip_devices(spec), OUTBOUND),) if kind == "vip" else ()
+        visits = _plan_visits_across_network(network, client, server, to_ipvs, ())
     elif client is not None and client is server:
-        visits = (Visit(client, (to_local_port, _plan_same_node_chain(network, kind))),)
+        visits = (NodeVisit(client, (to_local_port, _plan_same_node_chain(network, kind))),)
     else:
-        to_nic = Chain(name, driver.egress_devices(spec), OUTBOUND)
-        visits = Visit(client, (to_nic,)), Visit(server, ())
+        to_nic = DeviceChain(name, driver.egress_devices(spec), OUTBOUND)
+        visits = NodeVisit(client, (to_nic,)), NodeVisit(server, ())
     return DeviceRoute(visits, entry)
 
 
-def _cross_network(
+def _plan_visits_across_network(
     network: DeployedNetwork,
     sender: SwarmNode | None,
     receiver: SwarmNode | None,
-    before: tuple[Chain, ...],
-    after: tuple[Chain, ...],
-) -> tuple[Visit, ...]:
+    before: tuple[DeviceChain, ...],
+    after: tuple[DeviceChain, ...],
+) -> tuple[NodeVisit, ...]:
     """Return the devices that a packet passes on each node between two endpoints of a network.
 
     `before` are additional devices on the sender's node, and `after` on the receiver's.
     """
     name, driver, spec = network.name, network.driver, network.spec
     if sender is not None and sender is receiver and not driver.needs_hairpin(spec):
-        local = Chain(name, driver.local_devices(spec), OUTBOUND, is_symmetric=True)
-        return (Visit(sender, (*before, local, *after)),)
+        local = DeviceChain(name, driver.local_devices(spec), OUTBOUND, is_symmetric=True)
+        return (NodeVisit(sender, (*before, local, *after)),)
     devices = driver.underlay_devices(spec)
     return (
-        Visit(sender, (*before, Chain(name, devices, OUTBOUND))),
-        Visit(receiver, (Chain(name, devices, INBOUND), *after)),
+        NodeVisit(sender, (*before, DeviceChain(name, devices, OUTBOUND))),
+        NodeVisit(receiver, (DeviceChain(name, devices, INBOUND), *after)),
     )
 
 
-def _plan_same_node_chain(network: DeployedNetwork, kind: str) -> Chain:
+def _plan_same_node_chain(network: DeployedNetwork, kind: str) -> DeviceChain:
     """Return the devices between a process on a node and a container on the same node.
 
     `kind` is the `Reachability.kind` of the connection, which determines the direction.
     """
     name, driver, spec = network.name, network.driver, network.spec
     if kind == "own":
-        return Chain(name, driver.published_port_devices(spec), INBOUND, is_forwarded=False)
+        return DeviceChain(name, driver.published_port_devices(spec), INBOUND, is_forwarded=False)
     devices = () if kind == "loopback" else driver.host_devices(spec)
     if kind == "proxy":
         devices = (*devices, DockerProxy())
-    return Chain(name, devices, INBOUND if kind in ("node", "proxy") else OUTBOUND)
+    return DeviceChain(name, devices, INBOUND if kind in ("node", "proxy") else OUTBOUND)
 
 
 def _node_of(model: Model, name: str) -> SwarmNode | None:

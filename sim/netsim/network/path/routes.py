@@ -16,7 +16,7 @@ from netsim.network.model.entities import (
     nic_tx_queue_name,
 )
 from netsim.network.model.mtu_checks import pmtu_black_hole_threshold_bytes
-from netsim.network.path.device_route import DeviceRoute, cross_chains, plan_route
+from netsim.network.path.device_route import DeviceRoute, list_device_crossings, plan_device_route
 from netsim.network.path.reachability import HOST_NETWORK_NAME, Reachability
 from netsim.network.path_builder import TCP_IP_HEADER_BYTES, PathBuilder
 from netsim.network.stage import LinkSpec, PacketPath
@@ -45,7 +45,7 @@ def build_request_packet_path(
         is_new: Build the path of a connection's first packet.
         udp: Build the path of a datagram.
     """
-    route = plan_route(model, reachability, src, dst, entry_node)
+    route = plan_device_route(model, reachability, src, dst, entry_node)
     return _build_path(model, reachability, route, is_new=is_new, udp=udp)
 
 
@@ -53,7 +53,7 @@ def build_reply_packet_path(
     model: Model, reachability: Reachability, src: str, dst: str, entry_node: str | None
 ) -> PacketPath:
     """Build the path of the reply from `dst` to `src`. See `build_request_packet_path`."""
-    route = plan_route(model, reachability, src, dst, entry_node)
+    route = plan_device_route(model, reachability, src, dst, entry_node)
     return _build_path(model, reachability, route.reverse())
 
 
@@ -82,7 +82,7 @@ def _build_path(
         if visit.node is None:
             continue
         host = Host(visit.node, is_forwarding=partial(is_node_forwarding_packets, model))
-        crossings = cross_chains(visit.chains, is_new=is_new)
+        crossings = list_device_crossings(visit.chains, is_new=is_new)
         if len(visits) == 1:
             host.send_locally(path, crossings, is_new=is_new)
         elif index == 0:
@@ -90,7 +90,7 @@ def _build_path(
         elif index < len(visits) - 1:
             host.forward(path, crossings)
         else:
-            host.receive(path, crossings, cross_chains(visit.balancer, is_new=is_new))
+            host.receive(path, crossings, list_device_crossings(visit.balancer, is_new=is_new))
     return path.build()
 
 

@@ -21,7 +21,7 @@ from netsim.report.presentation.failure_matrix import (
     describe_client_impact,
     describe_failed_requests,
     find_worst_node_failure,
-    name_case,
+    format_failure_case_name,
     name_fatal_nodes,
 )
 from netsim.report.presentation.recommendations import HOURS_PER_MONTH
@@ -146,6 +146,8 @@ def _build_node_failure_tile(result: ResultData) -> StatTile:
         )
     failed = describe_failed_requests(row)
     detail = row.outcome.replace("_", " ") if row.outcome != "recovered" else failed
-    case = f"losing {nodes}" if (nodes := name_fatal_nodes(result)) else name_case(row)
+    case = (
+        f"losing {nodes}" if (nodes := name_fatal_nodes(result)) else format_failure_case_name(row)
+    )
     tone = "bad" if row.is_ongoing else "good" if row.outcome == "unaffected" else "warning"
     return StatTile(label, describe_client_impact(row), f"{case}: {detail}", tone)

@@ -15,7 +15,7 @@ from netsim.results.result import ResultData
 from netsim.results.schema.summary import AssumedInput, Capacity, Summary
 
 # Throttling is reported if it occurs in at least this fraction of the quota periods.
-MIN_THROTTLED_SHOWN = 0.01
+MIN_THROTTLED_FRACTION_SHOWN = 0.01
 MEASURED_OVERLOAD_MESSAGE_CODES = ("overload.threshold", "overload.errors")
 # The effect of exceeding a limit that is calculated, because trials are too short to reach it.
 _EXHAUSTION_TEXT_BY_BOTTLENECK_CODE = {
@@ -98,7 +98,10 @@ def describe_bottleneck(result: ResultData) -> KeyFigure | None:
         elif name.code == "bottleneck.cpu_limit" and (utilization or 0) <= 1:
             # Bursts are throttled long before the average usage reaches the limit.
             service = result.services.get(str(name.params["service"]))
-            if service and (throttled := service.throttled.value or 0) >= MIN_THROTTLED_SHOWN:
+            if (
+                service
+                and (throttled := service.throttled.value or 0) >= MIN_THROTTLED_FRACTION_SHOWN
+            ):
                 detail = f"throttled in {format_percent(throttled, 2)} of periods at {load}"
         return KeyFigure("Bottleneck", render(name), detail)
     always_fails = summary.capacity is not None and summary.capacity.factor.value == 0

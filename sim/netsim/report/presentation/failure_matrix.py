@@ -8,7 +8,7 @@ from netsim.core.formatting import format_count, format_number, join_with_conjun
 from netsim.core.messages import Message
 from netsim.report.messages import render
 from netsim.report.presentation.phrases import format_seconds, to_sentence
-from netsim.report.presentation.view import MatrixRow, MatrixView, Tone
+from netsim.report.presentation.view import FailureMatrixRow, FailureMatrixView, Tone
 from netsim.results.result import ResultData
 from netsim.results.schema.base import SampledEstimate
 from netsim.results.schema.failure_matrix import (
@@ -29,7 +29,7 @@ _TONE_BY_OUTCOME: dict[MatrixOutcome, Tone] = {
     "unaffected": "good",
 }
 # A few words for a table cell, by cause code. Other codes read well enough as they are.
-_SHORT_CAUSES = {
+_SHORT_TEXT_BY_CAUSE_CODE = {
     "undetected_node": "detection delay",
     "dead_connection": "calls hang",
     "no_majority": "no quorum",
@@ -45,7 +45,7 @@ _SHORT_CAUSES = {
 }
 
 
-def name_case(case: FailureCase) -> str:
+def format_failure_case_name(case: FailureCase) -> str:
     """Name a simulated failure or update in a sentence: `losing worker-1`, `updating web`."""
     if case.kind == "update":
         return f"updating {case.target}"
@@ -73,13 +73,13 @@ def describe_worst_case(result: ResultData) -> str | None:
     if row is None or not round(row.failed_requests.value or 0):
         return None
     if not row.is_ongoing:
-        return to_sentence(f"{name_case(row)} causes {describe_client_impact(row)}")
+        return to_sentence(f"{format_failure_case_name(row)} causes {describe_client_impact(row)}")
     if nodes := name_fatal_nodes(result):
         return f"After losing {nodes}, requests keep failing."
     consequence = row.cause.message.params.get("consequence") if row.cause else None
     if isinstance(consequence, Message) and consequence.code == "cause.services_not_replaced":
-        return f"After {name_case(row)}, {render(consequence)}."
-    return f"After {name_case(row)}, requests keep failing."
+        return f"After {format_failure_case_name(row)}, {render(consequence)}."
+    return f"After {format_failure_case_name(row)}, requests keep failing."
 
 
 def name_fatal_nodes(result: ResultData) -> str:
@@ -130,7 +130,7 @@ def describe_failed_requests(row: FailureImpact) -> str:
     return format_count(failed, "failed request") if failed else "no errors"
 
 
-def describe_failure_matrix(result: ResultData) -> MatrixView:
+def describe_failure_matrix(result: ResultData) -> FailureMatrixView:
     """Build the report's table of simulated node failures and updates (the failure matrix).
 
     If they were not simulated, the table has no rows and a note says why.
@@ -150,10 +150,10 @@ def describe_failure_matrix(result: ResultData) -> MatrixView:
         flag = "--advice none" if is_off else "--no-failure-matrix"
         notes.append(f"Not simulated, because {reason}." if reason else f"Not simulated ({flag}).")
     elif reason:
-        names = map(name_case, summary.failure_matrix_skipped)
+        names = map(format_failure_case_name, summary.failure_matrix_skipped)
         listed = join_with_conjunction(list(names), limit=MAX_SKIPPED_CASES_NAMED)
         notes.append(f"{to_sentence(reason)} Left out: {listed}.")
-    return MatrixView(rows, notes)
+    return FailureMatrixView(rows, notes)
 
 
 def _label_row(row: FailureImpact) -> str:
@@ -171,23 +171,27 @@ def _label_row(row: FailureImpact) -> str:
     return named if len(named) <= max(MAX_LABEL_LENGTH, len(counted)) else counted
 
 
-def _describe_row(row: FailureImpact) -> MatrixRow:
+def _describe_row(row: FailureImpact) -> FailureMatrixRow:
     cause = row.cause
-    return MatrixRow(
+    return FailureMatrixRow(
         label=_label_row(row),
         equivalent=", ".join(row.equivalent),
-        errors_for=_format_figure(row, row.errors_for_s, " s"),
-        failed_requests=_format_figure(row, row.failed_requests, ""),
+        errors_for=_format_impact_with_interval(row, row.errors_for_s, " s"),
+        failed_requests=_format_impact_with_interval(row, row.failed_requests, ""),
         result=row.outcome.replace("_", " "),
-        short_cause=_SHORT_CAUSES.get(cause.code, cause.code.replace("_", " ")) if cause else "",
-        cause=to_sentence(f"after {name_case(row)}, {render(cause.message)}") if cause else "",
+        short_cause=_SHORT_TEXT_BY_CAUSE_CODE.get(cause.code, cause.code.replace("_", " "))
+        if cause
+        else "",
+        cause=to_sentence(f"after {format_failure_case_name(row)}, {render(cause.message)}")
+        if cause
+        else "",
         tone=_TONE_BY_OUTCOME[row.outcome],
         error_rates=row.error_rates,
         observed=format_seconds(row.observed_s),
     )
 
 
-def _format_figure(row: FailureImpact, estimate: SampledEstimate, unit: str) -> str:
+def _format_impact_with_interval(row: FailureImpact, estimate: SampledEstimate, unit: str) -> str:
     """Format a figure with its confidence interval, such as `35 s (22-48)`, if it has one."""
     value, low, high = (
         format_number(round(round_to_row_precision(row, number or 0), 1 if unit else 0), 2)

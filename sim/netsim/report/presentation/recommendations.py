@@ -9,7 +9,10 @@ from netsim.core.formatting import format_count, format_duration, format_number,
 from netsim.report.messages import render
 from netsim.report.presentation.capacity import choose_max_load_significant_digits
 from netsim.report.presentation.events import format_event, format_recovery_outcome
-from netsim.report.presentation.failure_matrix import name_case, round_to_row_precision
+from netsim.report.presentation.failure_matrix import (
+    format_failure_case_name,
+    round_to_row_precision,
+)
 from netsim.report.presentation.phrases import format_max_load, to_sentence
 from netsim.report.presentation.view import RecommendationEffect, RecommendationView
 from netsim.results.result import ResultData
@@ -86,7 +89,7 @@ def _iter_recommendation_effects(
         event = format_event(result.failovers[recommendation.failover_index])
     elif recommendation.failure_matrix_index is not None:
         row = result.summary.failure_matrix[recommendation.failure_matrix_index]
-        event = name_case(row)
+        event = format_failure_case_name(row)
     if event and before.outcome != after.outcome:
         old, new = (
             format_recovery_outcome(each.outcome, each.recovered_s) for each in (before, after)

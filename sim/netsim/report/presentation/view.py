@@ -82,7 +82,7 @@ class EventsView(NamedTuple):
     labels: list[str]
 
 
-class MatrixRow(NamedTuple):
+class FailureMatrixRow(NamedTuple):
     """A row of the failure matrix.
 
     Attributes:
@@ -110,10 +110,10 @@ class MatrixRow(NamedTuple):
     observed: str
 
 
-class MatrixView(NamedTuple):
+class FailureMatrixView(NamedTuple):
     """A report's table of simulated node failures and updates, worst first, with notes below it."""
 
-    rows: list[MatrixRow]
+    rows: list[FailureMatrixRow]
     notes: list[str]
 
 
@@ -224,7 +224,7 @@ class RunView(NamedTuple):
     bottleneck: KeyFigure | None
     capacity_notes: list[str]
     events: EventsView | None
-    matrix: MatrixView
+    matrix: FailureMatrixView
     recommendations: list[RecommendationView]
     assumptions: list[AssumptionRow]
     next_step: str

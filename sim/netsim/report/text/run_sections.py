@@ -16,12 +16,12 @@ from netsim.core.formatting import (
     format_rps,
 )
 from netsim.report.messages import render
-from netsim.report.presentation.capacity import MIN_THROTTLED_SHOWN
+from netsim.report.presentation.capacity import MIN_THROTTLED_FRACTION_SHOWN
 from netsim.report.presentation.events import format_event, name_all_events
 from netsim.report.presentation.findings import list_findings, summarize_not_modeled
 from netsim.report.presentation.phrases import format_seconds
 from netsim.report.presentation.verdict import explain_differing_throughput_figures
-from netsim.report.presentation.view import EventsView, FindingRow, MatrixView, RunView
+from netsim.report.presentation.view import EventsView, FailureMatrixView, FindingRow, RunView
 from netsim.results.result import ResultData
 from netsim.results.schema.base import SampledEstimate
 from netsim.results.schema.services import AutoscalingMetrics, JobMetrics
@@ -263,7 +263,8 @@ def _list_service_load_table(result: ResultData, *, verbose: bool) -> list[Secti
             format_percent(service.throttled.value, 2),
         )
         for name, service in result.services.items()
-        if service.rps.value and (verbose or (service.throttled.value or 0) >= MIN_THROTTLED_SHOWN)
+        if service.rps.value
+        and (verbose or (service.throttled.value or 0) >= MIN_THROTTLED_FRACTION_SHOWN)
     ]
     header = ("Service", "Requests", "p99", "CPUs used", "Throttled periods")
     return _truncate_table(header, rows, None if verbose else MAX_TABLE_ROWS_SHOWN, (1, 2, 3, 4))
@@ -320,7 +321,7 @@ def _build_events_section(events: EventsView, limit: int | None) -> TextSection:
     return TextSection("Faults and operations", events.scope, [*blocks, *events.notes])
 
 
-def _build_matrix_section(matrix: MatrixView, *, verbose: bool) -> TextSection:
+def _build_matrix_section(matrix: FailureMatrixView, *, verbose: bool) -> TextSection:
     header = ("Node or update", "Errors for", "Failed requests", "Result", "Cause")
     limit = None if verbose else MAX_TABLE_ROWS_SHOWN
     blocks = _truncate_table(header, [row[:5] for row in matrix.rows], limit)

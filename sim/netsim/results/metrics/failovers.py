@@ -10,7 +10,7 @@ from collections.abc import Mapping, Sequence
 import numpy as np
 
 from netsim.core.time_units import PS_PER_S
-from netsim.results.metrics.outage import ServiceHistory
+from netsim.results.metrics.outage import ServedRequestHistory
 from netsim.results.metrics.recovery import (
     ClientImpact,
     get_fault_and_next_fault_times_ps,
@@ -55,7 +55,7 @@ def _compute_metrics_of_one_failover(records: Sequence[RunRecord], index: int) -
     milestones = {
         name: SampledEstimate.from_samples(
             [
-                _get_time_s(run.failovers[index], impact, name)
+                _get_recovery_step_time_s(run.failovers[index], impact, name)
                 for run, impact in zip(runs, impacts, strict=True)
             ]
         )
@@ -106,7 +106,7 @@ def _measure_error_budget(record: RunRecord, index: int) -> tuple[int, float | N
     end_ps = record.duration_ps if next_ps is None else next_ps
     budgets_min, failures = [], 0
     for workload in record.workloads.values():
-        bucket_ps, _, demand, unserved = ServiceHistory.from_record(workload)
+        bucket_ps, _, demand, unserved = ServedRequestHistory.from_record(workload)
         period = slice(start_ps // bucket_ps, -(-end_ps // bucket_ps))
         failures += int(workload.started_and_failed_by_outage_bucket[period, 1].sum())
         rates = unserved[period] / np.where(demand[period] > 0, demand[period], 1)
@@ -132,7 +132,7 @@ def collect_longest_recovery_step_times_s(
     worst_s = []
     for record in records:
         times_s = [
-            _get_time_s(event, measure_client_impact(record, index), milestone)
+            _get_recovery_step_time_s(event, measure_client_impact(record, index), milestone)
             for index, event in enumerate(record.failovers)
             if event["fault"] in relevant_faults
         ]
@@ -141,7 +141,7 @@ def collect_longest_recovery_step_times_s(
     return worst_s
 
 
-def _get_time_s(
+def _get_recovery_step_time_s(
     event: Mapping[str, str | float | None], impact: ClientImpact, name: str
 ) -> float | None:
     """Return the seconds from a fault to the recovery step `name`, or the outage's length.

@@ -21,10 +21,10 @@ OUTAGE_ERROR_THRESHOLD_PERCENT = 1
 #: A request is slow rather than stalled unless it waits this many times the usual latency.
 MIN_STALL_TO_LATENCY_RATIO = 10
 #: A count differs significantly from its expected value by this many standard deviations.
-MIN_Z_SCORE = 3.0
+MIN_SIGNIFICANT_Z_SCORE = 3.0
 
 
-class ServiceHistory(NamedTuple):
+class ServedRequestHistory(NamedTuple):
     """The requests that one workload's clients wanted served, and those that were not, over time.
 
     The arrays have an item for each time bucket, and count requests by their start.
@@ -42,7 +42,7 @@ class ServiceHistory(NamedTuple):
     unserved: Float64Array
 
     @classmethod
-    def from_record(cls, record: WorkloadRecord) -> ServiceHistory:
+    def from_record(cls, record: WorkloadRecord) -> ServedRequestHistory:
         """Count a workload's wanted and unserved requests per time bucket from a run's record."""
         bucket_ps = record.outage_bucket_duration_ps
         started, failed = record.started_and_failed_by_outage_bucket.T.astype(np.float64)
@@ -60,7 +60,7 @@ class ServiceHistory(NamedTuple):
             unsent = blocked * started.sum() / max(1, active.sum())
         return cls(bucket_ps, usual_ps, started + unsent, failed + hung + unsent)
 
-    def sum_period(self, since_ps: int, until_ps: int | None) -> tuple[float, float]:
+    def count_demand_and_unserved(self, since_ps: int, until_ps: int | None) -> tuple[float, float]:
         """Return how many requests clients wanted to send in a period, and how many went unserved.
 
         If `until_ps` is None, the period lasts until the end of the run.
@@ -84,7 +84,9 @@ class ServiceHistory(NamedTuple):
             np.add.reduceat(each, edges[:-1]) for each in (self.demand, self.unserved)
         )
         usual = usual_error_rate * demand
-        excess = unserved - usual - MIN_Z_SCORE * np.sqrt(usual * (1 - usual_error_rate))
+        excess = (
+            unserved - usual - MIN_SIGNIFICANT_Z_SCORE * np.sqrt(usual * (1 - usual_error_rate))
+        )
         is_outage = excess * 100 > OUTAGE_ERROR_THRESHOLD_PERCENT * demand
         changes = edges[np.flatnonzero(np.diff(is_outage, prepend=False, append=False))]
         periods_ps = np.clip(changes * self.bucket_ps, since_ps, until_ps).reshape(-1, 2).tolist()
@@ -93,7 +95,7 @@ class ServiceHistory(NamedTuple):
 
 def compute_outage_s(record: WorkloadRecord, duration_ps: int) -> float:
     """Return the total length of a workload's outages in a measured period of this length."""
-    outages = ServiceHistory.from_record(record).list_outages_ps(0, duration_ps)
+    outages = ServedRequestHistory.from_record(record).list_outages_ps(0, duration_ps)
     return sum(end_ps - start_ps for start_ps, end_ps in outages) / PS_PER_S
 
 

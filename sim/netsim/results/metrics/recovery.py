@@ -19,10 +19,10 @@ from netsim.core.messages import message
 from netsim.core.time_units import PS_PER_S
 from netsim.results.metrics.health_checks import is_health_check_cause
 from netsim.results.metrics.outage import (
+    MIN_SIGNIFICANT_Z_SCORE,
     MIN_STALL_TO_LATENCY_RATIO,
-    MIN_Z_SCORE,
     OUTAGE_ERROR_THRESHOLD_PERCENT,
-    ServiceHistory,
+    ServedRequestHistory,
 )
 from netsim.results.records.run_record import RecoveryOutcome, RunRecord, WorkloadRecord
 from netsim.results.schema.failovers import RecoveryState
@@ -40,7 +40,7 @@ MIN_RECOVERED_THROUGHPUT_FRACTION = 0.85
 #: Waiting requests or messages are a backlog if they exceed the arrivals of this many seconds...
 MIN_REQUEST_BACKLOG_S, MIN_MESSAGE_BACKLOG_S = 1, 5
 #: ...and this count.
-MIN_BACKLOG = 20
+MIN_BACKLOG_REQUESTS = 20
 
 
 class ClientImpact(NamedTuple):
@@ -112,7 +112,7 @@ def measure_client_impact(record: RunRecord, index: int) -> ClientImpact:
     swarm_ps = start_ps + round(float(swarm_s or 0) * PS_PER_S)
     # Requests to lost tasks need time to fail, so only the second half of the rest is judged.
     final_ps = (swarm_ps + until_ps) // 2
-    clients = [_Clients(workload, record) for workload in record.workloads.values()]
+    clients = [_ClientRecoveryChecker(workload, record) for workload in record.workloads.values()]
     outages = [each.list_outages_ps(start_ps, until_ps) for each in clients]
     where = str(event["fault"]).rpartition(" ")[2]
     problems = [each.find_problem(final_ps, until_ps, where) for each in clients]
@@ -146,7 +146,9 @@ def find_message_backlogs(record: RunRecord) -> Iterator[Cause]:
     """Yield a cause for each message queue that has a backlog at the end of a run."""
     for name, queue in record.queues.items():
         rate_per_s = queue.published / (record.duration_ps / PS_PER_S)
-        if queue.depth_at_end_of_run > max(MIN_BACKLOG, MIN_MESSAGE_BACKLOG_S * rate_per_s):
+        if queue.depth_at_end_of_run > max(
+            MIN_BACKLOG_REQUESTS, MIN_MESSAGE_BACKLOG_S * rate_per_s
+        ):
             text = message("recovery.message_backlog", queue=name, count=queue.depth_at_end_of_run)
             yield Cause(code="backlog", where=name, message=text)
 
@@ -156,24 +158,24 @@ def _get_success_rate(problem: Cause) -> float:
     return rate if isinstance(rate, float) else 1.0
 
 
-class _Clients:
+class _ClientRecoveryChecker:
     """Compares how a workload's clients are served after a fault with how they were before it."""
 
     def __init__(self, workload: WorkloadRecord, record: RunRecord) -> None:
         self.workload = workload
-        self.history = history = ServiceHistory.from_record(workload)
+        self.history = history = ServedRequestHistory.from_record(workload)
         self.first_event_ps = max(0, get_fault_and_next_fault_times_ps(record, 0)[0])
         self.slow_request_ps = round(MIN_STALL_TO_LATENCY_RATIO * (history.usual_latency_ps or 0))
         # An event also hits the requests that started shortly before it.
         self.lead_ps = min(self.slow_request_ps, self.first_event_ps // 2)
-        demand, unserved = history.sum_period(0, self.first_event_ps - self.lead_ps)
+        demand, unserved = history.count_demand_and_unserved(0, self.first_event_ps - self.lead_ps)
         self.usual_error_rate = unserved / max(1.0, demand)
 
     def list_outages_ps(self, since_ps: int, until_ps: int) -> list[tuple[int, int]]:
         return self.history.list_outages_ps(since_ps, until_ps, self.usual_error_rate)
 
     def count_failed_requests(self, since_ps: int, until_ps: int | None) -> float:
-        demand, unserved = self.history.sum_period(
+        demand, unserved = self.history.count_demand_and_unserved(
             since_ps - self.lead_ps, None if until_ps is None else until_ps - self.lead_ps
         )
         return max(0.0, unserved - self.usual_error_rate * demand)
@@ -185,27 +187,27 @@ class _Clients:
         cause.
         """
         history = self.history
-        demand, _ = history.sum_period(since_ps, until_ps)
+        demand, _ = history.count_demand_and_unserved(since_ps, until_ps)
         if not demand:
             return None
         period_ps = round((until_ps - since_ps) * FINAL_PERIOD_REQUESTS / demand)
         since_ps = max(since_ps, until_ps - max(FINAL_PERIOD_PS, period_ps))
-        demand, unserved = history.sum_period(since_ps, until_ps)
+        demand, unserved = history.count_demand_and_unserved(since_ps, until_ps)
         allowed = demand * (self.usual_error_rate + OUTAGE_ERROR_THRESHOLD_PERCENT / 100)
-        if unserved > allowed + MIN_Z_SCORE * math.sqrt(allowed):
+        if unserved > allowed + MIN_SIGNIFICANT_Z_SCORE * math.sqrt(allowed):
             text = message("recovery.unserved", success_rate=1 - unserved / demand)
             return Cause(code="unserved", where=where, message=text)
         name, rate_per_ps = self.workload.name, demand / (until_ps - since_ps)
-        before, _ = history.sum_period(0, self.first_event_ps)
+        before, _ = history.count_demand_and_unserved(0, self.first_event_ps)
         if self.workload.users and before:
             fraction = rate_per_ps * self.first_event_ps / before
-            noise = MIN_Z_SCORE * math.sqrt(1 / before + fraction / max(1.0, demand))
+            noise = MIN_SIGNIFICANT_Z_SCORE * math.sqrt(1 / before + fraction / max(1.0, demand))
             if fraction < min(MIN_RECOVERED_THROUGHPUT_FRACTION, 1 - noise):
                 text = message("recovery.low_throughput", workload=name, fraction=fraction)
                 return Cause(code="low_throughput", where=where, message=text)
         usual = rate_per_ps * max(MIN_REQUEST_BACKLOG_S * PS_PER_S, self.slow_request_ps)
         waiting = self._count_waiting_requests(until_ps)
-        if waiting > max(MIN_BACKLOG, usual) + 2 * self._count_waiting_requests(
+        if waiting > max(MIN_BACKLOG_REQUESTS, usual) + 2 * self._count_waiting_requests(
             self.first_event_ps
         ):
             text = message("recovery.request_backlog", workload=name, count=waiting)

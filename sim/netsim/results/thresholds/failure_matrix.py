@@ -23,9 +23,13 @@ def evaluate_matrix_threshold(threshold: Threshold, summary: Summary) -> Thresho
     The threshold cannot pass unless all of those cases were simulated.
     """
     verdicts = [
-        _judge_row(threshold, row) for row in summary.failure_matrix if _covers(threshold, row)
+        _judge_failure_matrix_row(threshold, row)
+        for row in summary.failure_matrix
+        if _does_threshold_cover_case(threshold, row)
     ]
-    if not verdicts or any(_covers(threshold, case) for case in summary.failure_matrix_skipped):
+    if not verdicts or any(
+        _does_threshold_cover_case(threshold, case) for case in summary.failure_matrix_skipped
+    ):
         reason = message("matrix.not_simulated", has_rows=bool(summary.failure_matrix))
         verdicts.append(
             build_verdict(threshold, "inconclusive", summary.failure_matrix_note or reason)
@@ -42,13 +46,13 @@ def matches_any_target(threshold: Threshold, names: Iterable[str]) -> bool:
     return not pattern or any(fnmatchcase(name, pattern) for name in names)
 
 
-def _covers(threshold: Threshold, case: FailureCase) -> bool:
+def _does_threshold_cover_case(threshold: Threshold, case: FailureCase) -> bool:
     return fnmatchcase(case.kind, threshold.name.partition(".")[0]) and matches_any_target(
         threshold, (case.target, *case.equivalent)
     )
 
 
-def _judge_row(threshold: Threshold, row: FailureImpact) -> ThresholdResult:
+def _judge_failure_matrix_row(threshold: Threshold, row: FailureImpact) -> ThresholdResult:
     estimate = row.errors_for_s if threshold.metric == "errors_for" else row.failed_requests
     if row.is_ongoing:  # The figures only depend on how long the case was observed.
         reason = message("matrix.errors_continue", target=row.target, observed_s=row.observed_s)

@@ -66,8 +66,8 @@ class BulkConnectionOpener:
     def __init__(self, world: Topology) -> None:
         self._world = world
         hooks = {
-            tcp_send.start_transfer: self._wrap_transfer_start_handler,
-            bulk.finish_bulk_flow: self._wrap_flow_end_handler,
+            tcp_send.start_transfer: self._wrap_to_record_bulk_routes,
+            bulk.finish_bulk_flow: self._wrap_to_record_connect_failures,
         }
         self.plane = DataPlane(world, None, Interpreter(hooks))
         self._builder = self.plane.memory.builder
@@ -88,7 +88,7 @@ class BulkConnectionOpener:
         index = run.requests[attempt.request_id].sequence_number
         return self.flows[self._workloads[attempt.workload_id], index]
 
-    def _wrap_transfer_start_handler(
+    def _wrap_to_record_bulk_routes(
         self, start_transfer: DataPlaneEventHandler
     ) -> DataPlaneEventHandler:
         """Return a data plane handler that records a bulk transfer's route instead of sending it.
@@ -105,7 +105,9 @@ class BulkConnectionOpener:
 
         return start_or_record
 
-    def _wrap_flow_end_handler(self, end_flow: DataPlaneEventHandler) -> DataPlaneEventHandler:
+    def _wrap_to_record_connect_failures(
+        self, end_flow: DataPlaneEventHandler
+    ) -> DataPlaneEventHandler:
         """Return a version of the data plane handler `end_flow` that also records failed connects.
 
         No data is sent here, so a bulk flow ends only if its connection could not be opened. The
@@ -125,17 +127,17 @@ class BulkConnectionOpener:
         flow = self._find_flow(run, transfer.attempt_id)
         connection = run.connections[transfer.connection_id]
         client, network = self._builder.client_and_network_by_row[connection.client_id]
-        if connection.route_set_id not in self._routes_by_row:
+        if connection.connection_routes_id not in self._routes_by_row:
             reach = client.get_reachability(network)
-            server_id = run.route_sets[connection.route_set_id].server_id
+            server_id = run.connection_routes_table[connection.connection_routes_id].server_id
             backend = self._task_names.get(server_id, reach.candidates[connection.backend_index])
             ingress_node = (
                 reach.entry_nodes[connection.ingress_node_index] if reach.entry_nodes else None
             )
-            self._routes_by_row[connection.route_set_id] = ConnectionRoutes(
+            self._routes_by_row[connection.connection_routes_id] = ConnectionRoutes(
                 self._world.model, reach, client.source, backend, ingress_node
             )
-        flow.routes = self._routes_by_row[connection.route_set_id]
+        flow.routes = self._routes_by_row[connection.connection_routes_id]
         flow.flow_hash, flow.handshake_end_ps = connection.flow_hash, run.now_ps
         if transfer.writer_thread_id >= 0:
             flow.sender_node, flow.sender_task = client.node, client.source

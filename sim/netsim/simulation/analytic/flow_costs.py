@@ -20,14 +20,14 @@ from netsim.simulation.dataplane.setup.route import (
     MIN_FRAME_BYTES,
     PacketRoute,
     RouteHop,
-    StageCosts,
+    StageNamesAndTimesPs,
 )
 from netsim.simulation.dataplane.setup.topology import Topology
 
 BITS_PER_BYTE = 8
 #: An skb holds one tick of data at the pacing rate, which is 1.2 times the flow's rate
 #: (tcp_update_pacing_rate in the kernel).
-SKB_DURATION_AT_FLOW_RATE_S = 1.2 * SKB_PACING_TIME_PS / PS_PER_S
+SEND_TIME_PER_SKB_S = 1.2 * SKB_PACING_TIME_PS / PS_PER_S
 #: On short paths an skb holds extra segments. Their number halves with each such step of the RTT
 #: (tcp_tso_autosize in the kernel).
 TSO_AUTOSIZE_RTT_STEP_PS = 512 * 1_000_000
@@ -65,7 +65,7 @@ class FlowCost:
     one_way_delay_s: float = 0.0
 
 
-def _sum_stage_cpu_times_ps(cost: StageCosts) -> int:
+def _sum_stage_cpu_times_ps(cost: StageNamesAndTimesPs) -> int:
     return sum(ps for _, ps in cost)
 
 
@@ -96,7 +96,7 @@ class FlowCostCalculator:
         assert flow.routes is not None
         route, servers = flow.routes.request, self._world.servers
         mss_bytes = route.mss_bytes
-        autosized = int(rate_bytes_per_s * SKB_DURATION_AT_FLOW_RATE_S / mss_bytes) + (
+        autosized = int(rate_bytes_per_s * SEND_TIME_PER_SKB_S / mss_bytes) + (
             PACKETS_PER_FULL_SKB >> min(int(rtt_s * PS_PER_S / TSO_AUTOSIZE_RTT_STEP_PS), 60)
         )
         segments = max(2, min(max_segments, self._world.tcp.unit_bytes // mss_bytes, autosized))

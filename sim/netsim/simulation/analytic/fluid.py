@@ -64,7 +64,7 @@ class ActiveTransfers(NamedTuple):
     solver_counters: Int64Array
 
 
-def _create_active_transfers(slots: int) -> ActiveTransfers:
+def _allocate_active_transfer_arrays(slots: int) -> ActiveTransfers:
     return ActiveTransfers(
         transfer_index=np.zeros(slots, np.int64),
         remaining_bytes=np.zeros(slots),
@@ -199,7 +199,7 @@ class FluidSimulation:
         self._net = maxmin.create_flow_network(
             capacities, INITIAL_ACTIVE_TRANSFER_CAPACITY, self._max_path_length
         )
-        self._active = _create_active_transfers(INITIAL_ACTIVE_TRANSFER_CAPACITY)
+        self._active = _allocate_active_transfer_arrays(INITIAL_ACTIVE_TRANSFER_CAPACITY)
         self.ends_s = np.full(len(transfers.start_times_s), np.nan)
         self.now_s = 0.0
 
@@ -216,7 +216,7 @@ class FluidSimulation:
         self._net = maxmin.create_flow_network(
             self._net.resource_capacity, slots, self._max_path_length
         )
-        self._active = _create_active_transfers(slots)
+        self._active = _allocate_active_transfer_arrays(slots)
         for old, new in zip(old_arrays, (*self._net, *self._active), strict=True):
             new[: len(old)] = old
 

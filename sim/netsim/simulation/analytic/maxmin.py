@@ -30,7 +30,7 @@ NO_INDEX = -1
 BOTTLENECK_IS_OWN_MAX_RATE = -2
 RELATIVE_TOLERANCE = 1e-12
 #: The states of a resource during a solution.
-RESOURCE_UNAFFECTED, RESOURCE_ON_AFFECTED_SET_BOUNDARY, RESOURCE_DIRTY = range(3)
+RESOURCE_UNAFFECTED, RESOURCE_NEEDS_FAIRNESS_CHECK, RESOURCE_DIRTY = range(3)
 #: The states of a flow during a solution: it keeps its rate, it is being raised, or it is final.
 FLOW_UNAFFECTED, FLOW_RATE_GROWING, FLOW_RATE_FROZEN = range(3)
 
@@ -209,7 +209,7 @@ def recompute_rates_around_flow(net: FlowNetwork, slot: int) -> tuple[int, int]:
             resource = net.affected_resources[i]
             if net.resource_state[
                 resource
-            ] == RESOURCE_ON_AFFECTED_SET_BOUNDARY and _violates_fairness_at(net, resource):
+            ] == RESOURCE_NEEDS_FAIRNESS_CHECK and _violates_fairness_at(net, resource):
                 net.resource_state[resource] = RESOURCE_DIRTY
                 is_fair = False
         if is_fair:
@@ -254,7 +254,7 @@ def _mark_flows_through_dirty_resource(
                 resource_count = _mark_resource_affected(
                     net,
                     net.resource_index_by_hop[other_hop],
-                    RESOURCE_ON_AFFECTED_SET_BOUNDARY,
+                    RESOURCE_NEEDS_FAIRNESS_CHECK,
                     resource_count,
                 )
         hop = net.next_hop_at_resource[hop]

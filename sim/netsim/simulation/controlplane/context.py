@@ -68,7 +68,7 @@ class SwarmContext:
             self._store_changed.succeed()
             self._store_changed = self.env.event()
 
-    def wait_for_next_useful_poll(self, interval_ps: int) -> SimpyProcessGenerator:
+    def wait_for_poll_after_store_change(self, interval_ps: int) -> SimpyProcessGenerator:
         """Wait until the managers' store changes, and then until the next poll would see it.
 
         This acts like polling every `interval_ps`, but skips the polls that would find nothing new,

@@ -16,7 +16,7 @@ from netsim.simulation.environment import PicosecondEnvironment, SimpyProcessGen
 
 CPU_SAMPLE_INTERVAL_PS = PS_PER_S
 #: A very long run takes only about this many samples while all machines are nearly idle.
-MIN_SAMPLES_PER_RUN = 1000
+MIN_CPU_SAMPLES_PER_SIMULATION = 1000
 #: A machine that uses fewer cores than this counts as nearly idle.
 NEARLY_IDLE_CORES = 0.1
 #: Below this idle fraction, requests queue for the CPU, so it is shared by number of threads.
@@ -31,14 +31,15 @@ class CpuLoad(NamedTuple):
     Attributes:
         busy_cores: The mean number of cores that requests used.
         runnable_threads: The number of request threads that wanted a core at the end.
-        job_cpu_ps: The CPU time that CPU-bound container threads got; None if it was not counted.
+        background_thread_cpu_ps: The CPU time that CPU-bound container threads got; None if it was
+            not counted.
     """
 
     busy_cores: float = 0.0
     runnable_threads: int = 0
-    job_cpu_ps: int | None = None
+    background_thread_cpu_ps: int | None = None
 
-    def get_granted_fraction(self, demand_cores: float, total_cores: float) -> float:
+    def get_granted_cpu_fraction(self, demand_cores: float, total_cores: float) -> float:
         """Return the fraction of its CPU demand that other work gets next to the requests.
 
         The work normally gets only the cores that requests leave idle. On a saturated machine it
@@ -80,7 +81,7 @@ class CpuMonitor:
     def _run(self) -> SimpyProcessGenerator:
         env, duration_ps = self.env, self.plane.topology.scenario.duration
         gap_ps = CPU_SAMPLE_INTERVAL_PS
-        max_gap_ps = max(1, duration_ps // MIN_SAMPLES_PER_RUN // gap_ps) * gap_ps
+        max_gap_ps = max(1, duration_ps // MIN_CPU_SAMPLES_PER_SIMULATION // gap_ps) * gap_ps
         while True:
             start_ps = env.now_ps
             yield env.next_sample(gap_ps)

@@ -36,7 +36,7 @@ class FailoverRecord:
         is_operation_refused: Whether the operation was refused.
         is_fault_active: Whether the fault has not ended yet.
         cause: Why the operation was refused or rolled back, or what lasting damage it did.
-        last_task_id_before_failover: The highest task ID before the event.
+        max_task_id_before_fault: The highest task ID before the event.
         milestone_times_s: The time from the event to each milestone reached, by name.
         nodes_marked_down: The failed nodes that the managers have marked Down.
         nodes_returned: The nodes that were marked Down and are Ready again.
@@ -55,7 +55,7 @@ class FailoverRecord:
     is_operation_refused: bool = False
     is_fault_active: bool = False
     cause: Cause | None = None
-    last_task_id_before_failover: int = 0
+    max_task_id_before_fault: int = 0
     milestone_times_s: dict[str, float] = field(default_factory=dict)
     nodes_marked_down: set[int] = field(default_factory=set)
     nodes_returned: set[int] = field(default_factory=set)
@@ -95,7 +95,7 @@ class FailoverTimeline(SwarmComponent):
 
     def add_record(self, record: FailoverRecord) -> FailoverRecord:
         """Start tracking a fault or operation that is happening now, and return its record."""
-        record.last_task_id_before_failover = self.store.last_task_id
+        record.max_task_id_before_fault = self.store.last_task_id
         self.records.append(record)
         self.record_added.succeed()
         self.record_added = self.env.event()

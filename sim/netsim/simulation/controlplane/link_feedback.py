@@ -21,7 +21,7 @@ LINK_SAMPLES_PER_GOSSIP_TICK = 10
 #: The longest time between two samples of idle links, in ticks.
 MAX_TICKS_BETWEEN_IDLE_SAMPLES = 32
 #: The lower limit that applies outside the measured period, when links do not count their bytes.
-MAX_TICKS_BETWEEN_UNMEASURED_SAMPLES = 4
+MAX_SAMPLE_GAP_TICKS_OUTSIDE_MEASUREMENT = 4
 
 
 class LinkMonitor:
@@ -104,7 +104,7 @@ class LinkMonitor:
             if has_backlog or self._is_congested:
                 self._update_congestion(samples, has_backlog=has_backlog)
             else:
-                self._adapt_idle_gap()
+                self._adapt_idle_sample_interval()
 
     def _count_sent_bytes(self, sent_bytes: Int64Array) -> None:
         now_ps = self.env.now_ps
@@ -139,7 +139,7 @@ class LinkMonitor:
             if delay_ps[group := int(delay_ps.argmax())] > self._longest_delay_ps_and_group[0]:
                 self._longest_delay_ps_and_group = int(delay_ps[group]), group
 
-    def _adapt_idle_gap(self) -> None:
+    def _adapt_idle_sample_interval(self) -> None:
         """Adjust the time between samples, so that idle links are sampled less often.
 
         If the busiest link has sent less than 1% of the slowest NIC's rate, the time doubles, up to
@@ -150,6 +150,6 @@ class LinkMonitor:
         max_gap_ps = self._tick_ps * (
             MAX_TICKS_BETWEEN_IDLE_SAMPLES
             if 0 < self.env.now_ps < self.plane.topology.scenario.duration
-            else MAX_TICKS_BETWEEN_UNMEASURED_SAMPLES
+            else MAX_SAMPLE_GAP_TICKS_OUTSIDE_MEASUREMENT
         )
         self._idle_gap_ps = self._tick_ps if is_busy else min(2 * self._idle_gap_ps, max_gap_ps)

@@ -113,7 +113,7 @@ def _explain_degradation(swarm: SwarmCluster, record: FailoverRecord) -> Cause |
         if (
             failure
             and failure.cause.code == "memory"
-            and failure.task_id > record.last_task_id_before_failover
+            and failure.task_id > record.max_task_id_before_fault
         ):
             return prepend_consequence_to_cause_message(
                 failure.cause, message("cause.killed_repeatedly", service=name)
@@ -148,7 +148,7 @@ def _explain_missing_replicas(
         for name in incomplete
         if (
             cause := swarm.blockers.explain_missing_tasks(
-                name, record.at_ps, record.last_task_id_before_failover
+                name, record.at_ps, record.max_task_id_before_fault
             )
         )
     }

@@ -29,7 +29,7 @@ from netsim.simulation.controlplane.gossip.backend_views import PerNodeLoadBalan
 from netsim.simulation.controlplane.gossip.views import NO_NODE
 from netsim.simulation.controlplane.managers.store import StoredTask
 from netsim.simulation.controlplane.reachability import Bools
-from netsim.simulation.dataplane.commands import AddressHolder, CommandKind, DataPlaneCommand
+from netsim.simulation.dataplane.commands import CommandKind, DataPlaneCommand, ReusedIpAddressOwner
 
 #: The holder ID of an address at which nothing answers. Task IDs start at 1.
 NO_TASK_ID = 0
@@ -40,20 +40,21 @@ class AddressLease:
     """One task's tenure of an IP address that an earlier or later task also has.
 
     Attributes:
-        holder_ids: By node, the ID of the task that answers when the node sends to this task.
+        answering_task_id_by_node: By node, the ID of the task that answers when the node sends to
+            this task.
         is_waiting: By node, whether it knows the task, but still lists an earlier one in its place.
         has_started: Whether the task has begun to listen.
         has_ended: Whether the task's network namespace has been removed.
     """
 
     task: StoredTask
-    holder_ids: Int64Array
+    answering_task_id_by_node: Int64Array
     is_waiting: Bools
     has_started: bool = False
     has_ended: bool = False
 
 
-class AddressReuse(SwarmComponent):
+class ReusedAddressTracker(SwarmComponent):
     """Models misrouted traffic when a new task gets an IP address that nodes map to an old task.
 
     All backend changes pass through this component on their way to the data plane.
@@ -96,7 +97,9 @@ class AddressReuse(SwarmComponent):
             if self.model.networks[key[0]].driver.scope != "swarm":
                 continue
             previous, self._latest_owners[key] = self._latest_owners.get(key), task
-            if previous is not None and (key in self._leases or self._may_be_used(previous)):
+            if previous is not None and (
+                key in self._leases or self._may_address_be_in_use(previous)
+            ):
                 lease = self._create_lease(task)
                 self._leases.setdefault(key, [self._create_lease(previous)]).append(lease)
                 self.env.call_later(task.spec.image.startup_time, partial(self._start, key, lease))
@@ -105,7 +108,7 @@ class AddressReuse(SwarmComponent):
         count = len(self.model.nodes)
         return AddressLease(task, np.full(count, task.id), np.zeros(count, np.bool_))
 
-    def _may_be_used(self, task: StoredTask) -> bool:
+    def _may_address_be_in_use(self, task: StoredTask) -> bool:
         """Return whether a node's load balancer or a DNS cache may still hold a task's address."""
         is_known = bool(self.views.find_nodes_with_backend(task).any())
         return is_known or task.service in self._cached_services
@@ -134,7 +137,9 @@ class AddressReuse(SwarmComponent):
             lease.has_ended = True
             for old in self._leases[network, self._get_addresses(command.subject)[network]]:
                 if old.task.service != lease.task.service:
-                    self._set_holder(old, network, old.holder_ids == lease.task.id, None)
+                    self._set_task_answering_address(
+                        old, network, old.answering_task_id_by_node == lease.task.id, None
+                    )
 
     def _on_backend_change(self, kind: CommandKind, task: StoredTask, nodes: Int64Array) -> None:
         name = self.channel.task_names[task]
@@ -174,7 +179,7 @@ class AddressReuse(SwarmComponent):
             is_taken |= is_known
         if current.has_started:
             self._redirect_traffic(network, leases, hosts)
-        leases[:-1] = [old for old in earlier if self._may_be_used(old.task)]
+        leases[:-1] = [old for old in earlier if self._may_address_be_in_use(old.task)]
         if len(leases) == 1:
             del self._leases[key]
 
@@ -191,14 +196,14 @@ class AddressReuse(SwarmComponent):
         is_reached = hosts == current.task.node
         is_misrouted = ~is_reached & (hosts != NO_NODE)
         is_listed = self.views.find_nodes_with_backend(current.task) & ~current.is_waiting
-        self._set_holder(current, network, is_misrouted & is_listed, None)
-        self._set_holder(current, network, ~is_misrouted, current.task)
+        self._set_task_answering_address(current, network, is_misrouted & is_listed, None)
+        self._set_task_answering_address(current, network, ~is_misrouted, current.task)
         for old in () if current.has_ended else earlier:
             is_used = self.views.find_nodes_with_backend(old.task)
             is_used |= old.task.service in self._cached_services
-            self._set_holder(old, network, is_reached & is_used, current.task)
+            self._set_task_answering_address(old, network, is_reached & is_used, current.task)
 
-    def _set_holder(
+    def _set_task_answering_address(
         self, lease: AddressLease, network: str, is_affected: Bools, holder: StoredTask | None
     ) -> None:
         """Tell the data plane that traffic for the IP address in `lease` reaches the task `holder`.
@@ -207,14 +212,16 @@ class AddressReuse(SwarmComponent):
         nothing answers.
         """
         holder_id, names = NO_TASK_ID if holder is None else holder.id, self.channel.task_names
-        nodes = np.flatnonzero(is_affected & (lease.holder_ids != holder_id))
+        nodes = np.flatnonzero(is_affected & (lease.answering_task_id_by_node != holder_id))
         if not len(nodes):
             return
-        lease.holder_ids[nodes] = holder_id
-        kind = AddressHolder.UNUSED if holder is None else AddressHolder.OTHER_CONTAINER
+        lease.answering_task_id_by_node[nodes] = holder_id
+        kind = (
+            ReusedIpAddressOwner.UNUSED if holder is None else ReusedIpAddressOwner.OTHER_CONTAINER
+        )
         groups: tuple[tuple[str, ...], ...] = ()
         if holder is not None and holder.service == lease.task.service:
-            kind, groups = AddressHolder.TASK, ((names[holder],),)
+            kind, groups = ReusedIpAddressOwner.TASK, ((names[holder],),)
         self.channel.send(
             DataPlaneCommand(
                 CommandKind.ADDRESS_REUSED,

@@ -5,10 +5,10 @@ from __future__ import annotations
 from netsim.network.build import add_runtime_task, copy_model_with_runtime_tasks
 from netsim.simulation.controlplane.channel import CommandSink
 from netsim.simulation.controlplane.swarm import SwarmCluster
-from netsim.simulation.coupling.address_reuse import AddressReuse
-from netsim.simulation.coupling.host_ports import ExternalHostPorts, LocalhostPorts
+from netsim.simulation.coupling.address_reuse import ReusedAddressTracker
+from netsim.simulation.coupling.host_ports import ExternalHostPortRouter, LocalhostPortRouter
 from netsim.simulation.coupling.lb_health_checks import LoadBalancerHealthChecks
-from netsim.simulation.coupling.network_changes import ClientNetworks
+from netsim.simulation.coupling.network_changes import ClientNetworkSelector
 
 
 def connect_data_plane(swarm: SwarmCluster, sink: CommandSink) -> None:
@@ -20,7 +20,7 @@ def connect_data_plane(swarm: SwarmCluster, sink: CommandSink) -> None:
     swarm.channel.subscribe(sink)
     model = copy_model_with_runtime_tasks(swarm.model)
     swarm.channel.on_task_start.append(lambda _, added: add_runtime_task(model, added))
-    AddressReuse(swarm.views)
-    ClientNetworks(swarm.views, model)
-    LocalhostPorts(swarm.context)
-    ExternalHostPorts(LoadBalancerHealthChecks(swarm.context), model)
+    ReusedAddressTracker(swarm.views)
+    ClientNetworkSelector(swarm.views, model)
+    LocalhostPortRouter(swarm.context)
+    ExternalHostPortRouter(LoadBalancerHealthChecks(swarm.context), model)

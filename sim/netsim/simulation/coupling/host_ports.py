@@ -25,7 +25,7 @@ from netsim.scenario.schema.work import LOCALHOST
 from netsim.simulation.controlplane.context import SwarmComponent, SwarmContext
 from netsim.simulation.controlplane.managers.store import StoredTask
 from netsim.simulation.coupling.lb_health_checks import HealthCheckTarget, LoadBalancerHealthChecks
-from netsim.simulation.dataplane.commands import AddressHolder, CommandKind, DataPlaneCommand
+from netsim.simulation.dataplane.commands import CommandKind, DataPlaneCommand, ReusedIpAddressOwner
 
 
 def _find_host_port_routes(model: Model) -> dict[str, Reachability]:
@@ -57,7 +57,7 @@ class HostPort:
     listed: list[str] = field(default_factory=list)
 
 
-class ExternalHostPorts(SwarmComponent):
+class ExternalHostPortRouter(SwarmComponent):
     """Keeps the external load balancer pointed at the right tasks for host-mode published ports.
 
     A task gets connections while it has the port and the port's address passes health checks.
@@ -93,7 +93,7 @@ class ExternalHostPorts(SwarmComponent):
         key = task.endpoint, node if uses_node_address(self.model, route) else name
         self._live_task_keys[name] = key
         if key not in self._ports:
-            update_list = partial(self._update_list, key)
+            update_list = partial(self._update_host_port_backends, key)
             target = HealthCheckTarget(node, update_list, is_healthy=name in self.model.tasks)
             self._ports[key] = HostPort(target, name)
             self.checks.add_target(target)
@@ -111,7 +111,7 @@ class ExternalHostPorts(SwarmComponent):
     def _take_over_port(self, key: tuple[str, str], name: str) -> None:
         port = self._ports[key]
         port.owner = name
-        self._update_list(key)
+        self._update_host_port_backends(key)
         if name in self._live_task_keys:
             port.listeners.add(name)
             self._update_listening(port)
@@ -125,7 +125,7 @@ class ExternalHostPorts(SwarmComponent):
         port.target.is_listening = bool(port.listeners)
         self.checks.resume_checks(port.target)
 
-    def _update_list(self, key: tuple[str, str]) -> None:
+    def _update_host_port_backends(self, key: tuple[str, str]) -> None:
         port, now_ps = self._ports[key], self.env.now_ps
         for name in port.listed:
             self.channel.send(DataPlaneCommand(CommandKind.HOST_PORT_REMOVE, name, now_ps))
@@ -134,7 +134,7 @@ class ExternalHostPorts(SwarmComponent):
             self.channel.send(DataPlaneCommand(CommandKind.HOST_PORT_ADD, name, now_ps, value=1))
 
 
-class LocalhostPorts(SwarmComponent):
+class LocalhostPortRouter(SwarmComponent):
     """Routes a node's connections to a host-mode port on 127.0.0.1 to the task now using the port.
 
     Docker's userland proxy for such a port starts and exits with its task, so connections are
@@ -159,7 +159,7 @@ class LocalhostPorts(SwarmComponent):
                         CommandKind.ADDRESS_REUSED,
                         first.name,
                         self.env.now_ps + task.spec.image.startup_time,
-                        AddressHolder.TASK,
+                        ReusedIpAddressOwner.TASK,
                         np.array([task.node]),
                         groups=((added.name,),),
                         network=route.network,

@@ -65,12 +65,12 @@ class LoadBalancerHealthChecks(SwarmComponent):
         if (
             self._check
             and not target.is_being_checked
-            and self._passes(target) != target.is_healthy
+            and self._would_pass_health_check(target) != target.is_healthy
         ):
             target.is_being_checked = True
             self.env.process(self._run_checks(target))
 
-    def _passes(self, target: HealthCheckTarget) -> bool:
+    def _would_pass_health_check(self, target: HealthCheckTarget) -> bool:
         return target.is_listening and not self._outage_causes.get(target.node)
 
     def _on_node_change(self, command: DataPlaneCommand) -> None:
@@ -104,7 +104,7 @@ class LoadBalancerHealthChecks(SwarmComponent):
         delay_ps = (-self.scenario.warmup_ps - self.env.now_ps) % check.interval
         while True:
             yield self.env.timeout_ps(delay_ps, AFTER_OTHER_EVENTS)
-            passes, delay_ps = self._passes(target), check.interval
+            passes, delay_ps = self._would_pass_health_check(target), check.interval
             if passes == target.is_healthy:
                 break
             failures += 1
@@ -113,11 +113,11 @@ class LoadBalancerHealthChecks(SwarmComponent):
                 is_silent = self._outage_causes.get(target.node)
                 self.env.call_later(
                     check.timeout if is_silent else self.scenario.outside.rtt,
-                    partial(self._apply_verdict, target),
+                    partial(self._apply_health_check_result, target),
                 )
         target.is_being_checked = False
 
-    def _apply_verdict(self, target: HealthCheckTarget) -> None:
+    def _apply_health_check_result(self, target: HealthCheckTarget) -> None:
         # A later check may have passed while this one was waiting for its timeout.
         if target.is_in_rotation != target.is_healthy:
             target.is_in_rotation = target.is_healthy

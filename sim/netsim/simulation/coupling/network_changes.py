@@ -61,7 +61,7 @@ class NetworkChoice:
     current: str | None = None
 
 
-class ClientNetworks(SwarmComponent):
+class ClientNetworkSelector(SwarmComponent):
     """Tells the data plane when a sender must reach its target through another Docker network.
 
     It is idle until a container joins or leaves a network, or a service gets a new network.
@@ -100,12 +100,14 @@ class ClientNetworks(SwarmComponent):
                         command = DataPlaneCommand(kind, name, self.env.now_ps, network=network)
                         self.channel.send(command)
 
-    def _find_all_choices(self) -> None:
+    def _find_all_network_choices(self) -> None:
         self._is_active, self._tasks_by_name = True, {}
         senders = [load.from_ for load in self.scenario.load.values()]
-        self._add_choices(self.channel.task_names, [*self.model.containers, *senders])
+        self._add_network_choices(self.channel.task_names, [*self.model.containers, *senders])
 
-    def _add_choices(self, tasks: Iterable[StoredTask], other_sources: Iterable[str] = ()) -> None:
+    def _add_network_choices(
+        self, tasks: Iterable[StoredTask], other_sources: Iterable[str] = ()
+    ) -> None:
         """Find the connections of new senders that could move to another Docker network.
 
         The senders are `tasks` and `other_sources`. The tasks are also indexed by name, for DNS.
@@ -118,9 +120,9 @@ class ClientNetworks(SwarmComponent):
             if len(task.spec.networks) > 1:
                 sources.append(name)
         for source, target in _list_client_and_target_pairs(self.model, sources):
-            self._add_choice(source, target)
+            self._add_network_choice(source, target)
 
-    def _add_choice(self, source: str, target: str) -> None:
+    def _add_network_choice(self, source: str, target: str) -> None:
         model, method = self.model, get_network_selection_method(self.model, source, target)
         name = strip_tasks_prefix(model, target.partition(":")[0])
         name = source if method == NetworkSelectionMethod.DEFAULT_ROUTE else name
@@ -131,7 +133,7 @@ class ClientNetworks(SwarmComponent):
                 usable = (n for n in shared if is_reachable_through(model, source, target, n))
                 choice.candidates = tuple(usable)
                 self._choices[source, target] = choice
-                self._note_change(source)
+                self._schedule_dns_resolution(source)
         elif method != NetworkSelectionMethod.FIXED and choice.current is None:
             choice.current = determine_how_target_is_reached(model, source, target).network
             is_outbound = method == NetworkSelectionMethod.DEFAULT_ROUTE
@@ -142,23 +144,23 @@ class ClientNetworks(SwarmComponent):
         networks = self._service_networks[task.service]
         if not networks.issuperset(task.spec.networks):
             networks.update(task.spec.networks)
-            self._find_all_choices()
+            self._find_all_network_choices()
         elif self._is_active:
-            self._add_choices([task])
+            self._add_network_choices([task])
         elif networks != set(task.spec.networks):
-            self._find_all_choices()
+            self._find_all_network_choices()
 
     def _on_attachment(self, command: DataPlaneCommand) -> None:
         name, before = command.subject, self._attached[command.subject]
         if command.network not in self.model.tasks[name].networks:
             add_container_network(self.model, name, command.network)
-            self._find_all_choices()
+            self._find_all_network_choices()
         elif not self._is_active:
-            self._find_all_choices()
+            self._find_all_network_choices()
         is_connect = command.kind == CommandKind.NETWORK_CONNECT
         after = before | {command.network} if is_connect else before - {command.network}
         self._attached[name] = after
-        self._note_change(name)
+        self._schedule_dns_resolution(name)
         for choice in self._choices.values() if after != before else ():
             if choice.name == name and choice.method != NetworkSelectionMethod.DNS_NAME:
                 self._follow_default_route(choice)
@@ -180,21 +182,21 @@ class ClientNetworks(SwarmComponent):
             self._switch_network(choice, "")
 
     def _on_dns_record(self, command: DataPlaneCommand) -> None:
-        has_record = self._get_record_holders(command.subject, command.network)
+        has_record = self._get_nodes_with_dns_record(command.subject, command.network)
         nodes = slice(None) if command.nodes is None else command.nodes
         has_record[nodes] = command.kind == CommandKind.DNS_RECORD_ADD
-        self._note_change(command.subject)
+        self._schedule_dns_resolution(command.subject)
 
-    def _get_record_holders(self, container: str, network: str) -> Bools:
+    def _get_nodes_with_dns_record(self, container: str, network: str) -> Bools:
         if (container, network) not in self._has_record:
             is_initial = network in initial_networks(self.model, container)
             self._has_record[container, network] = np.full(len(self.model.nodes), is_initial)
         return self._has_record[container, network]
 
     def _on_backend_change(self, _kind: CommandKind, task: StoredTask, _nodes: Int64Array) -> None:
-        self._note_change(task.service, self.channel.task_names[task])
+        self._schedule_dns_resolution(task.service, self.channel.task_names[task])
 
-    def _note_change(self, *names: str) -> None:
+    def _schedule_dns_resolution(self, *names: str) -> None:
         """Note that the DNS records or networks of the named containers or services have changed.
 
         Affected senders resolve their targets again after the other events of this instant.
@@ -226,7 +228,7 @@ class ClientNetworks(SwarmComponent):
         else:
             return False
         if choice.name in self.model.containers:
-            return bool(self._get_record_holders(choice.name, network)[node])
+            return bool(self._get_nodes_with_dns_record(choice.name, network)[node])
         return any(
             network in task.spec.networks and self.views.has_backend(node, task)
             for task in reversed(self._tasks_by_name.get(choice.name, ()))

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING
 
 from netsim.core.jit.records import NULL_ROW_INDEX
 from netsim.simulation.dataplane.command_registry import register_handler
-from netsim.simulation.dataplane.commands import AddressHolder, CommandKind, DataPlaneCommand
+from netsim.simulation.dataplane.commands import CommandKind, DataPlaneCommand, ReusedIpAddressOwner
 from netsim.simulation.dataplane.handlers.route_cache import CACHE_ENTRY_INVALIDATED
 
 if TYPE_CHECKING:
@@ -25,21 +25,21 @@ def _apply_address_reuse(plane: DataPlane, command: DataPlaneCommand) -> None:
 
     Cached routes to the old task are invalidated on the nodes where the change is in effect.
     """
-    memory, nodes = plane.memory, plane.find_nodes_aware_of_command(command)
-    builder, kind = memory.builder, AddressHolder(command.value)
-    holder_name = command.groups[0][0] if kind == AddressHolder.TASK else command.subject
+    memory, nodes = plane.memory, plane.get_command_target_nodes(command)
+    builder, kind = memory.builder, ReusedIpAddressOwner(command.value)
+    holder_name = command.groups[0][0] if kind == ReusedIpAddressOwner.TASK else command.subject
     holders = builder.address_holders.setdefault((command.network, command.subject), {})
     holders |= dict.fromkeys(nodes, (holder_name, kind))
-    if kind != AddressHolder.TASK and kind not in builder.placeholder_server_ids:
+    if kind != ReusedIpAddressOwner.TASK and kind not in builder.placeholder_server_ids:
         builder.placeholder_server_ids[kind] = builder.servers.add(
             newest_worker_id=NULL_ROW_INDEX,
             first_idle_worker_id=NULL_ROW_INDEX,
             waiting_attempts=NULL_ROW_INDEX,
-            task_limits_id=NULL_ROW_INDEX,
-            is_unreachable=kind == AddressHolder.UNUSED,
+            connection_and_dns_limits_id=NULL_ROW_INDEX,
+            is_unreachable=kind == ReusedIpAddressOwner.UNUSED,
         )
-        memory.sync_from_builder()
-    for backends in plane.topology.backend_sets.find_containing(command.subject):
+        memory.copy_builder_changes_to_tables()
+    for backends in plane.topology.backend_sets.find_sets_containing_task(command.subject):
         for row in backends.client_rows:
             invalidate_cached_routes(memory, row, (command.network, command.subject), nodes)
 

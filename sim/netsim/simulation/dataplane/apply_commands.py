@@ -11,7 +11,7 @@ from netsim.simulation.dataplane.commands import CommandKind, DataPlaneCommand, 
 from netsim.simulation.dataplane.handlers import changes as handlers
 from netsim.simulation.dataplane.handlers import cpu, lazy_units, message_queues, rate_changes
 from netsim.simulation.dataplane.handlers.opcodes import ServerSocketState
-from netsim.simulation.dataplane.keys import DerivedRandomKeyTag, derive_key, hash_name
+from netsim.simulation.dataplane.keys import RandomKeyPurpose, derive_key, hash_name
 from netsim.simulation.dataplane.link_state import (
     MILLION,
     decode_bond_cable_mask,
@@ -46,7 +46,7 @@ def _start_task(plane: DataPlane, command: DataPlaneCommand) -> None:
         memory.start_background_threads(command.subject)
         memory.builder.workload_sources.activate_task_clients(command.subject)
         if memory.builder.pending_updates:
-            memory.sync_from_builder()
+            memory.copy_builder_changes_to_tables()
         memory.deliver_queued_messages()
 
 
@@ -90,9 +90,9 @@ def _end_task(plane: DataPlane, command: DataPlaneCommand) -> None:
     exited_task.exited_at_ps = memory.run.now_ps
     memory.call(cpu.kill_threads, memory.builder.node_ids[exited_task.node], server)
     memory.call(handlers.stop_workers, server)
-    if memory.run.udp_code_address:
+    if memory.run.udp_handler_address:
         memory.call_handler_until_done(handlers.drop_buffered_datagrams, server)
-    if memory.run.queue_code_address:
+    if memory.run.message_queue_handler_address:
         memory.call(message_queues.discard_broker_queues, server)
     for client in (*exited_task.call_clients, *exited_task.other_clients):
         memory.call_handler_until_done(handlers.stop_client, memory.builder.client_ids[client])
@@ -129,7 +129,7 @@ def _remove_replica_from_workloads(plane: DataPlane, command: DataPlaneCommand) 
     The remaining replicas of the service take over its share of the requests.
     """
     plane.memory.builder.workload_sources.stop_load_from_replica(command.subject, command.value)
-    plane.memory.sync_from_builder()
+    plane.memory.copy_builder_changes_to_tables()
 
 
 @register_handler(CommandKind.NODE_DOWN)
@@ -240,7 +240,7 @@ def _run_dockerd_work(plane: DataPlane, command: DataPlaneCommand) -> None:
     node = command.subject
     if node not in plane.link_conditions.down_nodes:
         plane.dockerd_job_count += 1
-        key = derive_key(hash_name(node), DerivedRandomKeyTag.DOCKERD, plane.dockerd_job_count)
+        key = derive_key(hash_name(node), RandomKeyPurpose.DOCKERD, plane.dockerd_job_count)
         plane.memory.reserve_event_and_thread_rows()
         plane.memory.call(
             handlers.start_dockerd_work, plane.memory.builder.node_ids[node], key, command.value
@@ -303,13 +303,13 @@ def _set_active_bond_cables(plane: DataPlane, command: DataPlaneCommand) -> None
         links, first = plane.memory.run.links, plane.memory.builder.link_ids[f"{resource}1"]
         links[first].active_parallel_link_count = len(used)
         for index, lane in enumerate(used):
-            links[first + index].failover_parallel_link_offset = lane
+            links[first + index].bond_failover_link_offset = lane
 
 
-def _update_link_rate(plane: DataPlane, resource: str) -> tables.Transmitter:
+def _update_link_rate(plane: DataPlane, resource: str) -> tables.LinkTransmitQueue:
     """Store a link's currently available bit rate in its table row, and return that row."""
     link = plane.memory.run.links[plane.memory.builder.link_ids[resource]]
-    link.rate_bps, link.cached_wire_bytes = (
+    link.rate_bps, link.last_skb_wire_bytes = (
         plane.link_conditions.get_available_bps(resource) or 0,
         UNSET,
     )

@@ -12,7 +12,12 @@ import numpy as np
 from netsim.core.time_units import PS_PER_S
 
 #: The positions in a stored rate profile. Position 0 holds the number of points.
-PROFILE_SEGMENT, PROFILE_NEXT_ARRIVAL, PROFILE_PREVIOUS_ARRIVAL, PROFILE_HEADER_LENGTH = range(1, 5)
+(
+    RATE_PROFILE_SEGMENT_INDEX_OFFSET,
+    RATE_PROFILE_NEXT_ARRIVAL_OFFSET,
+    RATE_PROFILE_LAST_ARRIVAL_OFFSET,
+    RATE_PROFILE_HEADER_LENGTH,
+) = range(1, 5)
 
 
 class PiecewiseLinearRate(NamedTuple):
@@ -34,7 +39,7 @@ class PiecewiseLinearRate(NamedTuple):
         """
         return cls([(at - start_ps) / PS_PER_S for at, _ in points], [rate for _, rate in points])
 
-    def with_step(self, at_s: float, rate_per_s: float, keep_from_s: float) -> Self:
+    def with_rate_step(self, at_s: float, rate_per_s: float, keep_from_s: float) -> Self:
         """Return a copy of this profile whose rate jumps to `rate_per_s` at `at_s` for good.
 
         Points that only matter before `keep_from_s` are left out, which keeps the copy short.

@@ -13,7 +13,7 @@ from netsim.results.records.run_record import QueueRecord, RunRecord, WorkloadRe
 from netsim.scenario.call_graph import list_workload_url_routes
 from netsim.simulation.dataplane import tables
 from netsim.simulation.dataplane.collect_services import collect_endpoint_records
-from netsim.simulation.dataplane.handlers.meters import finalize_counters
+from netsim.simulation.dataplane.handlers.meters import update_utilization_counters_to_now
 from netsim.simulation.dataplane.memory import DataPlaneMemory
 from netsim.simulation.dataplane.request_stats import IN_FLIGHT_SENTINEL, build_request_rows
 
@@ -80,7 +80,7 @@ def collect_resource_table(memory: DataPlaneMemory, *, meters: bool = False) -> 
     resources = [each for each in by_name.values() if (each.kind == "meter") == meters]
     count, ids = len(resources), np.array([resource.row_id for resource in resources], np.int64)
     if not meters:  # A meter has no work in progress.
-        memory.call(finalize_counters)
+        memory.call(update_utilization_counters_to_now)
     rows = memory.view_table("resources", tables.ResourceCounters).take(ids)
     waits = _collect_wait_histograms(memory, ids[rows["wait_sum_ps"] != 0])
     waits[:, 0] = np.searchsorted(ids, waits[:, 0])
@@ -89,7 +89,7 @@ def collect_resource_table(memory: DataPlaneMemory, *, meters: bool = False) -> 
         "busy_ps": rows["busy_ps"],
         "wait_sum_ps": rows["wait_sum_ps"],
         "waits": rows["wait_count"],
-        "drops": rows["measured_drop_count"],
+        "drops": rows["drop_count_after_warmup"],
         "arrived": rows["arrival_count"],
         "served": rows["served_count"],
         "dropped": rows["total_drop_count"],
@@ -104,7 +104,7 @@ def collect_resource_table(memory: DataPlaneMemory, *, meters: bool = False) -> 
         [resource.node for resource in resources],
         np.array([counts[name] for name in RESOURCE_COUNTERS], np.int64),
         view_table_rows_as_numpy(
-            memory.cells, run.busy_ps_by_slice, 0, len(by_name) * run.timeline_slice_count
+            memory.cells, run.busy_ps_by_time_slice, 0, len(by_name) * run.timeline_slice_count
         ).reshape(len(by_name), -1)[ids],
         np.ones(count, np.bool_),
         waits,
@@ -136,16 +136,16 @@ def _collect_burst_credits(memory: DataPlaneMemory) -> dict[str, tuple[int | Non
     ran out. The time is None if it never ran out.
     """
     credit: dict[str, tuple[int | None, int | None]] = {}
-    rows = memory.view_table("links", tables.Transmitter)
+    rows = memory.view_table("links", tables.LinkTransmitQueue)
     names = list(memory.builder.link_ids)
     for link_id in np.flatnonzero(rows["baseline_bytes_per_s"]).tolist():
         link = memory.run.links[link_id]
         credit_left, _ = refill_burst_credit(
-            link.credit_microbytes,
-            link.credit_updated_at_ps,
+            link.burst_credit_microbytes,
+            link.burst_credit_updated_at_ps,
             memory.run.now_ps,
             link.baseline_bytes_per_s,
-            link.max_credit_microbytes,
+            link.max_burst_credit_microbytes,
         )
         exhausted_at_ps = (
             None if link.credit_exhausted_at_ps == tables.NEVER else link.credit_exhausted_at_ps
@@ -192,15 +192,15 @@ def _record_unfinished_requests(memory: DataPlaneMemory) -> None:
         used[free] = False
         free = next_free_ids[free]
     open_rows = table[used & (table["parent_attempt_id"] < 0) & (table["is_measured"] == 1)]
-    routes = memory.view_table("workloads", tables.WorkloadRow)["first_app_route_totals_id"][
+    routes = memory.view_table("workloads", tables.WorkloadRow)["first_url_route_stats_row_id"][
         open_rows["workload_id"]
     ]
-    route_rows = open_rows[routes >= 0], (routes + open_rows["app_route_index"])[routes >= 0]
+    route_rows = open_rows[routes >= 0], (routes + open_rows["url_route_index"])[routes >= 0]
     for rows, workload in ((open_rows, open_rows["workload_id"]), route_rows):
         memory.topology.request_stats.add(
             build_request_rows(
                 workload,
-                rows["index_among_measured"],
+                rows["request_index_after_warmup"],
                 rows["start_ps"],
                 IN_FLIGHT_SENTINEL,
                 IN_FLIGHT_SENTINEL,

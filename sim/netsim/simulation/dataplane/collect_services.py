@@ -31,7 +31,7 @@ def collect_endpoint_records(
     fallbacks = servers["fallback_count"].tolist()
     counters = memory.view_table("resources", tables.ResourceCounters)
     requests = counters["wait_count"][servers["counters_id"]].tolist()
-    pool_utilization = _measure_busiest_pools(memory, len(servers)).tolist()
+    pool_utilization = _measure_max_connection_pool_utilization(memory, len(servers)).tolist()
     checks = memory.view_table("health_checks", tables.HealthCheckRow)[list(_HEALTH_CHECK_COUNTERS)]
     checks_by_task = dict(zip(memory.builder.health_check_ids, checks.tolist(), strict=True))
     records: dict[str, EndpointRecord] = {}
@@ -53,11 +53,17 @@ def collect_endpoint_records(
     return records
 
 
-def _measure_busiest_pools(memory: DataPlaneMemory, server_count: int) -> Float64Array:
+def _measure_max_connection_pool_utilization(
+    memory: DataPlaneMemory, server_count: int
+) -> Float64Array:
     """Return the utilization of the busiest connection pool of each server, by server ID."""
     clients = memory.view_table("clients", tables.ClientRow)
-    used = np.flatnonzero(clients["slot_busy_ps"])
+    used = np.flatnonzero(clients["pooled_connections_busy_ps"])
     capacity_ps = clients["max_connections"][used] * float(memory.run.duration_ps)
     busiest = np.zeros(server_count)
-    np.maximum.at(busiest, clients["server_id"][used], clients["slot_busy_ps"][used] / capacity_ps)
+    np.maximum.at(
+        busiest,
+        clients["server_id"][used],
+        clients["pooled_connections_busy_ps"][used] / capacity_ps,
+    )
     return busiest

@@ -32,8 +32,8 @@ class CommandKind(IntEnum):
     DNS_RECORD_REMOVE = 5
     FDB_ENTRY_ADD = 6  # The FDB entry that maps the overlay address to its node.
     FDB_ENTRY_REMOVE = 7
-    # The task's address has been reused. `value` is an `AddressHolder`, and `groups` names the
-    # new task, if there is one.
+    # The task's address has been reused. `value` is an `ReusedIpAddressOwner`, and `groups` names
+    # the new task, if there is one.
     ADDRESS_REUSED = 15
 
     # The external load balancer's list of host-mode ports.
@@ -84,7 +84,7 @@ class CommandKind(IntEnum):
     CHANGE_CLIENT_NETWORK = 42
 
 
-class AddressHolder(IntEnum):
+class ReusedIpAddressOwner(IntEnum):
     """What answers at an IP address after the task that had it has exited."""
 
     TASK = 0  # Another task, which the command names.

@@ -23,7 +23,7 @@ from netsim.network.stage import StageExecutionContext
 from netsim.simulation.dataplane import tables
 from netsim.simulation.dataplane.engine import DataPlane
 from netsim.simulation.dataplane.handlers.eevdf import compute_cpu_time_since_dispatch_ps
-from netsim.simulation.dataplane.handlers.run_queue import compute_load_score, get_core
+from netsim.simulation.dataplane.handlers.run_queue import compute_core_load_score, get_core
 
 CPU_CONTEXTS = (StageExecutionContext.THREAD, StageExecutionContext.SOFTIRQ)
 
@@ -108,11 +108,11 @@ class DataPlaneCounters:
             if start_ps > run.now_ps and 0 <= start_ps < run.duration_ps:
                 packets, size_bytes = packets - skb_packets, size_bytes - skb_bytes
         delay_s = max(0, link.busy_until_ps - run.now_ps) / PS_PER_S
-        return LinkCounters(packets, size_bytes, row.measured_drop_count, delay_s)
+        return LinkCounters(packets, size_bytes, row.drop_count_after_warmup, delay_s)
 
-    def _iter_queued_skbs(self, link: tables.Transmitter) -> Iterator[tuple[int, int, int]]:
+    def _iter_queued_skbs(self, link: tables.LinkTransmitQueue) -> Iterator[tuple[int, int, int]]:
         """Yield the departure time, bytes and packets of each skb in a link's queue."""
-        entry_id = link.queued_skbs_before_newest.head
+        entry_id = link.older_queued_skbs.head
         while entry_id != NULL_ROW_INDEX:
             entry = self._memory.run.queue_entries[entry_id]
             yield entry.first, entry.second, entry.third
@@ -123,7 +123,7 @@ class DataPlaneCounters:
         """Return the number of packet buffers that a node has dropped on receiving them."""
         rings = self._memory.topology.resources.rings_by_node[node]
         resources = self._memory.run.resources
-        return sum(resources[ring.resource.row_id].measured_drop_count for ring in rings)
+        return sum(resources[ring.resource.row_id].drop_count_after_warmup for ring in rings)
 
     def read_cpu(self, node: str) -> CpuCounters:
         """Return the counters of the node's cores, including the work that is in progress."""
@@ -131,22 +131,24 @@ class DataPlaneCounters:
         cores = [get_core(run, node_id, index) for index in range(run.nodes[node_id].core_count)]
         elapsed_ps = min(max(0, run.now_ps), run.duration_ps)
         busy_ps = sum(run.resources[core.counters_id].busy_ps for core in cores)
-        if run.now_ps < run.duration_ps:  # From then on, `finalize_counters` may have added this.
+        if (
+            run.now_ps < run.duration_ps
+        ):  # From then on, `update_utilization_counters_to_now` may have added this.
             busy_ps += sum(
                 min(elapsed_ps, compute_cpu_time_since_dispatch_ps(run, core)) for core in cores
             )
-        threads = sum(compute_load_score(run, core) // 2 for core in cores)
+        threads = sum(compute_core_load_score(run, core) // 2 for core in cores)
         return CpuCounters(busy_ps / PS_PER_S, len(cores) * elapsed_ps / PS_PER_S, threads)
 
     def read_conntrack_entries(self, node: str) -> int:
         """Return the current number of entries in a node's conntrack table."""
         return self._get_conntrack_node(node).count
 
-    def read_scheduled_connections(self, node: str) -> int:
+    def read_ipvs_connection_total(self, node: str) -> int:
         """Return how many connections a node's IPVS has assigned to backends since the warm-up."""
         return self._get_conntrack_node(node).scheduled_connection_count
 
-    def read_active_connections(self, node: str) -> dict[str, int]:
+    def read_ipvs_connections_by_task(self, node: str) -> dict[str, int]:
         """Count the open connections that have an active entry in the node's IPVS, by task."""
         memory, flow_tables = self._memory, self._memory.topology.flow_tables
         rows, cells = (
@@ -162,8 +164,8 @@ class DataPlaneCounters:
         balancer_ids = cells[flow_ids[active] + fields["balancer_id"]]
         is_here = cells[balancer_ids + IpvsBalancer.PLACES["node_id"]] == flow_tables.node_ids[node]
         counts = Counter(
-            memory.run.route_sets[route_set_id].server_id
-            for route_set_id in rows["route_set_id"][active[is_here]].tolist()
+            memory.run.connection_routes_table[connection_routes_id].server_id
+            for connection_routes_id in rows["connection_routes_id"][active[is_here]].tolist()
         )
         return {
             task: counts[row] for task, row in memory.builder.server_ids.items() if row in counts

@@ -18,7 +18,7 @@ from netsim.simulation.dataplane import tables
 from netsim.simulation.dataplane.address_holders import invalidate_cached_routes
 from netsim.simulation.dataplane.command_registry import register_handler
 from netsim.simulation.dataplane.commands import CommandKind, DataPlaneCommand
-from netsim.simulation.dataplane.handlers.changes import break_connections_of_detached_endpoints
+from netsim.simulation.dataplane.handlers.changes import break_connections_on_network_disconnect
 from netsim.simulation.dataplane.handlers.opcodes import DisconnectFlag
 from netsim.simulation.dataplane.setup.client import SimulatedClient
 
@@ -82,13 +82,13 @@ def _get_target_disconnect_flag(client: SimulatedClient, network: str) -> int:
     )
 
 
-def load_new_client_rows(plane: DataPlane) -> None:
+def copy_new_clients_to_tables(plane: DataPlane) -> None:
     """Copy newly created connection pools into the running simulation.
 
     Earlier network disconnects and reuses of IP addresses are applied to them too.
     """
     memory, first_row = plane.memory, plane.memory.run.clients.rows
-    memory.sync_from_builder()
+    memory.copy_builder_changes_to_tables()
     for row in range(first_row, memory.run.clients.rows):
         client, network = memory.builder.client_and_network_by_row[row]
         target, missing = client.settings.target.partition(":")[0], plane.missing_endpoint_state
@@ -102,7 +102,7 @@ def load_new_client_rows(plane: DataPlane) -> None:
             invalidate_cached_routes(memory, row, address, holders)
 
 
-def _remember_endpoint_change(
+def _remember_network_attachment_change(
     plane: DataPlane,
     command: DataPlaneCommand,
     nodes: Iterable[str],
@@ -130,7 +130,7 @@ def _apply_network_connect_or_disconnect(plane: DataPlane, command: DataPlaneCom
     After a disconnect, the container's open connections on that network stall.
     """
     model, is_detached = plane.topology.model, command.kind == CommandKind.NETWORK_DISCONNECT
-    _remember_endpoint_change(
+    _remember_network_attachment_change(
         plane, command, [""], DisconnectFlag.CLIENT_ENDPOINT, is_missing=is_detached
     )
     task = model.containers.get(command.subject)
@@ -141,7 +141,7 @@ def _apply_network_connect_or_disconnect(plane: DataPlane, command: DataPlaneCom
             row.disconnect_flags | flag if is_detached else row.disconnect_flags & ~flag
         )
     if is_detached:
-        plane.memory.call(break_connections_of_detached_endpoints)
+        plane.memory.call(break_connections_on_network_disconnect)
 
 
 @register_handler(CommandKind.CHANGE_CLIENT_NETWORK)
@@ -156,7 +156,7 @@ def _switch_client_network(plane: DataPlane, command: DataPlaneCommand) -> None:
             continue
         if new and new not in client.networks:
             builder.add_client_network(client, new)
-            load_new_client_rows(plane)
+            copy_new_clients_to_tables(plane)
         row = _get_client_row(plane, client, client.networks[0])
         _, old = builder.client_and_network_by_row[row.client_row_id_after_next_dns_lookup]
         port = (
@@ -170,16 +170,16 @@ def _switch_client_network(plane: DataPlane, command: DataPlaneCommand) -> None:
             row.client_row_id_after_next_dns_lookup = builder.client_ids_by_network[client, new]
             if not is_resolved_by_name(client.get_reachability(new)):
                 row.client_row_id_for_current_network = row.client_row_id_after_next_dns_lookup
-    plane.memory.call(break_connections_of_detached_endpoints)
+    plane.memory.call(break_connections_on_network_disconnect)
 
 
 @register_handler(*DISCONNECT_FLAG_BY_COMMAND)
 def _update_dns_record_or_fdb_entry(plane: DataPlane, command: DataPlaneCommand) -> None:
     """Add or remove a container's DNS record or its VXLAN forwarding (FDB) entry."""
-    notified_nodes = plane.find_nodes_aware_of_command(command)
+    notified_nodes = plane.get_command_target_nodes(command)
     flag = DISCONNECT_FLAG_BY_COMMAND[command.kind]
     is_missing = command.kind in DNS_AND_FDB_REMOVAL_COMMANDS
-    _remember_endpoint_change(plane, command, notified_nodes, flag, is_missing=is_missing)
+    _remember_network_attachment_change(plane, command, notified_nodes, flag, is_missing=is_missing)
     for client, row, endpoint_flag in _iter_affected_clients(plane, command):
         if endpoint_flag != DisconnectFlag.CLIENT_ENDPOINT and client.node in notified_nodes:
             row.disconnect_flags = (

@@ -9,7 +9,7 @@ from typing import NamedTuple
 import numpy as np
 import numpy.typing as npt
 
-from netsim.core.jit.checked.build import CheckedBuild
+from netsim.core.jit.checked.build import BoundsCheckingRunner
 from netsim.core.jit.interpreted import Interpreter
 from netsim.core.jit.records import NULL_ROW_INDEX
 from netsim.core.time_units import PS_PER_S
@@ -33,7 +33,7 @@ REQUEST_DRAIN_STEP_PS = PS_PER_S // 10
 #: Receives the simulation time in picoseconds, and returns True to stop the run.
 StopCallback = Callable[[int], bool]
 #: Measurements with one row for each link or machine.
-MeasurementArray = npt.NDArray[np.int64]
+LinkOrCpuSampleArray = npt.NDArray[np.int64]
 
 
 class Notification(NamedTuple):
@@ -63,7 +63,7 @@ class DataPlane:
         self,
         topology: Topology,
         progress: StopCallback | None = None,
-        interpreter: Interpreter | CheckedBuild | None = None,
+        interpreter: Interpreter | BoundsCheckingRunner | None = None,
     ) -> None:
         self.topology = topology
         self.link_conditions = LinkConditions(topology)
@@ -134,7 +134,7 @@ class DataPlane:
                 self._command_count += 1
                 heappush(self._pending_commands, (command.at_ps, self._command_count, command))
 
-    def find_nodes_aware_of_command(self, command: DataPlaneCommand) -> set[str]:
+    def get_command_target_nodes(self, command: DataPlaneCommand) -> set[str]:
         """Return the names of the nodes to which a command applies."""
         names = list(self.topology.model.nodes)
         return set(names) if command.nodes is None else {names[n] for n in command.nodes.tolist()}
@@ -188,7 +188,7 @@ class DataPlane:
 
     def count_open_requests(self) -> int:
         """Return the number of requests in flight, not counting those of the warm-up."""
-        return int(self.memory.run.open_request_count)
+        return int(self.memory.run.unfinished_request_count)
 
     def get_worker_counters(self, task: str) -> tuple[int, int]:
         """Return how many requests have reached a task's workers, and their busy time in ps."""
@@ -200,12 +200,12 @@ class DataPlane:
         return collect_run_record(self.memory, complete=complete)
 
 
-def create_interpreter(engine: str) -> Interpreter | CheckedBuild | None:
+def create_interpreter(engine: str) -> Interpreter | BoundsCheckingRunner | None:
     """Return the object that runs the event handlers in a debugging mode, or None at full speed.
 
     The `engine` "reference" runs them as plain Python. "checked" raises `CheckError` at an invalid
     memory access or an integer overflow.
     """
     if engine == "checked":
-        return CheckedBuild()
+        return BoundsCheckingRunner()
     return Interpreter() if engine == "reference" else None

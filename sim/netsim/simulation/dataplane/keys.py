@@ -25,7 +25,7 @@ class SimultaneousEventPriority:
     CONTROL, FINISH, TIMEOUT, ARRIVAL = range(4)
 
 
-class DerivedRandomKeyTag:
+class RandomKeyPurpose:
     """Tags for `derive_key` that say what a derived key identifies, such as a SYN or a retry.
 
     Changing these values changes the random draws, and therefore all simulation results.
@@ -81,7 +81,7 @@ def derive_key(key: int, tag: int, number: int) -> int:
 
     Args:
         key: The parent's key, such as the key of a request.
-        tag: The `DerivedRandomKeyTag` of the new object, such as a retry.
+        tag: The `RandomKeyPurpose` of the new object, such as a retry.
         number: Distinguishes children of the same kind. It must be below 2**40.
     """
     child = np.uint64(tag + (number << 8)) * np.uint64(0x9E3779B97F4A7C15)

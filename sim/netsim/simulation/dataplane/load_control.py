@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from netsim.core.time_units import PS_PER_S
 from netsim.simulation.dataplane.arrival_process import (
-    PROFILE_PREVIOUS_ARRIVAL,
+    RATE_PROFILE_LAST_ARRIVAL_OFFSET,
     PiecewiseLinearRate,
 )
 from netsim.simulation.dataplane.handlers import arrivals
@@ -40,16 +40,18 @@ class LoadControl:
         old = self._rates.get(workload) or PiecewiseLinearRate.from_points(
             rate.points, row.start_ps
         )
-        previous_s = float(memory.floats[row.rate_profile_offset + PROFILE_PREVIOUS_ARRIVAL])
+        previous_s = float(
+            memory.floats[row.rate_profile_offset + RATE_PROFILE_LAST_ARRIVAL_OFFSET]
+        )
         now_s = (memory.run.now_ps - row.start_ps) / PS_PER_S
-        self._rates[workload] = old.with_step(now_s, rate_per_s, keep_from_s=previous_s)
+        self._rates[workload] = old.with_rate_step(now_s, rate_per_s, keep_from_s=previous_s)
         row.rate_profile_offset = len(memory.builder.floats)
         row.rate_profile_version += 1
         next_index = row.next_arrival_index
         memory.builder.floats += self._rates[workload].to_floats(previous_s)
-        memory.sync_from_builder()
+        memory.copy_builder_changes_to_tables()
         memory.reserve_event_and_thread_rows()
-        memory.call(arrivals.schedule_arrival, workload_id, next_index)
+        memory.call(arrivals.schedule_request_arrival, workload_id, next_index)
 
     def set_user_count(self, workload: str, users: int) -> None:
         """Change the number of users of a closed-loop workload.

@@ -10,8 +10,8 @@ import numpy as np
 import numpy.typing as npt
 
 from netsim.core.arrays import Int64Array
-from netsim.core.jit.checked.build import CheckedBuild, WatchedMemory
-from netsim.core.jit.compiled import LazyUnit
+from netsim.core.jit.checked.build import BoundsCheckedMemory, BoundsCheckingRunner
+from netsim.core.jit.compiled import LazilyCompiledFunction
 from netsim.core.jit.interpreted import Interpreter
 from netsim.core.jit.records import (
     INT64_WORDS_PER_CACHE_LINE,
@@ -27,7 +27,7 @@ from netsim.network.path.dns import load_dns_constants
 from netsim.results.records.histogram import BUCKET_COUNT
 from netsim.scenario.call_graph import compute_call_depth_limit
 from netsim.simulation.dataplane import tables
-from netsim.simulation.dataplane.commands import AddressHolder
+from netsim.simulation.dataplane.commands import ReusedIpAddressOwner
 from netsim.simulation.dataplane.handlers import (
     changes,
     lazy_units,
@@ -35,7 +35,7 @@ from netsim.simulation.dataplane.handlers import (
     message_queues,
     route_cache,
 )
-from netsim.simulation.dataplane.handlers.arrivals import schedule_arrival
+from netsim.simulation.dataplane.handlers.arrivals import schedule_request_arrival
 from netsim.simulation.dataplane.handlers.bulk import schedule_bulk_flow
 from netsim.simulation.dataplane.handlers.opcodes import ExternalLbPolicy, LoopStatus
 from netsim.simulation.dataplane.handlers.requests import schedule_closed_loop_user_request
@@ -45,7 +45,7 @@ from netsim.simulation.dataplane.random_streams import (
 )
 from netsim.simulation.dataplane.setup.builder import TableBuilder
 from netsim.simulation.dataplane.setup.packet_stream import PacketStream
-from netsim.simulation.dataplane.setup.row_buffer import RowCells, pack_int64_row
+from netsim.simulation.dataplane.setup.row_buffer import Int64RowValues, pack_int64_row
 from netsim.simulation.dataplane.setup.topology import Topology
 
 # Events between two progress reports and checks for Ctrl-C.
@@ -59,33 +59,33 @@ FREE_LIST_LINK_OFFSET_BY_TABLE = {
     "events": tables.QueuedEvent.PLACES["next_id"],
 }
 #: Each table of latency breakdowns, and the table whose row IDs it shares.
-OWNER_TABLE_BY_BREAKDOWN_TABLE = {
+PARENT_TABLE_BY_LATENCY_TABLE = {
     f"{owner}_breakdowns": f"{owner}s" for owner in ("skb", "attempt", "request")
 }
 FINISHED_REQUEST_BUFFER_ROWS = 4096
 #: Queue messages that are delivered between two checks for free rows.
-QUEUE_DELIVERIES_PER_FREE_ROW_CHECK = 16
+MESSAGE_DELIVERY_BATCH_SIZE = 16
 #: The initial capacity of each route table in cells: the minimum, and the amount per node.
 MIN_ROUTE_TABLE_CAPACITY_INTS, ROUTE_TABLE_CAPACITY_INTS_PER_NODE = 1 << 16, 1 << 11
 #: The amount per node for `routes`, which has several rows for each pair of nodes in use.
-ROUTES_CAPACITY_INTS_PER_NODE = 3 << 12
+ROUTE_INTS_RESERVED_PER_NODE = 3 << 12
 #: The initial number of route cache entries: the minimum, and the amount per node.
 MIN_ROUTE_CACHE_ENTRIES, ROUTE_CACHE_ENTRIES_PER_NODE = 1 << 12, 1 << 8
 #: Stands in the builder's tables for a row that compiled code has created.
-PLACEHOLDER_ROW = pack_int64_row(())
+EMPTY_PLACEHOLDER_ROW = pack_int64_row(())
 #: The contents of a table in the builder: whole rows, or single integers.
-TableContents = Sequence[RowCells] | Sequence[int]
+TableRowsOrInts = Sequence[Int64RowValues] | Sequence[int]
 #: The row width of each table in cells, in memory order.
-ROW_WIDTHS: dict[str, int] = {
+INTS_PER_ROW_BY_TABLE: dict[str, int] = {
     name: table.ITEM_WIDTH for name, (_, table) in list_table_fields(tables.RunState).items()
 }
 
 
-def _flatten_rows(rows: TableContents) -> Int64Array:
+def _flatten_rows(rows: TableRowsOrInts) -> Int64Array:
     """Concatenate rows or single integers into one flat array."""
     if isinstance(rows[0], int):
         return np.array(rows, np.int64)
-    return np.frombuffer(b"".join(cast("Sequence[RowCells]", rows)), np.int64)
+    return np.frombuffer(b"".join(cast("Sequence[Int64RowValues]", rows)), np.int64)
 
 
 def _allocate_cache_aligned_zeros(size: int) -> Int64Array:
@@ -95,7 +95,7 @@ def _allocate_cache_aligned_zeros(size: int) -> Int64Array:
     return zeros[first : first + size]
 
 
-def _allocate_sparse_counts(size: int) -> npt.NDArray[np.int32]:
+def _allocate_lazily_paged_zeros(size: int) -> npt.NDArray[np.int32]:
     """Allocate an array of 32-bit zeros that uses physical memory only where it is written.
 
     `np.zeros` asks for huge pages, so a few writes would make a large array resident as a whole.
@@ -122,7 +122,7 @@ class DataPlaneMemory:
         self,
         topology: Topology,
         streams: Sequence[PacketStream] = (),
-        interpreter: Interpreter | CheckedBuild | None = None,
+        interpreter: Interpreter | BoundsCheckingRunner | None = None,
     ) -> None:
         self.topology = topology
         self.interpreter = interpreter
@@ -136,7 +136,7 @@ class DataPlaneMemory:
             "routes": builder.route_tables.routes,
             "hops": builder.route_tables.hops,
             "stages": builder.route_tables.stages,
-            "route_sets": builder.route_sets,
+            "connection_routes_table": builder.connection_routes_table,
             "route_templates": builder.templates.rows,
         }
         self.route_cache_size = max(
@@ -148,18 +148,20 @@ class DataPlaneMemory:
         self.used_cells: dict[str, int] = {}  # By table.
         self.capacity_cells: dict[str, int] = {}  # By table.
         self.cells = _allocate_cache_aligned_zeros(tables.RunState.WIDTH)
-        self.run = tables.view_run_state(self.cells)
+        self.run = tables.view_memory_as_run_state(self.cells)
         self.floats = np.array(builder.floats, np.float64)
         self._write_settings_to_run_state()
-        self.sync_from_builder()
+        self.copy_builder_changes_to_tables()
 
     def call(self, handler: Any, *args: Any) -> Any:
         """Call an event handler with the simulation state and `args`, and return its result."""
-        if isinstance(self.interpreter, CheckedBuild):
-            return self.interpreter.call(self._describe_memory(), handler, self.run, *args)
+        if isinstance(self.interpreter, BoundsCheckingRunner):
+            return self.interpreter.call(
+                self._list_arrays_for_bounds_checks(), handler, self.run, *args
+            )
         return (handler if self.interpreter is None else self.interpreter(handler))(self.run, *args)
 
-    def _describe_memory(self) -> WatchedMemory:
+    def _list_arrays_for_bounds_checks(self) -> BoundsCheckedMemory:
         """List the arrays that event handlers may access, for the debug mode that checks this."""
         arrays = {
             "cells": self.cells,
@@ -168,7 +170,9 @@ class DataPlaneMemory:
             "floats": self.floats,
         }
         # The event loop reads an event after it has left the queue, so events are not tracked.
-        return WatchedMemory(arrays, self.run, FREE_LIST_LINK_OFFSET_BY_TABLE.keys() - {"events"})
+        return BoundsCheckedMemory(
+            arrays, self.run, FREE_LIST_LINK_OFFSET_BY_TABLE.keys() - {"events"}
+        )
 
     def call_handler_until_done(self, handler: Any, *args: Any) -> None:
         """Call a handler repeatedly until it returns True to report that it has finished.
@@ -182,7 +186,7 @@ class DataPlaneMemory:
             else:
                 self.flush_finished_requests()
 
-    def compile_lazy_handler_and_get_address(self, unit: LazyUnit) -> int:
+    def compile_lazy_handler_and_get_address(self, unit: LazilyCompiledFunction) -> int:
         """Return the address of an event handler's machine code, compiling it first if needed.
 
         Handlers that few scenarios use, such as those for UDP, are compiled only on demand.
@@ -203,7 +207,7 @@ class DataPlaneMemory:
         run.duration_ps, run.slice_ps = duration, topology.slice_ps
         run.timeline_slice_count = -(-duration // topology.slice_ps)
         run.timeline_slice_end_ps = (
-            run.tied_events_time_ps
+            run.simultaneous_events_time_ps
         ) = -tables.NEVER  # The first event then finds its slice.
         run.floating_vip_node_id = tables.NO_FLOATING_VIP
         run.notifications.head = NULL_ROW_INDEX
@@ -252,11 +256,11 @@ class DataPlaneMemory:
             setattr(run, field, self.compile_lazy_handler_and_get_address(unit))
         run.prefetched_until_ps = (
             -tables.NEVER
-            if run.prefetch_code_address and not isinstance(self.interpreter, Interpreter)
+            if run.prefetch_handler_address and not isinstance(self.interpreter, Interpreter)
             else tables.NEVER
         )
 
-    def _get_builder_rows_by_table(self) -> dict[str, TableContents]:
+    def _get_builder_rows_by_table(self) -> dict[str, TableRowsOrInts]:
         """Return the rows that the `TableBuilder` has collected so far, by table name."""
         builder = self.builder
         return {
@@ -270,7 +274,7 @@ class DataPlaneMemory:
             "servers": builder.servers.rows,
             "task_limits": builder.task_limits.rows,
             "health_checks": builder.health_checks.rows,
-            "route_works": builder.route_works.rows,
+            "url_route_handlers": builder.url_route_handlers.rows,
             "message_queues": builder.message_queues.rows,
             "dns_costs": builder.dns_costs.rows,
             "cpu_quotas": builder.cpu_quotas.rows,
@@ -279,14 +283,14 @@ class DataPlaneMemory:
             "udp_sockets": builder.udp_sockets.rows,
             "switch_buffers": builder.switch_buffers.rows,
             "flow_departures_ps": builder.flow_departures_ps,
-            "fq_departures_ps": builder.fq_departures_ps,
+            "fq_codel_departure_times_ps": builder.fq_codel_departure_times_ps,
             "int_lists": builder.int_lists.cells,
             "timeout_queues": [pack_int64_row((NULL_ROW_INDEX, NULL_ROW_INDEX, tables.NEVER, 0))]
             * len(builder.timeout_queue_ids),
             **{name: table.rows for name, table in self.route_tables.items()},
         }
 
-    def _count_required_rows(self, contents: dict[str, TableContents]) -> dict[str, int]:
+    def _count_required_rows(self, contents: dict[str, TableRowsOrInts]) -> dict[str, int]:
         """Return how many rows each of the simulation's tables needs now, by table name.
 
         `contents` holds the rows that Python has built, such as those of nodes and links.
@@ -296,14 +300,16 @@ class DataPlaneMemory:
             **self.pool_capacities,
             **{
                 name: self.pool_capacities[owner]
-                for name, owner in OWNER_TABLE_BY_BREAKDOWN_TABLE.items()
+                for name, owner in PARENT_TABLE_BY_LATENCY_TABLE.items()
             },
-            "busy_ps_by_slice": len(self.builder.resources.rows) * self.run.timeline_slice_count,
+            "busy_ps_by_time_slice": len(self.builder.resources.rows)
+            * self.run.timeline_slice_count,
             "event_heap": self.pool_capacities["events"],
-            "wheel_buckets": tables.WHEEL_BUCKET_COUNT,
-            "bucket_bitmap": tables.WHEEL_BUCKET_COUNT >> 6,
-            "tied_events_buffer": 4 * tables.MAX_SIMULTANEOUS_EVENTS + 3 * tables.SIMD_WIDTH,
-            "prefetch_queue": tables.MAX_PREFETCH_ITEMS,
+            "timing_wheel_buckets": tables.TIMING_WHEEL_BUCKET_COUNT,
+            "occupied_wheel_buckets_bitmap": tables.TIMING_WHEEL_BUCKET_COUNT >> 6,
+            "simultaneous_events_buffer": 4 * tables.MAX_SIMULTANEOUS_EVENTS
+            + 3 * tables.SIMD_WIDTH,
+            "prefetch_queue": tables.MAX_PREFETCHED_ROWS_PER_BATCH,
             "finished_requests": self.max_finished,
             "operation_stack": 16 * self.reserve_rows,
             "route_cache": self.route_cache_size,
@@ -317,12 +323,14 @@ class DataPlaneMemory:
         self._pad_builder_route_tables()
         used_cells, contents = self.used_cells, self._get_builder_rows_by_table()
         counts = self._count_required_rows(contents)
-        self.used_cells = {name: counts[name] * width for name, width in ROW_WIDTHS.items()}
+        self.used_cells = {
+            name: counts[name] * width for name, width in INTS_PER_ROW_BY_TABLE.items()
+        }
         if move or any(
             size > self.capacity_cells.get(name, 0) for name, size in self.used_cells.items()
         ):
             self._move_tables_to_new_array(used_cells)
-        for name, width in ROW_WIDTHS.items():
+        for name, width in INTS_PER_ROW_BY_TABLE.items():
             table = getattr(self.run, name)
             old_cells = used_cells.get(name, 0)
             size = self.used_cells[name]
@@ -337,15 +345,17 @@ class DataPlaneMemory:
                     self.capacity_cells[name] // width - table.rows,
                 )
         for name, link_offset in FREE_LIST_LINK_OFFSET_BY_TABLE.items():
-            self._extend_free_list(name, link_offset, used_cells.get(name, 0) // ROW_WIDTHS[name])
+            self._extend_free_list(
+                name, link_offset, used_cells.get(name, 0) // INTS_PER_ROW_BY_TABLE[name]
+            )
         self.update_external_array_addresses()
 
-    def _compute_capacity_cells(self, name: str) -> int:
+    def _compute_table_capacity_ints(self, name: str) -> int:
         """Return how many integers to reserve for a table, including room to grow."""
         size = self.used_cells[name]
         if name in self.route_tables:
             per_node = (
-                ROUTES_CAPACITY_INTS_PER_NODE
+                ROUTE_INTS_RESERVED_PER_NODE
                 if name == "routes"
                 else ROUTE_TABLE_CAPACITY_INTS_PER_NODE
             )
@@ -362,17 +372,21 @@ class DataPlaneMemory:
         `used_cells` gives the number of integers that each table occupies in the old array.
         """
         old = self.cells
-        rows = {name: size // ROW_WIDTHS[name] for name, size in used_cells.items() if size}
+        rows = {
+            name: size // INTS_PER_ROW_BY_TABLE[name] for name, size in used_cells.items() if size
+        }
         old_rows = {
             name: view_table_rows_as_numpy(old, getattr(self.run, name), 0, count)
             for name, count in rows.items()
         }
-        self.capacity_cells = {name: self._compute_capacity_cells(name) for name in ROW_WIDTHS}
+        self.capacity_cells = {
+            name: self._compute_table_capacity_ints(name) for name in INTS_PER_ROW_BY_TABLE
+        }
         self.cells = _allocate_cache_aligned_zeros(
             tables.RunState.WIDTH + sum(self.capacity_cells.values())
         )
         self.cells[: tables.RunState.WIDTH] = old[: tables.RunState.WIDTH]
-        run = tables.view_run_state(self.cells)
+        run = tables.view_memory_as_run_state(self.cells)
         first, route_cache_table = tables.RunState.WIDTH, run.route_cache
         for name, space in self.capacity_cells.items():
             getattr(run, name).first = first
@@ -382,7 +396,7 @@ class DataPlaneMemory:
                 ] = old_rows[name]
             first += space
         # Refreshes the views now that the tables have their offsets.
-        self.run = tables.view_run_state(self.cells)
+        self.run = tables.view_memory_as_run_state(self.cells)
         old_cells = used_cells.get("route_cache", 0)
         if old_cells != self.capacity_cells["route_cache"]:
             route_cache_table.rows, route_cache_table.width, route_cache_table.left = (
@@ -391,7 +405,7 @@ class DataPlaneMemory:
                 self.route_cache_size // 2,
             )
             if old_cells:
-                self.call(route_cache.rehash_cache, old_rows["route_cache"].ravel())
+                self.call(route_cache.rehash_route_cache, old_rows["route_cache"].ravel())
 
     def _extend_free_list(self, name: str, link_offset: int, first: int) -> None:
         """Make the newly added rows of a table available for allocation.
@@ -412,12 +426,12 @@ class DataPlaneMemory:
 
     def deliver_queued_messages(self) -> None:
         """Deliver the waiting messages of all message queues after a consumer has started."""
-        while self.run.queue_code_address and self.call(
-            message_queues.deliver_pending_messages, QUEUE_DELIVERIES_PER_FREE_ROW_CHECK
+        while self.run.message_queue_handler_address and self.call(
+            message_queues.deliver_pending_messages, MESSAGE_DELIVERY_BATCH_SIZE
         ):
             self.reserve_event_and_thread_rows()
 
-    def sync_from_builder(self) -> None:
+    def copy_builder_changes_to_tables(self) -> None:
         """Copy the rows that `TableBuilder` has added or changed into the simulation's tables."""
         builder = self.builder
         self.reserve_rows = max(self.reserve_rows, 256 + 4 * builder.max_calls_per_request)
@@ -439,7 +453,7 @@ class DataPlaneMemory:
     def _grow_histograms(self) -> None:
         """Make room for the wait histograms of twice as many resources as there are now."""
         old = self.histograms.reshape(-1, BUCKET_COUNT)
-        self.histograms = _allocate_sparse_counts(
+        self.histograms = _allocate_lazily_paged_zeros(
             2 * len(self.builder.resources.rows) * BUCKET_COUNT
         )
         for row, counts in enumerate(old):
@@ -454,7 +468,7 @@ class DataPlaneMemory:
         for name, table in self.route_tables.items():
             created_count = getattr(self.run, name).free - len(table.rows)
             if created_count > 0:
-                table.rows += [PLACEHOLDER_ROW] * created_count
+                table.rows += [EMPTY_PLACEHOLDER_ROW] * created_count
                 self.used_cells[name] = len(table.rows) * table.row_class.WIDTH
 
     def _copy_new_routes(self) -> None:
@@ -487,11 +501,11 @@ class DataPlaneMemory:
         entry = reach.entry_nodes[ingress_node_index] if reach.entry_nodes else None
         name = requester.get_backends(network).names[backend_index]
         name, holder = builder.address_holders.get((reach.network, name), {}).get(
-            entry or requester.node, (name, AddressHolder.TASK)
+            entry or requester.node, (name, ReusedIpAddressOwner.TASK)
         )
         target = builder.encode_destination_name_as_int(name)
         while (
-            route_set_id := self.call(
+            connection_routes_id := self.call(
                 route_cache.create_connection_routes, client_id, ingress_node_index, target
             )
         ) < 0:
@@ -511,23 +525,26 @@ class DataPlaneMemory:
                     else route_cache.CACHE_KIND_SHARED_TEMPLATE,
                     template,
                 )
-        if holder != AddressHolder.TASK:  # No task answers at the address.
+        if holder != ReusedIpAddressOwner.TASK:  # No task answers at the address.
             self._pad_builder_route_tables()
             row = pack_int64_row(
                 view_table_rows_as_numpy(
-                    self.cells, self.run.route_sets, route_set_id, route_set_id + 1
+                    self.cells,
+                    self.run.connection_routes_table,
+                    connection_routes_id,
+                    connection_routes_id + 1,
                 )[0].tolist()
             )
-            route_set_id = builder.route_sets.add(
+            connection_routes_id = builder.connection_routes_table.add(
                 row, server_id=builder.placeholder_server_ids[holder]
             )
             self._copy_new_routes()
-        self.cache_routes(client_id, ingress_node_index, backend_index, route_set_id)
+        self.cache_routes(client_id, ingress_node_index, backend_index, connection_routes_id)
 
     def cache_routes(
-        self, client_id: int, ingress_node_index: int, backend_index: int, route_set_id: int
+        self, client_id: int, ingress_node_index: int, backend_index: int, connection_routes_id: int
     ) -> None:
-        """Remember which packet routes (`route_set_id`) lead from a caller to one backend.
+        """Remember which packet routes (`connection_routes_id`) lead from a caller to one backend.
 
         The two indexes are positions in the caller's lists of ingress nodes and of backends.
         """
@@ -542,7 +559,7 @@ class DataPlaneMemory:
             ingress_node_index,
             target,
             route_cache.CACHE_KIND_ROUTES_TO_TARGET,
-            route_set_id,
+            connection_routes_id,
         )
 
     def _grow_route_tables(self) -> bool:
@@ -583,8 +600,8 @@ class DataPlaneMemory:
         These arrays hold the conntrack and IPVS tables, the histograms and the floating-point
         parameters. They can move when they grow.
         """
-        self.run.flow_tables_address = self.topology.flow_tables.table.memory.ctypes.data
-        self.run.histograms_address = self.histograms.ctypes.data
+        self.run.conntrack_tables_address = self.topology.flow_tables.table.memory.ctypes.data
+        self.run.wait_histograms_address = self.histograms.ctypes.data
         self.run.float_parameters_array_address = self.floats.ctypes.data
 
     def start_workloads(self) -> None:
@@ -595,7 +612,7 @@ class DataPlaneMemory:
         for number, name in enumerate(sorted(self.topology.scenario.load)):
             load = self.topology.scenario.load[name]
             if load.rate is not None:
-                self.call(schedule_arrival, number, 0)
+                self.call(schedule_request_arrival, number, 0)
             else:
                 for user in range(load.users or 0):
                     self.reserve_event_and_thread_rows()
@@ -641,7 +658,7 @@ class DataPlaneMemory:
                 return True
             if status == LoopStatus.NEEDS_PACKET_ROUTES_BUILT:
                 self.build_routes(
-                    self.run.uncached_route_client_id,
+                    self.run.missing_route_client_id,
                     self.run.uncached_route_ingress_index,
                     self.run.uncached_route_backend_index,
                 )

@@ -65,7 +65,7 @@ def choose_outage_bucket_ps(duration_ps: int) -> int:
 
 def build_request_rows(
     workload: ArrayLike,
-    index_among_measured: ArrayLike,
+    request_index_after_warmup: ArrayLike,
     start_ps: ArrayLike,
     finish_ps: ArrayLike,
     outcome: ArrayLike,
@@ -78,7 +78,7 @@ def build_request_rows(
     latency breakdown columns are left at zero.
     """
     columns = np.broadcast_arrays(
-        workload, index_among_measured, start_ps, finish_ps, outcome, attempts, size_bytes
+        workload, request_index_after_warmup, start_ps, finish_ps, outcome, attempts, size_bytes
     )
     rows = np.zeros((len(columns[COLUMN_REQUEST_INDEX]), REQUEST_ROW_COLUMN_COUNT), np.int64)
     for column, values in enumerate(columns):

@@ -9,7 +9,7 @@ import numpy as np
 from netsim.simulation.dataplane import tables
 from netsim.simulation.dataplane.command_registry import register_handler
 from netsim.simulation.dataplane.commands import CommandKind, DataPlaneCommand
-from netsim.simulation.dataplane.endpoints import load_new_client_rows
+from netsim.simulation.dataplane.endpoints import copy_new_clients_to_tables
 from netsim.simulation.dataplane.memory import DataPlaneMemory
 from netsim.simulation.dataplane.setup.backend_sets import BackendSet
 
@@ -26,14 +26,16 @@ def _create_task(plane: DataPlane, command: DataPlaneCommand) -> None:
     assert command.task is not None
     server, grown_sets = plane.topology.add_task(command.task)
     plane.memory.builder.add_runtime_server(server, grown_sets)
-    fields = [plane.memory.builder.build_backend_list_fields(backends) for backends in grown_sets]
-    load_new_client_rows(plane)
+    fields = [
+        plane.memory.builder.store_backend_list_and_get_fields(backends) for backends in grown_sets
+    ]
+    copy_new_clients_to_tables(plane)
     for backends, values in zip(grown_sets, fields, strict=True):
-        _update_clients_of_backend_set(plane.memory, backends, values)
-    _keep_turn_of_queue_consumers(plane.memory, server.name)
+        _point_clients_at_grown_backend_list(plane.memory, backends, values)
+    _adjust_next_consumer_index(plane.memory, server.name)
 
 
-def _update_clients_of_backend_set(
+def _point_clients_at_grown_backend_list(
     memory: DataPlaneMemory, backends: BackendSet, fields: dict[str, int]
 ) -> None:
     clients, rows = memory.view_table("clients", tables.ClientRow), np.array(backends.client_rows)
@@ -43,7 +45,7 @@ def _update_clients_of_backend_set(
         clients[name][rows] = np.where(keeps_list, clients[name][rows], value)
 
 
-def _keep_turn_of_queue_consumers(memory: DataPlaneMemory, task: str) -> None:
+def _adjust_next_consumer_index(memory: DataPlaneMemory, task: str) -> None:
     """Keep the same consumer next in line after `task` has joined a message queue's consumers.
 
     Consumers get messages round-robin from a sorted list. If the task was inserted before the next

@@ -27,7 +27,7 @@ MAX_WORKER_DEATHS_PER_TASK = 3
 #: Long enough for a TCP handshake whose first packets are lost.
 DASK_CONNECT_TIMEOUT_S = 5.0
 #: Tasks whose number is below this can report their progress.
-MAX_TASKS_REPORTING_PROGRESS = 10_000
+MAX_POOL_TASKS_WITH_PROGRESS = 10_000
 
 TaskResult = TypeVar("TaskResult")
 
@@ -37,7 +37,7 @@ class WorkerDiedError(EngineError):
 
 
 @dataclass
-class SharedWorkerStopAndProgress:
+class SharedWorkerState:
     """The stop flag and progress values that a worker pool shares with its local processes.
 
     Dask workers share no memory with the pool, so each of them has an unconnected copy.
@@ -50,7 +50,7 @@ class SharedWorkerStopAndProgress:
     """
 
     stop_flag: Any = field(default_factory=ctypes.c_bool)
-    progress_by_task: Any = field(default_factory=ctypes.c_double * MAX_TASKS_REPORTING_PROGRESS)
+    progress_by_task: Any = field(default_factory=ctypes.c_double * MAX_POOL_TASKS_WITH_PROGRESS)
 
     def should_stop(self) -> bool:
         """Return whether the running tasks should end early."""
@@ -58,10 +58,10 @@ class SharedWorkerStopAndProgress:
 
 
 #: In a worker process, the channel to its pool.
-worker_channel = SharedWorkerStopAndProgress()
+worker_channel = SharedWorkerState()
 
 
-def _init_worker_channel(channel: SharedWorkerStopAndProgress) -> None:
+def _init_worker_channel(channel: SharedWorkerState) -> None:
     vars(worker_channel).update(vars(channel))
 
 
@@ -78,7 +78,7 @@ class WorkerPool:
 
     def __init__(self, workers: int | str) -> None:
         self.workers = workers
-        self.channel = SharedWorkerStopAndProgress()
+        self.channel = SharedWorkerState()
         self._executor: Executor | None = None
         self._death_error: type[Exception] = BrokenProcessPool
         self._cleanup = ExitStack()
@@ -152,9 +152,7 @@ class WorkerPool:
     def _start_workers(self) -> Executor:
         if isinstance(self.workers, str):
             return self._connect_to_dask(self.workers)
-        self.channel = SharedWorkerStopAndProgress(
-            RawValue("b"), RawArray("d", MAX_TASKS_REPORTING_PROGRESS)
-        )
+        self.channel = SharedWorkerState(RawValue("b"), RawArray("d", MAX_POOL_TASKS_WITH_PROGRESS))
         executor = create_process_pool(self.workers, _init_worker_channel, self.channel)
         self._cleanup.callback(executor.shutdown, cancel_futures=True)
         return executor

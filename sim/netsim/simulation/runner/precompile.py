@@ -48,17 +48,17 @@ faults: [{at: 1s, crash: node-3}]
 """
 
 #: The entry points that every simulation calls.
-JIT_ENTRY_POINTS_USED_BY_EVERY_RUN = (
+ALWAYS_PRECOMPILED_FUNCTIONS = (
     loop.run_events_until,
     aggregate_requests,
     requests.schedule_closed_loop_user_request,
-    arrivals.schedule_arrival,
-    meters.finalize_counters,
+    arrivals.schedule_request_arrival,
+    meters.update_utilization_counters_to_now,
     meters.write_core_usage_samples,
 )
 #: The entry points that most scenarios call, including the failure matrix.
-JIT_ENTRY_POINTS_USED_BY_MOST_RUNS = (
-    table._find_list_without_state,
+USUALLY_PRECOMPILED_FUNCTIONS = (
+    table._find_balancer_with_short_state_array,
     table._change_destinations,
     table._rehash_records,
     meters.write_link_queue_samples,
@@ -126,12 +126,12 @@ def precompile_engine(
         The elapsed time in seconds.
     """
     start_s = time.perf_counter()
-    functions, units = list(JIT_ENTRY_POINTS_USED_BY_EVERY_RUN), []
+    functions, units = list(ALWAYS_PRECOMPILED_FUNCTIONS), []
     if everything:
         functions += _list_entry_points(*ENTRY_POINT_MODULES)
         units = list(lazy_units.ALL_LAZILY_COMPILED_HANDLERS)
     elif scenario is not None:
-        functions += JIT_ENTRY_POINTS_USED_BY_MOST_RUNS
+        functions += USUALLY_PRECOMPILED_FUNCTIONS
         functions += _list_entry_points(message_queues) if scenario.queues else []
         units = lazy_units.list_lazy_handlers_to_precompile(scenario)
     jobs = [*map(_create_compile_job, dict.fromkeys(functions)), *(unit.job for unit in units)]

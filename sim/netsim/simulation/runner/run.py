@@ -34,7 +34,7 @@ from netsim.simulation.runner.workload_size import estimate_workload_size
 ProgressCallback = Callable[[float], None]
 ENGINE_NAMES = ("fast", "checked", "reference", "flow", "auto")
 #: `auto` prefers the exact engine unless its estimated run time exceeds this.
-MAX_RUN_TIME_TO_AUTO_PICK_FAST_ENGINE_S = 300
+AUTO_ENGINE_TIME_LIMIT_S = 300
 #: Garbage collection between replications may take at most this fraction of the run time.
 MAX_GC_TIME_FRACTION = 0.02
 
@@ -144,8 +144,7 @@ def select_and_compile_engine(
     """
     scenario, size = model.scenario, estimate_workload_size(model)
     is_slow = (
-        estimate_run_time_and_memory(size, "fast").total_time_s(runs)
-        > MAX_RUN_TIME_TO_AUTO_PICK_FAST_ENGINE_S
+        estimate_run_time_and_memory(size, "fast").total_time_s(runs) > AUTO_ENGINE_TIME_LIMIT_S
     )
     if engine == "auto" and is_slow and find_unsupported_scenario_setting(scenario) is None:
         engine = "flow"

@@ -6,7 +6,7 @@ from hypothesis import example, given, settings
 from hypothesis import strategies as st
 
 from netsim.network.linux.conntrack import layout
-from netsim.testing.flow_stepper import FlowStepper
+from netsim.testing.flow_stepper import ConntrackTestHarness
 
 STEP_SEQUENCES = st.lists(
     st.one_of(
@@ -33,7 +33,7 @@ def list_chosen_backends(
     backend_count: int, steps: list[tuple[str | int, int, int]], *, is_lazy: bool
 ) -> list[int]:
     """Apply the steps to a round-robin service and return the backend of each new connection."""
-    stepper, backends = FlowStepper(1), []
+    stepper, backends = ConntrackTestHarness(1), []
     weights = [1] * backend_count + [-1] * LATER_BACKEND_COUNT
     dests = backend_count if is_lazy else list(enumerate(weights))
     # A last round reaches the drained backends, which have reserved a record until then.

@@ -96,18 +96,18 @@ def find_thread_bottlenecks(trial: TrialMeasurements) -> Iterator[BottleneckCand
             name,
             message("bottleneck.threads", service=name, threads=threads),
             utilization,
-            _multiply_processes(
+            _propose_more_processes(
                 trial, name, threads, SCALE_UP_FACTOR_TO_CONFIRM_BOTTLENECK
             ).values_by_key_path,
             [
                 *propose_connection_reuse(trial, tasks),
                 *_propose_more_replicas(trial, name, scale),
-                _multiply_processes(trial, name, threads, scale),
+                _propose_more_processes(trial, name, threads, scale),
             ],
         )
 
 
-def _multiply_processes(
+def _propose_more_processes(
     trial: TrialMeasurements, name: str, threads: int, scale: float
 ) -> ScenarioChange:
     """Propose running about `scale` times as many processes in each task of service `name`.

@@ -4,7 +4,7 @@ It detects invalid indices, use of freed rows, integer overflow, and other arith
 would differ from Python's. Code without such a mistake gives the same results as in the normal
 build.
 
-1. `build`: `CheckedBuild` calls a function with checks and raises the error.
+1. `build`: `BoundsCheckingRunner` calls a function with checks and raises the error.
 2. `emitter`: inserts the checks while a function is translated.
 3. `runtime`: the compiled functions that the inserted checks call.
 """

@@ -13,12 +13,12 @@ import numpy as np
 
 from netsim.core.errors import NetsimError
 from netsim.core.jit.checked import runtime
-from netsim.core.jit.checked.emitter import CALLER_TYPE, CheckedEmitter
+from netsim.core.jit.checked.emitter import CALLER_FRAME_TYPE, BoundsCheckingEmitter
 from netsim.core.jit.checked.runtime import Violation
-from netsim.core.jit.compiled import CompiledFunction, LazyUnit, load_or_compile
+from netsim.core.jit.compiled import CompiledFunction, LazilyCompiledFunction, load_or_compile
 from netsim.core.jit.records import get_address
 
-SCRATCH_CELLS = 1 << 10  # More than the width of any row.
+SCRATCH_BUFFER_INTEGERS = 1 << 10  # More than the width of any row.
 
 
 class SourceLine(NamedTuple):
@@ -55,7 +55,7 @@ class CheckError(NetsimError):
         return "\n  called from ".join([f"{problem}: {subject}{size} at {first}", *callers])
 
 
-class WatchedMemory(NamedTuple):
+class BoundsCheckedMemory(NamedTuple):
     """The arrays and tables against which a compiled call's memory accesses are bounds-checked.
 
     Arrays among the call's arguments are checked too.
@@ -73,12 +73,12 @@ class WatchedMemory(NamedTuple):
 
 @cache
 def _get_checked_function(function: Any) -> CompiledFunction:
-    return CompiledFunction(getattr(function, "__wrapped__", function), CheckedEmitter)
+    return CompiledFunction(getattr(function, "__wrapped__", function), BoundsCheckingEmitter)
 
 
 @cache
-def _load_checked_unit(unit: LazyUnit) -> int:
-    function, arg_types = _get_checked_function(unit.code), (*unit.job.arg_types, CALLER_TYPE)
+def _load_checked_unit(unit: LazilyCompiledFunction) -> int:
+    function, arg_types = _get_checked_function(unit.code), (*unit.job.arg_types, CALLER_FRAME_TYPE)
     return load_or_compile(unit.job._replace(function=function, arg_types=arg_types))
 
 
@@ -87,25 +87,25 @@ def _get_c_string(text: str) -> Any:
     return ctypes.create_string_buffer(text.encode())
 
 
-class CheckedBuild:
+class BoundsCheckingRunner:
     """Runs compiled functions with runtime checks for bad indices, use after free and overflow.
 
     One instance tracks which records are free in one set of tables.
     """
 
     def __init__(self) -> None:
-        self._extents = runtime.Extent.array(runtime.TAG_COUNT)
-        self._scratch = np.zeros(SCRATCH_CELLS, np.int64)
+        self._extents = runtime.MemoryExtent.array(runtime.POINTER_TAG_COUNT)
+        self._scratch = np.zeros(SCRATCH_BUFFER_INTEGERS, np.int64)
         self._traceback = np.zeros((runtime.MAX_TRACEBACK_FRAMES, 2), np.int64)
         self._free_flags_by_table: dict[str, Any] = {}
-        self._state = runtime.CheckerState.one(
+        self._state = runtime.RuntimeCheckState.one(
             extents_address=self._extents.ctypes.data,
             scratch_address=self._scratch.ctypes.data,
             traceback_address=self._traceback.ctypes.data,
         )
         self._state.checker_address = get_address(self._state)
 
-    def call(self, memory: WatchedMemory, function: Any, *args: Any) -> Any:
+    def call(self, memory: BoundsCheckedMemory, function: Any, *args: Any) -> Any:
         """Call a compiled function with bounds and overflow checks, and return its result.
 
         `memory` lists the arrays and tables that the function may access, besides its arguments.
@@ -121,25 +121,25 @@ class CheckedBuild:
                 code = getattr(function, "__wrapped__", function).__code__
                 line = SourceLine(code.co_filename, code.co_firstlineno, code.co_name)
                 raise CheckError(Violation.INTEGER_OVERFLOW, str(number), None, None, [line])
-        self._watch_arrays({**memory.arrays, **arguments})
-        self._watch_tables(memory.root, memory.pooled_tables)
+        self._register_array_bounds({**memory.arrays, **arguments})
+        self._track_free_table_rows(memory.root, memory.pooled_tables)
         self._state.violation = 0
         result = _get_checked_function(function)(*args, self._state)
         if self._state.violation:
             raise self._create_error()
         return result
 
-    def address(self, unit: LazyUnit) -> int:
+    def address(self, unit: LazilyCompiledFunction) -> int:
         """Return the code address of a separately compiled function, built with runtime checks."""
         return _load_checked_unit(unit)
 
-    def _watch_arrays(self, arrays: Mapping[str, Any]) -> None:
+    def _register_array_bounds(self, arrays: Mapping[str, Any]) -> None:
         self._state.array_count = len(arrays)
         for tag, (name, array) in enumerate(arrays.items(), start=1):
             name_address = ctypes.addressof(_get_c_string(name))
             self._extents[tag] = array.ctypes.data, array.nbytes, array.itemsize, name_address, 0
 
-    def _watch_tables(self, root: Any, names: Collection[str]) -> None:
+    def _track_free_table_rows(self, root: Any, names: Collection[str]) -> None:
         """Start tracking which records of the named tables are free, to detect use after free.
 
         `root` is the struct that holds the table headers. Newly added records count as free.
@@ -150,7 +150,7 @@ class CheckedBuild:
             if (missing_cells := table.rows * table.width - len(flags)) > 0:
                 flags = np.concatenate([flags, np.ones(missing_cells)]).astype(np.int32)
                 self._free_flags_by_table[name] = flags
-                extent = self._extents[runtime.FIRST_TABLE_TAG + root.ROW.FIELDS[name][0]]
+                extent = self._extents[runtime.FIRST_TABLE_POINTER_TAG + root.ROW.FIELDS[name][0]]
                 extent.free_flags_address = flags.ctypes.data
                 extent.name_address = ctypes.addressof(_get_c_string(name))
 

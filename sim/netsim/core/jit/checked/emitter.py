@@ -20,13 +20,13 @@ from netsim.core.jit.statements import EmitterClass, FunctionEmitter
 from netsim.core.jit.types import FLOAT, INT, UINT, VOID, IrValue, JitType, make_constant
 
 #: The type of the hidden last argument of every checked function.
-CALLER_TYPE = jit_types.get_record_type(runtime.CheckerState)
+CALLER_FRAME_TYPE = jit_types.get_record_type(runtime.RuntimeCheckState)
 _FRAME = IrValue(jit_types.get_record_type(Frame), "%.frame")
 _OVERFLOW_INTRINSIC_BY_OPERATOR = {ast.Add: "sadd", ast.Sub: "ssub", ast.Mult: "smul"}
 _BYTES_BY_LLVM_TYPE = {"i1": 1, "i8": 1, "i32": 4, "i64": 8, "double": 8}
 
 
-class CheckedEmitter(FunctionEmitter):
+class BoundsCheckingEmitter(FunctionEmitter):
     """Translates one Python function to LLVM IR, adding bounds, overflow and use-after-free checks.
 
     Attributes:
@@ -48,7 +48,7 @@ class CheckedEmitter(FunctionEmitter):
     def emit_body(self, node: ast.FunctionDef, arg_types: Sequence[JitType]) -> None:
         """Emit a function's body, with a traceback frame and an exit for failed runtime checks."""
         self.allocas.append(f"{_FRAME.text} = alloca [{Frame.WIDTH} x i64]")
-        caller = IrValue(CALLER_TYPE, "%.caller")
+        caller = IrValue(CALLER_FRAME_TYPE, "%.caller")
         checker = self.emit_field_pointer(caller, "checker_address").text
         for field, value in {
             "function_name_address": self.emit_string(f"{self.function.__module__} {node.name}"),
@@ -86,7 +86,7 @@ class CheckedEmitter(FunctionEmitter):
         """Emit the IR that converts a pointer to a 64-bit integer address."""
         return IrValue(INT, self.emit(f"ptrtoint ptr {pointer} to i64"))
 
-    def call_runtime(self, function: Any, *args: IrValue | int) -> IrValue:
+    def emit_runtime_check_call(self, function: Any, *args: IrValue | int) -> IrValue:
         """Emit a call to one of the checking functions in the `runtime` module.
 
         The current traceback frame is passed first, followed by `args` as integers.
@@ -95,23 +95,23 @@ class CheckedEmitter(FunctionEmitter):
         values = [self.to_int(make_constant(x) if isinstance(x, int) else x) for x in args]
         return super().emit_function_call(function, [_FRAME, *values], FunctionEmitter)
 
-    def call_for_pointer(self, function: Any, pointer: str, *args: IrValue | int) -> str:
+    def emit_pointer_check_call(self, function: Any, pointer: str, *args: IrValue | int) -> str:
         """Emit a call to a runtime checking function that takes a pointer and returns one."""
-        address = self.call_runtime(function, self.to_address(pointer), *args)
+        address = self.emit_runtime_check_call(function, self.to_address(pointer), *args)
         return self.emit(f"inttoptr i64 {address.text} to ptr")
 
-    def report_if(self, instruction: str, violation: Violation) -> None:
+    def emit_error_if(self, instruction: str, violation: Violation) -> None:
         """Emit code that records the error `violation` if the LLVM `instruction` gives true."""
         wrong_label, end_label = self.new_label(), self.new_label()
         self.branch(self.emit(instruction), wrong_label, end_label)
         self.start_block(wrong_label)
-        self.call_runtime(runtime.report, violation, self.describe_expression(), 0, -1)
+        self.emit_runtime_check_call(runtime.report, violation, self.describe_expression(), 0, -1)
         self.start_block(end_label)
 
-    def exit_if_failed(self) -> None:
+    def emit_return_if_check_failed(self) -> None:
         """Emit code that returns from the compiled function if any runtime check has failed."""
         label = self.new_label()
-        self.branch(self.call_runtime(runtime.has_failed).text, ".failed", label)
+        self.branch(self.emit_runtime_check_call(runtime.has_failed).text, ".failed", label)
         self.start_block(label)
 
     # Memory
@@ -130,15 +130,15 @@ class CheckedEmitter(FunctionEmitter):
             address = self.emit(f"and i64 {self.to_address(pointer).text}, {runtime.ADDRESS_MASK}")
             return self.emit(f"inttoptr i64 {address} to ptr")
         allows_free_rows = hasattr(self.function, "accesses_free_rows")
-        return self.call_for_pointer(runtime.check_access, pointer, allows_free_rows)
+        return self.emit_pointer_check_call(runtime.check_access, pointer, allows_free_rows)
 
-    def emit_offset(self, pointer: str, item: str, index: str) -> str:
+    def emit_pointer_offset(self, pointer: str, item: str, index: str) -> str:
         """Emit pointer arithmetic that tags the result with its array, for later bounds checks.
 
         `item` is the LLVM type of the array's elements.
         """
         step = IrValue(INT, index), _BYTES_BY_LLVM_TYPE[item], self.describe_expression()
-        return self.call_for_pointer(runtime.offset_pointer, pointer, *step)
+        return self.emit_pointer_check_call(runtime.offset_pointer, pointer, *step)
 
     def emit_row_address(self, root: IrValue, header_offset: int, table: Any, row: IrValue) -> str:
         """Emit the address of a table's record, tagged with that table for later bounds checks.
@@ -148,26 +148,30 @@ class CheckedEmitter(FunctionEmitter):
         assert isinstance(root.kind, jit_types.RecordType)
         names = {offset: name for name, (offset, _) in root.kind.row.FIELDS.items()}
         name = self.emit_string(names[header_offset])
-        return self.call_for_pointer(runtime.locate_row, root.text, header_offset, row, name)
+        return self.emit_pointer_check_call(
+            runtime.get_tagged_row_pointer, root.text, header_offset, row, name
+        )
 
     def emit_array_index(self, index: IrValue, size: str) -> str:
         """Emit a check that an array index is within `size`, and return the position to access."""
         name = self.describe_expression()
-        return self.call_runtime(runtime.check_index, index, IrValue(INT, size), name).text
+        return self.emit_runtime_check_call(
+            runtime.check_index, index, IrValue(INT, size), name
+        ).text
 
     def emit_pointer_index(self, index: IrValue) -> str:
         """Emit a check that the index of a raw pointer is not negative, and return the index."""
         if index.known is None:
-            self.report_if(f"icmp slt i64 {index.text}, 0", Violation.NEGATIVE_INDEX)
+            self.emit_error_if(f"icmp slt i64 {index.text}, 0", Violation.NEGATIVE_INDEX)
         return super().emit_pointer_index(index)
 
     def emit_slice(self, value: IrValue, first: str, last: str) -> IrValue:
         """Emit an array slice, with a check that `first` and `last` are in order and in bounds."""
-        self.report_if(f"icmp ugt i64 {first}, {last}", Violation.INVALID_SLICE)
+        self.emit_error_if(f"icmp ugt i64 {first}, {last}", Violation.INVALID_SLICE)
         size = str(runtime.MAX_INDEX)
         if isinstance(value.kind, jit_types.ArrayType):
             size = self.emit_extract_struct_member(value, 1)
-        self.report_if(f"icmp ugt i64 {last}, {size}", Violation.INVALID_SLICE)
+        self.emit_error_if(f"icmp ugt i64 {last}, {size}", Violation.INVALID_SLICE)
         return super().emit_slice(value, first, last)
 
     def store(self, pointer: IrValue, value: IrValue) -> None:
@@ -176,7 +180,7 @@ class CheckedEmitter(FunctionEmitter):
         if item in ("i8", "i32"):
             number = self.to_int(value).text
             stored = self.emit(f"sext {item} {self.emit(f'trunc i64 {number} to {item}')} to i64")
-            self.report_if(f"icmp ne i64 {stored}, {number}", Violation.INTEGER_OVERFLOW)
+            self.emit_error_if(f"icmp ne i64 {stored}, {number}", Violation.INTEGER_OVERFLOW)
         super().store(pointer, value)
 
     # Control flow
@@ -211,7 +215,7 @@ class CheckedEmitter(FunctionEmitter):
         Without that exit, the loop might never end.
         """
         if not self.is_terminated:
-            self.exit_if_failed()
+            self.emit_return_if_check_failed()
         super().emit_loop_body(node, continue_label, end_label)
 
     def emit_function_call(
@@ -219,7 +223,7 @@ class CheckedEmitter(FunctionEmitter):
     ) -> IrValue:
         """Emit a call to another compiled function, passing the caller's frame for tracebacks."""
         self.lines.append(f"store i64 {self.line}, ptr {_FRAME.text}")
-        caller = IrValue(CALLER_TYPE, _FRAME.text)
+        caller = IrValue(CALLER_FRAME_TYPE, _FRAME.text)
         return super().emit_function_call(callee, [*args, caller], emitter_class)
 
     def emit_intrinsic(self, function: Any, args: list[IrValue]) -> IrValue:
@@ -229,16 +233,18 @@ class CheckedEmitter(FunctionEmitter):
         """
         if function in (mark_row_allocated, mark_row_freed):
             header = self.to_address(args[0].text)
-            return self.call_runtime(runtime.mark_row, header, args[1], function is mark_row_freed)
+            return self.emit_runtime_check_call(
+                runtime.mark_row_free_or_in_use, header, args[1], function is mark_row_freed
+            )
         if function is call_at:  # Code without checks ignores the extra argument.
             memory = self.emit_access(args[1].text)
-            self.report_if(f"icmp eq i64 {args[0].text}, 0", Violation.DANGLING_POINTER)
-            self.exit_if_failed()
+            self.emit_error_if(f"icmp eq i64 {args[0].text}, 0", Violation.DANGLING_POINTER)
+            self.emit_return_if_check_failed()
             args = [args[0], args[1]._replace(text=memory), *args[2:], self.to_address(_FRAME.text)]
         elif function in (int, np.int64) and args[0].kind == FLOAT:
-            is_large = self.emit_magnitude_test("oge", args[0], 1 << 63)
+            is_large = self.emit_abs_comparison("oge", args[0], 1 << 63)
             is_nan = self.emit(f"fcmp uno double {args[0].text}, 0.0")
-            self.report_if(f"or i1 {is_large}, {is_nan}", Violation.INTEGER_OVERFLOW)
+            self.emit_error_if(f"or i1 {is_large}, {is_nan}", Violation.INTEGER_OVERFLOW)
         return super().emit_intrinsic(function, args)
 
     # Arithmetic
@@ -246,7 +252,7 @@ class CheckedEmitter(FunctionEmitter):
     def to_int(self, value: IrValue) -> IrValue:
         """Emit a conversion to a signed integer, with a check that an unsigned value fits."""
         if value.kind == UINT and not self.may_wrap:
-            self.report_if(f"icmp slt i64 {value.text}, 0", Violation.INTEGER_OVERFLOW)
+            self.emit_error_if(f"icmp slt i64 {value.text}, 0", Violation.INTEGER_OVERFLOW)
         return super().to_int(value)
 
     def emit_comparison(self, op: type, a: IrValue, b: IrValue) -> str:
@@ -254,23 +260,23 @@ class CheckedEmitter(FunctionEmitter):
         if FLOAT in (a.kind, b.kind) and {a.kind, b.kind} & {INT, UINT}:
             x, y = self.cast(a, FLOAT), self.cast(b, FLOAT)
             is_equal = self.emit(f"fcmp oeq double {x.text}, {y.text}")
-            is_large = self.emit_magnitude_test("oge", x, MAX_EXACT_FLOAT_INTEGER)
-            self.report_if(f"and i1 {is_equal}, {is_large}", Violation.LOSS_OF_PRECISION)
+            is_large = self.emit_abs_comparison("oge", x, MAX_EXACT_FLOAT_INTEGER)
+            self.emit_error_if(f"and i1 {is_equal}, {is_large}", Violation.LOSS_OF_PRECISION)
         return super().emit_comparison(op, a, b)
 
     def emit_external_float_function_call(self, name: str, args: Sequence[IrValue]) -> IrValue:
         """Emit a call to a math function like `log`, with a check for a NaN or infinite result."""
         result = super().emit_external_float_function_call(name, args)
         if name != "llvm.fabs.f64":
-            is_wrong = self.emit_magnitude_test("ueq", result, math.inf)
+            is_wrong = self.emit_abs_comparison("ueq", result, math.inf)
             for arg in args:  # Python passes on an infinite argument, too.
-                is_finite = self.emit_magnitude_test("one", self.cast(arg, FLOAT), math.inf)
+                is_finite = self.emit_abs_comparison("one", self.cast(arg, FLOAT), math.inf)
                 is_wrong = self.emit(f"and i1 {is_wrong}, {is_finite}")
             is_nan = self.emit(f"fcmp uno double {result.text}, 0.0")
-            self.report_if(f"or i1 {is_wrong}, {is_nan}", Violation.MATH_DOMAIN_ERROR)
+            self.emit_error_if(f"or i1 {is_wrong}, {is_nan}", Violation.MATH_DOMAIN_ERROR)
         return result
 
-    def emit_magnitude_test(self, predicate: str, number: IrValue, limit: float) -> str:
+    def emit_abs_comparison(self, predicate: str, number: IrValue, limit: float) -> str:
         """Emit a comparison of a float's absolute value with `limit`, using an `fcmp` predicate."""
         magnitude, bound = self.emit_intrinsic(abs, [number]), make_constant(float(limit))
         return self.emit(f"fcmp {predicate} double {magnitude.text}, {bound.text}")
@@ -281,9 +287,11 @@ class CheckedEmitter(FunctionEmitter):
         if result.known is not None:
             return result
         if op in (ast.Div, ast.FloorDiv, ast.Mod) and not b.known:
-            self.report_if(f"xor i1 {self.to_bool(b)}, true", Violation.DIVISION_BY_ZERO)
+            self.emit_error_if(f"xor i1 {self.to_bool(b)}, true", Violation.DIVISION_BY_ZERO)
         if op in (ast.LShift, ast.RShift) and b.known not in range(64):
-            self.report_if(f"icmp ugt i64 {self.cast(b, INT).text}, 63", Violation.INVALID_SHIFT)
+            self.emit_error_if(
+                f"icmp ugt i64 {self.cast(b, INT).text}, 63", Violation.INVALID_SHIFT
+            )
         if result.kind == INT and not self.may_wrap:
             self.check_overflow(op, self.to_int(a).text, self.to_int(b).text, result.text)
         return result
@@ -295,13 +303,13 @@ class CheckedEmitter(FunctionEmitter):
         """
         if op is ast.LShift:
             restored = self.emit(f"ashr i64 {result}, {b}")
-            self.report_if(f"icmp ne i64 {restored}, {a}", Violation.INTEGER_OVERFLOW)
+            self.emit_error_if(f"icmp ne i64 {restored}, {a}", Violation.INTEGER_OVERFLOW)
         elif op is ast.FloorDiv:
             is_min = self.emit(f"icmp eq i64 {a}, {-1 << 63}")
             is_minus_one = self.emit(f"icmp eq i64 {b}, -1")
-            self.report_if(f"and i1 {is_min}, {is_minus_one}", Violation.INTEGER_OVERFLOW)
+            self.emit_error_if(f"and i1 {is_min}, {is_minus_one}", Violation.INTEGER_OVERFLOW)
         elif op in _OVERFLOW_INTRINSIC_BY_OPERATOR:
             name = f"llvm.{_OVERFLOW_INTRINSIC_BY_OPERATOR[op]}.with.overflow.i64"
             self.declare(name, "{i64, i1}", "i64", "i64")
             pair = self.emit(f"call {{i64, i1}} @{name}(i64 {a}, i64 {b})")
-            self.report_if(f"extractvalue {{i64, i1}} {pair}, 1", Violation.INTEGER_OVERFLOW)
+            self.emit_error_if(f"extractvalue {{i64, i1}} {pair}, 1", Violation.INTEGER_OVERFLOW)

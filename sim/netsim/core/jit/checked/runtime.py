@@ -1,8 +1,9 @@
 """The functions that checked code calls to test an operation. They are compiled without checks.
 
 A pointer carries a *tag* in its unused upper bits, which identifies the table or array that it was
-derived from. An access is tested against that `Extent`, so an index that lands in a neighboring
-table is detected. Computing an invalid address without using it, as for row -1, is allowed.
+derived from. An access is tested against that `MemoryExtent`, so an index that lands in a
+neighboring table is detected. Computing an invalid address without using it, as for row -1, is
+allowed.
 
 After the first violation, accesses to tables and arrays go to a scratch buffer and all loops end,
 so the call returns to Python without damaging memory.
@@ -23,11 +24,11 @@ from netsim.core.jit.records import (
     make_row_accessor,
 )
 
-TAG_SHIFT = 52  # Addresses have at most 48 bits.
-ADDRESS_MASK = (1 << TAG_SHIFT) - 1
+POINTER_TAG_SHIFT_BITS = 52  # Addresses have at most 48 bits.
+ADDRESS_MASK = (1 << POINTER_TAG_SHIFT_BITS) - 1
 #: Arrays have the tags from 1 up to this one. A table adds the offset of its header to it.
-FIRST_TABLE_TAG = 32
-TAG_COUNT = 1 << 11
+FIRST_TABLE_POINTER_TAG = 32
+POINTER_TAG_COUNT = 1 << 11
 #: Larger indices are clipped, so that they cannot change the tag. They are invalid either way.
 MAX_INDEX = 1 << 36
 MAX_TRACEBACK_FRAMES = 64
@@ -62,7 +63,7 @@ class Frame(Row, line=False):
     checker_address: int
 
 
-class CheckerState(Frame):
+class RuntimeCheckState(Frame):
     """The shared state of the runtime checks: the valid memory ranges and the first error found.
 
     It also serves as the outermost stack frame.
@@ -80,7 +81,7 @@ class CheckerState(Frame):
     size: int  # The number of valid indices. Negative if the violation involves no index.
 
 
-class Extent(Row, line=False):
+class MemoryExtent(Row, line=False):
     """The address range of one table or array, against which accesses are bounds-checked."""
 
     start_address: int
@@ -91,9 +92,9 @@ class Extent(Row, line=False):
 
 
 frame_at = make_root_struct_accessor(Frame)
-checker_at = make_root_struct_accessor(CheckerState)
+checker_at = make_root_struct_accessor(RuntimeCheckState)
 table_at: Any = make_root_struct_accessor(Table)
-extent_at = make_row_accessor(Extent, width=Extent.WIDTH)
+extent_at = make_row_accessor(MemoryExtent, width=MemoryExtent.WIDTH)
 
 
 @always_inline
@@ -119,14 +120,14 @@ def report(frame: Frame, kind: int, name: int, index: int, size: int) -> None:
     checker.frame_count = count
 
 
-def _report_row(frame: Frame, kind: int, extent: Extent, offset_bytes: int) -> None:
+def _report_row(frame: Frame, kind: int, extent: MemoryExtent, offset_bytes: int) -> None:
     row, rows = offset_bytes // extent.row_bytes, extent.size_bytes // extent.row_bytes
     report(frame, kind, extent.name_address, row, rows)
 
 
 @always_inline
-def _get_tag(pointer: int) -> int:
-    return (pointer + (1 << TAG_SHIFT - 1)) >> TAG_SHIFT
+def _get_pointer_tag(pointer: int) -> int:
+    return (pointer + (1 << POINTER_TAG_SHIFT_BITS - 1)) >> POINTER_TAG_SHIFT_BITS
 
 
 @always_inline
@@ -140,8 +141,8 @@ def check_access(frame: Frame, pointer: int, allows_free_rows: int) -> int:
     The pointer's upper bits identify its table or array. After any failed check, the result points
     to a scratch buffer, so that memory is not damaged.
     """
-    checker, tag = checker_at(frame.checker_address), _get_tag(pointer)
-    address = pointer - (tag << TAG_SHIFT)
+    checker, tag = checker_at(frame.checker_address), _get_pointer_tag(pointer)
+    address = pointer - (tag << POINTER_TAG_SHIFT_BITS)
     if tag:
         extent = extent_at(checker.extents_address, tag)
         offset_bytes, flags = address - extent.start_address, extent.free_flags_address
@@ -159,24 +160,27 @@ def offset_pointer(frame: Frame, pointer: int, index: int, item_bytes: int, name
     the pointer is in no known array.
     """
     checker = checker_at(frame.checker_address)
-    if _get_tag(pointer) == 0:
+    if _get_pointer_tag(pointer) == 0:
         for tag in range(1, checker.array_count + 1):
             extent = extent_at(checker.extents_address, tag)
             if 0 <= pointer - extent.start_address < max(extent.size_bytes, 1):
-                pointer += tag << TAG_SHIFT
+                pointer += tag << POINTER_TAG_SHIFT_BITS
                 break
-        if _get_tag(pointer) == 0:
+        if _get_pointer_tag(pointer) == 0:
             report(frame, Violation.DANGLING_POINTER, name, 0, -1)
     return pointer + int(_clip(index)) * item_bytes
 
 
-def locate_row(frame: Frame, root: int, header_offset: int, row: int, name: int) -> int:
+def get_tagged_row_pointer(frame: Frame, root: int, header_offset: int, row: int, name: int) -> int:
     """Return a pointer to record `row` of a table, with the table's ID in the upper bits.
 
     That ID lets later accesses be bounds-checked. The table's header is `header_offset` integers
     after the address `root`, and `name` is the address of its name.
     """
-    root, tag = root - (_get_tag(root) << TAG_SHIFT), FIRST_TABLE_TAG + header_offset
+    root, tag = (
+        root - (_get_pointer_tag(root) << POINTER_TAG_SHIFT_BITS),
+        FIRST_TABLE_POINTER_TAG + header_offset,
+    )
     checker = checker_at(frame.checker_address)
     if checker.violation:
         return checker.scratch_address
@@ -185,10 +189,12 @@ def locate_row(frame: Frame, root: int, header_offset: int, row: int, name: int)
     extent.start_address, extent.row_bytes = root + 8 * table.first, 8 * table.width
     # A table that is only appended to has valid rows up to `free`, which can exceed `rows`.
     extent.size_bytes, extent.name_address = max(table.rows, table.free) * extent.row_bytes, name
-    return int(extent.start_address + int(_clip(row)) * extent.row_bytes + (tag << TAG_SHIFT))
+    return int(
+        extent.start_address + int(_clip(row)) * extent.row_bytes + (tag << POINTER_TAG_SHIFT_BITS)
+    )
 
 
-def mark_row(frame: Frame, header: int, row: int, is_free: int) -> None:
+def mark_row_free_or_in_use(frame: Frame, header: int, row: int, is_free: int) -> None:
     """Mark a table's record as allocated or freed, and report an error if it already was.
 
     `header` is the address of the table's header.
@@ -197,9 +203,13 @@ def mark_row(frame: Frame, header: int, row: int, is_free: int) -> None:
     header_offset = (check_access(frame, header, 0) - checker.root_address) >> 3
     if checker.violation:
         return
-    extent = extent_at(checker.extents_address, FIRST_TABLE_TAG + header_offset)
+    extent = extent_at(checker.extents_address, FIRST_TABLE_POINTER_TAG + header_offset)
     check_access(
-        frame, locate_row(frame, checker.root_address, header_offset, row, extent.name_address), 1
+        frame,
+        get_tagged_row_pointer(
+            frame, checker.root_address, header_offset, row, extent.name_address
+        ),
+        1,
     )
     if checker.violation or not extent.free_flags_address:
         return

@@ -108,33 +108,33 @@ def update_max_bandwidth_filter(flow: CongestionState, rate: int) -> None:
         rate >= first.delivery_rate
         or round_trip_count - third.round_trip_number > BANDWIDTH_FILTER_ROUNDS
     ):
-        store_rate_sample(first, rate, round_trip_count)
-        store_rate_sample(second, rate, round_trip_count)
-        store_rate_sample(third, rate, round_trip_count)
+        store_delivery_rate_sample(first, rate, round_trip_count)
+        store_delivery_rate_sample(second, rate, round_trip_count)
+        store_delivery_rate_sample(third, rate, round_trip_count)
         return
     if rate >= second.delivery_rate:
-        store_rate_sample(second, rate, round_trip_count)
+        store_delivery_rate_sample(second, rate, round_trip_count)
     if rate >= third.delivery_rate:
-        store_rate_sample(third, rate, round_trip_count)
+        store_delivery_rate_sample(third, rate, round_trip_count)
     since = round_trip_count - first.round_trip_number
     if since > BANDWIDTH_FILTER_ROUNDS:
         for _ in range(2):
             if round_trip_count - first.round_trip_number > BANDWIDTH_FILTER_ROUNDS:
-                store_rate_sample(first, second.delivery_rate, second.round_trip_number)
-                store_rate_sample(second, third.delivery_rate, third.round_trip_number)
-                store_rate_sample(third, rate, round_trip_count)
+                store_delivery_rate_sample(first, second.delivery_rate, second.round_trip_number)
+                store_delivery_rate_sample(second, third.delivery_rate, third.round_trip_number)
+                store_delivery_rate_sample(third, rate, round_trip_count)
     elif (
         second.round_trip_number == first.round_trip_number and since > BANDWIDTH_FILTER_ROUNDS // 4
     ):
-        store_rate_sample(second, rate, round_trip_count)
-        store_rate_sample(third, rate, round_trip_count)
+        store_delivery_rate_sample(second, rate, round_trip_count)
+        store_delivery_rate_sample(third, rate, round_trip_count)
     elif (
         third.round_trip_number == second.round_trip_number and since > BANDWIDTH_FILTER_ROUNDS // 2
     ):
-        store_rate_sample(third, rate, round_trip_count)
+        store_delivery_rate_sample(third, rate, round_trip_count)
 
 
-def store_rate_sample(best: RateSample, rate: int, round: int) -> None:
+def store_delivery_rate_sample(best: RateSample, rate: int, round: int) -> None:
     """Overwrite the sample `best` with a delivery rate and the round trip that measured it."""
     best.delivery_rate = rate
     best.round_trip_number = round

@@ -2,19 +2,19 @@
 
 from __future__ import annotations
 
-from netsim.network.linux.conntrack.layout import ConntrackState, timed_record_at
+from netsim.network.linux.conntrack.layout import ConntrackState, get_record_with_due_time
 
 
 def allocate_record(tables: ConntrackState) -> int:
     """Take an unused conntrack record from the non-empty free list, and return its ID."""
     row_id = tables.first_free_record_id
-    tables.first_free_record_id = timed_record_at(tables, row_id).next
+    tables.first_free_record_id = get_record_with_due_time(tables, row_id).next
     tables.free_record_count -= 1
     return row_id
 
 
 def free_record(tables: ConntrackState, row_id: int) -> None:
     """Put a conntrack record that is no longer used on the free list, so that it can be reused."""
-    timed_record_at(tables, row_id).next = tables.first_free_record_id
+    get_record_with_due_time(tables, row_id).next = tables.first_free_record_id
     tables.first_free_record_id = row_id
     tables.free_record_count += 1

@@ -40,7 +40,7 @@ class ConntrackState(Row, line=False):
     #: Incremented when a port becomes free, which invalidates those results.
     port_search_cache_version: int
     last_node_id: int  # The most recently added node, or 0.
-    random_drop_counters_offset: int  # The offset of the nine counters of drop_entry.
+    drop_entry_counters_offset: int  # The offset of the nine counters of drop_entry.
     client_time_wait_ps: int  # The duration of TIME_WAIT at a client.
     scan_interval_ps: int  # The time between garbage collector scans.
     idle_timeout_count: int  # IPVS entries that reached the idle timeout.
@@ -169,7 +169,7 @@ conntrack_state_at = make_root_struct_accessor(ConntrackState)
 flow_expiry_queue_at = make_row_accessor(
     FlowExpiryQueue, ConntrackState.WIDTH, FlowExpiryQueue.WIDTH
 )
-timed_record_at = make_row_accessor(RecordWithDueTime)
+get_record_with_due_time = make_row_accessor(RecordWithDueTime)
 hashed_record_at = make_row_accessor(HashIndexedRecord)
 tracked_flow_at = make_row_accessor(TrackedFlow)
 persistence_template_at = make_row_accessor(PersistenceTemplate)

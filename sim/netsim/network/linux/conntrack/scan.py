@@ -133,7 +133,7 @@ def _should_drop_idle_entry(tables: ConntrackState, packets: int) -> bool:
     """
     if packets < 1 or packets > RANDOM_DROP_MAX_PACKETS:
         return False
-    rates = view_ints_at(tables, tables.random_drop_counters_offset)
+    rates = view_ints_at(tables, tables.drop_entry_counters_offset)
     rates[packets] -= 1
     if rates[packets] > 0:
         return False

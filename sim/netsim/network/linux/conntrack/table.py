@@ -30,7 +30,7 @@ from netsim.network.linux.ipvs.layout import (
     VirtualService,
     virtual_service_at,
 )
-from netsim.network.linux.ipvs.lazy_destinations import STATES_PER_INTEGER
+from netsim.network.linux.ipvs.lazy_destinations import DEST_STATES_PER_INT64
 from netsim.network.linux.ipvs.plugin_abi import (
     count_scheduler_state_integers,
     init_virtual_service,
@@ -87,7 +87,9 @@ def _clear_node_connections(
 
 
 @entry_point
-def _find_list_without_state(table: Int64Array, balancers: Int64Array, number: int) -> int:
+def _find_balancer_with_short_state_array(
+    table: Int64Array, balancers: Int64Array, number: int
+) -> int:
     """Return the first load balancer whose array of backend states is too short, or -1 if none.
 
     The array is too short if it has no entry for the backend `number`. Only balancers that allocate
@@ -208,7 +210,7 @@ class FlowTable:
         ) = -1, layout.NEVER_PS, layout.NEVER_PS, layout.NEVER_PS
         (
             tables.packet_id,
-            tables.random_drop_counters_offset,
+            tables.drop_entry_counters_offset,
             tables.port_cursors_offset,
             tables.port_cursor_index_mask,
         ) = (
@@ -272,7 +274,7 @@ class FlowTable:
         for first, rows in zip(self._chunks[::2], self._chunks[1::2], strict=True):
             _rehash_records(self.memory, first, rows)
 
-    def reserve_port_cursors(self, clients: int) -> None:
+    def grow_ephemeral_port_cursors(self, clients: int) -> None:
         """Double the array of ephemeral port search positions if it has fewer than `clients` items.
 
         Each client continues its search for a free source port where it last stopped.
@@ -341,7 +343,7 @@ class FlowTable:
         drops_reused_syn: bool,
         expire_nodest: bool,
         persistence: PersistenceSettings | None = None,
-        randomly_dropped_ipvs_entry_count: bool = False,
+        drops_entries_at_random: bool = False,
         node: int = 0,
         keeps_entries_of_removed_backends: bool = False,
         order: Sequence[int] | None = None,
@@ -360,7 +362,7 @@ class FlowTable:
             drops_reused_syn: Whether the kernel drops a SYN that matches an old entry.
             expire_nodest: The expire_nodest_conn sysctl.
             persistence: The persistence settings, if the service is persistent.
-            randomly_dropped_ipvs_entry_count: Whether the drop_entry sysctl is 3.
+            drops_entries_at_random: Whether the drop_entry sysctl is 3.
             node: The ID of the node.
             keeps_entries_of_removed_backends: Whether entries outlive their destination until a
                 packet hits them.
@@ -399,7 +401,7 @@ class FlowTable:
                 persistence.quiescent,
             )
             balancer.persistence_netmask = (1 << 32) - (1 << (32 - persistence.prefix))
-        if randomly_dropped_ipvs_entry_count:
+        if drops_entries_at_random:
             balancer.drop_entry, tables = 1, self.tables
             if (
                 tables.next_ipvs_drop_entry_scan_ps == layout.NEVER_PS
@@ -460,12 +462,12 @@ class FlowTable:
         fields = layout.IpvsBalancer.PLACES
         count = int(layout.balancer_at(self.memory, int(balancers[0])).dest_count)
         if count == _round_up_to_power_of_two(count):  # The lists are full.
-            self._move_to_larger_blocks(balancers + fields["dest_list_offset"], count, 2 * count)
+            self._enlarge_memory_blocks(balancers + fields["dest_list_offset"], count, 2 * count)
             size, new_size = (count_scheduler_state_integers(scheduler, n * count) for n in (1, 2))
             if new_size > size:
                 services = self.memory[balancers + fields["virtual_service_id"]]
                 state_fields = services + VirtualService.PLACES["sched_data"]
-                self._move_to_larger_blocks(state_fields, size, new_size)
+                self._enlarge_memory_blocks(state_fields, size, new_size)
                 self.memory[services + VirtualService.PLACES["sched_data_size"]] = new_size
         dest_ids = self._allocate_blocks(len(balancers), DESTINATION_RECORD_WIDTH)
         self.memory[dest_ids + Destination.PLACES["number"]] = count
@@ -480,7 +482,7 @@ class FlowTable:
         """Reserve `count` zeroed blocks of `size` integers each, and return their offsets."""
         return self._allocate_zeroed_integers(count * size) + size * np.arange(count)
 
-    def _move_to_larger_blocks(self, offset_fields: Int64Array, size: int, new_size: int) -> None:
+    def _enlarge_memory_blocks(self, offset_fields: Int64Array, size: int, new_size: int) -> None:
         """Move memory blocks of `size` integers to new blocks of `new_size`, keeping their data.
 
         `offset_fields` are the array positions that point to the blocks. They are updated.
@@ -503,20 +505,26 @@ class FlowTable:
         while self.memory[_FREE_RECORD_COUNT_OFFSET] < rows:
             self.grow()
 
-    def _reserve_lazy_states(self, balancers: Int64Array, number: int) -> None:
+    def _grow_backend_state_arrays(self, balancers: Int64Array, number: int) -> None:
         """Enlarge the load balancers' arrays of backend states, so that backend `number` fits.
 
         Only balancers that allocate their backend records on first use have such an array.
         """
-        while (balancer_id := _find_list_without_state(self.memory, balancers, number)) >= 0:
+        while (
+            balancer_id := _find_balancer_with_short_state_array(self.memory, balancers, number)
+        ) >= 0:
             service_id = layout.balancer_at(self.memory, balancer_id).virtual_service_id
             old = virtual_service_at(self.memory, service_id)
-            size = max(2 * number - old.initial_count, old.initial_count) // STATES_PER_INTEGER + 1
-            states = self.memory[old.states_offset :][: old.state_count // STATES_PER_INTEGER]
+            size = (
+                max(2 * number - old.initial_count, old.initial_count) // DEST_STATES_PER_INT64 + 1
+            )
+            states = self.memory[old.dest_states_offset :][
+                : old.state_count // DEST_STATES_PER_INT64
+            ]
             offset = self._allocate_zeroed_integers(size)
             self.memory[offset : offset + len(states)] = states
             new = virtual_service_at(self.memory, service_id)
-            new.states_offset, new.state_count = offset, size * STATES_PER_INTEGER
+            new.dest_states_offset, new.state_count = offset, size * DEST_STATES_PER_INT64
             balancers = balancers[int((balancers == balancer_id).argmax()) + 1 :]
 
     def change_backends(
@@ -528,7 +536,7 @@ class FlowTable:
         """
         records = destinations.RECORDS_PER_DESTINATION_CHANGE * len(changes)
         self.reserve_records(records * len(balancers))
-        self._reserve_lazy_states(balancers, max(changes)[0])
+        self._grow_backend_state_arrays(balancers, max(changes)[0])
         _change_destinations(self.memory, balancers, np.array(changes, np.int64).ravel())
 
     def schedule_backend_change(
@@ -546,7 +554,7 @@ class FlowTable:
         lists = np.atleast_1d(np.asarray(balancers, np.int64))
         dues = np.atleast_1d(np.asarray(due_ps, np.int64))
         self.reserve_records(8 + (1 + destinations.RECORDS_PER_DESTINATION_CHANGE) * len(lists))
-        self._reserve_lazy_states(lists, number)
+        self._grow_backend_state_arrays(lists, number)
         _schedule_destination_changes(self.memory, lists, dues, number, kind, weight)
 
     def remove_entries_of_node(self, node: int, balancers: Sequence[int], now_ps: int) -> None:

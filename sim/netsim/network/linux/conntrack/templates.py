@@ -20,8 +20,8 @@ from netsim.network.linux.conntrack.layout import (
     STATE_STALE_TEMPLATE,
     ConntrackState,
     balancer_at,
+    get_record_with_due_time,
     persistence_template_at,
-    timed_record_at,
     tracked_flow_at,
 )
 from netsim.network.linux.ipvs.layout import DEST_FLAG_AVAILABLE, dest_at
@@ -34,10 +34,12 @@ def insert_by_due_time(
     tables: ConntrackState, queue: LinkedQueueHeadAndTail, row_id: int, due_ps: int
 ) -> None:
     """Insert a record into a list that is sorted by due time."""
-    timed_record_at(tables, row_id).due_ps = due_ps
+    get_record_with_due_time(tables, row_id).due_ps = due_ps
     before_id = queue.tail
-    while before_id != NULL_ROW_INDEX and timed_record_at(tables, before_id).due_ps > due_ps:
-        before_id = timed_record_at(tables, before_id).prev
+    while (
+        before_id != NULL_ROW_INDEX and get_record_with_due_time(tables, before_id).due_ps > due_ps
+    ):
+        before_id = get_record_with_due_time(tables, before_id).prev
     insert_after(tables, queue, before_id, row_id)
 
 

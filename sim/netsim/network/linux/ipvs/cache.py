@@ -69,7 +69,7 @@ def init_locality_cache(
         buckets[0] = entry_id
 
 
-def view_servers(
+def view_cached_backend_ids(
     tables: MemoryBlockReference, service: VirtualService, entry: LocalityCacheEntry
 ) -> IntView:
     """Return an array view of the backend IDs that are cached for one target address.

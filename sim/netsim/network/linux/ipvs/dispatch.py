@@ -7,7 +7,7 @@ from functools import cache
 from types import FunctionType
 from typing import Any
 
-from netsim.core.jit.compiled import LazyUnit, call_at
+from netsim.core.jit.compiled import LazilyCompiledFunction, call_at
 from netsim.core.jit.records import MemoryBlockReference, view_as_int64_array
 from netsim.network.linux.ipvs import (
     dh,
@@ -101,7 +101,7 @@ def make_scheduler_adapter(function_name: str, scheduler_function: Any) -> Calla
 
 
 @cache
-def get_compiled_scheduler_functions(name: str) -> dict[str, LazyUnit]:
+def get_compiled_scheduler_functions(name: str) -> dict[str, LazilyCompiledFunction]:
     """Return the functions of a built-in IPVS scheduler by name, each compiled on first use.
 
     The result is empty for round robin (`rr`). It is the only scheduler that Docker uses, so it is
@@ -109,7 +109,7 @@ def get_compiled_scheduler_functions(name: str) -> dict[str, LazyUnit]:
     """
     module = BUILT_IN_SCHEDULERS[name]
     return {
-        function_name: LazyUnit(
+        function_name: LazilyCompiledFunction(
             make_scheduler_adapter(function_name, getattr(module, function_name))
         )
         for function_name in SCHEDULER_CALL_ADAPTERS

@@ -32,8 +32,8 @@ class VirtualService(Row, line=False):
     changed: int  # The address of its `changed` function, or 0 if it has none.
     # The remaining fields are for lists that allocate records on first use (`lazy_destinations`).
     initial_count: int  # The destinations below this number were in the list at the start.
-    next_lazy_number: int  # The first of them that round robin has not reached yet.
-    states_offset: int  # The offset of the destinations' states.
+    next_unallocated_dest_number: int  # The first of them that round robin has not reached yet.
+    dest_states_offset: int  # The offset of the destinations' states.
     state_count: int  # The number of states that fit there.
     last_removed_id: int  # The most recently removed destination. `next_removed` links the others.
 

@@ -22,7 +22,7 @@ from netsim.network.linux.linked_list import insert_after
 # The states of a destination. Without a record, it has a positive weight, has weight 0, or is not
 # in the list. An unchanged destination has the state that its number implies; see `get_state`.
 STATE_UNCHANGED, STATE_DRAINED, STATE_ABSENT, STATE_HAS_RECORD = range(4)
-STATES_PER_INTEGER = 31
+DEST_STATES_PER_INT64 = 31
 
 
 def get_state(tables: MemoryBlockReference, service: VirtualService, number: int) -> int:
@@ -32,11 +32,11 @@ def get_state(tables: MemoryBlockReference, service: VirtualService, number: int
     connections but has no record yet.
     """
     if number < service.state_count:
-        cell = view_ints_at(tables, service.states_offset)[number // STATES_PER_INTEGER]
-        state = cell >> 2 * (number % STATES_PER_INTEGER) & 3
+        cell = view_ints_at(tables, service.dest_states_offset)[number // DEST_STATES_PER_INT64]
+        state = cell >> 2 * (number % DEST_STATES_PER_INT64) & 3
         if state != STATE_UNCHANGED:
             return state
-    if number < service.next_lazy_number:
+    if number < service.next_unallocated_dest_number:
         return STATE_HAS_RECORD
     return STATE_UNCHANGED if number < service.initial_count else STATE_ABSENT
 
@@ -51,8 +51,8 @@ def set_state(
     # One scheduling decision can pass many drained destinations, so each reserves a record.
     was_drained = get_state(tables, service, number) == STATE_DRAINED
     conntrack_state_at(tables).free_record_count += int(was_drained) - int(state == STATE_DRAINED)
-    cells, index = view_ints_at(tables, service.states_offset), number // STATES_PER_INTEGER
-    shift = 2 * (number % STATES_PER_INTEGER)
+    cells, index = view_ints_at(tables, service.dest_states_offset), number // DEST_STATES_PER_INT64
+    shift = 2 * (number % DEST_STATES_PER_INT64)
     cells[index] = cells[index] & ~(3 << shift) | state << shift
 
 
@@ -74,16 +74,18 @@ def append_next_destination(tables: MemoryBlockReference, service: VirtualServic
     or -1 if all backends have one.
     """
     dest_id = NULL_ROW_INDEX
-    while dest_id == NULL_ROW_INDEX and service.next_lazy_number < service.initial_count:
-        state = get_state(tables, service, service.next_lazy_number)
+    while (
+        dest_id == NULL_ROW_INDEX and service.next_unallocated_dest_number < service.initial_count
+    ):
+        state = get_state(tables, service, service.next_unallocated_dest_number)
         if state <= STATE_DRAINED:
-            dest_id = create_destination(tables, service, service.next_lazy_number)
+            dest_id = create_destination(tables, service, service.next_unallocated_dest_number)
             dest = dest_at(tables, dest_id)
             dest.flags = DEST_FLAG_AVAILABLE
             dest.weight = int(state == STATE_UNCHANGED)
             dest.last_weight = 1
             insert_after(tables, service.destinations, service.destinations.tail, dest_id)
-        service.next_lazy_number += 1
+        service.next_unallocated_dest_number += 1
     return dest_id
 
 

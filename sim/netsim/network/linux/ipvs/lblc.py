@@ -34,7 +34,7 @@ def schedule(tables: MemoryBlockReference, service: VirtualService, packet: Firs
     If that backend is missing or overloaded, the least loaded backend is cached and returned.
     """
     entry = cache.get_or_create_cache_entry(tables, service, packet)
-    server = cache.view_servers(tables, service, entry)
+    server = cache.view_cached_backend_ids(tables, service, entry)
     if entry.server_count:
         dest = dest_at(tables, server[0])
         if (

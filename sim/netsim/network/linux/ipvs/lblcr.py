@@ -92,7 +92,7 @@ def schedule(tables: MemoryBlockReference, service: VirtualService, packet: Firs
     returned.
     """
     entry = cache.get_or_create_cache_entry(tables, service, packet)
-    servers = cache.view_servers(tables, service, entry)
+    servers = cache.view_cached_backend_ids(tables, service, entry)
     dest_id = _find_least_loaded(tables, entry, servers)
     if (
         entry.server_count > 1

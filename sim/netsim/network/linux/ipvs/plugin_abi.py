@@ -12,7 +12,7 @@ from functools import cache
 from types import FunctionType
 from typing import Any, NamedTuple
 
-from netsim.core.jit.compiled import LazyUnit
+from netsim.core.jit.compiled import LazilyCompiledFunction
 from netsim.core.jit.types import CompileError
 from netsim.core.messages import Message, message
 from netsim.network.linux.ipvs import dispatch
@@ -110,7 +110,7 @@ def _compile_or_make_callback(
     If compilation fails, return a ctypes callback to the Python function and the compiler's error
     message instead.
     """
-    unit = LazyUnit(dispatch.make_scheduler_adapter(function_name, function))
+    unit = LazilyCompiledFunction(dispatch.make_scheduler_adapter(function_name, function))
     try:
         _ = unit.address
         return unit, ""

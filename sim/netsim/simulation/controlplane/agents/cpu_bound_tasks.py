@@ -94,7 +94,7 @@ class CpuBoundThreadScheduler(MachineCpu):
         """Whether CPU-bound threads ran in the current or the previous CPU sampling interval."""
         return bool(self._demanded_ps) or self._measured_fraction is not None
 
-    def on_load_sample(self) -> None:
+    def on_cpu_usage_sample(self) -> None:
         """Correct the progress of CPU-bound threads after a new measurement of CPU usage.
 
         The data plane measures how much CPU time the threads really got while competing with
@@ -102,7 +102,7 @@ class CpuBoundThreadScheduler(MachineCpu):
         they ask for.
         """
         self._update_remaining_work()
-        received_ps, self._measured_fraction = self.get_load().job_cpu_ps, None
+        received_ps, self._measured_fraction = self.get_load().background_thread_cpu_ps, None
         if received_ps is not None and self._credited_ps:
             received = min(self._demanded_ps, received_ps)
             for job in self.jobs.values():
@@ -115,10 +115,10 @@ class CpuBoundThreadScheduler(MachineCpu):
             job.recent_work = 0.0
         self._allocate_rates_and_set_timer()
 
-    def get_granted_fraction(self) -> float:
+    def get_granted_cpu_fraction(self) -> float:
         """Return the fraction of their CPU demand that threads get when competing with requests."""
         if self._measured_fraction is None:
-            return super().get_granted_fraction()
+            return super().get_granted_cpu_fraction()
         return max(MIN_GRANTED_CPU_FRACTION, self._measured_fraction)
 
     def _update_remaining_work(self) -> None:

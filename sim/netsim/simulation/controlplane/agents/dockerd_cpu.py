@@ -103,14 +103,14 @@ class MachineCpu(FairShareResource):
         self.cores = cores
         self.reallocate_rates()
 
-    def on_load_sample(self) -> None:
+    def on_cpu_usage_sample(self) -> None:
         """Adjust the speed of running control plane jobs to the latest CPU usage of requests."""
-        if self.get_granted_fraction() != self.granted_fraction:
+        if self.get_granted_cpu_fraction() != self.granted_fraction:
             self.reallocate_rates()
 
-    def get_granted_fraction(self) -> float:
+    def get_granted_cpu_fraction(self) -> float:
         """Return the fraction of their CPU demand that jobs get while competing with requests."""
-        return self.get_load().get_granted_fraction(self.demand_cores, self.total_cores)
+        return self.get_load().get_granted_cpu_fraction(self.demand_cores, self.total_cores)
 
     def slow_jobs_for_cpu_contention(self, demand_cores: float) -> None:
         """Slow down the control plane's jobs according to how much CPU request processing takes.
@@ -118,7 +118,7 @@ class MachineCpu(FairShareResource):
         `demand_cores` is the number of cores that the jobs would use on an otherwise idle machine.
         """
         self.demand_cores = demand_cores
-        self.granted_fraction = self.get_granted_fraction()
+        self.granted_fraction = self.get_granted_cpu_fraction()
         for job in self.jobs.values():
             job.rate *= self.granted_fraction
 

@@ -79,9 +79,9 @@ class NodeCpus(SwarmComponent):
     def _on_load_sample(self) -> None:
         for dockerd, threads in self.machines:
             if dockerd.jobs:
-                dockerd.on_load_sample()
+                dockerd.on_cpu_usage_sample()
             if threads.jobs or threads.has_recent_work:
-                threads.on_load_sample()
+                threads.on_cpu_usage_sample()
 
     def draw_cpu_time_ps(self, node: int, purpose: str, mean_ps: int) -> int:
         """Draw the CPU time of a dockerd operation, scaled by the speed of the node's CPU.

@@ -86,7 +86,7 @@ class TrackScriptState:
     config: TrackScript
     next_run_ps: int
     is_ok: bool = True
-    consecutive_results_toward_state_change: int = 0
+    consecutive_opposite_results: int = 0
 
 
 @dataclass(slots=True)
@@ -94,7 +94,7 @@ class VrrpInstance:
     """The VRRP state and timers of the keepalived process on one node.
 
     Attributes:
-        advert_or_master_down_timer_expiry_ps: When a master sends its next advertisement, or a
+        next_advert_or_takeover_ps: When a master sends its next advertisement, or a
             backup takes over.
         repeat_gratuitous_arp_at_ps: When a new master repeats its gratuitous ARP.
         preempt_at_ps: When `preempt_delay` ends, if it has begun.
@@ -104,7 +104,7 @@ class VrrpInstance:
     base_priority: int
     track_scripts: list[TrackScriptState]
     state: VrrpState = VrrpState.BACKUP
-    advert_or_master_down_timer_expiry_ps: int = NEVER_PS
+    next_advert_or_takeover_ps: int = NEVER_PS
     repeat_gratuitous_arp_at_ps: int = NEVER_PS
     preempt_at_ps: int = NEVER_PS
 
@@ -131,7 +131,7 @@ class VrrpInstance:
 
     def deactivate(self, state: VrrpState) -> None:
         """Take this node out of the VRRP election by entering OFF or FAULT, and stop its timers."""
-        self.state, self.advert_or_master_down_timer_expiry_ps, self.repeat_gratuitous_arp_at_ps = (
+        self.state, self.next_advert_or_takeover_ps, self.repeat_gratuitous_arp_at_ps = (
             state,
             NEVER_PS,
             NEVER_PS,
@@ -167,15 +167,15 @@ class VrrpGroup(SwarmComponent):
                 for s in config.track_script
             ]
             instance = VrrpInstance(self.underlay.index[name], config.priority(name), scripts)
-            instance.advert_or_master_down_timer_expiry_ps = (
-                self.env.now_ps + compute_master_down_interval_ps(config, instance.base_priority)
+            instance.next_advert_or_takeover_ps = self.env.now_ps + compute_master_down_interval_ps(
+                config, instance.base_priority
             )
             self.instances.append(instance)
         self._stopped_nodes: set[int] = set()  # Nodes that are shutting down gracefully.
         self._wake_event = self.env.event()
         self._idle_since_ps: int | None = None
         master = self.instances[0]
-        master.state, master.advert_or_master_down_timer_expiry_ps = (
+        master.state, master.next_advert_or_takeover_ps = (
             VrrpState.MASTER,
             self._draw_first_timer_expiry_ps(config.advert_int),
         )
@@ -201,7 +201,7 @@ class VrrpGroup(SwarmComponent):
             if instance.state == VrrpState.OFF:
                 instance.state = VrrpState.FAULT
                 for script in instance.track_scripts:
-                    script.is_ok, script.consecutive_results_toward_state_change = True, 0
+                    script.is_ok, script.consecutive_opposite_results = True, 0
                     script.next_run_ps = self._draw_first_timer_expiry_ps(script.config.interval)
             self._update_fault_state(instance)
         if not self._wake_event.triggered:
@@ -231,7 +231,7 @@ class VrrpGroup(SwarmComponent):
             else:
                 next_ps = min(
                     min(
-                        i.advert_or_master_down_timer_expiry_ps,
+                        i.next_advert_or_takeover_ps,
                         i.repeat_gratuitous_arp_at_ps,
                         *(script.next_run_ps for script in i.track_scripts),
                     )
@@ -257,7 +257,7 @@ class VrrpGroup(SwarmComponent):
                 or instance.master_election_sort_key <= masters[0].master_election_sort_key
             )
             and all(
-                script.is_ok and not script.consecutive_results_toward_state_change
+                script.is_ok and not script.consecutive_opposite_results
                 for script in instance.track_scripts
             )
             for instance in self.instances
@@ -270,10 +270,10 @@ class VrrpGroup(SwarmComponent):
             return
         self._idle_since_ps = None
         master = self._list_masters()[0]
-        master.advert_or_master_down_timer_expiry_ps = _compute_next_timer_expiry_ps(
-            now_ps, master.advert_or_master_down_timer_expiry_ps, self.config.advert_int
+        master.next_advert_or_takeover_ps = _compute_next_timer_expiry_ps(
+            now_ps, master.next_advert_or_takeover_ps, self.config.advert_int
         )
-        last_advert_ps = master.advert_or_master_down_timer_expiry_ps - self.config.advert_int
+        last_advert_ps = master.next_advert_or_takeover_ps - self.config.advert_int
         for instance in self.instances:
             for script in instance.track_scripts:
                 script.next_run_ps = _compute_next_timer_expiry_ps(
@@ -285,7 +285,7 @@ class VrrpGroup(SwarmComponent):
                 )
 
     def _restart_master_down_timer(self, instance: VrrpInstance, start_ps: int) -> None:
-        instance.advert_or_master_down_timer_expiry_ps = start_ps + compute_master_down_interval_ps(
+        instance.next_advert_or_takeover_ps = start_ps + compute_master_down_interval_ps(
             self.config, instance.priority
         )
 
@@ -299,10 +299,10 @@ class VrrpGroup(SwarmComponent):
             instance.repeat_gratuitous_arp_at_ps = NEVER_PS
             if instance.state == VrrpState.MASTER:
                 self._send_gratuitous_arp(instance.node)
-        if instance.advert_or_master_down_timer_expiry_ps <= now_ps:
+        if instance.next_advert_or_takeover_ps <= now_ps:
             if instance.state == VrrpState.MASTER:
                 self._multicast_advertisement(instance, instance.priority)
-                instance.advert_or_master_down_timer_expiry_ps = now_ps + self.config.advert_int
+                instance.next_advert_or_takeover_ps = now_ps + self.config.advert_int
             elif instance.state == VrrpState.BACKUP:
                 self._become_master(instance)
 
@@ -334,7 +334,7 @@ class VrrpGroup(SwarmComponent):
     def _become_master(self, instance: VrrpInstance) -> None:
         instance.state = VrrpState.MASTER
         self._multicast_advertisement(instance, instance.priority)
-        instance.advert_or_master_down_timer_expiry_ps = self.env.now_ps + self.config.advert_int
+        instance.next_advert_or_takeover_ps = self.env.now_ps + self.config.advert_int
         self._send_gratuitous_arp(instance.node)
         if self.config.garp_master_delay:
             instance.repeat_gratuitous_arp_at_ps = self.env.now_ps + self.config.garp_master_delay
@@ -345,13 +345,13 @@ class VrrpGroup(SwarmComponent):
         is_ok = bool(self.underlay.daemon_running[instance.node]) and (
             script.config.script != "quorum" or self._can_reach_raft_leader(instance.node)
         )
-        script.consecutive_results_toward_state_change = (
-            0 if is_ok == script.is_ok else script.consecutive_results_toward_state_change + 1
+        script.consecutive_opposite_results = (
+            0 if is_ok == script.is_ok else script.consecutive_opposite_results + 1
         )
-        if script.consecutive_results_toward_state_change >= (
+        if script.consecutive_opposite_results >= (
             script.config.rise if is_ok else script.config.fall
         ):
-            script.is_ok, script.consecutive_results_toward_state_change = is_ok, 0
+            script.is_ok, script.consecutive_opposite_results = is_ok, 0
             self._update_fault_state(instance)
 
     def _can_reach_raft_leader(self, node: int) -> bool:
@@ -374,9 +374,7 @@ class VrrpGroup(SwarmComponent):
         arrival_ps = self.env.now_ps + self.underlay.get_delay_ps(sender, receiver.node)
         if receiver.state == VrrpState.MASTER:
             if priority == 0:
-                receiver.advert_or_master_down_timer_expiry_ps = (
-                    self.env.now_ps
-                )  # Advertise at once.
+                receiver.next_advert_or_takeover_ps = self.env.now_ps  # Advertise at once.
             elif (priority, sender) > receiver.master_election_sort_key:
                 self._become_backup(receiver, arrival_ps)
                 self._update_vip_holder()
@@ -384,7 +382,7 @@ class VrrpGroup(SwarmComponent):
                 self._multicast_advertisement(receiver, receiver.priority)
                 self._send_gratuitous_arp(receiver.node)
         elif priority == 0:
-            receiver.advert_or_master_down_timer_expiry_ps = arrival_ps + compute_skew_time_ps(
+            receiver.next_advert_or_takeover_ps = arrival_ps + compute_skew_time_ps(
                 self.config, receiver.priority
             )
         elif priority >= receiver.priority:

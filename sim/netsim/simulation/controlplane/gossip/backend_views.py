@@ -226,7 +226,7 @@ class PerNodeLoadBalancerBackends(SwarmComponent):
             if end == start:
                 entry_id = int(entry_ids[start])
                 end += int((entry_ids[start:] == entry_id).sum())
-                if not self._is_added_on_all(entry_id, nodes[start:end]):
+                if not self._all_nodes_have_added_backend(entry_id, nodes[start:end]):
                     self.deliver_entry(entry_id, nodes[start:end])
             elif self.on_backend_change:
                 starts = (start + np.flatnonzero(np.diff(entry_ids[start:end], prepend=0))).tolist()
@@ -274,7 +274,7 @@ class PerNodeLoadBalancerBackends(SwarmComponent):
                 for callback in self.on_backend_removed:
                     callback(node, task)
 
-    def _is_added_on_all(self, entry_id: int, nodes: Int64Array) -> bool:
+    def _all_nodes_have_added_backend(self, entry_id: int, nodes: Int64Array) -> bool:
         """Return whether a NetworkDB entry adds a backend that all given nodes already have."""
         is_addition = self._latest_entry_kinds.get(entry_id) == CommandKind.BACKEND_ADD
         return is_addition and not self._table.is_missing_on_node[entry_id, nodes].any()
@@ -379,10 +379,10 @@ class PerNodeLoadBalancerBackends(SwarmComponent):
         """
         if self.on_backend_change and len(nodes):
             if not self._unreported_changes:
-                self.env.call_later(0, self._flush_changes, AFTER_OTHER_EVENTS)
+                self.env.call_later(0, self._flush_backend_changes, AFTER_OTHER_EVENTS)
             self._unreported_changes.append((kind, task_id, nodes))
 
-    def _flush_changes(self) -> None:
+    def _flush_backend_changes(self) -> None:
         """Pass the queued backend changes to the `on_backend_change` callbacks.
 
         Changes of the same kind and task are merged into one call.

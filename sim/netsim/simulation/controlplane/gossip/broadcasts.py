@@ -56,7 +56,7 @@ class BroadcastQueues(NamedTuple):
     message_count_by_transmits_left: Int64Array
     queue_length: Int64Array  # By node: the number of messages with any transmissions left.
     message_indices_in_last_packet: Int64Array  # The messages in the packet that was filled last.
-    random_tie_break_indices: Int64Array  # The result of `pick_distinct_random_indices`.
+    sampled_indices: Int64Array  # The result of `pick_distinct_random_indices`.
     delayed_messages: Any  # An array of `DelayedMessage`.
     sent_bits: Float64Array  # By node, followed by the total. `GossipTraffic` resets it.
 
@@ -141,11 +141,11 @@ def set_transmits_left(queues, node, message, count):
 def pick_distinct_random_indices(queues, count, population):
     """Draw `count` distinct random integers from 0 to `population - 1`.
 
-    They are written to `queues.random_tie_break_indices` in ascending order.
+    They are written to `queues.sampled_indices` in ascending order.
 
     This is Floyd's sampling algorithm (CACM 30:9, 1987).
     """
-    picks = queues.random_tie_break_indices
+    picks = queues.sampled_indices
     for size in range(count):
         highest = population - count + size
         pick = draw_integer_below(queues.rng, highest + 1)
@@ -184,7 +184,7 @@ def fill_packet_from_broadcast_queue(queues, node):
         remaining_transmit_counts = queues.remaining_transmit_counts[node, message]
         is_included = remaining_transmit_counts > cutoff
         if remaining_transmit_counts == cutoff and ties_taken < ties_needed:
-            is_included = queues.random_tie_break_indices[ties_taken] == ties_seen
+            is_included = queues.sampled_indices[ties_taken] == ties_seen
             ties_taken += int(is_included)
             ties_seen += 1
         if is_included:

@@ -128,7 +128,7 @@ def run_due_timers(state, now_ps):
         if local.push_pull.next_stage_at_ps <= now_ps:
             push_pull.run_next_state_exchange_stage(state, node, local.push_pull, False, now_ps)  # noqa: FBT003
     for slot in range(state.queues.counters.message_count):
-        flags |= STEP_HAS_STATE_CHANGES if state.has_belief_changes[slot] else 0
+        flags |= STEP_HAS_STATE_CHANGES if state.has_unprocessed_belief_changes[slot] else 0
     return flags
 
 
@@ -203,7 +203,7 @@ class Memberlist(SwarmComponent):
             belief_row_by_member=np.zeros(count, np.int64),
             member_by_belief_row=np.zeros(count + 1, np.int64),
             beliefs=views.MemberBelief.array(1, count),
-            has_belief_changes=np.zeros(count + 1, np.bool_),
+            has_unprocessed_belief_changes=np.zeros(count + 1, np.bool_),
             randomly_picked_members=np.zeros(
                 max(constants.gossip_nodes, constants.indirect_checks), np.int64
             ),
@@ -326,11 +326,11 @@ class Memberlist(SwarmComponent):
         consider it alive again.
         """
         state = self.state
-        for slot in state.has_belief_changes.nonzero()[0].tolist():
+        for slot in state.has_unprocessed_belief_changes.nonzero()[0].tolist():
             changes = state.beliefs["unprocessed_change_flags"][slot]
             dead = (changes & CHANGE_BECAME_DEAD).nonzero()[0]
             alive = (changes & CHANGE_BECAME_ALIVE).nonzero()[0]
-            changes[:] = state.has_belief_changes[slot] = 0
+            changes[:] = state.has_unprocessed_belief_changes[slot] = 0
             yield int(state.member_by_belief_row[slot]), dead, alive
 
     def pop_sync_requests(self) -> list[tuple[int, int]]:

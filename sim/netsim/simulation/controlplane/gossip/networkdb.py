@@ -385,7 +385,7 @@ class NetworkDB(SwarmComponent):
         for receiver, sender in ((node, peer), (peer, node)):
             if owners := self.attachments.find_members_with_recoverable_entries(receiver, sender):
                 for owner in owners:
-                    self._restore_entries(receiver, owner)
+                    self._restore_networkdb_entries(receiver, owner)
                 relay = partial(self._relay_recovered_entries, receiver, owners)
                 self.env.call_later(self.constants.gossip_interval_ps, relay)
 
@@ -402,9 +402,9 @@ class NetworkDB(SwarmComponent):
             beliefs = self.members.get_beliefs_about_members(owner)
             accepts = beliefs["lacks_networkdb_entries"] > beliefs["has_forgotten_attachments"]
             for node in np.flatnonzero(reachable & accepts).tolist():
-                self._restore_entries(node, owner)
+                self._restore_networkdb_entries(node, owner)
 
-    def _restore_entries(self, node: int, owner: int) -> None:
+    def _restore_networkdb_entries(self, node: int, owner: int) -> None:
         self.members.get_beliefs_about_members(owner)["lacks_networkdb_entries"][node] = 0
         self.views.restore_backends_of_revived_node(node, owner)
         count = self.table.queues.counters.message_count

@@ -57,15 +57,15 @@ def pick_probe_target(state, node):
     """
     probe, length, rng = state.nodes[node].probe, state.config.probe_round_length, state.queues.rng
     for _ in range(2 * length if state.nodes[node].cluster_size > 1 else 0):
-        if probe.positions_left_in_round == 0:
+        if probe.members_left_in_probe_round == 0:
             probe.probe_order_offset = draw_integer_below(rng, length)
-            probe.probe_order_stride, probe.positions_left_in_round = (
+            probe.probe_order_stride, probe.members_left_in_probe_round = (
                 1 + draw_integer_below(rng, length - 1),
                 length,
             )
-        probe.positions_left_in_round -= 1
+        probe.members_left_in_probe_round -= 1
         member = (
-            probe.probe_order_offset + probe.positions_left_in_round * probe.probe_order_stride
+            probe.probe_order_offset + probe.members_left_in_probe_round * probe.probe_order_stride
         ) % length
         if (
             member < len(state.nodes)

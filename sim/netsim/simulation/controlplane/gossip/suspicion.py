@@ -50,16 +50,16 @@ def compute_suspicion_timeout_range_ps(
 
 
 def compute_suspicion_timeout_ps(
-    min_ps: int, max_ps: int, confirmations: int, max_confirmations_by_cluster_size: int
+    min_ps: int, max_ps: int, confirmations: int, max_confirmations: int
 ) -> int:
     """Return how long a node waits before it declares a suspected member dead (suspicion.go).
 
     The timeout falls from `max_ps` to `min_ps` as the number of other nodes that confirm the
-    suspicion rises from 0 to `max_confirmations_by_cluster_size`.
+    suspicion rises from 0 to `max_confirmations`.
     """
-    if max_confirmations_by_cluster_size < 1:
+    if max_confirmations < 1:
         return min_ps
-    progress = math.log(confirmations + 1.0) / math.log(max_confirmations_by_cluster_size + 1.0)
+    progress = math.log(confirmations + 1.0) / math.log(max_confirmations + 1.0)
     return max(min_ps, round(max_ps - progress * (max_ps - min_ps)))
 
 
@@ -144,7 +144,7 @@ def mark_dead(state, node, member, incarnation, now_ps):
         return
     belief.state, belief.incarnation = MEMBER_DEAD, incarnation
     belief.dead_at_ps, belief.unprocessed_change_flags = now_ps, CHANGE_BECAME_DEAD
-    state.has_belief_changes[state.belief_row_by_member[member]] = True
+    state.has_unprocessed_belief_changes[state.belief_row_by_member[member]] = True
     state.nodes[node].cluster_size -= 1
     broadcast_member_state(state, node, member)
 
@@ -160,7 +160,7 @@ def mark_alive(state, node, member, incarnation):
         return
     if belief.state == MEMBER_DEAD:
         belief.unprocessed_change_flags |= CHANGE_BECAME_ALIVE
-        state.has_belief_changes[state.belief_row_by_member[member]] = True
+        state.has_unprocessed_belief_changes[state.belief_row_by_member[member]] = True
         state.nodes[node].cluster_size += 1
     belief.state, belief.incarnation = MEMBER_ALIVE, incarnation
     broadcast_member_state(state, node, member)

@@ -63,7 +63,7 @@ class GossipTraffic(SwarmComponent):
         self._lowest_threshold_bps = float(self._thresholds_bps.min())
         self._reported_bps = np.zeros(len(rates_bps))
         self._has_backlog = self._is_reported_idle = self._is_running = False
-        self._record_changed_rates(self._idle_bps)
+        self._report_changed_gossip_rates(self._idle_bps)
 
     def on_packets_sent(self) -> None:
         """Start converting sent gossip packets to background traffic, if any have been sent."""
@@ -125,14 +125,14 @@ class GossipTraffic(SwarmComponent):
                 extra_bps = self._transmitters.compute_traffic_bps_by_link_group(
                     *(bits * PS_PER_S / interval_ps)
                 )
-                self._record_changed_rates(self._idle_bps + extra_bps)
+                self._report_changed_gossip_rates(self._idle_bps + extra_bps)
             self.sent_bits[:] = 0
             yield self.env.timeout_ps(interval_ps)
         if not self._is_reported_idle:
-            self._record_changed_rates(self._idle_bps)
+            self._report_changed_gossip_rates(self._idle_bps)
         self._is_running = False
 
-    def _record_changed_rates(self, rates_bps: Float64Array) -> None:
+    def _report_changed_gossip_rates(self, rates_bps: Float64Array) -> None:
         """Send the data plane the new gossip traffic rate of each group of links.
 
         A rate is sent only if it has changed significantly or has returned to that of an idle

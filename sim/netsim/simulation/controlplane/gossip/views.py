@@ -51,7 +51,7 @@ class ProbeState(Row, line=False):
     next_start_ps: int
     probe_order_offset: int
     probe_order_stride: int
-    positions_left_in_round: int
+    members_left_in_probe_round: int
     target: int  # `NO_NODE` if no probe is open; the following fields are then unused.
     ack_arrival_ps: int  # When a direct or indirect ack arrives.
     indirect_pings_at_ps: int  # When the indirect pings are sent.
@@ -122,7 +122,9 @@ class MemberlistState(NamedTuple):
     belief_row_by_member: Int64Array
     member_by_belief_row: Int64Array
     beliefs: Any  # A `MemberBelief` for each slot and observer.
-    has_belief_changes: Bools  # By slot: whether any belief has `unprocessed_change_flags`.
+    has_unprocessed_belief_changes: (
+        Bools  # By slot: whether any belief has `unprocessed_change_flags`.
+    )
     randomly_picked_members: Int64Array  # The result of `pick_random_members`.
     retransmit_limit_by_cluster_size: Int64Array  # By cluster size.
     # By cluster size: the confirmations that give the shortest timeout.

@@ -56,9 +56,11 @@ class Autoscaler(SwarmComponent):
         """Start autoscaling each service that has an `autoscale` rule, using data plane metrics."""
         for name, spec in sorted(self.scenario.services.items()):
             if spec.autoscale is not None:
-                self.env.process(self._follow_rule(plane, name, spec.autoscale))
+                self.env.process(self._run_autoscale_rule(plane, name, spec.autoscale))
 
-    def _follow_rule(self, plane: DataPlane, name: str, rule: Autoscale) -> SimpyProcessGenerator:
+    def _run_autoscale_rule(
+        self, plane: DataPlane, name: str, rule: Autoscale
+    ) -> SimpyProcessGenerator:
         # The first sample, at the end of the warm-up, only reads the counters.
         service, cooldown_until_ps, scaling = self.store.services[name], rule.interval, None
         metric = "workers" if rule.target.requests is None else "requests"

@@ -84,7 +84,7 @@ class TaskLifecycle(SwarmComponent):
         ):
             if predecessor.node is not None and self.store.nodes[predecessor.node].state == "down":
                 break
-            yield from self.context.wait_for_next_useful_poll(
+            yield from self.context.wait_for_poll_after_store_change(
                 self.constants.scheduler_debounce_ps // 5
             )
         if self.env.now_ps < start_at_ps:

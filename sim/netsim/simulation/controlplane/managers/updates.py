@@ -97,7 +97,7 @@ class ServiceUpdater(SwarmComponent):
                 new = self._create_successor(service, old_tasks, config.order)
                 new_tasks.append(new)
                 while new.state < TaskState.RUNNING and new.is_runnable and not should_stop():
-                    yield from self.context.wait_for_next_useful_poll(TASK_POLL_INTERVAL_PS)
+                    yield from self.context.wait_for_poll_after_store_change(TASK_POLL_INTERVAL_PS)
                 if config.order == "start-first" and new.state == TaskState.RUNNING:
                     yield from self.raft.commit()
                     for task in old_tasks:

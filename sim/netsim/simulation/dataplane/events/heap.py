@@ -1,28 +1,28 @@
 """A 4-ary min-heap for the events that the timing wheel cannot hold, such as distant ones."""
 
 from netsim.core.jit.records import view_as_int64_array
-from netsim.simulation.dataplane.tables import HEAP_ENTRY_CELLS, RunState
+from netsim.simulation.dataplane.tables import INTS_PER_EVENT_HEAP_ENTRY, RunState
 
 
 def heap_push(run: RunState, time_ps: int, tiebreak_order: int, event_id: int) -> None:
     """Add an event to the min-heap of events, which is ordered by time, then `tiebreak_order`."""
     memory = view_as_int64_array(run)
     heap = run.event_heap.first
-    index = run.heap_size
-    run.heap_size = index + 1
+    index = run.event_heap_size
+    run.event_heap_size = index + 1
     while index > 0:
         parent_index = (index - 1) >> 2
-        other_cell = heap + parent_index * HEAP_ENTRY_CELLS
+        other_cell = heap + parent_index * INTS_PER_EVENT_HEAP_ENTRY
         if memory[other_cell] < time_ps or (
             memory[other_cell] == time_ps and memory[other_cell + 1] <= tiebreak_order
         ):
             break
-        cell = heap + index * HEAP_ENTRY_CELLS
+        cell = heap + index * INTS_PER_EVENT_HEAP_ENTRY
         memory[cell] = memory[other_cell]
         memory[cell + 1] = memory[other_cell + 1]
         memory[cell + 2] = memory[other_cell + 2]
         index = parent_index
-    cell = heap + index * HEAP_ENTRY_CELLS
+    cell = heap + index * INTS_PER_EVENT_HEAP_ENTRY
     memory[cell] = time_ps
     memory[cell + 1] = tiebreak_order
     memory[cell + 2] = event_id
@@ -42,22 +42,22 @@ def heap_replace_root(
         child = 4 * index + 1
         if child >= size:
             break
-        other_cell = heap + child * HEAP_ENTRY_CELLS
+        other_cell = heap + child * INTS_PER_EVENT_HEAP_ENTRY
         best, best_time_ps, best_order = child, memory[other_cell], memory[other_cell + 1]
         for sibling in range(child + 1, min(child + 4, size)):
-            other_cell += HEAP_ENTRY_CELLS
+            other_cell += INTS_PER_EVENT_HEAP_ENTRY
             if memory[other_cell] < best_time_ps or (
                 memory[other_cell] == best_time_ps and memory[other_cell + 1] < best_order
             ):
                 best, best_time_ps, best_order = sibling, memory[other_cell], memory[other_cell + 1]
         if best_time_ps > time_ps or (best_time_ps == time_ps and best_order >= tiebreak_order):
             break
-        cell = heap + index * HEAP_ENTRY_CELLS
+        cell = heap + index * INTS_PER_EVENT_HEAP_ENTRY
         memory[cell] = best_time_ps
         memory[cell + 1] = best_order
-        memory[cell + 2] = memory[heap + best * HEAP_ENTRY_CELLS + 2]
+        memory[cell + 2] = memory[heap + best * INTS_PER_EVENT_HEAP_ENTRY + 2]
         index = best
-    cell = heap + index * HEAP_ENTRY_CELLS
+    cell = heap + index * INTS_PER_EVENT_HEAP_ENTRY
     memory[cell] = time_ps
     memory[cell + 1] = tiebreak_order
     memory[cell + 2] = event_id

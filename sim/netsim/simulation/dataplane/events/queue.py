@@ -1,10 +1,10 @@
 """The event queue: a timing wheel for near events, backed by a heap for all others.
 
 The width of a wheel bucket is a power of two close to the mean time between events, so a bucket
-holds one or two events. A bitmap marks the occupied buckets. Events beyond the `WHEEL_BUCKET_COUNT`
-buckets, and events whose bucket is crowded, go to the heap. The next event is the earlier of the
-two heads, so the order is exact for any width. This is a calendar queue (Brown, CACM 31(10), 1988)
-without overflow years.
+holds one or two events. A bitmap marks the occupied buckets. Events beyond the
+`TIMING_WHEEL_BUCKET_COUNT` buckets, and events whose bucket is crowded, go to the heap. The next
+event is the earlier of the two heads, so the order is exact for any width. This is a calendar queue
+(Brown, CACM 31(10), 1988) without overflow years.
 
 A bucket is sorted by time only. `ties` orders simultaneous events when their time comes.
 """
@@ -23,19 +23,19 @@ from netsim.simulation.dataplane.events.ties import (
 )
 from netsim.simulation.dataplane.tables import (
     EVENT_IN_HEAP,
-    EVENT_IN_TIE_BATCH,
+    EVENT_IN_SIMULTANEOUS_BATCH,
     EVENT_IN_WHEEL,
     EVENT_NOT_QUEUED,
-    HEAP_ENTRY_CELLS,
-    WHEEL_BUCKET_COUNT,
+    INTS_PER_EVENT_HEAP_ENTRY,
+    TIMING_WHEEL_BUCKET_COUNT,
     QueuedEvent,
     RunState,
 )
 
 # An event that would be further down its bucket goes to the heap.
 MAX_EVENTS_SCANNED_PER_BUCKET_INSERT = 8
-EVENTS_BETWEEN_BUCKET_WIDTH_TUNINGS = 4096  # Events between two adjustments of the bucket width.
-MAX_BUCKET_WIDTH_LOG2 = 50
+EVENTS_BETWEEN_WHEEL_RESIZES = 4096  # Events between two adjustments of the bucket width.
+MAX_WHEEL_BUCKET_WIDTH_PS_LOG2 = 50
 
 
 def make_event_tiebreak_order(phase: int, key: int) -> int:
@@ -96,19 +96,24 @@ def try_insert_in_wheel(
     same time.
     """
     memory = view_as_int64_array(run)
-    if time_ps <= run.tied_events_time_ps:
-        return time_ps == run.tied_events_time_ps and try_insert_tied_event(
+    if time_ps <= run.simultaneous_events_time_ps:
+        return time_ps == run.simultaneous_events_time_ps and try_insert_tied_event(
             run, event_id, event, tiebreak_order
         )
-    bucket = time_ps >> run.bucket_width_log2
-    if np.uint64(bucket - (run.now_ps >> run.bucket_width_log2)) >= np.uint64(WHEEL_BUCKET_COUNT):
+    bucket = time_ps >> run.wheel_bucket_width_ps_log2
+    if np.uint64(bucket - (run.now_ps >> run.wheel_bucket_width_ps_log2)) >= np.uint64(
+        TIMING_WHEEL_BUCKET_COUNT
+    ):
         return False
-    slot = bucket & (WHEEL_BUCKET_COUNT - 1)
-    head, word_cell = run.wheel_buckets.first + slot, run.bucket_bitmap.first + (slot >> 6)
+    slot = bucket & (TIMING_WHEEL_BUCKET_COUNT - 1)
+    head, word_cell = (
+        run.timing_wheel_buckets.first + slot,
+        run.occupied_wheel_buckets_bitmap.first + (slot >> 6),
+    )
     word, bit = memory[word_cell], np.int64(1 << (slot & 63))
     if (word & bit) == 0:
         memory[word_cell] = word | bit
-        run.nonempty_bitmap_words_mask |= np.int64(1 << (slot >> 6))  # type: ignore[assignment]
+        run.wheel_occupancy_summary_bits |= np.int64(1 << (slot >> 6))  # type: ignore[assignment]
         memory[head] = event_id
         event.next_id = NULL_ROW_INDEX
         return True
@@ -129,28 +134,28 @@ def try_insert_in_wheel(
     return False
 
 
-def peek_wheel(run: RunState) -> int:
+def peek_earliest_event_in_wheel(run: RunState) -> int:
     """Return the ID of the earliest event in the timing wheel, without removing the event.
 
     The result is `NULL_ROW_INDEX` if the wheel is empty.
     """
     memory = view_as_int64_array(run)
-    bits = run.nonempty_bitmap_words_mask
+    bits = run.wheel_occupancy_summary_bits
     if bits == 0:
         return NULL_ROW_INDEX
-    slot = (run.now_ps >> run.bucket_width_log2) & (WHEEL_BUCKET_COUNT - 1)
+    slot = (run.now_ps >> run.wheel_bucket_width_ps_log2) & (TIMING_WHEEL_BUCKET_COUNT - 1)
     word = slot >> 6
-    rest = np.uint64(memory[run.bucket_bitmap.first + word]) >> np.uint64(slot & 63)
+    rest = np.uint64(memory[run.occupied_wheel_buckets_bitmap.first + word]) >> np.uint64(slot & 63)
     if rest != 0:
-        return memory[run.wheel_buckets.first + slot + find_lowest_set_bit(np.int64(rest))]
+        return memory[run.timing_wheel_buckets.first + slot + find_lowest_set_bit(np.int64(rest))]
     above = bits & ~np.int64((2 << word) - 1)
     if above == 0:
         above = bits  # type: ignore[assignment]
     word = find_lowest_set_bit(above)
     return memory[
-        run.wheel_buckets.first
+        run.timing_wheel_buckets.first
         + (word << 6)
-        + find_lowest_set_bit(memory[run.bucket_bitmap.first + word])
+        + find_lowest_set_bit(memory[run.occupied_wheel_buckets_bitmap.first + word])
     ]
 
 
@@ -160,24 +165,24 @@ def sort_simultaneous_head_events(run: RunState, event_id: int) -> int:
     `event_id` is the first of them in the timing wheel. Return the ID of the one that runs first.
     """
     event = run.events[event_id]
-    set_bucket_head(run, event, collect_simultaneous_events(run, event_id))
+    set_first_event_of_wheel_bucket(run, event, collect_simultaneous_events(run, event_id))
     return peek_tied_event(run)
 
 
-def set_bucket_head(run: RunState, event: QueuedEvent, head_id: int) -> None:
+def set_first_event_of_wheel_bucket(run: RunState, event: QueuedEvent, head_id: int) -> None:
     """Make `head_id` the first event in the timing wheel bucket that holds `event`.
 
     Each bucket is a linked list, so this removes the events before it. `NULL_ROW_INDEX` empties the
     bucket.
     """
     memory = view_as_int64_array(run)
-    slot = (event.time_ps >> run.bucket_width_log2) & (WHEEL_BUCKET_COUNT - 1)
-    memory[run.wheel_buckets.first + slot] = head_id
+    slot = (event.time_ps >> run.wheel_bucket_width_ps_log2) & (TIMING_WHEEL_BUCKET_COUNT - 1)
+    memory[run.timing_wheel_buckets.first + slot] = head_id
     if head_id == NULL_ROW_INDEX:
-        word_cell = run.bucket_bitmap.first + (slot >> 6)
+        word_cell = run.occupied_wheel_buckets_bitmap.first + (slot >> 6)
         memory[word_cell] &= ~(np.int64(1 << (slot & 63)))
         if memory[word_cell] == 0:
-            run.nonempty_bitmap_words_mask &= ~(np.int64(1 << (slot >> 6)))  # type: ignore[assignment]
+            run.wheel_occupancy_summary_bits &= ~(np.int64(1 << (slot >> 6)))  # type: ignore[assignment]
 
 
 def peek_next_event(run: RunState) -> int:
@@ -188,7 +193,7 @@ def peek_next_event(run: RunState) -> int:
     memory = view_as_int64_array(run)
     event_id = peek_tied_event(run)
     if event_id == NULL_ROW_INDEX:
-        event_id = peek_wheel(run)
+        event_id = peek_earliest_event_in_wheel(run)
         if event_id != NULL_ROW_INDEX:
             next_id = run.events[event_id].next_id
             if (
@@ -196,7 +201,7 @@ def peek_next_event(run: RunState) -> int:
                 and run.events[next_id].time_ps == run.events[event_id].time_ps
             ):
                 event_id = sort_simultaneous_head_events(run, event_id)
-    if run.heap_size == 0:
+    if run.event_heap_size == 0:
         return event_id
     heap_cell = run.event_heap.first
     if event_id == NULL_ROW_INDEX:
@@ -219,14 +224,14 @@ def pop_event(run: RunState, event_id: int) -> QueuedEvent:
     memory = view_as_int64_array(run)
     event = run.events[event_id]
     if event.location == EVENT_IN_WHEEL:
-        set_bucket_head(run, event, event.next_id)
-    elif event.location == EVENT_IN_TIE_BATCH:
+        set_first_event_of_wheel_bucket(run, event, event.next_id)
+    elif event.location == EVENT_IN_SIMULTANEOUS_BATCH:
         pop_tied_event(run)
     else:
-        size = run.heap_size - 1
-        run.heap_size = size
+        size = run.event_heap_size - 1
+        run.event_heap_size = size
         if size > 0:
-            last_cell = run.event_heap.first + size * HEAP_ENTRY_CELLS
+            last_cell = run.event_heap.first + size * INTS_PER_EVENT_HEAP_ENTRY
             heap_replace_root(
                 run, size, memory[last_cell], memory[last_cell + 1], memory[last_cell + 2]
             )
@@ -237,32 +242,32 @@ def pop_event(run: RunState, event_id: int) -> QueuedEvent:
     return event
 
 
-def tune_bucket_width(run: RunState) -> None:
+def resize_timing_wheel_buckets(run: RunState) -> None:
     """Adapt the time span of the timing wheel's buckets to the recent rate of events.
 
     The event queue is fastest if a bucket holds about one event. The order of events is unaffected.
     """
     memory = view_as_int64_array(run)
-    gap = (run.now_ps - run.wheel_tuned_at_ps) // EVENTS_BETWEEN_BUCKET_WIDTH_TUNINGS
-    run.wheel_tuned_at_ps = run.now_ps
-    run.events_until_wheel_tuning = EVENTS_BETWEEN_BUCKET_WIDTH_TUNINGS
-    shift = min(max(gap, 0).bit_length(), MAX_BUCKET_WIDTH_LOG2)
-    if abs(shift - run.bucket_width_log2) < 2:
+    gap = (run.now_ps - run.wheel_resized_at_ps) // EVENTS_BETWEEN_WHEEL_RESIZES
+    run.wheel_resized_at_ps = run.now_ps
+    run.events_until_wheel_resize = EVENTS_BETWEEN_WHEEL_RESIZES
+    shift = min(max(gap, 0).bit_length(), MAX_WHEEL_BUCKET_WIDTH_PS_LOG2)
+    if abs(shift - run.wheel_bucket_width_ps_log2) < 2:
         return
     chain = move_tied_events_to_linked_list(run, NULL_ROW_INDEX)
-    for word in range(WHEEL_BUCKET_COUNT >> 6):
-        word_cell = run.bucket_bitmap.first + word
+    for word in range(TIMING_WHEEL_BUCKET_COUNT >> 6):
+        word_cell = run.occupied_wheel_buckets_bitmap.first + word
         while memory[word_cell] != 0:
             slot = find_lowest_set_bit(memory[word_cell])
             memory[word_cell] &= np.int64(memory[word_cell] - 1)
-            event_id = memory[run.wheel_buckets.first + (word << 6) + slot]
+            event_id = memory[run.timing_wheel_buckets.first + (word << 6) + slot]
             while event_id != NULL_ROW_INDEX:
                 event = run.events[event_id]
                 following = event.next_id
                 event.next_id = chain
                 chain, event_id = event_id, following
-    run.nonempty_bitmap_words_mask = 0
-    run.bucket_width_log2 = shift
+    run.wheel_occupancy_summary_bits = 0
+    run.wheel_bucket_width_ps_log2 = shift
     while chain >= 0:
         event = run.events[chain]
         following = event.next_id

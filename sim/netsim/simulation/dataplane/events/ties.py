@@ -11,7 +11,7 @@ from netsim.core.jit.records import NULL_ROW_INDEX, view_as_int64_array
 from netsim.simulation.dataplane.events.heap import heap_push
 from netsim.simulation.dataplane.tables import (
     EVENT_IN_HEAP,
-    EVENT_IN_TIE_BATCH,
+    EVENT_IN_SIMULTANEOUS_BATCH,
     MAX_SIMULTANEOUS_EVENTS,
     NEVER,
     SIMD_WIDTH,
@@ -19,16 +19,16 @@ from netsim.simulation.dataplane.tables import (
     RunState,
 )
 
-MAX_SORT_ORDER = (1 << 63) - 1  # Sorts after every event.
-# The sections of `RunState.tied_events_buffer`: sort orders and event IDs, unsorted and then
-# sorted.
-TIE_BUFFER_UNSORTED_SORT_KEYS_OFFSET = 0
-TIE_BUFFER_UNSORTED_EVENT_IDS_OFFSET = MAX_SIMULTANEOUS_EVENTS + SIMD_WIDTH
-TIE_BUFFER_SORTED_SORT_KEYS_OFFSET = 2 * MAX_SIMULTANEOUS_EVENTS + SIMD_WIDTH
-TIE_BUFFER_SORTED_EVENT_IDS_OFFSET = 3 * MAX_SIMULTANEOUS_EVENTS + 2 * SIMD_WIDTH
+MAX_TIEBREAK_KEY = (1 << 63) - 1  # Sorts after every event.
+# The sections of `RunState.simultaneous_events_buffer`: sort orders and event IDs, unsorted and
+# then sorted.
+UNSORTED_TIEBREAK_KEYS_OFFSET = 0
+UNSORTED_EVENT_IDS_OFFSET = MAX_SIMULTANEOUS_EVENTS + SIMD_WIDTH
+SORTED_TIEBREAK_KEYS_OFFSET = 2 * MAX_SIMULTANEOUS_EVENTS + SIMD_WIDTH
+SORTED_EVENT_IDS_OFFSET = 3 * MAX_SIMULTANEOUS_EVENTS + 2 * SIMD_WIDTH
 
 
-def count_smaller_sort_orders(
+def count_smaller_tiebreak_keys(
     run: RunState, first_cell: int, length: int, tiebreak_order: int
 ) -> int:
     """Count the simultaneous events that must run before one with this `tiebreak_order`.
@@ -45,14 +45,14 @@ def count_smaller_sort_orders(
     return count
 
 
-def pad_sort_orders_for_simd(run: RunState, first_cell: int, length: int) -> None:
+def pad_tiebreak_keys_for_simd(run: RunState, first_cell: int, length: int) -> None:
     """Append maximal values to an array of sort keys, so that SIMD code can read past its end.
 
     The array is the `length` integers from index `first_cell` of the run's memory.
     """
     memory = view_as_int64_array(run)
     for j in range(first_cell + length, first_cell + length + SIMD_WIDTH):
-        memory[j] = MAX_SORT_ORDER
+        memory[j] = MAX_TIEBREAK_KEY
 
 
 def collect_simultaneous_events(run: RunState, event_id: int) -> int:
@@ -63,25 +63,23 @@ def collect_simultaneous_events(run: RunState, event_id: int) -> int:
     `NULL_ROW_INDEX` if there is none.
     """
     memory = view_as_int64_array(run)
-    buffer_cell, count = run.tied_events_buffer.first, 0
+    buffer_cell, count = run.simultaneous_events_buffer.first, 0
     time_ps = run.events[event_id].time_ps
     while event_id != NULL_ROW_INDEX:
         event = run.events[event_id]
         if event.time_ps != time_ps:
             break
         if count < MAX_SIMULTANEOUS_EVENTS:
-            memory[buffer_cell + TIE_BUFFER_UNSORTED_SORT_KEYS_OFFSET + count] = (
-                event.tiebreak_order
-            )
-            memory[buffer_cell + TIE_BUFFER_UNSORTED_EVENT_IDS_OFFSET + count] = event_id
-            event.location = EVENT_IN_TIE_BATCH
+            memory[buffer_cell + UNSORTED_TIEBREAK_KEYS_OFFSET + count] = event.tiebreak_order
+            memory[buffer_cell + UNSORTED_EVENT_IDS_OFFSET + count] = event_id
+            event.location = EVENT_IN_SIMULTANEOUS_BATCH
             count += 1
         else:
             event.location = EVENT_IN_HEAP
             heap_push(run, time_ps, event.tiebreak_order, event_id)
         event_id = event.next_id
-    run.tied_events_time_ps = time_ps
-    run.next_tied_event_index = 0
+    run.simultaneous_events_time_ps = time_ps
+    run.next_simultaneous_event_index = 0
     run.tied_event_count = count
     rank_sort_tied_events(run, buffer_cell, count)
     return event_id
@@ -93,21 +91,21 @@ def rank_sort_tied_events(run: RunState, buffer_cell: int, count: int) -> None:
     The `count` events are in a buffer that starts at index `buffer_cell` of the run's memory.
     """
     memory = view_as_int64_array(run)
-    pad_sort_orders_for_simd(run, buffer_cell + TIE_BUFFER_UNSORTED_SORT_KEYS_OFFSET, count)
+    pad_tiebreak_keys_for_simd(run, buffer_cell + UNSORTED_TIEBREAK_KEYS_OFFSET, count)
     rank_sum = 0
     for i in range(count):
-        tiebreak_order = memory[buffer_cell + TIE_BUFFER_UNSORTED_SORT_KEYS_OFFSET + i]
-        rank = count_smaller_sort_orders(
-            run, buffer_cell + TIE_BUFFER_UNSORTED_SORT_KEYS_OFFSET, count, tiebreak_order
+        tiebreak_order = memory[buffer_cell + UNSORTED_TIEBREAK_KEYS_OFFSET + i]
+        rank = count_smaller_tiebreak_keys(
+            run, buffer_cell + UNSORTED_TIEBREAK_KEYS_OFFSET, count, tiebreak_order
         )
         rank_sum += rank
-        memory[buffer_cell + TIE_BUFFER_SORTED_SORT_KEYS_OFFSET + rank] = tiebreak_order
-        memory[buffer_cell + TIE_BUFFER_SORTED_EVENT_IDS_OFFSET + rank] = memory[
-            buffer_cell + TIE_BUFFER_UNSORTED_EVENT_IDS_OFFSET + i
+        memory[buffer_cell + SORTED_TIEBREAK_KEYS_OFFSET + rank] = tiebreak_order
+        memory[buffer_cell + SORTED_EVENT_IDS_OFFSET + rank] = memory[
+            buffer_cell + UNSORTED_EVENT_IDS_OFFSET + i
         ]
     if rank_sum != count * (count - 1) // 2:
         insertion_sort_tied_events(run, buffer_cell, count)
-    pad_sort_orders_for_simd(run, buffer_cell + TIE_BUFFER_SORTED_SORT_KEYS_OFFSET, count)
+    pad_tiebreak_keys_for_simd(run, buffer_cell + SORTED_TIEBREAK_KEYS_OFFSET, count)
 
 
 def insertion_sort_tied_events(run: RunState, buffer_cell: int, count: int) -> None:
@@ -117,21 +115,18 @@ def insertion_sort_tied_events(run: RunState, buffer_cell: int, count: int) -> N
     """
     memory = view_as_int64_array(run)
     for i in range(count):
-        tiebreak_order, j = memory[buffer_cell + TIE_BUFFER_UNSORTED_SORT_KEYS_OFFSET + i], i
-        while (
-            j > 0
-            and memory[buffer_cell + TIE_BUFFER_SORTED_SORT_KEYS_OFFSET + j - 1] > tiebreak_order
-        ):
-            memory[buffer_cell + TIE_BUFFER_SORTED_SORT_KEYS_OFFSET + j] = memory[
-                buffer_cell + TIE_BUFFER_SORTED_SORT_KEYS_OFFSET + j - 1
+        tiebreak_order, j = memory[buffer_cell + UNSORTED_TIEBREAK_KEYS_OFFSET + i], i
+        while j > 0 and memory[buffer_cell + SORTED_TIEBREAK_KEYS_OFFSET + j - 1] > tiebreak_order:
+            memory[buffer_cell + SORTED_TIEBREAK_KEYS_OFFSET + j] = memory[
+                buffer_cell + SORTED_TIEBREAK_KEYS_OFFSET + j - 1
             ]
-            memory[buffer_cell + TIE_BUFFER_SORTED_EVENT_IDS_OFFSET + j] = memory[
-                buffer_cell + TIE_BUFFER_SORTED_EVENT_IDS_OFFSET + j - 1
+            memory[buffer_cell + SORTED_EVENT_IDS_OFFSET + j] = memory[
+                buffer_cell + SORTED_EVENT_IDS_OFFSET + j - 1
             ]
             j -= 1
-        memory[buffer_cell + TIE_BUFFER_SORTED_SORT_KEYS_OFFSET + j] = tiebreak_order
-        memory[buffer_cell + TIE_BUFFER_SORTED_EVENT_IDS_OFFSET + j] = memory[
-            buffer_cell + TIE_BUFFER_UNSORTED_EVENT_IDS_OFFSET + i
+        memory[buffer_cell + SORTED_TIEBREAK_KEYS_OFFSET + j] = tiebreak_order
+        memory[buffer_cell + SORTED_EVENT_IDS_OFFSET + j] = memory[
+            buffer_cell + UNSORTED_EVENT_IDS_OFFSET + i
         ]
 
 
@@ -144,20 +139,22 @@ def try_insert_tied_event(
         False if the buffer has no free space, in which case the event must go to the heap.
     """
     memory = view_as_int64_array(run)
-    head = run.next_tied_event_index
+    head = run.next_simultaneous_event_index
     if head == 0:
         return False
-    orders_cell = run.tied_events_buffer.first + TIE_BUFFER_SORTED_SORT_KEYS_OFFSET + head
-    events_cell = run.tied_events_buffer.first + TIE_BUFFER_SORTED_EVENT_IDS_OFFSET + head
-    count = count_smaller_sort_orders(run, orders_cell, run.tied_event_count - head, tiebreak_order)
+    orders_cell = run.simultaneous_events_buffer.first + SORTED_TIEBREAK_KEYS_OFFSET + head
+    events_cell = run.simultaneous_events_buffer.first + SORTED_EVENT_IDS_OFFSET + head
+    count = count_smaller_tiebreak_keys(
+        run, orders_cell, run.tied_event_count - head, tiebreak_order
+    )
     for j in range(count):
         memory[orders_cell + j - 1] = memory[orders_cell + j]
     for j in range(count):
         memory[events_cell + j - 1] = memory[events_cell + j]
     memory[orders_cell + count - 1] = tiebreak_order
     memory[events_cell + count - 1] = event_id
-    run.next_tied_event_index = head - 1
-    event.location = EVENT_IN_TIE_BATCH
+    run.next_simultaneous_event_index = head - 1
+    event.location = EVENT_IN_SIMULTANEOUS_BATCH
     return True
 
 
@@ -167,20 +164,20 @@ def peek_tied_event(run: RunState) -> int:
     Return `NULL_ROW_INDEX` if the buffer is empty.
     """
     memory = view_as_int64_array(run)
-    if run.next_tied_event_index == run.tied_event_count:
+    if run.next_simultaneous_event_index == run.tied_event_count:
         return NULL_ROW_INDEX
     return memory[
-        run.tied_events_buffer.first
-        + TIE_BUFFER_SORTED_EVENT_IDS_OFFSET
-        + run.next_tied_event_index
+        run.simultaneous_events_buffer.first
+        + SORTED_EVENT_IDS_OFFSET
+        + run.next_simultaneous_event_index
     ]
 
 
 def pop_tied_event(run: RunState) -> None:
     """Remove the next event from the sorted buffer of simultaneous events."""
-    run.next_tied_event_index += 1
-    if run.next_tied_event_index == run.tied_event_count:
-        run.tied_events_time_ps = -NEVER
+    run.next_simultaneous_event_index += 1
+    if run.next_simultaneous_event_index == run.tied_event_count:
+        run.simultaneous_events_time_ps = -NEVER
 
 
 def move_tied_events_to_linked_list(run: RunState, head_id: int) -> int:
@@ -188,7 +185,7 @@ def move_tied_events_to_linked_list(run: RunState, head_id: int) -> int:
 
     Return the ID of the list's new first event.
     """
-    while run.next_tied_event_index < run.tied_event_count:
+    while run.next_simultaneous_event_index < run.tied_event_count:
         event_id = peek_tied_event(run)
         run.events[event_id].next_id = head_id
         head_id = event_id

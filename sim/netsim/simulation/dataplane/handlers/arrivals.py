@@ -6,10 +6,10 @@ from netsim.core.jit.compiled import call_at, entry_point
 from netsim.core.jit.records import NULL_ROW_INDEX, float64_view_at
 from netsim.results.records.run_record import RequestOutcome
 from netsim.simulation.dataplane.arrival_process import (
-    PROFILE_HEADER_LENGTH,
-    PROFILE_NEXT_ARRIVAL,
-    PROFILE_PREVIOUS_ARRIVAL,
-    PROFILE_SEGMENT,
+    RATE_PROFILE_HEADER_LENGTH,
+    RATE_PROFILE_LAST_ARRIVAL_OFFSET,
+    RATE_PROFILE_NEXT_ARRIVAL_OFFSET,
+    RATE_PROFILE_SEGMENT_INDEX_OFFSET,
     invert_rate_integral,
 )
 from netsim.simulation.dataplane.handlers.opcodes import NotificationKind, Opcode
@@ -19,7 +19,7 @@ from netsim.simulation.dataplane.handlers.requests import (
     start_request,
 )
 from netsim.simulation.dataplane.keys import (
-    DerivedRandomKeyTag,
+    RandomKeyPurpose,
     SimultaneousEventPriority,
     derive_key,
 )
@@ -27,7 +27,7 @@ from netsim.simulation.dataplane.random_streams import sample_distribution
 from netsim.simulation.dataplane.tables import NEVER, RunState
 
 
-def mark_request_if_in_measured_period(run: RunState, request_id: int) -> None:
+def count_request_if_after_warmup(run: RunState, request_id: int) -> None:
     """Include a request in the statistics if it starts during the measured period.
 
     The simulation then keeps running until that request has finished.
@@ -35,9 +35,9 @@ def mark_request_if_in_measured_period(run: RunState, request_id: int) -> None:
     request = run.requests[request_id]
     if 0 <= request.start_ps < run.duration_ps:
         request.is_measured = 1
-        request.index_among_measured = run.started_request_count
+        request.request_index_after_warmup = run.started_request_count
         run.started_request_count += 1
-        run.open_request_count += 1
+        run.unfinished_request_count += 1
         run.workloads[request.workload_id].started_count += 1
 
 
@@ -50,7 +50,7 @@ def draw_arrival_time_ps(run: RunState, workload_id: int, index: int) -> int:
     floats = float64_view_at(run.float_parameters_array_address)
     profile_index = workload.rate_profile_offset
     gap = sample_distribution(
-        workload.interarrival_distribution,
+        workload.interarrival_distribution_kind,
         1.0,
         floats[workload.interarrival_cv_offset],
         0.0,
@@ -58,15 +58,19 @@ def draw_arrival_time_ps(run: RunState, workload_id: int, index: int) -> int:
         workload.interarrival_random_key,
         index,
     )
-    first, points = profile_index + PROFILE_HEADER_LENGTH, int(floats[profile_index])
+    first, points = profile_index + RATE_PROFILE_HEADER_LENGTH, int(floats[profile_index])
     times, rates = floats[first : first + points], floats[first + points : first + 2 * points]
-    previous_s = floats[profile_index + PROFILE_NEXT_ARRIVAL]
+    previous_s = floats[profile_index + RATE_PROFILE_NEXT_ARRIVAL_OFFSET]
     segment, at_s, is_reached = invert_rate_integral(
-        times, rates, int(floats[profile_index + PROFILE_SEGMENT]), previous_s, gap
+        times,
+        rates,
+        int(floats[profile_index + RATE_PROFILE_SEGMENT_INDEX_OFFSET]),
+        previous_s,
+        gap,
     )
-    floats[profile_index + PROFILE_SEGMENT] = segment
-    floats[profile_index + PROFILE_NEXT_ARRIVAL] = at_s
-    floats[profile_index + PROFILE_PREVIOUS_ARRIVAL] = previous_s
+    floats[profile_index + RATE_PROFILE_SEGMENT_INDEX_OFFSET] = segment
+    floats[profile_index + RATE_PROFILE_NEXT_ARRIVAL_OFFSET] = at_s
+    floats[profile_index + RATE_PROFILE_LAST_ARRIVAL_OFFSET] = previous_s
     if not is_reached:
         return NEVER
     time_ps = workload.start_ps + int(np.rint(at_s * 1e12))
@@ -74,13 +78,13 @@ def draw_arrival_time_ps(run: RunState, workload_id: int, index: int) -> int:
 
 
 @entry_point
-def schedule_arrival(run: RunState, workload_id: int, index: int) -> None:
+def schedule_request_arrival(run: RunState, workload_id: int, index: int) -> None:
     """Schedule a workload's request number `index`, unless the workload has ended by then."""
     workload = run.workloads[workload_id]
     workload.next_arrival_index = index
     time_ps = draw_arrival_time_ps(run, workload_id, index)
     if time_ps < NEVER:
-        key = derive_key(workload.entity_key, DerivedRandomKeyTag.ARRIVAL, index)
+        key = derive_key(workload.entity_key, RandomKeyPurpose.ARRIVAL, index)
         schedule_event(
             run,
             max(time_ps, run.now_ps),
@@ -93,7 +97,9 @@ def schedule_arrival(run: RunState, workload_id: int, index: int) -> None:
         )
 
 
-def handle_arrival(run: RunState, workload_id: int, index: int, profile_version: int) -> None:
+def start_request_and_schedule_next(
+    run: RunState, workload_id: int, index: int, profile_version: int
+) -> None:
     """Start a workload's request number `index`, and schedule the request after it.
 
     The request is skipped if its sender is not running. The whole event is ignored if the request
@@ -102,18 +108,18 @@ def handle_arrival(run: RunState, workload_id: int, index: int, profile_version:
     workload = run.workloads[workload_id]
     if profile_version != workload.rate_profile_version:
         return
-    schedule_arrival(run, workload_id, index + 1)
+    schedule_request_arrival(run, workload_id, index + 1)
     if workload.socket_list_offset >= 0:
-        request_id = call_at(run.udp_code_address, run, Opcode.REQUEST_ARRIVAL, workload_id, index)
+        request_id = call_at(
+            run.udp_handler_address, run, Opcode.REQUEST_ARRIVAL, workload_id, index
+        )
         if request_id != NULL_ROW_INDEX:
-            mark_request_if_in_measured_period(run, request_id)
+            count_request_if_after_warmup(run, request_id)
         return
-    key = derive_key(workload.entity_key, DerivedRandomKeyTag.ARRIVAL, index)
+    key = derive_key(workload.entity_key, RandomKeyPurpose.ARRIVAL, index)
     client_id = select_workload_client(run, workload, index)
     if client_id != NULL_ROW_INDEX:
-        mark_request_if_in_measured_period(
-            run, start_request(run, client_id, key, workload_id, index)
-        )
+        count_request_if_after_warmup(run, start_request(run, client_id, key, workload_id, index))
 
 
 @entry_point
@@ -123,7 +129,7 @@ def schedule_awaited_request(run: RunState, workload_id: int, index: int) -> Non
     The outcome is later reported under the number `index`.
     """
     workload = run.workloads[workload_id]
-    key = derive_key(workload.entity_key, DerivedRandomKeyTag.AWAITED_REQUEST, index)
+    key = derive_key(workload.entity_key, RandomKeyPurpose.AWAITED_REQUEST, index)
     priority, op = SimultaneousEventPriority.ARRIVAL, Opcode.START_AWAITED_REQUEST
     schedule_event(run, run.now_ps, priority, key, op, workload_id, index)
 
@@ -139,7 +145,7 @@ def start_awaited_request(run: RunState, workload_id: int, index: int) -> None:
     if client_id == NULL_ROW_INDEX:
         notify(run, NotificationKind.AWAITED_RESPONSE, index, RequestOutcome.RESET)
         return
-    key = derive_key(workload.entity_key, DerivedRandomKeyTag.AWAITED_REQUEST, index)
+    key = derive_key(workload.entity_key, RandomKeyPurpose.AWAITED_REQUEST, index)
     request_id = start_request(run, client_id, key, workload_id, index)
     run.requests[request_id].is_awaited = 1
-    mark_request_if_in_measured_period(run, request_id)
+    count_request_if_after_warmup(run, request_id)

@@ -4,7 +4,7 @@ import numpy as np
 
 from netsim.core.jit.records import NULL_ROW_INDEX, clear_row, float64_view_at
 from netsim.simulation.dataplane.handlers.primitives import allocate_row, clear_latency_breakdown
-from netsim.simulation.dataplane.keys import DerivedRandomKeyTag, derive_key
+from netsim.simulation.dataplane.keys import RandomKeyPurpose, derive_key
 from netsim.simulation.dataplane.random_streams import (
     MAX_DRAWN_DURATION_PS,
     DistributionKind,
@@ -21,9 +21,7 @@ def draw_uniform(run: RunState, key: int, purpose_key: int, index: int = 0) -> f
     is for. `index` distinguishes repeated draws. Within a run, the same arguments always give the
     same number.
     """
-    return uniform(
-        derive_key(key ^ run.random_key ^ purpose_key, DerivedRandomKeyTag.DRAW, index), 0
-    )
+    return uniform(derive_key(key ^ run.random_key ^ purpose_key, RandomKeyPurpose.DRAW, index), 0)
 
 
 def draw_duration_ps(
@@ -38,7 +36,7 @@ def draw_duration_ps(
     floats = float64_view_at(run.float_parameters_array_address)
     if kind == DistributionKind.CONSTANT:
         return int(floats[parameters_offset])
-    stream = derive_key(key ^ run.random_key ^ purpose_key, DerivedRandomKeyTag.DRAW, index)
+    stream = derive_key(key ^ run.random_key ^ purpose_key, RandomKeyPurpose.DRAW, index)
     value = sample_distribution(
         kind,
         floats[parameters_offset],
@@ -62,21 +60,21 @@ def create_attempt(run: RunState, request_id: int, client_id: int, key: int) -> 
     clear_latency_breakdown(run.attempt_breakdowns[attempt_id])
     attempt.request_id = request_id
     attempt.entity_key = key
-    attempt.accounted_until_ps = run.now_ps
+    attempt.latency_recorded_until_ps = run.now_ps
     attempt.slot_id = NULL_ROW_INDEX
     attempt.connection_id = NULL_ROW_INDEX
     attempt.worker_id = NULL_ROW_INDEX
     attempt.abandoned_pool_slot_id = NULL_ROW_INDEX
     attempt.client_id = client_id
     attempt.reference_count = 1  # The waiting client holds the first reference.
-    attempt.deferred_outcome = UNSET
+    attempt.outcome_awaiting_caller_thread = UNSET
     if request_id != NULL_ROW_INDEX:
-        attempt.app_route_index = run.requests[request_id].app_route_index
+        attempt.url_route_index = run.requests[request_id].url_route_index
         attempt.call_depth = run.requests[request_id].call_depth
     return attempt_id
 
 
-def get_client(run: RunState, attempt_id: int) -> ClientRow:
+def get_sending_client(run: RunState, attempt_id: int) -> ClientRow:
     """Return the connection pool and settings with which a request attempt is sent."""
     return run.clients[run.attempts[attempt_id].client_id]
 
@@ -123,7 +121,7 @@ def get_server_id(run: RunState, attempt_id: int) -> int:
     """
     attempt = run.attempts[attempt_id]
     if attempt.kind == AttemptKind.DATAGRAM:
-        return run.route_sets[attempt.route_set_id].server_id
+        return run.connection_routes_table[attempt.connection_routes_id].server_id
     return run.connections[attempt.connection_id].server_id
 
 

@@ -12,11 +12,11 @@ from netsim.simulation.dataplane.handlers.attempt import (
 )
 from netsim.simulation.dataplane.handlers.connection_pool import (
     close_and_retire_pool_slot,
+    create_connection_pool_slot,
     create_non_worker_thread,
-    create_slot,
 )
 from netsim.simulation.dataplane.handlers.cpu import start_cpu_work
-from netsim.simulation.dataplane.handlers.latency_breakdown import merge_attempt_breakdown
+from netsim.simulation.dataplane.handlers.latency_breakdown import merge_into_attempt_latency
 from netsim.simulation.dataplane.handlers.messages import (
     create_and_start_message_transfer,
     try_deliver_segment,
@@ -32,11 +32,11 @@ from netsim.simulation.dataplane.handlers.tcp_send import (
     accept_connection,
     acknowledge_segment,
     compute_skb_thread_cpu_time_ps,
+    get_bulk_io_batch_packet_count,
     get_connection_routes,
-    get_packets_per_bulk_io_step,
 )
 from netsim.simulation.dataplane.keys import (
-    DerivedRandomKeyTag,
+    RandomKeyPurpose,
     SimultaneousEventPriority,
     derive_key,
 )
@@ -46,7 +46,7 @@ from netsim.simulation.dataplane.tables import UNREAD_SKB_SIZE_BIT_WIDTH, Attemp
 @entry_point
 def schedule_bulk_flow(run: RunState, workload_id: int, flow_index: int, time_ps: int) -> None:
     """Schedule the start of one of the parallel TCP streams of an iperf-like workload."""
-    key = derive_key(run.workloads[workload_id].entity_key, DerivedRandomKeyTag.FLOW, flow_index)
+    key = derive_key(run.workloads[workload_id].entity_key, RandomKeyPurpose.FLOW, flow_index)
     primitives.schedule_event(
         run,
         time_ps,
@@ -68,7 +68,7 @@ def start_bulk_flow(run: RunState, workload_id: int, flow_index: int) -> int:
     client_id = select_workload_client(run, workload, flow_index)
     if client_id == NULL_ROW_INDEX:
         return NULL_ROW_INDEX
-    key = derive_key(workload.entity_key, DerivedRandomKeyTag.FLOW, flow_index)
+    key = derive_key(workload.entity_key, RandomKeyPurpose.FLOW, flow_index)
     attempt_id = create_bulk_or_datagram_attempt(
         run, client_id, key, workload_id, flow_index, AttemptKind.BULK
     )
@@ -81,7 +81,7 @@ def start_bulk_flow(run: RunState, workload_id: int, flow_index: int) -> int:
         run,
         Opcode.SEND_OR_CONNECT_ON_POOL_SLOT,
         attempt_id,
-        create_slot(run, client_id, flow_index + 1),
+        create_connection_pool_slot(run, client_id, flow_index + 1),
     )
     return attempt.request_id
 
@@ -101,7 +101,7 @@ def send_bulk_data(run: RunState, attempt_id: int) -> None:
     attempt = run.attempts[attempt_id]
     conn, server_id = run.connections[attempt.connection_id], get_server_id(run, attempt_id)
     transfer_id = create_and_start_message_transfer(
-        run, attempt_id, attempt.bulk_bytes, DerivedRandomKeyTag.REQUEST, MessageKind.BULK
+        run, attempt_id, attempt.bulk_bytes, RandomKeyPurpose.REQUEST, MessageKind.BULK
     )
     transfer = run.transfers[transfer_id]
     transfer.writer_thread_id = get_client_thread_id(run, attempt_id)
@@ -122,7 +122,7 @@ def receive_bulk_skb(run: RunState, skb_id: int) -> None:
     """Deliver an skb of a bulk flow to the receiving socket, and wake the reader."""
     skb = run.skbs[skb_id]
     transfer_id = skb.owner_id
-    size_bytes = skb.carried_or_acked_bytes
+    size_bytes = skb.data_or_acked_bytes
     transmission_id = skb.transmission_id
     sent_at_ps = skb.sent_at_ps
     if try_deliver_segment(run, transfer_id, size_bytes, transmission_id, sent_at_ps):
@@ -163,7 +163,7 @@ def start_skb_read(run: RunState, transfer_id: int, *, is_awake: bool) -> None:
     size_bytes = size_and_count & ((1 << UNREAD_SKB_SIZE_BIT_WIDTH) - 1)
     skb_count_after_gro = size_and_count >> UNREAD_SKB_SIZE_BIT_WIDTH
     route = run.routes[get_connection_routes(run, transfer.connection_id).request_route_id]
-    continues_syscall = is_awake and get_packets_per_bulk_io_step(run, transfer_id) > 0
+    continues_syscall = is_awake and get_bulk_io_batch_packet_count(run, transfer_id) > 0
     cost_ps = compute_skb_thread_cpu_time_ps(
         run,
         route,
@@ -183,7 +183,7 @@ def start_skb_read(run: RunState, transfer_id: int, *, is_awake: bool) -> None:
 def finish_skb_read(run: RunState, transfer_id: int) -> None:
     """Acknowledge the skb that a bulk flow's receiver has just read, and start to read the next."""
     unread = run.transfers[transfer_id].unread_skbs
-    size_and_count, transmission_id, sent_at_ps = primitives.pop_front(run, unread)
+    size_and_count, transmission_id, sent_at_ps = primitives.pop_linked_queue_front(run, unread)
     acknowledge_bulk_data(
         run,
         transfer_id,
@@ -207,7 +207,7 @@ def acknowledge_bulk_data(
         attempt_id = run.transfers[transfer_id].attempt_id
         attempt = run.attempts[attempt_id]
         if not attempt.is_finished:
-            merge_attempt_breakdown(
+            merge_into_attempt_latency(
                 run,
                 attempt_id,
                 run.request_breakdowns[attempt.request_id],

@@ -24,7 +24,7 @@ def cancel_if_client_left(run: RunState, attempt_id: int) -> bool:
 def limit_turn_or_cancel_work_ps(run: RunState, thread: CpuThread) -> int:
     """Return how long a cancelable handler that gets a core may run before it checks again."""
     if run.now_ps - thread.work_started_ps >= PREEMPTION_INTERVAL_PS and cancel_if_client_left(
-        run, thread.completion_operated_on_row_id
+        run, thread.completion_object_id
     ):
         thread.work_ps -= thread.remaining_ps - 1
         thread.remaining_ps = 1

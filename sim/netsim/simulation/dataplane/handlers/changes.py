@@ -13,13 +13,13 @@ from netsim.simulation.dataplane.handlers import primitives
 from netsim.simulation.dataplane.handlers.attempt import get_server_id
 from netsim.simulation.dataplane.handlers.bulk import finish_bulk_flow, is_bulk_flow
 from netsim.simulation.dataplane.handlers.connection_pool import (
-    clear_slot_connection,
     close_and_retire_pool_slot,
+    close_pooled_connection,
     create_non_worker_thread,
 )
 from netsim.simulation.dataplane.handlers.cpu import create_thread, start_cpu_work
 from netsim.simulation.dataplane.handlers.link_faults import is_skb_inside_node
-from netsim.simulation.dataplane.handlers.loop import is_out_of_rows
+from netsim.simulation.dataplane.handlers.loop import are_tables_nearly_full
 from netsim.simulation.dataplane.handlers.messages import (
     send_reset,
     update_conntrack_on_server_reset,
@@ -33,7 +33,7 @@ from netsim.simulation.dataplane.handlers.opcodes import (
     ServerSocketState,
 )
 from netsim.simulation.dataplane.handlers.requests import (
-    attribute_retry_time,
+    add_retry_time_to_latency,
     cancel_timeout,
     finish_request,
 )
@@ -76,13 +76,13 @@ def stop_workers(run: RunState, server_id: int) -> None:
         worker = run.workers[worker_id]
         if worker.busy_since_ps != NEVER:
             primitives.record_busy_time(run, server.counters_id, worker.busy_since_ps, now_ps)
-            primitives.record_drop(run, server.counters_id)
+            primitives.count_drop_at_resource(run, server.counters_id)
             worker.busy_since_ps = NEVER
         worker_id = worker.previously_created_worker_id
     server.first_idle_worker_id = NULL_ROW_INDEX
     while server.waiting_attempts.head != NULL_ROW_INDEX:
-        _, row_id, op = primitives.pop_front(run, server.waiting_attempts)
-        primitives.record_drop(run, server.counters_id)
+        _, row_id, op = primitives.pop_linked_queue_front(run, server.waiting_attempts)
+        primitives.count_drop_at_resource(run, server.counters_id)
         primitives.release_operation_attempt_or_transfer(run, op, row_id)
 
 
@@ -91,8 +91,8 @@ def restart_workers(run: RunState, server_id: int) -> None:
     """Mark a restarted task as running, and make all its worker threads available again."""
     server = run.servers[server_id]
     server.process_epoch += 1
-    if server.task_limits_id != NULL_ROW_INDEX:
-        run.task_limits[server.task_limits_id].open_connections = 0
+    if server.connection_and_dns_limits_id != NULL_ROW_INDEX:
+        run.task_limits[server.connection_and_dns_limits_id].open_connections = 0
     worker_id = server.newest_worker_id
     while worker_id != NULL_ROW_INDEX:
         worker = run.workers[worker_id]
@@ -113,7 +113,7 @@ def stop_client(run: RunState, client_id: int, reserve_rows: int, max_finished: 
     client = run.clients[client_id]
     if not has_exited(client.process_epoch):
         client.process_epoch += 1
-    slot_id = client.first_free_slot_id
+    slot_id = client.first_idle_pool_slot_id
     while slot_id != NULL_ROW_INDEX:
         slot = run.pool_slots[slot_id]
         if slot.connection_id != NULL_ROW_INDEX:
@@ -129,16 +129,16 @@ def stop_client(run: RunState, client_id: int, reserve_rows: int, max_finished: 
             and attempt.client_id == client_id
             and not attempt.is_finished
         ):
-            if is_out_of_rows(run, reserve_rows, max_finished):
+            if are_tables_nearly_full(run, reserve_rows, max_finished):
                 return False
             if is_bulk_flow(run, attempt_id):
                 finish_bulk_flow(run, attempt_id, RequestOutcome.RESET)
             else:
-                abandon_attempt(run, attempt_id)
+                fail_attempt_without_retry(run, attempt_id)
     return True
 
 
-def abandon_attempt(run: RunState, attempt_id: int) -> None:
+def fail_attempt_without_retry(run: RunState, attempt_id: int) -> None:
     """Fail a request with a reset and no retry, because its sender or receiver has exited."""
     attempt = run.attempts[attempt_id]
     client = run.clients[attempt.client_id]
@@ -146,9 +146,9 @@ def abandon_attempt(run: RunState, attempt_id: int) -> None:
     if attempt.has_deadline:
         cancel_timeout(run, client.timeout_queue_id, attempt_id)
     if attempt.slot_id != NULL_ROW_INDEX:
-        client.pool_slot_count -= 1
+        client.connection_pool_size -= 1
         close_and_retire_pool_slot(run, attempt)
-    attribute_retry_time(run, attempt.request_id)
+    add_retry_time_to_latency(run, attempt.request_id)
     finish_request(run, attempt.request_id, RequestOutcome.RESET)
     primitives.release_attempt(run, attempt_id)
 
@@ -165,13 +165,13 @@ def close_udp_sockets(run: RunState, client_id: int, reserve_rows: int, max_fini
         if socket.client_id != client_id or socket.slot_id == NULL_ROW_INDEX:
             continue
         while socket.unsent_datagrams.head != NULL_ROW_INDEX:
-            if is_out_of_rows(run, reserve_rows, max_finished):
+            if are_tables_nearly_full(run, reserve_rows, max_finished):
                 return False
-            attempt_id, _, _ = primitives.pop_front(run, socket.unsent_datagrams)
-            abandon_attempt(run, attempt_id)
+            attempt_id, _, _ = primitives.pop_linked_queue_front(run, socket.unsent_datagrams)
+            fail_attempt_without_retry(run, attempt_id)
         slot = run.pool_slots[socket.slot_id]
         if slot.connection_id != NULL_ROW_INDEX:
-            clear_slot_connection(run, slot)
+            close_pooled_connection(run, slot)
         primitives.free_row(run, run.pool_slots, socket.slot_id)
         socket.slot_id = NULL_ROW_INDEX
         socket.last_latency_ps = UNSET
@@ -198,9 +198,9 @@ def drop_buffered_datagrams(
         ):
             continue
         if attempt.receiver_process_epoch != UNSET and get_server_id(run, attempt_id) == server_id:
-            if is_out_of_rows(run, reserve_rows, max_finished):
+            if are_tables_nearly_full(run, reserve_rows, max_finished):
                 return False
-            abandon_attempt(run, attempt_id)
+            fail_attempt_without_retry(run, attempt_id)
     return True
 
 
@@ -222,7 +222,7 @@ def break_server_connections(
         conn = run.connections[conn_id]
         if conn.reference_count <= 0 or conn.is_closed or conn.server_id != server_id:
             continue
-        if is_out_of_rows(run, reserve_rows, max_finished):
+        if are_tables_nearly_full(run, reserve_rows, max_finished):
             return False
         if server_socket_state == ServerSocketState.SILENT:
             conn.server_socket_state = ServerSocketState.SILENT
@@ -238,7 +238,7 @@ def break_server_connections(
 
 @entry_point
 @accesses_free_rows
-def break_connections_of_detached_endpoints(run: RunState) -> None:
+def break_connections_on_network_disconnect(run: RunState) -> None:
     """Break the connections whose client or server has been disconnected from the network.
 
     They get no more replies. If only a published port has moved, the node replies with RST.
@@ -282,7 +282,7 @@ def break_connections_through_node(run: RunState, conntrack_node_id: int) -> Non
         ):
             continue
         if conn.server_socket_state < ServerSocketState.RESET and is_established_through_node(
-            conntrack_state_at(run.flow_tables_address), conn.flow_id, conntrack_node_id
+            conntrack_state_at(run.conntrack_tables_address), conn.flow_id, conntrack_node_id
         ):
             conn.server_socket_state = (
                 ServerSocketState.RESET
@@ -313,8 +313,8 @@ def power_off_node(run: RunState, node_id: int) -> None:
         ring = run.rings[ring_id]
         dequeue_processed_skbs(run, ring)
         while ring.waiting_skbs.head != NULL_ROW_INDEX:
-            primitives.pop_front(run, ring.waiting_skbs)
-            primitives.record_drop(run, ring.counters_id)
+            primitives.pop_linked_queue_front(run, ring.waiting_skbs)
+            primitives.count_drop_at_resource(run, ring.counters_id)
         ring.backlog_packets = 0
 
 
@@ -323,11 +323,11 @@ def drop_link_backlog(run: RunState, link_id: int) -> None:
     """Drop all skbs that are queued at a link whose node has lost power."""
     link = run.links[link_id]
     dequeue_transmitted_skbs(run, link_id)
-    while link.queued_skbs_before_newest.head != NULL_ROW_INDEX:
-        primitives.pop_front(run, link.queued_skbs_before_newest)
-        primitives.record_drop(run, link.counters_id)
+    while link.older_queued_skbs.head != NULL_ROW_INDEX:
+        primitives.pop_linked_queue_front(run, link.older_queued_skbs)
+        primitives.count_drop_at_resource(run, link.counters_id)
     if link.newest_skb_packet_count:
-        primitives.record_drop(run, link.counters_id)
+        primitives.count_drop_at_resource(run, link.counters_id)
         link.newest_skb_packet_count = 0
     if link.switch_buffer_id != NULL_ROW_INDEX:
         run.switch_buffers[link.switch_buffer_id].used_bytes -= link.backlog_bytes

@@ -6,16 +6,16 @@ from netsim.network.linux.conntrack.layout import conntrack_state_at
 from netsim.network.linux.conntrack.names import count_dns_records, find_nth_dns_record
 from netsim.results.records.latency_components import LatencyComponent
 from netsim.results.records.run_record import RequestOutcome
-from netsim.simulation.dataplane.handlers.attempt import get_client
-from netsim.simulation.dataplane.handlers.connection_pool import clear_slot_connection
+from netsim.simulation.dataplane.handlers.attempt import get_sending_client
+from netsim.simulation.dataplane.handlers.connection_pool import close_pooled_connection
 from netsim.simulation.dataplane.handlers.dns import (
     draw_lost_dns_queries,
     pick_dns_address,
     start_dns_lookup,
 )
 from netsim.simulation.dataplane.handlers.latency_breakdown import (
-    attribute_cpu_wait,
-    attribute_elapsed_time,
+    add_cpu_wait_to_latency,
+    add_elapsed_time_to_latency,
 )
 from netsim.simulation.dataplane.handlers.opcodes import DisconnectFlag, ExternalLbPolicy, Opcode
 from netsim.simulation.dataplane.handlers.primitives import push_operation, schedule_event
@@ -26,7 +26,7 @@ from netsim.simulation.dataplane.handlers.requests import (
 from netsim.simulation.dataplane.handlers.route_cache import find_or_create_connection_routes
 from netsim.simulation.dataplane.handlers.tcp_send import close_gracefully, create_connection
 from netsim.simulation.dataplane.keys import (
-    DerivedRandomKeyTag,
+    RandomKeyPurpose,
     SimultaneousEventPriority,
     derive_key,
 )
@@ -43,7 +43,7 @@ def choose_ingress_node(
 ) -> int:
     """Return the index of the node that the external load balancer would choose.
 
-    The caller increments `RunState.external_lb_choice_count` if it uses the choice.
+    The caller increments `RunState.external_lb_connection_count` if it uses the choice.
 
     Args:
         run: The data plane's memory.
@@ -58,7 +58,7 @@ def choose_ingress_node(
     """
     if dns_address_list_id == NULL_ROW_INDEX and run.nodes_out_of_lb_rotation_count == 0:
         return pick_node_index_by_lb_policy(run, count, machine_index)
-    tables = conntrack_state_at(run.flow_tables_address)
+    tables = conntrack_state_at(run.conntrack_tables_address)
     available_count = 0
     listed_count = (
         count
@@ -102,11 +102,11 @@ def pick_node_index_by_lb_policy(run: RunState, count: int, machine_index: int) 
     `machine_index` identifies the connecting machine. Only source hashing uses it.
     """
     if run.external_lb_policy == ExternalLbPolicy.ROUND_ROBIN:
-        return run.external_lb_choice_count % count
+        return run.external_lb_connection_count % count
     if run.external_lb_policy == ExternalLbPolicy.FIRST:
         return 0
     index = (
-        run.external_lb_choice_count + 1
+        run.external_lb_connection_count + 1
         if run.external_lb_policy == ExternalLbPolicy.RANDOM
         else (1 << 40) + machine_index
     )
@@ -125,7 +125,7 @@ def send_or_connect_on_pool_slot(run: RunState, attempt_id: int, slot_id: int) -
     attempt, now_ps = run.attempts[attempt_id], run.now_ps
     client, slot = run.clients[attempt.client_id], run.pool_slots[slot_id]
     attempt.slot_id, slot.taken_at_ps = slot_id, now_ps
-    attribute_elapsed_time(run, attempt_id, LatencyComponent.QUEUE_CONNECTION)
+    add_elapsed_time_to_latency(run, attempt_id, LatencyComponent.QUEUE_CONNECTION)
     conn_id = slot.connection_id
     if (
         conn_id != NULL_ROW_INDEX
@@ -134,18 +134,18 @@ def send_or_connect_on_pool_slot(run: RunState, attempt_id: int, slot_id: int) -
     ):
         close_gracefully(run, conn_id)
     if conn_id != NULL_ROW_INDEX and run.connections[conn_id].is_closed:
-        clear_slot_connection(run, slot)
+        close_pooled_connection(run, slot)
     elif conn_id != NULL_ROW_INDEX:
         attempt.connection_id = conn_id
         conn = run.connections[conn_id]
         conn.attempt_id = attempt_id
         conn.reference_count += 1
         if steps.send_request_on_connection(
-            conntrack_state_at(run.flow_tables_address), conn.flow_id, now_ps
+            conntrack_state_at(run.conntrack_tables_address), conn.flow_id, now_ps
         ):
             push_operation(run, Opcode.SEND_REQUEST, attempt_id)
         else:
-            key = derive_key(attempt.entity_key, DerivedRandomKeyTag.RESET, 0)
+            key = derive_key(attempt.entity_key, RandomKeyPurpose.RESET, 0)
             schedule_event(
                 run,
                 now_ps + max(1, conn.handshake_rtt_ps),
@@ -177,11 +177,13 @@ def handle_dns_answer(run: RunState, attempt_id: int) -> bool:
         False if the packet route to the backend has not been built yet. The event loop then has
         Python build it and repeats the operation.
     """
-    attribute_cpu_wait(run, attempt_id)
-    attempt, client = run.attempts[attempt_id], get_client(run, attempt_id)
+    add_cpu_wait_to_latency(run, attempt_id)
+    attempt, client = run.attempts[attempt_id], get_sending_client(run, attempt_id)
     if attempt.is_query_forwarded:
         attempt.is_query_forwarded = 0
-        run.task_limits[run.servers[client.server_id].task_limits_id].forwarded_dns_query_count -= 1
+        run.task_limits[
+            run.servers[client.server_id].connection_and_dns_limits_id
+        ].forwarded_dns_query_count -= 1
     if attempt.is_finished:
         return True
     attempt.is_resolving = 0
@@ -206,7 +208,7 @@ def open_connection(run: RunState, attempt_id: int) -> bool:
     """
     attempt = run.attempts[attempt_id]
     client, slot = run.clients[attempt.client_id], run.pool_slots[attempt.slot_id]
-    machine_index = (slot.number - 1) % client.external_machine_count
+    machine_index = (slot.number - 1) % client.external_client_host_count
     network_row = run.clients[client.client_row_id_for_current_network]
     ingress_node_index = (
         choose_ingress_node(
@@ -215,7 +217,7 @@ def open_connection(run: RunState, attempt_id: int) -> bool:
         if network_row.ingress_node_count > 0
         else 0
     )
-    backend_index, route_set_id = client.resolved_backend_index, NULL_ROW_INDEX
+    backend_index, connection_routes_id = client.resolved_backend_index, NULL_ROW_INDEX
     if network_row.uses_host_port and network_row.backend_count > 0:
         backend_index = choose_ingress_node(
             run,
@@ -226,28 +228,30 @@ def open_connection(run: RunState, attempt_id: int) -> bool:
         )
     can_connect = network_row.backend_count > 0 and ingress_node_index >= 0 and backend_index >= 0
     if can_connect:
-        route_set_id = find_or_create_connection_routes(
+        connection_routes_id = find_or_create_connection_routes(
             run, client.client_row_id_for_current_network, ingress_node_index, backend_index
         )
-        if route_set_id == NULL_ROW_INDEX:
+        if connection_routes_id == NULL_ROW_INDEX:
             return False
     client.opened_connection_count += 1
     if network_row.ingress_node_count > 0 and ingress_node_index >= 0:
-        run.external_lb_choice_count += 1
+        run.external_lb_connection_count += 1
     if not can_connect:
         fail_attempt_that_cannot_connect(run, attempt_id, RequestOutcome.NO_BACKEND)
         return True
     if network_row.uses_host_port:
-        run.external_lb_choice_count += 1
+        run.external_lb_connection_count += 1
     flow_id = allocate_source_port_and_flow(
-        run, network_row, ingress_node_index, machine_index, route_set_id
+        run, network_row, ingress_node_index, machine_index, connection_routes_id
     )
     if flow_id < 0:
         fail_attempt_that_cannot_connect(run, attempt_id, RequestOutcome.PORTS_EXHAUSTED)
         return True
-    flow_hash = int(uniform(client.flow_hash_key, client.opened_connection_count) * (1 << 31))
+    flow_hash = int(
+        uniform(client.flow_hash_random_seed, client.opened_connection_count) * (1 << 31)
+    )
     slot.connection_id = create_connection(
-        run, attempt_id, route_set_id, flow_hash, client.congestion_algorithm
+        run, attempt_id, connection_routes_id, flow_hash, client.congestion_algorithm
     )
     conn = run.connections[slot.connection_id]
     conn.reference_count += 1  # The pool slot holds a reference too.
@@ -256,7 +260,7 @@ def open_connection(run: RunState, attempt_id: int) -> bool:
     conn.client_id = client.client_row_id_for_current_network
     conn.flow_id = flow_id
     conn.entity_key = derive_key(
-        client.flow_hash_key, DerivedRandomKeyTag.RESET, client.opened_connection_count
+        client.flow_hash_random_seed, RandomKeyPurpose.RESET, client.opened_connection_count
     )
     attempt.syn_sent_at_ps = run.now_ps
     if attempt.kind != AttemptKind.DATAGRAM:
@@ -278,52 +282,58 @@ def reselect_ingress_node(run: RunState, attempt_id: int, conn_id: int, client: 
         return True
     machine_index = (
         run.pool_slots[run.attempts[attempt_id].slot_id].number - 1
-    ) % client.external_machine_count
+    ) % client.external_client_host_count
     ingress_node_index = choose_ingress_node(
         run, client.ingress_node_list_offset, ingress_node_count, machine_index
     )
     if ingress_node_index < 0:
         return True
-    route_set_id = find_or_create_connection_routes(
+    connection_routes_id = find_or_create_connection_routes(
         run, conn.client_id, ingress_node_index, client.resolved_backend_index
     )
-    if route_set_id == NULL_ROW_INDEX:
+    if connection_routes_id == NULL_ROW_INDEX:
         return False
-    run.external_lb_choice_count += 1
-    steps.end_connection(conntrack_state_at(run.flow_tables_address), conn.flow_id, run.now_ps, 0)
-    conn.route_set_id = route_set_id
+    run.external_lb_connection_count += 1
+    steps.end_connection(
+        conntrack_state_at(run.conntrack_tables_address), conn.flow_id, run.now_ps, 0
+    )
+    conn.connection_routes_id = connection_routes_id
     conn.ingress_node_index = ingress_node_index
     conn.last_conntrack_verdict = 0
     conn.flow_id = allocate_source_port_and_flow(
-        run, client, ingress_node_index, machine_index, route_set_id
+        run, client, ingress_node_index, machine_index, connection_routes_id
     )
     return True
 
 
 def allocate_source_port_and_flow(
-    run: RunState, client: ClientRow, ingress_node_index: int, machine_index: int, route_set_id: int
+    run: RunState,
+    client: ClientRow,
+    ingress_node_index: int,
+    machine_index: int,
+    connection_routes_id: int,
 ) -> int:
     """Reserve an ephemeral source port for a new connection.
 
     `ingress_node_index` says through which of the caller's ingress nodes it connects,
-    `machine_index` which external machine it comes from, and `route_set_id` which packet routes
-    lead to its destination.
+    `machine_index` which external machine it comes from, and `connection_routes_id` which packet
+    routes lead to its destination.
 
     Returns:
         The ID of the connection's record in the conntrack and IPVS tables, or
         `RESULT_NO_EPHEMERAL_PORT` if all ports are in use.
     """
-    owner_key = client.ephemeral_port_range_key
+    owner_key = client.port_allocator_key
     balancer_id = NULL_ROW_INDEX
-    destination_hash = run.route_sets[route_set_id].destination_hash
+    destination_hash = run.connection_routes_table[connection_routes_id].destination_hash
     source_address = client.source_address
     if owner_key < 0:
         owner_key = machine_index
         source_address += machine_index
     if client.ipvs_mode:
         balancer_id = run.int_lists[client.ipvs_service_list_offset + ingress_node_index]
-        destination_hash = run.int_lists[client.destination_key_list_offset + ingress_node_index]
-    tables = conntrack_state_at(run.flow_tables_address)
+        destination_hash = run.int_lists[client.destination_hashes_offset + ingress_node_index]
+    tables = conntrack_state_at(run.conntrack_tables_address)
     return steps.begin_connection(
         tables,
         owner_key,

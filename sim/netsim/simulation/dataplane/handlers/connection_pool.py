@@ -10,46 +10,49 @@ from netsim.simulation.dataplane.handlers.opcodes import (
 from netsim.simulation.dataplane.handlers.primitives import (
     allocate_row,
     append_queue_entry,
-    pop_front,
+    pop_linked_queue_front,
     push_operation,
     push_operation_without_retaining,
     release_attempt,
     release_connection,
 )
 from netsim.simulation.dataplane.handlers.tcp_send import close_connection, close_gracefully
-from netsim.simulation.dataplane.keys import DerivedRandomKeyTag, derive_key
+from netsim.simulation.dataplane.keys import RandomKeyPurpose, derive_key
 from netsim.simulation.dataplane.tables import (
     POOL_ON_DEMAND,
     POOL_ROUND_ROBIN,
-    PoolSlot,
+    ConnectionPoolSlot,
     RequestAttempt,
     RunState,
 )
 
 
-def acquire_slot(run: RunState, client_id: int, attempt_id: int) -> None:
+def acquire_connection_pool_slot(run: RunState, client_id: int, attempt_id: int) -> None:
     """Reserve a place in the connection pool `client_id` for one try of a request.
 
     If the pool is full and all its connections are busy, the attempt waits in a queue.
     """
     client = run.clients[client_id]
-    pool_mode, is_pool_full = client.pool_mode, client.pool_slot_count >= client.max_connections
-    if client.first_free_slot_id != NULL_ROW_INDEX and (
-        is_pool_full or pool_mode != POOL_ROUND_ROBIN
+    connection_pool_mode, is_pool_full = (
+        client.connection_pool_mode,
+        client.connection_pool_size >= client.max_connections,
+    )
+    if client.first_idle_pool_slot_id != NULL_ROW_INDEX and (
+        is_pool_full or connection_pool_mode != POOL_ROUND_ROBIN
     ):
-        slot_id = client.first_free_slot_id
-        client.first_free_slot_id = run.pool_slots[slot_id].next_free_id
-        client.idle_connection_count -= pool_mode == POOL_ON_DEMAND
+        slot_id = client.first_idle_pool_slot_id
+        client.first_idle_pool_slot_id = run.pool_slots[slot_id].next_free_id
+        client.idle_connection_count -= connection_pool_mode == POOL_ON_DEMAND
     elif client.first_empty_slot_id != NULL_ROW_INDEX:
         slot_id = client.first_empty_slot_id
         client.first_empty_slot_id = run.pool_slots[slot_id].next_free_id
-    elif pool_mode and is_pool_full:
+    elif connection_pool_mode and is_pool_full:
         run.attempts[attempt_id].reference_count += 1
         append_queue_entry(run, client.waiting_attempts, attempt_id)
         return
     else:
-        client.pool_slot_count += 1
-        slot_id = create_slot(run, client_id, client.pool_slot_count)
+        client.connection_pool_size += 1
+        slot_id = create_connection_pool_slot(run, client_id, client.connection_pool_size)
     push_operation(run, Opcode.SEND_OR_CONNECT_ON_POOL_SLOT, attempt_id, slot_id)
 
 
@@ -67,9 +70,7 @@ def create_client_thread(run: RunState, client_id: int) -> int:
     node.non_container_thread_count += 1
     return create_thread(
         run,
-        derive_key(
-            node.entity_key, DerivedRandomKeyTag.EXTRA_THREAD, node.non_container_thread_count
-        ),
+        derive_key(node.entity_key, RandomKeyPurpose.EXTRA_THREAD, node.non_container_thread_count),
         client.node_id,
     )
 
@@ -79,12 +80,12 @@ def create_non_worker_thread(run: RunState, server_id: int) -> int:
     server = run.servers[server_id]
     server.non_worker_thread_count += 1
     key = derive_key(
-        server.entity_key, DerivedRandomKeyTag.EXTRA_THREAD, server.non_worker_thread_count
+        server.entity_key, RandomKeyPurpose.EXTRA_THREAD, server.non_worker_thread_count
     )
     return create_thread(run, key, server.node_id, server.quota_id, server_id)
 
 
-def create_slot(run: RunState, client_id: int, number: int) -> int:
+def create_connection_pool_slot(run: RunState, client_id: int, number: int) -> int:
     """Create an empty place for one connection in a client's pool, and return its ID.
 
     `number` counts the places of the pool from 1. Each place gets its own client thread.
@@ -108,8 +109,10 @@ def return_attempt_slot_to_pool(run: RunState, attempt_id: int, *, has_response:
     attempt = run.attempts[attempt_id]
     slot_id, slot = attempt.slot_id, run.pool_slots[attempt.slot_id]
     client = run.clients[attempt.client_id]
-    if client.pool_mode and client.server_id != NULL_ROW_INDEX:
-        client.slot_busy_ps += max(0, min(run.now_ps, run.duration_ps) - max(slot.taken_at_ps, 0))
+    if client.connection_pool_mode and client.server_id != NULL_ROW_INDEX:
+        client.pooled_connections_busy_ps += max(
+            0, min(run.now_ps, run.duration_ps) - max(slot.taken_at_ps, 0)
+        )
     conn_id = slot.connection_id
     keep_alive = (
         has_response and conn_id != NULL_ROW_INDEX and not run.connections[conn_id].is_closed
@@ -118,7 +121,7 @@ def return_attempt_slot_to_pool(run: RunState, attempt_id: int, *, has_response:
         run.connections[conn_id].attempt_id = NULL_ROW_INDEX
     elif conn_id != NULL_ROW_INDEX or attempt.is_resolving:
         close_and_retire_pool_slot(run, attempt)
-        slot_id = create_slot(run, attempt.client_id, slot.number)
+        slot_id = create_connection_pool_slot(run, attempt.client_id, slot.number)
     push_operation(run, Opcode.RELEASE_POOL_SLOT, attempt.client_id, slot_id, keep_alive)
 
 
@@ -135,7 +138,7 @@ def close_and_retire_pool_slot(run: RunState, attempt: RequestAttempt) -> None:
         close_connection(run, conn_id)
 
 
-def clear_slot_connection(run: RunState, slot: PoolSlot) -> None:
+def close_pooled_connection(run: RunState, slot: ConnectionPoolSlot) -> None:
     """Close the connection in a connection pool slot, and leave the slot empty."""
     close_connection(run, slot.connection_id)
     release_connection(run, slot.connection_id)
@@ -163,13 +166,13 @@ def hand_over_or_free_pool_slot(
         if (
             is_exhausted
             or not keep_alive
-            or not client.pool_mode
+            or not client.connection_pool_mode
             or conn.server_socket_state != ServerSocketState.ALIVE
         ):
             close_gracefully(run, conn_id)
-            clear_slot_connection(run, slot)
+            close_pooled_connection(run, slot)
     while client.waiting_attempts.head != NULL_ROW_INDEX:
-        attempt_id, _, _ = pop_front(run, client.waiting_attempts)
+        attempt_id, _, _ = pop_linked_queue_front(run, client.waiting_attempts)
         if not run.attempts[attempt_id].is_finished:
             # The operation takes over the queue's reference to the attempt.
             push_operation_without_retaining(
@@ -183,20 +186,20 @@ def hand_over_or_free_pool_slot(
 def free_pool_slot(run: RunState, client_id: int, slot_id: int) -> None:
     """Keep a slot for a later request, and close its connection if too many are idle."""
     client, slot = run.clients[client_id], run.pool_slots[slot_id]
-    if client.pool_mode == POOL_ON_DEMAND:
+    if client.connection_pool_mode == POOL_ON_DEMAND:
         if (
             slot.connection_id != NULL_ROW_INDEX
             and client.idle_connection_count >= client.max_idle_connections
         ):
             close_gracefully(run, slot.connection_id)
-            clear_slot_connection(run, slot)
+            close_pooled_connection(run, slot)
         if slot.connection_id == NULL_ROW_INDEX:
             slot.next_free_id, client.first_empty_slot_id = client.first_empty_slot_id, slot_id
             return
         client.idle_connection_count += 1
     slot.next_free_id = NULL_ROW_INDEX
-    if client.first_free_slot_id == NULL_ROW_INDEX:
-        client.first_free_slot_id = slot_id
+    if client.first_idle_pool_slot_id == NULL_ROW_INDEX:
+        client.first_idle_pool_slot_id = slot_id
     else:
-        run.pool_slots[client.last_free_slot_id].next_free_id = slot_id
-    client.last_free_slot_id = slot_id
+        run.pool_slots[client.last_idle_pool_slot_id].next_free_id = slot_id
+    client.last_idle_pool_slot_id = slot_id

@@ -6,7 +6,7 @@ A thread that has the core to itself runs until it is done. A thread that gets n
 instant its work ends has not slept, so it keeps the rest of its turn.
 
 An end-of-turn event is never removed from the queue. If softirq has delayed the thread, the event
-is scheduled again. If the thread has lost the core, `CpuCore.thread_stop_event_generation` marks
+is scheduled again. If the thread has lost the core, `CpuCore.scheduling_decision_count` marks
 the event as stale.
 """
 
@@ -27,7 +27,7 @@ from netsim.simulation.dataplane.handlers.attempt import get_blocked_caller_thre
 from netsim.simulation.dataplane.handlers.cancellation import limit_turn_or_cancel_work_ps
 from netsim.simulation.dataplane.handlers.opcodes import FIRST_REQUEST_ATTEMPT_OPCODE, Opcode
 from netsim.simulation.dataplane.keys import (
-    DerivedRandomKeyTag,
+    RandomKeyPurpose,
     SimultaneousEventPriority,
     derive_key,
 )
@@ -80,13 +80,13 @@ def count_busy_cores(run: RunState, node_id: int) -> int:
 def compute_duration_with_steal_and_smt_ps(run: RunState, node_id: int, cost_ps: int) -> int:
     """Return how long `cost_ps` of CPU work takes on a node, given CPU steal and SMT slowdown."""
     node = run.nodes[node_id]
-    if node.smt_speed_ppm > 0:
+    if node.speed_with_busy_sibling_ppm > 0:
         cost_ps = compute_slowed_duration_ps(
             cost_ps,
             compute_smt_slowdown_ppm(
                 min(count_busy_cores(run, node_id) + 1, node.core_count),
                 node.core_count,
-                node.smt_speed_ppm,
+                node.speed_with_busy_sibling_ppm,
             ),
         )
     return (
@@ -137,7 +137,7 @@ def start_cpu_work(
     thread.remaining_ps = cost_ps
     thread.work_started_ps = run.now_ps
     thread.completion_opcode = op
-    thread.completion_operated_on_row_id = operated_on_row_id
+    thread.completion_object_id = operated_on_row_id
     thread.completion_operand = operand
     if not thread_limit.applies_to(run, thread) or thread_limit.admit_or_enqueue(run, thread_id):
         wake_thread(run, thread_id)
@@ -189,7 +189,7 @@ def wake_thread_on_core(run: RunState, thread_id: int, core_index: int) -> None:
     thread = run.threads[thread_id]
     thread.core_index = core_index
     core_id = run_queue.get_core_id(run, thread.node_id, core_index)
-    primitives.record_arrival(run, run.cores[core_id].counters_id)
+    primitives.count_arrival_at_resource(run, run.cores[core_id].counters_id)
     enqueue_thread(run, core_id, thread_id)
 
 
@@ -211,7 +211,7 @@ def try_keep_thread_on_core(run: RunState, thread_id: int) -> bool:
             run, run.threads[core.running_thread_id], core.running_thread_allotted_cpu_ps
         )
         eevdf.enqueue_before_equal_deadlines(run, core, core.running_thread_id)
-    primitives.record_arrival(run, core.counters_id)
+    primitives.count_arrival_at_resource(run, core.counters_id)
     eevdf.add_thread_to_mean_vruntime(core, thread)
     eevdf.enqueue_after_equal_deadlines(run, core, thread_id)
     run_next_thread(run, core_id, thread_id)
@@ -234,10 +234,10 @@ def unthrottle_task(run: RunState, server_id: int) -> None:
         core_id = run_queue.get_core_id(run, node_id, thread.core_index)
         core = run.cores[core_id]
         if has_exited(server.process_epoch):
-            primitives.record_drop(run, core.counters_id)
+            primitives.count_drop_at_resource(run, core.counters_id)
             discard_cpu_work(run, thread_id)
         elif (
-            core.runnable_count < threads_per_core
+            core.runnable_thread_count < threads_per_core
             or thread.completion_opcode == Opcode.BACKGROUND_WORK_DONE
         ):
             enqueue_thread(run, core_id, thread_id)
@@ -253,7 +253,7 @@ def discard_cpu_work(run: RunState, thread_id: int) -> None:
     thread.remaining_ps = 0
     if thread_limit.applies_to(run, thread):
         thread_limit.drop(run, thread)
-    op, operated_on_row_id = thread.completion_opcode, thread.completion_operated_on_row_id
+    op, operated_on_row_id = thread.completion_opcode, thread.completion_object_id
     if op in (
         Opcode.SERVER_TLS_DONE,
         Opcode.DNS_ANSWER_DONE,
@@ -264,11 +264,11 @@ def discard_cpu_work(run: RunState, thread_id: int) -> None:
     primitives.release_operation_attempt_or_transfer(run, op, operated_on_row_id)
 
 
-def remove_killed_thread(run: RunState, core_id: int, thread_id: int) -> None:
+def remove_killed_thread_from_core(run: RunState, core_id: int, thread_id: int) -> None:
     """Remove a killed thread from a core's scheduler and discard its work."""
     core = run.cores[core_id]
     eevdf.remove_thread_from_mean_vruntime(core, run.threads[thread_id])
-    primitives.record_drop(run, core.counters_id)
+    primitives.count_drop_at_resource(run, core.counters_id)
     discard_cpu_work(run, thread_id)
 
 
@@ -308,9 +308,9 @@ def kill_threads(run: RunState, node_id: int, server_id: int) -> None:
             run_queue.record_cpu_usage(
                 run, core, thread_id, eevdf.compute_cpu_time_since_dispatch_ps(run, core)
             )
-            remove_killed_thread(run, core_id, thread_id)
+            remove_killed_thread_from_core(run, core_id, thread_id)
             core.running_thread_id = NULL_ROW_INDEX
-            core.thread_stop_event_generation += 1
+            core.scheduling_decision_count += 1
         waiting = core.waiting_thread_count
         following = core.first_waiting_thread_id
         core.waiting_thread_count = 0
@@ -318,7 +318,7 @@ def kill_threads(run: RunState, node_id: int, server_id: int) -> None:
             thread_id = following
             following = run.threads[thread_id].next_waiting_thread_id
             if belongs_to_killed_process(run, thread_id, node_id, server_id):
-                remove_killed_thread(run, core_id, thread_id)
+                remove_killed_thread_from_core(run, core_id, thread_id)
             else:
                 eevdf.enqueue_after_equal_deadlines(run, core, thread_id)
         if server_id == NULL_ROW_INDEX and not run.nodes[node_id].shares_cores_with_other_vms:
@@ -373,13 +373,13 @@ def preempt_running_thread(run: RunState, core: CpuCore, ran_ps: int) -> None:
     run_queue.record_cpu_usage(run, core, thread_id, ran_ps)
     eevdf.charge_cpu_time_to_vruntime(core, run.threads[thread_id])
     eevdf.enqueue_after_equal_deadlines(run, core, thread_id)
-    core.thread_stop_event_generation += 1
+    core.scheduling_decision_count += 1
 
 
 def schedule_running_thread_stop(run: RunState, core_id: int) -> None:
     """Schedule the event at which the thread that is running on a core must stop."""
     core = run.cores[core_id]
-    key = derive_key(core.entity_key, DerivedRandomKeyTag.CORE, core.thread_stop_event_generation)
+    key = derive_key(core.entity_key, RandomKeyPurpose.CORE, core.scheduling_decision_count)
     primitives.schedule_event(
         run,
         core.running_thread_stop_at_ps,
@@ -387,7 +387,7 @@ def schedule_running_thread_stop(run: RunState, core_id: int) -> None:
         key,
         Opcode.RUNNING_THREAD_STOP,
         core_id,
-        core.thread_stop_event_generation,
+        core.scheduling_decision_count,
     )
 
 
@@ -406,7 +406,7 @@ def stop_running_thread_at_slice_end(run: RunState, core_id: int, ran_ps: int) -
     core.running_thread_allotted_cpu_ps = turn_ps
     core.running_thread_stop_at_ps -= cut_ps
     cpu_quota.refund_unused_cpu_quota(run, thread, cut_ps)
-    core.thread_stop_event_generation += 1
+    core.scheduling_decision_count += 1
     schedule_running_thread_stop(run, core_id)
 
 
@@ -430,7 +430,7 @@ def run_next_thread(run: RunState, core_id: int, thread_id: int = NULL_ROW_INDEX
             and run.servers[thread.server_id].cancels_on_disconnect
         ):
             running_thread_allotted_cpu_ps = limit_turn_or_cancel_work_ps(run, thread)
-        if core.runnable_count > 1:
+        if core.runnable_thread_count > 1:
             running_thread_allotted_cpu_ps = min(
                 running_thread_allotted_cpu_ps, thread.deadline_ps - thread.vruntime_ps
             )
@@ -448,7 +448,7 @@ def run_next_thread(run: RunState, core_id: int, thread_id: int = NULL_ROW_INDEX
         core.running_thread_stop_at_ps = (
             max(now_ps, core.softirq_until_ps) + running_thread_allotted_cpu_ps
         )
-        core.thread_stop_event_generation += 1
+        core.scheduling_decision_count += 1
         schedule_running_thread_stop(run, core_id)
         return
 
@@ -469,7 +469,10 @@ def try_migrate_starved_thread(run: RunState, core_id: int) -> bool:
     if not is_starved or thread.completion_opcode == Opcode.BACKGROUND_WORK_DONE:
         return False
     core_index = run_queue.choose_core(run, thread.node_id, NULL_ROW_INDEX)
-    if run_queue.compute_load_score(run, run_queue.get_core(run, thread.node_id, core_index)) > 0:
+    if (
+        run_queue.compute_core_load_score(run, run_queue.get_core(run, thread.node_id, core_index))
+        > 0
+    ):
         return False
     preempt_running_thread(run, core, eevdf.compute_cpu_time_since_dispatch_ps(run, core))
     run.resources[core.counters_id].served_count += 1
@@ -480,18 +483,16 @@ def try_migrate_starved_thread(run: RunState, core_id: int) -> bool:
     return True
 
 
-def handle_running_thread_stop(
-    run: RunState, core_id: int, thread_stop_event_generation: int
-) -> None:
+def handle_running_thread_stop(run: RunState, core_id: int, scheduling_decision_count: int) -> None:
     """Stop a core's running thread because its work is done or its time slice is used up.
 
     If the work is done, the handler that was waiting for it runs next. Otherwise the thread returns
-    to the run queue. `thread_stop_event_generation` is the core's count of scheduling decisions
+    to the run queue. `scheduling_decision_count` is the core's count of scheduling decisions
     when this event was queued. If that count has changed since, the event is outdated and ignored.
     """
     core = run.cores[core_id]
     if (
-        thread_stop_event_generation != core.thread_stop_event_generation
+        scheduling_decision_count != core.scheduling_decision_count
         or core.running_thread_id == NULL_ROW_INDEX
     ):
         return
@@ -526,15 +527,15 @@ def handle_running_thread_stop(
     if thread_limit.applies_to(run, thread):
         thread_limit.release(run, thread)
     if thread.completion_opcode >= FIRST_REQUEST_ATTEMPT_OPCODE:
-        end_attempt_with_deferred_outcome(run, thread.completion_operated_on_row_id, thread_id)
+        end_attempt_with_deferred_outcome(run, thread.completion_object_id, thread_id)
     elif thread.completion_opcode == Opcode.SKB_WRITE_DONE:
         end_attempt_with_deferred_outcome(
-            run, run.transfers[thread.completion_operated_on_row_id].attempt_id, thread_id
+            run, run.transfers[thread.completion_object_id].attempt_id, thread_id
         )
     primitives.push_operation_without_retaining(
         run,
         thread.completion_opcode,
-        thread.completion_operated_on_row_id,
+        thread.completion_object_id,
         thread.completion_operand,
         wait_ps,
     )
@@ -548,8 +549,10 @@ def end_attempt_with_deferred_outcome(run: RunState, attempt_id: int, thread_id:
     """
     attempt = run.attempts[attempt_id]
     if (
-        attempt.deferred_outcome != UNSET
+        attempt.outcome_awaiting_caller_thread != UNSET
         and get_blocked_caller_thread_id(run, attempt_id) == thread_id
     ):
-        primitives.push_operation(run, Opcode.END_ATTEMPT, attempt_id, attempt.deferred_outcome)
-        attempt.deferred_outcome = UNSET
+        primitives.push_operation(
+            run, Opcode.END_ATTEMPT, attempt_id, attempt.outcome_awaiting_caller_thread
+        )
+        attempt.outcome_awaiting_caller_thread = UNSET

@@ -5,13 +5,13 @@ from netsim.network.linux.cpu_speed import CPU_QUOTA_PERIOD_PS, CPU_QUOTA_SLICE_
 from netsim.simulation.dataplane.handlers import eevdf, primitives, run_queue
 from netsim.simulation.dataplane.handlers.opcodes import Opcode
 from netsim.simulation.dataplane.keys import (
-    DerivedRandomKeyTag,
+    RandomKeyPurpose,
     SimultaneousEventPriority,
     derive_key,
 )
 from netsim.simulation.dataplane.tables import CpuCore, CpuQuota, CpuThread, RunState
 
-CORE_MASK_BITS = 62  # Cores that are this far apart share a bit in a mask.
+THROTTLED_CORE_MASK_BITS = 62  # Cores that are this far apart share a bit in a mask.
 
 
 def take_cpu_quota_ps(run: RunState, quota: CpuQuota, wanted_ps: int) -> int:
@@ -42,7 +42,7 @@ def throttle_thread(run: RunState, core: CpuCore, thread_id: int) -> None:
             run,
             (quota.period_index + 1) * CPU_QUOTA_PERIOD_PS,
             SimultaneousEventPriority.FINISH,
-            derive_key(thread.entity_key, DerivedRandomKeyTag.THROTTLE, thread.core_index),
+            derive_key(thread.entity_key, RandomKeyPurpose.THROTTLE, thread.core_index),
             Opcode.UNTHROTTLE_TASK,
             thread.server_id,
         )
@@ -72,7 +72,7 @@ def record_throttling(run: RunState, quota: CpuQuota, core_index: int) -> None:
 
     The kernel adds up the throttled time of each core, however many threads wait there.
     """
-    core_bit = 1 << (core_index % CORE_MASK_BITS)
+    core_bit = 1 << (core_index % THROTTLED_CORE_MASK_BITS)
     if primitives.is_in_measured_period(run) and quota.throttled_core_mask & core_bit == 0:
         quota.throttled_period_count += quota.throttled_core_mask == 0
         quota.throttled_ps += (quota.period_index + 1) * CPU_QUOTA_PERIOD_PS - run.now_ps

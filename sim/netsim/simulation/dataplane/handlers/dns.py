@@ -11,18 +11,18 @@ from netsim.network.linux.conntrack.names import (
 from netsim.results.records.latency_components import LatencyComponent
 from netsim.simulation.dataplane.handlers.attempt import (
     draw_uniform,
-    get_client,
     get_client_thread_id,
+    get_sending_client,
 )
 from netsim.simulation.dataplane.handlers.cpu import create_thread, start_cpu_work
 from netsim.simulation.dataplane.handlers.latency_breakdown import (
-    add_cpu_cost_to_breakdown,
-    attribute_cpu_wait,
+    add_cpu_time_to_latency,
+    add_cpu_wait_to_latency,
 )
 from netsim.simulation.dataplane.handlers.opcodes import Opcode, RequestDecision
 from netsim.simulation.dataplane.handlers.primitives import free_row, schedule_after
 from netsim.simulation.dataplane.keys import (
-    DerivedRandomKeyTag,
+    RandomKeyPurpose,
     SimultaneousEventPriority,
     derive_key,
     hash_name,
@@ -53,25 +53,25 @@ def count_dns_answer_addresses(run: RunState, requester: ClientRow) -> int:
         )
     if client.dns_mode == DNS_MODE_VIP:
         return has_vip_record(
-            conntrack_state_at(run.flow_tables_address), client.dns_address_list_id, run.now_ps
+            conntrack_state_at(run.conntrack_tables_address), client.dns_address_list_id, run.now_ps
         )
     return count_dns_records(
-        conntrack_state_at(run.flow_tables_address), client.dns_address_list_id, run.now_ps
+        conntrack_state_at(run.conntrack_tables_address), client.dns_address_list_id, run.now_ps
     )
 
 
 def start_dns_lookup(run: RunState, attempt_id: int) -> None:
     """Start the client thread's CPU work for a DNS query, with a TCP retry for large answers."""
-    client = get_client(run, attempt_id)
+    client = get_sending_client(run, attempt_id)
     count = count_dns_answer_addresses(run, client)
     run.attempts[attempt_id].is_resolving = 1
     run.attempts[attempt_id].dns_record_count = count
     dns_cost = run.dns_costs[client.dns_cost_id]
     needs_tcp = count > dns_cost.max_udp_records
-    cost_ps = add_cpu_cost_to_breakdown(
+    cost_ps = add_cpu_time_to_latency(
         run, attempt_id, LatencyComponent.DNS_QUERY, dns_cost.query_cpu_ps * (1 + needs_tcp)
     )
-    cost_ps += add_cpu_cost_to_breakdown(
+    cost_ps += add_cpu_time_to_latency(
         run, attempt_id, LatencyComponent.DNS_TCP, dns_cost.tcp_fallback_cpu_ps * needs_tcp
     )
     start_cpu_work(
@@ -85,7 +85,7 @@ def draw_lost_dns_queries(run: RunState, attempt_id: int) -> int:
     A result of `run.max_dns_attempts` means that every query was lost, so the lookup fails.
     """
     resolver_race_loss_probability_ppb = run.dns_costs[
-        get_client(run, attempt_id).dns_cost_id
+        get_sending_client(run, attempt_id).dns_cost_id
     ].resolver_race_loss_probability_ppb
     key, lost_count = run.attempts[attempt_id].entity_key, 0
     while (
@@ -100,17 +100,17 @@ def draw_lost_dns_queries(run: RunState, attempt_id: int) -> int:
 
 def start_dns_server_cpu_work(run: RunState, attempt_id: int) -> None:
     """Start the CPU work with which dockerd's embedded DNS server answers a request's lookup."""
-    attribute_cpu_wait(run, attempt_id)
-    attempt, client = run.attempts[attempt_id], get_client(run, attempt_id)
+    add_cpu_wait_to_latency(run, attempt_id)
+    attempt, client = run.attempts[attempt_id], get_sending_client(run, attempt_id)
     dns_cost = run.dns_costs[client.dns_cost_id]
     thread_id = create_thread(
-        run, derive_key(attempt.entity_key, DerivedRandomKeyTag.DNS_LOOKUP, 1), client.node_id
+        run, derive_key(attempt.entity_key, RandomKeyPurpose.DNS_LOOKUP, 1), client.node_id
     )
     count = attempt.dns_record_count
     cost_ps = (dns_cost.answer_cpu_ps + dns_cost.per_record_cpu_ps * count) * (
         1 + (count > dns_cost.max_udp_records)
     )
-    add_cpu_cost_to_breakdown(run, attempt_id, LatencyComponent.DNS_ANSWER, cost_ps)
+    add_cpu_time_to_latency(run, attempt_id, LatencyComponent.DNS_ANSWER, cost_ps)
     start_cpu_work(run, thread_id, cost_ps, Opcode.DNS_ANSWER_DONE, attempt_id, thread_id)
 
 
@@ -120,37 +120,37 @@ def schedule_dns_answer_arrival(run: RunState, attempt_id: int, thread_id: int) 
     The delay consists of thread wakeups, the wait for an upstream DNS server, and retries of lost
     queries.
     """
-    attribute_cpu_wait(run, attempt_id)
+    add_cpu_wait_to_latency(run, attempt_id)
     free_row(run, run.threads, thread_id)
-    dns_cost = run.dns_costs[get_client(run, attempt_id).dns_cost_id]
+    dns_cost = run.dns_costs[get_sending_client(run, attempt_id).dns_cost_id]
     count = run.attempts[attempt_id].dns_record_count
     upstream_ps = dns_cost.upstream_delay_ps if count else dns_cost.nxdomain_delay_ps
-    wait_ps = add_cpu_cost_to_breakdown(
+    wait_ps = add_cpu_time_to_latency(
         run,
         attempt_id,
         LatencyComponent.CORE_WAKE,
         dns_cost.wakeup_ps * (1 + (count > dns_cost.max_udp_records)),
     )
-    wait_ps += add_cpu_cost_to_breakdown(run, attempt_id, LatencyComponent.OUTSIDE, upstream_ps)
-    wait_ps += add_cpu_cost_to_breakdown(
+    wait_ps += add_cpu_time_to_latency(run, attempt_id, LatencyComponent.OUTSIDE, upstream_ps)
+    wait_ps += add_cpu_time_to_latency(
         run,
         attempt_id,
         LatencyComponent.DNS_RETRY,
         draw_lost_dns_queries(run, attempt_id) * run.dns_retry_ps,
     )
     if dns_cost.max_forwarded_queries and upstream_ps:
-        wait_ps += reserve_dns_forwarding_slot(run, attempt_id, dns_cost, upstream_ps)
+        wait_ps += reserve_upstream_dns_query_slot(run, attempt_id, dns_cost, upstream_ps)
     schedule_after(
         run,
         wait_ps,
         SimultaneousEventPriority.FINISH,
-        derive_key(run.attempts[attempt_id].entity_key, DerivedRandomKeyTag.DNS_LOOKUP, 0),
+        derive_key(run.attempts[attempt_id].entity_key, RandomKeyPurpose.DNS_LOOKUP, 0),
         Opcode.DNS_RESOLVED,
         attempt_id,
     )
 
 
-def reserve_dns_forwarding_slot(
+def reserve_upstream_dns_query_slot(
     run: RunState, attempt_id: int, dns_cost: DnsCostRow, upstream_ps: int
 ) -> int:
     """Return how long a DNS query waits (ps) until dockerd may forward it to an upstream server.
@@ -159,20 +159,20 @@ def reserve_dns_forwarding_slot(
     waited too long (`forwardExtDNS` in daemon/libnetwork/resolver.go). `upstream_ps` is the time
     that the upstream server takes for each query.
     """
-    server = run.servers[get_client(run, attempt_id).server_id]
-    if server.task_limits_id == NULL_ROW_INDEX:
+    server = run.servers[get_sending_client(run, attempt_id).server_id]
+    if server.connection_and_dns_limits_id == NULL_ROW_INDEX:
         return 0
-    limits = run.task_limits[server.task_limits_id]
+    limits = run.task_limits[server.connection_and_dns_limits_id]
     queries_ahead = max(0, limits.forwarded_dns_query_count + 1 - dns_cost.max_forwarded_queries)
     wait_ps = queries_ahead * upstream_ps // dns_cost.max_forwarded_queries
-    if wait_ps > dns_cost.max_wait_for_forwarding_slot_ps:
+    if wait_ps > dns_cost.max_upstream_queue_wait_ps:
         run.attempts[attempt_id].is_query_refused = 1
-        return add_cpu_cost_to_breakdown(
-            run, attempt_id, LatencyComponent.DNS_RETRY, dns_cost.max_wait_for_forwarding_slot_ps
+        return add_cpu_time_to_latency(
+            run, attempt_id, LatencyComponent.DNS_RETRY, dns_cost.max_upstream_queue_wait_ps
         )
     limits.forwarded_dns_query_count += 1
     run.attempts[attempt_id].is_query_forwarded = 1
-    return add_cpu_cost_to_breakdown(run, attempt_id, LatencyComponent.DNS_RETRY, wait_ps)
+    return add_cpu_time_to_latency(run, attempt_id, LatencyComponent.DNS_RETRY, wait_ps)
 
 
 def pick_dns_address(run: RunState, attempt_id: int) -> bool:
@@ -180,7 +180,7 @@ def pick_dns_address(run: RunState, attempt_id: int) -> bool:
 
     Return False if the answer contains no addresses.
     """
-    attempt, client = run.attempts[attempt_id], get_client(run, attempt_id)
+    attempt, client = run.attempts[attempt_id], get_sending_client(run, attempt_id)
     client.client_row_id_for_current_network = client.client_row_id_after_next_dns_lookup
     network_row = run.clients[client.client_row_id_for_current_network]
     count = count_dns_answer_addresses(run, client)
@@ -190,14 +190,14 @@ def pick_dns_address(run: RunState, attempt_id: int) -> bool:
         if network_row.dns_address_list_id != NULL_ROW_INDEX:
             if client.backend_policy_id != NULL_ROW_INDEX:
                 index = call_at(
-                    run.request_choice_code_address,
+                    run.request_decision_handler_address,
                     run,
                     RequestDecision.SELECT_NEAREST_ADDRESS,
                     attempt_id,
                     index,
                 )
             index = find_nth_dns_record(
-                conntrack_state_at(run.flow_tables_address),
+                conntrack_state_at(run.conntrack_tables_address),
                 network_row.dns_address_list_id,
                 index,
             )

@@ -35,7 +35,7 @@ def compute_mean_vruntime_ps(core: CpuCore, ran_ps: int) -> int:
     `ran_ps` is the CPU time that the core's running thread has used since it got the core, which
     its virtual runtime does not include yet.
     """
-    return core.base_vruntime_ps + (core.vruntime_sum_ps + ran_ps) // core.runnable_count
+    return core.base_vruntime_ps + (core.vruntime_sum_ps + ran_ps) // core.runnable_thread_count
 
 
 def is_eligible(core: CpuCore, vruntime_ps: int, ran_ps: int) -> bool:
@@ -48,20 +48,20 @@ def is_eligible(core: CpuCore, vruntime_ps: int, ran_ps: int) -> bool:
     """
     return (
         vruntime_ps - core.base_vruntime_ps
-    ) * core.runnable_count <= core.vruntime_sum_ps + ran_ps
+    ) * core.runnable_thread_count <= core.vruntime_sum_ps + ran_ps
 
 
 def add_thread_to_mean_vruntime(core: CpuCore, thread: CpuThread) -> None:
     """Count a thread that has become runnable in its core's mean virtual runtime."""
-    core.runnable_count += 1
+    core.runnable_thread_count += 1
     core.vruntime_sum_ps += thread.vruntime_ps - core.base_vruntime_ps
 
 
 def remove_thread_from_mean_vruntime(core: CpuCore, thread: CpuThread) -> None:
     """Stop counting a thread that is no longer runnable in its core's mean virtual runtime."""
-    core.runnable_count -= 1
+    core.runnable_thread_count -= 1
     core.vruntime_sum_ps -= thread.vruntime_ps - core.base_vruntime_ps
-    if core.runnable_count == 0:
+    if core.runnable_thread_count == 0:
         core.base_vruntime_ps = thread.vruntime_ps + MAX_LAG_IN_TIME_SLICES * thread.time_slice_ps
 
 
@@ -74,7 +74,7 @@ def set_waking_thread_vruntime_and_deadline(core: CpuCore, thread: CpuThread, ra
     `ran_ps` is the CPU time that the core's running thread has used since it got the core, which
     its virtual runtime does not include yet.
     """
-    other_count = core.runnable_count
+    other_count = core.runnable_thread_count
     thread.vruntime_ps = core.base_vruntime_ps
     if other_count > 0:
         thread.vruntime_ps = (
@@ -108,10 +108,12 @@ def decay_negative_lag(core: CpuCore, thread: CpuThread, ran_ps: int) -> None:
     if thread.lag_ps < 0:
         catch_up_ps = (
             compute_mean_vruntime_ps(core, ran_ps) - thread.vruntime_ps
-            if core.runnable_count > 0
+            if core.runnable_thread_count > 0
             else 0
         )
-        thread.lag_ps = min(0, catch_up_ps * core.runnable_count // (core.runnable_count + 1))
+        thread.lag_ps = min(
+            0, catch_up_ps * core.runnable_thread_count // (core.runnable_thread_count + 1)
+        )
 
 
 def pick_next_thread(run: RunState, core: CpuCore, ran_ps: int) -> int:
@@ -195,5 +197,7 @@ def dequeue_thread(run: RunState, core: CpuCore, thread_id: int) -> None:
     if core.last_waiting_thread_id == thread_id:
         core.last_waiting_thread_id = previous_id
     core.waiting_thread_count -= 1
-    core.vruntime_sum_ps -= core.runnable_count * (thread.vruntime_ps - core.base_vruntime_ps)
+    core.vruntime_sum_ps -= core.runnable_thread_count * (
+        thread.vruntime_ps - core.base_vruntime_ps
+    )
     core.base_vruntime_ps = thread.vruntime_ps

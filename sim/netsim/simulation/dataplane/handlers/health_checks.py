@@ -17,7 +17,7 @@ from netsim.simulation.dataplane.handlers.server import (
     take_idle_worker,
 )
 from netsim.simulation.dataplane.keys import (
-    DerivedRandomKeyTag,
+    RandomKeyPurpose,
     SimultaneousEventPriority,
     derive_key,
 )
@@ -82,7 +82,7 @@ def start_exec(run: RunState, check_id: int) -> None:
     check = run.health_checks[check_id]
     if check.exec_thread_id == NULL_ROW_INDEX:
         server = run.servers[check.server_id]
-        key = derive_key(check.entity_key, DerivedRandomKeyTag.DOCKERD, 0)
+        key = derive_key(check.entity_key, RandomKeyPurpose.DOCKERD, 0)
         check.exec_thread_id = create_thread(run, key, server.node_id)
         check.command_thread_id = create_thread(
             run, check.entity_key, server.node_id, server.quota_id, check.server_id
@@ -106,7 +106,7 @@ def send_request_to_task(run: RunState, check_id: int) -> None:
     check = run.health_checks[check_id]
     server = run.servers[check.server_id]
     check.step = HealthCheckStep.REQUEST
-    primitives.record_arrival(run, server.counters_id)
+    primitives.count_arrival_at_resource(run, server.counters_id)
     worker_id = take_idle_worker(run, check.server_id)
     if worker_id == NULL_ROW_INDEX:
         op = Opcode.START_HEALTH_CHECK_REQUEST

@@ -7,19 +7,19 @@ from netsim.simulation.dataplane.handlers.skb import compute_stage_processing_ti
 from netsim.simulation.dataplane.tables import RequestAttempt, RequestRow, RouteRow, RunState
 
 
-def attribute_elapsed_time(run: RunState, attempt_id: int, component: int) -> None:
+def add_elapsed_time_to_latency(run: RunState, attempt_id: int, component: int) -> None:
     """Record what a request attempt has been waiting for since its latency was last updated.
 
     The time up to now is added to `component`, a `LatencyComponent` such as the wait for a worker.
     """
     attempt = run.attempts[attempt_id]
     now_ps = run.now_ps
-    if now_ps > attempt.accounted_until_ps:
-        run.attempt_breakdowns[attempt_id][component] += now_ps - attempt.accounted_until_ps
-        attempt.accounted_until_ps = now_ps
+    if now_ps > attempt.latency_recorded_until_ps:
+        run.attempt_breakdowns[attempt_id][component] += now_ps - attempt.latency_recorded_until_ps
+        attempt.latency_recorded_until_ps = now_ps
 
 
-def merge_attempt_breakdown(
+def merge_into_attempt_latency(
     run: RunState, attempt_id: int, source: IntView, rest_component: int
 ) -> None:
     """Add the latency of a packet or downstream call, split by cause, to a request attempt.
@@ -27,13 +27,13 @@ def merge_attempt_breakdown(
     `source` holds the time of each `LatencyComponent`. Any elapsed time that it does not explain is
     added to `rest_component`.
     """
-    merge_breakdown(
+    merge_latency_breakdown(
         run, run.attempts[attempt_id], run.attempt_breakdowns[attempt_id], source, rest_component
     )
 
 
 @always_inline
-def merge_breakdown(
+def merge_latency_breakdown(
     run: RunState,
     owner: RequestAttempt | RequestRow,
     breakdown: IntView,
@@ -50,30 +50,30 @@ def merge_breakdown(
         time_ps = source[component]
         breakdown[component] += time_ps
         total_ps += time_ps
-    breakdown[rest_component] += run.now_ps - owner.accounted_until_ps - total_ps
-    owner.accounted_until_ps = run.now_ps
+    breakdown[rest_component] += run.now_ps - owner.latency_recorded_until_ps - total_ps
+    owner.latency_recorded_until_ps = run.now_ps
 
 
-def attribute_cpu_wait(run: RunState, attempt_id: int) -> None:
+def add_cpu_wait_to_latency(run: RunState, attempt_id: int) -> None:
     """Record how long a request's thread waited for a core, after its CPU work has finished.
 
     The wait is the elapsed time minus the CPU time, and becomes part of the request's latency.
     """
     attempt, now_ps = run.attempts[attempt_id], run.now_ps
     run.attempt_breakdowns[attempt_id][LatencyComponent.QUEUE_CPU] += (
-        now_ps - attempt.accounted_until_ps - attempt.recorded_but_unspent_cpu_ps
+        now_ps - attempt.latency_recorded_until_ps - attempt.pending_cpu_work_ps
     )
-    attempt.recorded_but_unspent_cpu_ps = 0
-    attempt.accounted_until_ps = now_ps
+    attempt.pending_cpu_work_ps = 0
+    attempt.latency_recorded_until_ps = now_ps
 
 
-def add_cpu_cost_to_breakdown(run: RunState, attempt_id: int, component: int, time_ps: int) -> int:
+def add_cpu_time_to_latency(run: RunState, attempt_id: int, component: int, time_ps: int) -> int:
     """Record in advance that `time_ps` of a request's latency is spent on `component`.
 
     `component` is a `LatencyComponent`, such as TLS. Return `time_ps`, so that callers can sum it.
     """
     run.attempt_breakdowns[attempt_id][component] += time_ps
-    run.attempts[attempt_id].recorded_but_unspent_cpu_ps += time_ps
+    run.attempts[attempt_id].pending_cpu_work_ps += time_ps
     return time_ps
 
 
@@ -92,7 +92,7 @@ def compute_and_record_stage_costs_ps(
     """
     packets, total_ps = max(1, -(-size_bytes // route.mss_bytes)), 0
     for stage_id in range(first_stage_id, first_stage_id + stage_count):
-        total_ps += add_cpu_cost_to_breakdown(
+        total_ps += add_cpu_time_to_latency(
             run,
             attempt_id,
             run.stages[stage_id].component,
@@ -128,7 +128,7 @@ def compute_and_record_message_cpu_ps(
                 run, stage_id, last_skb_bytes, max(1, -(-last_skb_bytes // mss_bytes))
             )
         stage = run.stages[stage_id]
-        total_ps += add_cpu_cost_to_breakdown(
+        total_ps += add_cpu_time_to_latency(
             run, attempt_id, stage.component, time_ps + stage.cold_start_ps
         )
     return total_ps

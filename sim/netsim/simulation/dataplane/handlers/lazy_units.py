@@ -1,11 +1,11 @@
 """The handlers that only some scenarios need. They are compiled on demand and called by address.
 
-All units have the signature that `LazyUnit` requires: the memory and three integers.
+All units have the signature that `LazilyCompiledFunction` requires: the memory and three integers.
 """
 
 from __future__ import annotations
 
-from netsim.core.jit.compiled import LazyUnit
+from netsim.core.jit.compiled import LazilyCompiledFunction
 from netsim.core.jit.records import MemoryBlockReference
 from netsim.network.linux.ipvs import dispatch
 from netsim.scenario.call_graph import has_conditional_calls
@@ -25,10 +25,10 @@ from netsim.simulation.dataplane.handlers.link_faults import (
 )
 from netsim.simulation.dataplane.handlers.opcodes import Opcode, RequestDecision
 from netsim.simulation.dataplane.handlers.prefetch import prefetch_upcoming_events
-from netsim.simulation.dataplane.tables import NO_FLOATING_VIP, view_run_state
+from netsim.simulation.dataplane.tables import NO_FLOATING_VIP, view_memory_as_run_state
 
 
-@LazyUnit
+@LazilyCompiledFunction
 def dispatch_bulk_flow_operation(
     memory: MemoryBlockReference, op: int, operated_on_row_id: int, operand: int
 ) -> int:
@@ -38,7 +38,7 @@ def dispatch_bulk_flow_operation(
     meaning of any operand depends on the opcode. `Opcode.START_BULK_FLOW` returns the new flow's
     request ID, and all other opcodes return 0.
     """
-    run = view_run_state(memory)
+    run = view_memory_as_run_state(memory)
     if op == Opcode.SKB_DELIVERED:
         receive_bulk_skb(run, skb_id=operated_on_row_id)
     elif op == Opcode.SEND_REQUEST:
@@ -52,7 +52,7 @@ def dispatch_bulk_flow_operation(
     return 0
 
 
-@LazyUnit
+@LazilyCompiledFunction
 def run_transmit_with_link_faults(
     memory: MemoryBlockReference, skb_id: int, hop_id: int, _unused: int
 ) -> int:
@@ -61,7 +61,7 @@ def run_transmit_with_link_faults(
     Return a `DropCause`, which is `NONE` if the caller has no loss to handle. The last parameter
     only pads the signature, which all separately compiled handlers share.
     """
-    run = view_run_state(memory)
+    run = view_memory_as_run_state(memory)
     if run.floating_vip_node_id != NO_FLOATING_VIP and is_entering_node_without_floating_vip(
         run, skb_id
     ):
@@ -69,14 +69,16 @@ def run_transmit_with_link_faults(
     return transmit_with_faults(run, skb_id, hop_id)
 
 
-@LazyUnit
-def run_udp_op(memory: MemoryBlockReference, op: int, operated_on_row_id: int, operand: int) -> int:
+@LazilyCompiledFunction
+def dispatch_udp_operation(
+    memory: MemoryBlockReference, op: int, operated_on_row_id: int, operand: int
+) -> int:
     """Call the handler for the opcode `op` of a UDP workload, such as sending a datagram.
 
     `operated_on_row_id` is the ID of the object to act on, such as a packet or a request, and the
     meaning of any operand depends on the opcode. Return the handler's result, or 1 if it has none.
     """
-    run = view_run_state(memory)
+    run = view_memory_as_run_state(memory)
     if op == Opcode.REQUEST_ARRIVAL:
         return udp.create_datagram(run, workload_id=operated_on_row_id, index=operand)
     if op == Opcode.SEND_DATAGRAM:
@@ -92,7 +94,7 @@ def run_udp_op(memory: MemoryBlockReference, op: int, operated_on_row_id: int, o
     return 1
 
 
-@LazyUnit
+@LazilyCompiledFunction
 def dispatch_per_request_decision(
     memory: MemoryBlockReference, choice: int, operated_on_row_id: int, operand: int
 ) -> int:
@@ -101,7 +103,7 @@ def dispatch_per_request_decision(
     `choice` is the `RequestDecision` to make. It determines which function of `route_choice`
     receives `operated_on_row_id` and `operand` as its arguments.
     """
-    run = view_run_state(memory)
+    run = view_memory_as_run_state(memory)
     if choice == RequestDecision.COMPUTE_RETRY_LIMIT:
         return route_choice.update_health_and_get_retry_limit(
             run, attempt_id=operated_on_row_id, outcome=operand
@@ -119,8 +121,8 @@ def dispatch_per_request_decision(
     )
 
 
-@LazyUnit
-def run_message_queue_op(
+@LazilyCompiledFunction
+def dispatch_message_queue_operation(
     memory: MemoryBlockReference, op: int, operated_on_row_id: int, operand: int
 ) -> int:
     """Publish a message to a message queue, or finish delivering one, depending on `op`.
@@ -130,24 +132,24 @@ def run_message_queue_op(
     """
     if op == Opcode.START_NEXT_DOWNSTREAM_CALLS:
         return message_queues.publish_message(
-            view_run_state(memory), attempt_id=operated_on_row_id, queue_id=operand
+            view_memory_as_run_state(memory), attempt_id=operated_on_row_id, queue_id=operand
         )
-    message_queues.finish_delivery(
-        view_run_state(memory), request_id=operated_on_row_id, outcome=operand
+    message_queues.finish_message_delivery(
+        view_memory_as_run_state(memory), request_id=operated_on_row_id, outcome=operand
     )
     return 0
 
 
-@LazyUnit
+@LazilyCompiledFunction
 def run_health_check_op(
     memory: MemoryBlockReference, op: int, check_id: int, worker_id: int
 ) -> int:
     """Run one operation of a task's health check. Always return 0."""
-    health_checks.handle_health_check_op(view_run_state(memory), op, check_id, worker_id)
+    health_checks.handle_health_check_op(view_memory_as_run_state(memory), op, check_id, worker_id)
     return 0
 
 
-@LazyUnit
+@LazilyCompiledFunction
 def run_prefetch(
     memory: MemoryBlockReference, _unused_1: int, _unused_2: int, _unused_3: int
 ) -> None:
@@ -155,7 +157,7 @@ def run_prefetch(
 
     The unused parameters pad the signature, which all separately compiled handlers share.
     """
-    prefetch_upcoming_events(view_run_state(memory))
+    prefetch_upcoming_events(view_memory_as_run_state(memory))
 
 
 #: Up to this many nodes, all rows stay in the CPU cache and prefetching only costs time.
@@ -166,9 +168,9 @@ LAZILY_COMPILED_IPVS_SCHEDULERS = tuple(
     for unit in dispatch.get_compiled_scheduler_functions(name).values()
 )
 ALL_LAZILY_COMPILED_HANDLERS = (
-    run_message_queue_op,
+    dispatch_message_queue_operation,
     dispatch_bulk_flow_operation,
-    run_udp_op,
+    dispatch_udp_operation,
     run_transmit_with_link_faults,
     dispatch_per_request_decision,
     run_health_check_op,
@@ -177,7 +179,7 @@ ALL_LAZILY_COMPILED_HANDLERS = (
 )
 
 
-def select_lazy_handlers_needed_at_start(scenario: Scenario) -> dict[str, LazyUnit]:
+def select_lazy_handlers_needed_at_start(scenario: Scenario) -> dict[str, LazilyCompiledFunction]:
     """Return the separately compiled event handlers, such as UDP's, that a scenario uses.
 
     Each key is the `RunState` field in which the address of the handler's code must be stored.
@@ -185,19 +187,23 @@ def select_lazy_handlers_needed_at_start(scenario: Scenario) -> dict[str, LazyUn
     loads = scenario.load.values()
     units = (
         (
-            "bulk_code_address",
+            "bulk_flow_handler_address",
             dispatch_bulk_flow_operation,
             any(load.bulk is not None for load in loads),
         ),
-        ("udp_code_address", run_udp_op, any(load.datagram is not None for load in loads)),
         (
-            "request_choice_code_address",
+            "udp_handler_address",
+            dispatch_udp_operation,
+            any(load.datagram is not None for load in loads),
+        ),
+        (
+            "request_decision_handler_address",
             dispatch_per_request_decision,
             has_conditional_calls(scenario),
         ),
-        ("queue_code_address", run_message_queue_op, bool(scenario.queues)),
+        ("message_queue_handler_address", dispatch_message_queue_operation, bool(scenario.queues)),
         (
-            "prefetch_code_address",
+            "prefetch_handler_address",
             run_prefetch,
             len(scenario.node_names()) > MAX_NODES_WITHOUT_PREFETCH,
         ),
@@ -205,7 +211,7 @@ def select_lazy_handlers_needed_at_start(scenario: Scenario) -> dict[str, LazyUn
     return {field: unit for field, unit, used in units if used}
 
 
-def list_lazy_handlers_to_precompile(scenario: Scenario) -> list[LazyUnit]:
+def list_lazy_handlers_to_precompile(scenario: Scenario) -> list[LazilyCompiledFunction]:
     """Return the optional event handlers that should be compiled before a scenario runs.
 
     Handlers that are not listed are compiled when they are first used.

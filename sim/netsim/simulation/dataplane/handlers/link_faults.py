@@ -11,13 +11,13 @@ from netsim.simulation.dataplane.handlers.nic_tx import (
 )
 from netsim.simulation.dataplane.handlers.opcodes import DropCause, Opcode, PacketKind
 from netsim.simulation.dataplane.handlers.primitives import (
-    record_arrival,
-    record_drop,
+    count_arrival_at_resource,
+    count_drop_at_resource,
     schedule_event,
 )
 from netsim.simulation.dataplane.handlers.skb import free_skb, get_hop, get_next_hop
 from netsim.simulation.dataplane.keys import (
-    DerivedRandomKeyTag,
+    RandomKeyPurpose,
     SimultaneousEventPriority,
     derive_key,
     hash_name,
@@ -57,7 +57,7 @@ def is_entering_node_without_floating_vip(run: RunState, skb_id: int) -> bool:
     """
     skb = run.skbs[skb_id]
     if skb.kind in (PacketKind.DATA, PacketKind.ACK):
-        if run.transfers[skb.owner_id].is_to_client != (skb.kind == PacketKind.ACK):
+        if run.transfers[skb.owner_id].is_server_to_client != (skb.kind == PacketKind.ACK):
             return False
     elif skb.kind not in (PacketKind.SYN, PacketKind.UDP):
         return False
@@ -95,7 +95,7 @@ def reset_or_drop_misdirected_skb(run: RunState, skb_id: int) -> int:
         return DropCause.SILENT
     transfer = run.transfers[skb.owner_id]
     time_ps = run.now_ps + run.connections[transfer.connection_id].handshake_rtt_ps // 2 + 1
-    key = derive_key(transfer.entity_key, DerivedRandomKeyTag.RESET, skb.transmission_id)
+    key = derive_key(transfer.entity_key, RandomKeyPurpose.RESET, skb.transmission_id)
     schedule_event(
         run,
         time_ps,
@@ -125,9 +125,9 @@ def transmit_with_faults(run: RunState, skb_id: int, hop_id: int) -> int:
     link_id = get_next_link_id(run, skb_id)
     if not can_cross_link(run, skb_id):
         run.handled_resource_event_count += 1
-        record_arrival(run, run.links[link_id].counters_id)
+        count_arrival_at_resource(run, run.links[link_id].counters_id)
         dequeue_transmitted_skbs(run, link_id)
-        record_drop(run, run.links[link_id].counters_id)
+        count_drop_at_resource(run, run.links[link_id].counters_id)
         return DropCause.SILENT
     loss_probability = run.links[link_id].loss_probability
     if (
@@ -158,20 +158,19 @@ def maybe_reset_on_late_duplicate_packet(run: RunState, skb_id: int, node_id: in
     if (
         conn.is_closed
         or conn.flow_id < 0
-        or tracked_flow_at(conntrack_state_at(run.flow_tables_address), conn.flow_id).nat_space == 0
+        or tracked_flow_at(conntrack_state_at(run.conntrack_tables_address), conn.flow_id).nat_space
+        == 0
     ):
         return
     key = derive_key(
         skb.entity_key ^ run.random_key ^ REORDER_RANDOM_KEY,
-        DerivedRandomKeyTag.LOSS,
+        RandomKeyPurpose.LOSS,
         skb.next_hop_index,
     )
     for packet in range(skb.packet_count):
         if uniform(key, packet) * PROBABILITY_FIXED_POINT_SCALE < run.external_reorder_probability:
             time_ps = run.now_ps + conn.handshake_rtt_ps + 1
-            reset_key = derive_key(
-                transfer.entity_key, DerivedRandomKeyTag.RESET, skb.transmission_id
-            )
+            reset_key = derive_key(transfer.entity_key, RandomKeyPurpose.RESET, skb.transmission_id)
             schedule_event(
                 run,
                 time_ps,

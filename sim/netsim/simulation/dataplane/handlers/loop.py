@@ -11,14 +11,18 @@ from netsim.network.linux.conntrack.layout import (
 )
 from netsim.results.records.latency_components import LatencyComponent
 from netsim.results.records.run_record import RequestOutcome
-from netsim.simulation.dataplane.events.queue import peek_next_event, pop_event, tune_bucket_width
+from netsim.simulation.dataplane.events.queue import (
+    peek_next_event,
+    pop_event,
+    resize_timing_wheel_buckets,
+)
 from netsim.simulation.dataplane.handlers import messages, requests, server
 from netsim.simulation.dataplane.handlers.arrivals import (
-    handle_arrival,
-    mark_request_if_in_measured_period,
+    count_request_if_after_warmup,
     start_awaited_request,
+    start_request_and_schedule_next,
 )
-from netsim.simulation.dataplane.handlers.attempt import get_client, is_connection_open
+from netsim.simulation.dataplane.handlers.attempt import get_sending_client, is_connection_open
 from netsim.simulation.dataplane.handlers.bulk import is_bulk_flow, is_bulk_flow_data_skb
 from netsim.simulation.dataplane.handlers.connect import (
     handle_dns_answer,
@@ -35,8 +39,8 @@ from netsim.simulation.dataplane.handlers.dns import (
     start_dns_server_cpu_work,
 )
 from netsim.simulation.dataplane.handlers.latency_breakdown import (
-    attribute_cpu_wait,
-    attribute_elapsed_time,
+    add_cpu_wait_to_latency,
+    add_elapsed_time_to_latency,
 )
 from netsim.simulation.dataplane.handlers.nic_rx import receive_skb
 from netsim.simulation.dataplane.handlers.nic_tx import transmit_skb_over_link
@@ -58,7 +62,7 @@ from netsim.simulation.dataplane.handlers.primitives import (
     release_operation_attempt_or_transfer,
 )
 from netsim.simulation.dataplane.handlers.skb import (
-    add_skb_time_to_breakdown,
+    add_elapsed_time_to_skb_latency,
     get_next_hop,
     send_stream_packet,
 )
@@ -75,7 +79,7 @@ from netsim.simulation.dataplane.handlers.tcp_send import (
     send_pending_data,
     start_transfer,
 )
-from netsim.simulation.dataplane.keys import DerivedRandomKeyTag, derive_key
+from netsim.simulation.dataplane.keys import RandomKeyPurpose, derive_key
 from netsim.simulation.dataplane.tables import NEVER, UNSET, RunState
 
 #: How long a closed-loop user waits before trying again while its client is not running.
@@ -92,7 +96,7 @@ def handle_link_arrival(run: RunState, skb_id: int, hop_id: int) -> None:
         messages.handle_dropped_skb(run, skb_id, cause)
 
 
-def dispatch_ring_stream_or_core_event(
+def dispatch_packet_or_cpu_event(
     run: RunState, op: int, operated_on_row_id: int, operand: int
 ) -> bool:
     """Call the handler for a packet that reaches a NIC, a test packet or a thread that stops.
@@ -110,12 +114,12 @@ def dispatch_ring_stream_or_core_event(
         send_stream_packet(run, stream_id=operated_on_row_id, number=operand)
     else:
         handle_running_thread_stop(
-            run, core_id=operated_on_row_id, thread_stop_event_generation=operand
+            run, core_id=operated_on_row_id, scheduling_decision_count=operand
         )
     return True
 
 
-def dispatch_non_resource_operation(
+def dispatch_protocol_or_app_event(
     run: RunState, op: int, operated_on_row_id: int, first_operand: int, second_operand: int
 ) -> bool:
     """Call the handler for an `Opcode`, except the frequent ones of links, NICs and cores.
@@ -128,7 +132,7 @@ def dispatch_non_resource_operation(
         Python build it and repeats the operation.
     """
     if op >= FIRST_REQUEST_ATTEMPT_OPCODE:
-        return dispatch_request_op(run, op, operated_on_row_id, first_operand, second_operand)
+        return dispatch_request_step(run, op, operated_on_row_id, first_operand, second_operand)
     if op == Opcode.SKB_DELIVERED:
         deliver_skb(run, skb_id=operated_on_row_id)
     elif op == Opcode.START_TRANSFER:
@@ -142,7 +146,7 @@ def dispatch_non_resource_operation(
             run, operated_on_row_id, slot_id=first_operand, keep_alive=second_operand != 0
         )
     elif op == Opcode.REQUEST_ARRIVAL:
-        handle_arrival(
+        start_request_and_schedule_next(
             run, workload_id=operated_on_row_id, index=first_operand, profile_version=second_operand
         )
     elif op == Opcode.TIMEOUT:
@@ -150,13 +154,13 @@ def dispatch_non_resource_operation(
             run, queue_id=operated_on_row_id, deadline_ps=first_operand, key=second_operand
         )
     elif op >= FIRST_TCP_TRANSFER_OPCODE:
-        dispatch_transfer_op(run, op, operated_on_row_id, first_operand, second_operand)
+        dispatch_tcp_transfer_step(run, op, operated_on_row_id, first_operand, second_operand)
     else:
-        dispatch_rare_op(run, op, operated_on_row_id, first_operand, second_operand)
+        dispatch_infrequent_event(run, op, operated_on_row_id, first_operand, second_operand)
     return True
 
 
-def dispatch_request_op(
+def dispatch_request_step(
     run: RunState, op: int, attempt_id: int, first_operand: int, second_operand: int
 ) -> bool:
     """Call the handler for one step of a request attempt, at its client or its server.
@@ -170,7 +174,7 @@ def dispatch_request_op(
     if op == Opcode.SEND_OR_CONNECT_ON_POOL_SLOT:
         return send_or_connect_on_pool_slot(run, attempt_id, slot_id=first_operand)
     if op in (Opcode.SEND_REQUEST, Opcode.END_ATTEMPT) and is_bulk_flow(run, attempt_id):
-        call_at(run.bulk_code_address, run, op, attempt_id, first_operand)
+        call_at(run.bulk_flow_handler_address, run, op, attempt_id, first_operand)
     elif op == Opcode.SEND_REQUEST:
         messages.send_request(run, attempt_id)
     elif op == Opcode.ACQUIRE_WORKER:
@@ -178,7 +182,7 @@ def dispatch_request_op(
     elif op == Opcode.START_REQUEST_PROCESSING:
         server.start_request_processing(run, attempt_id, worker_id=first_operand)
     elif op == Opcode.APP_WORK_DONE:
-        attribute_cpu_wait(run, attempt_id)
+        add_cpu_wait_to_latency(run, attempt_id)
         server.start_app_non_cpu_wait(run, attempt_id)
     elif op == Opcode.APP_WAIT_END:
         server.finish_app_non_cpu_wait(run, attempt_id)
@@ -187,7 +191,8 @@ def dispatch_request_op(
     elif op == Opcode.START_DOWNSTREAM_CALL:
         call_index, call_repetition_index = first_operand, second_operand
         client_id = (
-            server.get_url_route_work(run, attempt_id).first_downstream_call_client_id + call_index
+            server.get_url_route_handler(run, attempt_id).first_downstream_call_client_id
+            + call_index
         )
         requests.start_downstream_call(
             run,
@@ -195,7 +200,7 @@ def dispatch_request_op(
             client_id,
             call_index,
             call_repetition_index,
-            holds_worker_during_calls=True,
+            waits_for_response=True,
         )
     elif op == Opcode.DOWNSTREAM_CALLS_FINISHED:
         if run.attempts[attempt_id].worker_id == NULL_ROW_INDEX:
@@ -208,17 +213,17 @@ def dispatch_request_op(
     elif op == Opcode.RESPONSE_WRITE_DONE:
         messages.finish_response_write(run, attempt_id, size_bytes=first_operand)
     elif op == Opcode.RESPONSE_READ_DONE:
-        attribute_cpu_wait(run, attempt_id)
+        add_cpu_wait_to_latency(run, attempt_id)
         if is_connection_open(run, attempt_id):
             requests.end_attempt(
                 run, attempt_id, run.attempts[attempt_id].response_outcome, has_response=True
             )
     elif op == Opcode.REQUEST_WRITE_DONE:
-        attribute_cpu_wait(run, attempt_id)
+        add_cpu_wait_to_latency(run, attempt_id)
         if is_connection_open(run, attempt_id):
-            size_bytes = get_client(run, attempt_id).request_bytes
+            size_bytes = get_sending_client(run, attempt_id).request_bytes
             messages.create_and_start_message_transfer(
-                run, attempt_id, size_bytes, DerivedRandomKeyTag.REQUEST, MessageKind.REQUEST
+                run, attempt_id, size_bytes, RandomKeyPurpose.REQUEST, MessageKind.REQUEST
             )
     elif op in (Opcode.END_ATTEMPT, Opcode.CONNECT_REFUSED):
         requests.end_attempt(
@@ -227,11 +232,11 @@ def dispatch_request_op(
     elif op == Opcode.RETRY_OR_FINISH_REQUEST:
         requests.finish_or_retry_request(run, attempt_id, outcome=first_operand)
     else:
-        return dispatch_connect_op(run, op, attempt_id, first_operand, second_operand)
+        return dispatch_connection_setup_step(run, op, attempt_id, first_operand, second_operand)
     return True
 
 
-def dispatch_connect_op(
+def dispatch_connection_setup_step(
     run: RunState, op: int, attempt_id: int, first_operand: int, second_operand: int
 ) -> bool:
     """Call the handler for one step of a DNS lookup, a handshake or a UDP send.
@@ -254,28 +259,28 @@ def dispatch_connect_op(
         schedule_dns_answer_arrival(run, attempt_id, thread_id=first_operand)
     elif op == Opcode.SYN_RETRY:
         if is_connection_open(run, attempt_id):
-            attribute_elapsed_time(run, attempt_id, LatencyComponent.SYN_RETRY)
+            add_elapsed_time_to_latency(run, attempt_id, LatencyComponent.SYN_RETRY)
             run.attempts[attempt_id].syn_sent_at_ps = run.now_ps
             push_operation(run, Opcode.SEND_SYN, attempt_id, first_operand)
     elif op == Opcode.CLIENT_HELLO_DONE:
         messages.send_client_hello(run, attempt_id, thread_id=first_operand)
     elif op == Opcode.SERVER_TLS_DONE:
-        attribute_cpu_wait(run, attempt_id)
+        add_cpu_wait_to_latency(run, attempt_id)
         free_row(run, run.threads, row_id=first_operand)
         size_bytes = run.tls_server_hello_bytes
         messages.create_and_start_message_transfer(
-            run, attempt_id, size_bytes, DerivedRandomKeyTag.SERVER_HELLO, MessageKind.SERVER_HELLO
+            run, attempt_id, size_bytes, RandomKeyPurpose.SERVER_HELLO, MessageKind.SERVER_HELLO
         )
     elif op == Opcode.CLIENT_TLS_DONE:
-        attribute_cpu_wait(run, attempt_id)
+        add_cpu_wait_to_latency(run, attempt_id)
         if is_connection_open(run, attempt_id):
             push_operation(run, Opcode.SEND_REQUEST, attempt_id)
     else:
-        return call_at(run.udp_code_address, run, op, attempt_id, first_operand) != 0
+        return call_at(run.udp_handler_address, run, op, attempt_id, first_operand) != 0
     return True
 
 
-def dispatch_transfer_op(
+def dispatch_tcp_transfer_step(
     run: RunState, op: int, transfer_id: int, first_operand: int, second_operand: int
 ) -> None:
     """Call the handler for one step of sending a message over TCP, such as a retransmission.
@@ -283,7 +288,7 @@ def dispatch_transfer_op(
     `op` is the step's `Opcode`, whose definition explains the two operands.
     """
     if op == Opcode.RETRANSMIT_TIMER:
-        handle_retransmit_timer(run, transfer_id, retransmit_timer_generation=first_operand)
+        handle_retransmit_timer(run, transfer_id, retransmit_timer_sequence_number=first_operand)
     elif op == Opcode.RESUME_TRANSFER:
         run.transfers[transfer_id].is_paused = 0
         send_pending_data(run, transfer_id, is_new_write=False)
@@ -298,12 +303,12 @@ def dispatch_transfer_op(
         if not finish_skb_write(run, transfer_id, size_bytes=first_operand):
             messages.release_worker_blocked_on_write(run, transfer_id)
     elif op == Opcode.SKB_READ_DONE:
-        call_at(run.bulk_code_address, run, op, transfer_id, 0)
+        call_at(run.bulk_flow_handler_address, run, op, transfer_id, 0)
     elif op == Opcode.ABORT_TRANSFER and not run.transfers[transfer_id].is_writing:
         messages.release_worker_blocked_on_write(run, transfer_id)
 
 
-def dispatch_rare_op(
+def dispatch_infrequent_event(
     run: RunState, op: int, operated_on_row_id: int, first_operand: int, second_operand: int
 ) -> None:
     """Call the handler for an infrequent `Opcode`, such as a retry or a bulk transfer's start.
@@ -314,11 +319,13 @@ def dispatch_rare_op(
     if op == Opcode.RETRY_REQUEST:
         requests.retry_request(run, request_id=operated_on_row_id)
     elif op == Opcode.START_BULK_FLOW:
-        request_id = call_at(run.bulk_code_address, run, op, operated_on_row_id, first_operand)
+        request_id = call_at(
+            run.bulk_flow_handler_address, run, op, operated_on_row_id, first_operand
+        )
         if request_id != NULL_ROW_INDEX:
-            mark_request_if_in_measured_period(run, request_id)
+            count_request_if_after_warmup(run, request_id)
             # The run does not wait for bulk flows to finish.
-            run.open_request_count -= run.requests[request_id].is_measured
+            run.unfinished_request_count -= run.requests[request_id].is_measured
     elif op == Opcode.SKB_LOST:
         messages.handle_dropped_skb(run, skb_id=operated_on_row_id, cause=DropCause.SILENT)
     elif op in (Opcode.BACKGROUND_WORK_DONE, Opcode.DOCKERD_WORK_DONE):
@@ -339,11 +346,11 @@ def dispatch_rare_op(
 
 def deliver_skb(run: RunState, skb_id: int) -> None:
     """Pass a packet buffer (skb) that has reached its destination host to TCP or UDP."""
-    add_skb_time_to_breakdown(
+    add_elapsed_time_to_skb_latency(
         run, skb_id, LatencyComponent.WIRE, run.skbs[skb_id].last_packet_arrival_ps
     )
     if is_bulk_flow_data_skb(run, skb_id):
-        call_at(run.bulk_code_address, run, Opcode.SKB_DELIVERED, skb_id, 0)
+        call_at(run.bulk_flow_handler_address, run, Opcode.SKB_DELIVERED, skb_id, 0)
     else:
         messages.handle_arrived_skb(run, skb_id)
 
@@ -365,11 +372,11 @@ def start_closed_loop_user_request(
         )
     else:
         key = derive_key(
-            derive_key(workload.entity_key, DerivedRandomKeyTag.USER, user_index),
-            DerivedRandomKeyTag.ARRIVAL,
+            derive_key(workload.entity_key, RandomKeyPurpose.USER, user_index),
+            RandomKeyPurpose.ARRIVAL,
             index,
         )
-        mark_request_if_in_measured_period(
+        count_request_if_after_warmup(
             run, requests.start_request(run, client_id, key, workload_id, index, user_index)
         )
 
@@ -430,7 +437,7 @@ def handle_rx_ring_arrival(run: RunState, skb_id: int, hop_id: int) -> bool:
         if skb.kind == PacketKind.SYN:
             verdict = choose_backend_and_reroute_syn(run, skb)
         else:
-            verdict = call_at(run.udp_code_address, run, Opcode.RX_RING_ARRIVAL, skb_id, 0)
+            verdict = call_at(run.udp_handler_address, run, Opcode.RX_RING_ARRIVAL, skb_id, 0)
         if verdict == VERDICT_ROUTES_NOT_CACHED:
             return False
         hop = get_next_hop(run, skb)
@@ -490,12 +497,12 @@ def run_events_until(
                 )
                 if unchecked_events == 0:
                     return LoopStatus.NEEDS_STATISTICS_FLUSH
-                run.events_until_wheel_tuning -= unchecked_events
-                if run.events_until_wheel_tuning <= 0:
-                    tune_bucket_width(run)
+                run.events_until_wheel_resize -= unchecked_events
+                if run.events_until_wheel_resize <= 0:
+                    resize_timing_wheel_buckets(run)
                     continue
             if run.now_ps >= run.prefetched_until_ps:
-                call_at(run.prefetch_code_address, run, 0, 0, 0)
+                call_at(run.prefetch_handler_address, run, 0, 0, 0)
             max_events -= 1
             unchecked_events -= 1
             event = pop_event(run, event_id)
@@ -507,12 +514,12 @@ def run_events_until(
         if op == Opcode.LINK_ARRIVAL:
             handle_link_arrival(run, skb_id=operated_on_row_id, hop_id=first_operand)
         elif op <= LAST_FAST_PATH_OPCODE:
-            if not dispatch_ring_stream_or_core_event(run, op, operated_on_row_id, first_operand):
+            if not dispatch_packet_or_cpu_event(run, op, operated_on_row_id, first_operand):
                 push_operation_without_retaining(
                     run, op, operated_on_row_id, first_operand, second_operand
                 )
                 return LoopStatus.NEEDS_PACKET_ROUTES_BUILT
-        elif dispatch_non_resource_operation(
+        elif dispatch_protocol_or_app_event(
             run, op, operated_on_row_id, first_operand, second_operand
         ):
             release_operation_attempt_or_transfer(run, op, operated_on_row_id)
@@ -546,11 +553,11 @@ def count_free_rows_in_fullest_table(run: RunState) -> int:
         request_rows,
         run.threads.left,
         run.workers.left,
-        conntrack_state_at(run.flow_tables_address).free_record_count,
+        conntrack_state_at(run.conntrack_tables_address).free_record_count,
     )
 
 
-def is_out_of_rows(run: RunState, reserve_rows: int, max_finished: int) -> bool:
+def are_tables_nearly_full(run: RunState, reserve_rows: int, max_finished: int) -> bool:
     """Return whether the simulator must enlarge or empty a table before it can continue.
 
     Each table needs `reserve_rows` free rows. `max_finished` is the capacity of the buffer of

@@ -12,7 +12,7 @@ from netsim.results.records.run_record import RequestOutcome
 from netsim.simulation.dataplane.handlers import primitives
 from netsim.simulation.dataplane.handlers.opcodes import Opcode
 from netsim.simulation.dataplane.handlers.requests import start_request
-from netsim.simulation.dataplane.keys import DerivedRandomKeyTag, derive_key
+from netsim.simulation.dataplane.keys import RandomKeyPurpose, derive_key
 from netsim.simulation.dataplane.tables import (
     OVERFLOW_BLOCK,
     OVERFLOW_REJECT,
@@ -55,17 +55,17 @@ def append_message(run: RunState, queue: MessageQueue) -> None:
 
 def increment_queue_depth(run: RunState, queue: MessageQueue) -> None:
     """Add one to a message queue's length, and update its arrival count and peak length."""
-    primitives.record_arrival(run, queue.counters_id)
+    primitives.count_arrival_at_resource(run, queue.counters_id)
     queue.depth += 1
     queue.peak_depth = max(queue.peak_depth, queue.depth * primitives.is_in_measured_period(run))
 
 
 def drop_oldest_message(run: RunState, queue: MessageQueue) -> None:
     """Discard the oldest message of a queue."""
-    published_at_ps, _, _ = primitives.pop_front(run, queue.messages)
+    published_at_ps, _, _ = primitives.pop_linked_queue_front(run, queue.messages)
     queue.depth -= 1
     primitives.record_busy_time(run, queue.counters_id, published_at_ps, run.now_ps)
-    primitives.record_drop(run, queue.counters_id)
+    primitives.count_drop_at_resource(run, queue.counters_id)
 
 
 def try_unblock_publisher_or_deliver(run: RunState, queue_id: int) -> bool:
@@ -75,7 +75,7 @@ def try_unblock_publisher_or_deliver(run: RunState, queue_id: int) -> bool:
     """
     queue = run.message_queues[queue_id]
     if queue.blocked_publishers.head != NULL_ROW_INDEX and queue.depth < queue.max_depth:
-        attempt_id, _, _ = primitives.pop_front(run, queue.blocked_publishers)
+        attempt_id, _, _ = primitives.pop_linked_queue_front(run, queue.blocked_publishers)
         append_message(run, queue)
         primitives.push_operation(run, Opcode.DOWNSTREAM_CALLS_FINISHED, attempt_id)
         primitives.release_attempt(run, attempt_id)
@@ -113,7 +113,9 @@ def deliver_message(run: RunState, queue_id: int, client_id: int) -> None:
     `client_id` is the broker's connection pool to that consumer.
     """
     queue, client = run.message_queues[queue_id], run.clients[client_id]
-    published_at_ps, message_number, redelivery_count = primitives.pop_front(run, queue.messages)
+    published_at_ps, message_number, redelivery_count = primitives.pop_linked_queue_front(
+        run, queue.messages
+    )
     queue.depth -= 1
     client.free_consumer_workers -= 1
     if primitives.is_in_measured_period(run):
@@ -124,8 +126,8 @@ def deliver_message(run: RunState, queue_id: int, client_id: int) -> None:
         run, queue.counters_id, published_at_ps, run.now_ps - published_at_ps
     )
     key = derive_key(
-        derive_key(queue.entity_key, DerivedRandomKeyTag.MESSAGE, message_number),
-        DerivedRandomKeyTag.MESSAGE,
+        derive_key(queue.entity_key, RandomKeyPurpose.MESSAGE, message_number),
+        RandomKeyPurpose.MESSAGE,
         redelivery_count,
     )
     request = run.requests[start_request(run, client_id, key, -1, message_number)]
@@ -133,7 +135,7 @@ def deliver_message(run: RunState, queue_id: int, client_id: int) -> None:
     request.consumer_process_epoch = run.servers[client.consumer_server_id].process_epoch
 
 
-def finish_delivery(run: RunState, request_id: int, outcome: int) -> None:
+def finish_message_delivery(run: RunState, request_id: int, outcome: int) -> None:
     """Record the outcome of delivering a queued message, and deliver further messages.
 
     If the consumer exited before it acknowledged the message, the message returns to the queue.
@@ -187,7 +189,7 @@ def discard_broker_queues(run: RunState, server_id: int) -> None:
             drop_oldest_message(run, queue)
             queue.lost_count += primitives.is_in_measured_period(run)
         while queue.blocked_publishers.head != NULL_ROW_INDEX:
-            attempt_id, _, _ = primitives.pop_front(run, queue.blocked_publishers)
+            attempt_id, _, _ = primitives.pop_linked_queue_front(run, queue.blocked_publishers)
             primitives.release_attempt(run, attempt_id)
 
 

@@ -8,8 +8,8 @@ from netsim.network.linux.conntrack.timers import reset_connection
 from netsim.results.records.latency_components import LatencyComponent
 from netsim.results.records.run_record import RequestOutcome
 from netsim.simulation.dataplane.handlers.attempt import (
-    get_client,
     get_client_thread_id,
+    get_sending_client,
     get_server_id,
     has_server_exited,
     is_connection_open,
@@ -17,11 +17,11 @@ from netsim.simulation.dataplane.handlers.attempt import (
 from netsim.simulation.dataplane.handlers.connection_pool import create_non_worker_thread
 from netsim.simulation.dataplane.handlers.cpu import start_cpu_work
 from netsim.simulation.dataplane.handlers.latency_breakdown import (
-    add_cpu_cost_to_breakdown,
-    attribute_cpu_wait,
+    add_cpu_time_to_latency,
+    add_cpu_wait_to_latency,
     compute_and_record_message_cpu_ps,
     compute_and_record_stage_costs_ps,
-    merge_attempt_breakdown,
+    merge_into_attempt_latency,
 )
 from netsim.simulation.dataplane.handlers.opcodes import (
     CLIENT_FIN,
@@ -59,7 +59,7 @@ from netsim.simulation.dataplane.handlers.tcp_send import (
     send_fin,
 )
 from netsim.simulation.dataplane.handlers.tsq import uncharge_dropped_skb_from_tsq
-from netsim.simulation.dataplane.keys import DerivedRandomKeyTag, derive_key
+from netsim.simulation.dataplane.keys import RandomKeyPurpose, derive_key
 from netsim.simulation.dataplane.tables import SKB_TRACKS_LATENCY_AND_TSQ, RunState
 
 
@@ -68,7 +68,7 @@ def create_and_start_message_transfer(
 ) -> int:
     """Start to send a message over a request's TCP connection, and return the transfer's ID.
 
-    `kind` is a `MessageKind`, such as a request or a response. `tag` is a `DerivedRandomKeyTag`,
+    `kind` is a `MessageKind`, such as a request or a response. `tag` is a `RandomKeyPurpose`,
     which gives each message of a request its own random draws.
     """
     key = derive_key(run.attempts[attempt_id].entity_key, tag, 0)
@@ -84,25 +84,25 @@ def send_client_hello(run: RunState, attempt_id: int, thread_id: int) -> None:
     external client.
     """
     if thread_id != NULL_ROW_INDEX:
-        attribute_cpu_wait(run, attempt_id)
+        add_cpu_wait_to_latency(run, attempt_id)
     if thread_id == NULL_ROW_INDEX or is_connection_open(run, attempt_id):
         create_and_start_message_transfer(
             run,
             attempt_id,
             run.tls_client_hello_bytes,
-            DerivedRandomKeyTag.CLIENT_HELLO,
+            RandomKeyPurpose.CLIENT_HELLO,
             MessageKind.CLIENT_HELLO,
         )
 
 
 def finish_response_write(run: RunState, attempt_id: int, size_bytes: int) -> None:
     """Send a response that a worker has written to the socket, and release the worker."""
-    attribute_cpu_wait(run, attempt_id)
+    add_cpu_wait_to_latency(run, attempt_id)
     run.connections[
         run.attempts[attempt_id].connection_id
     ].server_request_phase = ServerRequestPhase.RESPONSE_WRITTEN
     create_and_start_message_transfer(
-        run, attempt_id, size_bytes, DerivedRandomKeyTag.RESPONSE, MessageKind.RESPONSE
+        run, attempt_id, size_bytes, RandomKeyPurpose.RESPONSE, MessageKind.RESPONSE
     )
     push_release_worker_operation(run, attempt_id)
 
@@ -123,7 +123,7 @@ def release_worker_blocked_on_write(run: RunState, transfer_id: int) -> None:
     if not transfer.blocks_server_worker:
         return
     transfer.blocks_server_worker = 0
-    run.connections[transfer.connection_id].worker_blocking_transfer_id = NULL_ROW_INDEX
+    run.connections[transfer.connection_id].blocked_response_transfer_id = NULL_ROW_INDEX
     attempt_id = transfer.attempt_id
     if not has_server_exited(run, attempt_id):
         push_release_worker_operation(run, attempt_id)
@@ -136,11 +136,11 @@ def send_request(run: RunState, attempt_id: int) -> None:
     A request that is larger than the send buffer is written piece by piece, as the TCP window
     allows.
     """
-    client = get_client(run, attempt_id)
+    client = get_sending_client(run, attempt_id)
     thread_id = get_client_thread_id(run, attempt_id)
     if thread_id == NULL_ROW_INDEX or client.request_bytes > run.send_buffer_bytes:
         transfer_id = create_and_start_message_transfer(
-            run, attempt_id, client.request_bytes, DerivedRandomKeyTag.REQUEST, MessageKind.REQUEST
+            run, attempt_id, client.request_bytes, RandomKeyPurpose.REQUEST, MessageKind.REQUEST
         )
         run.transfers[transfer_id].writer_thread_id = thread_id
         return
@@ -160,11 +160,11 @@ def compute_and_record_tls_cpu_ps(
 ) -> int:
     """Return the CPU time for TLS encryption, and add it to the attempt's latency breakdown."""
     node = run.nodes[node_id]
-    return add_cpu_cost_to_breakdown(
+    return add_cpu_time_to_latency(
         run,
         attempt_id,
         LatencyComponent.TLS_RECORD,
-        node.tls_record_ps + node.tls_per_byte_fs * size_bytes // 1000,
+        node.tls_cpu_per_message_ps + node.tls_per_byte_fs * size_bytes // 1000,
     )
 
 
@@ -179,8 +179,8 @@ def handle_complete_message(run: RunState, transfer_id: int, skb_id: int) -> Non
     attempt, conn = run.attempts[attempt_id], run.connections[conn_id]
     if kind == MessageKind.RESPONSE and attempt.is_finished:
         return
-    client = get_client(run, attempt_id)
-    merge_attempt_breakdown(
+    client = get_sending_client(run, attempt_id)
+    merge_into_attempt_latency(
         run, attempt_id, run.skb_breakdowns[skb_id], LatencyComponent.QUEUE_TCP_WINDOW
     )
     if kind == MessageKind.REQUEST:
@@ -192,14 +192,14 @@ def handle_complete_message(run: RunState, transfer_id: int, skb_id: int) -> Non
                 run,
                 attempt_id,
                 client.response_bytes,
-                DerivedRandomKeyTag.RESPONSE,
+                RandomKeyPurpose.RESPONSE,
                 MessageKind.RESPONSE,
             )
     elif kind == MessageKind.RESPONSE:
         conn.last_used_ps = run.now_ps
         if not conn.is_closed:
             send_request_on_connection(
-                conntrack_state_at(run.flow_tables_address), conn.flow_id, run.now_ps
+                conntrack_state_at(run.conntrack_tables_address), conn.flow_id, run.now_ps
             )
         thread_id = get_client_thread_id(run, attempt_id)
         if thread_id == NULL_ROW_INDEX:
@@ -227,13 +227,13 @@ def handle_complete_message(run: RunState, transfer_id: int, skb_id: int) -> Non
                 run,
                 attempt_id,
                 run.tls_server_hello_bytes,
-                DerivedRandomKeyTag.SERVER_HELLO,
+                RandomKeyPurpose.SERVER_HELLO,
                 MessageKind.SERVER_HELLO,
             )
             return
         node_id = run.servers[server_id].node_id
-        cost_ps = add_cpu_cost_to_breakdown(
-            run, attempt_id, LatencyComponent.TLS_HANDSHAKE, run.nodes[node_id].tls_handshake_ps
+        cost_ps = add_cpu_time_to_latency(
+            run, attempt_id, LatencyComponent.TLS_HANDSHAKE, run.nodes[node_id].tls_handshake_cpu_ps
         )
         thread_id = create_non_worker_thread(run, server_id)
         start_cpu_work(run, thread_id, cost_ps, Opcode.SERVER_TLS_DONE, attempt_id, thread_id)
@@ -242,11 +242,11 @@ def handle_complete_message(run: RunState, transfer_id: int, skb_id: int) -> Non
         if thread_id == NULL_ROW_INDEX:
             push_operation(run, Opcode.SEND_REQUEST, attempt_id)
             return
-        cost_ps = add_cpu_cost_to_breakdown(
+        cost_ps = add_cpu_time_to_latency(
             run,
             attempt_id,
             LatencyComponent.TLS_HANDSHAKE,
-            run.nodes[client.node_id].tls_handshake_ps,
+            run.nodes[client.node_id].tls_handshake_cpu_ps,
         )
         route = run.routes[get_connection_routes(run, conn_id).response_route_id]
         cost_ps += compute_and_record_stage_costs_ps(
@@ -264,7 +264,7 @@ def update_conntrack_on_server_reset(run: RunState, conn_id: int) -> None:
     """Update conntrack and IPVS for an RST from the server."""
     flow_id = run.connections[conn_id].flow_id
     if flow_id >= 0 and not run.connections[conn_id].is_closed:
-        reset_connection(conntrack_state_at(run.flow_tables_address), flow_id, run.now_ps)
+        reset_connection(conntrack_state_at(run.conntrack_tables_address), flow_id, run.now_ps)
 
 
 def send_reset(run: RunState, conn_id: int, key: int) -> None:
@@ -300,7 +300,7 @@ def try_deliver_segment(
     transfer = run.transfers[transfer_id]
     conn_id = transfer.connection_id
     peer = run.connections[conn_id].server_socket_state
-    if transfer.is_to_client or peer < ServerSocketState.RESET:
+    if transfer.is_server_to_client or peer < ServerSocketState.RESET:
         transfer.arrived_bytes += size_bytes
         return True
     if peer == ServerSocketState.RESET:
@@ -308,7 +308,7 @@ def try_deliver_segment(
         send_reset(
             run,
             conn_id,
-            derive_key(transfer.entity_key, DerivedRandomKeyTag.RESET, transmission_id),
+            derive_key(transfer.entity_key, RandomKeyPurpose.RESET, transmission_id),
         )
     else:
         record_lost_segment(run, transfer_id, size_bytes, transmission_id, sent_at_ps)
@@ -320,7 +320,7 @@ def handle_dropped_skb(run: RunState, skb_id: int, cause: int) -> None:
     skb = run.skbs[skb_id]
     kind = skb.kind
     owner_id = skb.owner_id
-    size_bytes = skb.carried_or_acked_bytes
+    size_bytes = skb.data_or_acked_bytes
     transmission_id = skb.transmission_id
     if kind == PacketKind.SYN and cause == DropCause.NO_BACKEND:
         push_operation(run, Opcode.END_ATTEMPT, owner_id, RequestOutcome.NO_BACKEND)
@@ -341,7 +341,7 @@ def handle_dropped_skb(run: RunState, skb_id: int, cause: int) -> None:
     elif kind == PacketKind.ACK:
         handle_lost_ack(run, owner_id, size_bytes, transmission_id, skb.sent_at_ps)
     elif kind == PacketKind.UDP:
-        call_at(run.udp_code_address, run, Opcode.SKB_LOST, skb_id, cause)
+        call_at(run.udp_handler_address, run, Opcode.SKB_LOST, skb_id, cause)
     free_skb(run, skb_id)
 
 
@@ -353,7 +353,7 @@ def handle_arrived_skb(run: RunState, skb_id: int) -> None:
     skb = run.skbs[skb_id]
     kind = skb.kind
     owner_id = skb.owner_id
-    size_bytes = skb.carried_or_acked_bytes
+    size_bytes = skb.data_or_acked_bytes
     transmission_id = skb.transmission_id
     if kind == PacketKind.DATA:
         if try_deliver_segment(
@@ -384,7 +384,7 @@ def handle_arrived_skb(run: RunState, skb_id: int) -> None:
         if transmission_id == CLIENT_FIN:
             send_fin(run, owner_id, SERVER_FIN)
     elif kind == PacketKind.UDP:
-        call_at(run.udp_code_address, run, Opcode.SKB_DELIVERED, skb_id, 0)
+        call_at(run.udp_handler_address, run, Opcode.SKB_DELIVERED, skb_id, 0)
     elif is_connection_open(run, owner_id):
         push_operation(run, Opcode.END_ATTEMPT, owner_id, RequestOutcome.REFUSED)
     free_skb(run, skb_id)

@@ -9,7 +9,7 @@ from netsim.simulation.dataplane.handlers.nic_tx import (
     compute_sparse_flow_start_ps,
     dequeue_transmitted_skbs,
     is_buffer_full,
-    is_ring_full,
+    is_tx_ring_full,
 )
 from netsim.simulation.dataplane.handlers.opcodes import Opcode
 from netsim.simulation.dataplane.handlers.primitives import (
@@ -17,8 +17,8 @@ from netsim.simulation.dataplane.handlers.primitives import (
     record_busy_time,
 )
 from netsim.simulation.dataplane.handlers.run_queue import (
-    compute_load_score,
-    count_core_threads_with_opcode,
+    compute_core_load_score,
+    count_core_threads_by_work_kind,
 )
 from netsim.simulation.dataplane.tables import RunState
 
@@ -39,7 +39,7 @@ def write_link_queue_samples(run: RunState, wire_bytes: int, samples: Int64Array
     for link_id in range(run.links.rows):
         link = run.links[link_id]
         samples[link_id, 0] = max(0, get_earliest_new_flow_send_time_ps(run, link_id) - run.now_ps)
-        samples[link_id, 1] = is_buffer_full(run, link, wire_bytes) or is_ring_full(link, 1)
+        samples[link_id, 1] = is_buffer_full(run, link, wire_bytes) or is_tx_ring_full(link, 1)
         samples[link_id, 2] = run.resources[link.counters_id].sent_bytes - link.backlog_bytes
 
 
@@ -66,14 +66,14 @@ def write_core_usage_samples(run: RunState, samples: Int64Array) -> None:
         samples[core_id, 2] = resource.dockerd_cpu_ps + (
             ran_ps if completion_opcode == Opcode.DOCKERD_WORK_DONE else 0
         )
-        special_count = count_core_threads_with_opcode(
+        special_count = count_core_threads_by_work_kind(
             run, core, Opcode.BACKGROUND_WORK_DONE
-        ) + count_core_threads_with_opcode(run, core, Opcode.DOCKERD_WORK_DONE)
-        samples[core_id, 3] = compute_load_score(run, core) // 2 - special_count
+        ) + count_core_threads_by_work_kind(run, core, Opcode.DOCKERD_WORK_DONE)
+        samples[core_id, 3] = compute_core_load_score(run, core) // 2 - special_count
 
 
 @entry_point
-def finalize_counters(run: RunState) -> None:
+def update_utilization_counters_to_now(run: RunState) -> None:
     """Bring the counters of all links, rings, cores and workers up to the current time."""
     for link_id in range(run.links.rows):
         dequeue_transmitted_skbs(run, link_id)

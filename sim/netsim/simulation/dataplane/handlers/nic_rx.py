@@ -13,23 +13,23 @@ from netsim.simulation.dataplane.handlers.cpu import (
 from netsim.simulation.dataplane.handlers.opcodes import MessageKind, PacketKind
 from netsim.simulation.dataplane.handlers.primitives import (
     append_queue_entry,
-    pop_front,
-    record_arrival,
+    count_arrival_at_resource,
+    count_drop_at_resource,
+    pop_linked_queue_front,
     record_busy_time,
-    record_drop,
     record_queueing_delay,
 )
 from netsim.simulation.dataplane.handlers.run_queue import get_core
 from netsim.simulation.dataplane.handlers.skb import (
-    add_hop_stage_times_to_breakdown,
-    add_skb_time_to_breakdown,
-    compute_contended_hop_ps,
+    add_elapsed_time_to_skb_latency,
+    add_hop_processing_to_skb_latency,
+    add_skb_to_hop_traffic_counters,
     compute_hop_processing_time_ps,
-    count_passed_skb,
+    compute_hop_time_with_contention_ps,
     forward_skb,
 )
 from netsim.simulation.dataplane.tables import (
-    PACKED_FLOW_COUNT_BIT_WIDTH,
+    INTERLEAVED_FLOW_COUNT_BITS,
     CpuCore,
     HopRow,
     ReceiveRing,
@@ -65,7 +65,7 @@ def dequeue_processed_skbs(run: RunState, ring: ReceiveRing) -> None:
         ring.waiting_skbs.head != NULL_ROW_INDEX
         and run.queue_entries[ring.waiting_skbs.head].first <= run.now_ps
     ):
-        _, packets, _ = pop_front(run, ring.waiting_skbs)
+        _, packets, _ = pop_linked_queue_front(run, ring.waiting_skbs)
         ring.backlog_packets -= packets
         resource.served_count += 1
 
@@ -141,7 +141,7 @@ def compute_unmerged_gro_extra_cost_ps(
             backlog_ps = max(0, core.softirq_until_ps - run.now_ps)
             flows = 1
             if backlog_ps > 0:
-                flows = skb.interleaving & ((1 << PACKED_FLOW_COUNT_BIT_WIDTH) - 1)
+                flows = skb.interleaving & ((1 << INTERLEAVED_FLOW_COUNT_BITS) - 1)
                 if flows > 1:
                     flows = min(flows, count_flows_in_next_poll(run, ring, skb.flow_hash))
             else:
@@ -149,7 +149,7 @@ def compute_unmerged_gro_extra_cost_ps(
             merge_window_ps = max(ring.moderation_ps, backlog_ps)
             packets_per_skb = count_merged_packets(
                 run.napi_budget_packets,
-                skb.interleaving >> PACKED_FLOW_COUNT_BIT_WIDTH,
+                skb.interleaving >> INTERLEAVED_FLOW_COUNT_BITS,
                 merge_window_ps,
                 flows,
             )
@@ -166,7 +166,7 @@ def receive_skb(run: RunState, skb_id: int, hop: HopRow) -> bool:
     skb = run.skbs[skb_id]
     now_ps, packets, payload_bytes = run.now_ps, skb.packet_count, skb.payload_bytes
     ring_slots = packets
-    add_skb_time_to_breakdown(run, skb_id, LatencyComponent.WIRE, now_ps)
+    add_elapsed_time_to_skb_latency(run, skb_id, LatencyComponent.WIRE, now_ps)
     node_id = hop.link_or_node_id
     node = run.nodes[node_id]
     ring = run.rings[node.first_ring_id + skb.flow_hash % node.rx_queue_count]
@@ -178,15 +178,15 @@ def receive_skb(run: RunState, skb_id: int, hop: HopRow) -> bool:
         ]
         ring_slots = 1 if hop.rps_mode == 1 else packets
     counters_id = ring.counters_id
-    record_arrival(run, counters_id)
+    count_arrival_at_resource(run, counters_id)
     dequeue_processed_skbs(run, ring)
     if payload_bytes > hop.max_payload_bytes:  # Its packets exceed the NIC's MTU.
         if skb.kind == PacketKind.DATA:
             run.connections[run.transfers[skb.owner_id].connection_id].exceeded_mtu = 1
-        record_drop(run, counters_id)
+        count_drop_at_resource(run, counters_id)
         return False
     if ring.backlog_packets > 0 and ring.backlog_packets + ring_slots > ring.size_packets:
-        record_drop(run, counters_id)
+        count_drop_at_resource(run, counters_id)
         return False
     merged_packets = (
         packets if payload_bytes else 1
@@ -205,7 +205,7 @@ def receive_skb(run: RunState, skb_id: int, hop: HopRow) -> bool:
     other_cores = 0
     if hop.has_contention_cost:
         other_cores = count_other_softirq_cores(run, node_id, core_index)
-        cost_ps = compute_contended_hop_ps(
+        cost_ps = compute_hop_time_with_contention_ps(
             run, hop, payload_bytes, merged_packets, extra_ps, other_cores
         )
     else:
@@ -220,14 +220,14 @@ def receive_skb(run: RunState, skb_id: int, hop: HopRow) -> bool:
         hash_to_concurrent_flow_bucket(skb.flow_hash),
     )
     ring.backlog_packets += ring_slots
-    count_passed_skb(run, hop, skb)
+    add_skb_to_hop_traffic_counters(run, hop, skb)
     record_busy_time(run, counters_id, start_ps, start_ps + cost_ps)
     record_queueing_delay(run, counters_id, now_ps, start_ps - now_ps)
     if skb.accounting:
-        add_skb_time_to_breakdown(run, skb_id, LatencyComponent.QUEUE_NIC_RX, start_ps)
-        add_hop_stage_times_to_breakdown(run, skb_id, hop, start_ps, extra_ps, other_cores)
+        add_elapsed_time_to_skb_latency(run, skb_id, LatencyComponent.QUEUE_NIC_RX, start_ps)
+        add_hop_processing_to_skb_latency(run, skb_id, hop, start_ps, extra_ps, other_cores)
         # The remainder is the slowdown from CPU steal and SMT.
-        add_skb_time_to_breakdown(run, skb_id, LatencyComponent.QUEUE_CPU, start_ps + cost_ps)
+        add_elapsed_time_to_skb_latency(run, skb_id, LatencyComponent.QUEUE_CPU, start_ps + cost_ps)
     skb.last_packet_arrival_ps = start_ps + cost_ps
     skb.next_hop_index += 1
     forward_skb(run, skb_id, start_ps + cost_ps)

@@ -9,7 +9,7 @@ from netsim.core.jit.compiled import always_inline
 from netsim.core.jit.records import NULL_ROW_INDEX, view_as_int64_array
 from netsim.network.linux import shaping
 from netsim.network.linux.gro import (
-    CONCURRENT_FLOW_HASH_BUCKET_COUNT,
+    FLOW_COUNTING_BUCKETS,
     hash_to_concurrent_flow_bucket,
 )
 from netsim.network.linux.qdisc import select_flow_queue
@@ -19,23 +19,23 @@ from netsim.simulation.dataplane import tables
 from netsim.simulation.dataplane.handlers.opcodes import DropCause, PacketKind
 from netsim.simulation.dataplane.handlers.primitives import (
     append_queue_entry,
-    pop_front,
-    record_arrival,
+    count_arrival_at_resource,
+    count_drop_at_resource,
+    pop_linked_queue_front,
     record_busy_time,
-    record_drop,
     record_queueing_delay,
 )
-from netsim.simulation.dataplane.handlers.skb import add_skb_time_to_breakdown, forward_skb
+from netsim.simulation.dataplane.handlers.skb import add_elapsed_time_to_skb_latency, forward_skb
 from netsim.simulation.dataplane.handlers.tcp_loss import record_partial_loss
 from netsim.simulation.dataplane.handlers.tsq import record_nic_departure
-from netsim.simulation.dataplane.keys import DerivedRandomKeyTag, derive_key
+from netsim.simulation.dataplane.keys import RandomKeyPurpose, derive_key
 from netsim.simulation.dataplane.random_streams import PROBABILITY_RESOLUTION, uniform
 from netsim.simulation.dataplane.setup.route import (
     BYTE_TRANSMIT_TIME_AT_1_BPS_PS,
     FRAGMENT_OVERHEAD_BYTES,
     MIN_FRAME_BYTES,
 )
-from netsim.simulation.dataplane.tables import HopRow, RunState, Skb, Transmitter
+from netsim.simulation.dataplane.tables import HopRow, LinkTransmitQueue, RunState, Skb
 
 
 def select_link_id(run: RunState, skb_id: int, hop: HopRow) -> int:
@@ -49,7 +49,7 @@ def select_link_id(run: RunState, skb_id: int, hop: HopRow) -> int:
     index = select_parallel_link_for_flow(
         run.skbs[skb_id].flow_hash, run.links[first].active_parallel_link_count
     )
-    return first + run.links[first + index].failover_parallel_link_offset
+    return first + run.links[first + index].bond_failover_link_offset
 
 
 def dequeue_transmitted_skbs(run: RunState, link_id: int) -> None:
@@ -59,10 +59,10 @@ def dequeue_transmitted_skbs(run: RunState, link_id: int) -> None:
         return
     served, previous_bytes = 0, link.backlog_bytes
     while (
-        link.queued_skbs_before_newest.head != NULL_ROW_INDEX
-        and run.queue_entries[link.queued_skbs_before_newest.head].first <= now_ps
+        link.older_queued_skbs.head != NULL_ROW_INDEX
+        and run.queue_entries[link.older_queued_skbs.head].first <= now_ps
     ):
-        _, size_bytes, packets = pop_front(run, link.queued_skbs_before_newest)
+        _, size_bytes, packets = pop_linked_queue_front(run, link.older_queued_skbs)
         link.backlog_bytes -= size_bytes
         link.backlog_packets -= packets
         served += 1
@@ -76,28 +76,36 @@ def dequeue_transmitted_skbs(run: RunState, link_id: int) -> None:
         run.switch_buffers[link.switch_buffer_id].used_bytes += link.backlog_bytes - previous_bytes
 
 
-def can_switch_buffer_admit(run: RunState, link: Transmitter, wire_bytes: int) -> bool:
+def can_switch_buffer_admit(run: RunState, link: LinkTransmitQueue, wire_bytes: int) -> bool:
     """Return whether the buffer that a switch's ports share has space for an skb."""
     buffer, backlog_bytes = run.switch_buffers[link.switch_buffer_id], link.backlog_bytes
     if shaping.can_shared_buffer_admit(
-        backlog_bytes, wire_bytes, buffer.used_bytes, buffer.size_bytes, buffer.alpha_permille
+        backlog_bytes,
+        wire_bytes,
+        buffer.used_bytes,
+        buffer.size_bytes,
+        buffer.buffer_alpha_permille,
     ):
         return True
     for index in range(buffer.link_list_offset, buffer.link_list_offset + buffer.link_count):
         dequeue_transmitted_skbs(run, run.int_lists[index])
     return shaping.can_shared_buffer_admit(
-        backlog_bytes, wire_bytes, buffer.used_bytes, buffer.size_bytes, buffer.alpha_permille
+        backlog_bytes,
+        wire_bytes,
+        buffer.used_bytes,
+        buffer.size_bytes,
+        buffer.buffer_alpha_permille,
     )
 
 
-def is_buffer_full(run: RunState, link: Transmitter, wire_bytes: int) -> bool:
+def is_buffer_full(run: RunState, link: LinkTransmitQueue, wire_bytes: int) -> bool:
     """Return whether a link's buffer is too full for an skb of this size."""
     if link.feature_flags & tables.HAS_SHARED_BUFFER:
         return not can_switch_buffer_admit(run, link, wire_bytes)
     return link.buffer_bytes >= 0 and link.backlog_bytes + wire_bytes > link.buffer_bytes
 
 
-def is_ring_full(link: Transmitter, packets: int) -> bool:
+def is_tx_ring_full(link: LinkTransmitQueue, packets: int) -> bool:
     """Return whether a NIC's transmit ring is too full for this many packets."""
     return (
         link.ring_packets >= 0
@@ -106,7 +114,7 @@ def is_ring_full(link: Transmitter, packets: int) -> bool:
     )
 
 
-def spend_burst_credit(link: Transmitter, start_ps: int, wire_bytes: int) -> int:
+def spend_burst_credit(link: LinkTransmitQueue, start_ps: int, wire_bytes: int) -> int:
     """Charge `wire_bytes` to the token bucket of a link with burstable bandwidth.
 
     Return how many picoseconds the packet must wait until the bucket holds enough credit.
@@ -114,19 +122,19 @@ def spend_burst_credit(link: Transmitter, start_ps: int, wire_bytes: int) -> int
     `start_ps` is when the link would otherwise start to send it.
     """
     credit, updated_at_ps = shaping.refill_burst_credit(
-        link.credit_microbytes,
-        link.credit_updated_at_ps,
+        link.burst_credit_microbytes,
+        link.burst_credit_updated_at_ps,
         start_ps,
         link.baseline_bytes_per_s,
-        link.max_credit_microbytes,
+        link.max_burst_credit_microbytes,
     )
     credit, updated_at_ps, wait_ps = shaping.spend_burst_credit(
         credit, updated_at_ps, wire_bytes, link.baseline_bytes_per_s
     )
     if wait_ps > 0 and link.credit_exhausted_at_ps == tables.NEVER:
         link.credit_exhausted_at_ps = start_ps
-    link.credit_microbytes = credit
-    link.credit_updated_at_ps = updated_at_ps
+    link.burst_credit_microbytes = credit
+    link.burst_credit_updated_at_ps = updated_at_ps
     return wait_ps
 
 
@@ -141,7 +149,7 @@ def draw_lost_packet_count(run: RunState, skb: Skb, loss_probability: int, fragm
     Each packet travels as `fragments` IP fragments, and is lost if any of them is.
     `loss_probability` applies to each fragment, in units of 1 / `PROBABILITY_FIXED_POINT_SCALE`.
     """
-    key = derive_key(skb.entity_key ^ run.random_key, DerivedRandomKeyTag.LOSS, skb.next_hop_index)
+    key = derive_key(skb.entity_key ^ run.random_key, RandomKeyPurpose.LOSS, skb.next_hop_index)
     lost = 0
     probability = loss_probability * PROBABILITY_RESOLUTION
     for packet in range(skb.packet_count):
@@ -152,7 +160,7 @@ def draw_lost_packet_count(run: RunState, skb: Skb, loss_probability: int, fragm
     return lost
 
 
-def drop_tail_packets(run: RunState, skb: Skb, link: Transmitter, overhead_bytes: int) -> int:
+def drop_tail_packets(run: RunState, skb: Skb, link: LinkTransmitQueue, overhead_bytes: int) -> int:
     """Drop the last packets of a packet buffer (skb) that only partly fits in a link's queue.
 
     Return the number of packets that do not fit. If none fits, the skb is left unchanged for the
@@ -169,8 +177,8 @@ def drop_tail_packets(run: RunState, skb: Skb, link: Transmitter, overhead_bytes
     )
     if 0 < fitting_packets < packets:
         shrink_skb_by_packets(skb, packets - fitting_packets, mss_bytes)
-        record_arrival(run, link.counters_id)
-        record_drop(run, link.counters_id)
+        count_arrival_at_resource(run, link.counters_id)
+        count_drop_at_resource(run, link.counters_id)
     return packets - fitting_packets
 
 
@@ -178,11 +186,11 @@ def shrink_skb_by_packets(skb: Skb, packets: int, mss_bytes: int) -> None:
     """Remove `packets` lost packets of `mss_bytes` each from a packet buffer (skb)."""
     skb.packet_count -= packets
     skb.payload_bytes -= packets * mss_bytes
-    skb.carried_or_acked_bytes -= packets * mss_bytes
+    skb.data_or_acked_bytes -= packets * mss_bytes
 
 
 def record_flows_sharing_link_in_skb(
-    run: RunState, skb: Skb, link: Transmitter, until_ps: int, first_packet_ps: int
+    run: RunState, skb: Skb, link: LinkTransmitQueue, until_ps: int, first_packet_ps: int
 ) -> None:
     """Store in a packet buffer (skb) how many flows are being sent over its link with it.
 
@@ -191,39 +199,39 @@ def record_flows_sharing_link_in_skb(
     """
     departures_ps, flows = run.flow_departures_ps[link.flow_departure_times_id], 0
     departures_ps[hash_to_concurrent_flow_bucket(skb.flow_hash)] = until_ps
-    for slot in range(CONCURRENT_FLOW_HASH_BUCKET_COUNT):
+    for slot in range(FLOW_COUNTING_BUCKETS):
         flows += departures_ps[slot] > run.now_ps
     flows = min(flows, link.max_interleaved_flows)
     skb.interleaving = max(
-        skb.interleaving, ((first_packet_ps * flows) << tables.PACKED_FLOW_COUNT_BIT_WIDTH) + flows
+        skb.interleaving, ((first_packet_ps * flows) << tables.INTERLEAVED_FLOW_COUNT_BITS) + flows
     )
 
 
-def compute_sparse_flow_start_ps(run: RunState, link: Transmitter) -> int:
+def compute_sparse_flow_start_ps(run: RunState, link: LinkTransmitQueue) -> int:
     """Return when a link would send an skb whose flow has nothing else queued there.
 
     fq_codel sends such an skb before the backlog of other flows.
     """
     if not link.feature_flags & tables.HAS_FAIR_QUEUEING or link.newest_skb_packet_count == 0:
         return link.busy_until_ps
-    entry_id, remaining_skbs = link.queued_skbs_before_newest.head, run.nic_ring_skbs - 1
+    entry_id, remaining_skbs = link.older_queued_skbs.head, run.nic_ring_skbs - 1
     while entry_id != NULL_ROW_INDEX and remaining_skbs > 0:
         entry_id = run.queue_entries[entry_id].next_id
         remaining_skbs -= 1
     ring_free_at_ps = (
         run.queue_entries[entry_id].first if entry_id != NULL_ROW_INDEX else link.busy_until_ps
     )
-    return min(link.busy_until_ps, max(ring_free_at_ps, link.sparse_flows_done_at_ps))
+    return min(link.busy_until_ps, max(ring_free_at_ps, link.fq_codel_new_flows_sent_at_ps))
 
 
 def send_sparse_flow_skb_ahead_of_backlog(
-    run: RunState, link: Transmitter, start_ps: int, transmit_ps: int
+    run: RunState, link: LinkTransmitQueue, start_ps: int, transmit_ps: int
 ) -> None:
     """Send an skb ahead of a link's backlog, as fq_codel does for a flow with no queue."""
     counters_id = link.counters_id
     record_busy_time(run, counters_id, link.busy_until_ps, link.busy_until_ps + transmit_ps)
     record_queueing_delay(run, counters_id, run.now_ps, start_ps - run.now_ps)
-    link.sparse_flows_done_at_ps = start_ps + transmit_ps
+    link.fq_codel_new_flows_sent_at_ps = start_ps + transmit_ps
     link.busy_until_ps += transmit_ps
     run.resources[counters_id].served_count += 1
 
@@ -263,14 +271,14 @@ def enqueue_at_link(
     link_id = select_link_id(run, skb_id, hop)
     link = run.links[link_id]
     counters_id = link.counters_id
-    record_arrival(run, counters_id)
+    count_arrival_at_resource(run, counters_id)
     dequeue_transmitted_skbs(run, link_id)
     fragments = count_fragments_per_packet(skb, hop)
     overhead_bytes = hop.overhead_bytes + (fragments - 1) * FRAGMENT_OVERHEAD_BYTES
     wire_bytes = max(skb.payload_bytes + packets * overhead_bytes, MIN_FRAME_BYTES * packets)
     features = link.feature_flags
     is_overflow = is_buffer_full(run, link, wire_bytes)
-    is_ring_overflow = is_ring_full(link, packets)
+    is_ring_overflow = is_tx_ring_full(link, packets)
     if (
         is_overflow
         and packets > 1
@@ -283,17 +291,17 @@ def enqueue_at_link(
         packets = skb.packet_count
         wire_bytes = max(skb.payload_bytes + packets * overhead_bytes, MIN_FRAME_BYTES * packets)
     if is_overflow or is_ring_overflow:
-        record_drop(run, counters_id)
+        count_drop_at_resource(run, counters_id)
         return DropCause.RESOURCE, 0, 0
     # Sizes repeat, and the division costs as much as the rest of this function.
-    if wire_bytes != link.cached_wire_bytes:
-        link.cached_wire_bytes = wire_bytes
-        link.cached_transmit_ps = (
+    if wire_bytes != link.last_skb_wire_bytes:
+        link.last_skb_wire_bytes = wire_bytes
+        link.last_skb_transmit_time_ps = (
             max(1, wire_bytes * BYTE_TRANSMIT_TIME_AT_1_BPS_PS // link.rate_bps)
             if link.rate_bps > 0
             else 1
         )
-    transmit_ps, credit_wait_ps = link.cached_transmit_ps, 0
+    transmit_ps, credit_wait_ps = link.last_skb_transmit_time_ps, 0
     if features:
         transmit_ps = max(transmit_ps, packets * fragments * link.min_packet_interval_ps)
     start_ps, flow_queue_cell, sparse_start_ps = max(now_ps, link.busy_until_ps), 0, 0
@@ -308,8 +316,8 @@ def enqueue_at_link(
         )
     if features & tables.HAS_FAIR_QUEUEING:
         flow_queue_cell = (
-            run.fq_departures_ps.first
-            + link.first_flow_queue_id
+            run.fq_codel_departure_times_ps.first
+            + link.first_fq_codel_queue_id
             + select_flow_queue(skb.flow_hash, link.flow_queue_count)
         )
         sparse_start_ps = compute_sparse_flow_start_ps(run, link)
@@ -337,7 +345,7 @@ def enqueue_at_link(
         if link.newest_skb_packet_count:
             append_queue_entry(
                 run,
-                link.queued_skbs_before_newest,
+                link.older_queued_skbs,
                 link.busy_until_ps,
                 link.newest_skb_bytes,
                 link.newest_skb_packet_count,
@@ -367,15 +375,15 @@ def enqueue_at_link(
         record_flows_sharing_link_in_skb(
             run, skb, link, finish_ps, credit_wait_ps + first_packet_ps
         )
-    add_skb_time_to_breakdown(run, skb_id, resource.wait_latency_component, start_ps)
+    add_elapsed_time_to_skb_latency(run, skb_id, resource.wait_latency_component, start_ps)
     first_packet_out_ps = start_ps + credit_wait_ps + first_packet_ps
-    add_skb_time_to_breakdown(
+    add_elapsed_time_to_skb_latency(
         run, skb_id, run.stages[hop.first_stage_id].component, first_packet_out_ps
     )
     if run.link_fault_count:
         finish_ps += link.fault_delay_ps
         first_packet_out_ps += link.fault_delay_ps
-        add_skb_time_to_breakdown(run, skb_id, LatencyComponent.WIRE, first_packet_out_ps)
+        add_elapsed_time_to_skb_latency(run, skb_id, LatencyComponent.WIRE, first_packet_out_ps)
     skb.last_packet_arrival_ps = finish_ps
     skb.next_hop_index += 1
     forward_skb(run, skb_id, first_packet_out_ps)

@@ -19,7 +19,7 @@ from netsim.core.jit.records import (
     NULL_ROW_INDEX,
     Row,
     view_as_int64_array,
-    view_int64s_after_row,
+    view_memory_after_struct,
 )
 from netsim.network.linux.conntrack.layout import balancer_at, conntrack_state_at, tracked_flow_at
 from netsim.network.linux.ipvs.layout import dest_at
@@ -31,15 +31,15 @@ from netsim.simulation.dataplane.handlers.opcodes import (
 from netsim.simulation.dataplane.handlers.run_queue import get_core_id
 from netsim.simulation.dataplane.tables import (
     EVENT_IN_WHEEL,
-    HEAP_ENTRY_CELLS,
-    LATENCY_BREAKDOWN_CELLS,
-    MAX_PREFETCH_ITEMS,
-    WHEEL_BUCKET_COUNT,
+    INTS_PER_EVENT_HEAP_ENTRY,
+    LATENCY_BREAKDOWN_INT64_COUNT,
+    MAX_PREFETCHED_ROWS_PER_BATCH,
+    TIMING_WHEEL_BUCKET_COUNT,
     RunState,
 )
 
 HEAP_ENTRY_PREFETCH_COUNT = 5  # The first two levels of the heap.
-CACHE_LINES_PER_LATENCY_BREAKDOWN = LATENCY_BREAKDOWN_CELLS // INT64_WORDS_PER_CACHE_LINE
+CACHE_LINES_PER_LATENCY_BREAKDOWN = LATENCY_BREAKDOWN_INT64_COUNT // INT64_WORDS_PER_CACHE_LINE
 
 
 class PrefetchRowKind:
@@ -60,7 +60,7 @@ def prefetch_row(
     (`step`) and the `Opcode` that will use it (`op`), so that the objects it refers to are loaded
     next.
     """
-    if row_id != NULL_ROW_INDEX and run.prefetch_queue_length < MAX_PREFETCH_ITEMS:
+    if row_id != NULL_ROW_INDEX and run.prefetch_queue_length < MAX_PREFETCHED_ROWS_PER_BATCH:
         prefetch(row, cache_lines)
         item = run.prefetch_queue[run.prefetch_queue_length]
         item.step, item.row_id, item.opcode = step, row_id, op
@@ -72,25 +72,28 @@ def prefetch_upcoming_events(run: RunState) -> None:
 
     This covers the next few dozen events: the current group of 64 buckets of the timing wheel.
     """
-    memory, word = view_as_int64_array(run), run.now_ps >> run.bucket_width_log2 >> 6
+    memory, word = view_as_int64_array(run), run.now_ps >> run.wheel_bucket_width_ps_log2 >> 6
     run.prefetched_until_ps, run.prefetch_queue_length, done = (
-        word + 1 << 6 << run.bucket_width_log2,
+        word + 1 << 6 << run.wheel_bucket_width_ps_log2,
         0,
         0,
     )
-    bits = memory[run.bucket_bitmap.first + (word & (WHEEL_BUCKET_COUNT >> 6) - 1)]
+    bits = memory[
+        run.occupied_wheel_buckets_bitmap.first + (word & (TIMING_WHEEL_BUCKET_COUNT >> 6) - 1)
+    ]
     while bits != 0:
         event_id = memory[
-            run.wheel_buckets.first
-            + (word << 6 & WHEEL_BUCKET_COUNT - 1)
+            run.timing_wheel_buckets.first
+            + (word << 6 & TIMING_WHEEL_BUCKET_COUNT - 1)
             + find_lowest_set_bit(bits)
         ]
         bits &= np.int64(bits - 1)
         prefetch_row(run, run.events[event_id], 1, PrefetchRowKind.EVENT, event_id)
     for heap_cell in range(
         run.event_heap.first,
-        run.event_heap.first + HEAP_ENTRY_CELLS * min(run.heap_size, HEAP_ENTRY_PREFETCH_COUNT),
-        HEAP_ENTRY_CELLS,
+        run.event_heap.first
+        + INTS_PER_EVENT_HEAP_ENTRY * min(run.event_heap_size, HEAP_ENTRY_PREFETCH_COUNT),
+        INTS_PER_EVENT_HEAP_ENTRY,
     ):
         if memory[heap_cell] < run.prefetched_until_ps:
             prefetch_row(
@@ -163,7 +166,7 @@ def prefetch_packet_route_rows(run: RunState, step: int, row_id: int) -> None:
             run.skbs[row_id].next_hop_index + 1,
             min(run.skbs[row_id].next_hop_index + 4, route.hop_count),
         ):
-            prefetch(run.hops[view_int64s_after_row(route)[hop_index]], 2)
+            prefetch(run.hops[view_memory_after_struct(route)[hop_index]], 2)
     elif step == PrefetchRowKind.NODE:
         node = run.nodes[run.hops[run.events[row_id].first_operand].link_or_node_id]
         queue = run.skbs[run.events[row_id].operated_on_row_id].flow_hash % node.rx_queue_count
@@ -212,10 +215,10 @@ def prefetch_attempt_rows(run: RunState, step: int, row_id: int, op: int) -> Non
     ):
         prefetch_row(
             run,
-            run.attempts[run.threads[row_id].completion_operated_on_row_id],
+            run.attempts[run.threads[row_id].completion_object_id],
             3,
             PrefetchRowKind.ATTEMPT,
-            run.threads[row_id].completion_operated_on_row_id,
+            run.threads[row_id].completion_object_id,
             run.threads[row_id].completion_opcode,
         )
     elif step == PrefetchRowKind.ARRIVED_SKB and run.skbs[row_id].kind == PacketKind.DATA:
@@ -228,7 +231,11 @@ def prefetch_attempt_rows(run: RunState, step: int, row_id: int, op: int) -> Non
         )
     elif step == PrefetchRowKind.TRANSFER:
         attempt_id = run.transfers[row_id].attempt_id
-        op = Opcode.END_ATTEMPT if run.transfers[row_id].is_to_client else Opcode.ACQUIRE_WORKER
+        op = (
+            Opcode.END_ATTEMPT
+            if run.transfers[row_id].is_server_to_client
+            else Opcode.ACQUIRE_WORKER
+        )
         prefetch_row(run, run.attempts[attempt_id], 3, PrefetchRowKind.ATTEMPT, attempt_id, op)
     elif step == PrefetchRowKind.ATTEMPT:
         attempt = run.attempts[row_id]
@@ -296,14 +303,14 @@ def prefetch_connection_rows(run: RunState, step: int, row_id: int, op: int) -> 
     This only makes the simulator faster. `step` is the `PrefetchRowKind` of the already loaded
     object `row_id`, whose references are followed. `op` is the event's `Opcode`.
     """
-    tables = conntrack_state_at(run.flow_tables_address)
+    tables = conntrack_state_at(run.conntrack_tables_address)
     if step == PrefetchRowKind.CLIENT:
         prefetch_row(
             run,
-            run.pool_slots[run.clients[row_id].first_free_slot_id],
+            run.pool_slots[run.clients[row_id].first_idle_pool_slot_id],
             1,
             PrefetchRowKind.SLOT,
-            run.clients[row_id].first_free_slot_id,
+            run.clients[row_id].first_idle_pool_slot_id,
         )
     elif step == PrefetchRowKind.SLOT:
         prefetch_connection_and_cwnd(run, run.pool_slots[row_id].connection_id, Opcode.SEND_REQUEST)
@@ -312,10 +319,10 @@ def prefetch_connection_rows(run: RunState, step: int, row_id: int, op: int) -> 
         is_client_side = op in (Opcode.SEND_REQUEST, Opcode.END_ATTEMPT)
         prefetch_row(
             run,
-            run.route_sets[conn.route_set_id],
+            run.connection_routes_table[conn.connection_routes_id],
             1,
             PrefetchRowKind.ROUTE_SET,
-            conn.route_set_id,
+            conn.connection_routes_id,
             op,
         )
         prefetch_row(
@@ -344,15 +351,15 @@ def prefetch_connection_rows(run: RunState, step: int, row_id: int, op: int) -> 
         )
         prefetch(
             run.routes[
-                run.route_sets[row_id].request_route_id
+                run.connection_routes_table[row_id].request_route_id
                 if is_request_direction
-                else run.route_sets[row_id].response_route_id
+                else run.connection_routes_table[row_id].response_route_id
             ],
             2,
         )
     elif step == PrefetchRowKind.SERVER:
         server = run.servers[row_id]
-        work = run.route_works[run.servers[row_id].first_url_route_work_id]
+        work = run.url_route_handlers[run.servers[row_id].first_url_route_handler_id]
         prefetch(run.resources[server.counters_id], 1)
         prefetch_row(
             run,

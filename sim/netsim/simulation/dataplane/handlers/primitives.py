@@ -220,7 +220,7 @@ def append_queue_entry(
     queue.tail = entry_id
 
 
-def pop_front(run: RunState, queue: LinkedQueueHeadAndTail) -> tuple[int, int, int]:
+def pop_linked_queue_front(run: RunState, queue: LinkedQueueHeadAndTail) -> tuple[int, int, int]:
     """Remove the first entry of a nonempty queue, and return its three values."""
     entry_id = queue.head
     entry = run.queue_entries[entry_id]
@@ -236,7 +236,7 @@ def pop_front(run: RunState, queue: LinkedQueueHeadAndTail) -> tuple[int, int, i
 def clear_queue(run: RunState, queue: LinkedQueueHeadAndTail) -> None:
     """Remove all entries of a linked queue."""
     while queue.head != NULL_ROW_INDEX:
-        pop_front(run, queue)
+        pop_linked_queue_front(run, queue)
 
 
 def notify(run: RunState, kind: int, subject: int, value: int) -> None:
@@ -249,7 +249,7 @@ def notify(run: RunState, kind: int, subject: int, value: int) -> None:
 @entry_point
 def discard_first_notification(run: RunState) -> None:
     """Remove the oldest entry from `run.notifications`."""
-    pop_front(run, run.notifications)
+    pop_linked_queue_front(run, run.notifications)
 
 
 def is_in_measured_period(run: RunState) -> bool:
@@ -279,8 +279,11 @@ def spread_busy_time_over_time_slices(
     The interval is split among the time slices that it overlaps. If `sign` is -1, it is subtracted
     instead.
     """
-    run.resources[counters_id].busy_ps_flushed_to_timeline += sign * (end_ps - start_ps)
-    slice_ps, busy_ps = run.slice_ps, run.busy_ps_by_slice[counters_id * run.timeline_slice_count]
+    run.resources[counters_id].busy_ps_already_in_time_series += sign * (end_ps - start_ps)
+    slice_ps, busy_ps = (
+        run.slice_ps,
+        run.busy_ps_by_time_slice[counters_id * run.timeline_slice_count],
+    )
     for slice_index in range(start_ps // slice_ps, (end_ps - 1) // slice_ps + 1):
         busy_ps[slice_index] += sign * (
             min(end_ps, (slice_index + 1) * slice_ps) - max(start_ps, slice_index * slice_ps)
@@ -305,11 +308,11 @@ def flush_busy_time_to_time_series(run: RunState) -> None:
     """Add each resource's busy time since the last call to its utilization time series."""
     for counters_id in range(run.resources.rows):
         resource = run.resources[counters_id]
-        if resource.busy_ps != resource.busy_ps_flushed_to_timeline:
-            run.busy_ps_by_slice[
+        if resource.busy_ps != resource.busy_ps_already_in_time_series:
+            run.busy_ps_by_time_slice[
                 counters_id * run.timeline_slice_count + run.current_timeline_slice_index
-            ][0] += resource.busy_ps - resource.busy_ps_flushed_to_timeline
-            resource.busy_ps_flushed_to_timeline = resource.busy_ps
+            ][0] += resource.busy_ps - resource.busy_ps_already_in_time_series
+            resource.busy_ps_already_in_time_series = resource.busy_ps
 
 
 def advance_utilization_time_slice(run: RunState) -> None:
@@ -341,12 +344,12 @@ def record_queueing_delay(
             wait_ps > 0
         ):  # Waits of 0 are the difference between the count and the histogram's total.
             resource.wait_sum_ps += wait_ps
-            int32_view_at(run.histograms_address)[
+            int32_view_at(run.wait_histograms_address)[
                 counters_id * BUCKET_COUNT + get_bucket_index(wait_ps)
             ] += 1
 
 
-def record_drop(run: RunState, counters_id: int) -> None:
+def count_drop_at_resource(run: RunState, counters_id: int) -> None:
     """Count a packet or job that a resource, such as a link or a worker pool, has dropped.
 
     `counters_id` identifies the resource.
@@ -354,10 +357,10 @@ def record_drop(run: RunState, counters_id: int) -> None:
     resource = run.resources[counters_id]
     resource.total_drop_count += 1
     if is_in_measured_period(run):
-        resource.measured_drop_count += 1
+        resource.drop_count_after_warmup += 1
 
 
-def record_arrival(run: RunState, counters_id: int) -> None:
+def count_arrival_at_resource(run: RunState, counters_id: int) -> None:
     """Count a packet or job that has arrived at a resource, such as a link or a core.
 
     `counters_id` identifies the resource.

@@ -16,9 +16,9 @@ from netsim.simulation.dataplane.handlers.opcodes import Opcode
 from netsim.simulation.dataplane.handlers.primitives import cancel_busy_time, schedule_event
 from netsim.simulation.dataplane.handlers.run_queue import get_core_id
 from netsim.simulation.dataplane.handlers.skb import compute_hop_processing_time_ps, get_hop
-from netsim.simulation.dataplane.handlers.tcp_send import get_data_route
+from netsim.simulation.dataplane.handlers.tcp_send import get_route_of_data_packets
 from netsim.simulation.dataplane.keys import (
-    DerivedRandomKeyTag,
+    RandomKeyPurpose,
     SimultaneousEventPriority,
     derive_key,
 )
@@ -27,7 +27,7 @@ from netsim.simulation.dataplane.tables import EVENT_NOT_QUEUED, UNSET, RunState
 MAX_RESCALED_REMAINING_TIME_PS = 4.0e18  # Later than the end of any run.
 
 
-def rescale_time_ps(run: RunState, time_ps: int, time_factor: float) -> int:
+def rescale_future_event_time_ps(run: RunState, time_ps: int, time_factor: float) -> int:
     """Return the new time of a future event if the wait for it is multiplied by `time_factor`.
 
     A time that is not in the future is returned unchanged.
@@ -52,7 +52,7 @@ def change_cpu_speed(run: RunState, node_id: int, time_factor: float) -> None:
         core = run.cores[core_id]
         if not node.shares_cores_with_other_vms:
             previous_ps = core.softirq_until_ps
-            core.softirq_until_ps = rescale_time_ps(run, previous_ps, time_factor)
+            core.softirq_until_ps = rescale_future_event_time_ps(run, previous_ps, time_factor)
             node.softirq_until_ps = max(node.softirq_until_ps, core.softirq_until_ps)
             cancel_busy_time(run, core.counters_id, core.softirq_until_ps, previous_ps)
         if core.running_thread_id != NULL_ROW_INDEX:
@@ -75,7 +75,7 @@ def change_cpu_speed(run: RunState, node_id: int, time_factor: float) -> None:
                     run.queue_entries[ring.waiting_skbs.tail].first,
                     previous_ps,
                 )
-    reschedule_skbs(run, node_id, NULL_ROW_INDEX, time_factor)
+    reschedule_skbs_after_speed_change(run, node_id, NULL_ROW_INDEX, time_factor)
 
 
 def rescale_thread_work(run: RunState, thread_id: int, node_id: int, time_factor: float) -> None:
@@ -99,7 +99,7 @@ def rescale_skb_departure_times(
     entry_id = entries.head
     while entry_id != NULL_ROW_INDEX:
         entry = run.queue_entries[entry_id]
-        entry.first = rescale_time_ps(run, entry.first, time_factor)
+        entry.first = rescale_future_event_time_ps(run, entry.first, time_factor)
         entry_id = entry.next_id
 
 
@@ -114,10 +114,10 @@ def change_link_rate(run: RunState, link_id: int, time_factor: float) -> None:
     if link.newest_skb_packet_count == 0 or link.busy_until_ps <= run.now_ps:
         return
     previous_ps = link.busy_until_ps
-    link.busy_until_ps = rescale_time_ps(run, previous_ps, time_factor)
+    link.busy_until_ps = rescale_future_event_time_ps(run, previous_ps, time_factor)
     cancel_busy_time(run, link.counters_id, link.busy_until_ps, previous_ps)
-    rescale_skb_departure_times(run, link.queued_skbs_before_newest, time_factor)
-    reschedule_skbs(run, NULL_ROW_INDEX, link_id, time_factor)
+    rescale_skb_departure_times(run, link.older_queued_skbs, time_factor)
+    reschedule_skbs_after_speed_change(run, NULL_ROW_INDEX, link_id, time_factor)
     for transfer_id in range(run.transfers.rows):
         transfer = run.transfers[transfer_id]
         if (
@@ -127,9 +127,7 @@ def change_link_rate(run: RunState, link_id: int, time_factor: float) -> None:
         ):
             rescale_skb_departure_times(run, transfer.tsq_pending_skb_departures, time_factor)
             if transfer.is_paused:
-                key = derive_key(
-                    transfer.entity_key, DerivedRandomKeyTag.PACE, -transfer.pause_count
-                )
+                key = derive_key(transfer.entity_key, RandomKeyPurpose.PACE, -transfer.pause_count)
                 schedule_event(
                     run,
                     run.now_ps + 1,
@@ -142,24 +140,29 @@ def change_link_rate(run: RunState, link_id: int, time_factor: float) -> None:
 
 def is_first_link_of_transfer(run: RunState, transfer_id: int, link_id: int) -> bool:
     """Return whether a link is the first one that a TCP message crosses after its sender."""
-    hop = get_hop(run, get_data_route(run, transfer_id), 0)
+    hop = get_hop(run, get_route_of_data_packets(run, transfer_id), 0)
     return (
         hop.context == StageExecutionContext.LINK
         and hop.link_or_node_id <= link_id < hop.link_or_node_id + hop.parallel_link_count
     )
 
 
-def reschedule_skbs(run: RunState, node_id: int, link_id: int, time_factor: float) -> None:
+def reschedule_skbs_after_speed_change(
+    run: RunState, node_id: int, link_id: int, time_factor: float
+) -> None:
     """Reschedule the packets that a node or link is still working on, after its speed has changed.
 
     Their remaining time there is multiplied by `time_factor`. Pass either `node_id` or `link_id`,
     and `NULL_ROW_INDEX` for the other.
     """
-    run.rate_change_count += 1
+    run.link_or_cpu_speed_change_count += 1
     for event_id in range(run.events.rows):
         event = run.events[event_id]
         # Events that this call has already moved carry its number as their spare operand.
-        if event.location == EVENT_NOT_QUEUED or event.second_operand == run.rate_change_count:
+        if (
+            event.location == EVENT_NOT_QUEUED
+            or event.second_operand == run.link_or_cpu_speed_change_count
+        ):
             continue
         if event.opcode in (Opcode.LINK_ARRIVAL, Opcode.RX_RING_ARRIVAL, Opcode.SKB_DELIVERED):
             wire_delay_ps = compute_wire_delay_after_node_or_link_ps(
@@ -168,10 +171,13 @@ def reschedule_skbs(run: RunState, node_id: int, link_id: int, time_factor: floa
             if wire_delay_ps >= 0 and event.time_ps - wire_delay_ps > run.now_ps:
                 skb = run.skbs[event.operated_on_row_id]
                 time_ps = (
-                    rescale_time_ps(run, event.time_ps - wire_delay_ps, time_factor) + wire_delay_ps
+                    rescale_future_event_time_ps(run, event.time_ps - wire_delay_ps, time_factor)
+                    + wire_delay_ps
                 )
                 skb.last_packet_arrival_ps = (
-                    rescale_time_ps(run, skb.last_packet_arrival_ps - wire_delay_ps, time_factor)
+                    rescale_future_event_time_ps(
+                        run, skb.last_packet_arrival_ps - wire_delay_ps, time_factor
+                    )
                     + wire_delay_ps
                 )
                 if skb.accounting:
@@ -185,7 +191,7 @@ def reschedule_skbs(run: RunState, node_id: int, link_id: int, time_factor: floa
                     event.opcode,
                     event.operated_on_row_id,
                     event.first_operand,
-                    run.rate_change_count,
+                    run.link_or_cpu_speed_change_count,
                 )
                 event.opcode = Opcode.NO_OP
         elif event.opcode == Opcode.UNTHROTTLE_TASK and node_id != NULL_ROW_INDEX:
@@ -226,7 +232,7 @@ def subtract_from_skb_latency_breakdown(run: RunState, skb_id: int, time_ps: int
     Time is removed from the CPU wait first. A negative `time_ps` means a later arrival.
     """
     skb, breakdown = run.skbs[skb_id], run.skb_breakdowns[skb_id]
-    skb.accounted_until_ps -= time_ps
+    skb.latency_recorded_until_ps -= time_ps
     if time_ps < 0:
         breakdown[LatencyComponent.QUEUE_CPU] -= time_ps
         return

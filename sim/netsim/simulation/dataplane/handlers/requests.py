@@ -12,21 +12,21 @@ from netsim.simulation.dataplane.handlers.attempt import (
     draw_duration_ps,
     draw_uniform,
     get_blocked_caller_thread_id,
-    get_client,
+    get_sending_client,
     has_server_exited,
 )
 from netsim.simulation.dataplane.handlers.cancellation import cancel_if_client_left
 from netsim.simulation.dataplane.handlers.connection_pool import (
-    acquire_slot,
+    acquire_connection_pool_slot,
     return_attempt_slot_to_pool,
 )
 from netsim.simulation.dataplane.handlers.latency_breakdown import (
-    merge_attempt_breakdown,
-    merge_breakdown,
+    merge_into_attempt_latency,
+    merge_latency_breakdown,
 )
 from netsim.simulation.dataplane.handlers.opcodes import NotificationKind, Opcode, RequestDecision
 from netsim.simulation.dataplane.keys import (
-    DerivedRandomKeyTag,
+    RandomKeyPurpose,
     SimultaneousEventPriority,
     derive_key,
     hash_name,
@@ -87,12 +87,16 @@ def create_request(
     request.workload_id = workload_id
     request.user_index = user_index
     request.sequence_number = index
-    request.accounted_until_ps = request.start_ps = run.now_ps
+    request.latency_recorded_until_ps = request.start_ps = run.now_ps
     request.client_process_epoch = client.process_epoch
-    request.app_route_index = client.app_route_index
-    if client.app_route_count:
-        request.app_route_index = call_at(
-            run.request_choice_code_address, run, RequestDecision.DRAW_URL_ROUTE, client_id, key
+    request.url_route_index = client.url_route_index
+    if client.url_route_count:
+        request.url_route_index = call_at(
+            run.request_decision_handler_address,
+            run,
+            RequestDecision.DRAW_URL_ROUTE,
+            client_id,
+            key,
         )
     return request_id
 
@@ -116,18 +120,18 @@ def start_downstream_call(
     client_id: int,
     call_index: int,
     call_repetition_index: int,
-    holds_worker_during_calls: int,
+    waits_for_response: int,
 ) -> None:
     """Start a request to another service, on behalf of the request that a server is handling.
 
     `attempt_id` is the request being handled, and `client_id` is the connection pool to the other
     service. `call_index` is the call's position among the server's calls, and
-    `call_repetition_index` counts repeats of that call. If `holds_worker_during_calls` is false,
+    `call_repetition_index` counts repeats of that call. If `waits_for_response` is false,
     nothing waits for the response.
     """
     attempt = run.attempts[attempt_id]
     key = derive_key(
-        attempt.entity_key, DerivedRandomKeyTag.CALL, call_index * 1024 + call_repetition_index
+        attempt.entity_key, RandomKeyPurpose.CALL, call_index * 1024 + call_repetition_index
     )
     request = run.requests[start_request(run, client_id, key, -1, 0)]
     request.call_index, request.call_repetition_index, request.call_depth = (
@@ -135,7 +139,7 @@ def start_downstream_call(
         call_repetition_index,
         attempt.call_depth + 1,
     )
-    if holds_worker_during_calls:
+    if waits_for_response:
         request.parent_attempt_id = attempt_id
         attempt.reference_count += 1
 
@@ -161,10 +165,10 @@ def start_attempt(run: RunState, request_id: int) -> None:
     request = run.requests[request_id]
     request.attempt_count += 1
     client_id, client = request.client_id, run.clients[request.client_id]
-    key = derive_key(request.entity_key, DerivedRandomKeyTag.ATTEMPT, request.attempt_count)
+    key = derive_key(request.entity_key, RandomKeyPurpose.ATTEMPT, request.attempt_count)
     if client.dns_mode == DNS_MODE_API_DISCOVERY:
         client_id = call_at(
-            run.request_choice_code_address,
+            run.request_decision_handler_address,
             run,
             RequestDecision.SELECT_DISCOVERED_BACKEND,
             request_id,
@@ -175,10 +179,10 @@ def start_attempt(run: RunState, request_id: int) -> None:
         attempt = run.attempts[attempt_id]
         attempt.has_deadline = 1
         attempt.deadline_ps = run.now_ps + client.timeout_ps
-        attempt.timeout_tiebreak_key = derive_key(key, DerivedRandomKeyTag.TIMEOUT, 0)
-        add_timeout(run, client.timeout_queue_id, attempt_id)
+        attempt.timeout_tiebreak_key = derive_key(key, RandomKeyPurpose.TIMEOUT, 0)
+        add_attempt_to_timeout_queue(run, client.timeout_queue_id, attempt_id)
     if client_id != NULL_ROW_INDEX:
-        acquire_slot(run, client_id, attempt_id)
+        acquire_connection_pool_slot(run, client_id, attempt_id)
     else:  # The list of discovered backends is empty.
         run.attempts[attempt_id].client_id = request.client_id
         fail_attempt_that_cannot_connect(run, attempt_id, RequestOutcome.NO_BACKEND)
@@ -186,7 +190,7 @@ def start_attempt(run: RunState, request_id: int) -> None:
 
 def retry_request(run: RunState, request_id: int) -> None:
     """Start the next attempt after a backoff, unless the client has exited in the meantime."""
-    attribute_retry_time(run, request_id)
+    add_retry_time_to_latency(run, request_id)
     request = run.requests[request_id]
     process_epoch = run.clients[request.client_id].process_epoch
     if has_exited(process_epoch) or process_epoch != request.client_process_epoch:
@@ -205,7 +209,7 @@ def fail_attempt_that_cannot_connect(run: RunState, attempt_id: int, outcome: in
     if attempt.kind != AttemptKind.REQUEST:
         primitives.push_operation(run, Opcode.END_ATTEMPT, attempt_id, outcome)
         return
-    key = derive_key(attempt.entity_key, DerivedRandomKeyTag.REFUSAL, 0)
+    key = derive_key(attempt.entity_key, RandomKeyPurpose.REFUSAL, 0)
     primitives.schedule_event(
         run,
         run.now_ps + CONNECTION_REFUSAL_DELAY_PS,
@@ -217,7 +221,7 @@ def fail_attempt_that_cannot_connect(run: RunState, attempt_id: int, outcome: in
     )
 
 
-def add_timeout(run: RunState, queue_id: int, attempt_id: int) -> None:
+def add_attempt_to_timeout_queue(run: RunState, queue_id: int, attempt_id: int) -> None:
     """Add a request attempt to a queue of pending timeouts, which is sorted by deadline."""
     timeouts, attempt = run.timeout_queues[queue_id], run.attempts[attempt_id]
     deadline_ps, key = attempt.deadline_ps, attempt.timeout_tiebreak_key
@@ -293,10 +297,12 @@ def end_attempt(
         return
     if attempt.has_deadline:
         attempt.has_deadline = 0
-        cancel_timeout(run, get_client(run, attempt_id).timeout_queue_id, attempt_id)
+        cancel_timeout(run, get_sending_client(run, attempt_id).timeout_queue_id, attempt_id)
     caller_thread_id = get_blocked_caller_thread_id(run, attempt_id)
     if caller_thread_id != NULL_ROW_INDEX and run.threads[caller_thread_id].remaining_ps > 0:
-        attempt.deferred_outcome = outcome  # The thread notices only after its current work.
+        attempt.outcome_awaiting_caller_thread = (
+            outcome  # The thread notices only after its current work.
+        )
         return
     attempt.is_finished = 1
     primitives.push_operation(run, Opcode.RETRY_OR_FINISH_REQUEST, attempt_id, outcome)
@@ -305,15 +311,15 @@ def end_attempt(
     primitives.release_attempt(run, attempt_id)
 
 
-def attribute_retry_time(run: RunState, request_id: int) -> int:
+def add_retry_time_to_latency(run: RunState, request_id: int) -> int:
     """Record the time spent on a failed attempt or a backoff as retry time in a request's latency.
 
     Return the recorded time in picoseconds.
     """
     request = run.requests[request_id]
-    spent_ps = run.now_ps - request.accounted_until_ps
+    spent_ps = run.now_ps - request.latency_recorded_until_ps
     run.request_breakdowns[request_id][LatencyComponent.RETRY] += spent_ps
-    request.accounted_until_ps = run.now_ps
+    request.latency_recorded_until_ps = run.now_ps
     return spent_ps
 
 
@@ -329,14 +335,14 @@ def finish_or_retry_request(run: RunState, attempt_id: int, outcome: int) -> Non
     retries = client.max_retries
     if client.backend_policy_id != NULL_ROW_INDEX:
         retries = call_at(
-            run.request_choice_code_address,
+            run.request_decision_handler_address,
             run,
             RequestDecision.COMPUTE_RETRY_LIMIT,
             attempt_id,
             outcome,
         )
     if outcome == RequestOutcome.COMPLETED:
-        merge_breakdown(
+        merge_latency_breakdown(
             run,
             request,
             run.request_breakdowns[request_id],
@@ -345,7 +351,7 @@ def finish_or_retry_request(run: RunState, attempt_id: int, outcome: int) -> Non
         )
         finish_request(run, request_id, outcome)
         return
-    spent_ps = attribute_retry_time(run, request_id)
+    spent_ps = add_retry_time_to_latency(run, request_id)
     if request.attempt_count > retries:
         finish_request(run, request_id, outcome)
         return
@@ -374,7 +380,7 @@ def finish_or_retry_request(run: RunState, attempt_id: int, outcome: int) -> Non
         run,
         wait_ps,
         SimultaneousEventPriority.TIMEOUT,
-        derive_key(request.entity_key, DerivedRandomKeyTag.RETRY, request.attempt_count),
+        derive_key(request.entity_key, RandomKeyPurpose.RETRY, request.attempt_count),
         Opcode.RETRY_REQUEST,
         request_id,
     )
@@ -384,15 +390,17 @@ def finish_request(run: RunState, request_id: int, outcome: int) -> None:
     """Report a request's final outcome to its caller, workload or message queue, and free it."""
     request = run.requests[request_id]
     if request.parent_attempt_id != NULL_ROW_INDEX:
-        resume_calling_attempt(run, request_id, outcome)
+        resume_caller_after_downstream_call(run, request_id, outcome)
         primitives.release_attempt(run, request.parent_attempt_id)
     elif request.workload_id != NULL_ROW_INDEX:
-        run.open_request_count -= request.is_measured
+        run.unfinished_request_count -= request.is_measured
         add_request_to_workload_totals(run, request_id, outcome, request.workload_id)
-        first_app_route_totals_id = run.workloads[request.workload_id].first_app_route_totals_id
-        if first_app_route_totals_id != NULL_ROW_INDEX:
+        first_url_route_stats_row_id = run.workloads[
+            request.workload_id
+        ].first_url_route_stats_row_id
+        if first_url_route_stats_row_id != NULL_ROW_INDEX:
             add_request_to_workload_totals(
-                run, request_id, outcome, first_app_route_totals_id + request.app_route_index
+                run, request_id, outcome, first_url_route_stats_row_id + request.url_route_index
             )
         if request.user_index >= 0:
             schedule_closed_loop_user_request(
@@ -403,7 +411,13 @@ def finish_request(run: RunState, request_id: int, outcome: int) -> None:
                 run, NotificationKind.AWAITED_RESPONSE, request.sequence_number, outcome
             )
     elif run.clients[request.client_id].message_queue_id != NULL_ROW_INDEX:
-        call_at(run.queue_code_address, run, Opcode.RETRY_OR_FINISH_REQUEST, request_id, outcome)
+        call_at(
+            run.message_queue_handler_address,
+            run,
+            Opcode.RETRY_OR_FINISH_REQUEST,
+            request_id,
+            outcome,
+        )
     primitives.free_row(run, run.requests, request_id)
 
 
@@ -426,7 +440,7 @@ def record_finished_request(
     request, row = run.requests[request_id], run.finished_requests[run.finished_request_count]
     run.finished_request_count += 1
     row[COLUMN_WORKLOAD_ID] = workload_id
-    row[COLUMN_REQUEST_INDEX] = request.index_among_measured
+    row[COLUMN_REQUEST_INDEX] = request.request_index_after_warmup
     row[COLUMN_START_PS] = request.start_ps
     row[COLUMN_FINISH_PS] = run.now_ps
     row[COLUMN_OUTCOME] = outcome
@@ -437,7 +451,7 @@ def record_finished_request(
         row[FIRST_LATENCY_COMPONENT_COLUMN + component] = breakdown[component]
 
 
-def resume_calling_attempt(run: RunState, request_id: int, outcome: int) -> None:
+def resume_caller_after_downstream_call(run: RunState, request_id: int, outcome: int) -> None:
     """Let a server continue with a request after its call to another service has finished.
 
     `request_id` is the finished call. The server makes its next call or sends its response, unless
@@ -458,7 +472,7 @@ def resume_calling_attempt(run: RunState, request_id: int, outcome: int) -> None
         attempt.pending_call_count -= 1
         if attempt.pending_call_count != 0:
             return
-    merge_attempt_breakdown(
+    merge_into_attempt_latency(
         run, attempt_id, run.request_breakdowns[request_id], LatencyComponent.QUEUE_OTHER
     )
     if not client.is_parallel_call and (has_failed or cancel_if_client_left(run, attempt_id)):
@@ -487,22 +501,22 @@ def schedule_closed_loop_user_request(
     then.
     """
     workload = run.workloads[workload_id]
-    key = derive_key(workload.entity_key, DerivedRandomKeyTag.USER, user_index)
+    key = derive_key(workload.entity_key, RandomKeyPurpose.USER, user_index)
     think_ps = draw_duration_ps(
         run,
-        workload.think_time_distribution,
-        workload.think_parameters_offset,
+        workload.think_time_distribution_kind,
+        workload.think_time_distribution_offset,
         key,
         THINK_TIME_RANDOM_KEY,
         index,
     )
-    is_constant = workload.think_time_distribution == DistributionKind.CONSTANT
+    is_constant = workload.think_time_distribution_kind == DistributionKind.CONSTANT
     if index == 0 and user_index > 0 and is_constant:
         # Otherwise all users would send at the same instants for the whole run.
         think_ps = int(think_ps * draw_uniform(run, key, THINK_TIME_RANDOM_KEY))
     time_ps = max(run.now_ps, workload.start_ps) + think_ps + extra_delay_ps
     if time_ps < workload.end_ps:
-        key = derive_key(key, DerivedRandomKeyTag.ARRIVAL, index)
+        key = derive_key(key, RandomKeyPurpose.ARRIVAL, index)
         primitives.schedule_event(
             run,
             time_ps,

@@ -28,7 +28,7 @@ from netsim.network.linux.conntrack.layout import (
 )
 from netsim.simulation.dataplane.handlers.primitives import copy_ints
 from netsim.simulation.dataplane.tables import (
-    SNAT_PORT_POOL_PER_NODE_BASE_CODE,
+    FIRST_PER_NODE_SNAT_POOL_CODE,
     ClientRow,
     HopRow,
     NodeRow,
@@ -47,25 +47,25 @@ CACHE_KIND_NODE_SPECIFIC_TEMPLATE = 4
 CACHE_KIND_HOP = 5
 CACHE_KIND_NAMESPACE = 6
 # The bit positions of the entry's kind and the client's equivalence class in the high key word.
-CACHE_KEY_KIND_SHIFT, CACHE_KEY_CLIENT_GROUP_SHIFT = 60, 40
+CACHE_KEY_KIND_SHIFT, CACHE_KEY_CLIENT_GROUP_BIT_OFFSET = 60, 40
 #: A cached value that sends every lookup to Python; see `dataplane.address_holders`.
 CACHE_ENTRY_INVALIDATED = -2
 #: The free rows that one new route set may need in each table.
 MIN_FREE_ROUTE_TABLE_ROWS, MIN_FREE_HOP_TABLE_ROWS, MIN_FREE_CACHE_ENTRIES = 256, 256, 512
 #: The kinds of namespace that a SYN passes. Higher values are the load balancer sandboxes.
 HOST_NAMESPACE, TASK_NAMESPACE = 1, 2
-#: Where a template's hop is. `HOP_LOCATION_FIRST_LINK + i` is the node's link field i, counted from
-#: `nic_link_id`.
-HOP_LOCATION_FIXED, HOP_LOCATION_NODE, HOP_LOCATION_FIRST_LINK = range(3)
+#: Where a template's hop is. `HOP_ON_NODE_LINK_FIRST_CODE + i` is the node's link field i, counted
+#: from `nic_link_id`.
+HOP_SAME_FOR_ALL_NODES, HOP_ON_NODE_CPU, HOP_ON_NODE_LINK_FIRST_CODE = range(3)
 # Source, entry and target. `TEMPLATE_NODE_PLACEHOLDER_COUNT + node_id` stands for a specific node.
 TEMPLATE_NODE_PLACEHOLDER_COUNT = 3
 ENCODED_HOP_LOCATION_BIT_WIDTH, ENCODED_HOP_NODE_ROLE_BIT_WIDTH = 6, 2
 NODE_ROW_LINK_IDS_OFFSET = NodeRow.PLACES["nic_link_id"]
 ROUTE_TEMPLATE_NAMESPACES_OFFSET = RouteTemplate.PLACES["first_namespace_kind"]
-ESP_HASH_MASK = (1 << 30) - 1
+IPSEC_FLOW_HASH_MASK = (1 << 30) - 1
 
 
-def find_cache_index(run: RunState, key_high: int, key_low: int) -> int:
+def find_route_cache_bucket(run: RunState, key_high: int, key_low: int) -> int:
     """Return the position of a key in the hash table that stores the packet routes built so far.
 
     The key consists of two integers. If it is absent, return the empty position at which it would
@@ -81,23 +81,23 @@ def find_cache_index(run: RunState, key_high: int, key_low: int) -> int:
     return index
 
 
-def cache_get(run: RunState, key_high: int, key_low: int) -> int:
+def lookup_route_cache(run: RunState, key_high: int, key_low: int) -> int:
     """Look up the ID of an already built packet route, or of a part of one, in a hash table.
 
     `key_high` and `key_low` together form one 128-bit key, which encodes the kind of entry and its
     endpoints. Return `NULL_ROW_INDEX` if there is no entry.
     """
-    entry = run.route_cache[find_cache_index(run, key_high, key_low)]
+    entry = run.route_cache[find_route_cache_bucket(run, key_high, key_low)]
     return entry.value if entry.key_high else NULL_ROW_INDEX
 
 
-def cache_put(run: RunState, key_high: int, key_low: int, value: int) -> None:
+def insert_into_route_cache(run: RunState, key_high: int, key_low: int, value: int) -> None:
     """Store the ID of a packet route, or of a part of one, in a hash table for later reuse.
 
     `key_high` and `key_low` together form one 128-bit key, which encodes the kind of entry and its
     endpoints. `value` is the ID.
     """
-    entry = run.route_cache[find_cache_index(run, key_high, key_low)]
+    entry = run.route_cache[find_route_cache_bucket(run, key_high, key_low)]
     if entry.key_high == 0:
         run.route_cache.left -= 1
     entry.key_high = key_high
@@ -129,8 +129,8 @@ def make_target_cache_key(client: ClientRow, target: int) -> int:
     """
     return (
         CACHE_KIND_ROUTES_TO_TARGET << CACHE_KEY_KIND_SHIFT
-        | client.route_equivalence_class << CACHE_KEY_CLIENT_GROUP_SHIFT
-        | target + (1 << (CACHE_KEY_CLIENT_GROUP_SHIFT - 1))
+        | client.shared_routes_group_id << CACHE_KEY_CLIENT_GROUP_BIT_OFFSET
+        | target + (1 << (CACHE_KEY_CLIENT_GROUP_BIT_OFFSET - 1))
     )
 
 
@@ -142,7 +142,7 @@ def make_target_node_cache_key(entry_kind: int, client: ClientRow, target_node_i
     """
     return (
         entry_kind << CACHE_KEY_KIND_SHIFT
-        | client.route_equivalence_class << CACHE_KEY_CLIENT_GROUP_SHIFT
+        | client.shared_routes_group_id << CACHE_KEY_CLIENT_GROUP_BIT_OFFSET
         | target_node_id + 1
     )
 
@@ -179,30 +179,30 @@ def find_or_create_connection_routes(
     client = run.clients[client_id]
     entry_node_id = get_ingress_node(run, client, ingress_node_index)
     target = run.int_lists[client.backend_list_offset + backend_index]
-    route_set_id = cache_get(
+    connection_routes_id = lookup_route_cache(
         run, make_target_cache_key(client, target), make_source_cache_key(client, entry_node_id)
     )
-    if route_set_id == NULL_ROW_INDEX:
-        route_set_id = instantiate_connection_routes(run, client, entry_node_id, target)
-        if route_set_id >= 0:
-            cache_put(
+    if connection_routes_id == NULL_ROW_INDEX:
+        connection_routes_id = instantiate_connection_routes(run, client, entry_node_id, target)
+        if connection_routes_id >= 0:
+            insert_into_route_cache(
                 run,
                 make_target_cache_key(client, target),
                 make_source_cache_key(client, entry_node_id),
-                route_set_id,
+                connection_routes_id,
             )
-    if route_set_id < 0:
-        run.uncached_route_client_id = client_id
+    if connection_routes_id < 0:
+        run.missing_route_client_id = client_id
         run.uncached_route_ingress_index = ingress_node_index
         run.uncached_route_backend_index = backend_index
         return NULL_ROW_INDEX
-    return route_set_id
+    return connection_routes_id
 
 
 def are_route_tables_full(run: RunState) -> bool:
     """Return whether the arrays that store packet routes must grow before more can be added."""
     return (
-        run.route_sets.left < 2
+        run.connection_routes_table.left < 2
         or run.route_templates.left < 2
         or run.routes.left < MIN_FREE_ROUTE_TABLE_ROWS
         or run.hops.left < MIN_FREE_HOP_TABLE_ROWS
@@ -232,10 +232,14 @@ def make_template_cache_key(
     the target node only by these properties.
     """
     entry_class = (
-        0 if entry_node_id == NULL_ROW_INDEX else run.nodes[entry_node_id].node_equivalence_class
+        0
+        if entry_node_id == NULL_ROW_INDEX
+        else run.nodes[entry_node_id].identical_hardware_group_id
     )
     target_class = (
-        0 if target_node_id == NULL_ROW_INDEX else run.nodes[target_node_id].node_equivalence_class
+        0
+        if target_node_id == NULL_ROW_INDEX
+        else run.nodes[target_node_id].identical_hardware_group_id
     )
     source_node_id = client.node_id
     colocation_bits = (
@@ -245,7 +249,7 @@ def make_template_cache_key(
     )
     return (
         CACHE_KIND_SHARED_TEMPLATE << CACHE_KEY_KIND_SHIFT
-        | client.route_equivalence_class << CACHE_KEY_CLIENT_GROUP_SHIFT
+        | client.shared_routes_group_id << CACHE_KEY_CLIENT_GROUP_BIT_OFFSET
         | entry_class << 20
         | target_class,
         colocation_bits,
@@ -268,7 +272,7 @@ def instantiate_connection_routes(
         return NULL_ROW_INDEX
     target_node_id = get_target_node(run, target)
     source_key = make_source_cache_key(client, entry_node_id)
-    existing_id = cache_get(
+    existing_id = lookup_route_cache(
         run,
         make_target_node_cache_key(CACHE_KIND_ROUTES_BETWEEN_NODES, client, target_node_id),
         source_key,
@@ -276,9 +280,9 @@ def instantiate_connection_routes(
     template_id = NULL_ROW_INDEX
     if existing_id == NULL_ROW_INDEX:
         key_high, key_low = make_template_cache_key(run, client, entry_node_id, target_node_id)
-        template_id = cache_get(run, key_high, key_low)
+        template_id = lookup_route_cache(run, key_high, key_low)
         if template_id == NULL_ROW_INDEX:
-            template_id = cache_get(
+            template_id = lookup_route_cache(
                 run,
                 make_target_node_cache_key(
                     CACHE_KIND_NODE_SPECIFIC_TEMPLATE, client, target_node_id
@@ -288,9 +292,12 @@ def instantiate_connection_routes(
         if template_id == NULL_ROW_INDEX:
             return NULL_ROW_INDEX
     else:
-        template_id = run.route_sets[existing_id].template_id
-    route_set_id = append_rows(run.route_sets, 1)
-    route_set, template = run.route_sets[route_set_id], run.route_templates[template_id]
+        template_id = run.connection_routes_table[existing_id].template_id
+    connection_routes_id = append_rows(run.connection_routes_table, 1)
+    route_set, template = (
+        run.connection_routes_table[connection_routes_id],
+        run.route_templates[template_id],
+    )
     if existing_id == NULL_ROW_INDEX:
         for index in range(RouteIdsByPacketKind.WIDTH):
             view_as_int64_array(route_set)[index] = instantiate_route(
@@ -300,16 +307,16 @@ def instantiate_connection_routes(
                 entry_node_id,
                 target_node_id,
             )
-        cache_put(
+        insert_into_route_cache(
             run,
             make_target_node_cache_key(CACHE_KIND_ROUTES_BETWEEN_NODES, client, target_node_id),
             source_key,
-            route_set_id,
+            connection_routes_id,
         )
     else:
         copy_ints(
             view_as_int64_array(route_set),
-            view_as_int64_array(run.route_sets[existing_id]),
+            view_as_int64_array(run.connection_routes_table[existing_id]),
             RouteIdsByPacketKind.WIDTH,
         )
     route_set.template_id = template_id
@@ -318,7 +325,7 @@ def instantiate_connection_routes(
     route_set.esp_flow_hash = 0
     if template.are_ports_hidden_by_ipsec and route_set.crosses_nic:
         route_set.esp_flow_hash = 1 + (
-            hash_pair(client.node_id + 1, target_node_id + 1) >> 1 & ESP_HASH_MASK
+            hash_pair(client.node_id + 1, target_node_id + 1) >> 1 & IPSEC_FLOW_HASH_MASK
         )
     if target >= 0:
         route_set.destination_hash = run.servers[target].entity_key
@@ -328,21 +335,21 @@ def instantiate_connection_routes(
             if target_node_id != NULL_ROW_INDEX
             else NULL_ROW_INDEX
         )
-    route_set.conntrack_namespace_set_id = store_syn_conntrack_namespaces(
+    route_set.conntrack_namespace_list_id = store_syn_conntrack_namespaces(
         run, template, client.node_id, entry_node_id, target
     )
     route_set.nat_space = template.nat_space
-    if template.nat_space >= SNAT_PORT_POOL_PER_NODE_BASE_CODE:
+    if template.nat_space >= FIRST_PER_NODE_SNAT_POOL_CODE:
         route_set.nat_space = hash_pair(
             resolve_template_node_placeholder(
-                template.nat_space - SNAT_PORT_POOL_PER_NODE_BASE_CODE,
+                template.nat_space - FIRST_PER_NODE_SNAT_POOL_CODE,
                 client.node_id,
                 entry_node_id,
                 target_node_id,
             ),
             route_set.destination_hash,
         )
-    return route_set_id
+    return connection_routes_id
 
 
 def resolve_template_node_placeholder(
@@ -392,16 +399,16 @@ def instantiate_template_hop(
     location_kind = hop_code >> ENCODED_HOP_NODE_ROLE_BIT_WIDTH & (
         (1 << (ENCODED_HOP_LOCATION_BIT_WIDTH - ENCODED_HOP_NODE_ROLE_BIT_WIDTH)) - 1
     )
-    if location_kind == HOP_LOCATION_FIXED:
+    if location_kind == HOP_SAME_FOR_ALL_NODES:
         return hop_id
     link_or_node_id = resolve_template_node_placeholder(
         role, source_node_id, entry_node_id, target_node_id
     )
-    if location_kind >= HOP_LOCATION_FIRST_LINK:
+    if location_kind >= HOP_ON_NODE_LINK_FIRST_CODE:
         link_or_node_id = view_as_int64_array(run.nodes[link_or_node_id])[
-            NODE_ROW_LINK_IDS_OFFSET + location_kind - HOP_LOCATION_FIRST_LINK
+            NODE_ROW_LINK_IDS_OFFSET + location_kind - HOP_ON_NODE_LINK_FIRST_CODE
         ]
-    located_hop_id = cache_get(
+    located_hop_id = lookup_route_cache(
         run, CACHE_KIND_HOP << CACHE_KEY_KIND_SHIFT | hop_id, link_or_node_id
     )
     if located_hop_id == NULL_ROW_INDEX:
@@ -412,7 +419,7 @@ def instantiate_template_hop(
             HopRow.WIDTH,
         )
         run.hops[located_hop_id].link_or_node_id = link_or_node_id
-        cache_put(
+        insert_into_route_cache(
             run, CACHE_KIND_HOP << CACHE_KEY_KIND_SHIFT | hop_id, link_or_node_id, located_hop_id
         )
     return located_hop_id
@@ -426,7 +433,7 @@ def store_syn_conntrack_namespaces(
     `template` lists them with placeholders for the source, ingress (entry) and target nodes, which
     are filled in here. Return the ID of the stored list.
     """
-    tables = conntrack_state_at(run.flow_tables_address)
+    tables = conntrack_state_at(run.conntrack_tables_address)
     set_id, template_cells = allocate_record(tables), view_as_int64_array(template)
     ids = view_ints_at(tables, set_id)
     for i in range(MAX_NAMESPACES_PER_FLOW):
@@ -453,9 +460,9 @@ def get_or_create_conntrack_namespace_id(
     """
     key_high = CACHE_KIND_NAMESPACE << CACHE_KEY_KIND_SHIFT | kind
     key_low = target if kind == TASK_NAMESPACE else node_id
-    namespace_id = cache_get(run, key_high, key_low)
+    namespace_id = lookup_route_cache(run, key_high, key_low)
     if namespace_id == NULL_ROW_INDEX:
-        tables, node = conntrack_state_at(run.flow_tables_address), run.nodes[node_id]
+        tables, node = conntrack_state_at(run.conntrack_tables_address), run.nodes[node_id]
         namespace_id = allocate_record(tables)
         row = namespace_at(tables, namespace_id)
         clear_row(row)
@@ -463,7 +470,7 @@ def get_or_create_conntrack_namespace_id(
         row.node_id = node.conntrack_node_id
         row.can_evict_nat = node.can_evict_nat
         row.has_ipvs = 1 if kind > TASK_NAMESPACE else 0
-        cache_put(run, key_high, key_low, namespace_id)
+        insert_into_route_cache(run, key_high, key_low, namespace_id)
     return namespace_id
 
 
@@ -500,14 +507,14 @@ def store_in_route_cache(
     entry_node_id = get_ingress_node(run, client, ingress_node_index)
     target_node_id = get_target_node(run, target)
     if entry_kind == CACHE_KIND_ROUTES_TO_TARGET:
-        cache_put(
+        insert_into_route_cache(
             run,
             make_target_cache_key(client, target),
             make_source_cache_key(client, entry_node_id),
             row_id,
         )
     elif entry_kind == CACHE_KIND_NODE_SPECIFIC_TEMPLATE:
-        cache_put(
+        insert_into_route_cache(
             run,
             make_target_node_cache_key(CACHE_KIND_NODE_SPECIFIC_TEMPLATE, client, target_node_id),
             make_source_cache_key(client, entry_node_id),
@@ -515,12 +522,12 @@ def store_in_route_cache(
         )
     else:
         key_high, key_low = make_template_cache_key(run, client, entry_node_id, target_node_id)
-        cache_put(run, key_high, key_low, row_id)
+        insert_into_route_cache(run, key_high, key_low, row_id)
 
 
 @entry_point
-def rehash_cache(run: RunState, old_entries: Int64Array) -> None:
+def rehash_route_cache(run: RunState, old_entries: Int64Array) -> None:
     """Insert all entries of the old route cache into the new, larger hash table."""
     for i in range(0, len(old_entries), 3):
         if old_entries[i]:
-            cache_put(run, old_entries[i], old_entries[i + 1], old_entries[i + 2])
+            insert_into_route_cache(run, old_entries[i], old_entries[i + 1], old_entries[i + 2])

@@ -15,7 +15,7 @@ from netsim.network.linux.conntrack.names import (
 from netsim.results.records.run_record import RequestOutcome
 from netsim.simulation.dataplane.handlers.attempt import draw_uniform
 from netsim.simulation.dataplane.handlers.requests import start_downstream_call
-from netsim.simulation.dataplane.handlers.server import get_url_route_work
+from netsim.simulation.dataplane.handlers.server import get_url_route_handler
 from netsim.simulation.dataplane.keys import hash_name
 from netsim.simulation.dataplane.random_streams import PROBABILITY_FIXED_POINT_SCALE
 from netsim.simulation.dataplane.tables import (
@@ -28,10 +28,9 @@ from netsim.simulation.dataplane.tables import (
     RunState,
 )
 
-APP_ROUTE_RANDOM_KEY = hash_name("route")
+URL_ROUTE_CHOICE_RANDOM_KEY = hash_name("route")
 CALL_SHARE_RANDOM_KEY = hash_name("share")
 NEAREST_ADDRESS_RANDOM_KEY = hash_name("nearest address")
-INVERSE_GOLDEN_RATIO = 0.6180339887498949
 
 
 def draw_uniform_int(run: RunState, key: int, purpose_key: int, index: int = 0) -> int:
@@ -43,28 +42,16 @@ def draw_uniform_int(run: RunState, key: int, purpose_key: int, index: int = 0) 
     return int(draw_uniform(run, key, purpose_key, index) * PROBABILITY_FIXED_POINT_SCALE)
 
 
-def get_quasi_random_int(index: int) -> int:
-    """Return item `index` of a sequence that covers 0 to `PROBABILITY_FIXED_POINT_SCALE` evenly.
-
-    This golden ratio sequence replaces random draws where few requests must give a good mean.
-    """
-    steps = index * INVERSE_GOLDEN_RATIO
-    return int((steps - int(steps)) * PROBABILITY_FIXED_POINT_SCALE)
-
-
 def draw_url_route_index(run: RunState, client_id: int, key: int) -> int:
     """Draw which URL route of its target a request calls, and return the route's index.
 
     Routes are weighted by their share of the traffic. `key` is the request's random seed.
     """
-    client, steps = run.clients[client_id], draw_uniform_int(run, key, APP_ROUTE_RANDOM_KEY)
-    if run.uses_quasi_random_draws:
-        client.round_robin_counter += 1
-        steps = get_quasi_random_int(client.round_robin_counter)
-    for number in range(client.app_route_count):
-        if steps < run.int_lists[client.app_route_share_list_offset + number]:
-            return client.app_route_index + number
-    return client.app_route_index + client.app_route_count - 1
+    client, steps = run.clients[client_id], draw_uniform_int(run, key, URL_ROUTE_CHOICE_RANDOM_KEY)
+    for number in range(client.url_route_count):
+        if steps < run.int_lists[client.url_route_weights_offset + number]:
+            return client.url_route_index + number
+    return client.url_route_index + client.url_route_count - 1
 
 
 def select_discovered_backend(run: RunState, request_id: int) -> int:
@@ -75,7 +62,10 @@ def select_discovered_backend(run: RunState, request_id: int) -> int:
         available.
     """
     request = run.requests[request_id]
-    client, tables = run.clients[request.client_id], conntrack_state_at(run.flow_tables_address)
+    client, tables = (
+        run.clients[request.client_id],
+        conntrack_state_at(run.conntrack_tables_address),
+    )
     if (
         client.backend_policy_id != NULL_ROW_INDEX
         and request.attempt_count > 1
@@ -90,7 +80,7 @@ def select_discovered_backend(run: RunState, request_id: int) -> int:
             client.dns_address_list_id,
             client.round_robin_counter % listed_count,
         )
-        last_tried_backend_client_id = run.int_lists[client.backend_client_list_offset + index]
+        last_tried_backend_client_id = run.int_lists[client.per_backend_client_ids_offset + index]
         if (
             listed_count == 1
             or client.backend_policy_id == NULL_ROW_INDEX
@@ -154,7 +144,7 @@ def update_health_and_get_retry_limit(run: RunState, attempt_id: int, outcome: i
         return 0
     return (
         count_dns_records(
-            conntrack_state_at(run.flow_tables_address),
+            conntrack_state_at(run.conntrack_tables_address),
             client.dns_address_list_id,
             run.now_ps,
         )
@@ -171,7 +161,7 @@ def select_nearest_address(run: RunState, attempt_id: int, default_index: int) -
     attempt = run.attempts[attempt_id]
     client = run.clients[attempt.client_id]
     network_row = run.clients[client.client_row_id_for_current_network]
-    tables = conntrack_state_at(run.flow_tables_address)
+    tables = conntrack_state_at(run.conntrack_tables_address)
     if (
         not get_backend_policy(run, client).prefers_nearest_address
         or network_row.source_address == 0
@@ -179,13 +169,13 @@ def select_nearest_address(run: RunState, attempt_id: int, default_index: int) -
         return default_index
     records = balancer_at(tables, network_row.dns_address_list_id)
     best_suffix_bits = NEVER
-    tied_event_count = 0
+    nearest_address_count = 0
     for scan in range(2):
         answer_index, chosen = 0, 0
         if scan:
             chosen = (
                 draw_uniform_int(run, attempt.entity_key, NEAREST_ADDRESS_RANDOM_KEY)
-                * tied_event_count
+                * nearest_address_count
                 // PROBABILITY_FIXED_POINT_SCALE
             )
         for position in range(records.dest_count):
@@ -195,8 +185,8 @@ def select_nearest_address(run: RunState, attempt_id: int, default_index: int) -
             bits = (dest.addr ^ network_row.source_address).bit_length()
             if scan == 0:
                 if bits < best_suffix_bits:
-                    best_suffix_bits, tied_event_count = bits, 0
-                tied_event_count += bits == best_suffix_bits
+                    best_suffix_bits, nearest_address_count = bits, 0
+                nearest_address_count += bits == best_suffix_bits
             elif bits == best_suffix_bits:
                 if chosen == 0:
                     return answer_index
@@ -210,9 +200,6 @@ def draw_whether_call_is_made(run: RunState, key: int, client: ClientRow) -> boo
 
     The calls of a group repeat the same draw for it, so they agree.
     """
-    if run.uses_quasi_random_draws:
-        client.quasi_random_call_counter += 1
-        return get_quasi_random_int(client.quasi_random_call_counter) < client.call_probability
     for number in range(client.call_condition_count):
         offset = client.call_condition_list_offset + 2 * number
         steps = draw_uniform_int(run, key, CALL_SHARE_RANDOM_KEY, run.int_lists[offset])
@@ -228,7 +215,7 @@ def decide_conditional_call(run: RunState, attempt_id: int, call_index: int) -> 
         True if the call is made and the request must wait for its response.
     """
     attempt = run.attempts[attempt_id]
-    client_id = get_url_route_work(run, attempt_id).first_downstream_call_client_id + call_index
+    client_id = get_url_route_handler(run, attempt_id).first_downstream_call_client_id + call_index
     client = run.clients[client_id]
     if not draw_whether_call_is_made(run, attempt.entity_key, client):
         return False
@@ -245,6 +232,6 @@ def decide_conditional_call(run: RunState, attempt_id: int, call_index: int) -> 
             client_id,
             call_index,
             call_repetition_index,
-            holds_worker_during_calls=False,
+            waits_for_response=False,
         )
     return False

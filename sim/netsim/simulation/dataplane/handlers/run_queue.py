@@ -22,7 +22,7 @@ def get_core(run: RunState, node_id: int, core_index: int) -> CpuCore:
     return run.cores[get_core_id(run, node_id, core_index)]
 
 
-def compute_load_score(run: RunState, core: CpuCore) -> int:
+def compute_core_load_score(run: RunState, core: CpuCore) -> int:
     """Return a number that ranks how busy a core is, for choosing where a thread should run.
 
     Each runnable thread counts 2, and softirq work counts 1. An idle core scores 0.
@@ -32,7 +32,7 @@ def compute_load_score(run: RunState, core: CpuCore) -> int:
     ) + (core.softirq_until_ps > run.now_ps)
 
 
-def count_core_threads_with_opcode(run: RunState, core: CpuCore, completion_opcode: int) -> int:
+def count_core_threads_by_work_kind(run: RunState, core: CpuCore, completion_opcode: int) -> int:
     """Count the running and waiting threads on a core that do one kind of work.
 
     The kind is identified by `completion_opcode`, the operation that runs when the work is done.
@@ -62,7 +62,7 @@ def choose_core(run: RunState, node_id: int, previous_index: int) -> int:
             return previous_index
     best, best_length = 0, 1 << 30
     for core_index in range(run.nodes[node_id].core_count):
-        length = compute_load_score(run, get_core(run, node_id, core_index))
+        length = compute_core_load_score(run, get_core(run, node_id, core_index))
         if length < best_length:
             best, best_length = core_index, length
             if length == 0:
@@ -78,8 +78,8 @@ def choose_core_for_background_thread(run: RunState, node_id: int) -> int:
     best, fewest, shortest = 0, NEVER, NEVER
     for core_index in range(run.nodes[node_id].core_count):
         core = get_core(run, node_id, core_index)
-        count = count_core_threads_with_opcode(run, core, Opcode.BACKGROUND_WORK_DONE)
-        length = compute_load_score(run, core)
+        count = count_core_threads_by_work_kind(run, core, Opcode.BACKGROUND_WORK_DONE)
+        length = compute_core_load_score(run, core)
         if count < fewest or (count == fewest and length < shortest):
             best, fewest, shortest = core_index, count, length
     return best
@@ -89,7 +89,7 @@ def compute_even_share_of_threads(run: RunState, node_id: int, waking_count: int
     """Return the most threads that a core has if a node's threads are spread evenly."""
     core_count, total = run.nodes[node_id].core_count, waking_count
     for core_index in range(core_count):
-        total += get_core(run, node_id, core_index).runnable_count
+        total += get_core(run, node_id, core_index).runnable_thread_count
     return -(-total // core_count)
 
 

@@ -7,7 +7,7 @@ from netsim.results.records.run_record import RequestOutcome
 from netsim.simulation.dataplane.handlers import primitives
 from netsim.simulation.dataplane.handlers.attempt import (
     draw_duration_ps,
-    get_client,
+    get_sending_client,
     get_server_id,
     has_server_exited,
 )
@@ -17,8 +17,8 @@ from netsim.simulation.dataplane.handlers.cancellation import (
 )
 from netsim.simulation.dataplane.handlers.cpu import create_thread, start_cpu_work
 from netsim.simulation.dataplane.handlers.latency_breakdown import (
-    add_cpu_cost_to_breakdown,
-    attribute_elapsed_time,
+    add_cpu_time_to_latency,
+    add_elapsed_time_to_latency,
     compute_and_record_message_cpu_ps,
 )
 from netsim.simulation.dataplane.handlers.messages import (
@@ -30,7 +30,7 @@ from netsim.simulation.dataplane.handlers.opcodes import MessageKind, Opcode, Re
 from netsim.simulation.dataplane.handlers.requests import end_attempt
 from netsim.simulation.dataplane.handlers.tcp_send import accept_connection, get_connection_routes
 from netsim.simulation.dataplane.keys import (
-    DerivedRandomKeyTag,
+    RandomKeyPurpose,
     SimultaneousEventPriority,
     derive_key,
     hash_name,
@@ -39,7 +39,7 @@ from netsim.simulation.dataplane.tables import (
     NEVER,
     AttemptKind,
     RunState,
-    UrlRouteHandlerWork,
+    UrlRouteHandlerRow,
     has_exited,
 )
 
@@ -53,7 +53,7 @@ def acquire_worker(run: RunState, attempt_id: int, op: int) -> None:
     """
     server_id = get_server_id(run, attempt_id)
     server = run.servers[server_id]
-    primitives.record_arrival(run, server.counters_id)
+    primitives.count_arrival_at_resource(run, server.counters_id)
     worker_id = take_idle_worker(run, server_id)
     if worker_id != NULL_ROW_INDEX:
         assign_worker(run, worker_id, run.now_ps, attempt_id, op)
@@ -77,7 +77,7 @@ def take_idle_worker(run: RunState, server_id: int) -> int:
         return NULL_ROW_INDEX
     worker_id = primitives.allocate_row(run, run.workers)
     worker = run.workers[worker_id]
-    key = derive_key(server.entity_key, DerivedRandomKeyTag.WORKER, server.worker_count)
+    key = derive_key(server.entity_key, RandomKeyPurpose.WORKER, server.worker_count)
     worker.thread_id = create_thread(run, key, server.node_id, server.quota_id, server_id)
     worker.previously_created_worker_id = server.newest_worker_id
     server.newest_worker_id = worker_id
@@ -117,7 +117,7 @@ def record_worker_wait(run: RunState, attempt_id: int) -> None:
         worker_wait_started_at_ps,
         run.now_ps - worker_wait_started_at_ps,
     )
-    attribute_elapsed_time(run, attempt_id, LatencyComponent.QUEUE_WORKERS)
+    add_elapsed_time_to_latency(run, attempt_id, LatencyComponent.QUEUE_WORKERS)
 
 
 def release_worker(run: RunState, server_id: int, worker_id: int) -> None:
@@ -132,7 +132,7 @@ def release_worker(run: RunState, server_id: int, worker_id: int) -> None:
     worker = run.workers[worker_id]
     primitives.record_busy_time(run, counters_id, worker.busy_since_ps, run.now_ps)
     if server.waiting_attempts.head != NULL_ROW_INDEX:
-        worker_wait_started_at_ps, attempt_id, op = primitives.pop_front(
+        worker_wait_started_at_ps, attempt_id, op = primitives.pop_linked_queue_front(
             run, server.waiting_attempts
         )
         if op == Opcode.START_HEALTH_CHECK_REQUEST:
@@ -151,15 +151,15 @@ def start_request_processing(run: RunState, attempt_id: int, worker_id: int) -> 
     attempt = run.attempts[attempt_id]
     server = run.servers[get_server_id(run, attempt_id)]
     conn = run.connections[attempt.connection_id]
-    client = get_client(run, attempt_id)
-    work = run.route_works[server.first_url_route_work_id + attempt.app_route_index]
+    client = get_sending_client(run, attempt_id)
+    work = run.url_route_handlers[server.first_url_route_handler_id + attempt.url_route_index]
     attempt.server_arrived_at_ps = attempt.worker_wait_started_at_ps
     record_worker_wait(run, attempt_id)
     if attempt.kind == AttemptKind.DATAGRAM:
         server.udp_buffered_bytes -= attempt.truesize_bytes
     cost_ps = 0
     if accept_connection(run, conn):
-        cost_ps = add_cpu_cost_to_breakdown(
+        cost_ps = add_cpu_time_to_latency(
             run, attempt_id, LatencyComponent.TCP_SOCKET, run.nodes[server.node_id].accept_cpu_ps
         )
         server.accepted_connection_count += primitives.is_in_measured_period(run)
@@ -170,22 +170,24 @@ def start_request_processing(run: RunState, attempt_id: int, worker_id: int) -> 
             attempt.entity_key,
             CONNECT_CPU_RANDOM_KEY,
         )
-        cost_ps += add_cpu_cost_to_breakdown(run, attempt_id, LatencyComponent.APP_WORK, connect_ps)
-    route_set = run.route_sets[
-        attempt.route_set_id if attempt.kind == AttemptKind.DATAGRAM else conn.route_set_id
+        cost_ps += add_cpu_time_to_latency(run, attempt_id, LatencyComponent.APP_WORK, connect_ps)
+    route_set = run.connection_routes_table[
+        attempt.connection_routes_id
+        if attempt.kind == AttemptKind.DATAGRAM
+        else conn.connection_routes_id
     ]
     cost_ps += compute_and_record_message_cpu_ps(
         run, attempt_id, route_set.request_route_id, client.request_bytes, is_sender=False
     )
     work_ps = draw_duration_ps(
         run,
-        work.cpu_distribution,
-        work.cpu_parameters_offset,
+        work.cpu_time_distribution_kind,
+        work.cpu_time_distribution_offset,
         attempt.entity_key,
         server.cpu_time_random_key,
     )
     if not cancel_if_client_left(run, attempt_id):
-        cost_ps += add_cpu_cost_to_breakdown(run, attempt_id, LatencyComponent.APP_WORK, work_ps)
+        cost_ps += add_cpu_time_to_latency(run, attempt_id, LatencyComponent.APP_WORK, work_ps)
     if client.uses_tls:
         cost_ps += compute_and_record_tls_cpu_ps(
             run, attempt_id, server.node_id, client.request_bytes + client.response_bytes
@@ -197,11 +199,11 @@ def start_app_non_cpu_wait(run: RunState, attempt_id: int) -> None:
     """Start the random time in which a request waits at its server without CPU use, as for I/O."""
     attempt = run.attempts[attempt_id]
     server = run.servers[get_server_id(run, attempt_id)]
-    work = run.route_works[server.first_url_route_work_id + attempt.app_route_index]
+    work = run.url_route_handlers[server.first_url_route_handler_id + attempt.url_route_index]
     wait_ps = draw_duration_ps(
         run,
-        work.wait_distribution,
-        work.wait_parameters_offset,
+        work.io_wait_distribution_kind,
+        work.io_wait_distribution_offset,
         attempt.entity_key,
         server.wait_time_random_key,
     )
@@ -211,7 +213,7 @@ def start_app_non_cpu_wait(run: RunState, attempt_id: int) -> None:
         run,
         wait_ps,
         SimultaneousEventPriority.FINISH,
-        derive_key(attempt.entity_key, DerivedRandomKeyTag.WAIT, 0),
+        derive_key(attempt.entity_key, RandomKeyPurpose.WAIT, 0),
         Opcode.APP_WAIT_END,
         attempt_id,
     )
@@ -224,24 +226,24 @@ def finish_app_non_cpu_wait(run: RunState, attempt_id: int) -> None:
     """
     if has_server_exited(run, attempt_id):
         return
-    attribute_elapsed_time(run, attempt_id, LatencyComponent.APP_WAIT)
+    add_elapsed_time_to_latency(run, attempt_id, LatencyComponent.APP_WAIT)
     primitives.push_operation(run, Opcode.START_NEXT_DOWNSTREAM_CALLS, attempt_id)
     if (
-        get_url_route_work(run, attempt_id).downstream_call_count
+        get_url_route_handler(run, attempt_id).downstream_call_count
         and not run.servers[get_server_id(run, attempt_id)].holds_worker_during_calls
     ):
         push_release_worker_operation(run, attempt_id)
         run.attempts[attempt_id].worker_id = NULL_ROW_INDEX
 
 
-def get_url_route_work(run: RunState, attempt_id: int) -> UrlRouteHandlerWork:
+def get_url_route_handler(run: RunState, attempt_id: int) -> UrlRouteHandlerRow:
     """Return the CPU time, I/O wait and downstream calls that a server needs for a request.
 
     They depend on the URL route that the request is for.
     """
     server = run.servers[get_server_id(run, attempt_id)]
-    return run.route_works[
-        server.first_url_route_work_id + run.attempts[attempt_id].app_route_index
+    return run.url_route_handlers[
+        server.first_url_route_handler_id + run.attempts[attempt_id].url_route_index
     ]
 
 
@@ -252,7 +254,7 @@ def is_blocking_call(run: RunState, attempt_id: int, call_index: int) -> bool:
     """
     return (
         call_at(
-            run.request_choice_code_address,
+            run.request_decision_handler_address,
             run,
             RequestDecision.DECIDE_CONDITIONAL_CALL,
             attempt_id,
@@ -267,13 +269,13 @@ def start_next_downstream_calls(run: RunState, attempt_id: int) -> None:
 
     If no calls are left or one has failed, the server goes on to send its response.
     """
-    attempt, work = run.attempts[attempt_id], get_url_route_work(run, attempt_id)
+    attempt, work = run.attempts[attempt_id], get_url_route_handler(run, attempt_id)
     first, count = attempt.next_call_index, work.downstream_call_count
     if cancel_if_client_left(run, attempt_id):
         primitives.push_operation(run, Opcode.DOWNSTREAM_CALLS_FINISHED, attempt_id)
         return
     if work.publish_queue_id != NULL_ROW_INDEX and not call_at(
-        run.queue_code_address,
+        run.message_queue_handler_address,
         run,
         Opcode.START_NEXT_DOWNSTREAM_CALLS,
         attempt_id,
@@ -348,20 +350,20 @@ def send_response(run: RunState, attempt_id: int) -> None:
     if run.connections[conn_id].is_closed:
         push_release_worker_operation(run, attempt_id)
         return
-    client = get_client(run, attempt_id)
+    client = get_sending_client(run, attempt_id)
     size_bytes = (
         client.response_bytes if attempt.downstream_calls_outcome == RequestOutcome.COMPLETED else 0
     )
     # The response exceeds the send buffer, so the worker writes it as the window opens.
     if size_bytes > run.send_buffer_bytes:
         transfer_id = create_and_start_message_transfer(
-            run, attempt_id, size_bytes, DerivedRandomKeyTag.RESPONSE, MessageKind.RESPONSE
+            run, attempt_id, size_bytes, RandomKeyPurpose.RESPONSE, MessageKind.RESPONSE
         )
         transfer = run.transfers[transfer_id]
         transfer.writer_thread_id = run.workers[attempt.worker_id].thread_id
         transfer.blocks_server_worker = 1
         transfer.reference_count += 1  # Held by the connection, even while no skb is in flight.
-        run.connections[conn_id].worker_blocking_transfer_id = transfer_id
+        run.connections[conn_id].blocked_response_transfer_id = transfer_id
         return
     cost_ps = compute_and_record_message_cpu_ps(
         run,

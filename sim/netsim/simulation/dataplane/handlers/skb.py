@@ -1,7 +1,7 @@
 """Creates skbs, moves them from hop to hop, and records where their time goes."""
 
 from netsim.core.jit.compiled import entry_point
-from netsim.core.jit.records import mark_row_allocated, mark_row_freed, view_int64s_after_row
+from netsim.core.jit.records import mark_row_allocated, mark_row_freed, view_memory_after_struct
 from netsim.network.linux.conntrack.layout import conntrack_node_at as tracked_at
 from netsim.network.linux.conntrack.layout import conntrack_state_at
 from netsim.network.linux.contention import compute_cpu_time_with_contention_ps
@@ -16,13 +16,13 @@ from netsim.simulation.dataplane.handlers.primitives import (
     schedule_event,
 )
 from netsim.simulation.dataplane.keys import (
-    DerivedRandomKeyTag,
+    RandomKeyPurpose,
     SimultaneousEventPriority,
     derive_key,
 )
 from netsim.simulation.dataplane.tables import (
+    SKB_LATENCY_NOT_TRACKED,
     SKB_TRACKS_LATENCY,
-    SKB_TRACKS_NOTHING,
     HopRow,
     RouteRow,
     RunState,
@@ -81,14 +81,14 @@ def create_skb(
     skb.entity_key = key
     skb.flow_hash = flow_hash
     skb.last_packet_arrival_ps = run.now_ps
-    skb.accounted_until_ps = run.now_ps
+    skb.latency_recorded_until_ps = run.now_ps
     skb.kind = kind
     skb.owner_id = owner_id
-    skb.carried_or_acked_bytes = payload_bytes
+    skb.data_or_acked_bytes = payload_bytes
     skb.transmission_id = transmission_id
     # Only the packets that a request waits for contribute to its latency breakdown.
     tracks_latency = kind in (PacketKind.SYN, PacketKind.SYN_ACK, PacketKind.UDP, PacketKind.DATA)
-    skb.accounting = SKB_TRACKS_LATENCY if tracks_latency else SKB_TRACKS_NOTHING
+    skb.accounting = SKB_TRACKS_LATENCY if tracks_latency else SKB_LATENCY_NOT_TRACKED
     skb.interleaving = 0
     skb.skb_count_after_gro = 1
     if kind <= PacketKind.SYN_RESET:
@@ -106,7 +106,7 @@ def create_skb(
 def send_stream_packet(run: RunState, stream_id: int, number: int) -> None:
     """Send one packet of a constant-rate stream, and schedule the next."""
     stream = run.packet_streams[stream_id]
-    key = derive_key(stream.entity_key, DerivedRandomKeyTag.DATAGRAM, number)
+    key = derive_key(stream.entity_key, RandomKeyPurpose.DATAGRAM, number)
     next_packet_ps = run.now_ps + stream.gap_ps
     if next_packet_ps < stream.end_ps:
         schedule_event(
@@ -146,16 +146,18 @@ def free_skb(run: RunState, skb_id: int) -> None:
     mark_row_freed(run.skbs, skb_id)
 
 
-def add_skb_time_to_breakdown(run: RunState, skb_id: int, component: int, until_ps: int) -> None:
+def add_elapsed_time_to_skb_latency(
+    run: RunState, skb_id: int, component: int, until_ps: int
+) -> None:
     """Record what a packet has spent its time on, from the last such record to `until_ps`.
 
     `component` is a `LatencyComponent`, such as time on the wire. Packets that no request waits for
     are not tracked.
     """
     skb = run.skbs[skb_id]
-    if skb.accounting and until_ps > skb.accounted_until_ps:
-        run.skb_breakdowns[skb_id][component] += until_ps - skb.accounted_until_ps
-        skb.accounted_until_ps = until_ps
+    if skb.accounting and until_ps > skb.latency_recorded_until_ps:
+        run.skb_breakdowns[skb_id][component] += until_ps - skb.latency_recorded_until_ps
+        skb.latency_recorded_until_ps = until_ps
 
 
 def compute_stage_processing_time_ps(
@@ -172,7 +174,7 @@ def compute_stage_processing_time_ps(
 
 def get_hop(run: RunState, route: RouteRow, hop_index: int) -> HopRow:
     """Return step number `hop_index` of a packet route: a link, a delay or softirq work."""
-    return run.hops[view_int64s_after_row(route)[hop_index]]
+    return run.hops[view_memory_after_struct(route)[hop_index]]
 
 
 def get_next_hop(run: RunState, skb: Skb) -> HopRow:
@@ -185,18 +187,18 @@ def compute_hop_processing_time_ps(
 ) -> int:
     """Return the processing time of an skb at one hop, summed over the hop's stages."""
     if hop.cached_payload_bytes == payload_bytes and hop.cached_packet_count == packets:
-        return hop.cached_cost_ps
+        return hop.cached_processing_time_ps
     total_ps = 0
     first = hop.first_stage_id
     for stage_id in range(first, first + hop.stage_count):
         total_ps += compute_stage_processing_time_ps(run, stage_id, payload_bytes, packets)
     hop.cached_payload_bytes = payload_bytes
     hop.cached_packet_count = packets
-    hop.cached_cost_ps = total_ps
+    hop.cached_processing_time_ps = total_ps
     return total_ps
 
 
-def compute_contended_stage_ps(
+def compute_stage_time_with_contention_ps(
     run: RunState, node_id: int, stage_id: int, cost_ps: int, other_cores: int
 ) -> int:
     """Return the duration of a packet processing step, including the slowdown from contention.
@@ -205,7 +207,9 @@ def compute_contended_stage_ps(
     cores that are processing packets, and with the number of entries in the node's conntrack table.
     """
     node, stage = run.nodes[node_id], run.stages[stage_id]
-    entries = tracked_at(conntrack_state_at(run.flow_tables_address), node.conntrack_node_id).count
+    entries = tracked_at(
+        conntrack_state_at(run.conntrack_tables_address), node.conntrack_node_id
+    ).count
     return compute_cpu_time_with_contention_ps(
         cost_ps,
         stage.per_core_slowdown_per_mille,
@@ -216,7 +220,7 @@ def compute_contended_stage_ps(
     )
 
 
-def compute_contended_hop_ps(
+def compute_hop_time_with_contention_ps(
     run: RunState, hop: HopRow, payload_bytes: int, packets: int, extra_ps: int, other_cores: int
 ) -> int:
     """Return a node's softirq time for a packet buffer, including lock contention.
@@ -227,14 +231,14 @@ def compute_contended_hop_ps(
     total_ps, first = 0, hop.first_stage_id
     for stage_id in range(first, first + hop.stage_count):
         cost_ps = compute_stage_processing_time_ps(run, stage_id, payload_bytes, packets) + extra_ps
-        total_ps += compute_contended_stage_ps(
+        total_ps += compute_stage_time_with_contention_ps(
             run, hop.link_or_node_id, stage_id, cost_ps, other_cores
         )
         extra_ps = 0
     return total_ps
 
 
-def add_hop_stage_times_to_breakdown(
+def add_hop_processing_to_skb_latency(
     run: RunState, skb_id: int, hop: HopRow, time_ps: int, extra_ps: int, other_cores: int
 ) -> None:
     """Record how much of a packet's latency each processing step of a hop causes, such as VXLAN.
@@ -245,24 +249,24 @@ def add_hop_stage_times_to_breakdown(
     skb = run.skbs[skb_id]
     payload_bytes = skb.payload_bytes
     packets = skb.packet_count
-    accounted_until_ps = skb.accounted_until_ps
+    latency_recorded_until_ps = skb.latency_recorded_until_ps
     breakdown = run.skb_breakdowns[skb_id]
     for stage_id in range(hop.first_stage_id, hop.first_stage_id + hop.stage_count):
         stage = run.stages[stage_id]
         cost_ps = extra_ps + compute_stage_processing_time_ps(run, stage_id, payload_bytes, packets)
         extra_ps = 0
         if hop.has_contention_cost:
-            cost_ps = compute_contended_stage_ps(
+            cost_ps = compute_stage_time_with_contention_ps(
                 run, hop.link_or_node_id, stage_id, cost_ps, other_cores
             )
         time_ps += cost_ps
-        if time_ps > accounted_until_ps:
-            breakdown[stage.component] += time_ps - accounted_until_ps
-            accounted_until_ps = time_ps
-    skb.accounted_until_ps = accounted_until_ps
+        if time_ps > latency_recorded_until_ps:
+            breakdown[stage.component] += time_ps - latency_recorded_until_ps
+            latency_recorded_until_ps = time_ps
+    skb.latency_recorded_until_ps = latency_recorded_until_ps
 
 
-def count_passed_skb(run: RunState, hop: HopRow, skb: Skb) -> None:
+def add_skb_to_hop_traffic_counters(run: RunState, hop: HopRow, skb: Skb) -> None:
     """Add a packet buffer (skb) to the traffic counters of the network devices at one hop."""
     if is_in_measured_period(run):
         hop.passed_packet_count += skb.packet_count
@@ -279,13 +283,13 @@ def forward_skb(run: RunState, skb_id: int, first_packet_at_ps: int) -> None:
     route = run.routes[skb.route_id]
     payload_bytes, packets = skb.payload_bytes, skb.packet_count
     if skb.next_hop_index == 0:
-        count_passed_skb(run, get_hop(run, route, route.hop_count), skb)
+        add_skb_to_hop_traffic_counters(run, get_hop(run, route, route.hop_count), skb)
     while skb.next_hop_index < route.hop_count:
-        hop_id = view_int64s_after_row(route)[skb.next_hop_index]
+        hop_id = view_memory_after_struct(route)[skb.next_hop_index]
         hop = run.hops[hop_id]
         context = hop.context
         if context != StageExecutionContext.DELAY:
-            key = derive_key(skb.entity_key, DerivedRandomKeyTag.HOP, skb.next_hop_index)
+            key = derive_key(skb.entity_key, RandomKeyPurpose.HOP, skb.next_hop_index)
             if context == StageExecutionContext.LINK:
                 schedule_event(
                     run,
@@ -310,7 +314,7 @@ def forward_skb(run: RunState, skb_id: int, first_packet_at_ps: int) -> None:
         cost_ps = compute_hop_processing_time_ps(run, hop, payload_bytes, packets)
         extra_ps = 1 if cost_ps == 0 else 0
         if skb.accounting:
-            add_hop_stage_times_to_breakdown(
+            add_hop_processing_to_skb_latency(
                 run, skb_id, hop, first_packet_at_ps, extra_ps, other_cores=0
             )
         first_packet_at_ps += cost_ps + extra_ps
@@ -322,7 +326,7 @@ def forward_skb(run: RunState, skb_id: int, first_packet_at_ps: int) -> None:
         ].arrived_count += 1  # Nothing waits for it, so it needs no event.
         free_skb(run, skb_id)
         return
-    key = derive_key(skb.entity_key, DerivedRandomKeyTag.HOP, skb.next_hop_index)
+    key = derive_key(skb.entity_key, RandomKeyPurpose.HOP, skb.next_hop_index)
     schedule_event(
         run,
         skb.last_packet_arrival_ps,

@@ -15,12 +15,12 @@ from netsim.network.linux.conntrack.layout import (
 )
 from netsim.results.records.latency_components import COMPONENT_COUNT, LatencyComponent
 from netsim.results.records.run_record import RequestOutcome
-from netsim.simulation.dataplane.handlers.attempt import get_client, get_client_thread_id
+from netsim.simulation.dataplane.handlers.attempt import get_client_thread_id, get_sending_client
 from netsim.simulation.dataplane.handlers.connect import reselect_ingress_node
 from netsim.simulation.dataplane.handlers.cpu import start_cpu_work
 from netsim.simulation.dataplane.handlers.latency_breakdown import (
     compute_and_record_message_cpu_ps,
-    merge_attempt_breakdown,
+    merge_into_attempt_latency,
 )
 from netsim.simulation.dataplane.handlers.opcodes import (
     DisconnectFlag,
@@ -45,7 +45,7 @@ from netsim.simulation.dataplane.handlers.tcp_send import (
     record_handshake_rtt,
 )
 from netsim.simulation.dataplane.keys import (
-    DerivedRandomKeyTag,
+    RandomKeyPurpose,
     SimultaneousEventPriority,
     derive_key,
 )
@@ -71,9 +71,9 @@ def pass_syn_through_ipvs_and_conntrack(run: RunState, conn_id: int) -> int:
         return verdict
     conn, route_set = run.connections[conn_id], get_connection_routes(run, conn_id)
     conn.last_conntrack_verdict = steps.create_conntrack_entries_for_syn(
-        conntrack_state_at(run.flow_tables_address),
+        conntrack_state_at(run.conntrack_tables_address),
         conn.flow_id,
-        route_set.conntrack_namespace_set_id,
+        route_set.conntrack_namespace_list_id,
         route_set.nat_space,
         run.now_ps,
     )
@@ -85,7 +85,7 @@ def select_backend(run: RunState, conn_id: int) -> int:
     conn = run.connections[conn_id]
     client = run.clients[conn.client_id]
     if client.ipvs_mode:
-        tables = conntrack_state_at(run.flow_tables_address)
+        tables = conntrack_state_at(run.conntrack_tables_address)
         flow = tracked_flow_at(tables, conn.flow_id)
         previous_dest_id = flow.dest_id
         backend_index = steps.choose_destination(tables, conn.flow_id, run.now_ps)
@@ -95,14 +95,16 @@ def select_backend(run: RunState, conn_id: int) -> int:
         if flow.dest_id != previous_dest_id and is_in_measured_period(run):
             node = conntrack_node_at(tables, balancer_at(tables, flow.balancer_id).node_id)
             node.scheduled_connection_count += 1
-        route_set_id = find_or_create_connection_routes(
+        connection_routes_id = find_or_create_connection_routes(
             run, conn.client_id, conn.ingress_node_index, backend_index
         )
-        if route_set_id == NULL_ROW_INDEX:
+        if connection_routes_id == NULL_ROW_INDEX:
             return VERDICT_ROUTES_NOT_CACHED
-        conn.route_set_id = route_set_id
+        conn.connection_routes_id = connection_routes_id
         # With IPsec, NICs can hash only the node addresses.
-        conn.flow_hash = run.route_sets[route_set_id].esp_flow_hash or conn.flow_hash
+        conn.flow_hash = (
+            run.connection_routes_table[connection_routes_id].esp_flow_hash or conn.flow_hash
+        )
     return RESULT_ACCEPTED
 
 
@@ -188,7 +190,7 @@ def send_syn(run: RunState, attempt_id: int, retry_count: int, cpu_wait_ps: int)
     conn_id = attempt.connection_id
     route_id = get_connection_routes(run, conn_id).syn_route_id
     flow_hash = run.connections[conn_id].flow_hash
-    key = derive_key(attempt.entity_key, DerivedRandomKeyTag.SYN, retry_count)
+    key = derive_key(attempt.entity_key, RandomKeyPurpose.SYN, retry_count)
     skb_id = create_skb(
         run, route_id, key, flow_hash, PacketKind.SYN, attempt_id, transmission_id=retry_count
     )
@@ -218,11 +220,11 @@ def schedule_syn_retry(run: RunState, attempt_id: int, retry_count: int) -> None
     if retry_count >= run.max_syn_retries:
         push_operation(run, Opcode.END_ATTEMPT, attempt_id, get_connect_failure_outcome(conn))
         return
-    key = derive_key(attempt.entity_key, DerivedRandomKeyTag.RETRY, retry_count)
+    key = derive_key(attempt.entity_key, RandomKeyPurpose.RETRY, retry_count)
     time_ps = max(
         run.now_ps + 1, attempt.syn_sent_at_ps + (run.syn_timeout_ps << min(retry_count, 7))
     )
-    connect_timeout_ps = get_client(run, attempt_id).connect_timeout_ps
+    connect_timeout_ps = get_sending_client(run, attempt_id).connect_timeout_ps
     # Before the handshake, `last_used_ps` is when the connect began.
     if connect_timeout_ps >= 0 and time_ps >= conn.last_used_ps + connect_timeout_ps:
         time_ps = max(run.now_ps + 1, conn.last_used_ps + connect_timeout_ps)
@@ -249,9 +251,9 @@ def schedule_syn_retry(run: RunState, attempt_id: int, retry_count: int) -> None
 
 def is_at_connection_limit(run: RunState, server: ServerRow) -> bool:
     """Return whether a task has reached its limit of open connections."""
-    if server.task_limits_id == NULL_ROW_INDEX:
+    if server.connection_and_dns_limits_id == NULL_ROW_INDEX:
         return False
-    limits = run.task_limits[server.task_limits_id]
+    limits = run.task_limits[server.connection_and_dns_limits_id]
     return (
         limits.max_open_connections > 0 and limits.open_connections >= limits.max_open_connections
     )
@@ -275,7 +277,7 @@ def is_port_closed(run: RunState, attempt_id: int, conn: ConnectionRow, server: 
     """
     has_port_moved = (
         run.clients[conn.client_id].disconnect_flags & DisconnectFlag.PUBLISHED_PORT != 0
-        and get_client(run, attempt_id).client_row_id_for_current_network == conn.client_id
+        and get_sending_client(run, attempt_id).client_row_id_for_current_network == conn.client_id
     )
     return not server.is_listening or has_port_moved
 
@@ -289,7 +291,7 @@ def handle_syn(run: RunState, attempt_id: int, retry_count: int, skb_id: int) ->
         return
     route_set = get_connection_routes(run, conn_id)
     server_id = route_set.server_id
-    key = derive_key(attempt.entity_key, DerivedRandomKeyTag.SYN_ACK, retry_count)
+    key = derive_key(attempt.entity_key, RandomKeyPurpose.SYN_ACK, retry_count)
     if is_destination_unreachable(run, conn, server_id):
         schedule_syn_retry(run, attempt_id, retry_count)
         return
@@ -297,7 +299,7 @@ def handle_syn(run: RunState, attempt_id: int, retry_count: int, skb_id: int) ->
         server = run.servers[server_id]
         if is_port_closed(run, attempt_id, conn, server) or is_at_connection_limit(run, server):
             timers.refuse_connection(
-                conntrack_state_at(run.flow_tables_address), conn.flow_id, run.now_ps
+                conntrack_state_at(run.conntrack_tables_address), conn.flow_id, run.now_ps
             )
             rst = create_skb(
                 run,
@@ -316,13 +318,13 @@ def handle_syn(run: RunState, attempt_id: int, retry_count: int, skb_id: int) ->
             schedule_syn_retry(run, attempt_id, retry_count)
             return
         server.accept_queue_length += 1
-        if server.task_limits_id != NULL_ROW_INDEX:
-            run.task_limits[server.task_limits_id].open_connections += 1
+        if server.connection_and_dns_limits_id != NULL_ROW_INDEX:
+            run.task_limits[server.connection_and_dns_limits_id].open_connections += 1
         conn.server_process_epoch = server.process_epoch
     conn.server_id = server_id
     conn.server_socket_state = ServerSocketState.ALIVE
     timers.establish_connection(
-        conntrack_state_at(run.flow_tables_address), conn.flow_id, run.now_ps
+        conntrack_state_at(run.conntrack_tables_address), conn.flow_id, run.now_ps
     )
     syn_ack = create_skb(
         run,
@@ -344,11 +346,13 @@ def handle_syn_ack(run: RunState, attempt_id: int, skb_id: int) -> None:
     conn = run.connections[conn_id]
     if conn.is_closed:
         return
-    merge_attempt_breakdown(run, attempt_id, run.skb_breakdowns[skb_id], LatencyComponent.QUEUE_CPU)
+    merge_into_attempt_latency(
+        run, attempt_id, run.skb_breakdowns[skb_id], LatencyComponent.QUEUE_CPU
+    )
     record_handshake_rtt(conn, run.now_ps - attempt.syn_sent_at_ps)
     conn.last_used_ps = run.now_ps
     attempt.is_connecting = 0
-    if not get_client(run, attempt_id).uses_tls:
+    if not get_sending_client(run, attempt_id).uses_tls:
         push_operation(run, Opcode.SEND_REQUEST, attempt_id)
         return
     thread_id = get_client_thread_id(run, attempt_id)

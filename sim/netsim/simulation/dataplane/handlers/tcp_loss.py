@@ -12,7 +12,7 @@ from netsim.results.records.run_record import RequestOutcome
 from netsim.simulation.dataplane.handlers.opcodes import Opcode
 from netsim.simulation.dataplane.handlers.primitives import (
     append_queue_entry,
-    pop_front,
+    pop_linked_queue_front,
     push_operation,
     schedule_event,
 )
@@ -30,7 +30,7 @@ from netsim.simulation.dataplane.handlers.tcp_send import (
     update_window_on_ack,
 )
 from netsim.simulation.dataplane.keys import (
-    DerivedRandomKeyTag,
+    RandomKeyPurpose,
     SimultaneousEventPriority,
     derive_key,
 )
@@ -60,7 +60,7 @@ def handle_ack(
     transfer, window = run.transfers[transfer_id], get_sender_congestion_state(run, transfer_id)
     transfer.in_flight_bytes -= size_bytes
     transfer.last_ack_at_ps = run.now_ps
-    transfer.rto_backoff = 0
+    transfer.consecutive_rto_count = 0
     while transfer.undetected_losses.head != NULL_ROW_INDEX:
         if run.queue_entries[transfer.undetected_losses.head].third > window.newest_acked_sent_ps:
             break
@@ -76,7 +76,9 @@ def handle_ack(
 def detect_loss(run: RunState, transfer_id: int) -> None:
     """Let a TCP sender notice its oldest lost segment, queue it again and reduce its window."""
     transfer, mss_bytes = run.transfers[transfer_id], get_mss_bytes(run, transfer_id)
-    size_bytes, transmission_id, sent_at_ps = pop_front(run, transfer.undetected_losses)
+    size_bytes, transmission_id, sent_at_ps = pop_linked_queue_front(
+        run, transfer.undetected_losses
+    )
     transfer.in_flight_bytes -= size_bytes
     in_flight_packets = -(-transfer.in_flight_bytes // mss_bytes)
     steps.on_loss(
@@ -100,7 +102,7 @@ def handle_lost_ack(
     time_ps = run.now_ps + run.connections[transfer.connection_id].handshake_rtt_ps
     key = derive_key(
         transfer.entity_key,
-        DerivedRandomKeyTag.ACK_REPLACING_LOST_ACK,
+        RandomKeyPurpose.ACK_REPLACING_LOST_ACK,
         get_skb_number_from_transmission_id(transmission_id),
     )
     op = (
@@ -132,7 +134,7 @@ def record_lost_segment(
     conn = run.connections[transfer.connection_id]
     if conn.is_closed:
         return
-    if transfer.rto_backoff >= run.tcp_retries2:
+    if transfer.consecutive_rto_count >= run.tcp_retries2:
         push_operation(
             run,
             Opcode.END_ATTEMPT,
@@ -170,11 +172,11 @@ def compute_rto_deadline_ps(run: RunState, transfer_id: int) -> int:
     transfer = run.transfers[transfer_id]
     entry = run.queue_entries[transfer.undetected_losses.head]
     return max(entry.third, transfer.last_probe_at_ps) + compute_rto_ps(
-        run, get_sender_congestion_state(run, transfer_id).srtt_ps, transfer.rto_backoff
+        run, get_sender_congestion_state(run, transfer_id).srtt_ps, transfer.consecutive_rto_count
     )
 
 
-def compute_probe_deadline_ps(run: RunState, transfer_id: int) -> int:
+def compute_tail_loss_probe_time_ps(run: RunState, transfer_id: int) -> int:
     """Return when a TCP sender should send a tail loss probe, or `NEVER` if it should not."""
     transfer = run.transfers[transfer_id]
     window = get_sender_congestion_state(run, transfer_id)
@@ -194,14 +196,17 @@ def arm_retransmit_timer(run: RunState, transfer_id: int) -> None:
     transfer = run.transfers[transfer_id]
     time_ps = max(
         run.now_ps + 1,
-        min(compute_rto_deadline_ps(run, transfer_id), compute_probe_deadline_ps(run, transfer_id)),
+        min(
+            compute_rto_deadline_ps(run, transfer_id),
+            compute_tail_loss_probe_time_ps(run, transfer_id),
+        ),
     )
     if time_ps >= transfer.timer_at_ps:
         return
     transfer.timer_at_ps = time_ps
-    transfer.retransmit_timer_generation += 1
+    transfer.retransmit_timer_sequence_number += 1
     key = derive_key(
-        transfer.entity_key, DerivedRandomKeyTag.RETRY, transfer.retransmit_timer_generation
+        transfer.entity_key, RandomKeyPurpose.RETRY, transfer.retransmit_timer_sequence_number
     )
     schedule_event(
         run,
@@ -210,7 +215,7 @@ def arm_retransmit_timer(run: RunState, transfer_id: int) -> None:
         key,
         Opcode.RETRANSMIT_TIMER,
         transfer_id,
-        transfer.retransmit_timer_generation,
+        transfer.retransmit_timer_sequence_number,
     )
 
 
@@ -222,7 +227,7 @@ def send_loss_probe(run: RunState, transfer_id: int) -> None:
     if probe_bytes < entry.first:
         entry.first -= probe_bytes
     else:
-        pop_front(run, transfer.undetected_losses)
+        pop_linked_queue_front(run, transfer.undetected_losses)
     transfer.skb_count += 1
     transfer.lost_unretransmitted_bytes -= probe_bytes
     send_segment(run, transfer_id, probe_bytes, transfer.skb_count, 0)
@@ -240,11 +245,11 @@ def reset_if_backend_removed(run: RunState, transfer_id: int) -> bool:
     transfer = run.transfers[transfer_id]
     conn = run.connections[transfer.connection_id]
     if conn.flow_id < 0 or send_request_on_connection(
-        conntrack_state_at(run.flow_tables_address), conn.flow_id, run.now_ps
+        conntrack_state_at(run.conntrack_tables_address), conn.flow_id, run.now_ps
     ):
         return False
     key = derive_key(
-        transfer.entity_key, DerivedRandomKeyTag.RESET, transfer.retransmit_timer_generation
+        transfer.entity_key, RandomKeyPurpose.RESET, transfer.retransmit_timer_sequence_number
     )
     schedule_event(
         run,
@@ -259,14 +264,15 @@ def reset_if_backend_removed(run: RunState, transfer_id: int) -> bool:
 
 
 def handle_retransmit_timer(
-    run: RunState, transfer_id: int, retransmit_timer_generation: int
+    run: RunState, transfer_id: int, retransmit_timer_sequence_number: int
 ) -> None:
     """Send a TCP tail loss probe or handle a retransmission timeout, whichever is due.
 
-    `retransmit_timer_generation` numbers the timers of a transfer. All but the latest are ignored.
+    `retransmit_timer_sequence_number` numbers the timers of a transfer. All but the latest are
+    ignored.
     """
     transfer = run.transfers[transfer_id]
-    if retransmit_timer_generation != transfer.retransmit_timer_generation:
+    if retransmit_timer_sequence_number != transfer.retransmit_timer_sequence_number:
         return
     transfer.timer_at_ps = NEVER
     if (
@@ -274,15 +280,15 @@ def handle_retransmit_timer(
         or transfer.undetected_losses.head == NULL_ROW_INDEX
     ):
         return
-    time_ps = compute_probe_deadline_ps(run, transfer_id)
+    time_ps = compute_tail_loss_probe_time_ps(run, transfer_id)
     if min(compute_rto_deadline_ps(run, transfer_id), time_ps) > run.now_ps:
         arm_retransmit_timer(run, transfer_id)
         return
     if time_ps < NEVER:
         send_loss_probe(run, transfer_id)
         return
-    transfer.rto_backoff += 1
-    if not transfer.is_to_client and reset_if_backend_removed(run, transfer_id):
+    transfer.consecutive_rto_count += 1
+    if not transfer.is_server_to_client and reset_if_backend_removed(run, transfer_id):
         return
     steps.on_timeout(get_sender_congestion_state(run, transfer_id))
     while transfer.undetected_losses.head != NULL_ROW_INDEX:

@@ -23,7 +23,7 @@ from netsim.simulation.dataplane.handlers.opcodes import (
 from netsim.simulation.dataplane.handlers.primitives import (
     allocate_row,
     append_queue_entry,
-    pop_front,
+    pop_linked_queue_front,
     schedule_event,
 )
 from netsim.simulation.dataplane.handlers.skb import (
@@ -34,9 +34,9 @@ from netsim.simulation.dataplane.handlers.skb import (
     get_skb_number_from_transmission_id,
     make_transmission_id,
 )
-from netsim.simulation.dataplane.handlers.tsq import is_throttled, pause_transfer
+from netsim.simulation.dataplane.handlers.tsq import is_throttled_by_tsq, pause_transfer
 from netsim.simulation.dataplane.keys import (
-    DerivedRandomKeyTag,
+    RandomKeyPurpose,
     SimultaneousEventPriority,
     derive_key,
 )
@@ -73,7 +73,7 @@ def create_transfer(run: RunState, attempt_id: int, size_bytes: int, key: int, k
     transfer = run.transfers[transfer_id]
     clear_row(transfer)
     transfer.connection_id = run.attempts[attempt_id].connection_id
-    transfer.is_to_client = kind in (MessageKind.SERVER_HELLO, MessageKind.RESPONSE)
+    transfer.is_server_to_client = kind in (MessageKind.SERVER_HELLO, MessageKind.RESPONSE)
     transfer.size_bytes = max(1, size_bytes)
     transfer.entity_key = key
     transfer.kind = kind
@@ -88,20 +88,24 @@ def create_transfer(run: RunState, attempt_id: int, size_bytes: int, key: int, k
 
 
 def create_connection(
-    run: RunState, attempt_id: int, route_set_id: int, flow_hash: int, congestion_algorithm: int
+    run: RunState,
+    attempt_id: int,
+    connection_routes_id: int,
+    flow_hash: int,
+    congestion_algorithm: int,
 ) -> int:
     """Create the state of a new connection for a request attempt, and return its ID.
 
-    `route_set_id` identifies the routes of its packets, and `flow_hash` selects its NIC queues and
-    parallel links. Both directions get an initial congestion window.
+    `connection_routes_id` identifies the routes of its packets, and `flow_hash` selects its NIC
+    queues and parallel links. Both directions get an initial congestion window.
     """
     conn_id = allocate_row(run, run.connections)
     conn = run.connections[conn_id]
     clear_row(conn)
-    conn.route_set_id = route_set_id
-    conn.flow_hash = run.route_sets[route_set_id].esp_flow_hash or flow_hash
+    conn.connection_routes_id = connection_routes_id
+    conn.flow_hash = run.connection_routes_table[connection_routes_id].esp_flow_hash or flow_hash
     conn.last_used_ps = run.now_ps
-    conn.server_id = conn.flow_id = conn.worker_blocking_transfer_id = NULL_ROW_INDEX
+    conn.server_id = conn.flow_id = conn.blocked_response_transfer_id = NULL_ROW_INDEX
     conn.attempt_id = attempt_id
     conn.reference_count = 1
     run.attempts[attempt_id].connection_id = conn_id
@@ -126,29 +130,33 @@ def get_sender_congestion_state(run: RunState, transfer_id: int) -> CongestionSt
     """Return the congestion window and RTT estimates of the side that sends a TCP message."""
     transfer = run.transfers[transfer_id]
     conn = run.connections[transfer.connection_id]
-    return conn.server_congestion_state if transfer.is_to_client else conn.client_congestion_state
+    return (
+        conn.server_congestion_state
+        if transfer.is_server_to_client
+        else conn.client_congestion_state
+    )
 
 
-def get_data_route(run: RunState, transfer_id: int) -> RouteRow:
+def get_route_of_data_packets(run: RunState, transfer_id: int) -> RouteRow:
     """Return the network path that the data packets of a TCP message take, unlike its ACKs."""
     transfer = run.transfers[transfer_id]
     route_set = get_connection_routes(run, transfer.connection_id)
     return run.routes[
-        route_set.response_route_id if transfer.is_to_client else route_set.request_route_id
+        route_set.response_route_id if transfer.is_server_to_client else route_set.request_route_id
     ]
 
 
 def get_connection_routes(run: RunState, conn_id: int) -> ConnectionRoutesRow:
     """Return the packet routes that a connection uses in both directions."""
-    return run.route_sets[run.connections[conn_id].route_set_id]
+    return run.connection_routes_table[run.connections[conn_id].connection_routes_id]
 
 
 def get_mss_bytes(run: RunState, transfer_id: int) -> int:
     """Return the maximum segment size (MSS) on the network path of a TCP message."""
-    return get_data_route(run, transfer_id).mss_bytes
+    return get_route_of_data_packets(run, transfer_id).mss_bytes
 
 
-def get_packets_per_bulk_io_step(run: RunState, transfer_id: int) -> int:
+def get_bulk_io_batch_packet_count(run: RunState, transfer_id: int) -> int:
     """Return how many packets the threads of a bulk TCP transfer write or read at a time.
 
     The result is 0 if they handle a whole packet buffer (skb) at a time, as other traffic does.
@@ -156,7 +164,7 @@ def get_packets_per_bulk_io_step(run: RunState, transfer_id: int) -> int:
     return (
         0
         if run.transfers[transfer_id].reader_thread_id == NULL_ROW_INDEX
-        else get_data_route(run, transfer_id).bulk_flow_packets_per_batch
+        else get_route_of_data_packets(run, transfer_id).bulk_flow_packets_per_batch
     )
 
 
@@ -179,7 +187,7 @@ def start_transfer(run: RunState, transfer_id: int) -> None:
     conn.last_used_ps = now_ps
     mss_bytes = get_mss_bytes(run, transfer_id)
     if transfer.size_bytes > run.max_skb_bytes // mss_bytes * mss_bytes:
-        transfer.tsq_limit_bytes = get_data_route(run, transfer_id).tsq_limit_bytes
+        transfer.tsq_limit_bytes = get_route_of_data_packets(run, transfer_id).tsq_limit_bytes
     send_pending_data(run, transfer_id, is_new_write=True)
 
 
@@ -213,9 +221,9 @@ def send_pending_data(run: RunState, transfer_id: int, *, is_new_write: bool) ->
                     transfer.sent_bytes, transfer.write_bytes, max_skb_bytes, mss_bytes
                 )
             pending_bytes = min(transfer.size_bytes - transfer.sent_bytes, max_skb_bytes)
-            if get_packets_per_bulk_io_step(run, transfer_id) > 0:
+            if get_bulk_io_batch_packet_count(run, transfer_id) > 0:
                 pending_bytes = min(
-                    pending_bytes, get_packets_per_bulk_io_step(run, transfer_id) * mss_bytes
+                    pending_bytes, get_bulk_io_batch_packet_count(run, transfer_id) * mss_bytes
                 )
             if transfer.in_flight_bytes + pending_bytes > cwnd_bytes:
                 window.cwnd_limited_at_ps = run.now_ps
@@ -228,7 +236,7 @@ def send_pending_data(run: RunState, transfer_id: int, *, is_new_write: bool) ->
             return
         if size_bytes == 0 or (
             transfer.tsq_limit_bytes > 0
-            and is_throttled(run, transfer_id, window, size_bytes, mss_bytes)
+            and is_throttled_by_tsq(run, transfer_id, window, size_bytes, mss_bytes)
         ):
             return
         sent_skbs += 1
@@ -288,7 +296,7 @@ def retransmit(run: RunState, transfer_id: int, size_bytes: int) -> None:
             transfer.skb_count, get_loss_count_from_transmission_id(transmission_id)
         )
     else:
-        pop_front(run, transfer.retransmit_queue)
+        pop_linked_queue_front(run, transfer.retransmit_queue)
     transfer.lost_unretransmitted_bytes -= size_bytes
     transfer.in_flight_bytes += size_bytes
     send_segment(
@@ -333,10 +341,10 @@ def start_skb_write(
     """
     transfer = run.transfers[transfer_id]
     transfer.is_writing = 1
-    transfer.writing_skb_number = transfer.skb_count
-    route = get_data_route(run, transfer_id)
+    transfer.skb_number_being_written = transfer.skb_count
+    route = get_route_of_data_packets(run, transfer_id)
     continues_skb = (
-        get_packets_per_bulk_io_step(run, transfer_id) > 0
+        get_bulk_io_batch_packet_count(run, transfer_id) > 0
         and transfer.current_gso_skb_bytes_left > 0
     )
     if not continues_skb:
@@ -369,7 +377,7 @@ def finish_skb_write(run: RunState, transfer_id: int, size_bytes: int) -> bool:
     transfer.is_writing = 0
     if run.connections[transfer.connection_id].is_closed:
         return False
-    send_segment(run, transfer_id, size_bytes, transfer.writing_skb_number, 0)
+    send_segment(run, transfer_id, size_bytes, transfer.skb_number_being_written, 0)
     send_pending_data(run, transfer_id, is_new_write=True)
     return True
 
@@ -386,13 +394,15 @@ def send_segment(
     conn_id = transfer.connection_id
     conn = run.connections[conn_id]
     if conn.is_closed or (
-        transfer.is_to_client and conn.server_socket_state >= ServerSocketState.RESET
+        transfer.is_server_to_client and conn.server_socket_state >= ServerSocketState.RESET
     ):
         return
     route_set = get_connection_routes(run, conn_id)
-    route_id = route_set.response_route_id if transfer.is_to_client else route_set.request_route_id
+    route_id = (
+        route_set.response_route_id if transfer.is_server_to_client else route_set.request_route_id
+    )
     transmission_id = make_transmission_id(skb_number, loss_count)
-    key = derive_key(transfer.entity_key, DerivedRandomKeyTag.SKB, transmission_id)
+    key = derive_key(transfer.entity_key, RandomKeyPurpose.SKB, transmission_id)
     skb_id = create_skb(
         run,
         route_id,
@@ -468,10 +478,12 @@ def load_bbr_delivery_rate_snapshot(
         window.in_flight_delivery_snapshots.head != NULL_ROW_INDEX
         and run.queue_entries[window.in_flight_delivery_snapshots.head].first <= sent_at_ps
     ):
-        snapshot_sent_ps, delivered, last_delivery_at_ps = pop_front(
+        snapshot_sent_ps, delivered, last_delivery_at_ps = pop_linked_queue_front(
             run, window.in_flight_delivery_snapshots
         )
-        last_acked_skb_sent_ps, _, _ = pop_front(run, window.in_flight_delivery_snapshots)
+        last_acked_skb_sent_ps, _, _ = pop_linked_queue_front(
+            run, window.in_flight_delivery_snapshots
+        )
         if snapshot_sent_ps == sent_at_ps and rtt_ps >= 0:
             window.delivered_packets_at_skb_send = delivered
             window.last_delivery_at_skb_send_ps = last_delivery_at_ps
@@ -492,12 +504,12 @@ def acknowledge_segment(
         route_set = get_connection_routes(run, transfer.connection_id)
         route_id = (
             route_set.response_ack_route_id
-            if transfer.is_to_client
+            if transfer.is_server_to_client
             else route_set.request_ack_route_id
         )
         key = derive_key(
             transfer.entity_key,
-            DerivedRandomKeyTag.ACK,
+            RandomKeyPurpose.ACK,
             get_skb_number_from_transmission_id(transmission_id),
         )
         skb_id = create_skb(
@@ -509,7 +521,7 @@ def acknowledge_segment(
             transfer_id,
             transmission_id=transmission_id,
         )
-        run.skbs[skb_id].carried_or_acked_bytes = size_bytes
+        run.skbs[skb_id].data_or_acked_bytes = size_bytes
         run.skbs[skb_id].sent_at_ps = sent_at_ps
         forward_skb(run, skb_id, run.now_ps)
         return False
@@ -546,10 +558,10 @@ def remove_connection_from_server_counts(run: RunState, conn: ConnectionRow) -> 
     if run.task_limits.rows > 0 and conn.server_id != NULL_ROW_INDEX:
         server = run.servers[conn.server_id]
         if (
-            server.task_limits_id != NULL_ROW_INDEX
+            server.connection_and_dns_limits_id != NULL_ROW_INDEX
             and conn.server_process_epoch == server.process_epoch
         ):
-            run.task_limits[server.task_limits_id].open_connections -= 1
+            run.task_limits[server.connection_and_dns_limits_id].open_connections -= 1
 
 
 def close_gracefully(run: RunState, conn_id: int) -> None:
@@ -575,7 +587,7 @@ def send_fin(run: RunState, conn_id: int, side: int) -> None:
     route_id = (
         route_set.request_ack_route_id if side == SERVER_FIN else route_set.response_ack_route_id
     )
-    key = derive_key(conn.entity_key, DerivedRandomKeyTag.FIN, side)
+    key = derive_key(conn.entity_key, RandomKeyPurpose.FIN, side)
     skb_id = create_skb(
         run, route_id, key, conn.flow_hash, PacketKind.FIN, conn_id, transmission_id=side
     )
@@ -596,14 +608,14 @@ def close_connection(run: RunState, conn_id: int) -> None:
             or conn.server_socket_state == ServerSocketState.RESET
         )
         end_flow(
-            conntrack_state_at(run.flow_tables_address),
+            conntrack_state_at(run.conntrack_tables_address),
             conn.flow_id,
             run.now_ps,
             CLOSED_BY_SERVER if is_closed_by_server else 0,
         )
-    transfer_id = conn.worker_blocking_transfer_id
+    transfer_id = conn.blocked_response_transfer_id
     if transfer_id != NULL_ROW_INDEX and run.transfers[transfer_id].blocks_server_worker:
-        key = derive_key(run.transfers[transfer_id].entity_key, DerivedRandomKeyTag.ABORT, 0)
+        key = derive_key(run.transfers[transfer_id].entity_key, RandomKeyPurpose.ABORT, 0)
         schedule_event(
             run,
             run.now_ps + conn.handshake_rtt_ps // 2 + 1,

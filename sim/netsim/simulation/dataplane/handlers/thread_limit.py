@@ -29,7 +29,7 @@ def admit_or_enqueue(run: RunState, thread_id: int) -> bool:
     """Return True if a thread's new work can start now. Otherwise add it to its task's queue."""
     thread = run.threads[thread_id]
     server, op = run.servers[thread.server_id], thread.completion_opcode
-    primitives.record_arrival(run, server.thread_counters_id)
+    primitives.count_arrival_at_resource(run, server.thread_counters_id)
     is_continuation = (
         server.thread_released_at_ps == run.now_ps
         and op >= FIRST_REQUEST_ATTEMPT_OPCODE
@@ -56,9 +56,9 @@ def admit(run: RunState, thread: CpuThread) -> None:
     )
     thread.work_started_ps = run.now_ps
     if thread.completion_opcode >= FIRST_REQUEST_ATTEMPT_OPCODE:
-        attempt_id = thread.completion_operated_on_row_id
+        attempt_id = thread.completion_object_id
         run.attempt_breakdowns[attempt_id][LatencyComponent.QUEUE_THREADS] += wait_ps
-        run.attempts[attempt_id].accounted_until_ps += wait_ps
+        run.attempts[attempt_id].latency_recorded_until_ps += wait_ps
 
 
 def release(run: RunState, thread: CpuThread) -> None:
@@ -82,4 +82,4 @@ def drop(run: RunState, thread: CpuThread) -> None:
     """Count a thread's work as lost, because its task has exited."""
     server = run.servers[thread.server_id]
     server.busy_thread_count -= 1
-    primitives.record_drop(run, server.thread_counters_id)
+    primitives.count_drop_at_resource(run, server.thread_counters_id)

@@ -10,11 +10,11 @@ from netsim.network.linux.congestion.window import CongestionState
 from netsim.simulation.dataplane.handlers.opcodes import Opcode
 from netsim.simulation.dataplane.handlers.primitives import (
     append_queue_entry,
-    pop_front,
+    pop_linked_queue_front,
     schedule_event,
 )
 from netsim.simulation.dataplane.keys import (
-    DerivedRandomKeyTag,
+    RandomKeyPurpose,
     SimultaneousEventPriority,
     derive_key,
 )
@@ -30,7 +30,7 @@ def pause_transfer(run: RunState, transfer_id: int, until_ps: int) -> None:
     if not transfer.is_paused:
         transfer.is_paused = 1
         transfer.pause_count += 1
-        key = derive_key(transfer.entity_key, DerivedRandomKeyTag.PACE, transfer.pause_count)
+        key = derive_key(transfer.entity_key, RandomKeyPurpose.PACE, transfer.pause_count)
         schedule_event(
             run,
             until_ps,
@@ -47,12 +47,12 @@ def resume_when_skb_reaches_nic(run: RunState, transfer_id: int, time_ps: int) -
     TCP small queues (TSQ) blocks a sender that has too much data queued inside its own host.
     """
     transfer = run.transfers[transfer_id]
-    if transfer.is_waiting_for_nic:
-        transfer.is_waiting_for_nic = 0
+    if transfer.is_blocked_by_tsq:
+        transfer.is_blocked_by_tsq = 0
         pause_transfer(run, transfer_id, time_ps)
 
 
-def is_throttled(
+def is_throttled_by_tsq(
     run: RunState, transfer_id: int, window: CongestionState, size_bytes: int, mss_bytes: int
 ) -> bool:
     """Return whether a transfer must wait because too much of its data is queued in its own host.
@@ -65,7 +65,7 @@ def is_throttled(
         transfer.tsq_pending_skb_departures.head != NULL_ROW_INDEX
         and run.queue_entries[transfer.tsq_pending_skb_departures.head].first <= run.now_ps
     ):
-        _, departed_bytes, _ = pop_front(run, transfer.tsq_pending_skb_departures)
+        _, departed_bytes, _ = pop_linked_queue_front(run, transfer.tsq_pending_skb_departures)
         transfer.tsq_queued_bytes -= departed_bytes
     limit_bytes = steps.compute_tsq_limit_bytes(
         window, size_bytes, mss_bytes, transfer.tsq_limit_bytes
@@ -82,7 +82,7 @@ def is_throttled(
             pause_transfer(run, transfer_id, until_ps)
             return True
         entry_id = run.queue_entries[entry_id].next_id
-    transfer.is_waiting_for_nic = 1  # Skbs that have not reached the NIC yet must leave too.
+    transfer.is_blocked_by_tsq = 1  # Skbs that have not reached the NIC yet must leave too.
     return True
 
 
@@ -95,9 +95,7 @@ def record_nic_departure(run: RunState, skb_id: int, time_ps: int) -> None:
     transfer_id = skb.owner_id
     transfer = run.transfers[transfer_id]
     skb.accounting = SKB_TRACKS_LATENCY
-    append_queue_entry(
-        run, transfer.tsq_pending_skb_departures, time_ps, skb.carried_or_acked_bytes
-    )
+    append_queue_entry(run, transfer.tsq_pending_skb_departures, time_ps, skb.data_or_acked_bytes)
     resume_when_skb_reaches_nic(run, transfer_id, time_ps)
 
 
@@ -105,5 +103,5 @@ def uncharge_dropped_skb_from_tsq(run: RunState, skb_id: int) -> None:
     """Stop counting a dropped skb toward its sender's TCP small queues (TSQ) limit."""
     skb = run.skbs[skb_id]
     transfer_id = skb.owner_id
-    run.transfers[transfer_id].tsq_queued_bytes -= skb.carried_or_acked_bytes
+    run.transfers[transfer_id].tsq_queued_bytes -= skb.data_or_acked_bytes
     resume_when_skb_reaches_nic(run, transfer_id, run.now_ps + 1)

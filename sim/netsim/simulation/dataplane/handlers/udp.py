@@ -24,7 +24,7 @@ from netsim.network.linux.conntrack.layout import (
     tracked_flow_at,
 )
 from netsim.network.linux.conntrack.names import has_vip_record, is_destination_available
-from netsim.network.linux.udp import can_buffer_accept
+from netsim.network.linux.udp import can_receive_buffer_accept_datagram
 from netsim.network.stage import StageExecutionContext
 from netsim.results.records.latency_components import LatencyComponent
 from netsim.results.records.run_record import RequestOutcome
@@ -32,14 +32,17 @@ from netsim.simulation.dataplane.handlers.connect import (
     is_node_in_external_lb_rotation,
     open_connection,
 )
-from netsim.simulation.dataplane.handlers.connection_pool import clear_slot_connection, create_slot
+from netsim.simulation.dataplane.handlers.connection_pool import (
+    close_pooled_connection,
+    create_connection_pool_slot,
+)
 from netsim.simulation.dataplane.handlers.cpu import start_cpu_work
 from netsim.simulation.dataplane.handlers.dns import pick_dns_address
 from netsim.simulation.dataplane.handlers.latency_breakdown import (
-    attribute_cpu_wait,
-    attribute_elapsed_time,
+    add_cpu_wait_to_latency,
+    add_elapsed_time_to_latency,
     compute_and_record_stage_costs_ps,
-    merge_attempt_breakdown,
+    merge_into_attempt_latency,
 )
 from netsim.simulation.dataplane.handlers.opcodes import (
     DisconnectFlag,
@@ -50,10 +53,10 @@ from netsim.simulation.dataplane.handlers.opcodes import (
 )
 from netsim.simulation.dataplane.handlers.primitives import (
     append_queue_entry,
-    pop_front,
+    count_arrival_at_resource,
+    count_drop_at_resource,
+    pop_linked_queue_front,
     push_operation,
-    record_arrival,
-    record_drop,
 )
 from netsim.simulation.dataplane.handlers.requests import (
     create_bulk_or_datagram_attempt,
@@ -69,7 +72,7 @@ from netsim.simulation.dataplane.handlers.tcp_handshake import (
     select_backend,
 )
 from netsim.simulation.dataplane.handlers.tcp_send import get_connection_routes
-from netsim.simulation.dataplane.keys import DerivedRandomKeyTag, derive_key
+from netsim.simulation.dataplane.keys import RandomKeyPurpose, derive_key
 from netsim.simulation.dataplane.tables import (
     DNS_MODE_NONE,
     IPVS_MODE_ROUTING_MESH,
@@ -97,7 +100,7 @@ def create_datagram(run: RunState, workload_id: int, index: int) -> int:
     socket = run.udp_sockets[socket_id]
     if has_exited(run.clients[socket.client_id].process_epoch):
         return NULL_ROW_INDEX
-    key = derive_key(workload.entity_key, DerivedRandomKeyTag.ARRIVAL, index)
+    key = derive_key(workload.entity_key, RandomKeyPurpose.ARRIVAL, index)
     attempt_id = create_bulk_or_datagram_attempt(
         run, socket.client_id, key, workload_id, index, AttemptKind.DATAGRAM
     )
@@ -110,7 +113,7 @@ def create_datagram(run: RunState, workload_id: int, index: int) -> int:
 
 def send_next_datagram(run: RunState, socket: UdpSocket) -> None:
     """Remove the datagram just handled from a socket's queue, and start to send the next one."""
-    pop_front(run, socket.unsent_datagrams)
+    pop_linked_queue_front(run, socket.unsent_datagrams)
     if socket.unsent_datagrams.head != NULL_ROW_INDEX:
         push_operation(
             run, Opcode.SEND_DATAGRAM, run.queue_entries[socket.unsent_datagrams.head].first
@@ -121,7 +124,7 @@ def has_external_lb_removed_flow_target(run: RunState, conn_id: int) -> bool:
     """Return whether the external load balancer has stopped using a flow's node or host port."""
     conn = run.connections[conn_id]
     client = run.clients[conn.client_id]
-    if client.ephemeral_port_range_key >= 0:
+    if client.port_allocator_key >= 0:
         return False
     if client.ingress_node_count > 0:
         return not is_node_in_external_lb_rotation(
@@ -130,7 +133,7 @@ def has_external_lb_removed_flow_target(run: RunState, conn_id: int) -> bool:
     if not client.uses_host_port:
         return False
     if client.dns_address_list_id != NULL_ROW_INDEX and not is_destination_available(
-        conntrack_state_at(run.flow_tables_address),
+        conntrack_state_at(run.conntrack_tables_address),
         client.dns_address_list_id,
         conn.backend_index,
         run.now_ps,
@@ -148,7 +151,7 @@ def pass_datagram_through_conntrack_and_ipvs(run: RunState, conn_id: int) -> int
         `RESULT_ACCEPTED` for a known flow, `RESULT_NO_CONNTRACK_ENTRY` for a new one, or a negative
         code for the reason why the datagram cannot continue.
     """
-    conn, tables = run.connections[conn_id], conntrack_state_at(run.flow_tables_address)
+    conn, tables = run.connections[conn_id], conntrack_state_at(run.conntrack_tables_address)
     if conn.is_closed:
         return RESULT_ACCEPTED
     entry_verdict = look_up_and_refresh_udp_flow(tables, conn.flow_id, run.now_ps)
@@ -170,7 +173,7 @@ def pass_datagram_through_conntrack_and_ipvs(run: RunState, conn_id: int) -> int
         verdict = create_udp_flow_entries(
             tables,
             conn.flow_id,
-            route_set.conntrack_namespace_set_id,
+            route_set.conntrack_namespace_list_id,
             route_set.nat_space,
             run.now_ps,
         )
@@ -186,7 +189,7 @@ def add_conntrack_entry_without_nat(run: RunState, conn: ConnectionRow) -> None:
     NAT rules apply only to new entries, so the flow misses the service for as long as it keeps
     sending (moby#35135).
     """
-    tables = conntrack_state_at(run.flow_tables_address)
+    tables = conntrack_state_at(run.conntrack_tables_address)
     balancer_id = tracked_flow_at(tables, conn.flow_id).balancer_id
     if run.clients[conn.client_id].ipvs_mode == IPVS_MODE_ROUTING_MESH and not has_vip_record(
         tables, balancer_id, run.now_ps
@@ -212,7 +215,7 @@ def choose_datagram_backend(run: RunState, skb_id: int) -> int:
     if verdict < 0:
         return verdict
     conn.server_request_phase = ServerRequestPhase.PROCESSING
-    attempt.route_set_id = conn.route_set_id
+    attempt.connection_routes_id = conn.connection_routes_id
     route_set = get_connection_routes(run, attempt.connection_id)
     skb.route_id = (
         route_set.syn_route_id
@@ -258,14 +261,14 @@ def start_datagram_send(run: RunState, attempt_id: int) -> bool:
         Python build it and repeats the operation.
     """
     attempt, socket = run.attempts[attempt_id], get_socket(run, attempt_id)
-    attribute_elapsed_time(run, attempt_id, LatencyComponent.QUEUE_CONNECTION)
+    add_elapsed_time_to_latency(run, attempt_id, LatencyComponent.QUEUE_CONNECTION)
     if socket.slot_id == NULL_ROW_INDEX:
-        socket.slot_id = create_slot(run, socket.client_id, socket.number)
+        socket.slot_id = create_connection_pool_slot(run, socket.client_id, socket.number)
     slot = run.pool_slots[socket.slot_id]
     if slot.connection_id != NULL_ROW_INDEX and has_external_lb_removed_flow_target(
         run, slot.connection_id
     ):
-        clear_slot_connection(run, slot)
+        close_pooled_connection(run, slot)
     if slot.connection_id == NULL_ROW_INDEX:
         if not open_udp_flow(run, attempt_id):
             return False
@@ -288,7 +291,7 @@ def start_datagram_send(run: RunState, attempt_id: int) -> bool:
             return True
         conn.server_request_phase = ServerRequestPhase.PROCESSING
         is_first_datagram = verdict == RESULT_NO_CONNTRACK_ENTRY
-    attempt.route_set_id = conn.route_set_id
+    attempt.connection_routes_id = conn.connection_routes_id
     route_set = get_connection_routes(run, conn_id)
     start_send_syscall(
         run,
@@ -314,8 +317,8 @@ def start_send_syscall(run: RunState, attempt_id: int, thread_id: int, route_id:
 def send_datagram_into_network(run: RunState, attempt_id: int, route_id: int) -> None:
     """Send a UDP datagram into the network, and start to send its socket's next queued datagram."""
     attempt, socket = run.attempts[attempt_id], get_socket(run, attempt_id)
-    attribute_cpu_wait(run, attempt_id)
-    key = derive_key(attempt.entity_key, DerivedRandomKeyTag.SKB, 0)
+    add_cpu_wait_to_latency(run, attempt_id)
+    key = derive_key(attempt.entity_key, RandomKeyPurpose.SKB, 0)
     flow_hash = run.connections[attempt.connection_id].flow_hash
     skb_id = create_skb(
         run,
@@ -337,8 +340,11 @@ def receive_datagram(run: RunState, skb_id: int) -> None:
     """
     attempt_id = run.skbs[skb_id].owner_id
     attempt = run.attempts[attempt_id]
-    conn, route_set = run.connections[attempt.connection_id], run.route_sets[attempt.route_set_id]
-    merge_attempt_breakdown(
+    conn, route_set = (
+        run.connections[attempt.connection_id],
+        run.connection_routes_table[attempt.connection_routes_id],
+    )
+    merge_into_attempt_latency(
         run, attempt_id, run.skb_breakdowns[skb_id], LatencyComponent.QUEUE_OTHER
     )
     server_id, server = route_set.server_id, run.servers[route_set.server_id]
@@ -357,7 +363,7 @@ def receive_datagram(run: RunState, skb_id: int) -> None:
         if route_set.crosses_nic
         else socket.same_node_skb_truesize_bytes
     )
-    if can_buffer_accept(
+    if can_receive_buffer_accept_datagram(
         server.udp_buffered_bytes,
         size_bytes,
         server.udp_buffer_bytes,
@@ -368,8 +374,8 @@ def receive_datagram(run: RunState, skb_id: int) -> None:
         attempt.receiver_process_epoch = server.process_epoch
         push_operation(run, Opcode.ACQUIRE_WORKER, attempt_id)
     else:
-        record_arrival(run, server.counters_id)
-        record_drop(run, server.counters_id)
+        count_arrival_at_resource(run, server.counters_id)
+        count_drop_at_resource(run, server.counters_id)
         end_attempt(run, attempt_id, RequestOutcome.BUFFER_FULL)
 
 

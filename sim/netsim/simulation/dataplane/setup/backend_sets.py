@@ -19,7 +19,7 @@ from netsim.network.path.reachability import (
 from netsim.scenario.call_graph import find_endpoint_publishing_port, resolve_target_to_endpoint
 
 
-def _view_model_with_only(model: Model, service: str, tasks: list[Task]) -> Model:
+def _copy_model_with_only_these_tasks(model: Model, service: str, tasks: list[Task]) -> Model:
     """Return a model in which a service has only these tasks, and the other services have none."""
     return replace(model, services={name: [] for name in model.services} | {service: tasks})
 
@@ -49,7 +49,7 @@ def resolve_target(model: Model, source: str, target: str, network: str | None) 
     except UnreachableError:
         if (service := _find_target_service(model, target)) is None:
             raise
-        empty = _view_model_with_only(model, service, [])
+        empty = _copy_model_with_only_these_tasks(model, service, [])
         return determine_how_target_is_reached(empty, source, target, network)
     service = target.partition(":")[0]
     if source == OUTSIDE_ENDPOINT and reach.kind == "host" and model.services.get(service) == []:
@@ -57,7 +57,9 @@ def resolve_target(model: Model, source: str, target: str, network: str | None) 
         spec, node = model.scenario.services[service], next(iter(model.nodes.values()))
         gateway = find_new_task_networks(model, service, spec)[1]
         task = Task(f"{service}.1", service, 1, node, spec, spec.networks, gateway)
-        view = replace(_view_model_with_only(model, service, [task]), tasks={task.name: task})
+        view = replace(
+            _copy_model_with_only_these_tasks(model, service, [task]), tasks={task.name: task}
+        )
         with suppress(UnreachableError):
             return replace(determine_how_target_is_reached(view, source, target), candidates=())
     return reach
@@ -93,20 +95,20 @@ class BackendSet:
         """Add a new task as a backend if the callers can reach it, and return whether they can."""
         if self.reach.balancer is None and not self._can_reach(model, task):
             return False
-        self.order.insert(self._find_position(model, task), len(self.names))
+        self.order.insert(self._find_insertion_index(model, task), len(self.names))
         self.numbers[task.name] = len(self.names)
         self.names.append(task.name)
         return True
 
     def _can_reach(self, model: Model, task: Task) -> bool:
-        view = _view_model_with_only(model, task.endpoint, [task])
+        view = _copy_model_with_only_these_tasks(model, task.endpoint, [task])
         network = self.reach.network if self.reach.kind == "direct" else None
         with suppress(UnreachableError):
             reach = determine_how_target_is_reached(view, self.source, self.target, network)
             return reach.kind == self.reach.kind and task.name in reach.candidates
         return False
 
-    def _find_position(self, model: Model, task: Task) -> int:
+    def _find_insertion_index(self, model: Model, task: Task) -> int:
         """Return the index at which a new task appears in the ordered list of backends."""
         if self.reach.balancer is not None:
             return 0
@@ -170,6 +172,6 @@ class BackendSets:
         sets = self._sets_by_service.get(task.endpoint, ())
         return [backends for backends in sets if backends.add_if_reachable(self.model, task)]
 
-    def find_containing(self, name: str) -> Iterator[BackendSet]:
+    def find_sets_containing_task(self, name: str) -> Iterator[BackendSet]:
         """Yield the backend lists that contain the task with this name."""
         return (backends for backends in self._sets.values() if name in backends.numbers)

@@ -30,7 +30,7 @@ from netsim.scenario.call_graph import (
 )
 from netsim.scenario.schema.work import DISCOVERY_ONLY_AT_STARTUP, Distribution
 from netsim.simulation.dataplane import tables
-from netsim.simulation.dataplane.commands import AddressHolder
+from netsim.simulation.dataplane.commands import ReusedIpAddressOwner
 from netsim.simulation.dataplane.keys import hash_name
 from netsim.simulation.dataplane.random_streams import (
     PROBABILITY_FIXED_POINT_SCALE,
@@ -45,14 +45,14 @@ from netsim.simulation.dataplane.setup.packet_stream import PacketStream
 from netsim.simulation.dataplane.setup.route_rows import RouteTables
 from netsim.simulation.dataplane.setup.route_templates import RouteTemplateBuilder
 from netsim.simulation.dataplane.setup.row_buffer import (
+    Int64RowValues,
     IntLists,
     RowBuffer,
-    RowCells,
     encode_none_as_unset,
 )
 from netsim.simulation.dataplane.setup.server import SimulatedServer
 from netsim.simulation.dataplane.setup.topology import Topology
-from netsim.simulation.dataplane.setup.workloads import WorkloadSources
+from netsim.simulation.dataplane.setup.workloads import WorkloadSenders
 
 
 class TableBuilder:
@@ -65,17 +65,19 @@ class TableBuilder:
     def __init__(self, topology: Topology, streams: Sequence[PacketStream] = ()) -> None:
         self.topology = topology
         self.resources = RowBuffer(tables.ResourceCounters)
-        self.links = RowBuffer(tables.Transmitter)
+        self.links = RowBuffer(tables.LinkTransmitQueue)
         self.cores = RowBuffer(tables.CpuCore)
         self.nodes = RowBuffer(tables.NodeRow)
         self.rings = RowBuffer(tables.ReceiveRing)
-        self.route_sets = RowBuffer(tables.ConnectionRoutesRow)
+        self.connection_routes_table = RowBuffer(tables.ConnectionRoutesRow)
         self.clients = RowBuffer(tables.ClientRow)
         self.backend_policies = RowBuffer(tables.BackendPolicy)
         self.int_lists = IntLists()
         #: By network and old task, then by node: what answers at the task's reused address.
-        self.address_holders: dict[tuple[str, str], dict[str, tuple[str, AddressHolder]]] = {}
-        self.placeholder_server_ids: dict[AddressHolder, int] = {}
+        self.address_holders: dict[
+            tuple[str, str], dict[str, tuple[str, ReusedIpAddressOwner]]
+        ] = {}
+        self.placeholder_server_ids: dict[ReusedIpAddressOwner, int] = {}
         self.servers = RowBuffer(tables.ServerRow)
         self.task_limits = RowBuffer(tables.TaskConnectionAndDnsLimits)
         self.task_limit_ids: dict[str, int] = {}  # By task.
@@ -85,16 +87,16 @@ class TableBuilder:
         self.health_check_ids: dict[str, int] = {}  # By task.
         self.message_queues = RowBuffer(tables.MessageQueue)
         self.queue_ids: dict[tuple[str, str], int] = {}  # By queue and broker task.
-        self.route_works = RowBuffer(tables.UrlRouteHandlerWork)
+        self.url_route_handlers = RowBuffer(tables.UrlRouteHandlerRow)
         self.shared_work_ids: dict[int, int] = {}  # By the `id` of a service's spec.
-        self.server_templates: dict[tuple[str, int, int], RowCells] = {}
+        self.server_templates: dict[tuple[str, int, int], Int64RowValues] = {}
         self.cpu_quotas = RowBuffer(tables.CpuQuota)
         self.workloads = RowBuffer(tables.WorkloadRow)
         self.packet_streams = RowBuffer(tables.PacketStreamRow)
         self.udp_sockets = RowBuffer(tables.UdpSocket)
         self.switch_buffers = RowBuffer(tables.SwitchBufferRow)
-        self.flow_departures_ps: list[RowCells] = []
-        self.fq_departures_ps: list[int] = []
+        self.flow_departures_ps: list[Int64RowValues] = []
+        self.fq_codel_departure_times_ps: list[int] = []
         self.dns_costs = RowBuffer(tables.DnsCostRow)
         self.dns_cost_ids: dict[Any, int] = {}
         self.timeout_queue_ids: dict[int, int] = {}
@@ -125,7 +127,7 @@ class TableBuilder:
                 entity_key=key,
                 end_ps=stream.until_ps,
             )
-        self.workload_sources = WorkloadSources(proxy(self))
+        self.workload_sources = WorkloadSenders(proxy(self))
 
     def add_runtime_server(self, server: SimulatedServer, grown_sets: Sequence[BackendSet]) -> None:
         """Add the table rows for a task that was created during the run, and for its calls.
@@ -184,12 +186,12 @@ class TableBuilder:
 
         Tasks send requests to call other services and to deliver queue messages.
         """
-        works = [self._add_call_and_url_route_work_rows(server) for server in servers]
+        works = [self._add_outgoing_calls_and_handlers(server) for server in servers]
         self.servers.extend(
             [self._get_server_row_template(server) for server in servers],
             entity_key=[server.entity_key for server in servers],
             node_id=[self.node_ids[server.node] for server in servers],
-            first_url_route_work_id=works,
+            first_url_route_handler_id=works,
             quota_id=[
                 NULL_ROW_INDEX if server.quota_ps is None else self._add_cpu_quota(server.quota_ps)
                 for server in servers
@@ -200,7 +202,7 @@ class TableBuilder:
                 for server in servers
             ],
             is_listening=[server.name not in self.topology.runtime_tasks for server in servers],
-            task_limits_id=[
+            connection_and_dns_limits_id=[
                 self.task_limit_ids.get(server.name, NULL_ROW_INDEX) for server in servers
             ],
         )
@@ -228,7 +230,7 @@ class TableBuilder:
         ]
         offset = self.int_lists.store(client, rows, start)
         self.enqueue_row_update(
-            "clients", self.client_ids[client], backend_client_list_offset=offset
+            "clients", self.client_ids[client], per_backend_client_ids_offset=offset
         )
 
     def _get_or_add_client(self, client: SimulatedClient) -> int:
@@ -248,7 +250,7 @@ class TableBuilder:
         )
         return self.queue_ids[name, server.name]
 
-    def _add_call_and_url_route_work_rows(self, server: SimulatedServer) -> int:
+    def _add_outgoing_calls_and_handlers(self, server: SimulatedServer) -> int:
         """Add the rows that describe a server's outgoing calls and its work for each URL route.
 
         Returns the row ID of the work for its first URL route.
@@ -266,7 +268,7 @@ class TableBuilder:
             self._has_connection_cap[key] = bool(find_connection_cap(self.topology.model, task))
         if self._has_connection_cap[key]:
             self._get_or_create_task_limits_row_id(server.name)
-        return self._add_all_url_route_work_rows(server, first)
+        return self._add_url_route_handler_rows(server, first)
 
     def _add_cpu_quota(self, quota_ps: int) -> int:
         return self.cpu_quotas.add(
@@ -276,7 +278,7 @@ class TableBuilder:
             throttled_threads=NULL_ROW_INDEX,
         )
 
-    def _get_server_row_template(self, server: SimulatedServer) -> RowCells:
+    def _get_server_row_template(self, server: SimulatedServer) -> Int64RowValues:
         """Return the prefilled `ServerRow` from which the rows of similar tasks are copied.
 
         Tasks are similar if they belong to the same service and their nodes have the same profile.
@@ -308,7 +310,7 @@ class TableBuilder:
             )
         return self.server_templates[template_key]
 
-    def _add_all_url_route_work_rows(
+    def _add_url_route_handler_rows(
         self, server: SimulatedServer, first_downstream_call_client_id: int
     ) -> int:
         """Add one row for each URL route of a server, with the work needed to handle a request.
@@ -321,16 +323,18 @@ class TableBuilder:
             return self.shared_work_ids[id(spec)]
         queues = list_broker_queues(self.topology.scenario, server.task.endpoint)
         works = [
-            self._add_url_route_work_row(server, handler, first_downstream_call_client_id)
+            self._add_url_route_handler_row(server, handler, first_downstream_call_client_id)
             for handler in list_route_handlers(spec)
         ]
         for queue in queues:
-            row = self._add_url_route_work_row(
+            row = self._add_url_route_handler_row(
                 server,
                 replace(list_route_handlers(spec)[0], calls=()),
                 first_downstream_call_client_id,
             )
-            self.route_works.set(row, publish_queue_id=self._add_message_queue(queue, server))
+            self.url_route_handlers.set(
+                row, publish_queue_id=self._add_message_queue(queue, server)
+            )
         if not server.call_clients and not queues:
             self.shared_work_ids[id(spec)] = works[0]
         return works[0]
@@ -345,20 +349,22 @@ class TableBuilder:
             max_connections = cap.connections if cap else 0
             self.task_limit_ids[task] = self.task_limits.add(max_open_connections=max_connections)
             if self.server_ids[task] < len(self.servers.rows):
-                self.servers.set(self.server_ids[task], task_limits_id=self.task_limit_ids[task])
+                self.servers.set(
+                    self.server_ids[task], connection_and_dns_limits_id=self.task_limit_ids[task]
+                )
         return self.task_limit_ids[task]
 
-    def _add_url_route_work_row(
+    def _add_url_route_handler_row(
         self, server: SimulatedServer, handler: RouteHandler, first_downstream_call_client_id: int
     ) -> int:
         """Add the row with the CPU time, wait time and calls of one URL route of a server."""
         cpu_kind, cpu = self.add_distribution(handler.cpu)
         wait_kind, wait = self.add_distribution(handler.io_wait)
-        return self.route_works.add(
-            cpu_distribution=cpu_kind,
-            cpu_parameters_offset=cpu,
-            wait_distribution=wait_kind,
-            wait_parameters_offset=wait,
+        return self.url_route_handlers.add(
+            cpu_time_distribution_kind=cpu_kind,
+            cpu_time_distribution_offset=cpu,
+            io_wait_distribution_kind=wait_kind,
+            io_wait_distribution_offset=wait,
             first_downstream_call_client_id=first_downstream_call_client_id
             + handler.first_call_index,
             downstream_call_count=len(handler.calls),
@@ -366,7 +372,7 @@ class TableBuilder:
             has_conditional_calls=any(call.share < 1 or not call.wait for call in handler.calls),
         )
 
-    def _build_client_row_call_fields(self, client: SimulatedClient) -> dict[str, int]:
+    def _build_outgoing_call_fields(self, client: SimulatedClient) -> dict[str, int]:
         """Return the `ClientRow` values that describe one outgoing call of a task or workload.
 
         They cover the probability of the call, whether the caller waits for it, and the URL route
@@ -400,14 +406,14 @@ class TableBuilder:
             index = list_broker_queues(self.topology.scenario, endpoint).index(
                 client.settings.publish_queue_name
             )
-            return {**columns, "app_route_index": len(list_route_handlers(service)) + index}
+            return {**columns, "url_route_index": len(list_route_handlers(service)) + index}
         if service is None or not service.routes:
             return columns
         works = list_route_handlers(service)
         if client.settings.route is not None:
             return {
                 **columns,
-                "app_route_index": [handler.route for handler in works].index(
+                "url_route_index": [handler.route for handler in works].index(
                     client.settings.route
                 ),
             }
@@ -415,7 +421,7 @@ class TableBuilder:
             round(share * PROBABILITY_FIXED_POINT_SCALE)
             for share in accumulate(handler.share for handler in works)
         )
-        return {**columns, "app_route_count": len(works), "app_route_share_list_offset": shares}
+        return {**columns, "url_route_count": len(works), "url_route_weights_offset": shares}
 
     def add_client(self, client: SimulatedClient) -> int:
         """Add the table row for one caller's connection pool to one target, and return its ID.
@@ -443,7 +449,7 @@ class TableBuilder:
             server_id=NULL_ROW_INDEX if source is None else self.server_ids[source.name],
             request_bytes=settings.request_bytes,
             response_bytes=settings.response_bytes,
-            pool_mode=(spec.kind == "pool")
+            connection_pool_mode=(spec.kind == "pool")
             * (tables.POOL_ON_DEMAND if client.opens_on_demand else tables.POOL_ROUND_ROBIN),
             max_connections=client.max_connections,
             # The tasks that send a workload divide its idle connections like its pool.
@@ -462,27 +468,27 @@ class TableBuilder:
             retry_jitter_parameter_offset=len(self.floats) - 1,
             calls_per_request=client.calls_per_request,
             is_cpu_time_modeled=not outside,
-            external_machine_count=topology.model.outside.clients if outside else 1,
+            external_client_host_count=topology.model.outside.clients if outside else 1,
             timeout_queue_id=NULL_ROW_INDEX
             if settings.timeout_ps is None
             else self.timeout_queue_ids.setdefault(
                 settings.timeout_ps, len(self.timeout_queue_ids)
             ),
-            ephemeral_port_range_key=NULL_ROW_INDEX if outside else hash_name(client.source),
+            port_allocator_key=NULL_ROW_INDEX if outside else hash_name(client.source),
             first_ephemeral_port=first_port,
             ephemeral_port_count=ports,
             dns_cost_id=NULL_ROW_INDEX if dns_lookup is None else self._add_dns_cost(dns_lookup),
             dns_cache_mode=tables.DNS_CACHE_FOREVER if settings.dns.once else settings.dns.cache,
             dns_valid_until_ps=-tables.NEVER,
             congestion_algorithm=CONGESTION_NAMES.index(spec.congestion),
-            first_free_slot_id=NULL_ROW_INDEX,
+            first_idle_pool_slot_id=NULL_ROW_INDEX,
             waiting_attempts=NULL_ROW_INDEX,
-            flow_hash_key=client.flow_hash_key,
+            flow_hash_random_seed=client.flow_hash_random_seed,
             client_row_id_for_current_network=row,
             client_row_id_after_next_dns_lookup=row,
             connect_timeout_ps=encode_none_as_unset(settings.connect_timeout_ps),
             backend_policy_id=self._add_backend_policy(settings),
-            **self._build_client_row_call_fields(client),
+            **self._build_outgoing_call_fields(client),
             **self._build_reachability_fields(client, client.networks[0]),
         )
 
@@ -536,7 +542,7 @@ class TableBuilder:
             flow_tables.hash_connection_destination(name, settings.target, reach, "")
             for name in nodes
         )
-        backend_fields = self.build_backend_list_fields(backends)
+        backend_fields = self.store_backend_list_and_get_fields(backends)
         if reach.entry_nodes:
             start = self.int_lists.get_length(nodes)
             backend_fields["ingress_node_list_offset"] = self.int_lists.store(
@@ -575,12 +581,12 @@ class TableBuilder:
             "ipvs_mode": tables.IPVS_MODE_ROUTING_MESH if is_mesh else balanced,
             "is_backend_chosen_by_sender": not balanced or reach.kind == "vip",
             "ingress_node_count": len(reach.entry_nodes),
-            "route_equivalence_class": self.templates.get_route_equivalence_class(
+            "shared_routes_group_id": self.templates.get_shared_routes_group_id(
                 client.node, reach, udp=settings.is_udp
             ),
             **backend_fields,
             "ipvs_service_list_offset": balancers,
-            "destination_key_list_offset": destinations,
+            "destination_hashes_offset": destinations,
             "dns_mode": dns,
             "source_address": flow_tables.get_source_address(client.source, reach.network),
             "uses_host_port": reach.kind == "host" and not balanced,
@@ -588,7 +594,7 @@ class TableBuilder:
             "connects_to_node_address": uses_node_address(topology.model, reach),
         }
 
-    def build_backend_list_fields(self, backends: BackendSet) -> dict[str, int]:
+    def store_backend_list_and_get_fields(self, backends: BackendSet) -> dict[str, int]:
         """Store a target's backends and their nodes as integer lists for compiled code.
 
         Returns the `ClientRow` values with which a caller finds the lists: their length and
@@ -648,6 +654,6 @@ class TableBuilder:
                 max_forwarded_queries=load_dns_constants().max_forwarded_queries
                 if lookup.uses_embedded_dns
                 else 0,
-                max_wait_for_forwarding_slot_ps=load_dns_constants().forward_timeout_ps,
+                max_upstream_queue_wait_ps=load_dns_constants().forward_timeout_ps,
             )
         return self.dns_cost_ids[key]

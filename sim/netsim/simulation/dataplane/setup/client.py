@@ -71,7 +71,7 @@ class SimulatedClient:
         #: A workload stands for many machines, so it uses all its connections in turn.
         self.opens_on_demand = call is not None or settings.connection.max_idle is not None
         self.delivered_queue: str | None = None  # The queue whose messages it delivers.
-        self.flow_hash_key = topology.make_stream_key(name, "flow")
+        self.flow_hash_random_seed = topology.make_stream_key(name, "flow")
         #: The networks that it has used so far. It starts on the first one.
         self.networks: list[str] = []
         self._targets: dict[str, tuple[Reachability, BackendSet]] = {}  # By network.

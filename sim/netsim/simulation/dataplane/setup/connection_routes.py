@@ -6,7 +6,7 @@ from netsim.network.model.entities import Model
 from netsim.network.path.reachability import Reachability
 from netsim.network.path.routes import build_reply_packet_path, build_request_packet_path
 from netsim.network.stage import PacketPath, PacketStage, StageExecutionContext
-from netsim.simulation.dataplane.setup.flow_tables import find_conntrack_path
+from netsim.simulation.dataplane.setup.flow_tables import find_conntrack_entry_locations
 from netsim.simulation.dataplane.setup.route import PacketRoute
 
 WAKEUP_STAGE = "core.wake"
@@ -67,7 +67,7 @@ class ConnectionRoutes:
         new = build_request_packet_path(model, reach, src, dst, via, is_new=True, udp=udp)
         request = build_request_packet_path(model, reach, src, dst, via, is_new=False, udp=udp)
         response = build_reply_packet_path(model, reach, src, dst, via)
-        self.conntrack_path = find_conntrack_path(new)
+        self.conntrack_path = find_conntrack_entry_locations(new)
         self.syn = PacketRoute(new if udp else copy_path_without_receiver_wakeup(new))
         self.syn_ack = PacketRoute(copy_path_with_send_stages_in_softirq(response))
         self.request = PacketRoute(request)

@@ -40,7 +40,7 @@ class BackendListKind(Enum):
     DISCOVERY = auto()  # A caller that polls the Swarm API.
 
 
-LIST_KIND_AND_CHANGE_BY_COMMAND = {
+BACKEND_CHANGE_BY_COMMAND_KIND = {
     CommandKind.BACKEND_ADD: (BackendListKind.NODE, layout.CHANGE_ADD_DESTINATION),
     CommandKind.BACKEND_WEIGHT: (BackendListKind.NODE, layout.CHANGE_SET_WEIGHT),
     CommandKind.BACKEND_REMOVE: (BackendListKind.NODE, layout.CHANGE_REMOVE_DESTINATION),
@@ -65,7 +65,7 @@ def _make_backend_list_name(owner: str, target: str, reach: Reachability) -> str
     return f"{owner}|{target}" + (f"|{reach.requested_network}" if reach.requested_network else "")
 
 
-class ConntrackPath(NamedTuple):
+class ConntrackEntryLocations(NamedTuple):
     """The places where a new connection is tracked by conntrack and has its source address changed.
 
     Attributes:
@@ -77,7 +77,7 @@ class ConntrackPath(NamedTuple):
     snat_node: str | None
 
 
-def find_conntrack_path(path: PacketPath) -> ConntrackPath:
+def find_conntrack_entry_locations(path: PacketPath) -> ConntrackEntryLocations:
     """Find where a packet path creates conntrack entries, and which node applies source NAT."""
     entries, stages = [], path.stages
     for stage, after in zip(stages, (*stages[1:], None), strict=True):
@@ -91,7 +91,7 @@ def find_conntrack_path(path: PacketPath) -> ConntrackPath:
                     ),
                 )
             )
-    return ConntrackPath(
+    return ConntrackEntryLocations(
         tuple(entries), next((stage.node for stage in stages if stage.stage == "nat.snat"), None)
     )
 
@@ -111,7 +111,7 @@ class BackendChange(NamedTuple):
 
 
 @dataclass(slots=True)
-class BackendListCopies:
+class ReplicatedBackendList:
     """All copies of one service's backend list, such as the one in each node's IPVS.
 
     The copies differ only because changes reach them at different times.
@@ -122,9 +122,11 @@ class BackendListCopies:
         reach: How the target is reached.
         scheduler: The IPVS scheduler, or None for lists whose records are allocated on first use.
         list_ids: The record of each copy in the flow tables.
-        list_ids_by_node: The same by the index of the node, for the lists that nodes keep.
-        poll_schedules: For API discovery, each copy's interval and first time of polling (ps).
-        addresses_and_weights: The backends' addresses and initial weights, once they were needed.
+        backend_list_id_by_node: The same by the index of the node, for the lists that nodes keep.
+        poll_interval_and_start_ps: For API discovery, each copy's interval and first time of
+            polling (ps).
+        backend_addresses_and_weights: The backends' addresses and initial weights, once they were
+            needed.
         initial_count: How many of those backends were in the list at the start.
     """
 
@@ -133,9 +135,9 @@ class BackendListCopies:
     reach: Reachability
     scheduler: str | None
     list_ids: list[int] = field(default_factory=list)
-    list_ids_by_node: dict[int, int] = field(default_factory=dict)
-    poll_schedules: list[tuple[int, int]] = field(default_factory=list)
-    addresses_and_weights: Int64Array | None = None
+    backend_list_id_by_node: dict[int, int] = field(default_factory=dict)
+    poll_interval_and_start_ps: list[tuple[int, int]] = field(default_factory=list)
+    backend_addresses_and_weights: Int64Array | None = None
     initial_count: int = 0
 
 
@@ -150,7 +152,7 @@ def _compute_next_poll_times(schedules: Sequence[tuple[int, int]], at_ps: int) -
     return np.where(every_ps == DISCOVERY_ONLY_AT_STARTUP, NEVER_PS, next_ps)
 
 
-class FlowTableRegistry:
+class ConntrackAndIpvsRegistry:
     """Manages the conntrack, IPVS and DNS records of one run, and looks them up by name.
 
     The records are stored in a `FlowTable`. Backend lists are created when first needed.
@@ -166,7 +168,7 @@ class FlowTableRegistry:
         self.node_ids = {name: self.table.add_node() for name in model.nodes}
         self._balancer_ids: dict[BackendListKey, int] = {}
         # By service, then by kind, backend set and network.
-        self._copies: dict[str, dict[tuple[object, ...], BackendListCopies]] = {}
+        self._copies: dict[str, dict[tuple[object, ...], ReplicatedBackendList]] = {}
         # By node: the changes so far, for the lists of callers that start there later.
         self._past_changes: list[list[BackendChange]] = [[] for _ in model.nodes]
 
@@ -226,7 +228,7 @@ class FlowTableRegistry:
             scheduler = "rr" if service is None else service.ipvs.scheduler
             flags = 0 if service is None else sum(_IPVS_FLAGS[flag] for flag in service.ipvs.flags)
             vip = self.model.networks[reach.network].vips.get(endpoint, "")
-            copies = self._get_or_create_copies(
+            copies = self._get_or_create_replicated_list(
                 BackendListKind.NODE, backends, reach, None if scheduler == "rr" else scheduler
             )
             row = self.table.add_balancer(
@@ -241,7 +243,7 @@ class FlowTableRegistry:
                 ),
                 expire_nodest=bool(self.get_kernel_setting(owner, "expire_nodest_conn")),
                 persistence=self._build_persistence_settings(owner, service),
-                randomly_dropped_ipvs_entry_count=self.get_kernel_setting(owner, "drop_entry")
+                drops_entries_at_random=self.get_kernel_setting(owner, "drop_entry")
                 == sysctls.IPVS_DROP_ENTRY_ALWAYS,
                 node=self.node_ids[owner],
                 keeps_entries_of_removed_backends=sysctls.keeps_orphaned_ipvs_entries(
@@ -296,10 +298,10 @@ class FlowTableRegistry:
         """
         kind = BackendListKind.DISCOVERY
         row = self._get_or_create_address_list_id(kind, source, backends, reach)
-        copies = self._get_or_create_copies(kind, backends, reach, "rr")
+        copies = self._get_or_create_replicated_list(kind, backends, reach, "rr")
         # A caller's calls to one target share a list, which follows the schedule of the last call.
         index = copies.list_ids.index(row)
-        copies.poll_schedules[index : index + 1] = [(every_ps, first_ps)]
+        copies.poll_interval_and_start_ps[index : index + 1] = [(every_ps, first_ps)]
         return row
 
     def _get_or_create_address_list_id(
@@ -307,7 +309,7 @@ class FlowTableRegistry:
     ) -> int:
         key = (owner, backends.target, reach.network)
         if key not in self._balancer_ids:
-            copies = self._get_or_create_copies(kind, backends, reach, "rr")
+            copies = self._get_or_create_replicated_list(kind, backends, reach, "rr")
             row = self.table.add_balancer(
                 hash_name(_make_backend_list_name(owner, backends.target, reach)),
                 "rr",
@@ -323,19 +325,19 @@ class FlowTableRegistry:
             self._register_backend_list(key, row, copies, owner)
         return self._balancer_ids[key]
 
-    def _get_or_create_copies(
+    def _get_or_create_replicated_list(
         self,
         kind: BackendListKind,
         backends: BackendSet,
         reach: Reachability,
         scheduler: str | None,
-    ) -> BackendListCopies:
+    ) -> ReplicatedBackendList:
         copies = self._copies.setdefault(backends.endpoint, {})
         if (key := (kind, backends, reach.network)) not in copies:
-            copies[key] = BackendListCopies(kind, backends, reach, scheduler)
+            copies[key] = ReplicatedBackendList(kind, backends, reach, scheduler)
         return copies[key]
 
-    def can_be_listed(self, task: str, reach: Reachability) -> bool:
+    def can_task_be_backend(self, task: str, reach: Reachability) -> bool:
         """Return whether a task can be a backend for callers that connect as `reach` says.
 
         For a load-balanced service, the task must be on the network that those callers use.
@@ -345,23 +347,25 @@ class FlowTableRegistry:
             and reach.network in (self.model.ingress_network, *self.model.tasks[task].networks)
         )
 
-    def _get_initial_destinations(self, copies: BackendListCopies) -> Int64Array | int:
+    def _get_initial_destinations(self, copies: ReplicatedBackendList) -> Int64Array | int:
         """Return the backends with which a new copy of a service's backend list starts.
 
         The result is an array of their addresses and weights. For round-robin IPVS, which needs
         neither, it is only their number.
         """
         names, reach = copies.backends.names, copies.reach
-        if copies.addresses_and_weights is None:
-            listed = [n not in self.runtime_tasks and self.can_be_listed(n, reach) for n in names]
-            rows = copies.addresses_and_weights = np.zeros((len(names), 2), np.int64)
+        if copies.backend_addresses_and_weights is None:
+            listed = [
+                n not in self.runtime_tasks and self.can_task_be_backend(n, reach) for n in names
+            ]
+            rows = copies.backend_addresses_and_weights = np.zeros((len(names), 2), np.int64)
             if copies.scheduler:
                 rows[:, 0] = [self.get_source_address(name, reach.network) for name in names]
             rows[:, 1], copies.initial_count = np.where(listed, 1, -1), sum(listed)
-        return copies.addresses_and_weights if copies.scheduler else copies.initial_count
+        return copies.backend_addresses_and_weights if copies.scheduler else copies.initial_count
 
     def _register_backend_list(
-        self, key: BackendListKey, row: int, copies: BackendListCopies, owner: str
+        self, key: BackendListKey, row: int, copies: ReplicatedBackendList, owner: str
     ) -> None:
         """Register a new backend list, and replay the changes that its node has seen so far.
 
@@ -373,11 +377,11 @@ class FlowTableRegistry:
         index = 0 if node is None else node.index
         self._balancer_ids[key] = row
         copies.list_ids.append(row)
-        copies.list_ids_by_node[index] = row
+        copies.backend_list_id_by_node[index] = row
         if changes := [
             (copies.backends.numbers[change.task], change.change, change.weight)
             for change in self._past_changes[index]
-            if self._is_affected(copies, change)
+            if self._does_change_apply_to_list(copies, change)
         ]:
             self.table.change_backends(np.array([row]), changes)
 
@@ -387,10 +391,10 @@ class FlowTableRegistry:
         `grown_sets` are the groups of backends that it has joined. It gets no traffic until a later
         command adds it.
         """
-        self.table.reserve_port_cursors(self.model.outside.clients + len(self.model.tasks))
+        self.table.grow_ephemeral_port_cursors(self.model.outside.clients + len(self.model.tasks))
         for copies in self._copies.get(task.endpoint, {}).values():
             if copies.scheduler is not None and copies.backends in grown_sets:
-                copies.addresses_and_weights = None
+                copies.backend_addresses_and_weights = None
                 self.table.append_destination(
                     np.array(copies.list_ids, np.int64),
                     copies.scheduler,
@@ -413,28 +417,28 @@ class FlowTableRegistry:
 
         A caller with API discovery sees the change at its next poll.
         """
-        kind, operation = LIST_KIND_AND_CHANGE_BY_COMMAND[command.kind]
+        kind, operation = BACKEND_CHANGE_BY_COMMAND_KIND[command.kind]
         change = BackendChange(kind, operation, command.subject, command.value, command.network)
         nodes = range(len(self.model.nodes)) if command.nodes is None else command.nodes.tolist()
         for node in nodes:
             self._past_changes[node].append(change)
         for copies in self._copies.get(self.model.tasks[change.task].endpoint, {}).values():
-            if not self._is_affected(copies, change):
+            if not self._does_change_apply_to_list(copies, change):
                 continue
             number, ids = copies.backends.numbers[change.task], copies.list_ids
             if kind == BackendListKind.NODE:
-                ids = [*filter(None, map(copies.list_ids_by_node.get, nodes))]
+                ids = [*filter(None, map(copies.backend_list_id_by_node.get, nodes))]
             if not ids:
                 continue
             list_ids = np.array(ids, np.int64)
             # The initial state and the result of a probe need no poll.
             is_probe = command.kind in (CommandKind.PROBE_PASSED, CommandKind.PROBE_FAILED)
             if (
-                copies.poll_schedules
+                copies.poll_interval_and_start_ps
                 and not is_probe
                 and command.at_ps > -self.model.scenario.warmup_ps
             ):
-                due_ps = _compute_next_poll_times(copies.poll_schedules, command.at_ps)
+                due_ps = _compute_next_poll_times(copies.poll_interval_and_start_ps, command.at_ps)
                 self.table.schedule_backend_change(
                     list_ids, number, operation, change.weight, due_ps
                 )
@@ -448,12 +452,14 @@ class FlowTableRegistry:
         ]
         self.table.remove_entries_of_node(self.node_ids[node], balancers, now_ps)
 
-    def _is_affected(self, copies: BackendListCopies, change: BackendChange) -> bool:
+    def _does_change_apply_to_list(
+        self, copies: ReplicatedBackendList, change: BackendChange
+    ) -> bool:
         return (
             change.task in copies.backends.numbers
             and change.list_kind == copies.kind
             and change.network in ("", copies.reach.network)
-            and self.can_be_listed(change.task, copies.reach)
+            and self.can_task_be_backend(change.task, copies.reach)
         )
 
     def get_conntrack_limits(self, node: str) -> dict[str, int]:

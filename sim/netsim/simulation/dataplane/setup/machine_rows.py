@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from netsim.core.jit.records import NULL_ROW_INDEX
-from netsim.network.linux.gro import CONCURRENT_FLOW_HASH_BUCKET_COUNT
+from netsim.network.linux.gro import FLOW_COUNTING_BUCKETS
 from netsim.network.linux.shaping import MILLION
 from netsim.network.linux.sysctl import marks_late_duplicates_invalid
 from netsim.network.model.entities import parallel_link_names
@@ -44,8 +44,8 @@ def add_links(builder: TableBuilder) -> None:
             buffer_bytes=encode_none_as_unset(spec.buffer_bytes),
             ring_packets=encode_none_as_unset(spec.ring_packets),
             busy_until_ps=-tables.NEVER,
-            queued_skbs_before_newest=NULL_ROW_INDEX,
-            sparse_flows_done_at_ps=-tables.NEVER,
+            older_queued_skbs=NULL_ROW_INDEX,
+            fq_codel_new_flows_sent_at_ps=-tables.NEVER,
             node_id=builder.node_ids.get(resource.node, NULL_ROW_INDEX),
             is_switch_port=resource.kind == "switch",
             **_build_link_features(
@@ -62,12 +62,12 @@ def add_links(builder: TableBuilder) -> None:
         for index, name in enumerate(parallel_link_names(group, count)):
             # Parallel links have consecutive rows.
             assert builder.link_ids[name] == first + index
-            builder.links.set(first + index, failover_parallel_link_offset=index)
+            builder.links.set(first + index, bond_failover_link_offset=index)
     for memory in resources.switch_buffers:
         ports = builder.int_lists.add(builder.link_ids[name] for name in memory.links)
         builder.switch_buffers.add(
             size_bytes=memory.size_bytes,
-            alpha_permille=memory.alpha_permille,
+            buffer_alpha_permille=memory.buffer_alpha_permille,
             link_list_offset=ports,
             link_count=len(memory.links),
         )
@@ -98,31 +98,30 @@ def _build_link_features(
             else None
         )
         flows = (
-            CONCURRENT_FLOW_HASH_BUCKET_COUNT
-            if cpus is None
-            else min(CONCURRENT_FLOW_HASH_BUCKET_COUNT, len(cpus.cores))
+            FLOW_COUNTING_BUCKETS if cpus is None else min(FLOW_COUNTING_BUCKETS, len(cpus.cores))
         )
         columns |= {
             "flow_departure_times_id": len(builder.flow_departures_ps),
             "max_interleaved_flows": flows,
         }
-        builder.flow_departures_ps.append(
-            pack_int64_row([-tables.NEVER] * CONCURRENT_FLOW_HASH_BUCKET_COUNT)
-        )
+        builder.flow_departures_ps.append(pack_int64_row([-tables.NEVER] * FLOW_COUNTING_BUCKETS))
         features |= tables.LINK_TRACKS_FLOW_INTERLEAVING
     if spec.baseline_bps is not None:
         columns |= {
             "baseline_bytes_per_s": max(1, spec.baseline_bps // 8),
             # The bucket must hold one whole skb, or the link could not reach its baseline rate.
-            "max_credit_microbytes": max(spec.credit_bytes, MAX_SKB_BYTES) * MILLION,
-            "credit_microbytes": spec.credit_bytes * MILLION,
-            "credit_updated_at_ps": -builder.topology.scenario.warmup_ps,
+            "max_burst_credit_microbytes": max(spec.credit_bytes, MAX_SKB_BYTES) * MILLION,
+            "burst_credit_microbytes": spec.credit_bytes * MILLION,
+            "burst_credit_updated_at_ps": -builder.topology.scenario.warmup_ps,
             "credit_exhausted_at_ps": tables.NEVER,
         }
         features |= tables.HAS_BURST_CREDIT
     elif count := spec.flow_queue_count:
-        columns |= {"first_flow_queue_id": len(builder.fq_departures_ps), "flow_queue_count": count}
-        builder.fq_departures_ps += [-tables.NEVER] * count
+        columns |= {
+            "first_fq_codel_queue_id": len(builder.fq_codel_departure_times_ps),
+            "flow_queue_count": count,
+        }
+        builder.fq_codel_departure_times_ps += [-tables.NEVER] * count
         features |= tables.HAS_FAIR_QUEUEING
     return {**columns, "feature_flags": features}
 
@@ -157,14 +156,14 @@ def add_nodes(builder: TableBuilder) -> None:
             first_core_index_in_machine=rows[cpu.cores[0]] - rows[machine[0]],
             machine_core_count=len(machine),
             shares_cores_with_other_vms=cpu.is_shared_with_other_vms,
-            smt_speed_ppm=round((node.speed_with_busy_smt_sibling or 0) * 1e6),
+            speed_with_busy_sibling_ppm=round((node.speed_with_busy_smt_sibling or 0) * 1e6),
             time_slice_ps=cpu.quantum_ps,
             first_ring_id=len(all_rings),
             ring_count=len(rings),
             rx_queue_count=resources.rx_queue_counts[name],
             uses_rfs="rfs" in node.nic.offloads,
-            tls_handshake_ps=cost("tls.handshake").fixed_ps,
-            tls_record_ps=cost("tls.record").fixed_ps,
+            tls_handshake_cpu_ps=cost("tls.handshake").fixed_ps,
+            tls_cpu_per_message_ps=cost("tls.record").fixed_ps,
             tls_per_byte_fs=cost("tls.record").per_byte_fs,
             accept_cpu_ps=cost("tcp.socket").fixed_ps,
             entity_key=hash_name(name),

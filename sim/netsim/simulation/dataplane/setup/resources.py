@@ -50,11 +50,12 @@ class NodeCores(NamedTuple):
 class SwitchBufferSpec(NamedTuple):
     """The packet memory that the switch ports in `links` share.
 
-    One port's queue may use at most `alpha_permille` / 1000 times the memory that is still free.
+    One port's queue may use at most `buffer_alpha_permille` / 1000 times the memory that is still
+    free.
     """
 
     size_bytes: int
-    alpha_permille: int
+    buffer_alpha_permille: int
     links: list[str]
 
 

@@ -19,9 +19,11 @@ UNLIMITED_BYTES = 1 << 62
 FRAGMENT_OVERHEAD_BYTES = 20 + 38
 MIN_FRAME_BYTES = 84  # A 64-byte frame, the preamble and the interframe gap (IEEE 802.3).
 #: Stands for the sending thread on routes that have none, such as those of external clients.
-NO_SENDER_STAGE = PacketStage("wire", OUTSIDE_ENDPOINT, StageExecutionContext.DELAY, None)
+EXTERNAL_SENDER_PLACEHOLDER_STAGE = PacketStage(
+    "wire", OUTSIDE_ENDPOINT, StageExecutionContext.DELAY, None
+)
 
-StageCosts = list[tuple[str, int]]
+StageNamesAndTimesPs = list[tuple[str, int]]
 
 
 def compute_stage_cost_ps(stage: PacketStage, payload_bytes: int, packets: int) -> int:
@@ -75,7 +77,7 @@ class RouteHop:
         self.has_contention_cost = first.has_contention_cost
         self.interrupt_ps = first.cold_start_ps
         self.rps_mode = first.rps_mode
-        self._costs_by_size: dict[int, StageCosts] = {}
+        self._costs_by_size: dict[int, StageNamesAndTimesPs] = {}
 
     def try_merge_stage(self, stage: PacketStage, overhead_bytes: int) -> bool:
         """Add a path's next stage to this hop if both run on the same CPU core.
@@ -101,7 +103,7 @@ class RouteHop:
         """Return the number of IP fragments that each packet of an skb has on this link."""
         return self.fragment_count if payload_bytes > self.max_payload_bytes else 1
 
-    def get_stage_costs(self, payload_bytes: int, packets: int) -> StageCosts:
+    def get_stage_costs(self, payload_bytes: int, packets: int) -> StageNamesAndTimesPs:
         """Return the name and processing time (ps) of each stage of this hop for one packet buffer.
 
         The times add up to at least 1 ps. Results are cached by payload size.
@@ -169,12 +171,12 @@ class PacketRoute:
             if not (self.hops and self.hops[-1].try_merge_stage(stage, overhead)):
                 self.hops.append(RouteHop(stage, overhead, path.mss_bytes))
 
-    def list_hops_and_sender(self) -> list[RouteHop]:
+    def list_hops_including_sender(self) -> list[RouteHop]:
         """Return the route's hops, followed by an extra hop with the sending thread's stages.
 
         Packets never visit the extra hop. It only counts the traffic through the sender's devices.
         """
-        first, *others = self.send_stages or (NO_SENDER_STAGE,)
+        first, *others = self.send_stages or (EXTERNAL_SENDER_PLACEHOLDER_STAGE,)
         sender = RouteHop(first, 0, self.mss_bytes)
         sender.stages += others
         return [*self.hops, sender]
@@ -185,7 +187,7 @@ class PacketRoute:
 
     def compute_send_costs(
         self, payload_bytes: int, *, continues_syscall: bool = False
-    ) -> StageCosts:
+    ) -> StageNamesAndTimesPs:
         """Return the name and CPU time (ps) of each stage that the sending thread runs.
 
         If `continues_syscall` is True, the payload is a later part of a system call whose fixed
@@ -197,7 +199,7 @@ class PacketRoute:
 
     def compute_receive_costs(
         self, payload_bytes: int, *, continues_syscall: bool = False
-    ) -> StageCosts:
+    ) -> StageNamesAndTimesPs:
         """Return the name and CPU time (ps) of each stage that the receiving thread runs.
 
         If `continues_syscall` is True, the payload is a later part of a system call whose fixed
@@ -209,7 +211,7 @@ class PacketRoute:
 
     def _compute_thread_costs(
         self, stages: tuple[PacketStage, ...], payload_bytes: int, *, continues_syscall: bool
-    ) -> StageCosts:
+    ) -> StageNamesAndTimesPs:
         packets = self.count_packets(payload_bytes)
         return [
             (

@@ -38,7 +38,10 @@ class RouteTables:
     def add_route(self, route: PacketRoute) -> int:
         """Store a packet route as table rows for compiled code, and return the route's ID."""
         return self.add_route_row(
-            tuple(self.add_hop_row(self.build_hop_fields(v)) for v in route.list_hops_and_sender()),
+            tuple(
+                self.add_hop_row(self.build_hop_fields(v))
+                for v in route.list_hops_including_sender()
+            ),
             self.build_route_fields(route),
         )
 

@@ -25,13 +25,17 @@ from netsim.network.stage import StageExecutionContext
 from netsim.simulation.dataplane.handlers import route_cache
 from netsim.simulation.dataplane.setup.client import SimulatedClient
 from netsim.simulation.dataplane.setup.connection_routes import ConnectionRoutes
-from netsim.simulation.dataplane.setup.flow_tables import SANDBOX_NETNS, TASK_NETNS, ConntrackPath
+from netsim.simulation.dataplane.setup.flow_tables import (
+    SANDBOX_NETNS,
+    TASK_NETNS,
+    ConntrackEntryLocations,
+)
 from netsim.simulation.dataplane.setup.route import PacketRoute, RouteHop
 from netsim.simulation.dataplane.setup.row_buffer import RowBuffer, pack_int64_row
 from netsim.simulation.dataplane.tables import (
+    FIRST_PER_NODE_SNAT_POOL_CODE,
     NO_SNAT_PORT_POOL,
     SNAT_PORT_POOL_PER_DESTINATION,
-    SNAT_PORT_POOL_PER_NODE_BASE_CODE,
     RouteIdsByPacketKind,
     RouteTemplate,
 )
@@ -67,7 +71,7 @@ class RouteTemplateBuilder:
         self._route_classes: dict[object, int] = {}
         self._sandbox_kinds: dict[str, int] = {}
 
-    def get_node_equivalence_class(self, name: str) -> int:
+    def get_identical_hardware_group_id(self, name: str) -> int:
         """Return a group number that nodes share if they have the same hardware and settings.
 
         Packet routes are built once for each group instead of once for each node.
@@ -82,7 +86,7 @@ class RouteTemplateBuilder:
             class_key, len(self._node_equivalence_classes) + 1
         )
 
-    def get_route_equivalence_class(self, source: str, reach: Reachability, *, udp: bool) -> int:
+    def get_shared_routes_group_id(self, source: str, reach: Reachability, *, udp: bool) -> int:
         """Return a group number that callers share if their packets pass the same steps.
 
         That requires similar `source` nodes, the same protocol and the same way of reaching the
@@ -90,7 +94,7 @@ class RouteTemplateBuilder:
         """
         return self._route_classes.setdefault(
             (
-                self.get_node_equivalence_class(source),
+                self.get_identical_hardware_group_id(source),
                 reach.kind,
                 reach.network,
                 reach.egress_network,
@@ -108,7 +112,7 @@ class RouteTemplateBuilder:
         place = f"{rack_of(model, node)} {site_of(model, node)}"
         machine = node.machine if node.hypervisor_nic else ""
         fields = {
-            "node_equivalence_class": self.get_node_equivalence_class(node.name),
+            "identical_hardware_group_id": self.get_identical_hardware_group_id(node.name),
             "rack_and_site_index": self._location_indexes.setdefault(
                 place, len(self._location_indexes)
             ),
@@ -181,7 +185,9 @@ class RouteTemplateBuilder:
             is_node_specific |= any(
                 self._get_hop_link_or_node_name(hop) not in locations for hop in route.hops
             )
-            hops = tuple(self._encode_hop(hop, locations) for hop in route.list_hops_and_sender())
+            hops = tuple(
+                self._encode_hop(hop, locations) for hop in route.list_hops_including_sender()
+            )
             self.rows.set(row, **{field: rows.add_route_row(hops, rows.build_route_fields(route))})
         for number, (node, kind) in enumerate(routes.conntrack_path.entries):
             is_node_specific |= node not in nodes
@@ -224,7 +230,10 @@ class RouteTemplateBuilder:
         )
 
     def _encode_snat_port_pool(
-        self, conntrack_path: ConntrackPath, reach: Reachability, nodes: SourceIngressTargetNodes
+        self,
+        conntrack_path: ConntrackEntryLocations,
+        reach: Reachability,
+        nodes: SourceIngressTargetNodes,
     ) -> int:
         """Return an integer code for the pool of ports that source NAT uses for a connection.
 
@@ -240,7 +249,7 @@ class RouteTemplateBuilder:
         return (
             NO_SNAT_PORT_POOL
             if conntrack_path.snat_node is None
-            else SNAT_PORT_POOL_PER_NODE_BASE_CODE
+            else FIRST_PER_NODE_SNAT_POOL_CODE
             + self._encode_node_placeholder(conntrack_path.snat_node, nodes)
         )
 
@@ -254,21 +263,24 @@ class RouteTemplateBuilder:
         """
         model = self.builder.topology.model
         locations = {
-            name: (route_cache.HOP_LOCATION_FIXED, self.builder.link_ids.get(name, NULL_ROW_INDEX))
+            name: (
+                route_cache.HOP_SAME_FOR_ALL_NODES,
+                self.builder.link_ids.get(name, NULL_ROW_INDEX),
+            )
             for name in (f"switch/{OUTSIDE_ENDPOINT}", BACKPLANE_RESOURCE_NAME)
         }
-        locations[OUTSIDE_ENDPOINT] = (route_cache.HOP_LOCATION_FIXED, NULL_ROW_INDEX)
+        locations[OUTSIDE_ENDPOINT] = (route_cache.HOP_SAME_FOR_ALL_NODES, NULL_ROW_INDEX)
         for role, name in enumerate(nodes):
             if name in model.nodes:
                 node = model.nodes[name]
-                locations[name] = (route_cache.HOP_LOCATION_NODE, role)
+                locations[name] = (route_cache.HOP_ON_NODE_CPU, role)
                 for kind, names in enumerate(
-                    self._list_link_names(node), route_cache.HOP_LOCATION_FIRST_LINK
+                    self._list_link_names(node), route_cache.HOP_ON_NODE_LINK_FIRST_CODE
                 ):
                     locations |= dict.fromkeys(names, (kind, role))
                 for place in (rack_of(model, node), site_of(model, node), node.machine):
                     locations.setdefault(
-                        place, (route_cache.HOP_LOCATION_FIXED, NULL_ROW_INDEX)
+                        place, (route_cache.HOP_SAME_FOR_ALL_NODES, NULL_ROW_INDEX)
                     )  # Pure wire delays.
         return locations
 
@@ -287,13 +299,13 @@ class RouteTemplateBuilder:
         location_kind, role = locations[self._get_hop_link_or_node_name(hop)]
         fields = (
             int(hop.context),
-            role if location_kind == route_cache.HOP_LOCATION_FIXED else NULL_ROW_INDEX,
+            role if location_kind == route_cache.HOP_SAME_FOR_ALL_NODES else NULL_ROW_INDEX,
             len(hop.lane_resources),
             *routes.build_hop_cost_fields(hop),
         )
         return routes.add_hop_row(fields) << route_cache.ENCODED_HOP_LOCATION_BIT_WIDTH | (
             0
-            if location_kind == route_cache.HOP_LOCATION_FIXED
+            if location_kind == route_cache.HOP_SAME_FOR_ALL_NODES
             else location_kind << route_cache.ENCODED_HOP_NODE_ROLE_BIT_WIDTH | role
         )
 

@@ -12,10 +12,10 @@ from netsim.core.jit.records import Row
 from netsim.simulation.dataplane.tables import UNSET
 
 #: The cells of one row.
-RowCells: TypeAlias = "array[int]"
+Int64RowValues: TypeAlias = "array[int]"
 
 
-def pack_int64_row(values: Iterable[int]) -> RowCells:
+def pack_int64_row(values: Iterable[int]) -> Int64RowValues:
     """Pack integers into an array of 64-bit values, the storage format of a table row."""
     return array("q", values)
 
@@ -34,12 +34,12 @@ class RowBuffer:
 
     def __init__(self, row_class: type[Row]) -> None:
         self.row_class = row_class
-        self.rows: list[RowCells] = []
+        self.rows: list[Int64RowValues] = []
         self._empty = pack_int64_row([0] * row_class.WIDTH)
         heads = {name.removesuffix(".head"): offset for name, offset in row_class.PLACES.items()}
         self._offsets = heads | row_class.PLACES
 
-    def add(self, template: RowCells | None = None, /, **values: int) -> int:
+    def add(self, template: Int64RowValues | None = None, /, **values: int) -> int:
         """Append a row with the given field values, and return its ID.
 
         The remaining fields are copied from `template`. Without a template they are 0.
@@ -50,7 +50,7 @@ class RowBuffer:
         self.rows.append(row)
         return len(self.rows) - 1
 
-    def extend(self, template: Sequence[RowCells], /, **columns: Sequence[int]) -> None:
+    def extend(self, template: Sequence[Int64RowValues], /, **columns: Sequence[int]) -> None:
         """Append several rows at once, one for each row in `template`.
 
         Each keyword argument names a field and gives its value in each of the new rows.
@@ -62,7 +62,7 @@ class RowBuffer:
             block[:, self._offsets[name]] = values
         self.rows.extend(block)
 
-    def make_template(self, /, **values: int) -> RowCells:
+    def make_template(self, /, **values: int) -> Int64RowValues:
         """Return a row with these field values, to copy other rows from. It is not appended."""
         self.add(**values)
         return self.rows.pop()

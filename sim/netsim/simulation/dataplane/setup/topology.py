@@ -20,7 +20,7 @@ from netsim.simulation.dataplane.random_streams import make_random_stream_key
 from netsim.simulation.dataplane.request_stats import RequestAggregator
 from netsim.simulation.dataplane.setup.backend_sets import BackendSet, BackendSets
 from netsim.simulation.dataplane.setup.client import RequestSettings, SimulatedClient
-from netsim.simulation.dataplane.setup.flow_tables import FlowTableRegistry
+from netsim.simulation.dataplane.setup.flow_tables import ConntrackAndIpvsRegistry
 from netsim.simulation.dataplane.setup.resources import ResourceInventory
 from netsim.simulation.dataplane.setup.server import SimulatedServer
 
@@ -68,7 +68,7 @@ class Topology:
         self.backend_sets = BackendSets(model, self.runtime_tasks)
         #: All clients, in order of creation.
         self.clients: list[SimulatedClient] = []
-        self.flow_tables = FlowTableRegistry(model, self.runtime_tasks)
+        self.flow_tables = ConntrackAndIpvsRegistry(model, self.runtime_tasks)
         #: The calls with API discovery, which have a client for each backend of their set.
         self.discovering_clients: dict[BackendSet, list[SimulatedClient]] = {}
         # By the `id` of a service's spec.
@@ -143,7 +143,7 @@ class Topology:
         A caller that discovers its backends through the Swarm API has one such pool per backend.
         """
         server, reach = self.servers[client.source], client.get_reachability(client.networks[0])
-        if not self.flow_tables.can_be_listed(task, reach):
+        if not self.flow_tables.can_task_be_backend(task, reach):
             server.backend_clients[client].append(None)
             return
         backend_client = SimulatedClient(

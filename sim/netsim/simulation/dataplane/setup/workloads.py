@@ -18,7 +18,7 @@ if TYPE_CHECKING:
     from netsim.simulation.dataplane.setup.builder import TableBuilder
 
 
-class WorkloadSources:
+class WorkloadSenders:
     """Tracks which tasks, nodes or external hosts currently send each workload's requests.
 
     Attributes:
@@ -43,11 +43,11 @@ class WorkloadSources:
         # Further rows hold the totals of each application route.
         for number, name in enumerate(self.names):
             if routes := list_workload_url_routes(self.topology.scenario, name):
-                rows.set(number, first_app_route_totals_id=len(rows.rows))
+                rows.set(number, first_url_route_stats_row_id=len(rows.rows))
                 for _ in routes:
                     rows.add(
                         response_bytes=rows.get(number, "response_bytes"),
-                        first_app_route_totals_id=NULL_ROW_INDEX,
+                        first_url_route_stats_row_id=NULL_ROW_INDEX,
                     )
 
     def _add_workload(self, name: str) -> None:
@@ -59,23 +59,23 @@ class WorkloadSources:
         think_kind, think = self.builder.add_distribution(load.think_time)
         row = self.builder.workloads.add(
             entity_key=hash_name(name),
-            interarrival_distribution=CLOSED_LOOP,
-            think_time_distribution=think_kind,
-            think_parameters_offset=think,
+            interarrival_distribution_kind=CLOSED_LOOP,
+            think_time_distribution_kind=think_kind,
+            think_time_distribution_offset=think,
             start_ps=begin,
             end_ps=topology.scenario.duration,
             response_bytes=load.response_size if load.datagram is None else load.datagram,
             bulk_bytes=load.bulk or 0,
             flow_count=load.flows,
             write_bytes=load.write_size or 0,
-            first_app_route_totals_id=NULL_ROW_INDEX,
+            first_url_route_stats_row_id=NULL_ROW_INDEX,
         )
         if load.rate is not None:
             kind = INTERARRIVAL_DISTRIBUTIONS[load.rate.kind]
             key = topology.make_stream_key(name, "arrivals")
             self.builder.workloads.set(
                 row,
-                interarrival_distribution=kind,
+                interarrival_distribution_kind=kind,
                 interarrival_random_key=key,
                 interarrival_cv_offset=len(floats),
                 rate_profile_offset=len(floats) + 1,

@@ -24,7 +24,7 @@ from netsim.core.jit.records import (
     make_root_struct_accessor,
 )
 from netsim.network.linux.congestion.window import CongestionState as CongestionState
-from netsim.network.linux.gro import CONCURRENT_FLOW_HASH_BUCKET_COUNT
+from netsim.network.linux.gro import FLOW_COUNTING_BUCKETS
 from netsim.results.records.latency_components import COMPONENT_COUNT
 from netsim.simulation.dataplane.request_stats import REQUEST_ROW_COLUMN_COUNT
 from netsim.simulation.dataplane.tables.applications import (
@@ -45,18 +45,18 @@ from netsim.simulation.dataplane.tables.applications import (
     RETRY_ON_NO_RESPONSE,
     BackendPolicy,
     ClientRow,
+    ConnectionPoolSlot,
     DnsCostRow,
     HealthCheckRow,
     HealthCheckStep,
     MessageQueue,
     PacketStreamRow,
-    PoolSlot,
     ServerRow,
     ServerWorker,
     TaskConnectionAndDnsLimits,
     TimeoutQueue,
     UdpSocket,
-    UrlRouteHandlerWork,
+    UrlRouteHandlerRow,
     WorkloadRow,
     has_exited,
 )
@@ -69,17 +69,17 @@ from netsim.simulation.dataplane.tables.hosts import (
     CpuCore,
     CpuQuota,
     CpuThread,
+    LinkTransmitQueue,
     NodeRow,
     ReceiveRing,
     ResourceCounters,
     SwitchBufferRow,
-    Transmitter,
 )
 from netsim.simulation.dataplane.tables.in_flight import (
-    PACKED_FLOW_COUNT_BIT_WIDTH,
+    INTERLEAVED_FLOW_COUNT_BITS,
+    SKB_LATENCY_NOT_TRACKED,
     SKB_TRACKS_LATENCY,
     SKB_TRACKS_LATENCY_AND_TSQ,
-    SKB_TRACKS_NOTHING,
     UNREAD_SKB_SIZE_BIT_WIDTH,
     AttemptKind,
     ConnectionRow,
@@ -89,9 +89,9 @@ from netsim.simulation.dataplane.tables.in_flight import (
     TcpTransfer,
 )
 from netsim.simulation.dataplane.tables.routes import (
+    FIRST_PER_NODE_SNAT_POOL_CODE,
     NO_SNAT_PORT_POOL,
     SNAT_PORT_POOL_PER_DESTINATION,
-    SNAT_PORT_POOL_PER_NODE_BASE_CODE,
     ConnectionRoutesRow,
     HopRow,
     RouteCacheEntry,
@@ -106,18 +106,18 @@ NEVER = 1 << 62
 #: The value of a limit or duration field that is not set.
 UNSET = -1
 #: The cells in a latency breakdown: one per latency component, padded to whole cache lines.
-LATENCY_BREAKDOWN_CELLS = (
+LATENCY_BREAKDOWN_INT64_COUNT = (
     -(-COMPONENT_COUNT // INT64_WORDS_PER_CACHE_LINE) * INT64_WORDS_PER_CACHE_LINE
 )
-HEAP_ENTRY_CELLS = 3  # A heap entry holds the time, the sort order and the ID of an event.
-WHEEL_BUCKET_COUNT = 1 << 12  # Buckets in the timing wheel.
+INTS_PER_EVENT_HEAP_ENTRY = 3  # A heap entry holds the time, the sort order and the ID of an event.
+TIMING_WHEEL_BUCKET_COUNT = 1 << 12  # Buckets in the timing wheel.
 MAX_SIMULTANEOUS_EVENTS = 1 << 8  # The most simultaneous events that are sorted in one batch.
-MAX_PREFETCH_ITEMS = 1 << 10  # The most rows that are prefetched in one batch.
+MAX_PREFETCHED_ROWS_PER_BATCH = 1 << 10  # The most rows that are prefetched in one batch.
 SIMD_WIDTH = 8  # Integers that one SIMD comparison handles.
 #: The values of `RunState.floating_vip_node_id` that are not a node.
 NO_FLOATING_VIP, VIP_UNASSIGNED = -2, -1
 #: The values of `QueuedEvent.location`.
-EVENT_NOT_QUEUED, EVENT_IN_WHEEL, EVENT_IN_HEAP, EVENT_IN_TIE_BATCH = range(4)
+EVENT_NOT_QUEUED, EVENT_IN_WHEEL, EVENT_IN_HEAP, EVENT_IN_SIMULTANEOUS_BATCH = range(4)
 
 
 class QueueEntry(Row, line=False):
@@ -172,7 +172,7 @@ class RunState(Row):
     """
 
     now_ps: int
-    heap_size: int
+    event_heap_size: int
     handled_resource_event_count: int  # Events that resources have handled so far.
     operation_stack_depth: int
     duration_ps: int  # The length of the measured period, which starts at time 0.
@@ -185,21 +185,20 @@ class RunState(Row):
     timeline_slice_end_ps: int
 
     advance_until_ps: int  # The time that the current call of `advance` runs to.
-    open_request_count: int  # Measured requests that have not finished.
+    unfinished_request_count: int  # Measured requests that have not finished.
     started_request_count: int
     finished_request_count: int  # Used rows of `finished_requests`.
     notifications: LinkedQueueHeadAndTail  # See `primitives.notify`.
     random_key: int  # Derived from the seed and the replication; salts all draws.
-    uses_quasi_random_draws: int  # Spread shares evenly, so that few requests give a good mean.
 
     # The routes that are missing when the loop returns `LoopStatus.NEEDS_PACKET_ROUTES_BUILT`.
-    uncached_route_client_id: int
+    missing_route_client_id: int
     uncached_route_ingress_index: int
     uncached_route_backend_index: int
 
     # The external load balancer in front of the swarm.
     external_lb_policy: int  # An `ExternalLbPolicy`.
-    external_lb_choice_count: int
+    external_lb_connection_count: int
     external_lb_random_key: int
     floating_vip_node_id: int  # The node that has its floating (VRRP) address.
     nodes_out_of_lb_rotation_count: int
@@ -231,42 +230,44 @@ class RunState(Row):
     link_fault_count: int  # While it is 0, transmitters skip all fault checks.
 
     # The memory addresses of arrays that live outside this one.
-    flow_tables_address: int
-    histograms_address: int
+    conntrack_tables_address: int
+    wait_histograms_address: int
     float_parameters_array_address: int
 
     # The addresses of the code in `handlers.lazy_units`, or 0 if the scenario does not need it.
-    bulk_code_address: int
+    bulk_flow_handler_address: int
     link_fault_handler_address: int
-    udp_code_address: int
-    request_choice_code_address: int
-    queue_code_address: int
-    prefetch_code_address: int
+    udp_handler_address: int
+    request_decision_handler_address: int
+    message_queue_handler_address: int
+    prefetch_handler_address: int
     health_check_code_address: int
 
     # The event queue; see the `events` package.
-    bucket_width_log2: int
-    nonempty_bitmap_words_mask: int  # Bit i is set if word i of `bucket_bitmap` is not 0.
-    events_until_wheel_tuning: int
-    wheel_tuned_at_ps: int
-    next_tied_event_index: int  # The index of the next event in the sorted batch of ties.
+    wheel_bucket_width_ps_log2: int
+    wheel_occupancy_summary_bits: (
+        int  # Bit i is set if word i of `occupied_wheel_buckets_bitmap` is not 0.
+    )
+    events_until_wheel_resize: int
+    wheel_resized_at_ps: int
+    next_simultaneous_event_index: int  # The index of the next event in the sorted batch of ties.
     tied_event_count: int
-    tied_events_time_ps: int
+    simultaneous_events_time_ps: int
 
     prefetched_until_ps: int
     prefetch_queue_length: int  # Used rows of `prefetch_queue`.
-    rate_change_count: int
+    link_or_cpu_speed_change_count: int
 
     resources: Table[ResourceCounters]
-    busy_ps_by_slice: Table[Annotated[IntView, 1]]  # `timeline_slice_count` rows per resource.
-    links: Table[Transmitter]
+    busy_ps_by_time_slice: Table[Annotated[IntView, 1]]  # `timeline_slice_count` rows per resource.
+    links: Table[LinkTransmitQueue]
     cores: Table[CpuCore]
     nodes: Table[NodeRow]
     rings: Table[ReceiveRing]
     routes: Table[RouteRow]
     hops: Table[HopRow]
     stages: Table[StageRow]
-    route_sets: Table[ConnectionRoutesRow]
+    connection_routes_table: Table[ConnectionRoutesRow]
     route_templates: Table[RouteTemplate]
     route_cache: Table[RouteCacheEntry]
     clients: Table[ClientRow]
@@ -276,7 +277,7 @@ class RunState(Row):
     servers: Table[ServerRow]
     task_limits: Table[TaskConnectionAndDnsLimits]
     health_checks: Table[HealthCheckRow]
-    route_works: Table[UrlRouteHandlerWork]
+    url_route_handlers: Table[UrlRouteHandlerRow]
     message_queues: Table[MessageQueue]
     workers: Table[ServerWorker]
     cpu_quotas: Table[CpuQuota]
@@ -286,24 +287,28 @@ class RunState(Row):
     udp_sockets: Table[UdpSocket]
     switch_buffers: Table[SwitchBufferRow]
     # For each link and flow slot, when the flow's last packet leaves.
-    flow_departures_ps: Table[Annotated[IntView, CONCURRENT_FLOW_HASH_BUCKET_COUNT]]
-    fq_departures_ps: Table[Annotated[IntView, 1]]  # The same for each fq_codel flow queue.
+    flow_departures_ps: Table[Annotated[IntView, FLOW_COUNTING_BUCKETS]]
+    fq_codel_departure_times_ps: Table[
+        Annotated[IntView, 1]
+    ]  # The same for each fq_codel flow queue.
     skbs: Table[Skb]
-    skb_breakdowns: Table[Annotated[IntView, LATENCY_BREAKDOWN_CELLS]]
+    skb_breakdowns: Table[Annotated[IntView, LATENCY_BREAKDOWN_INT64_COUNT]]
     attempts: Table[RequestAttempt]
-    attempt_breakdowns: Table[Annotated[IntView, LATENCY_BREAKDOWN_CELLS]]
+    attempt_breakdowns: Table[Annotated[IntView, LATENCY_BREAKDOWN_INT64_COUNT]]
     requests: Table[RequestRow]
-    request_breakdowns: Table[Annotated[IntView, LATENCY_BREAKDOWN_CELLS]]
+    request_breakdowns: Table[Annotated[IntView, LATENCY_BREAKDOWN_INT64_COUNT]]
     transfers: Table[TcpTransfer]
     connections: Table[ConnectionRow]
-    pool_slots: Table[PoolSlot]
+    pool_slots: Table[ConnectionPoolSlot]
     threads: Table[CpuThread]
     queue_entries: Table[QueueEntry]
     events: Table[QueuedEvent]
-    event_heap: Table[Annotated[IntView, HEAP_ENTRY_CELLS]]
-    wheel_buckets: Table[Annotated[IntView, 1]]  # The first event of each bucket.
-    bucket_bitmap: Table[Annotated[IntView, 1]]  # One bit for each bucket that has events.
-    tied_events_buffer: Table[Annotated[IntView, 1]]
+    event_heap: Table[Annotated[IntView, INTS_PER_EVENT_HEAP_ENTRY]]
+    timing_wheel_buckets: Table[Annotated[IntView, 1]]  # The first event of each bucket.
+    occupied_wheel_buckets_bitmap: Table[
+        Annotated[IntView, 1]
+    ]  # One bit for each bucket that has events.
+    simultaneous_events_buffer: Table[Annotated[IntView, 1]]
     prefetch_queue: Table[PendingRowPrefetch]
     operation_stack: Table[PendingOperation]  # Runs before the next event, at the same time.
     finished_requests: Table[
@@ -311,4 +316,4 @@ class RunState(Row):
     ]  # Not yet added to the statistics.
 
 
-view_run_state = make_root_struct_accessor(RunState)
+view_memory_as_run_state = make_root_struct_accessor(RunState)

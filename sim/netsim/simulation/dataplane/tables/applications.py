@@ -12,14 +12,14 @@ DNS_CACHE_FOREVER = 2
 # The value of `ClientRow.ipvs_mode` for a port of the routing mesh. Its NAT rules exist only while
 # the service has tasks.
 IPVS_MODE_ROUTING_MESH = 2
-# The values of `ClientRow.pool_mode`. A pool either uses all its connections in turn, like many
-# separate machines, or opens one only if none is idle, like a single process.
+# The values of `ClientRow.connection_pool_mode`. A pool either uses all its connections in turn,
+# like many separate machines, or opens one only if none is idle, like a single process.
 POOL_ROUND_ROBIN, POOL_ON_DEMAND = 1, 2
 # The values of `BackendPolicy.retry_condition`.
 RETRY_ON_ANY_FAILURE, RETRY_ON_NO_RESPONSE, RETRY_ON_NO_CONNECTION = range(3)
 # The values of `MessageQueue.overflow_policy`.
 OVERFLOW_REJECT, OVERFLOW_BLOCK, OVERFLOW_DROP_OLDEST = range(3)
-#: The value of `WorkloadRow.interarrival_distribution` for a workload of users or bulk flows.
+#: The value of `WorkloadRow.interarrival_distribution_kind` for a workload of users or bulk flows.
 CLOSED_LOOP = -1
 
 
@@ -43,7 +43,7 @@ class ClientRow(Row):
     server_id: int  # The task that the client belongs to.
     request_bytes: int
     response_bytes: int
-    pool_mode: int  # 0 opens a connection for each request.
+    connection_pool_mode: int  # 0 opens a connection for each request.
     max_connections: int
     max_requests_per_connection: int  # Or `UNSET`.
     idle_timeout_ps: int  # Or `UNSET`.
@@ -52,15 +52,15 @@ class ClientRow(Row):
     max_retries: int
     calls_per_request: int  # How often the call is made for each request.
     is_parallel_call: int  # Whether it runs at the same time as adjacent parallel calls.
-    pool_slot_count: int
-    first_free_slot_id: int
-    last_free_slot_id: int
+    connection_pool_size: int
+    first_idle_pool_slot_id: int
+    last_idle_pool_slot_id: int
     waiting_attempts: LinkedQueueHeadAndTail  # Entries: attempt ID.
     timeout_queue_id: int
     process_epoch: int  # See `has_exited`.
     dns_mode: int
-    app_route_index: int  # The target's route to request, or the first to draw from.
-    app_route_count: int  # The number of routes to draw from. 0: no draw.
+    url_route_index: int  # The target's route to request, or the first to draw from.
+    url_route_count: int  # The number of routes to draw from. 0: no draw.
     backend_policy_id: int
     # A request on an open connection reads only the three cache lines above.
     ipvs_mode: int  # 0 without IPVS, 1 for a VIP, or `IPVS_MODE_ROUTING_MESH`.
@@ -71,14 +71,14 @@ class ClientRow(Row):
     # Becomes `client_row_id_for_current_network` after the next DNS lookup.
     client_row_id_after_next_dns_lookup: int
     backend_count: int  # Backends that may serve a connection.
-    route_equivalence_class: int  # Clients of one class have equal routes between the same nodes.
+    shared_routes_group_id: int  # Clients of one class have equal routes between the same nodes.
     backend_list_offset: int  # For each candidate, see `route_cache.get_target_node`.
     ipvs_service_list_offset: int  # For each ingress node, its IPVS service.
     backoff_ps: int  # Doubles with each retry. If negative: a fixed retry interval.
     retry_jitter_parameter_offset: int
     is_cpu_time_modeled: int  # False for external clients, whose CPU time is not modeled.
-    external_machine_count: int  # The number of external machines that this row stands for.
-    flow_hash_key: int
+    external_client_host_count: int  # The number of external machines that this row stands for.
+    flow_hash_random_seed: int
     opened_connection_count: int
     uses_host_port: int  # Whether the target publishes its port in host mode.
     ingress_node_list_offset: int  # The ingress nodes, or else the nodes of the candidates.
@@ -86,21 +86,20 @@ class ClientRow(Row):
     dns_cache_mode: int  # 0 for no cache, 1 to respect the TTL, or `DNS_CACHE_FOREVER`.
     resolved_backend_index: int
     dns_valid_until_ps: int
-    ephemeral_port_range_key: int  # Names its ephemeral port range. Negative: one for each machine.
+    port_allocator_key: int  # Names its ephemeral port range. Negative: one for each machine.
     source_address: int
     first_ephemeral_port: int
     ephemeral_port_count: int
-    destination_key_list_offset: int  # For each ingress node, the key of its virtual service.
+    destination_hashes_offset: int  # For each ingress node, the key of its virtual service.
     disconnect_flags: int  # See `opcodes.DisconnectFlag`.
     congestion_algorithm: int
-    app_route_share_list_offset: int  # Cumulative, in units of 1 / `PROBABILITY_FIXED_POINT_SCALE`.
+    url_route_weights_offset: int  # Cumulative, in units of 1 / `PROBABILITY_FIXED_POINT_SCALE`.
     call_probability: int  # In units of 1 / `PROBABILITY_FIXED_POINT_SCALE`.
     call_condition_list_offset: int  # For each `CallCondition`, its draw index and probability.
     call_condition_count: int
     is_optional_call: int
-    quasi_random_call_counter: int  # Only counted if `RunState.uses_quasi_random_draws`.
     round_robin_counter: int
-    backend_client_list_offset: int  # With API discovery: one client row for each task.
+    per_backend_client_ids_offset: int  # With API discovery: one client row for each task.
     is_async: int  # Whether the caller continues without waiting for the response.
     message_queue_id: int  # The queue whose messages this client delivers.
     consumer_server_id: int
@@ -109,7 +108,9 @@ class ClientRow(Row):
     dns_address_list_id: int
     connects_to_node_address: int  # If so, the node refuses SYNs when the task is gone.
     connect_timeout_ps: int  # Or `UNSET`, to wait for all SYN retries.
-    slot_busy_ps: int  # How long a task's pooled connections were in use in the measured period.
+    pooled_connections_busy_ps: (
+        int  # How long a task's pooled connections were in use in the measured period.
+    )
     # For a pool that opens connections on demand. Its free list has only slots with a connection.
     idle_connection_count: int
     max_idle_connections: int
@@ -159,7 +160,7 @@ class DnsCostRow(Row, line=False):
     # The share of answers that a race in the resolver loses.
     resolver_race_loss_probability_ppb: int
     max_forwarded_queries: int  # In flight upstream, per container. 0: no limit.
-    max_wait_for_forwarding_slot_ps: int  # A query that would wait longer is refused.
+    max_upstream_queue_wait_ps: int  # A query that would wait longer is refused.
 
 
 class ServerRow(Row):
@@ -171,7 +172,9 @@ class ServerRow(Row):
     holds_worker_during_calls: int  # Whether a worker stays occupied during downstream calls.
     listen_backlog: int
     accept_queue_length: int
-    first_url_route_work_id: int  # The `UrlRouteHandlerWork` of its first route. The others follow.
+    first_url_route_handler_id: (
+        int  # The `UrlRouteHandlerRow` of its first route. The others follow.
+    )
     cpu_time_random_key: int
     wait_time_random_key: int
     quota_id: int
@@ -188,7 +191,7 @@ class ServerRow(Row):
     udp_buffer_bytes: int
     udp_buffered_bytes: int
     forbids_udp_buffer_overfill: int  # Whether the kernel refuses to overfill the buffer.
-    task_limits_id: int
+    connection_and_dns_limits_id: int
     latency_counters_id: int  # Shared by all tasks of its service.
     cpu_ps: int  # The CPU time of its threads in the measured period.
     cancels_on_disconnect: int
@@ -221,7 +224,7 @@ class HealthCheckRow(Row):
     exec_cpu_ps: int  # On the node, outside the container.
     command_cpu_ps: int  # In the container.
     request_cpu_ps: int  # On a worker.
-    exec_thread_id: int  # `NO_ROW` until the first check, which also creates the next thread.
+    exec_thread_id: int  # -1 until the first check, which also creates the next thread.
     command_thread_id: int
     step: int  # A `HealthCheckStep`.
     timer_at_ps: int  # The end of the interval or the timeout. A timer for another time is stale.
@@ -243,13 +246,13 @@ class TaskConnectionAndDnsLimits(Row, line=False):
     forwarded_dns_query_count: int  # In flight or waiting.
 
 
-class UrlRouteHandlerWork(Row, line=False):
+class UrlRouteHandlerRow(Row, line=False):
     """The CPU time, wait time and downstream calls with which a server handles one URL route."""
 
-    cpu_distribution: int
-    cpu_parameters_offset: int  # Locates the distribution's parameters.
-    wait_distribution: int
-    wait_parameters_offset: int
+    cpu_time_distribution_kind: int
+    cpu_time_distribution_offset: int  # Locates the distribution's parameters.
+    io_wait_distribution_kind: int
+    io_wait_distribution_offset: int
     # Each call has a client row, and the rows are consecutive.
     first_downstream_call_client_id: int
     downstream_call_count: int
@@ -303,7 +306,7 @@ class WorkloadRow(Row):
     client_list_offset: int
     client_count: int
     entity_key: int
-    interarrival_distribution: int  # Of the time between arrivals, or `CLOSED_LOOP`.
+    interarrival_distribution_kind: int  # Of the time between arrivals, or `CLOSED_LOOP`.
     interarrival_random_key: int
     interarrival_cv_offset: int
     rate_profile_offset: int  # See `arrival_process.PiecewiseLinearRate.to_floats`.
@@ -311,8 +314,8 @@ class WorkloadRow(Row):
     next_arrival_index: int
     first_active_user_index: int  # Users with a lower index have left.
     started_count: int
-    think_time_distribution: int
-    think_parameters_offset: int
+    think_time_distribution_kind: int
+    think_time_distribution_offset: int
     response_bytes: int
     start_ps: int
     end_ps: int
@@ -324,7 +327,7 @@ class WorkloadRow(Row):
     jitter_sum_ps: int  # Latency differences between consecutive datagrams.
     jitter_sample_count: int
     write_bytes: int  # The size of each write call of a bulk flow.
-    first_app_route_totals_id: int  # Further rows hold the totals of each application route.
+    first_url_route_stats_row_id: int  # Further rows hold the totals of each application route.
 
 
 class PacketStreamRow(Row):
@@ -353,7 +356,7 @@ class UdpSocket(Row):
     last_latency_ps: int  # Or `UNSET`.
 
 
-class PoolSlot(Row, line=False):
+class ConnectionPoolSlot(Row, line=False):
     """An entry of a connection pool, holding one connection and the thread that uses it."""
 
     number: int  # Counted from 1 within the client.

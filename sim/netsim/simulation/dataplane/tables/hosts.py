@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from netsim.core.jit.records import LinkedQueueHeadAndTail, Row
 
-# The bits of `Transmitter.feature_flags`.
+# The bits of `LinkTransmitQueue.feature_flags`.
 HAS_PACKET_RATE_LIMIT = 1
 HAS_BURST_CREDIT = 2
 HAS_SHARED_BUFFER = 4
@@ -23,14 +23,16 @@ class ResourceCounters(Row):
     sent_bytes: int  # In the measured period, like the next field.
     sent_packet_count: int
     wait_latency_component: int  # The latency component that waiting here is attributed to.
-    busy_ps_flushed_to_timeline: int  # The part of `busy_ps` that the time slices already contain.
-    measured_drop_count: int
+    busy_ps_already_in_time_series: (
+        int  # The part of `busy_ps` that the time slices already contain.
+    )
+    drop_count_after_warmup: int
     total_drop_count: int
     background_cpu_ps: int  # For a core: the time of tasks' background threads.
     dockerd_cpu_ps: int
 
 
-class Transmitter(Row):
+class LinkTransmitQueue(Row):
     """The state of a NIC transmit queue or a switch port.
 
     The most recently queued packet buffer (skb) is stored in this row, so a link without a backlog
@@ -46,9 +48,9 @@ class Transmitter(Row):
     backlog_packets: int
     newest_skb_packet_count: int  # 0 once the newest skb has left.
     newest_skb_bytes: int
-    cached_wire_bytes: int  # The last skb size, whose transmission time is the next field.
-    cached_transmit_ps: int
-    queued_skbs_before_newest: LinkedQueueHeadAndTail  # Entries: departure time, bytes, packets.
+    last_skb_wire_bytes: int  # The last skb size, whose transmission time is the next field.
+    last_skb_transmit_time_ps: int
+    older_queued_skbs: LinkedQueueHeadAndTail  # Entries: departure time, bytes, packets.
     rate_bps: int  # 0: unlimited.
     fault_delay_ps: int
     node_id: int
@@ -58,26 +60,26 @@ class Transmitter(Row):
     drops_across_partition: int  # Whether packets from another side of a partition are dropped.
     min_packet_interval_ps: int
     baseline_bytes_per_s: int  # The rate without burst credit.
-    max_credit_microbytes: int
-    credit_microbytes: int
-    credit_updated_at_ps: int
+    max_burst_credit_microbytes: int
+    burst_credit_microbytes: int
+    burst_credit_updated_at_ps: int
     credit_exhausted_at_ps: int  # When an skb first had to wait for credit.
     switch_buffer_id: int
     active_parallel_link_count: int  # For the first of several parallel links: how many are used.
     # The parallel link that carries the flows hashed to this one.
-    failover_parallel_link_offset: int
+    bond_failover_link_offset: int
     flow_departure_times_id: int
     max_interleaved_flows: int
-    first_flow_queue_id: int  # A row of `RunState.fq_departures_ps`.
+    first_fq_codel_queue_id: int  # A row of `RunState.fq_codel_departure_times_ps`.
     flow_queue_count: int
-    sparse_flows_done_at_ps: int  # When the skbs of sparse flows, which go first, have left.
+    fq_codel_new_flows_sent_at_ps: int  # When the skbs of sparse flows, which go first, have left.
 
 
 class SwitchBufferRow(Row, line=False):
     """The packet memory that the ports of a switch share."""
 
     size_bytes: int
-    alpha_permille: int  # The factor of the dynamic threshold.
+    buffer_alpha_permille: int  # The factor of the dynamic threshold.
     used_bytes: int  # Includes departed skbs until their port calls `dequeue_transmitted_skbs`.
     link_list_offset: int
     link_count: int
@@ -95,10 +97,10 @@ class CpuCore(Row):
     running_thread_id: int
     running_thread_allotted_cpu_ps: int  # The CPU time that the running thread gets in this turn.
     running_thread_stop_at_ps: int
-    thread_stop_event_generation: int  # An end-of-turn event with another number is stale.
+    scheduling_decision_count: int  # An end-of-turn event with another number is stale.
     last_finished_thread_id: int  # The last thread that finished before its time slice was over.
     last_thread_finished_at_ps: int
-    runnable_count: int  # Running and waiting threads.
+    runnable_thread_count: int  # Running and waiting threads.
     base_vruntime_ps: int
     vruntime_sum_ps: int  # Of the runnable threads, relative to `base_vruntime_ps`.
     no_preempt_until_vruntime_ps: int  # A wakeup cannot preempt before this vruntime.
@@ -112,8 +114,8 @@ class NodeRow(Row):
     first_ring_id: int
     ring_count: int
     time_slice_ps: int
-    tls_handshake_ps: int  # CPU time for one side.
-    tls_record_ps: int  # CPU time to encrypt or decrypt a message, plus the next field.
+    tls_handshake_cpu_ps: int  # CPU time for one side.
+    tls_cpu_per_message_ps: int  # CPU time to encrypt or decrypt a message, plus the next field.
     tls_per_byte_fs: int
     entity_key: int
     non_container_thread_count: int  # Threads of processes that run outside any container.
@@ -124,14 +126,16 @@ class NodeRow(Row):
     first_core_index_in_machine: int  # The position of its first core among the machine's.
     machine_core_count: int
     shares_cores_with_other_vms: int  # Whether other VMs run on the same cores.
-    smt_speed_ppm: int  # 0 without simultaneous multithreading.
+    speed_with_busy_sibling_ppm: int  # 0 without simultaneous multithreading.
     conntrack_node_id: int
     conntrack_buckets: int
     uses_rfs: int
     softirq_until_ps: int  # The maximum over its cores.
     rx_queue_count: int  # The NIC's rings. Any further rings are per-core RPS backlogs.
     accept_cpu_ps: int
-    node_equivalence_class: int  # Nodes of one class differ only in name, location and hypervisor.
+    identical_hardware_group_id: (
+        int  # Nodes of one class differ only in name, location and hypervisor.
+    )
     rack_and_site_index: int  # Identifies the rack and site.
     hypervisor_index: int
     # The links, in the order of `setup.route_templates.NODE_ROW_LINK_FIELD_NAMES`.
@@ -188,7 +192,7 @@ class CpuThread(Row):
     work_ps: int
     work_started_ps: int
     completion_opcode: int
-    completion_operated_on_row_id: int
+    completion_object_id: int
     completion_operand: int
     next_waiting_thread_id: int
     node_id: int

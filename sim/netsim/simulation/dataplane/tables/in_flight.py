@@ -7,9 +7,9 @@ from netsim.network.linux.congestion.window import CongestionState
 
 # The values of `Skb.accounting`: nothing, its latency breakdown, or also its bytes in the sender's
 # TCP small queues limit.
-SKB_TRACKS_NOTHING, SKB_TRACKS_LATENCY, SKB_TRACKS_LATENCY_AND_TSQ = range(3)
+SKB_LATENCY_NOT_TRACKED, SKB_TRACKS_LATENCY, SKB_TRACKS_LATENCY_AND_TSQ = range(3)
 #: The low bits of `Skb.interleaving` that hold the flow count.
-PACKED_FLOW_COUNT_BIT_WIDTH = 7
+INTERLEAVED_FLOW_COUNT_BITS = 7
 #: The low bits of the first value in `TcpTransfer.unread_skbs` that hold the size in bytes.
 UNREAD_SKB_SIZE_BIT_WIDTH = 32
 
@@ -30,10 +30,10 @@ class Skb(Row):
     entity_key: int
     flow_hash: int
     last_packet_arrival_ps: int  # When its last packet reaches the next hop.
-    accounted_until_ps: int  # The end of the time in its latency breakdown.
+    latency_recorded_until_ps: int  # The end of the time in its latency breakdown.
     kind: int  # A `PacketKind`, which also determines the table of `owner_id`.
     owner_id: int
-    carried_or_acked_bytes: int  # The bytes of a transfer that it carries or acknowledges.
+    data_or_acked_bytes: int  # The bytes of a transfer that it carries or acknowledges.
     transmission_id: int  # Distinguishes it from its owner's other skbs of the same kind.
     accounting: int
     sent_at_ps: int  # Unique within the connection; see `congestion.steps.on_send`.
@@ -50,7 +50,7 @@ class RequestAttempt(Row):
 
     request_id: int
     entity_key: int
-    accounted_until_ps: int  # The end of the time in its latency breakdown.
+    latency_recorded_until_ps: int  # The end of the time in its latency breakdown.
     slot_id: int
     connection_id: int
     is_finished: int  # Whether the client has stopped waiting.
@@ -58,9 +58,9 @@ class RequestAttempt(Row):
     worker_id: int
     next_call_index: int
     downstream_calls_outcome: int  # The result of its downstream calls so far.
-    app_route_index: int
+    url_route_index: int
     worker_wait_started_at_ps: int  # When it started to wait for a worker.
-    recorded_but_unspent_cpu_ps: int  # Already in its breakdown, but not yet spent by a thread.
+    pending_cpu_work_ps: int  # Already in its breakdown, but not yet spent by a thread.
     client_id: int
     reference_count: int
     abandoned_pool_slot_id: int  # Freed together with this row.
@@ -70,7 +70,9 @@ class RequestAttempt(Row):
     previous_attempt_in_timeout_queue_id: int  # Its neighbors in the `TimeoutQueue`.
     next_attempt_in_timeout_queue_id: int
     kind: int  # An `AttemptKind`.
-    deferred_outcome: int  # Applied once the caller's thread is off the CPU, or `UNSET`.
+    outcome_awaiting_caller_thread: (
+        int  # Applied once the caller's thread is off the CPU, or `UNSET`.
+    )
     call_depth: int
     server_arrived_at_ps: int
     # A request on an open connection reads only the fields above.
@@ -83,7 +85,7 @@ class RequestAttempt(Row):
     is_query_refused: int
     workload_id: int  # For a bulk flow, like the next field.
     bulk_bytes: int
-    route_set_id: int  # For a datagram, like the next three fields.
+    connection_routes_id: int  # For a datagram, like the next three fields.
     socket_id: int
     truesize_bytes: int
     # The server's `process_epoch` when it took the datagram, or `UNSET`.
@@ -104,13 +106,13 @@ class RequestRow(Row):
     workload_id: int
     user_index: int  # For a closed-loop workload. Otherwise `UNSET`.
     sequence_number: int  # Within its workload, user or message queue.
-    accounted_until_ps: int  # The end of the time in its latency breakdown.
+    latency_recorded_until_ps: int  # The end of the time in its latency breakdown.
     start_ps: int
     attempt_count: int
     is_measured: int  # Whether it started in the measured period.
-    index_among_measured: int
+    request_index_after_warmup: int
     client_process_epoch: int  # The client's `process_epoch` at the start.
-    app_route_index: int
+    url_route_index: int
     call_depth: int
     # With API discovery: the client row of the last backend tried.
     last_tried_backend_client_id: int
@@ -123,7 +125,7 @@ class RequestRow(Row):
 class ConnectionRow(Row):
     """The state of one TCP connection at both ends, or of the flow of one UDP socket."""
 
-    route_set_id: int
+    connection_routes_id: int
     flow_hash: int
     handshake_rtt_ps: int
     last_used_ps: int
@@ -141,7 +143,7 @@ class ConnectionRow(Row):
     server_socket_state: int  # A `ServerSocketState`.
     server_request_phase: int  # A `ServerRequestPhase`.
     last_conntrack_verdict: int  # The verdict of conntrack and IPVS on its last SYN or datagram.
-    worker_blocking_transfer_id: int  # A large response that occupies a worker.
+    blocked_response_transfer_id: int  # A large response that occupies a worker.
     exceeded_mtu: int
     server_process_epoch: int  # The server's `process_epoch` at the handshake.
     backend_index: int
@@ -154,7 +156,7 @@ class TcpTransfer(Row):
     """One message that is being sent over a TCP connection."""
 
     connection_id: int
-    is_to_client: int
+    is_server_to_client: int
     size_bytes: int
     entity_key: int
     kind: int  # A `MessageKind`.
@@ -166,7 +168,7 @@ class TcpTransfer(Row):
     reference_count: int
     writer_thread_id: int  # `NULL_ROW_INDEX` if the kernel already has the whole message.
     is_writing: int  # Whether the writer thread is preparing an skb.
-    writing_skb_number: int
+    skb_number_being_written: int
     blocks_server_worker: int
     reader_thread_id: int  # For a bulk flow.
     unread_skbs: LinkedQueueHeadAndTail  # Entries: size and GRO skb count, segment ID, send time.
@@ -174,15 +176,15 @@ class TcpTransfer(Row):
     retransmit_queue: LinkedQueueHeadAndTail  # Entries: bytes, segment ID.
     lost_unretransmitted_bytes: int  # Lost and not yet retransmitted.
     timer_at_ps: int
-    retransmit_timer_generation: int  # A timer event with another number is stale.
+    retransmit_timer_sequence_number: int  # A timer event with another number is stale.
     is_paused: int  # Whether a resume event is scheduled.
     pause_count: int
     current_gso_skb_bytes_left: int  # The rest of the skb that the writer has already paid for.
     write_bytes: int  # The size of each write call. 0: at least one full skb.
     last_ack_at_ps: int
     last_probe_at_ps: int
-    rto_backoff: int  # Timeouts since the last ACK.
+    consecutive_rto_count: int  # Timeouts since the last ACK.
     tsq_limit_bytes: int  # 0: TCP small queues does not apply.
     tsq_queued_bytes: int  # In the queues of the sender's own host.
     tsq_pending_skb_departures: LinkedQueueHeadAndTail  # Entries: departure time, bytes.
-    is_waiting_for_nic: int  # Throttled until an skb reaches the NIC's queue.
+    is_blocked_by_tsq: int  # Throttled until an skb reaches the NIC's queue.

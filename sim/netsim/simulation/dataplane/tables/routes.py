@@ -5,8 +5,8 @@ from __future__ import annotations
 from netsim.core.jit.records import Row
 
 # The values of `RouteTemplate.nat_space`: no source NAT, a port space for each destination, or
-# `SNAT_PORT_POOL_PER_NODE_BASE_CODE` plus the role of the node whose address is used.
-NO_SNAT_PORT_POOL, SNAT_PORT_POOL_PER_DESTINATION, SNAT_PORT_POOL_PER_NODE_BASE_CODE = range(3)
+# `FIRST_PER_NODE_SNAT_POOL_CODE` plus the role of the node whose address is used.
+NO_SNAT_PORT_POOL, SNAT_PORT_POOL_PER_DESTINATION, FIRST_PER_NODE_SNAT_POOL_CODE = range(3)
 
 
 class RouteRow(Row):
@@ -44,7 +44,7 @@ class HopRow(Row):
     cost_per_extra_skb_ps: int  # The cost of each further skb if GRO cannot merge all packets.
     cached_payload_bytes: int  # The last arguments and result of `compute_hop_processing_time_ps`.
     cached_packet_count: int
-    cached_cost_ps: int
+    cached_processing_time_ps: int
     # The traffic through a hop on a node's CPUs in the measured period, for `device_counters`.
     passed_packet_count: int
     passed_payload_bytes: int
@@ -79,7 +79,7 @@ class ConnectionRoutesRow(RouteIdsByPacketKind):
     """The packet routes and NAT settings for connections from one source to one backend."""
 
     server_id: int
-    conntrack_namespace_set_id: int  # A record of the flow tables.
+    conntrack_namespace_list_id: int  # A record of the flow tables.
     nat_space: int  # Identifies the set of ports that source NAT allocates from.
     destination_hash: int  # Ephemeral ports are unique for each destination.
     crosses_nic: int
