@@ -1,6 +1,6 @@
 description: PostgreSQL
 extends: [database]
-commands: ['(?<![\w-] )postgres']
+commands: ['(?<!(?:\w|-) )postgres']
 flag_variables: [POSTGRESQL_EXTRA_FLAGS]
 images: [postgres, postgresql, postgis, timescale, timescaledb, timescaledb-ha, pgvector]
 measured_on: postgresql 15 on Debian 12

@@ -108,7 +108,8 @@ class ResourceStatistics(Mapping[str, ResourceMetrics]):
         capacity_ps = float(records[0].duration_ps) * np.maximum(
             self._get_counter_by_run("servers"), 1
         )
-        self._utilization_by_run = self._get_counter_by_run("busy_ps") / capacity_ps
+        # CPU time that spans the end of the warm-up is apportioned approximately, so cap it.
+        self._utilization_by_run = np.minimum(self._get_counter_by_run("busy_ps") / capacity_ps, 1)
         self._mean_wait_by_run_s = (
             self._get_counter_by_run("wait_sum_ps")
             / np.where(self._waits, self._waits, np.nan)

@@ -82,11 +82,12 @@ class FairShareResource(ABC):
         self._allocate_rates_and_set_timer()
         try:
             yield done
-        finally:
-            if done in self.jobs:  # The process was interrupted.
+        except simpy.Interrupt:  # Not `finally`, which would also run after the end of the run.
+            if done in self.jobs:
                 self._update_remaining_work()
                 self.jobs.pop(done, None)
                 self._allocate_rates_and_set_timer()
+            raise
 
     def reallocate_rates(self) -> None:
         """Recompute each job's share of the resource after its capacity or a job limit changed."""
