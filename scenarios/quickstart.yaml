@@ -1,6 +1,6 @@
 # A web shop on eleven nodes. Users reach web through the routing mesh, web calls api, and api calls
 # db. The run answers the first capacity questions: what is the latency, what is the bottleneck, and
-# how much headroom is left? The api nodes are the busiest, at about 70% CPU.
+# how much headroom is left? The api nodes are the busiest, at 70% CPU on average.
 netsim: 1
 name: quickstart
 duration: 25s

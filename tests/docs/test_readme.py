@@ -35,12 +35,14 @@ def user_environment(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("PYTHONPATH", NETSIM_IMPORT_DIR, prepend=os.pathsep)
 
 
+@pytest.mark.slow
 def test_sample_output_is_current(tmp_path: Path) -> None:
     output = run_example(README_EXAMPLE, tmp_path)
     assert read_blocks("text")[0] == output, "run `python -m tools.record_reports`"
 
 
-@pytest.mark.parametrize("index", [0, pytest.param(1, marks=pytest.mark.slow)])
+@pytest.mark.parametrize("index", [0, 1])
+@pytest.mark.slow
 def test_python_example_prints_the_output_shown(index: int) -> None:
     example = read_blocks("python")[index]
     output = subprocess.check_output([sys.executable, "-c", example], cwd=REPO_ROOT, text=True)

@@ -57,6 +57,7 @@ def simulate_container_starts(count: int) -> tuple[float, float]:
 
 
 @pytest.mark.parametrize("count", [5, 20])
+@pytest.mark.slow
 def test_latency_added_by_container_starts_matches_measurement(count: int) -> None:
     """The tolerance is a factor of 2, because the five trials differ by factors of 3 and 10.
 

@@ -323,6 +323,7 @@ def test_multi_core_metrics_agree_with_oracle(number: int, tmp_path: Path) -> No
     )
 
 
+@pytest.mark.slow
 def test_callers_sharing_a_core_agree_with_oracle(tmp_path: Path) -> None:
     """A worker makes its downstream calls within its own time slice, without sleeping first."""
     (tmp_path / "names.yaml").write_text(

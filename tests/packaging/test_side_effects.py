@@ -7,6 +7,8 @@ import os
 import subprocess
 import sys
 
+import pytest
+
 from tests.helpers import REPO_ROOT
 
 PROGRAM = """
@@ -49,6 +51,7 @@ def run_python(code: str) -> str:
     )
 
 
+@pytest.mark.slow
 def test_import_and_run_change_no_global_state() -> None:
     before, after, newly_frozen, special_names = json.loads(run_python(PROGRAM))
     assert after == before

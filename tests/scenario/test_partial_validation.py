@@ -18,6 +18,7 @@ from tests.scenario.helpers import (
 )
 
 
+@pytest.mark.slow
 def test_one_invalid_value_does_not_make_valid_names_unknown() -> None:
     rng, rejected_count = random.Random(1), 0
     for file in SHIPPED_SCENARIOS:

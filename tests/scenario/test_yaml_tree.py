@@ -49,5 +49,6 @@ def test_parsers_agree_on_files(path: Path) -> None:
 
 @settings(max_examples=1000, deadline=None)
 @given(st.lists(st.sampled_from(FRAGMENTS), max_size=14).map("".join))
+@pytest.mark.slow
 def test_parsers_agree_on_random_text(text: str) -> None:
     assert describe_outcome(parse_yaml, text) == describe_outcome(parse_without_libyaml, text)

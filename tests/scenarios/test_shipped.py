@@ -134,5 +134,7 @@ def test_quickstart_is_small_enough_to_finish_in_seconds() -> None:
 def test_quickstart_is_about_70_percent_utilized_without_failures() -> None:
     result = get_first_run("quickstart")
 
-    assert 0.6 < result.bottleneck.utilization.value < 0.8
+    # Each of six nodes with 2 CPUs gets 1/6 of the 30 ms in api and 1/8 of the 6 ms in web.
+    api_nodes = [result.node_metrics[f"worker-{number}"].cpu.value for number in range(1, 7)]
+    assert sum(api_nodes) / 6 == pytest.approx(240 * (0.030 / 6 + 0.006 / 8) / 2, rel=0.08)
     assert result.workload_metrics["users"].failed == 0

@@ -66,6 +66,7 @@ def crash_in_shop(monkeypatch: pytest.MonkeyPatch):
     return lambda node: run(SHOP, {"runs": 1, "faults": f"[{{at: 5s, crash: {node}}}]"})
 
 
+@pytest.mark.slow
 def test_capacity_is_the_load_that_saturates_the_busiest_node() -> None:
     """worker-4 runs one task of each service and saturates at 32.5 times the load."""
     summary = run(SHOP).summary

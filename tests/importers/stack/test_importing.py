@@ -117,6 +117,7 @@ def test_json_output_has_services_findings_and_assumptions(
     assert {"path", "value", "low", "high", "reason"} == set(actual["assumptions"][0])
 
 
+@pytest.mark.slow
 def test_stack_file_run_gives_capacity_range_and_key_assumption(shop: Path) -> None:
     result = netsim.run(
         netsim.load(shop, {"duration": "5s"}), runs=1, advice="quick", failure_matrix=False

@@ -52,6 +52,7 @@ def compute_failure_fractions(record: RunRecord, workload: str) -> dict[str, flo
 
 
 @pytest.mark.parametrize(("name", "variant"), CASES)
+@pytest.mark.slow
 def test_simulation_matches_user_report(name: str, variant: str, tmp_path: Path) -> None:
     expected = REPORTS[name]["variants"][variant]
     scenario = load_report_scenario(name, variant, tmp_path)

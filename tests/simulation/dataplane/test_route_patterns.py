@@ -101,6 +101,7 @@ def read_conntrack_path(
 
 
 @pytest.mark.parametrize("scenario_name", [*SCENARIO_PATHS, "mixed"])
+@pytest.mark.slow
 def test_pattern_routes_equal_routes_built_stage_by_stage(scenario_name: str) -> None:
     scenario = (
         load(SCENARIO_PATHS[scenario_name])

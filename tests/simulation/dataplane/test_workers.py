@@ -144,6 +144,7 @@ load:
 """
 
 
+@pytest.mark.slow
 def test_late_tls_reply_to_external_client_uses_no_cpu_time() -> None:
     """Only external clients start TLS here, so no task may do client-side TLS work."""
     started_by_opcode = Counter[int]()
@@ -165,6 +166,7 @@ def test_late_tls_reply_to_external_client_uses_no_cpu_time() -> None:
     assert started_by_opcode[Opcode.CLIENT_TLS_DONE] == 0
 
 
+@pytest.mark.slow
 def test_cpu_limit_throttles_thousands_of_threads_at_once() -> None:
     """All waiting threads wake when a CFS period starts, and the event pool must hold them all."""
     text = """

@@ -86,6 +86,7 @@ def test_precision_out_of_range_is_rejected(precision: float) -> None:
         netsim.run(loads(SCENARIO_TEXT), stopping=netsim.Stopping(precision=precision))
 
 
+@pytest.mark.slow
 def test_sequential_stopping_does_not_depend_on_number_of_jobs() -> None:
     scenario = netsim.load(REPO_ROOT / "scenarios" / "single-host-bridge.yaml")
     scenario = scenario.model_copy(update={"duration": SECOND_PS // 2, "warmup": SECOND_PS // 10})

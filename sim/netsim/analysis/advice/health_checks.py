@@ -36,9 +36,9 @@ def propose_fixes_for_check_timeouts(scenario: Scenario, where: str) -> Iterator
 
     The second change is for a task that cannot keep up, and so would fail any check in the end.
     """
-    spec = scenario.services[where]
     for change in propose_tolerant_health_check(scenario, where):
         yield change
+        spec = scenario.services[where]
         larger = change
         if old := spec.resources.limits.cpus:
             step = message("change.cpu_limit", service=where, old=old, new=2 * old)
