@@ -16,7 +16,7 @@ MIN_PROPOSED_RETRIES = 5
 
 def propose_tolerant_health_check(scenario: Scenario, service: str) -> Iterator[ScenarioChange]:
     """Propose a longer timeout and more retries, so that a task outlasts a peak."""
-    if (check := scenario.services[service].healthcheck) is None:
+    if service not in scenario.services or not (check := scenario.services[service].healthcheck):
         return
     path = ("services", service, "healthcheck")
     timeout_s = max(MIN_PROPOSED_TIMEOUT_S, 2 * check.timeout // PS_PER_S)
