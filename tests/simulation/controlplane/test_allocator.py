@@ -6,7 +6,7 @@ from collections import Counter
 from itertools import pairwise
 
 import pytest
-from hypothesis import given, settings
+from hypothesis import Phase, example, given, settings
 from hypothesis import strategies as st
 
 from netsim.analysis.loading import loads
@@ -93,9 +93,23 @@ TASKS = ["web.1", "web.2", "web.3", "db.1", "db.2"]
 
 
 @pytest.mark.slow
-@settings(max_examples=8, deadline=None, derandomize=True)
+@settings(max_examples=8, phases=[Phase.explicit, Phase.generate])  # Shrinking takes minutes.
 @given(
     st.lists(FAULT_STRATEGY, min_size=2, max_size=8), st.sampled_from([27, 28]), st.integers(1, 5)
+)
+@example(  # Both scale operations wait for a quorum.
+    faults=[
+        ("kill_task", 0, 3, 2),
+        ("crash", 2, 19, 30),
+        ("kill_task", 2, 6, 25),
+        ("link_down", 2, 16, 17),
+        ("crash", 0, 13, 30),
+        ("kill_daemon", 2, 14, 3),
+        ("kill_task", 3, 7, 27),
+        ("link_down", 4, 2, 14),
+    ],
+    prefix_length=27,
+    replicas=4,
 )
 def test_addresses_stay_unique_under_random_faults(
     faults: list[tuple[str, int, int, int]], prefix_length: int, replicas: int

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter
+from itertools import count
 
 from netsim.core.messages import message
 from netsim.simulation.controlplane.context import SwarmComponent, SwarmContext
@@ -27,6 +28,8 @@ class Orchestrator(SwarmComponent):
         self.raft = raft
         self.tasks = tasks
         self.blockers = blockers
+        self._scale_request_numbers = count()
+        self._newest_scale_request_by_service: dict[str, int] = {}
 
     def replace_task(self, task: StoredTask) -> SimpyProcessGenerator:
         """Shut down a task that has exited or lost its node, and create a successor if needed."""
@@ -102,10 +105,17 @@ class Orchestrator(SwarmComponent):
         Scaling up fills the lowest free slots. Scaling down first removes tasks that are not
         running, then those on the nodes with the most replicas.
         """
+        # Requests that wait for a leader can resume in any order, but the newest one must win.
+        request_number = next(self._scale_request_numbers)
         yield from self.raft.commit()
+        if request_number < self._newest_scale_request_by_service.get(name, 0):
+            return
+        self._newest_scale_request_by_service[name] = request_number
         service = self.store.services[name]
         service.replicas = replicas
         yield from self.raft.commit()
+        if request_number < self._newest_scale_request_by_service[name]:
+            return
         slots = service.group_runnable_tasks_by_slot()
         free_slots = (slot for slot in range(1, replicas + len(slots) + 1) if slot not in slots)
         for _ in range(replicas - len(slots)):
