@@ -47,11 +47,15 @@ def _apply_address_reuse(plane: DataPlane, command: DataPlaneCommand) -> None:
 def invalidate_cached_routes(
     memory: DataPlaneMemory, client_row: int, address: tuple[str, str], nodes: Container[str]
 ) -> None:
-    """Discard a caller's cached packet routes to an IP address that has changed hands.
+    """Discard a caller's cached packet routes to an IP address that a new container has reused.
 
-    Its next connection then looks up which container has the address now. `client_row` is the ID of
-    the caller's connection pool, and `address` is the network and the task that had the address
-    first. Only connections that start at or enter through one of `nodes` are affected.
+    The caller's next connection then looks up which container has the address now.
+
+    Args:
+        memory: The state of the data plane.
+        client_row: The ID of the caller's connection pool.
+        address: The name of the Docker network and of the task that first had the address.
+        nodes: Only connections that start at or enter through these nodes are affected.
     """
     client, network = memory.builder.client_and_network_by_row[client_row]
     reach, number = (

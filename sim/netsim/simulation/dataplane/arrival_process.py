@@ -40,9 +40,10 @@ class PiecewiseLinearRate(NamedTuple):
         return cls([(at - start_ps) / PS_PER_S for at, _ in points], [rate for _, rate in points])
 
     def with_rate_step(self, at_s: float, rate_per_s: float, keep_from_s: float) -> Self:
-        """Return a copy of this profile whose rate jumps to `rate_per_s` at `at_s` for good.
+        """Return a copy of this profile whose rate is a constant `rate_per_s` from `at_s` on.
 
-        Points that only matter before `keep_from_s` are left out, which keeps the copy short.
+        The copy omits points that only affect the rate before `keep_from_s`. Both times are
+        relative to the workload's start.
         """
         first = max(0, bisect_right(self.times_s, keep_from_s) - 1)
         end = bisect_left(self.times_s, at_s)
@@ -71,13 +72,14 @@ def invert_rate_integral(
 
     Args:
         times_s: The times of the rate profile's points.
-        rates_per_s: The rate at each point.
+        rates_per_s: The rate at each point. It is linear between points.
         segment: The index of the first point after `at_s`.
         at_s: The time of the previous arrival.
-        amount: The gap to the next arrival, in expected arrivals.
+        amount: The gap to the next arrival in multiples of the mean gap, so 1 on average.
 
     Returns:
-        The new segment and time, and False if the integral never grows that much.
+        The `segment` to pass to the next call, the arrival time in seconds, and whether there is
+        an arrival at all. There is none if the rate drops to 0 and stays there.
     """
     point_count = len(times_s)
     while True:

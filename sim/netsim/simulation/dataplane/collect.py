@@ -74,7 +74,8 @@ def collect_resource_table(memory: DataPlaneMemory, *, meters: bool = False) -> 
 
     Args:
         memory: The state of the data plane.
-        meters: Whether to return the services' latency meters instead of the real resources.
+        meters: If True, return one entry per service instead. Such an entry, called a meter,
+            stores the service's response times as its waiting times.
     """
     run, by_name = memory.run, memory.topology.resources.by_name
     resources = [each for each in by_name.values() if (each.kind == "meter") == meters]

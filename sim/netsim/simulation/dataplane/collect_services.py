@@ -22,7 +22,7 @@ def collect_endpoint_records(
 
     Args:
         memory: The state of the data plane.
-        meters: The resources that measure the latency of each service.
+        meters: Each service's response times, from `collect_resource_table(meters=True)`.
     """
     servers = memory.view_table("servers", tables.ServerRow)
     quotas = memory.view_table("cpu_quotas", tables.CpuQuota)[list(_THROTTLING_COUNTERS)].tolist()

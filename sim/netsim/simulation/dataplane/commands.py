@@ -94,7 +94,10 @@ class ReusedIpAddressOwner(IntEnum):
 
 @dataclass(frozen=True, slots=True)
 class LinkState:
-    """The condition of a node's link. If `rate_bps` is None, the NIC's own rate applies."""
+    """The state of a node's network link: whether it is up, and its packet loss, delay and rate.
+
+    `loss` is a probability from 0 to 1. If `rate_bps` is None, the NIC's own rate applies.
+    """
 
     up: bool = True
     loss: float = 0.0

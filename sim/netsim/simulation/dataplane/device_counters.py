@@ -77,9 +77,13 @@ class DataPlaneCounters:
         self._memory = plane.memory
 
     def read_traffic(self, node: str, device: str, network: str, direction: str) -> Traffic:
-        """Return the packets and bytes that have passed a node's device, such as its bridge.
+        """Return the packets and bytes that have passed one of a node's virtual network devices.
 
-        An empty `network` or `direction` selects all of them.
+        Args:
+            node: The node's name.
+            device: The kind of device, such as "vxlan" or "nat.snat".
+            network: The Docker network's name, or "" for all networks.
+            direction: "inbound" or "outbound" as seen from the container, or "" for both.
         """
         memory, packets, size_bytes = self._memory, 0, 0
         # Compiled code appends hops, so `free` is the number of rows in use.

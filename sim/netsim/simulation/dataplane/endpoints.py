@@ -43,10 +43,11 @@ def _get_client_row(plane: DataPlane, client: SimulatedClient, network: str) -> 
 def _iter_affected_clients(
     plane: DataPlane, command: DataPlaneCommand
 ) -> Iterator[tuple[SimulatedClient, tables.ClientRow, int]]:
-    """Yield the connection pools from or to the container that a command names.
+    """Yield the connection pools affected when a container joins or leaves a Docker network.
 
-    Each item is the pool, its table row for the command's network, and the `DisconnectFlag` that
-    blocks its traffic while the container is disconnected from that network.
+    These are the pools that send from or to the container `command.subject`. Each item is the pool,
+    its table row for that network, and the `DisconnectFlag` that blocks its traffic while the
+    container is disconnected.
 
     Raises:
         ValueError: If the command names a task of a service.
@@ -110,10 +111,15 @@ def _remember_network_attachment_change(
     *,
     is_missing: bool,
 ) -> None:
-    """Remember that a container's network attachment, DNS record or FDB entry came or went.
+    """Record a container's change of connectivity, so that callers created later see it too.
 
-    Callers that start later on one of `nodes` need this. `flag` is the `DisconnectFlag` for the
-    item, and `is_missing` says whether it is now absent.
+    Args:
+        plane: The running simulation.
+        command: Names the container and the Docker network. No network means all networks.
+        nodes: The nodes on which the change is in effect.
+        flag: The `DisconnectFlag` for what has changed: the container's network attachment,
+            its DNS record or its VXLAN forwarding (FDB) entry.
+        is_missing: True if that item was removed, and False if it was added.
     """
     state = plane.missing_endpoint_state
     for network, node in product(

@@ -37,7 +37,14 @@ LinkOrCpuSampleArray = npt.NDArray[np.int64]
 
 
 class Notification(NamedTuple):
-    """An event that SimPy must react to. `NotificationKind` explains the subject and the value."""
+    """A report from the packet simulation to a SimPy process, such as that a task is unhealthy.
+
+    Attributes:
+        kind: A `NotificationKind`.
+        subject: The number of the finished request, or the ID of the failed health check.
+        value: The request's `RequestOutcome`, or 0 for a health check.
+        at_ps: The simulation time of the event.
+    """
 
     kind: int
     subject: int
@@ -85,10 +92,10 @@ class DataPlane:
             start_health_checks(self.memory, task, has_random_phase=True)
 
     def advance(self, until_ps: int) -> int:
-        """Simulate all events and scheduled commands before `until_ps`.
+        """Run all events and scheduled commands before `until_ps`, and return the time reached.
 
-        Returns the time reached. It is earlier if the run is stopped, or if there is a notification
-        for SimPy, which the caller must then pop.
+        The call returns early if the run is stopped, or if a SimPy process must react to an event
+        such as a task becoming unhealthy. The caller must then call `pop_notifications`.
         """
         # A caller that advances in small steps never completes a batch, so check here too.
         memory, pending, now_ps = self.memory, self._pending_commands, self.now_ps
@@ -106,7 +113,7 @@ class DataPlane:
 
     @property
     def has_notifications(self) -> bool:
-        """Whether `pop_notifications` would yield anything."""
+        """Whether events that SimPy must react to, such as an unhealthy task, are still unread."""
         return self.memory.run.notifications.head != NULL_ROW_INDEX
 
     def pop_notifications(self) -> Iterator[Notification]:
@@ -163,11 +170,12 @@ class DataPlane:
         return samples.take(links, axis=0)
 
     def sample_cpu_usage(self) -> npt.NDArray[np.int64]:
-        """Return the CPU usage of each physical machine, summed over its cores.
+        """Return the CPU usage of each physical machine so far, summed over its cores.
 
         Returns:
-            An array of shape (machines, 4): the busy time, the background threads' time and
-            dockerd's time in picoseconds, and the number of other runnable threads.
+            An array of shape (machines, 4). The first three columns are picoseconds: the total busy
+            time, the part used by tasks' background threads, and the part used by dockerd. The last
+            is the number of threads that are runnable now, excluding those two kinds.
         """
         samples = np.zeros((self.memory.run.cores.rows, 4), np.int64)
         self.memory.call(meters.write_core_usage_samples, samples)

@@ -17,7 +17,11 @@ if TYPE_CHECKING:
 
 
 def start_health_checks(memory: DataPlaneMemory, task: str, *, has_random_phase: bool) -> None:
-    """Start the checks of a healthy task that has a health check."""
+    """Start the periodic Docker health checks of a task that is healthy.
+
+    The first check runs after one interval, or at a random time within that interval if
+    `has_random_phase` is True.
+    """
     if not memory.run.health_check_code_address:
         address = memory.compile_lazy_handler_and_get_address(lazy_units.run_health_check_op)
         memory.run.health_check_code_address = address
@@ -33,6 +37,6 @@ def _start_checks(plane: DataPlane, command: DataPlaneCommand) -> None:
 
 @register_handler(CommandKind.HEALTH_CHECKS_STOPPED)
 def _stop_checks(plane: DataPlane, command: DataPlaneCommand) -> None:
-    """Abandon a task's current check, and start no further one."""
+    """Stop the Docker health checks of the task that a command names, including one in progress."""
     check = plane.memory.run.health_checks[plane.memory.builder.health_check_ids[command.subject]]
     check.step, check.timer_at_ps, check.worker_id = HealthCheckStep.STOPPED, NEVER, NULL_ROW_INDEX

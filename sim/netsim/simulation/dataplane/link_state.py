@@ -111,7 +111,11 @@ class LinkConditions:
 
 
 def decode_bond_cable_mask(mask: int, cable_count: int) -> list[int]:
-    """Return the indexes of a bond's active cables. Raise `ValueError` for an invalid mask."""
+    """Return the indexes of a NIC bond's active cables, given a mask with bit i set for cable i.
+
+    Raises:
+        ValueError: If no bit is set, or a bit beyond the bond's `cable_count` cables is set.
+    """
     if not 0 < mask < 1 << cable_count:
         raise ValueError(f"expected a nonzero bit mask for {cable_count} cables, got {mask}")
     return [index for index in range(cable_count) if mask >> index & 1]

@@ -27,10 +27,11 @@ class LoadControl:
         self._request_count = 0
 
     def set_rate(self, workload: str, rate_per_s: float) -> None:
-        """Give an open-loop workload a constant rate from now on.
+        """Make a workload send requests at a constant rate from now on.
 
-        The pending arrival is drawn again with the same random number. The arrivals are therefore
-        those of a rate profile that had this step from the start.
+        The workload must be open-loop, that is, defined by a rate instead of a number of users. Its
+        next request is rescheduled with the same random number, so the request times are the same
+        as if the scenario had specified this rate change.
         """
         if workload in self._rates and self._rates[workload].rates_per_s[-1] == rate_per_s:
             return  # Each step copies all steps since the previous arrival, so avoid needless ones.
@@ -68,9 +69,10 @@ class LoadControl:
             memory.call(schedule_closed_loop_user_request, workload_id, user_index, 0, 0)
 
     def send_request(self, workload: str) -> int:
-        """Send one more request of a workload, and return the number that identifies it.
+        """Send one extra request of a workload now, and return a number that identifies it.
 
-        The data plane reports its end with the notification `AWAITED_RESPONSE`.
+        When it finishes, `DataPlane.pop_notifications` yields an `AWAITED_RESPONSE` notification
+        with that number and the outcome.
         """
         self._request_count += 1
         self.memory.reserve_event_and_thread_rows()

@@ -451,7 +451,10 @@ class DataPlaneMemory:
         builder.pending_updates.clear()
 
     def _grow_histograms(self) -> None:
-        """Make room for the wait histograms of twice as many resources as there are now."""
+        """Enlarge the array of waiting-time histograms to twice the current number of resources.
+
+        Each resource, such as a core or a link, has one histogram. Existing counts are kept.
+        """
         old = self.histograms.reshape(-1, BUCKET_COUNT)
         self.histograms = _allocate_lazily_paged_zeros(
             2 * len(self.builder.resources.rows) * BUCKET_COUNT
@@ -645,7 +648,10 @@ class DataPlaneMemory:
         self.run.finished_request_count = 0
 
     def advance(self, until_ps: int, progress: Callable[[int], bool]) -> bool:
-        """Run all events before `until_ps`. Return False if `progress` stops the run."""
+        """Run all events before `until_ps`, and return False if the run was stopped early.
+
+        `progress` is called periodically with the simulation time in ps, and returns True to stop.
+        """
         while True:
             status = self.call(
                 loop.run_events_until,

@@ -136,7 +136,7 @@ class RequestAggregator:
         )
 
     def scale_counts(self, factor: int) -> None:
-        """Scale all counts so far, so that each request stands for `factor` requests."""
+        """Multiply all request counts and sums recorded so far by `factor`."""
         for counts in (self.outcomes, self.finished, self.histogram, self.breakdowns, self.outage):
             counts *= factor
         seconds, picoseconds = self.latency[:, :, 0], self.latency[:, :, 1]
@@ -211,9 +211,21 @@ def aggregate_requests(
 ) -> None:
     """Add each row of `requests` to the statistics arrays, which are updated in place.
 
-    Only requests that started between 0 and `duration_ps` count. `outage` counts failures in time
-    buckets of `outage_width_ps`. `breakdowns` splits latencies by cause. The other arrays hold
-    outcomes and latencies for each time slice of `slice_width_ps`.
+    The first axis of each statistics array is the workload.
+
+    Args:
+        requests: One row per request, with the `COLUMN_*` fields and its latency split by cause.
+        duration_ps: Only requests that started between 0 and this time count.
+        slice_width_ps: The width of the time slices of the time series.
+        outage_width_ps: The width of the time buckets of `outage`.
+        outcomes: Request counts by time slice of the start and by outcome.
+        finished: Successes, failures and bytes by time slice of the finish.
+        latency: The latency sum (seconds, then remaining ps) and maximum (ps) of successful
+            requests, by time slice of the start.
+        histogram: Successful requests by time slice of the start and by latency bucket.
+        breakdowns: Latency sums (ps) by latency bucket and by cause.
+        outage: For each time bucket, the requests that started in it, how many of those failed,
+            how many are unfinished, and the change in the number of stalled requests.
     """
     for i in range(requests.shape[0]):
         workload, outcome = requests[i, COLUMN_WORKLOAD_ID], requests[i, COLUMN_OUTCOME]

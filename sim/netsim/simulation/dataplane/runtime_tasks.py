@@ -21,7 +21,8 @@ if TYPE_CHECKING:
 def _create_task(plane: DataPlane, command: DataPlaneCommand) -> None:
     """Add a newly created task to the running simulation, with its calls to other services.
 
-    Its possible callers learn of it as a backend, but it does not listen yet.
+    The task becomes a possible backend for callers of its service, but accepts no connections until
+    it has started.
     """
     assert command.task is not None
     server, grown_sets = plane.topology.add_task(command.task)

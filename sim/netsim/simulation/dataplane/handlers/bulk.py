@@ -153,10 +153,11 @@ def receive_bulk_skb(run: RunState, skb_id: int) -> None:
 
 
 def start_skb_read(run: RunState, transfer_id: int, *, is_awake: bool) -> None:
-    """Start the CPU work with which a bulk flow's receiving thread reads its oldest unread skb.
+    """Start the CPU work with which a bulk TCP receiver reads its oldest unread packet buffer.
 
-    `is_awake` is True if the thread has just read another skb, so that it may continue within the
-    same system call. A thread that was asleep pays for one wakeup for each skb that GRO delivered.
+    `is_awake` is True if the receiving thread has just read another buffer, so that it may continue
+    within the same system call. Otherwise, if generic receive offload (GRO) delivered the data in
+    several pieces, the thread pays the fixed receive costs once for each piece.
     """
     transfer = run.transfers[transfer_id]
     size_and_count = run.queue_entries[transfer.unread_skbs.head].first

@@ -13,7 +13,10 @@ PREEMPTION_INTERVAL_PS = 10 * 10**9
 
 
 def cancel_if_client_left(run: RunState, attempt_id: int) -> bool:
-    """Fail a request at its server, and return True, if the server abandons it now."""
+    """Cancel a request at its server if its client has stopped waiting, and return whether it did.
+
+    This applies only to servers with `work.cancel_on_disconnect`. The request is marked as reset.
+    """
     attempt = run.attempts[attempt_id]
     if attempt.is_finished and run.servers[get_server_id(run, attempt_id)].cancels_on_disconnect:
         attempt.downstream_calls_outcome = RequestOutcome.RESET
@@ -22,7 +25,11 @@ def cancel_if_client_left(run: RunState, attempt_id: int) -> bool:
 
 
 def limit_turn_or_cancel_work_ps(run: RunState, thread: CpuThread) -> int:
-    """Return how long a cancelable handler that gets a core may run before it checks again."""
+    """Return how long a server thread may run before it checks whether its client has disconnected.
+
+    The result is at most 10 ms. If the thread's work started at least 10 ms ago and the client has
+    left, the request is canceled and the remaining work is cut to 1 ps.
+    """
     if run.now_ps - thread.work_started_ps >= PREEMPTION_INTERVAL_PS and cancel_if_client_left(
         run, thread.completion_object_id
     ):
@@ -32,7 +39,11 @@ def limit_turn_or_cancel_work_ps(run: RunState, thread: CpuThread) -> int:
 
 
 def shorten_wait_to_client_timeout_ps(run: RunState, attempt_id: int, wait_ps: int) -> int:
-    """Return how long a cancelable handler waits for I/O: at most until its client gives up."""
+    """Return the I/O wait `wait_ps` of a request, shortened to end when its client times out.
+
+    This is for servers that cancel a request when the client disconnects. A shortened wait marks
+    the request as timed out. The result is 0 if the client has already left.
+    """
     attempt = run.attempts[attempt_id]
     if cancel_if_client_left(run, attempt_id):
         return 0

@@ -119,8 +119,8 @@ def send_or_connect_on_pool_slot(run: RunState, attempt_id: int, slot_id: int) -
     `slot_id` is the request's place in the connection pool, which may hold no connection yet.
 
     Returns:
-        False if the packet route to the backend has not been built yet. The event loop then has
-        Python build it and repeats the operation.
+        True normally, or False if the packets' route to the backend has not been computed yet.
+        The event loop then pauses until the route is built, and handles the same event again.
     """
     attempt, now_ps = run.attempts[attempt_id], run.now_ps
     client, slot = run.clients[attempt.client_id], run.pool_slots[slot_id]
@@ -174,8 +174,8 @@ def handle_dns_answer(run: RunState, attempt_id: int) -> bool:
     """Connect to the address that DNS returned, or fail the attempt if there is none.
 
     Returns:
-        False if the packet route to the backend has not been built yet. The event loop then has
-        Python build it and repeats the operation.
+        True normally, or False if the packets' route to the backend has not been computed yet.
+        The event loop then pauses until the route is built, and handles the same event again.
     """
     add_cpu_wait_to_latency(run, attempt_id)
     attempt, client = run.attempts[attempt_id], get_sending_client(run, attempt_id)
@@ -203,8 +203,8 @@ def open_connection(run: RunState, attempt_id: int) -> bool:
     """Start to open a connection for a request, or fail it if no backend or port is left.
 
     Returns:
-        False if the packet route to the backend has not been built yet. The event loop then has
-        Python build it and repeats the operation.
+        True normally, or False if the packets' route to the backend has not been computed yet.
+        The event loop then pauses until the route is built, and handles the same event again.
     """
     attempt = run.attempts[attempt_id]
     client, slot = run.clients[attempt.client_id], run.pool_slots[attempt.slot_id]
@@ -272,8 +272,8 @@ def reselect_ingress_node(run: RunState, attempt_id: int, conn_id: int, client: 
     """Send a retransmitted SYN to another ingress node if the first one is no longer used.
 
     Returns:
-        False if the packet route to the backend has not been built yet. The event loop then has
-        Python build it and repeats the operation.
+        True normally, or False if the packets' route to the backend has not been computed yet.
+        The event loop then pauses until the route is built, and handles the same event again.
     """
     conn, ingress_node_count = run.connections[conn_id], client.ingress_node_count
     if ingress_node_count == 0 or is_node_in_external_lb_rotation(

@@ -184,7 +184,11 @@ def hand_over_or_free_pool_slot(
 
 
 def free_pool_slot(run: RunState, client_id: int, slot_id: int) -> None:
-    """Keep a slot for a later request, and close its connection if too many are idle."""
+    """Mark a place (slot) in a client's connection pool as available for a later request.
+
+    Its connection stays open, unless the pool opens connections on demand and already has its
+    maximum of idle ones.
+    """
     client, slot = run.clients[client_id], run.pool_slots[slot_id]
     if client.connection_pool_mode == POOL_ON_DEMAND:
         if (

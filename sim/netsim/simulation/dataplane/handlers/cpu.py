@@ -144,7 +144,11 @@ def start_cpu_work(
 
 
 def start_waiting_threads(run: RunState, server_id: int) -> None:
-    """Start the work that waits for a task's `work.threads`, or discard it if the task exited."""
+    """Wake the threads that wait for a task's limit on concurrent CPU work (`work.threads`).
+
+    Threads start in queue order until the limit is reached again. If the task has exited, the work
+    of all waiting threads is discarded.
+    """
     server = run.servers[server_id]
     is_dead = has_exited(server.process_epoch)
     while server.waiting_threads.head != NULL_ROW_INDEX and (
@@ -219,10 +223,11 @@ def try_keep_thread_on_core(run: RunState, thread_id: int) -> bool:
 
 
 def unthrottle_task(run: RunState, server_id: int) -> None:
-    """Requeue a task's throttled threads at the start of a quota period, unless it has exited.
+    """Let the threads that a task's CPU limit has throttled run again in a new quota period.
 
-    The threads keep their order. One whose core already has its share of the node's threads moves
-    to the least loaded core, as Linux's load balancer would move it.
+    The threads keep their order. If a thread's core already has at least the average number of
+    threads, the thread moves to the least loaded core, as Linux's load balancer would move it. If
+    the task has exited, the threads' work is discarded.
     """
     server = run.servers[server_id]
     quota, node_id = run.cpu_quotas[server.quota_id], server.node_id

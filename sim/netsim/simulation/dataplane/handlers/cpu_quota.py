@@ -25,10 +25,11 @@ def take_cpu_quota_ps(run: RunState, quota: CpuQuota, wanted_ps: int) -> int:
 
 
 def throttle_thread(run: RunState, core: CpuCore, thread_id: int) -> None:
-    """Take a thread off its core until the next quota period; see `cpu.unthrottle_task`.
+    """Suspend a thread until the next quota period because its task has used up its CPU limit.
 
-    The kernel freezes the task's whole run queue. The scheduler throttles the threads in the order
-    in which they would have run, so their order replaces their lag.
+    The thread joins the task's queue of throttled threads, which `cpu.unthrottle_task` resumes in
+    order. That order preserves fairness, so the thread's scheduler credit (EEVDF lag) is reset to
+    0.
     """
     thread = run.threads[thread_id]
     quota = run.cpu_quotas[thread.quota_id]

@@ -61,7 +61,10 @@ def count_dns_answer_addresses(run: RunState, requester: ClientRow) -> int:
 
 
 def start_dns_lookup(run: RunState, attempt_id: int) -> None:
-    """Start the client thread's CPU work for a DNS query, with a TCP retry for large answers."""
+    """Start the CPU work with which a client thread sends the DNS query for a request.
+
+    If the answer has too many records for UDP, the work includes repeating the query over TCP.
+    """
     client = get_sending_client(run, attempt_id)
     count = count_dns_answer_addresses(run, client)
     run.attempts[attempt_id].is_resolving = 1

@@ -26,7 +26,11 @@ from netsim.simulation.dataplane.tables import NEVER, HealthCheckStep, RunState,
 
 @entry_point
 def schedule_first_health_check(run: RunState, check_id: int, has_random_phase: int) -> None:
-    """Schedule a task's next check one interval from now, or at a random time in that interval."""
+    """Schedule a task's first Docker health check one check interval from now.
+
+    If `has_random_phase` is nonzero, the check starts at a random time within that interval
+    instead.
+    """
     check = run.health_checks[check_id]
     delay_ps = check.interval_ps
     if has_random_phase:
@@ -36,7 +40,10 @@ def schedule_first_health_check(run: RunState, check_id: int, has_random_phase: 
 
 
 def start_timer(run: RunState, check_id: int, step: int, delay_ps: int) -> None:
-    """Enter a step that ends after `delay_ps` at the latest. Any earlier timer becomes stale."""
+    """Move a health check to the `HealthCheckStep` `step`, and set its timer to `delay_ps`.
+
+    The timer starts the next check or times out the current one. It replaces any earlier timer.
+    """
     check = run.health_checks[check_id]
     check.step, check.timer_at_ps, check.worker_id = step, run.now_ps + delay_ps, NULL_ROW_INDEX
     primitives.schedule_event(
@@ -50,7 +57,11 @@ def start_timer(run: RunState, check_id: int, step: int, delay_ps: int) -> None:
 
 
 def handle_health_check_op(run: RunState, op: int, check_id: int, worker_id: int) -> None:
-    """Run one operation of a health check, unless its task has exited."""
+    """Advance a Docker health check after an event, such as its timer firing or its command ending.
+
+    `op` is the event's `Opcode`. `worker_id` is the server worker that handles the check's request,
+    and only the request's events use it. Nothing happens if the task has exited.
+    """
     check = run.health_checks[check_id]
     if has_exited(run.servers[check.server_id].process_epoch):
         return
@@ -78,7 +89,10 @@ def handle_health_check_op(run: RunState, op: int, check_id: int, worker_id: int
 
 
 def start_exec(run: RunState, check_id: int) -> None:
-    """Start the work of dockerd, containerd and runc for a check, outside the task's CPU limit."""
+    """Begin a health check with the CPU work that dockerd, containerd and runc need to launch it.
+
+    This work runs on the task's node, and does not count toward the task's CPU limit.
+    """
     check = run.health_checks[check_id]
     if check.exec_thread_id == NULL_ROW_INDEX:
         server = run.servers[check.server_id]
@@ -93,15 +107,19 @@ def start_exec(run: RunState, check_id: int) -> None:
 
 
 def run_unless_busy(run: RunState, thread_id: int, cost_ps: int, op: int, check_id: int) -> None:
-    """Give a thread work. If it is still busy with an abandoned check, this one takes that over."""
+    """Start `cost_ps` of CPU work for a health check on a thread, unless the thread is busy.
+
+    The handler for the `Opcode` `op` runs when the work is done. A busy thread is still working for
+    an earlier, abandoned check, and the end of that work then counts for the current check.
+    """
     if run.threads[thread_id].remaining_ps == 0:
         start_cpu_work(run, thread_id, cost_ps, op, check_id)
 
 
 def send_request_to_task(run: RunState, check_id: int) -> None:
-    """Pass a check's request to an idle worker, or put it at the end of the task's queue.
+    """Pass a health check's request to an idle worker of the checked task, or queue it there.
 
-    The task serves the request even if the check has timed out by then.
+    The task serves a queued request even if the health check has timed out by then.
     """
     check = run.health_checks[check_id]
     server = run.servers[check.server_id]
@@ -116,7 +134,10 @@ def send_request_to_task(run: RunState, check_id: int) -> None:
 
 
 def finish_check(run: RunState, check_id: int, *, has_passed: bool) -> None:
-    """Count the result of a check, report a task that is now unhealthy, and wait for the next."""
+    """Record whether a health check has passed, and schedule the next one an interval later.
+
+    The task is reported as unhealthy when its consecutive failures reach the `retries` setting.
+    """
     check = run.health_checks[check_id]
     check.failing_streak = 0 if has_passed else check.failing_streak + 1
     if run.now_ps < run.duration_ps:

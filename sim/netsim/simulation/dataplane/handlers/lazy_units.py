@@ -144,7 +144,11 @@ def dispatch_message_queue_operation(
 def run_health_check_op(
     memory: MemoryBlockReference, op: int, check_id: int, worker_id: int
 ) -> int:
-    """Run one operation of a task's health check. Always return 0."""
+    """Advance a Docker health check after the event with the `Opcode` `op`, such as a timeout.
+
+    `worker_id` is the server worker that handles the check's request, if any. The result is always
+    0, because all separately compiled handlers of this kind share one signature.
+    """
     health_checks.handle_health_check_op(view_memory_as_run_state(memory), op, check_id, worker_id)
     return 0
 

@@ -121,7 +121,10 @@ def can_cross_link(run: RunState, skb_id: int) -> bool:
 
 
 def transmit_with_faults(run: RunState, skb_id: int, hop_id: int) -> int:
-    """Transmit an skb over a link that may be down, partitioned or lossy. Return a `DropCause`."""
+    """Send a packet buffer (skb) over a link that may be down, partitioned or lossy.
+
+    Return the `DropCause`, which is `NONE` if at least one of its packets is forwarded.
+    """
     link_id = get_next_link_id(run, skb_id)
     if not can_cross_link(run, skb_id):
         run.handled_resource_event_count += 1

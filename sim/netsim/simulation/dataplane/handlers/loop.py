@@ -105,8 +105,8 @@ def dispatch_packet_or_cpu_event(
     such as a packet or a request, and the meaning of any operand depends on the opcode.
 
     Returns:
-        False if the packet route to the backend has not been built yet. The event loop then has
-        Python build it and repeats the operation.
+        True normally, or False if the packets' route to the backend has not been computed yet.
+        The event loop then pauses until the route is built, and handles the same event again.
     """
     if op == Opcode.RX_RING_ARRIVAL:
         return handle_rx_ring_arrival(run, skb_id=operated_on_row_id, hop_id=operand)
@@ -128,8 +128,8 @@ def dispatch_protocol_or_app_event(
     meaning of any operand depends on the opcode.
 
     Returns:
-        False if the packet route to the backend has not been built yet. The event loop then has
-        Python build it and repeats the operation.
+        True normally, or False if the packets' route to the backend has not been computed yet.
+        The event loop then pauses until the route is built, and handles the same event again.
     """
     if op >= FIRST_REQUEST_ATTEMPT_OPCODE:
         return dispatch_request_step(run, op, operated_on_row_id, first_operand, second_operand)
@@ -168,8 +168,8 @@ def dispatch_request_step(
     `op` is the step's `Opcode`, whose definition explains the two operands.
 
     Returns:
-        False if the packet route to the backend has not been built yet. The event loop then has
-        Python build it and repeats the operation.
+        True normally, or False if the packets' route to the backend has not been computed yet.
+        The event loop then pauses until the route is built, and handles the same event again.
     """
     if op == Opcode.SEND_OR_CONNECT_ON_POOL_SLOT:
         return send_or_connect_on_pool_slot(run, attempt_id, slot_id=first_operand)
@@ -244,8 +244,8 @@ def dispatch_connection_setup_step(
     `op` is the step's `Opcode`, whose definition explains the two operands.
 
     Returns:
-        False if the packet route to the backend has not been built yet. The event loop then has
-        Python build it and repeats the operation.
+        True normally, or False if the packets' route to the backend has not been computed yet.
+        The event loop then pauses until the route is built, and handles the same event again.
     """
     if op == Opcode.SEND_SYN:
         return start_syn_send_cpu_work(run, attempt_id, retry_count=first_operand)
@@ -426,8 +426,8 @@ def handle_rx_ring_arrival(run: RunState, skb_id: int, hop_id: int) -> bool:
     """Receive an skb on a node. If it opens a connection, IPVS may pick its backend here.
 
     Returns:
-        False if the packet route to the backend has not been built yet. The event loop then has
-        Python build it and repeats the operation.
+        True normally, or False if the packets' route to the backend has not been computed yet.
+        The event loop then pauses until the route is built, and handles the same event again.
     """
     skb, hop, verdict = run.skbs[skb_id], run.hops[hop_id], RESULT_ACCEPTED
     if run.nodes[hop.link_or_node_id].is_down:

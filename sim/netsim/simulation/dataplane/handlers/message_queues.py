@@ -23,9 +23,11 @@ from netsim.simulation.dataplane.tables import (
 
 
 def publish_message(run: RunState, attempt_id: int, queue_id: int) -> bool:
-    """Add the message that a broker has just received to a queue, and deliver what it can.
+    """Add the message that a broker has just received to a queue, and deliver to free consumers.
 
-    Return False if the queue is full and the publisher must wait for space.
+    `attempt_id` is the publisher's request. If the queue is full, its overflow policy either blocks
+    the publisher, rejects the message or drops the oldest one. Return False only if the publisher
+    is blocked.
     """
     queue = run.message_queues[queue_id]
     if queue.depth >= queue.max_depth:
@@ -195,7 +197,10 @@ def discard_broker_queues(run: RunState, server_id: int) -> None:
 
 @entry_point
 def deliver_pending_messages(run: RunState, max_messages: int) -> int:
-    """Deliver up to `max_messages` from each queue. Return nonzero if more may be deliverable."""
+    """Deliver waiting messages to free consumers, up to `max_messages` from each message queue.
+
+    Return 1 if any queue reached that limit, so that the caller should call again, and 0 otherwise.
+    """
     has_more = 0
     for queue_id in range(run.message_queues.rows):
         count = 0

@@ -127,10 +127,12 @@ def count_flows_in_next_poll(run: RunState, ring: ReceiveRing, flow_hash: int) -
 def compute_unmerged_gro_extra_cost_ps(
     run: RunState, skb: Skb, hop: HopRow, ring: ReceiveRing, core: CpuCore
 ) -> int:
-    """Return the extra CPU time of an skb whose packets GRO cannot merge into one.
+    """Return the extra CPU time to receive a packet buffer whose packets are not merged into one.
 
-    Packets of other flows interrupt the merging. Each resulting skb passes through the stack again,
-    and raises an interrupt if the ring is idle. Packets without payload are never merged.
+    Generic receive offload (GRO) merges consecutive packets of a flow, but packets of other flows
+    interrupt it. Each additional piece passes through the network stack separately, and raises an
+    interrupt if the core is not already processing packets. Packets without payload are never
+    merged.
     """
     if skb.payload_bytes == 0:
         return (skb.packet_count - 1) * compute_hop_processing_time_ps(run, hop, 0, 1)

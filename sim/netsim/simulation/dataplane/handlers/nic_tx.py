@@ -227,7 +227,11 @@ def compute_sparse_flow_start_ps(run: RunState, link: LinkTransmitQueue) -> int:
 def send_sparse_flow_skb_ahead_of_backlog(
     run: RunState, link: LinkTransmitQueue, start_ps: int, transmit_ps: int
 ) -> None:
-    """Send an skb ahead of a link's backlog, as fq_codel does for a flow with no queue."""
+    """Reserve link time for a packet buffer that skips the queue because its flow has none queued.
+
+    The fq_codel queueing discipline gives such flows priority. Sending starts at the time
+    `start_ps` and takes `transmit_ps`, and the link stays busy for that much longer.
+    """
     counters_id = link.counters_id
     record_busy_time(run, counters_id, link.busy_until_ps, link.busy_until_ps + transmit_ps)
     record_queueing_delay(run, counters_id, run.now_ps, start_ps - run.now_ps)

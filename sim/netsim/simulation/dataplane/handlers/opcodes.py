@@ -102,7 +102,12 @@ CLIENT_FIN, SERVER_FIN = range(2)
 
 
 class DropCause:
-    """Why an skb was dropped. `RESOURCE` is a full queue or ring, and `SILENT` is a fault."""
+    """The reasons why a packet buffer (skb) is dropped.
+
+    `RESOURCE` means a full link queue or receive ring, and `SILENT` a fault such as a link that is
+    down. `NO_BACKEND` means that IPVS has no backend, and `CONNTRACK_OR_IPVS` covers their other
+    drops. `NONE` means that there was no drop.
+    """
 
     NONE, RESOURCE, SILENT, CONNTRACK_OR_IPVS, NO_BACKEND = range(5)
 
@@ -162,7 +167,11 @@ class DisconnectFlag:
 
 
 class NotificationKind:
-    """The events that the data plane reports to SimPy, each with its subject and value."""
+    """The events that the packet simulation reports to SimPy processes.
+
+    `AWAITED_RESPONSE` means that a request which a process is waiting for has finished.
+    `TASK_UNHEALTHY` means that a task has failed too many health checks in a row.
+    """
 
     AWAITED_RESPONSE = 0  # The number of the request; its outcome.
     TASK_UNHEALTHY = 1  # The ID of the health check.

@@ -240,7 +240,11 @@ def clear_queue(run: RunState, queue: LinkedQueueHeadAndTail) -> None:
 
 
 def notify(run: RunState, kind: int, subject: int, value: int) -> None:
-    """Report an event of a `NotificationKind`, and end the batch so that SimPy can react to it."""
+    """Queue a report for a SimPy process, and make the event loop return after the current instant.
+
+    `kind` is a `NotificationKind`. For a finished request, `subject` is its number and `value` its
+    outcome. For an unhealthy task, `subject` is the ID of its health check and `value` is 0.
+    """
     kind_and_subject = subject * NotificationKind.COUNT + kind
     append_queue_entry(run, run.notifications, kind_and_subject, value, run.now_ps)
     run.advance_until_ps = run.now_ps + 1

@@ -95,7 +95,7 @@ def rescale_thread_work(run: RunState, thread_id: int, node_id: int, time_factor
 def rescale_skb_departure_times(
     run: RunState, entries: LinkedQueueHeadAndTail, time_factor: float
 ) -> None:
-    """Multiply the remaining time of each skb in a queue by `time_factor`."""
+    """Multiply the time until each packet buffer (skb) leaves a queue by `time_factor`."""
     entry_id = entries.head
     while entry_id != NULL_ROW_INDEX:
         entry = run.queue_entries[entry_id]

@@ -436,7 +436,11 @@ def add_request_to_workload_totals(
 def record_finished_request(
     run: RunState, request_id: int, outcome: int, workload_id: int, size_bytes: int
 ) -> None:
-    """Write a finished request's times and outcome to the buffer for the statistics."""
+    """Append a finished request's times, outcome and latency breakdown to `run.finished_requests`.
+
+    Python later adds that buffer to the statistics. `size_bytes` is the payload delivered, and
+    counts only if the request succeeded.
+    """
     request, row = run.requests[request_id], run.finished_requests[run.finished_request_count]
     run.finished_request_count += 1
     row[COLUMN_WORKLOAD_ID] = workload_id

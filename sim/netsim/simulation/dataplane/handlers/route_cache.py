@@ -173,8 +173,10 @@ def find_or_create_connection_routes(
 ) -> int:
     """Return the ID of the packet routes between a client and one of its backends.
 
-    The routes are created from a template on first use. If no template exists yet, the function
-    stores what is missing in `run` for Python to build, and returns `NULL_ROW_INDEX`.
+    The two indexes are positions in the client's lists of ingress nodes and of backends. On first
+    use, the routes are copied from a template, which is a set of routes with placeholder nodes. If
+    that is not possible, the result is `NULL_ROW_INDEX`, and the arguments are saved in `run` so
+    that `DataPlaneMemory.build_routes` can build the routes.
     """
     client = run.clients[client_id]
     entry_node_id = get_ingress_node(run, client, ingress_node_index)
@@ -211,7 +213,11 @@ def are_route_tables_full(run: RunState) -> bool:
 
 
 def compute_node_colocation_bitmask(run: RunState, first_node_id: int, second_node_id: int) -> int:
-    """Return a sum of flags: 1 if two nodes are the same, 2 for one rack, 4 for one hypervisor."""
+    """Return a bit mask that says how close two nodes are to each other.
+
+    It is the sum of 1 if they are the same node, 2 if they share a rack and 4 if they share a
+    hypervisor. It is 0 if either ID is `NULL_ROW_INDEX`.
+    """
     if first_node_id == NULL_ROW_INDEX or second_node_id == NULL_ROW_INDEX:
         return 0
     first_node, second_node = run.nodes[first_node_id], run.nodes[second_node_id]

@@ -58,7 +58,7 @@ def select_discovered_backend(run: RunState, request_id: int) -> int:
     """Pick a request's backend round-robin from the task list that its caller polls from Swarm.
 
     Returns:
-        The ID of the client row that connects to that backend, or `NULL_ROW_INDEX` if none is
+        The ID of the caller's connection pool to that backend, or `NULL_ROW_INDEX` if no backend is
         available.
     """
     request = run.requests[request_id]
@@ -153,10 +153,10 @@ def update_health_and_get_retry_limit(run: RunState, attempt_id: int, outcome: i
 
 
 def select_nearest_address(run: RunState, attempt_id: int, default_index: int) -> int:
-    """Return the index of the address in a DNS answer that the client uses.
+    """Return the index of the address in a DNS answer that the client connects to.
 
-    glibc prefers the addresses that share the longest prefix with its own (RFC 6724, rule 9), and
-    one of those is drawn. Other clients use `default_index`.
+    A glibc client prefers the addresses that share the longest prefix with its own IP address (RFC
+    6724, rule 9), so one of those is chosen at random. Other clients get `default_index`.
     """
     attempt = run.attempts[attempt_id]
     client = run.clients[attempt.client_id]
@@ -196,9 +196,11 @@ def select_nearest_address(run: RunState, attempt_id: int, default_index: int) -
 
 
 def draw_whether_call_is_made(run: RunState, key: int, client: ClientRow) -> bool:
-    """Draw whether a request meets the `share` of a call and that of each group around it.
+    """Decide at random whether a request makes an optional call to another service.
 
-    The calls of a group repeat the same draw for it, so they agree.
+    `client` describes the call, and `key` is the request's random seed. The call and each group of
+    calls that contains it have a probability (`share`), and all of these draws must succeed. All
+    calls in a group get the same result for that group's draw.
     """
     for number in range(client.call_condition_count):
         offset = client.call_condition_list_offset + 2 * number
@@ -209,10 +211,13 @@ def draw_whether_call_is_made(run: RunState, key: int, client: ClientRow) -> boo
 
 
 def decide_conditional_call(run: RunState, attempt_id: int, call_index: int) -> bool:
-    """Draw whether a request makes a conditional call, and start it if it is asynchronous.
+    """Decide at random whether a server calls another service while it handles a request.
+
+    `call_index` is the call's position among the server's calls. A call whose response the server
+    does not wait for is started here.
 
     Returns:
-        True if the call is made and the request must wait for its response.
+        True if the call is to be made and the request must wait for its response.
     """
     attempt = run.attempts[attempt_id]
     client_id = get_url_route_handler(run, attempt_id).first_downstream_call_client_id + call_index

@@ -86,7 +86,10 @@ def choose_core_for_background_thread(run: RunState, node_id: int) -> int:
 
 
 def compute_even_share_of_threads(run: RunState, node_id: int, waking_count: int) -> int:
-    """Return the most threads that a core has if a node's threads are spread evenly."""
+    """Return the average number of runnable threads per core of a node, rounded up.
+
+    `waking_count` threads that are about to become runnable are included.
+    """
     core_count, total = run.nodes[node_id].core_count, waking_count
     for core_index in range(core_count):
         total += get_core(run, node_id, core_index).runnable_thread_count

@@ -101,7 +101,11 @@ def assign_worker(
 def assign_worker_to_health_check(
     run: RunState, worker_id: int, deadline_ps: int, check_id: int
 ) -> None:
-    """Let a worker serve the request of the check with this deadline, which may have passed."""
+    """Make a server's worker thread start to handle the request of a Docker health check.
+
+    `deadline_ps` is the timeout of the check that sent the request. If that check has already
+    ended, the worker still does the work, but its result is ignored.
+    """
     run.workers[worker_id].busy_since_ps = run.now_ps
     if run.health_checks[check_id].timer_at_ps == deadline_ps:
         run.health_checks[check_id].worker_id = worker_id
@@ -248,9 +252,11 @@ def get_url_route_handler(run: RunState, attempt_id: int) -> UrlRouteHandlerRow:
 
 
 def is_blocking_call(run: RunState, attempt_id: int, call_index: int) -> bool:
-    """Decide whether a request makes its downstream call `call_index` and must wait for it.
+    """Return whether a server makes a call to another service and must wait for its response.
 
-    A conditional call is drawn at random. An asynchronous call is started here, and gives False.
+    `call_index` is the call's position among the server's calls for this request. Whether an
+    optional call is made is drawn at random. An asynchronous call is started here, and the result
+    is False.
     """
     return (
         call_at(

@@ -34,7 +34,11 @@ TRANSMISSION_IDS_PER_SKB = 64
 
 
 def make_transmission_id(skb_number: int, loss_count: int) -> int:
-    """Return an ID for one transmission of a TCP segment. Each retransmission gets a new one."""
+    """Return an ID for one transmission of a TCP segment. Each retransmission gets a new one.
+
+    The ID packs `skb_number`, the segment's number within its message, with `loss_count`, how often
+    the segment has been lost so far.
+    """
     return skb_number * TRANSMISSION_IDS_PER_SKB + loss_count
 
 
@@ -104,7 +108,7 @@ def create_skb(
 
 @entry_point
 def send_stream_packet(run: RunState, stream_id: int, number: int) -> None:
-    """Send one packet of a constant-rate stream, and schedule the next."""
+    """Send packet `number` of a constant-rate test stream, and schedule the next packet."""
     stream = run.packet_streams[stream_id]
     key = derive_key(stream.entity_key, RandomKeyPurpose.DATAGRAM, number)
     next_packet_ps = run.now_ps + stream.gap_ps

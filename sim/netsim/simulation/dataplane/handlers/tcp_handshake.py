@@ -139,8 +139,8 @@ def start_syn_send_cpu_work(run: RunState, attempt_id: int, retry_count: int) ->
     """Start the client thread's CPU work to send or retransmit a SYN.
 
     Returns:
-        False if the packet route to the backend has not been built yet. The event loop then has
-        Python build it and repeats the operation.
+        True normally, or False if the packets' route to the backend has not been computed yet.
+        The event loop then pauses until the route is built, and handles the same event again.
     """
     attempt = run.attempts[attempt_id]
     conn_id = attempt.connection_id
@@ -283,7 +283,12 @@ def is_port_closed(run: RunState, attempt_id: int, conn: ConnectionRow, server: 
 
 
 def handle_syn(run: RunState, attempt_id: int, retry_count: int, skb_id: int) -> None:
-    """Drop, refuse or accept a SYN at its server."""
+    """Handle a TCP SYN that has reached its server.
+
+    The server replies with RST if its port is closed or it is at its connection limit. The SYN is
+    dropped and later retransmitted if the server is unreachable or its accept queue is full.
+    Otherwise the server accepts it. `retry_count` is 0 for the first SYN.
+    """
     attempt = run.attempts[attempt_id]
     conn_id = attempt.connection_id
     conn = run.connections[conn_id]

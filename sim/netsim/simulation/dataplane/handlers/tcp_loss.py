@@ -168,7 +168,11 @@ def record_partial_loss(run: RunState, skb_id: int, packets: int, *, is_tail: bo
 
 
 def compute_rto_deadline_ps(run: RunState, transfer_id: int) -> int:
-    """Return when the RTO expires, counted from the oldest undetected loss or the last probe."""
+    """Return the time at which a TCP sender's retransmission timeout (RTO) expires.
+
+    The timeout starts when the oldest segment with an undetected loss was sent, or at the last tail
+    loss probe if that is later.
+    """
     transfer = run.transfers[transfer_id]
     entry = run.queue_entries[transfer.undetected_losses.head]
     return max(entry.third, transfer.last_probe_at_ps) + compute_rto_ps(

@@ -285,7 +285,10 @@ def clamp_bytes_to_send_window(
 
 
 def retransmit(run: RunState, transfer_id: int, size_bytes: int) -> None:
-    """Retransmit the oldest lost segment, or as much of it as the window allows."""
+    """Retransmit the first `size_bytes` of a TCP message's oldest lost segment.
+
+    Any remainder of the segment stays queued for retransmission.
+    """
     transfer = run.transfers[transfer_id]
     entry = run.queue_entries[transfer.retransmit_queue.head]
     transmission_id = entry.second

@@ -13,9 +13,10 @@ from netsim.simulation.dataplane.tables import CpuThread, RunState
 
 
 def applies_to(run: RunState, thread: CpuThread) -> bool:
-    """Return whether a thread's current work counts against a limit.
+    """Return whether a thread's work counts toward its task's limit on concurrent CPU work.
 
-    Background work does not, and neither does a health check's command, which is another process.
+    The limit is the `work.threads` setting. Background work is exempt, and so is a health check's
+    command, which runs as a separate process.
     """
     return (
         thread.server_id != NULL_ROW_INDEX
@@ -26,7 +27,11 @@ def applies_to(run: RunState, thread: CpuThread) -> bool:
 
 
 def admit_or_enqueue(run: RunState, thread_id: int) -> bool:
-    """Return True if a thread's new work can start now. Otherwise add it to its task's queue."""
+    """Return whether a task's limit on concurrent CPU work lets a thread start its work now.
+
+    If so, the thread is counted toward the limit (`work.threads`). Otherwise it joins the task's
+    queue of waiting threads.
+    """
     thread = run.threads[thread_id]
     server, op = run.servers[thread.server_id], thread.completion_opcode
     primitives.count_arrival_at_resource(run, server.thread_counters_id)
@@ -48,7 +53,7 @@ def admit_or_enqueue(run: RunState, thread_id: int) -> bool:
 
 
 def admit(run: RunState, thread: CpuThread) -> None:
-    """Count a thread's work as started, and record how long it has waited."""
+    """Count a thread toward its task's limit on concurrent CPU work, and record its wait."""
     server, wait_ps = run.servers[thread.server_id], run.now_ps - thread.work_started_ps
     server.busy_thread_count += 1
     primitives.record_queueing_delay(
@@ -62,10 +67,11 @@ def admit(run: RunState, thread: CpuThread) -> None:
 
 
 def release(run: RunState, thread: CpuThread) -> None:
-    """Count a thread's work as done. Waiting work starts after the operations that follow it.
+    """Stop counting a thread whose work is done toward its task's limit on concurrent CPU work.
 
-    Only CPU time counts as busy time. A thread that waits for a core or is throttled is a symptom
-    of another limit.
+    Waiting threads start later in the same instant, so that the finished work's next step goes
+    first. The limit's utilization includes only the thread's CPU time, not time spent waiting for a
+    core or throttled.
     """
     server = run.servers[thread.server_id]
     server.busy_thread_count -= 1
@@ -79,7 +85,10 @@ def release(run: RunState, thread: CpuThread) -> None:
 
 
 def drop(run: RunState, thread: CpuThread) -> None:
-    """Count a thread's work as lost, because its task has exited."""
+    """Stop counting an exited task's thread toward the task's limit on concurrent CPU work.
+
+    The thread's unfinished work is recorded as dropped.
+    """
     server = run.servers[thread.server_id]
     server.busy_thread_count -= 1
     primitives.count_drop_at_resource(run, server.thread_counters_id)

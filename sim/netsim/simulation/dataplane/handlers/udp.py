@@ -229,8 +229,8 @@ def open_udp_flow(run: RunState, attempt_id: int) -> bool:
     """Resolve a UDP socket's target, and allocate its source port and conntrack flow.
 
     Returns:
-        False if the packet route to the backend has not been built yet. The event loop then has
-        Python build it and repeats the operation.
+        True normally, or False if the packets' route to the backend has not been computed yet.
+        The event loop then pauses until the route is built, and handles the same event again.
     """
     attempt, socket = run.attempts[attempt_id], get_socket(run, attempt_id)
     client, slot = run.clients[socket.client_id], run.pool_slots[socket.slot_id]
@@ -257,8 +257,8 @@ def start_datagram_send(run: RunState, attempt_id: int) -> bool:
     """Start to send the oldest unsent datagram of a socket.
 
     Returns:
-        False if the packet route to the backend has not been built yet. The event loop then has
-        Python build it and repeats the operation.
+        True normally, or False if the packets' route to the backend has not been computed yet.
+        The event loop then pauses until the route is built, and handles the same event again.
     """
     attempt, socket = run.attempts[attempt_id], get_socket(run, attempt_id)
     add_elapsed_time_to_latency(run, attempt_id, LatencyComponent.QUEUE_CONNECTION)

@@ -68,18 +68,18 @@ def resolve_target(model: Model, source: str, target: str, network: str | None) 
 class BackendSet:
     """The numbered list of all tasks that can or once could serve connections to one target.
 
-    The set only grows, so connections and caches can refer to a backend by its number. Whether a
-    backend gets new connections is up to the lists in `flow_tables`.
+    The set only grows, so connections and caches can refer to a backend by its number. The IPVS and
+    DNS lists in `flow_tables` decide which backends currently get new connections.
 
     Attributes:
-        source: One of the clients' sources.
-        target: The target as written in the scenario.
+        source: The name of one of the tasks or hosts that call the target and share this set.
+        target: The destination as written in the scenario, such as `web:80`.
         endpoint: The service or container that the backends belong to, if any.
-        reach: How that source reaches the target.
-        names: The backends by number. A target that is not a task has its own name here.
-        numbers: The number of each backend.
+        reach: How `source` reaches the target, such as through a VIP.
+        names: The backends' names by number. For a target that is not a task, its own name.
+        numbers: The number of each backend, by name.
         order: The numbers in the order in which DNS and the external load balancer list them.
-        client_rows: The rows of `RunState.clients` that use the set.
+        client_rows: The IDs of the connection pools (`RunState.clients`) that use the set.
     """
 
     def __init__(

@@ -144,9 +144,10 @@ class TableBuilder:
                 self._add_discovered_backend_rows(client)
 
     def enqueue_row_update(self, table: str, row: int, **fields: int) -> None:
-        """Record new field values for a table row, to be written at the next copy into memory.
+        """Queue new field values for a row that the running simulation may already be using.
 
-        This is needed for rows that the running simulation may already have its own copy of.
+        The simulation has its own copy of the tables. The values are written to it by the next
+        `DataPlaneMemory.copy_builder_changes_to_tables`.
         """
         self.pending_updates.append((table, row, fields))
 

@@ -43,13 +43,14 @@ class SimulatedClient:
     """One caller's connection pool to one target. The caller is a task, node or external host.
 
     Args:
-        topology: The run that the client registers with.
-        name: A unique name, which keys its random stream.
-        source: The task or node that sends, or `OUTSIDE_ENDPOINT`.
-        settings: What it sends.
-        pool: The largest number of connections.
-        call: The call that it makes for its server, if it is not a workload or a delivery.
-        conditions: What decides whether a request makes that call.
+        topology: The run's hardware, tasks and callers, to which this client adds itself.
+        name: A unique name, which seeds the client's random numbers.
+        source: The task or node that sends, or `OUTSIDE_ENDPOINT` for an external host.
+        settings: The destination, sizes, timeouts and retries of its requests.
+        pool: The maximum number of connections.
+        call: The service-to-service call that it makes. None if it sends a workload's requests or
+            delivers queue messages.
+        conditions: The random conditions that must all hold for a request to make that call.
     """
 
     def __init__(

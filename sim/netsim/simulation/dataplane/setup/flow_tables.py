@@ -117,16 +117,16 @@ class ReplicatedBackendList:
     The copies differ only because changes reach them at different times.
 
     Attributes:
-        kind: Who keeps the lists.
-        backends: The tasks that can be in them.
-        reach: How the target is reached.
+        kind: Who keeps the copies: nodes, the external load balancer or callers.
+        backends: The tasks that can be in the list.
+        reach: How callers reach the service, such as through a VIP.
         scheduler: The IPVS scheduler, or None for lists whose records are allocated on first use.
-        list_ids: The record of each copy in the flow tables.
-        backend_list_id_by_node: The same by the index of the node, for the lists that nodes keep.
-        poll_interval_and_start_ps: For API discovery, each copy's interval and first time of
-            polling (ps).
-        backend_addresses_and_weights: The backends' addresses and initial weights, once they were
-            needed.
+        list_ids: The ID of each copy in the `FlowTable`.
+        backend_list_id_by_node: The ID of each node's copy, by node index.
+        poll_interval_and_start_ps: For each copy that a caller polls from the Swarm API, the
+            polling interval and the time of the first poll.
+        backend_addresses_and_weights: The backends' addresses and initial weights, or None until
+            they are first needed.
         initial_count: How many of those backends were in the list at the start.
     """
 
@@ -291,10 +291,10 @@ class ConntrackAndIpvsRegistry:
     def get_or_create_api_discovery_list_id(
         self, source: str, backends: BackendSet, reach: Reachability, every_ps: int, first_ps: int
     ) -> int:
-        """Return the ID of the task list that a caller polls from the Swarm API.
+        """Return the ID of the list of backend tasks that the caller `source` polls from Swarm.
 
-        It polls at `first_ps` plus multiples of `every_ps`, or only at its start for
-        `DISCOVERY_ONLY_AT_STARTUP`.
+        The caller polls at `first_ps` and then every `every_ps`. If `every_ps` is
+        `DISCOVERY_ONLY_AT_STARTUP`, it reads the list only when it starts.
         """
         kind = BackendListKind.DISCOVERY
         row = self._get_or_create_address_list_id(kind, source, backends, reach)

@@ -89,7 +89,11 @@ class RouteTables:
         return row
 
     def build_hop_fields(self, hop: RouteHop) -> tuple[int, ...]:
-        """Convert one step of a packet route to the integers that its table row starts with."""
+        """Return the leading `HopRow` values for one step of a packet route.
+
+        They are the kind of step, its link or node ID, its number of parallel links, and its costs
+        and size limits.
+        """
         link_or_node_id = self.node_ids.get(hop.node, NULL_ROW_INDEX)
         if hop.context == StageExecutionContext.LINK:
             link_or_node_id = self.link_ids[

@@ -235,10 +235,11 @@ class RouteTemplateBuilder:
         reach: Reachability,
         nodes: SourceIngressTargetNodes,
     ) -> int:
-        """Return an integer code for the pool of ports that source NAT uses for a connection.
+        """Return an integer code for the pool from which source NAT takes a connection's port.
 
-        There is no pool without source NAT. A load-balanced connection uses the pool of its
-        destination, and any other that of the translating node, whose placeholder is in the code.
+        The code is `NO_SNAT_PORT_POOL` without source NAT, and `SNAT_PORT_POOL_PER_DESTINATION` for
+        a load-balanced connection. Otherwise it identifies the node that applies the NAT, such as
+        the connection's source or target node.
         """
         if reach.balancer is not None:
             return (

@@ -79,11 +79,13 @@ class RowBuffer:
 
 
 class IntLists:
-    """The contents of `RunState.int_lists`: lists of integers, stored one after the other.
+    """Many lists of integers, stored one after the other in a flat array for compiled code.
+
+    A list is identified by its offset in that array. The array is copied to `RunState.int_lists`.
 
     Attributes:
-        cells: All integers.
-        overwritten: The parts of `cells` that have changed since they were copied into memory.
+        cells: The flat array.
+        overwritten: The slices of `cells` that have changed since the last copy.
     """
 
     def __init__(self) -> None:
@@ -102,11 +104,10 @@ class IntLists:
         return self._blocks[key][1] if key in self._blocks else 0
 
     def store(self, key: Hashable, values: Sequence[int], start: int = 0) -> int:
-        """Replace the items from `start` on in the list for a key, and return the list's offset.
+        """Create or update the list for `key`, and return the index in `cells` at which it starts.
 
-        A list that outgrows its space moves to one that is twice as large.
-
-        The offset is the index in `cells` at which the list starts.
+        The list keeps its first `start` items, and `values` replaces the rest. A list that outgrows
+        its space moves to a larger one, which changes the returned index.
         """
         (offset, _, capacity), length = self._blocks.get(key, (0, 0, 0)), start + len(values)
         if length > capacity:
