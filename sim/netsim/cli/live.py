@@ -81,10 +81,14 @@ class TrafficSource:
     prometheus_url: str | None
 
     def read(self, window_s: float = 0.0, *, quiet: bool) -> Traffic | None:
-        """Read the requests from the file, or the last `window_s` of a Prometheus counter.
+        """Read the request data from the file or the Prometheus counter, and print a summary.
+
+        Args:
+            window_s: How many seconds of recent history to read from Prometheus.
+            quiet: Whether to omit the summary.
 
         Returns:
-            None if `--requests` was not given.
+            The request data, or None if `--requests` was not given.
         """
         from netsim.importers.live.prometheus import read_request_counter
         from netsim.importers.logs.sources import read_traffic
@@ -105,7 +109,15 @@ class TrafficSource:
 def measure_swarm(
     hosts: list[str] | None, duration: str, source: TrafficSource, *, quiet: bool
 ) -> SwarmRecording:
-    """Query a running swarm for `duration` and print a warning for anything that is missing.
+    """Record the topology, resource usage and requests of a running swarm.
+
+    A warning is printed for any data that could not be collected.
+
+    Args:
+        hosts: The Docker daemons to query, as given with `--host`.
+        duration: How long to measure, such as `60s`.
+        source: Where to read the request data from.
+        quiet: Whether to omit progress messages.
 
     Raises:
         NetsimError: No manager responds, or the requests cannot be read.

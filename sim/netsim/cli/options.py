@@ -171,7 +171,7 @@ def parse_overrides(
     nodes: str | None = None,
     cpu_times: Sequence[str] | None = None,
 ) -> Overrides:
-    """Combine the values of `--set`, `--add`, `--load`, `--nodes` and `--cpu`.
+    """Parse `--set`, `--add`, `--load`, `--nodes` and `--cpu` into changes to a scenario.
 
     Raises:
         UsageError: A value is malformed.
@@ -255,7 +255,10 @@ def parse_seconds(option: str, text: str) -> float:
 
 
 def build_execution_settings(jobs: int, dask_address: str | None = None) -> Execution:
-    """Combine the values of `--jobs` and `--dask`."""
+    """Return the settings for running simulations in parallel, from `--jobs` and `--dask`.
+
+    If `jobs` is 0, all usable CPU cores are used.
+    """
     from netsim.analysis.run import Execution
     from netsim.core.process_pool import count_usable_cores
 

@@ -60,8 +60,8 @@ class CompileProgress:
 class TimeLeftEstimator:
     """Estimates the remaining time of a simulation.
 
-    At first it relies on the forecast, because no progress is reported while a large swarm is set
-    up. The observed speed takes over as work gets done.
+    At first it relies on the total time that was passed to `set_forecast`, because no progress is
+    reported while a large swarm is set up. As work gets done, the observed speed counts more.
 
     Args:
         clock: Returns the current time in seconds.

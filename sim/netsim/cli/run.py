@@ -250,7 +250,11 @@ def _read_stack(scenario: Scenario) -> Stack:
 
 
 def _write_stack_override(stack: Stack, result: ResultData, file: Path) -> None:
-    """Write the recommendations that a stack file can express as a second stack file."""
+    """Write the recommended changes to a file that overrides the user's stack file.
+
+    The user passes both files to `docker stack deploy`. A warning is printed for each change that a
+    stack file cannot express. If no change remains, no file is written.
+    """
     from netsim.importers.stack.override import build_override_file
     from netsim.report.messages import render
 

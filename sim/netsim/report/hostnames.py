@@ -18,10 +18,11 @@ ResultT = TypeVar("ResultT", bound=ResultData)
 
 
 def copy_result_with_node_hostnames(result: ResultT) -> ResultT:
-    """Return a copy of a result in which every node has its hostname, for display only.
+    """Return a copy of a result with the user's hostnames in place of generated node names.
 
-    Names are also replaced in keys, in resource names such as `worker-1/cpu` and in messages. The
-    command and the `--set` options of recommendations are left as they are.
+    The copy is for display only. Names such as `worker-1` are also replaced in keys, in resource
+    names such as `worker-1/cpu` and in messages. The command and the `--set` options of
+    recommendations are left as they are.
     """
     hostnames = result.summary.hostnames
     if not hostnames:

@@ -106,8 +106,16 @@ class ConntrackTestHarness(FlowTable):
     ) -> int:
         """Start a connection from a client to a server, and return the ID of its flow record.
 
-        `ports` holds the client's first ephemeral port and the number of such ports. A negative
-        result means that the connection could not be started.
+        Args:
+            client: A number that identifies the client.
+            server: A number that identifies the server.
+            source: The client's IPv4 address as an integer.
+            balancer_id: The IPVS load balancer that will choose the backend, or -1 for none.
+            ports: The client's first ephemeral port and the number of such ports.
+            now_ps: The current time.
+
+        Returns:
+            The flow ID, or the negative code `RESULT_NO_EPHEMERAL_PORT` if no port is free.
         """
         self.reserve_records(8)
         return int(
@@ -120,22 +128,35 @@ class ConntrackTestHarness(FlowTable):
         return self._step(_STEP_CHOOSE_DESTINATION, flow_id, now_ps)
 
     def track_connection(self, flow_id: int, namespaces: int, nat_space: int, now_ps: int) -> int:
-        """Create the conntrack entries of a SYN and return the result code.
+        """Create the conntrack entries for a connection's SYN.
 
-        `namespaces` is the offset of the stored list of network namespaces that the SYN passes.
-        `nat_space` identifies the group in which its NAT port must be unique, or is 0 without NAT.
+        Args:
+            flow_id: The connection, from `begin_connection`.
+            namespaces: The network namespaces that the SYN passes, as returned by
+                `get_or_store_namespace_id_list`.
+            nat_space: The ID of the set of flows that must have distinct NAT source ports, or 0
+                without NAT.
+            now_ps: The current time.
+
+        Returns:
+            `RESULT_ACCEPTED`, `RESULT_TABLE_FULL` or `RESULT_NO_NAT_PORT`.
         """
         return self._step(_STEP_TRACK_CONNECTION, flow_id, now_ps, namespaces, nat_space)
 
     def match_datagram(self, flow_id: int, now_ps: int) -> int:
-        """Look up a UDP datagram's flow in the connection tables, and return a result code."""
+        """Look up the conntrack and IPVS entries for a UDP datagram, and restart their timeouts.
+
+        Returns:
+            `RESULT_ACCEPTED` if the entries exist, `RESULT_NO_CONNTRACK_ENTRY` if they must be
+            created, or `RESULT_DESTINATION_REMOVED` if the datagram is dropped because its backend
+            was removed.
+        """
         return self._step(_STEP_MATCH_DATAGRAM, flow_id, now_ps)
 
     def track_datagram(self, flow_id: int, namespaces: int, nat_space: int, now_ps: int) -> int:
-        """Create the conntrack entries for a UDP datagram's flow, and return a result code.
+        """Create the conntrack and IPVS entries for the first datagram of a UDP flow.
 
-        `namespaces` is the offset of the stored list of network namespaces that the flow passes.
-        `nat_space` identifies the group in which its NAT port must be unique, or is 0 without NAT.
+        The arguments and the result codes are the same as for `track_connection`.
         """
         return self._step(_STEP_TRACK_DATAGRAM, flow_id, now_ps, namespaces, nat_space)
 

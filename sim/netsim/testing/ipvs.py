@@ -84,10 +84,13 @@ def _add_backend(
 
 @dataclass(slots=True)
 class _PossibleKernelState:
-    """One state that the real kernel's IPVS may be in, given the recorded operations so far.
+    """One hypothesis about the real kernel's IPVS state while a recorded trace is replayed.
+
+    A trace does not record when a retransmitted FIN reaches IPVS. The replay therefore keeps one
+    state for each possibility.
 
     Attributes:
-        service: The IPVS service.
+        service: The simulated IPVS service in this state.
         open_connections: The backend of each open connection.
         closes_not_yet_seen_by_ipvs: The backends of closed connections whose FIN has not reached
             IPVS yet.
@@ -202,7 +205,11 @@ def _scheduler_flags(trace: Trace) -> int:
 
 
 def _apply_operation(state: _PossibleKernelState, trace: Trace, step: int, op: list[Any]) -> None:
-    """Apply one operation of a recorded kernel trace, other than opening a connection."""
+    """Update the simulated IPVS `state` for a recorded connection close or ipvsadm command.
+
+    `op` is the operation's name followed by its arguments. `step` is its position in the trace, for
+    error messages.
+    """
     if op[0] != "close":
         _apply_ipvsadm_command(state.service, trace, step, op)
     elif op[1] in state.open_connections and not trace.get("udp"):

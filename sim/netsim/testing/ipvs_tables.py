@@ -206,8 +206,9 @@ def matches_kernel_result(
 ) -> bool:
     """Return whether netsim and the real kernel gave the same result for an IPVS trace operation.
 
-    The remaining time of a template may differ by one second. If entries are dropped at random,
-    their number is not compared.
+    For the "templates" operation, which lists sticky sessions, the remaining times may differ by
+    one second. The "entries" operation, which counts connections, always matches if
+    `drops_at_random` says that IPVS drops entries at random.
     """
     if op[0] == "templates":
         return [row[:2] for row in kernel_result] == [row[:2] for row in netsim_result] and all(

@@ -173,7 +173,8 @@ class ExpressionEmitter:
     def widen(self, value: IrValue, kind: JitType) -> IrValue:
         """Emit the conversion of a value to the type `kind` of the variable that receives it.
 
-        Python would keep an integer exact, so only a small constant may become a float.
+        Converting an integer to a float raises `CompileError`, because the result could differ from
+        Python's, which keeps the integer. Constants that a float holds exactly are allowed.
         """
         if isinstance(kind, jit_types.TupleType) and value.kind != kind:
             parts = zip(self.unpack_tuple(value), kind.kinds, strict=True)

@@ -39,17 +39,20 @@ _ItemT = TypeVar("_ItemT")
 class Row:
     """Base class of C-like structs of 64-bit integers that Python and compiled code share.
 
-    A subclass starts with the fields of its base class. It accepts two class arguments:
-    `line=False` packs rows instead of padding them to whole cache lines, and `behind=N` reserves
-    N unnamed cells at the end of each row.
+    A subclass declares its fields as annotations, and they follow those of its base class. Sizes
+    and offsets are counted in cells. A cell is one 64-bit integer.
+
+    A subclass accepts two class arguments. `line=False` turns off the padding of the struct to
+    whole CPU cache lines. `behind=N` reserves N unnamed cells after the last field, so that this
+    field can be the first element of an array.
 
     Attributes:
-        WIDTH: The size of a row in cells.
+        WIDTH: The size of the struct in cells.
         PLACES: The offset in cells of each integer field. Nested fields have dotted names.
-        FIELDS: The offset in cells of each direct field, and its class if it is a nested row.
+        FIELDS: The offset in cells of each direct field, and its class if it is a nested struct.
         DTYPE: The equivalent NumPy structured type.
         VIEW: The equivalent ctypes structure.
-        ITEM_TYPE: For `Table[X]`, the X. For other rows, None.
+        ITEM_TYPE: For `Table[X]`, the X. For other structs, None.
     """
 
     WIDTH: ClassVar[int]
@@ -145,12 +148,13 @@ class LinkedQueueHeadAndTail(Row, line=False):
 class Table(Row, Generic[_ItemT], line=False):
     """The header that gives the position and size of a table of rows in a shared int64 array.
 
-    If the root row declares `skbs: Table[Skb]`, then `run.skbs[index]` is an `Skb`. `Table[int]`
-    holds single integers, and `Table[Annotated[IntView, N]]` holds rows of N unnamed integers.
+    Tables are declared as fields of the struct at the start of the array. If that struct, `run`,
+    declares `skbs: Table[Skb]`, then `run.skbs[index]` is an `Skb`. `Table[int]` holds single
+    integers, and `Table[Annotated[IntView, N]]` holds rows of N unnamed integers.
 
     Attributes:
-        first: The offset of the first row, in cells from the start of the array.
-        width: The size of a row in cells.
+        first: The array index at which the first row starts.
+        width: The number of 64-bit integers in a row.
         rows: The capacity in rows.
         free: The index of the first free row.
         left: The number of free rows.

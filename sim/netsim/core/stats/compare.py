@@ -83,7 +83,11 @@ def compare_means(
 def _estimate_difference(
     a: Sequence[float], b: Sequence[float], factor: float, *, paired: bool
 ) -> tuple[Estimate, float | None]:
-    """Estimate `mean(b) - factor * mean(a)`, and return it with its two-sided p-value."""
+    """Estimate `mean(b) - factor * mean(a)`, and return it with its two-sided p-value.
+
+    If `paired` is true, the samples are matched by index in a paired t-test. Otherwise Welch's
+    t-test is used. The p-value is None if `a` or `b` has fewer than two samples.
+    """
     if min(len(a), len(b)) < 2:
         return Estimate(
             math.fsum(b) / len(b) - factor * math.fsum(a) / len(a), reason=REASON_TOO_FEW_RUNS

@@ -44,10 +44,11 @@ def min_samples_for_quantile(p: float) -> int:
 
 
 def min_samples_for_quantile_ci(p: float) -> int:
-    """Return the effective sample size that an interval of the p-quantile needs: 1,000 for p99.
+    """Return how many independent samples a confidence interval of the p-quantile needs.
 
-    In theory 367 samples suffice for p99. In practice such runs would qualify only if their tail
-    happened to be light, and their intervals miss too often (tests/core/stats/test_coverage.py).
+    `MIN_TAIL_SAMPLES` of them must lie beyond the quantile, so p99 needs 1,000. The theoretical
+    minimum for p99 is 367, but intervals from so few samples miss the true value too often (see
+    tests/core/stats/test_coverage.py).
     """
     return math.ceil(MIN_TAIL_SAMPLES / min(p, 1 - p) - 1e-6)
 

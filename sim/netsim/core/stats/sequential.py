@@ -57,8 +57,8 @@ def plan_next_replication_count(completed: int, half_width: float, precision: fl
 
     Args:
         completed: The number of replications so far.
-        half_width: The relative half-width that they achieved.
-        precision: The target relative half-width.
+        half_width: The half-width of their confidence interval, as a fraction of the mean.
+        precision: The value of `half_width` to reach, such as 0.05.
     """
     needed = math.ceil(completed * (half_width / precision) ** 2)
     return max(

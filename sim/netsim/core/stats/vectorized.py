@@ -169,9 +169,10 @@ def _replace_column_estimates(
     half_width: Float64Array | None,
     reason: Message | None,
 ) -> EstimateArray:
-    """Return a copy of the estimates with new means and intervals in the selected columns.
+    """Return a copy of `estimates` with new means and intervals at the indices in `columns`.
 
-    A column without a half-width gets `reason` as the explanation for its missing interval.
+    Each new interval is `mean` plus or minus `half_width`. If `half_width` is None, no bounds are
+    set, and `reason` is stored as the explanation.
     """
     value, reasons = estimates.value.copy(), estimates.reason.copy()
     low, high = estimates.low.copy(), estimates.high.copy()

@@ -63,7 +63,11 @@ def _list_annotations(result: ResultData) -> Iterator[SourceAnnotation]:
 
 
 def render_github_annotations(result: ResultData) -> list[str]:
-    """Return the GitHub Actions workflow commands that annotate a result's source files."""
+    """Return the GitHub Actions commands that show a result as annotations on its input files.
+
+    They mark failed and inconclusive thresholds, the busiest resource, problems in the input and
+    settings that are not modeled.
+    """
     return [
         format_github_command(
             "notice" if each.severity == "note" else each.severity,
@@ -121,7 +125,11 @@ def to_relative_path(file: str) -> str:
 
 
 def render_sarif(result: ResultData) -> str:
-    """Return a result's annotations as a SARIF 2.1.0 log, which code scanning views can show."""
+    """Return a result's problems as a SARIF 2.1.0 log, which code scanning tools can show.
+
+    The log lists failed and inconclusive thresholds, the busiest resource, problems in the input
+    and settings that are not modeled.
+    """
     annotations = list(_list_annotations(result))
     ids = list(dict.fromkeys([*ANNOTATION_RULE_DESCRIPTIONS, *(each.rule for each in annotations)]))
     rules = [_to_sarif_rule(rule) for rule in ids]

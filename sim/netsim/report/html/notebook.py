@@ -11,10 +11,11 @@ from netsim.results.result import ResultData
 
 
 def render_notebook(result: ResultData) -> str:
-    """Return an HTML fragment with the verdict, the main figures and the load curve.
+    """Return a short HTML report of a run for a Jupyter notebook cell.
 
-    Embedding Plotly would add 5 MB to every cell, so the curve loads it from Plotly's CDN, in a
-    sandboxed frame. Viewers that remove frames, such as GitHub, still show everything else.
+    It has the verdict, the key numbers and a chart of latency against load. Embedding Plotly would
+    add 5 MB to every cell, so the chart loads it from Plotly's CDN, in a sandboxed frame. Viewers
+    that remove frames, such as GitHub, still show everything else.
     """
     view = build_run_view(result)
     result = copy_result_with_node_hostnames(result)

@@ -17,7 +17,7 @@ _AXIS_TITLES = {"/s": "Load (req/s)", "users": "Concurrent users", "nodes": "Nod
 
 
 def render_plan(plan: PlanData) -> str:
-    """Return the report of a plan as a self-contained HTML document."""
+    """Return the result of a capacity search (`netsim plan`) as a self-contained HTML report."""
     figures = {
         text: build_metric_vs_load_or_nodes_chart(plan, index)
         for index, text in enumerate(plan.thresholds)

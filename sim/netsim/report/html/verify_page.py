@@ -13,7 +13,7 @@ _MAX_CHARTED_RELATIVE_ERROR = 1.5
 
 
 def render_verification(verification: VerificationData) -> str:
-    """Return the report of a verification as a self-contained HTML document."""
+    """Return a self-contained HTML report that compares predictions with real measurements."""
     tolerance = verification.tolerance
     judged = [row for row in verification.rows if row.judged]
     figure = charts.build_relative_change_bar_chart(

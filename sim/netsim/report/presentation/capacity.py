@@ -28,7 +28,7 @@ _EXHAUSTION_TEXT_BY_BOTTLENECK_CODE = {
 def choose_max_load_significant_digits(summary: Summary) -> int:
     """Return how many significant digits to show for the maximum load.
 
-    Fewer digits are shown if the scenario contains assumed values.
+    This is 3, or only 2 if netsim had to assume inputs such as the CPU time per request.
     """
     return 2 if summary.assumptions else 3
 

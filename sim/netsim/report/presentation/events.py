@@ -31,9 +31,10 @@ _MAX_EVENTS_NAMED = 2
 
 
 def label_event(event: FailoverMetrics, quote: str = "") -> str:
-    """Name a fault or operation as the scenario does, between two `quote` characters.
+    """Return the text of a fault or operation in the scenario, such as `crash worker-3`.
 
-    An out-of-memory kill is an outcome of the run and not part of the scenario, so it is described.
+    `quote` is put before and after the text. An out-of-memory kill does not appear in the scenario,
+    so it gets an unquoted description such as `web's out-of-memory crash`.
     """
     if event.kind == "oom_kill":
         return f"{event.target}'s out-of-memory crash"
@@ -46,7 +47,10 @@ def format_event(event: FailoverMetrics, quote: str = '"') -> str:
 
 
 def name_all_events(result: ResultData) -> str:
-    """Name the faults and operations of a run in a few words, or count them if there are many."""
+    """List a run's faults and operations as a phrase, such as `"crash worker-3"`.
+
+    If there are too many to name, return a count such as `5 faults and operations`.
+    """
     names = dict.fromkeys(label_event(event, '"') for event in result.failovers)
     if len(names) > _MAX_EVENTS_NAMED:
         return f"{len(result.failovers)} faults and operations"

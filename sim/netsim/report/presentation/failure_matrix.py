@@ -55,7 +55,11 @@ def format_failure_case_name(case: FailureCase) -> str:
 
 
 def _list_distinct_rows(result: ResultData) -> list[FailureImpact]:
-    """Return the rows, except the loss as the leader of a node whose loss is fatal anyway."""
+    """Return the simulated node failures and updates, without a redundant leader failure.
+
+    The failure of the Raft leader is left out if clients never recover from the loss of the same
+    node even when it is not the leader.
+    """
     rows = result.summary.failure_matrix
     fatal = {row.target for row in rows if row.kind == "node" and row.is_ongoing}
     return [row for row in rows if row.target != LEADER_TARGET or fatal.isdisjoint(row.equivalent)]
@@ -83,7 +87,10 @@ def describe_worst_case(result: ResultData) -> str | None:
 
 
 def name_fatal_nodes(result: ResultData) -> str:
-    """Name the nodes whose loss clients do not recover from, if there are several: `a or b`."""
+    """Name the nodes whose failure causes lasting errors, such as `worker-1 or worker-2`.
+
+    Return "any one node" if this is true of all nodes, and "" if it is true of fewer than two.
+    """
     groups = result.setup.nodes
     has_followers = sum(group.count for group in groups if group.role == "manager") > 1
     fatal = {
@@ -101,12 +108,20 @@ def name_fatal_nodes(result: ResultData) -> str:
 
 
 def _is_rough(row: FailureImpact) -> bool:
-    """Return whether a row has too few runs for confidence intervals."""
+    """Return whether a simulated failure or update has too few runs for confidence intervals.
+
+    Return False if requests still failed at the end of a run, because the results are then shown as
+    lower bounds.
+    """
     return len(row.failed_requests.samples) < MIN_RUNS_FOR_T_INTERVAL and not row.is_ongoing
 
 
 def round_to_row_precision(row: FailureImpact, value: float) -> float:
-    """Round a figure to two significant digits if its row is based on only one or two runs."""
+    """Round `value`, a result of the simulated failure or update `row`, for display.
+
+    It is rounded to two significant digits if there were too few runs for a confidence interval
+    (see `_is_rough`). Otherwise it is returned unchanged.
+    """
     return float(f"{value:.2g}") if _is_rough(row) else value
 
 
@@ -125,7 +140,10 @@ def describe_client_impact(row: FailureImpact) -> str:
 
 
 def describe_failed_requests(row: FailureImpact) -> str:
-    """Return the number of requests that a case costs, such as `120 failed requests`."""
+    """Describe how many requests fail because of a simulated node failure or update.
+
+    The text is like `120 failed requests`, or `no errors`.
+    """
     failed = round(round_to_row_precision(row, row.failed_requests.value or 0))
     return format_count(failed, "failed request") if failed else "no errors"
 
@@ -157,7 +175,11 @@ def describe_failure_matrix(result: ResultData) -> FailureMatrixView:
 
 
 def _label_row(row: FailureImpact) -> str:
-    """Name a row, and count the services of a node if their names would make the label too long."""
+    """Return the table label of a simulated node failure or update.
+
+    Examples are `update web` and `worker-1 (api, web) or 5 like it`. If the names of the node's
+    services make the label too long, their number is shown instead.
+    """
     if row.kind == "update":
         return f"update {row.target}"
     is_leader = row.target == LEADER_TARGET
@@ -192,7 +214,12 @@ def _describe_row(row: FailureImpact) -> FailureMatrixRow:
 
 
 def _format_impact_with_interval(row: FailureImpact, estimate: SampledEstimate, unit: str) -> str:
-    """Format a figure with its confidence interval, such as `35 s (22-48)`, if it has one."""
+    """Format the error duration or failed request count of a simulated failure or update.
+
+    The text is normally like `35 s (22-48)`, with the confidence interval in parentheses. It is
+    `over 35 s` if the errors outlasted a run, and `about 35 s` if there were too few runs. `unit`
+    is appended to the number, and is " s" or "".
+    """
     value, low, high = (
         format_number(round(round_to_row_precision(row, number or 0), 1 if unit else 0), 2)
         for number in (estimate.value, estimate.low, estimate.high)
@@ -205,7 +232,10 @@ def _format_impact_with_interval(row: FailureImpact, estimate: SampledEstimate, 
 
 
 def _list_data_losses(result: ResultData) -> Iterator[str]:
-    """Yield a warning if a task with data on its node is replaced on another node."""
+    """Yield a warning that names the services that lose their data in a simulated failure.
+
+    These services store data on their node's disk, so a replacement task starts without it.
+    """
     has_local_data = {
         finding.detail.params.get("service")
         for finding in result.findings

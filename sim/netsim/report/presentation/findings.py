@@ -51,10 +51,11 @@ def _format_location(finding: Finding) -> str:
 
 
 def _is_prominent(finding: Finding) -> bool:
-    """Return whether a short report shows a finding.
+    """Return whether a problem is important enough to appear in the short form of a report.
 
-    It leaves out the risks that the failure simulations show better, limits that are only close,
-    simulation warnings, which go to standard error, and errors that have a summary.
+    Errors, exceeded limits, stuck updates, known Docker issues and warnings about the stack or
+    scenario file are. Notes, other warnings and individual reasons why Docker would refuse the
+    stack are not. A separate finding summarizes those reasons.
     """
     if finding.severity == "note" or finding.code == FINDING_REFUSED_BY_DOCKER:
         return False

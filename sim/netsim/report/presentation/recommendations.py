@@ -26,7 +26,10 @@ MIN_REPORTED_P99_SLOWDOWN_FACTOR = 1.5
 
 
 def list_recommendations(result: ResultData) -> list[RecommendationView]:
-    """Describe all recommended changes. While the load is sustained, failures matter most."""
+    """Describe the recommended changes to the scenario, in the order in which to show them.
+
+    If the cluster can handle the current load, changes that only add capacity come last.
+    """
     summary = result.summary
     is_sustained = summary.load_status in ("ok", "near_capacity")
     ordered = sorted(

@@ -50,7 +50,10 @@ def explain_failover_metric(threshold: ThresholdResult) -> str:
 
 
 def format_threshold(threshold: ThresholdResult) -> str:
-    """Return a threshold as it was written, or the condition of an implicit one."""
+    """Return the text of a threshold as the user wrote it.
+
+    For a threshold that netsim applies by default, return its condition followed by "(default)".
+    """
     return f"{render(threshold.implicit)} (default)" if threshold.implicit else threshold.text
 
 
@@ -101,7 +104,10 @@ def explain_differing_throughput_figures(result: ResultData, name: str) -> str:
 
 
 def describe_threshold_scope(result: ResultData) -> str:
-    """Say what the thresholds were checked on, such as `all nodes up`."""
+    """Describe the conditions under which a run's thresholds were checked.
+
+    Examples are `all nodes up` and `run with "crash worker-3"`.
+    """
     scope = f"run with {name_all_events(result)}" if result.failovers else _ALL_NODES_UP
     has_matrix = any(each.metric.startswith("failure_matrix.") for each in result.thresholds)
     return f"{scope}, and the failure matrix" if has_matrix else scope

@@ -83,10 +83,10 @@ class EventsView(NamedTuple):
 
 
 class FailureMatrixRow(NamedTuple):
-    """A row of the failure matrix.
+    """A formatted row of the report's table of simulated node failures and updates.
 
     Attributes:
-        label: The case, such as "worker-1 (api, web) or 5 like it" or "update web".
+        label: What was simulated, such as "worker-1 (api, web) or 5 like it" or "update web".
         errors_for: How long clients saw errors, with its confidence interval.
         failed_requests: The number of failed requests, with its confidence interval.
         result: The outcome, such as "recovered".
@@ -94,8 +94,8 @@ class FailureMatrixRow(NamedTuple):
         cause: The cause as a sentence, or an empty string.
         equivalent: The other nodes that the row stands for.
         tone: How to color the result.
-        error_rates: The error rate in equal steps after the event, from 0 to 1.
-        observed: The time that those steps cover.
+        error_rates: The fraction of requests that failed in each equal time step after the event.
+        observed: The total duration of those time steps.
     """
 
     label: str
@@ -156,11 +156,12 @@ class AssumptionRow(NamedTuple):
     """A table row for a value that netsim assumed because the stack file does not specify it.
 
     Attributes:
-        input: What it is, such as "web CPU time".
+        input: The name of the input, such as "web CPU time".
         assumed: The value that was used.
-        effect: The maximum load at both ends of its range. Empty if it matters little.
-        key: The scenario key with which `--set` replaces it.
-        is_prominent: Whether a short report should show it.
+        effect: The cluster's maximum load with the lowest and the highest plausible value of the
+            input. Empty if the input matters little.
+        key: The scenario key to pass to `--set` to replace the value.
+        is_prominent: Whether a short report should show the row.
     """
 
     input: str

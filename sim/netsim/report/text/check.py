@@ -49,13 +49,16 @@ def render_check(report: CheckData, file: str, *, verbose: bool = False) -> str:
 
 
 def render_check_errors(report: CheckData) -> str:
-    """Render only what makes a check fail. Return an empty string if it passes."""
+    """Render only the errors that `netsim check` found, or "" if the check passed."""
     errors = [finding for finding in report.findings if finding.severity == "error"]
     return render_findings(errors, report.hostnames) if report.exceeded or not report.valid else ""
 
 
 def render_findings(findings: Iterable[Finding], hostnames: Mapping[str, str]) -> str:
-    """Render findings, the most serious first, each with its location and fix."""
+    """Render the problems found in a scenario, the most serious first, with location and fix.
+
+    `hostnames` maps generated node names, such as `worker-1`, to the names to show instead.
+    """
     lines = []
     for finding in sorted(findings, key=lambda finding: finding.rank):
         if finding.code == FINDING_WILL_NOT_DEPLOY:
@@ -72,7 +75,10 @@ def render_findings(findings: Iterable[Finding], hostnames: Mapping[str, str]) -
 
 
 def render_not_modeled(findings: Sequence[Finding], *, verbose: bool) -> str:
-    """Render the section on settings that are not modeled, by default with one of each kind."""
+    """Render the section that lists the settings that netsim ignores in the simulation.
+
+    Without `verbose`, only the first setting of each kind is shown, and the others are counted.
+    """
     counts = Counter(finding.code for finding in findings)
     lines = []
     for finding in findings:

@@ -132,7 +132,7 @@ def describe_verdict(comparison: ComparisonData) -> tuple[str, str]:
 
 
 def list_new_problems(comparison: ComparisonData) -> list[str]:
-    """Return a sentence for each failure and finding that only the second result has."""
+    """Return a sentence for each problem that is new in the "after" result of a comparison."""
     hostnames = comparison.results[1].summary.hostnames
     return [
         *(replace_node_names(render(each), hostnames) for each in comparison.new_failures),
@@ -141,7 +141,7 @@ def list_new_problems(comparison: ComparisonData) -> list[str]:
 
 
 def list_notes(comparison: ComparisonData) -> list[str]:
-    """Return the caveats of a comparison, and the findings that the second result has resolved."""
+    """Return a comparison's caveats, and a sentence for each problem that the change resolved."""
     before, after = comparison.results
     resolved = list_new_findings(after, before)
     return [

@@ -17,12 +17,12 @@ MAX_ASSUMPTIONS_SHOWN = 10
 def render_import(
     imported: ImportedStack, file: str, edited: Sequence[str], *, verbose: bool = False
 ) -> str:
-    """Summarize a scenario that was generated.
+    """Render the terminal output of `netsim import`, which summarizes the generated scenario.
 
     Args:
         imported: The result of the import.
         file: The path of the scenario file.
-        edited: The parts of an earlier version of the file that were kept as the user edited them.
+        edited: The parts of the file's previous version that the user edited and that were kept.
         verbose: Whether to list all assumptions and findings.
     """
     assumptions = imported.assumptions if verbose else imported.assumptions[:MAX_ASSUMPTIONS_SHOWN]

@@ -85,11 +85,13 @@ class TextSection(NamedTuple):
 
 
 def build_sections(result: ResultData, view: RunView, *, verbose: bool) -> list[TextSection]:
-    """Return the non-empty sections between the header line and the verdict.
+    """Build the sections of a run's text report, such as Thresholds, Capacity and Workloads.
+
+    Empty sections are left out. The header line and the verdict are not included.
 
     Args:
-        result: The result, with the user's hostnames.
-        view: Its wording.
+        result: The result of the run, with the user's hostnames.
+        view: The formatted text for that result, from `build_run_view`.
         verbose: Whether to include all rows and details.
     """
     has_events = bool(result.failovers)
@@ -209,9 +211,10 @@ def _list_capacity_section_content(
 
 
 def _iter_workload_tables(result: ResultData, limit: int | None) -> Iterator[SectionContentBlock]:
-    """Yield the tables of request workloads and bulk transfers.
+    """Yield the result tables of request workloads and bulk transfers, and notes on them.
 
-    Requests are counted when they start, so that the successful and failed rates add up.
+    Each table has at most `limit` rows, or all rows if `limit` is None. Requests are counted by
+    their start time, so the succeeded, failed and unfinished rates add up to the offered rate.
     """
     measured_s = result.manifest.runs * result.setup.duration_s
     requests: list[tuple[str, WorkloadMetrics]] = []

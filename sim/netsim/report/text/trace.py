@@ -20,11 +20,11 @@ _LINK_STAGE_DESCRIPTIONS = {
 
 
 def render_trace(trace: TraceData, *, verbose: bool = False) -> str:
-    """Render the stages of a request and its reply.
+    """Render the network path of one request and its reply, as `netsim trace` prints it.
 
     Args:
-        trace: The stages.
-        verbose: Whether to add the resource of each stage and the DNS lookup.
+        trace: The processing stages on the path, with the time spent in each.
+        verbose: Whether to also show the DNS lookup and the resource that each stage uses.
     """
     ingress = f", through ingress node {trace.ingress_node}" if trace.ingress_node else ""
     header = (

@@ -61,9 +61,10 @@ class BoundsCheckedMemory(NamedTuple):
     Arrays among the call's arguments are checked too.
 
     Attributes:
-        arrays: The arrays that the code reaches through rows and addresses, by name.
-        root: The row that holds the table headers, if there are tables.
-        pooled_tables: The tables whose rows are free until `mark_row_allocated` is called.
+        arrays: The arrays that the code reaches through pointers instead of arguments, by name.
+        root: The struct whose `Table` fields describe the tables, or None if there are no tables.
+        pooled_tables: The names of the tables that are checked for use after free. Their rows count
+            as free until `mark_row_allocated` is called.
     """
 
     arrays: Mapping[str, Any]

@@ -117,7 +117,11 @@ class BoundsCheckingEmitter(FunctionEmitter):
     # Memory
 
     def emit_field_pointer(self, value: IrValue, name: str) -> IrValue:
-        """Emit a pointer to a struct's field, and remember if it needs no bounds check."""
+        """Emit a pointer to the field `name` of the struct `value`.
+
+        If the struct is a `Table` header or contains one, the pointer is always valid. It is then
+        added to `root_fields`, so that accesses through it are not bounds-checked.
+        """
         pointer = super().emit_field_pointer(value, name)
         assert isinstance(value.kind, jit_types.RecordType)
         if value.kind.row is Table or list_table_fields(value.kind.row):
@@ -133,17 +137,19 @@ class BoundsCheckingEmitter(FunctionEmitter):
         return self.emit_pointer_check_call(runtime.check_access, pointer, allows_free_rows)
 
     def emit_pointer_offset(self, pointer: str, item: str, index: str) -> str:
-        """Emit pointer arithmetic that tags the result with its array, for later bounds checks.
+        """Emit the address that is `index` elements of the LLVM type `item` after `pointer`.
 
-        `item` is the LLVM type of the array's elements.
+        The upper bits of the result identify the array, so that later accesses can be
+        bounds-checked.
         """
         step = IrValue(INT, index), _BYTES_BY_LLVM_TYPE[item], self.describe_expression()
         return self.emit_pointer_check_call(runtime.offset_pointer, pointer, *step)
 
     def emit_row_address(self, root: IrValue, header_offset: int, table: Any, row: IrValue) -> str:
-        """Emit the address of a table's record, tagged with that table for later bounds checks.
+        """Emit the address of record number `row` in a table, and return its register.
 
-        `header_offset` is the position of the table's header in the struct `root`.
+        The upper bits of the address identify the table, so that later accesses can be
+        bounds-checked. `root` is the struct that has the table as a field, at `header_offset`.
         """
         assert isinstance(root.kind, jit_types.RecordType)
         names = {offset: name for name, (offset, _) in root.kind.row.FIELDS.items()}

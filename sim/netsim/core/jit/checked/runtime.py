@@ -60,7 +60,7 @@ class Frame(Row, line=False):
     line: int
     function_name_address: int
     caller_address: int
-    checker_address: int
+    checker_address: int  # The address of the shared `RuntimeCheckState`.
 
 
 class RuntimeCheckState(Frame):
@@ -138,8 +138,9 @@ def _clip(index: int) -> int:
 def check_access(frame: Frame, pointer: int, allows_free_rows: int) -> int:
     """Check that a pointer is in bounds and not in a freed record, and return the address to use.
 
-    The pointer's upper bits identify its table or array. After any failed check, the result points
-    to a scratch buffer, so that memory is not damaged.
+    The pointer's upper bits identify its table or array. If `allows_free_rows` is nonzero, access
+    to a freed record is not an error. After any failed check, the result points to a scratch
+    buffer, so that memory is not damaged.
     """
     checker, tag = checker_at(frame.checker_address), _get_pointer_tag(pointer)
     address = pointer - (tag << POINTER_TAG_SHIFT_BITS)
