@@ -240,7 +240,11 @@ def _find_default_route_network(networks: tuple[str, ...], scenario: Scenario) -
 def _assign_published_ports(
     scenario: Scenario, problems: ModelProblems
 ) -> tuple[PublishedPort, ...]:
-    """Assign a number to every published port. Containers always publish in host mode."""
+    """Return all published ports, choosing a port number for those that do not set one.
+
+    Services get a number from Swarm's dynamic range. Standalone containers get an ephemeral port of
+    their node, and always publish in host mode.
+    """
     taken = {p.published for s in scenario.services.values() for p in s.ports}
     free = (port for port in range(FIRST_DYNAMIC_PORT, LAST_DYNAMIC_PORT + 1) if port not in taken)
     ports = []

@@ -150,7 +150,11 @@ class PathBuilder:
     def add_cpu_time(
         self, name: str, fixed_ps: int, per_packet_ps: int, per_byte_fs: int = 0, **fields: Any
     ) -> None:
-        """Add a stage on the current node's CPUs with exactly the given cost."""
+        """Append the CPU processing step `name`, with costs that are given instead of looked up.
+
+        The costs are per packet buffer (`fixed_ps`), per packet on the wire, and per payload byte
+        in femtoseconds. `fields` are passed on to the new `PacketStage`.
+        """
         location = self.node.name, self.context, self._cpu_resource_name
         self.stages.append(
             PacketStage(name, *location, fixed_ps, per_packet_ps, per_byte_fs, **fields)
@@ -177,7 +181,11 @@ class PathBuilder:
             self.add_cpu_stage(stage)
 
     def add_delay(self, location: str, name: str, delay_ps: int, bytes_added: int = 0) -> None:
-        """Add a fixed delay, such as wire latency, that occupies no CPU or link."""
+        """Append a fixed delay, such as wire latency, that occupies no CPU or link.
+
+        `location` is the node or switch where the step `name` happens. `bytes_added` is the number
+        of header bytes that the step adds to each packet.
+        """
         self.stages.append(
             PacketStage(
                 name, location, StageExecutionContext.DELAY, None, delay_ps, bytes_added=bytes_added
@@ -187,7 +195,15 @@ class PathBuilder:
     def add_link(
         self, location: str, name: str, resource: str, bytes_added: int = 0, link_count: int = 1
     ) -> None:
-        """Add transmission over a link, or over one of `link_count` parallel links."""
+        """Append the transmission of the packet over a link.
+
+        Args:
+            location: The node or switch that transmits.
+            name: The name of the processing step.
+            resource: The name of the link, such as `worker-1/eth0.tx`.
+            bytes_added: The header bytes that the step adds to each packet.
+            link_count: The number of parallel links, of which each flow uses one.
+        """
         self.stages.append(
             PacketStage(
                 name,

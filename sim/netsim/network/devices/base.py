@@ -59,7 +59,10 @@ class Device:
 
     @property
     def counter_name(self) -> str:
-        """The name under which the device's traffic is counted, or "" if it is not counted."""
+        """The label under which the device's packets and bytes are counted, such as "bridge".
+
+        It is "" for a device whose traffic is not counted.
+        """
         return ""
 
     def list_stages(self, direction: Direction, *, is_new: bool) -> Stages:

@@ -56,9 +56,13 @@ class CounterSource(Protocol):
     """Reads counters from a simulation without changing it. Nodes are identified by name."""
 
     def read_traffic(self, node: str, device: str, network: str, direction: str) -> Traffic:
-        """Return the traffic through a node's devices that have `device` as their counter name.
+        """Return the packets and bytes that have passed one kind of device on a node.
 
-        An empty `network` or `direction` selects all networks or both directions.
+        Args:
+            node: The name of the node.
+            device: The kind of device, such as "bridge", "vxlan", "ipvs" or "nat.snat".
+            network: The name of a Docker network, or "" for all networks.
+            direction: "outbound" or "inbound" as seen from the container, or "" for both.
         """
 
     def read_link(self, resource: str) -> LinkCounters:

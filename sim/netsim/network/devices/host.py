@@ -144,7 +144,10 @@ class Host:
         self._socket.read(path)
 
     def _accept(self, path: PathBuilder, crossings: DeviceCrossings) -> None:
-        """Append the steps of receiving a packet that may be forwarded to another node."""
+        """Append the steps of receiving a packet at the NIC and passing the devices `crossings`.
+
+        The NIC does not merge packets (LRO), because they may be forwarded to another node.
+        """
         path.set_cpu_context(self.node, StageExecutionContext.SOFTIRQ)
         self.nic.receive(path, uses_lro=False)
         _add_crossings(path, crossings)

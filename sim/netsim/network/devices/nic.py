@@ -154,10 +154,11 @@ class Nic:
                 self._steer(path)
 
     def _take_payload_limit_bytes(self, path: PathBuilder) -> int | None:
-        """Return the largest payload in bytes that can reach the NIC, or None if unlimited.
+        """Return the largest payload in bytes that can reach this NIC, or None if unlimited.
 
-        If the preceding tunnel silently drops large packets, its limit is included and then reset,
-        so that it applies to this hop only.
+        The limit follows from the MTU. It is lower if the tunnel that sent the packet silently
+        drops large packets. That tunnel's limit is then cleared in `path`, so that later hops
+        ignore it.
         """
         mtu_bytes = self.node.effective_mtu_bytes
         fragments_fit = path.fragments > 1 and mtu_bytes >= path.fragment_mtu_bytes

@@ -39,7 +39,7 @@ class Ipvlan(Device):
 class Vlan(Device):
     """An 802.1Q subinterface of the NIC, such as eth0.50."""
 
-    header_bytes = 4
+    header_bytes = 4  # The 802.1Q tag.
     is_header_in_mtu = False
     max_id = 4094
 

@@ -26,9 +26,10 @@ BACKPLANE_RESOURCE_NAME = "switch/fabric"
 
 
 def fabric_port_name(rack_or_site: str, direction: str) -> str:
-    """Return the resource name of a rack's uplink or downlink, or of a site's WAN link.
+    """Return the name of a switch port between racks or sites, such as `switch/berlin.wan`.
 
-    For a rack, the caller appends the number of the spine switch.
+    `direction` is "up" or "down" for a rack's link to or from a spine switch, and "wan" for a
+    site's WAN link. For a rack, the caller appends the number of the spine switch.
     """
     return f"switch/{rack_or_site}.{direction}"
 
@@ -125,7 +126,11 @@ class Switch:
         path.add_delay(place, "wire", self.spec.latency)
 
     def iter_port_specs(self, nodes: Collection[SwarmNode]) -> Iterator[tuple[str, LinkSpec]]:
-        """Yield the name and capacity of each port that does not lead to a NIC."""
+        """Yield the name and capacity of each link in the fabric that does not end at a node's NIC.
+
+        These are the switch backplane, the links between racks and spine switches, the WAN links
+        and the port to external hosts.
+        """
         leaf_spine, wan = self.spec.leaf_spine, self.spec.wan
         if self.spec.rate is not None:
             yield BACKPLANE_RESOURCE_NAME, LinkSpec(self.spec.rate, self.spec.buffer)

@@ -107,7 +107,10 @@ class Driver(Protocol):
         return any(device.reports_path_mtu for device in self.underlay_devices(network))
 
     def reported_mtu(self, network: NetworkSpec, nic_mtu_bytes: int) -> int:
-        """Return the path MTU, in bytes, that senders learn if `reports_path_mtu` is true."""
+        """Return the path MTU, in bytes, that a TCP sender learns when its packets are too large.
+
+        This is the NIC's MTU minus the headers of the tunnels that report oversized packets.
+        """
         devices = self.underlay_devices(network)
         return nic_mtu_bytes - sum(each.header_bytes for each in devices if each.reports_path_mtu)
 

@@ -51,7 +51,7 @@ class NetworkDriverValidator:
     """
 
     def __init__(self, collector: ProblemCollector) -> None:
-        """Check the collector's scenario and report problems to the collector."""
+        """Store `collector`, which provides the scenario and receives the problems found in it."""
         self.collector = collector
 
     def is_reachable_by_name(self, network: str) -> bool:

@@ -87,10 +87,12 @@ def check_free_addresses_during_updates(model: Model) -> Iterator[Limit]:
 
 @limit_rule
 def check_free_addresses_after_scaling(model: Model) -> Iterator[Limit]:
-    """Count the addresses of the tasks and load balancers that scaling adds.
+    """Check that each subnet has enough IP addresses when its services are scaled up.
 
-    The limit is hard only if the scheduled operations alone exceed it. Autoscaling may never reach
-    its maximum, and new tasks may land on nodes that already have a load balancer.
+    Each new task needs an address, and so does the load balancer of each node that joins the
+    network. Failure is reported as certain only if the scheduled scaling operations alone exceed
+    the subnet, because autoscaling may never reach its maximum and new tasks may land on nodes that
+    already have a load balancer.
     """
     steps = _extra_tasks_per_operation(model)
     autoscaled = {

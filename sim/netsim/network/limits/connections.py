@@ -116,7 +116,10 @@ def peak_request_rate(load: WorkloadSpec) -> float:
 def _estimate_new_and_open_connections(
     connection: ConnectionPolicy, requests_per_s: float, pool_count: int
 ) -> tuple[float, int]:
-    """Return the new connections per second and the number of connections that stay open."""
+    """Return the new connections per second and the number of connections that stay open.
+
+    `requests_per_s` is the total over all clients, which have `pool_count` connection pools.
+    """
     uses = connection.max_requests_per_connection
     return requests_per_s / uses if uses else 0.0, connection.max_kept_connections * pool_count
 
@@ -354,10 +357,10 @@ def check_ipvs_idle_timeout(model: Model) -> Iterator[Limit]:
 
 @limit_rule
 def check_tasks_without_connections(model: Model) -> Iterator[Limit]:
-    """Find services that have tasks which no keep-alive connection reaches.
+    """Find services in which some tasks get no traffic, because clients keep too few connections.
 
-    Each entry node has its own round-robin pointer, and all start at the same backend. With few
-    connections per node, they all go to the first tasks in the list.
+    Every node that accepts routing mesh connections does its own round robin, and all nodes start
+    at the same task. With few keep-alive connections per node, only the first tasks get any.
     """
     node_count = len(nodes_receiving_external_traffic(model))
     for name, load in model.scenario.load.items():

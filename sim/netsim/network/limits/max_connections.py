@@ -100,7 +100,13 @@ def check_max_connections(model: Model) -> Iterator[Limit]:
 
 
 class ConnectionCap(NamedTuple):
-    """The most connections that a task accepts, and whether a setting or open files limit them."""
+    """The maximum number of incoming connections that a task accepts.
+
+    Attributes:
+        connections: The maximum.
+        cause_code: "connections" if the server's connection limit sets the maximum, or "open_files"
+            if the limit on open files does.
+    """
 
     connections: int
     cause_code: Literal["connections", "open_files"]
@@ -128,11 +134,10 @@ def find_connection_cap(model: Model, task: Task) -> ConnectionCap | None:
 
 @cached_per_model
 def _find_default_connection_limits(model: Model) -> dict[str, int]:
-    """Return the default connection limit of each server program that should be enforced.
+    """Return the connection limits that the simulation may enforce by default, by service name.
 
-    That requires all callers of the service to set their connection pool sizes explicitly.
-
-    An assumed pool size must not make requests fail.
+    A service is included only if all its callers set their connection pool sizes explicitly.
+    Otherwise, a pool size that netsim merely assumed could make requests fail.
     """
     scenario = model.scenario
     calls = [call for spec in scenario.endpoints.values() for _, call in iter_calls(spec)]

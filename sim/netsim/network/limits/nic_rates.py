@@ -36,7 +36,10 @@ class NicTraffic:
     packets_per_s: float = 0.0
 
     def add_messages(self, messages_per_s: float, message_bytes: int) -> None:
-        """Add a stream of messages, split into overlay packets."""
+        """Add the packet rate and byte rate of a stream of equally sized messages to the totals.
+
+        Each message is split into overlay network packets, whose headers are counted too.
+        """
         packets = max(1, -(-message_bytes // OVERLAY_PAYLOAD_BYTES))
         self.bytes_per_s += messages_per_s * (message_bytes + packets * OVERLAY_HEADER_BYTES)
         self.packets_per_s += messages_per_s * packets

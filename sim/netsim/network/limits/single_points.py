@@ -28,7 +28,10 @@ def check_manager_quorum(model: Model) -> Iterator[Limit]:
 
 @limit_rule
 def check_key_value_store_redundancy(model: Model) -> Iterator[Limit]:
-    """Report a key-value store without redundancy."""
+    """Report a key-value store (`cluster_store`) that loses its quorum if one node fails.
+
+    This is the case if the store runs on one or two nodes.
+    """
     node_count = len(model.scenario.list_cluster_store_nodes())
     if node_count in (1, 2):
         yield make_limit(
@@ -44,7 +47,10 @@ def check_key_value_store_redundancy(model: Model) -> Iterator[Limit]:
 
 @limit_rule
 def check_single_node_services(model: Model) -> Iterator[Limit]:
-    """Report services whose tasks all run on one node of a multi-node swarm, except singletons."""
+    """Report services whose tasks all run on one node of a multi-node swarm.
+
+    Programs that are meant to run as a single instance are not reported.
+    """
     for name, tasks in model.services.items():
         is_on_one_node = len({task.node.name for task in tasks}) == 1 and len(model.nodes) > 1
         if is_on_one_node and not identify_endpoint(model.scenario, name).is_singleton:

@@ -13,10 +13,11 @@ from netsim.network.model.ranking import TaskPlacementRanker
 
 @limit_rule
 def check_room_for_start_first_updates(model: Model) -> Iterator[Limit]:
-    """Report services whose start-first update waits forever for a node.
+    """Report services whose start-first rolling update hangs because no node fits an extra task.
 
-    One free place is enough for a replicated service, whatever the parallelism, because each
-    replaced task frees the place for the next one. A global service needs one on each of its nodes.
+    Such an update starts each new task before it stops the old one. A replicated service needs room
+    for just one extra task, because each replaced task makes room for the next. A global service
+    needs room for one on each of its nodes.
     """
     scenario = model.scenario
     services = {

@@ -22,10 +22,10 @@ def load_napi_poll_budget() -> int:
 
 
 def hash_to_concurrent_flow_bucket(flow_hash: int) -> int:
-    """Map a flow to a hash bucket that is used to count the flows sharing a transmitter.
+    """Map a flow's hash to a bucket, for counting how many flows share a link or receive queue.
 
-    The bucket comes from hash bits that RSS and RPS do not use, so it is independent of the
-    receiving CPU.
+    That count limits how many packets generic receive offload (GRO) can merge. The bucket uses
+    other bits of the hash than the choice of the receiving CPU, so the two are independent.
     """
     return (flow_hash >> 24) % FLOW_COUNTING_BUCKETS
 

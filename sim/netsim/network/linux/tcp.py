@@ -27,7 +27,10 @@ class TcpConstants:
     tls_answer_bytes: int
 
     def rto_ps(self, srtt_ps: int, losses: int) -> int:
-        """Return the retransmission timeout, which doubles with each consecutive loss."""
+        """Return the TCP retransmission timeout for the smoothed round-trip time `srtt_ps`.
+
+        The timeout doubles with each of `losses` consecutive losses, up to a maximum.
+        """
         return min(self.rto_max_ps, (srtt_ps + self.rto_min_ps) << min(losses, 12))
 
 

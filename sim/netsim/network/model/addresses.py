@@ -281,7 +281,11 @@ class AddressAssigner:
 def attached_networks(
     networks: tuple[str, ...], gateway_network: str | None, ingress_network: str | None
 ) -> set[str]:
-    """Return a task's own networks together with its gateway and ingress networks, if any."""
+    """Return the names of all networks that a task is attached to.
+
+    These are its own `networks`, the network of its default route (`gateway_network`) and the
+    routing mesh's network (`ingress_network`). The last two are None if the task has none.
+    """
     return {*networks, *filter(None, (ingress_network, gateway_network))}
 
 

@@ -16,10 +16,11 @@ BITS_PER_BYTE = 8
 
 
 class NetworkDbSizes:
-    """The size and membership of the NetworkDB tables of each swarm-scoped network.
+    """The size and members of each network's tables in NetworkDB, Docker's gossip database.
 
-    An endpoint has two entries: one for service discovery and one for its overlay peer. A node's
-    load balancer has only the second. With a cluster store, Serf is used and there are no tables.
+    A container has two table entries: one for service discovery and one that locates it on the
+    overlay. A node's load balancer has only the second. The attributes are empty if the scenario
+    uses an external key-value store (`cluster_store`), which replaces NetworkDB.
 
     Attributes:
         bits: The compressed size of all entries on the wire, by network.
@@ -27,7 +28,10 @@ class NetworkDbSizes:
     """
 
     def __init__(self, model: Model, table: SwarmConstants) -> None:
-        """Count the entries for the initial placement of the tasks."""
+        """Compute each network's gossip table size and member nodes from the initial tasks.
+
+        `table` provides the size of an entry and the compression ratio.
+        """
         self.bits: dict[str, float] = {}
         self.nodes: dict[str, set[int]] = {}
         if model.scenario.cluster_store is not None:

@@ -77,9 +77,10 @@ def build_nodes(scenario: Scenario, problems: ModelProblems) -> dict[str, SwarmN
 
 
 def _as_virtual_nic(nic: NicSpec) -> NicSpec:
-    """Turn off tunnel TSO on a virtual machine's NIC, unless the scenario sets the offloads.
+    """Return a virtual machine's NIC settings, without TCP segmentation offload for tunnels.
 
-    virtio_net supports it only since Linux 6.17, and only if the host does too
+    The settings are unchanged if the scenario lists the offloads explicitly. virtio_net supports
+    this offload only since Linux 6.17, and only if the host does too
     (VIRTIO_NET_F_HOST_UDP_TUNNEL_GSO). moby#37214 measured 3.25 instead of 19.3 Gbit/s over an
     overlay.
     """

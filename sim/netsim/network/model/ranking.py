@@ -37,7 +37,7 @@ class NodeRejectionReason(StrEnum):
     REPLICAS = "max replicas per node limit exceed"
 
     def format_for_node_count(self, node_count: int) -> str:
-        """Return SwarmKit's explanation for a number of nodes that fail this filter."""
+        """Return this reason in SwarmKit's words, such as "insufficient resources on 3 nodes"."""
         nodes = f"{node_count} node{'' if node_count == 1 else 's'}"
         if self is NodeRejectionReason.READY:
             return f"{nodes} {self}"

@@ -109,7 +109,8 @@ class SwarmConstants:
     def is_machine_frozen(self, stolen_fraction: float) -> bool:
         """Return whether a machine stalls completely if it loses this fraction of its CPU time.
 
-        The remainder is rounded as in the data plane, so that 99% leaves exactly 1%.
+        It does if at most `freeze_cpu_fraction` is left. That share is rounded to six decimals, so
+        that floating-point error does not decide a borderline case.
         """
         return round(1 - stolen_fraction, 6) <= self.freeze_cpu_fraction
 

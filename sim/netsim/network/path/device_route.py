@@ -35,7 +35,8 @@ class DeviceChain(NamedTuple):
     def reverse(self) -> DeviceChain:
         """Return the same devices with the direction in which the reply passes them.
 
-        With direct server return, the reply bypasses them, so the result has no devices.
+        The result has no devices if they include an IPVS load balancer that replies bypass (direct
+        server return).
         """
         if any(isinstance(device, Ipvs) and device.direct_return for device in self.devices):
             return self._replace(devices=())
@@ -96,7 +97,12 @@ def plan_device_route(
 ) -> DeviceRoute:
     """Work out which nodes and network devices a request passes from `src` to `dst`.
 
-    `build_request_packet_path` describes the arguments.
+    Args:
+        model: The swarm.
+        reachability: How the source reaches its target, such as through a VIP or the routing mesh.
+        src: A task, a container, a node or "outside".
+        dst: The selected backend, one of `reachability.candidates`.
+        entry_node: The node at which the request enters the routing mesh, or None if it does not.
     """
     client, server = _node_of(model, src), _node_of(model, dst)
     entry = model.nodes[entry_node] if entry_node else None

@@ -106,7 +106,7 @@ def plan_dns_lookup(
 
     Args:
         model: The swarm.
-        reachability: The result of `resolve_target` for this pair.
+        reachability: How `src` reaches `target`, from `determine_how_target_is_reached`.
         src: A task, a container, a node or "outside".
         target: The target as written in the scenario.
 

@@ -303,10 +303,11 @@ def _resolve_for_process_on_node(model: Model, src: str, name: str, port: str) -
 
 
 def _resolve_node_to_routing_mesh(model: Model, tasks: list[Task]) -> Reachability:
-    """Resolve an ingress port for a process on the node itself.
+    """Return how a process on a node reaches `tasks` through that node's routing mesh port.
 
-    The OUTPUT chain has the same DNAT rule as PREROUTING. It also covers 127.0.0.1, because Docker
-    sets route_localnet (daemon/libnetwork/service_linux.go).
+    The node's own IPVS selects the task, because the iptables OUTPUT chain has the same DNAT rule
+    as PREROUTING. The rule also covers 127.0.0.1, because Docker sets route_localnet
+    (daemon/libnetwork/service_linux.go).
     """
     return Reachability("vip", "ipvs", _task_names_newest_first(tasks), (), model.ingress_network)
 
@@ -347,7 +348,11 @@ def _resolve_node_to_local_tasks(model: Model, src: str, tasks: list[Task]) -> R
 
 
 def _resolve_node_to_localhost(model: Model, src: str, port: str) -> Reachability:
-    """Resolve 127.0.0.1 on a node. Ingress ports use DNAT, and host-mode ports docker-proxy."""
+    """Work out how a process on the node `src` reaches a published port at 127.0.0.1.
+
+    A routing mesh port is reached through IPVS, and a host-mode port through docker-proxy. A task
+    on the host network is reached directly.
+    """
     for published in model.ports:
         if str(published.published) != port:
             continue
@@ -494,7 +499,11 @@ def is_on_host_network(model: Model, source: Task, name: str) -> bool:
 
 
 def shared_networks(model: Model, source: Task, name: str) -> list[str]:
-    """Return the networks that a task ever shares with a task or service, in DNS search order."""
+    """Return the networks that both `source` and the task or service `name` are attached to.
+
+    They are in the order in which Docker's DNS server searches them. Attachments at any time during
+    the simulation count.
+    """
     known, swarm = model.networks, model.scenario.cluster_store is None
     target_networks = _networks_of(model, name)
     attachments = [
@@ -549,7 +558,7 @@ def _isolation_reason(
 
 
 def _networks_of(model: Model, name: str) -> set[str]:
-    """Return the networks of a task, or all networks that any task of a service ever uses."""
+    """Return the names of a task's networks or, for a service, those of all its tasks."""
     if name in model.tasks:
         return set(model.tasks[name].networks)
     return _networks_of_services(model).get(name, set())

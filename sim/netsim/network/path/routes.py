@@ -34,11 +34,11 @@ def build_request_packet_path(
     is_new: bool = False,
     udp: bool = False,
 ) -> PacketPath:
-    """Build the path of a request.
+    """Return the processing steps, with their costs, of a request packet from `src` to `dst`.
 
     Args:
         model: The swarm.
-        reachability: The result of `resolve_target` for this source.
+        reachability: How the source reaches its target, from `determine_how_target_is_reached`.
         src: A task, a container, a node or "outside".
         dst: The selected backend, one of `reachability.candidates`.
         entry_node: The selected entry node of the routing mesh, or None if it is not used.
@@ -52,7 +52,11 @@ def build_request_packet_path(
 def build_reply_packet_path(
     model: Model, reachability: Reachability, src: str, dst: str, entry_node: str | None
 ) -> PacketPath:
-    """Build the path of the reply from `dst` to `src`. See `build_request_packet_path`."""
+    """Return the processing steps of a reply packet from the backend `dst` to the client `src`.
+
+    `reachability` says how the request reached the backend. `entry_node` is the node at which it
+    entered the routing mesh, or None if it did not.
+    """
     route = plan_device_route(model, reachability, src, dst, entry_node)
     return _build_path(model, reachability, route.reverse())
 

@@ -32,7 +32,7 @@ def trace(
     Args:
         model: The swarm.
         src: A service (its first task is used), a task, a container, a node or "outside".
-        dst: A target as `resolve_target` accepts it. Its first backend responds.
+        dst: A target, such as "db", "db.1" or "web:8080". Its first backend responds.
         payload_bytes: The size of the request and of the reply.
 
     Returns:

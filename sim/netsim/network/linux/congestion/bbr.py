@@ -33,7 +33,7 @@ ASSUMED_INITIAL_RTT_PS = 10**9  # 1 ms, assumed before the first sample.
 
 
 def reset_state(flow: CongestionState) -> None:
-    """Reset the state for a new connection (bbr_init)."""
+    """Reset BBR's estimates and put it in STARTUP mode, for a new connection (bbr_init)."""
     reset_bbr_measurements(flow)
     flow.bbr.mode = MODE_STARTUP
     flow.bbr.min_rtt_ps = NEVER_PS
@@ -319,7 +319,7 @@ def set_cwnd(flow: CongestionState, packets: int, in_flight: int) -> None:
 
 
 def on_loss(flow: CongestionState, packets: int) -> None:
-    """Reduce the window by the number of lost packets."""
+    """Shrink the congestion window by `packets` lost packets, to a minimum of one packet."""
     flow.cwnd = max(flow.cwnd - packets, 1)
 
 

@@ -69,7 +69,10 @@ def compute_cube_root(number: int) -> int:
 
 
 def on_rtt_sample(flow: CongestionState, now_ps: int, sent_ps: int, rtt_ps: int) -> None:
-    """Record an RTT sample of a packet that was sent at `sent_ps` (bictcp_acked)."""
+    """Update CUBIC's minimum round-trip time, and check whether slow start should end early.
+
+    `rtt_ps` was measured with a packet sent at `sent_ps`. The kernel's function is bictcp_acked.
+    """
     if (
         flow.cubic.growth_epoch_start_ps != -NEVER_PS
         and now_ps - flow.cubic.growth_epoch_start_ps < 1000 * PS_PER_MS

@@ -42,13 +42,13 @@ MAX_SAFE_INT64_SHIFT_BITS = 60
 def init_congestion_state(
     flow: CongestionState, algorithm: int, packets: int, random_key: int
 ) -> None:
-    """Initialize the state of a new connection.
+    """Initialize the TCP congestion control state of a new connection.
 
     Args:
         flow: The state to initialize.
-        algorithm: The number of the congestion control algorithm in `dispatch`.
-        packets: The initial window.
-        random_key: The key for the connection's random numbers.
+        algorithm: The `ALGORITHM_*` constant of the congestion control algorithm.
+        packets: The initial congestion window, in packets.
+        random_key: The seed of the connection's random numbers.
     """
     flow.algorithm = algorithm
     flow.cwnd = packets
@@ -117,11 +117,13 @@ def compute_tsq_limit_bytes(flow: CongestionState, skb_bytes: int, mss: int, max
 
 
 def on_send(flow: CongestionState, now_ps: int, is_only_skb: int) -> int:
-    """Record that a buffer of packets (skb) is sent, and return a unique send time for it.
+    """Record that TCP sends a packet buffer (skb), and return its send time in picoseconds.
 
-    `is_only_skb` is nonzero if nothing else is in flight. With BBR, this also stores a snapshot of
-    the delivery counters in `flow`. The caller must save it with the skb and restore it when the
-    skb is acknowledged.
+    The time is `now_ps`, or slightly later so that no two of the flow's buffers share a send time.
+    `is_only_skb` is nonzero if nothing else is in flight.
+
+    With BBR, this also stores a snapshot of the delivery counters in `flow`. The caller must save
+    it with the skb and restore it when the skb is acknowledged.
     """
     flow.last_sent_ps = max(now_ps, flow.last_sent_ps + 2)
     if flow.algorithm == ALGORITHM_BBR:
@@ -150,7 +152,11 @@ def update_next_paced_send_time(flow: CongestionState, now_ps: int, packets: int
 
 
 def on_app_limited(flow: CongestionState, in_flight: int) -> None:
-    """Record that the application has no data to send (tcp_rate_check_app_limited)."""
+    """Record that the sender has run out of data while `in_flight` packets are unacknowledged.
+
+    BBR then knows that low delivery rates are caused by the application and not by the network.
+    Other algorithms ignore this. The kernel's function is tcp_rate_check_app_limited.
+    """
     if flow.algorithm == ALGORITHM_BBR and in_flight < flow.cwnd:
         flow.bbr.app_limited_until_packet = max(flow.bbr.delivered_packets + in_flight, 1)
 

@@ -38,9 +38,9 @@ def look_up_and_refresh_udp_flow(tables: ConntrackState, flow_id: int, now_ps: i
     """Look up the conntrack and IPVS entries for a UDP datagram, and restart their timeouts.
 
     Returns:
-        `RESULT_ACCEPTED` if the datagram follows its entries, `RESULT_DESTINATION_REMOVED` if it is
-        dropped, or `RESULT_NO_CONNTRACK_ENTRY` if the caller must schedule it and call
-        `create_udp_flow_entries`.
+        `RESULT_ACCEPTED` if the entries exist, or `RESULT_DESTINATION_REMOVED` if the datagram is
+        dropped because its backend is gone. With `RESULT_NO_CONNTRACK_ENTRY`, the caller must let
+        IPVS choose a backend and then call `create_udp_flow_entries`.
     """
     expire_entries(tables, now_ps)
     flow = tracked_flow_at(tables, flow_id)
@@ -73,7 +73,18 @@ def create_udp_flow_entries(
 ) -> int:
     """Create the conntrack and IPVS entries for the first datagram of a UDP flow.
 
-    The steps are those for a TCP SYN, except that IPVS counts the flow as an inactive connection.
+    IPVS counts the flow as an inactive connection.
+
+    Args:
+        tables: The conntrack state.
+        flow_id: The ID of the flow's record.
+        namespaces: The memory offset of the list of network namespaces that the datagram passes.
+        nat_space: The group of flows within which the translated source port must be unique, or 0
+            without source NAT.
+        now_ps: The current time.
+
+    Returns:
+        `RESULT_ACCEPTED`, `RESULT_TABLE_FULL` or `RESULT_NO_NAT_PORT`.
     """
     result = create_conntrack_entries_for_syn(tables, flow_id, namespaces, nat_space, now_ps)
     if result == RESULT_ACCEPTED:

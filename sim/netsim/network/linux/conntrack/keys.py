@@ -75,10 +75,11 @@ def _matches_key(
 def _find_record(
     tables: ConntrackState, key: int, kind: int, first_part: int, second_part: int, port: int
 ) -> int:
-    """Look up a hash key and return the ID of its record, or -1 if there is none.
+    """Look up `key` in the conntrack hash table and return its record's ID, or -1 if absent.
 
-    `kind`, `first_part`, `second_part` and `port` are the values from which the key was computed.
-    They are compared with the record to rule out hash collisions.
+    `kind` selects the type of key: client port, NAT port or sticky session. `first_part`,
+    `second_part` and `port` are the values that were hashed, such as a client, a server and a
+    source port. They are compared with the record to rule out hash collisions.
     """
     slots = view_ints_at(tables, tables.hash_table_offset)
     mask = tables.hash_slot_mask

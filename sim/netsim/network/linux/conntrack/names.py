@@ -25,12 +25,12 @@ from netsim.network.linux.ipvs.layout import (
 def get_destination_at(
     tables: ConntrackState, balancer: IpvsBalancer, position: int
 ) -> Destination:
-    """Return the backend at a given index in a load balancer's list, which is in DNS order."""
+    """Return a load balancer's backend at index `position`, in the order of DNS responses."""
     return dest_at(tables, view_ints_at(tables, balancer.dest_list_offset)[position])
 
 
 def has_dns_record(dest: Destination) -> bool:
-    """Return whether a backend has a DNS record, which requires a positive weight."""
+    """Return whether Docker's DNS lists a backend: it is in IPVS and has a positive weight."""
     return dest.flags & DEST_FLAG_AVAILABLE != 0 and dest.weight > 0
 
 

@@ -236,18 +236,23 @@ def _bind_destination(tables: ConntrackState, flow: TrackedFlow, dest_id: int) -
 
 
 def _unbind_replaced_ipvs_entry(tables: ConntrackState, flow: TrackedFlow) -> None:
-    """Stop counting the old IPVS entry that a new connection replaced by reusing its port."""
+    """Remove the closed connection whose source port `flow` reused from its backend's count.
+
+    Until this call, IPVS counts it as an inactive connection. Does nothing if there is none.
+    """
     if flow.replaced_entry_dest_id:
         unbind_connection(dest_at(tables, flow.replaced_entry_dest_id), 0)
         flow.replaced_entry_dest_id = 0
 
 
 def choose_destination(tables: ConntrackState, flow_id: int, now_ps: int) -> int:
-    """Let IPVS choose the backend for a SYN. A retransmission keeps a backend that still exists.
+    """Let IPVS choose the backend for a new connection's SYN.
+
+    A retransmitted SYN keeps its earlier backend if that backend still exists.
 
     Returns:
-        The number of the destination, `RESULT_NO_DESTINATION`, or `RESULT_SYN_DELAYED` if the SYN
-        is dropped.
+        The backend's number within its load balancer, `RESULT_NO_DESTINATION` if no backend is
+        available, or `RESULT_SYN_DELAYED` if IPVS drops the SYN because it reuses a source port.
     """
     expire_entries(tables, now_ps)
     flow = tracked_flow_at(tables, flow_id)
@@ -305,14 +310,14 @@ def _choose_persistent_destination(tables: ConntrackState, flow_id: int, now_ps:
 def create_conntrack_entries_for_syn(
     tables: ConntrackState, flow_id: int, namespaces: int, nat_space: int, now_ps: int
 ) -> int:
-    """Create the conntrack entries of a SYN and translate its source port.
+    """Create the conntrack entries for a TCP SYN, and choose its source NAT port if it needs one.
 
     Args:
         tables: The conntrack state.
-        flow_id: The flow.
-        namespaces: The offset of the IDs of the namespaces that the SYN passes.
-        nat_space: 0 without NAT, `NAT_SPACE_PER_DESTINATION`, or another identifier of the tuple
-            space.
+        flow_id: The ID of the connection's record.
+        namespaces: The memory offset of the list of network namespaces that the SYN passes.
+        nat_space: The group of connections within which the translated source port must be unique.
+            `NAT_SPACE_PER_DESTINATION` means those to the same backend, and 0 means no source NAT.
         now_ps: The current time.
 
     Returns:

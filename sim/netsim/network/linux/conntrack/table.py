@@ -451,13 +451,14 @@ class FlowTable:
     ) -> None:
         """Append a record for a new backend to several IPVS load balancers, without enabling it.
 
-        Its number is the previous length of the lists. Lazy lists need no such call.
+        The backend's number is the count of backend records that each balancer had before.
+        Balancers that allocate their backend records on first use need no such call.
 
         Args:
             balancers: The IDs of the balancers.
             scheduler: The name of their scheduler.
-            address: The destination's address, 32 bits in host order.
-            position: Its position in DNS answers.
+            address: The backend's IPv4 address, as an integer in host order.
+            position: The backend's index in DNS responses.
         """
         fields = layout.IpvsBalancer.PLACES
         count = int(layout.balancer_at(self.memory, int(balancers[0])).dest_count)
@@ -493,7 +494,7 @@ class FlowTable:
         self.memory[offset_fields] = blocks
 
     def grow(self) -> None:
-        """Add a quarter more flow records, and enlarge the hash table if necessary."""
+        """Allocate at least 25% more flow records, and enlarge the hash table if necessary."""
         self._add_free_flow_records(max(INITIAL_FLOW_RECORD_COUNT, self.record_count // 4))
         size, old = self.tables.hash_slot_mask + 1, self.tables.hash_table_offset
         if 4 * self.record_count > size:
@@ -549,7 +550,12 @@ class FlowTable:
     ) -> None:
         """Schedule a backend's addition, removal or weight change in one or more IPVS balancers.
 
-        Each balancer can have its own due time.
+        Args:
+            balancers: The IDs of the load balancers.
+            number: The backend's number within each balancer.
+            kind: The `CHANGE_*` constant that selects the action.
+            weight: The backend's new weight.
+            due_ps: When the change takes effect in each balancer.
         """
         lists = np.atleast_1d(np.asarray(balancers, np.int64))
         dues = np.atleast_1d(np.asarray(due_ps, np.int64))

@@ -38,9 +38,10 @@ def assign_destinations_to_hash_buckets(
 
 
 def hash_to_bucket(address: int, port: int, offset: int, count: int) -> int:
-    """Hash an IP address and port to one of `count` buckets.
+    """Hash an IP address and port to one of `count` buckets, and return the bucket's index.
 
-    A table of 256 buckets uses the hash of the source hashing scheduler (sh). Any other size uses
+    `offset` is 0 at first. Other values select fallback buckets when a backend is unavailable. A
+    table of 256 buckets uses the hash of the source hashing scheduler (sh). Any other size uses
     that of the Maglev scheduler (mh).
     """
     if count == BUCKET_COUNT:

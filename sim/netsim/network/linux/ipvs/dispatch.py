@@ -50,7 +50,11 @@ def run_scheduler(tables: MemoryBlockReference, virtual_service_id: int, packet_
 def notify_scheduler(
     tables: MemoryBlockReference, virtual_service_id: int, dest_id: int, event: int
 ) -> None:
-    """Notify the scheduler that a service has started or that its destinations changed."""
+    """Notify an IPVS scheduler that its virtual service has started or that a backend changed.
+
+    `event` is an `EVENT_*` constant. It says whether the service has started, or whether the
+    backend `dest_id` was added, removed or modified.
+    """
     service = virtual_service_at(tables, virtual_service_id)
     if service.changed:
         call_at(service.changed, view_as_int64_array(tables), virtual_service_id, dest_id, event)

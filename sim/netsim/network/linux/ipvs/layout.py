@@ -41,10 +41,12 @@ class VirtualService(Row, line=False):
 class Destination(ListNode, line=False):
     """A backend of an IPVS virtual service, with its weight and connection counts (ip_vs_dest).
 
-    A removed destination keeps its counters and its `prev`, to which round robin steps back.
+    A removed backend keeps its counters and its link to the previous list item, so that the
+    round-robin scheduler can continue from there.
 
-    Lazily allocated destinations share a pool with flow records. The two thresholds, which are 0
-    then, are at the offsets of a flow's ports, so that such a record is never taken for a flow.
+    The field order matters, because backends that are allocated on first use share memory with flow
+    records. Their two thresholds are 0 and lie where a flow stores its ports. A scan for flows
+    skips records with port 0, so it never mistakes a backend for a flow.
     """
 
     number: int  # The caller's identifier of this destination.

@@ -26,10 +26,12 @@ DEST_STATES_PER_INT64 = 31
 
 
 def get_state(tables: MemoryBlockReference, service: VirtualService, number: int) -> int:
-    """Return whether a backend is drained, is absent or has a record, as a `STATE_*` constant.
+    """Return the state of a service's backend `number`, whose record is allocated on first use.
 
-    Backend records are allocated on first use. `STATE_UNCHANGED` means that the backend accepts
-    connections but has no record yet.
+    Returns:
+        `STATE_HAS_RECORD` if the record exists. Otherwise, `STATE_UNCHANGED` if the backend accepts
+        connections, `STATE_DRAINED` if its weight is 0, or `STATE_ABSENT` if it is not in the
+        service.
     """
     if number < service.state_count:
         cell = view_ints_at(tables, service.dest_states_offset)[number // DEST_STATES_PER_INT64]
@@ -44,9 +46,10 @@ def get_state(tables: MemoryBlockReference, service: VirtualService, number: int
 def set_state(
     tables: MemoryBlockReference, service: VirtualService, number: int, state: int
 ) -> None:
-    """Store whether a backend is drained, is absent or has a record, as a `STATE_*` constant.
+    """Store the state of a service's backend `number`, whose record is allocated on first use.
 
-    The backend's `number` must be below `service.state_count`.
+    `state` is a `STATE_*` constant, such as `STATE_DRAINED` (weight 0) or `STATE_ABSENT` (not in
+    the service). `number` must be below `service.state_count`.
     """
     # One scheduling decision can pass many drained destinations, so each reserves a record.
     was_drained = get_state(tables, service, number) == STATE_DRAINED
@@ -107,9 +110,10 @@ def find_destination(tables: MemoryBlockReference, service: VirtualService, numb
 def release_removed_destination(
     tables: MemoryBlockReference, service: VirtualService, dest_id: int
 ) -> None:
-    """Free the record of a removed destination, or remember it if connections still use it.
+    """Free the record of a backend that was removed from IPVS, unless connections still use it.
 
-    The kernel keeps such destinations in its trash list, where adding them again finds them.
+    A record that is still in use goes to the service's list of removed backends (the kernel's trash
+    list), so that it is reused if the backend is added again.
     """
     dest = dest_at(tables, dest_id)
     if dest.flags & DEST_FLAG_IN_REMOVED_LIST:

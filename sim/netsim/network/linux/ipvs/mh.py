@@ -54,7 +54,8 @@ def _compute_maglev_permutations(
     """Compute the order in which each backend claims slots of the Maglev lookup table.
 
     Each backend gets a first slot, a step between slots, and a number of slots per round that
-    reflects its weight.
+    reflects its weight. `divisor` is the greatest common divisor of the backends' weights, and
+    `greatest` is the highest weight.
     """
     bits = 0
     while greatest // divisor >> bits:

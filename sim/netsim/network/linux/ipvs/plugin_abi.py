@@ -133,7 +133,11 @@ def _catch_errors(name: str, function: Callable[..., Any]) -> Callable[..., int]
 
 
 def collect_plugin_warnings(names: set[str]) -> list[Message]:
-    """Return warnings for the plug-in schedulers that were not compiled or failed."""
+    """Return warnings about the third-party IPVS schedulers among `names`.
+
+    A scheduler gets a warning if it could not be compiled and runs as Python code, and another if
+    it raised an exception. Each exception is reported only once.
+    """
     warnings = []
     for name in sorted(names - set(dispatch.SCHEDULER_NAMES)):
         compile_error = load_plugin_scheduler(name).compile_error

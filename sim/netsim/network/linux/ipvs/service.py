@@ -50,7 +50,11 @@ def update_destination(
     upper_threshold: int,
     lower_threshold: int,
 ) -> None:
-    """Set the weight and connection thresholds of a destination."""
+    """Set an IPVS backend's weight and connection thresholds, and notify the scheduler.
+
+    The backend becomes overloaded at `upper_threshold` connections (0 means never). It recovers
+    below `lower_threshold` (0 means 3/4 of the upper threshold).
+    """
     dest = dest_at(tables, dest_id)
     _set_weight_and_thresholds(dest, weight, upper_threshold, lower_threshold)
     if weight:
@@ -89,7 +93,7 @@ def _adjust_connection_count(dest: Destination, active: int, delta: int) -> None
 
 
 def bind_connection(dest: Destination, active: int) -> None:
-    """Add a new connection to a backend's active or inactive connection count.
+    """Count a new connection of an IPVS backend, as active if `active` is nonzero, else inactive.
 
     The backend is marked as overloaded if its total reaches its upper connection threshold.
     """
@@ -108,9 +112,10 @@ def set_connection_active(dest: Destination, active: int) -> None:
 
 
 def unbind_connection(dest: Destination, active: int) -> None:
-    """Subtract an expired connection from a backend's active or inactive connection count.
+    """Subtract an expired connection from an IPVS backend's count of connections.
 
-    The backend is no longer marked as overloaded once its total is below its lower threshold.
+    `active` is nonzero if it was counted as active, and 0 if as inactive. The backend is no longer
+    marked as overloaded once its total is below its lower threshold.
     """
     _adjust_connection_count(dest, active, -1)
     if dest.l_threshold:
