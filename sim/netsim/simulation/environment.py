@@ -67,7 +67,10 @@ class PicosecondEnvironment(simpy.Environment):
         return event
 
     def next_sample(self, interval_ps: int) -> simpy.Event:
-        """Return the first event of the next instant that is a multiple of `interval_ps`."""
+        """Return an event that occurs when the clock next reaches a multiple of `interval_ps`.
+
+        It is processed before the other events at that time, so that it can be used for sampling.
+        """
         return self.timeout_ps(interval_ps - self.now_ps % interval_ps, SAMPLE_PRIORITY)
 
     def call_later(

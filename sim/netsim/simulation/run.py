@@ -180,7 +180,10 @@ class SimulationRun:
 
     @cached_property
     def _key_that_prevents_changes(self) -> str | None:
-        """The scenario key whose traffic cannot be simulated if tasks change, if there is one."""
+        """The path of a scenario setting that cannot be simulated if tasks start or stop.
+
+        It is None if the scenario has no such setting.
+        """
         problem = next(iter_features_unsupported_with_task_changes(self.scenario), None)
         return None if problem is None else format_key_path(problem[0])
 
@@ -207,7 +210,10 @@ class SimulationRun:
         self.swarm.agents.on_health_checks_timed_out(task)
 
     def _measure_and_drain(self) -> SimpyProcessGenerator:
-        """Wait for the end of the measured period, and then up to 30 s for its requests."""
+        """Wait until the measured period ends, let open requests finish, and end the run.
+
+        Open requests get up to 30 simulated seconds to finish.
+        """
         env, plane, end_ps = self.env, self.data_plane, self.scenario.duration
         # The data plane reports the progress if there is one.
         step_ps = PS_PER_S if plane is None else end_ps - env.now_ps
@@ -227,7 +233,10 @@ class SimulationRun:
         self._end(swarm_results, complete=env.now_ps >= end_ps)
 
     def _collect_swarm_results(self) -> dict[str, Any]:
-        """Return the fields of the record that the control plane provides."""
+        """Return the control plane's results, such as its timeline, by `RunRecord` field name.
+
+        The result is empty if the run never needed a control plane.
+        """
         if "_control_plane" not in vars(self):
             return {}
         warnings = [*(self._links.list_warnings() if self._links else ()), *self._warnings]

@@ -141,7 +141,10 @@ class FlowCostCalculator:
         return cost
 
     def _add_cpu_time(self, usage_s: defaultdict[str, float], node: str, cpu_ps: float) -> None:
-        """Add CPU time to a node's entry in `usage_s`, and to its hypervisor's if it has one."""
+        """Add `cpu_ps` to the CPU seconds in `usage_s` of a node and of its hypervisor, if any.
+
+        The keys of `usage_s` have the form "worker-1/cpu".
+        """
         for machine in dict.fromkeys(
             (node, self._world.resources.cpus_by_node[node].cores[0].node)
         ):
@@ -156,9 +159,13 @@ class FlowCostCalculator:
         flow_hash: int,
         utilization: Mapping[str, float],
     ) -> float:
-        """Add the link and CPU time of one packet buffer (skb) on a route to `usage_s`.
+        """Add the link and CPU seconds that one payload byte takes on a route to `usage_s`.
 
-        A payload of 0 stands for an ACK. Returns the latency of the route in picoseconds.
+        The times are those of one packet buffer (skb) with `payload_bytes`, divided by
+        `cost.skb_bytes`. A payload of 0 stands for an ACK. The wire bytes and the event count are
+        added to `cost`.
+
+        Returns the latency of the route in picoseconds.
         """
         latency_ps, packets = 0.0, route.count_packets(payload_bytes)
         for hop in route.hops:
@@ -184,7 +191,10 @@ class FlowCostCalculator:
     def _compute_link_cost(
         self, hop: RouteHop, payload_bytes: int, packets: int, flow_hash: int
     ) -> tuple[str, int, float]:
-        """Return the link name, wire bytes and transmission time (ps) of a packet buffer (skb)."""
+        """Return the link name, wire bytes and transmission time (ps) of a packet buffer (skb).
+
+        The buffer crosses `hop` as `packets` packets. `flow_hash` selects one of parallel links.
+        """
         stations = self._world.resources
         name = hop.select_parallel_link(flow_hash, stations.active_lanes.get(hop.resource or ""))
         fragments = hop.count_fragments(payload_bytes)
@@ -206,6 +216,8 @@ class FlowCostCalculator:
         """Return which core processes a received packet buffer (skb), and the CPU time in ps.
 
         The time includes the slowdown caused by other cores that process packets at the same time.
+
+        `flow_hash` selects the core. `utilization` has each core's busy fraction, by name.
         """
         stations = self._world.resources
         rings, queues = stations.rings_by_node[hop.node], stations.rx_queue_counts[hop.node]

@@ -82,7 +82,10 @@ def _swap_in_heap(active: ActiveTransfers, i: int, j: int) -> None:
 
 
 def _restore_heap_order(active: ActiveTransfers, position: int) -> None:
-    """Re-sort the heap of active transfers after one transfer's expected end time has changed."""
+    """Re-sort the heap of active transfers after one transfer's expected end time has changed.
+
+    `position` is that transfer's index in the heap, which has the earliest end time first.
+    """
     heap = active.slot_heap
     ends_s = active.expected_end_s
     size = active.solver_counters[COUNTER_ACTIVE_TRANSFERS]
@@ -161,9 +164,10 @@ def _start_and_end_transfers_until(
     ends_s: Float64Array,
     until_s: float,
 ) -> bool:
-    """Process all starts and ends of transfers up to the time `until_s`.
+    """Start and end the bulk transfers that are due by the time `until_s`.
 
-    Returns False if the arrays must be enlarged before the next transfer can start.
+    The completion times are written to `ends_s`. Returns True when done, or False if `active` is
+    full and must be enlarged before the next transfer can start.
     """
     while True:
         started = active.solver_counters[COUNTER_STARTED_TRANSFERS]

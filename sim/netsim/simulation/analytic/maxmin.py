@@ -219,9 +219,11 @@ def recompute_rates_around_flow(net: FlowNetwork, slot: int) -> tuple[int, int]:
 def _mark_resource_affected(
     net: FlowNetwork, resource: int, state: int, resource_count: int
 ) -> int:
-    """Mark a resource as affected by a rate change, and return the new number of such resources.
+    """Add a link or CPU to the resources that the current rate update must examine.
 
-    The resource's state is raised to `state`, but never lowered.
+    `state` is `RESOURCE_NEEDS_FAIRNESS_CHECK`, or `RESOURCE_DIRTY` if all flows through it must
+    be recomputed. A dirty resource stays dirty. `resource_count` is the number of entries in
+    `net.affected_resources`, and the new number is returned.
     """
     if net.resource_state[resource] == RESOURCE_UNAFFECTED:
         net.affected_resources[resource_count] = resource

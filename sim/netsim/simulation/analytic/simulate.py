@@ -55,8 +55,8 @@ class FluidSolution:
     Attributes:
         flow_costs: The cost of each flow.
         resource_names: Names of the resources that the flows use.
-        sent_bytes: Cumulative payload, with shape (boundaries, flows).
-        cumulative_busy_s: Cumulative busy time including ACKs, with shape (boundaries, resources).
+        sent_bytes: Cumulative payload, with shape (sample times, flows).
+        cumulative_busy_s: Busy time so far including ACKs, with shape (sample times, resources).
         flow_end_times_s: Completion time of each flow, or NaN if it did not complete.
         saturated_resources: The resources that reached `SATURATED_UTILIZATION` in some time slice.
         cores_saturated_after_loss: The cores that would reach it with the small skbs that follow a
@@ -134,9 +134,10 @@ def _solve_flow_rates(
     flows: Sequence[BulkFlow],
     boundaries_s: Sequence[float],
 ) -> FluidSolution:
-    """Compute the progress of all flows over time, by iterating between costs and rates.
+    """Compute how many bytes each bulk flow has sent at each of the times in `boundaries_s`.
 
-    The cost per byte depends on a flow's rate, and the fair rate depends on that cost.
+    A flow's link and CPU time per byte depends on its rate, and its fair rate depends on that time.
+    The two are therefore computed in turn, for a fixed number of iterations.
     """
     duration_s = boundaries_s[-1]
     opened_s = np.array([flow.handshake_end_ps for flow in flows]) / PS_PER_S

@@ -95,7 +95,11 @@ def find_unsupported_scenario_setting(scenario: Scenario) -> str | None:
 
 
 def _find_unsupported_setting_paths(value: object, prefix: str) -> Iterator[str]:
-    """Yield the paths of the scenario keys that are set but that the flow engine cannot model."""
+    """Yield the paths of the scenario keys that are set but that the flow engine cannot model.
+
+    `value` is the part of the scenario to search. `prefix` is its dotted path, with a trailing dot,
+    or "" for the whole scenario.
+    """
     if isinstance(value, Mapping):
         for key, item in value.items():
             yield from _find_unsupported_setting_paths(item, f"{prefix}{key}.")

@@ -75,7 +75,10 @@ class CommandChannel:
             sink(command)
 
     def adopt_initial_tasks(self, tasks: Sequence[StoredTask], names: Iterable[str]) -> None:
-        """Register tasks that are already running when the simulation starts."""
+        """Register tasks that are already running when the simulation starts.
+
+        `names` has each task's name in the data plane, in the same order.
+        """
         for task, name in zip(tasks, names, strict=True):
             self._register_task(task, name)
             self.record_api_task_listing(task, is_running=True)
@@ -156,7 +159,8 @@ class CommandChannel:
     ) -> None:
         """Record a data plane command for a node, such as a power loss or a link change.
 
-        The meaning of `value` and `link` depends on `kind`.
+        `link` is the new state of a link that has changed. `value` depends on `kind`: for example,
+        it is CPU time (ps) for `DOCKERD_WORK`, and parts per million for `CPU_STEAL`.
         """
         name = self.underlay.names[node]
         self.send(DataPlaneCommand(kind, name, self.env.now_ps, value=value, link=link))

@@ -26,7 +26,7 @@ MIN_GRANTED_CPU_FRACTION = 1e-3
 
 
 class CpuLoad(NamedTuple):
-    """How much of one machine's CPU requests used in one sampling interval. The default is none.
+    """The CPU usage of requests on one machine in one sampling interval; by default, zero.
 
     Attributes:
         busy_cores: The mean number of cores that requests used.
@@ -40,10 +40,11 @@ class CpuLoad(NamedTuple):
     background_thread_cpu_ps: int | None = None
 
     def get_granted_cpu_fraction(self, demand_cores: float, total_cores: float) -> float:
-        """Return the fraction of its CPU demand that other work gets next to the requests.
+        """Return the fraction of its CPU demand that background work gets while requests run.
 
-        The work normally gets only the cores that requests leave idle. On a saturated machine it
-        gets a fair share based on the number of runnable threads.
+        The work, such as dockerd's, wants `demand_cores` of the machine's `total_cores`. It
+        normally gets only the cores that requests leave idle. On a saturated machine it gets a fair
+        share based on the number of runnable threads.
         """
         idle = 1 - min(1.0, self.busy_cores / total_cores)
         if idle < MAX_IDLE_FRACTION_OF_SATURATED_CPU:

@@ -79,7 +79,7 @@ class LinkMonitor:
         return int(self._recent_bytes[first:stop].sum()) * 8 * PS_PER_S / self._recent_interval_ps
 
     def list_warnings(self) -> Iterator[Message]:
-        """Yield a warning if control messages have queued for longer than a gossip probe waits."""
+        """Yield a warning if congestion delayed control messages by a ping timeout or more."""
         (delay_ps, group), constants = self._longest_delay_ps_and_group, self.constants
         if delay_ps >= constants.probe_timeout_ps:
             yield message(

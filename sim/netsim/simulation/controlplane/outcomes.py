@@ -97,7 +97,10 @@ def _classify_recovery(
 
 
 def _explain_health_check_kills(swarm: SwarmCluster, record: FailoverRecord) -> Cause | None:
-    """Return the cause of the first kill by a health check between an event and the next one."""
+    """Return why health checks first killed a task after the fault or operation in `record`.
+
+    Only kills up to the start of the next fault or operation count. Returns None if there are none.
+    """
     later_ps = (each.at_ps for each in swarm.failovers.records if each.at_ps > record.at_ps)
     until_ps, kills = min(later_ps, default=swarm.env.now_ps), swarm.blockers.health_check_kills
     return next((kill.cause for kill in kills if record.at_ps <= kill.at_ps <= until_ps), None)

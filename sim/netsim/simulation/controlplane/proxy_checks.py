@@ -10,11 +10,12 @@ from netsim.simulation.environment import SimpyProcessGenerator
 
 
 class ProxyHealthChecks(SwarmComponent):
-    """Probes the tasks that callers with an `active_check` have discovered.
+    """Simulates the health probes that a reverse proxy sends to its backend tasks.
 
-    A probe succeeds if the task listens and a task of the caller can reach its node. It is not
-    simulated as a request, so it costs nothing and never fails because of load. All tasks of all
-    callers share the result.
+    The proxy is a service with a call that sets both `discovery` and `active_check`. A probe
+    succeeds if the backend task listens and a task of the proxy can reach its node. It is not
+    simulated as a request, so it costs nothing and never fails because of load. All proxy tasks
+    share the result.
     """
 
     def __init__(self, context: SwarmContext) -> None:
@@ -51,7 +52,12 @@ class ProxyHealthChecks(SwarmComponent):
     def _probe_periodically(
         self, name: str, node: int, caller: str, check: ActiveCheck
     ) -> SimpyProcessGenerator:
-        """Probe a task until it is both unhealthy and gone from the managers' list."""
+        """Send periodic health probes from the proxy service `caller` to the backend task `name`.
+
+        `node` is the index of the backend's node. Failures and recoveries are reported to the data
+        plane. Probing ends once a probe has failed and the Swarm API no longer lists the task as
+        running.
+        """
         yield self.env.timeout_ps(round(self.rng.uniform(name, "probe phase", 0, check.interval)))
         is_healthy = True
         while is_healthy or name in self._listed:

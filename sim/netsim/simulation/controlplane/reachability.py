@@ -30,7 +30,7 @@ DIRECTION_TX, DIRECTION_RX = 0, 1
 class FabricState(Row, line=False):
     """Properties of the physical network that apply to all pairs of nodes."""
 
-    switch_up: int
+    switch_up: int  # 0 while a fault has taken down all switches.
     base_delay_ps: int  # One-way delay within a rack.
     cross_rack_delay_ps: int  # Additional one-way delay between racks.
 

@@ -308,7 +308,10 @@ class SwarmCluster(SwarmComponent):
         return containers
 
     def can_force_disconnect(self) -> bool:
-        """Return whether a container on a dead node can be disconnected from a network."""
+        """Return whether `docker network disconnect -f` works for a container on a dead node.
+
+        This is always False in swarm mode. `KvCluster` overrides it.
+        """
         return False
 
     def has_converged(self) -> bool:

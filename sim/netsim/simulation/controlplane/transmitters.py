@@ -89,7 +89,8 @@ class ParallelLinkGroups:
     ) -> None:
         """Add the uplinks and downlinks of one topology level: hypervisors, racks or sites.
 
-        `zones` has each node's hypervisor, rack or site. `egress` and `ingress` have their links.
+        `zones` names each node's hypervisor, rack or site. `egress` and `ingress` map each of
+        those names to the links that leave it and that enter it.
         """
         zone_ids = assign_ids_to_names(zones)
         first_egress = len(self.resources)

@@ -113,10 +113,10 @@ class Underlay:
         )
 
     def shorten_delays_for_ending_rate_limits(self, delay_ps: Int64Array, now_ps: int) -> None:
-        """Correct queueing delays, in place, for links that regain their rate in the meantime.
+        """Shorten the queueing delays of links whose bandwidth limit ends before the queue drains.
 
-        The delay of each group of links was measured at the current rate. Whatever is still queued
-        when a rate limit ends leaves at the full rate.
+        `delay_ps` has the delay of each group of links at its limited rate, and is changed in
+        place. Whatever is still queued when the limit ends leaves at the full rate.
         """
         for group in self.rate_limit_bps.ravel().nonzero()[0].tolist():
             late_ps = now_ps + int(delay_ps[group]) - int(self.rate_limit_end_ps.flat[group])

@@ -37,12 +37,13 @@ NO_TASK_ID = 0
 
 @dataclass(slots=True, eq=False)
 class AddressLease:
-    """One task's tenure of an IP address that an earlier or later task also has.
+    """The record of one task's use of an IP address that is reused by several tasks in turn.
 
     Attributes:
         answering_task_id_by_node: By node, the ID of the task that answers when the node sends to
             this task.
-        is_waiting: By node, whether it knows the task, but still lists an earlier one in its place.
+        is_waiting: By node, whether the node has learned of this task but cannot use it as a
+            backend yet, because it still has an earlier task with the same address.
         has_started: Whether the task has begun to listen.
         has_ended: Whether the task's network namespace has been removed.
     """
@@ -124,7 +125,10 @@ class ReusedAddressTracker(SwarmComponent):
             self._update_address(key)
 
     def _find_leases(self, name: str) -> dict[str, AddressLease]:
-        """Return the records of a task's IP addresses that other tasks also had, by network."""
+        """Return the `AddressLease` of each reused IP address of the task `name`, by network name.
+
+        An address is reused if it has been assigned to more than one task during the run.
+        """
         return {
             key[0]: lease
             for key in self._get_addresses(name).items()

@@ -45,10 +45,10 @@ class HostPort:
     """A host-mode published port at one address, and the tasks that listen on it.
 
     Attributes:
-        target: The load balancer's view of the address.
+        target: The external load balancer's health check status of the address.
         owner: The task that most recently took over the port.
         listeners: The tasks that listen on the port.
-        listed: The tasks in the data plane's list of the service's host ports.
+        listed: The tasks to which the data plane currently sends this port's connections.
     """
 
     target: HealthCheckTarget
@@ -85,9 +85,10 @@ class ExternalHostPortRouter(SwarmComponent):
         )
 
     def _add_task(self, task: Task, route: Reachability) -> tuple[str, str]:
-        """Register a task's host-mode port with the external load balancer, and return its key.
+        """Register a task's host-mode port with the external load balancer.
 
-        The key is the service name, and the name of the node or task whose address is used.
+        Returns the pair that identifies the port: the service name and the owner of the IP address.
+        The owner is the node's name if `route` uses the node's address, and otherwise the task's.
         """
         name, node = task.name, task.node.name
         key = task.endpoint, node if uses_node_address(self.model, route) else name

@@ -168,7 +168,8 @@ class ClientNetworkSelector(SwarmComponent):
     def _follow_default_route(self, choice: NetworkChoice) -> None:
         """Move outbound traffic or published ports to the network of a container's default route.
 
-        An empty network name means that the ports are no longer published.
+        If that network cannot carry the traffic, outbound traffic stays on its current network, and
+        published ports become unpublished.
         """
         is_port = choice.method == NetworkSelectionMethod.PUBLISHED_PORT
         route = find_default_route_network(self.model, choice.name, self._attached[choice.name])

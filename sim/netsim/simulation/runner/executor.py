@@ -40,6 +40,8 @@ class WorkerDiedError(EngineError):
 class SharedWorkerState:
     """The stop flag and progress values that a worker pool shares with its local processes.
 
+    A task is one function call that the pool runs, not a Swarm task.
+
     Dask workers share no memory with the pool, so each of them has an unconnected copy.
 
     It has no lock, because a worker that is killed could never release it.

@@ -42,7 +42,7 @@ def load_unit_costs() -> dict[str, float]:
 
 
 class _EndpointPairTraffic(NamedTuple):
-    """All requests of one workload from one endpoint to another."""
+    """The requests that one workload causes from one sender to one target, such as a service."""
 
     source: str
     target: str
@@ -309,7 +309,7 @@ def _count_events_per_request(model: Model, calls: _EndpointPairTraffic) -> floa
 
 
 def _count_hops(stages: list[dict[str, Any]]) -> int:
-    """Count the links and CPU cores that a traced packet passes through.
+    """Count the links and CPU cores that a packet passes through, given its trace's stages.
 
     Consecutive stages on the same resource count as one hop.
     """

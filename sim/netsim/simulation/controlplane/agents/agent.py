@@ -183,9 +183,9 @@ class Agents(SwarmComponent):
     def _on_process_start(self, container: TaskContainer, startup_ps: int = 0) -> None:
         """Account for the memory and CPU-bound threads of a container process that has started.
 
-        If the image has a limited run time, the process's exit is scheduled too, and happens even
-        if dockerd is down. For a process with CPU-bound threads, the run time is CPU time, and the
-        threads start after `startup_ps`.
+        If the image sets `job_duration`, the process exits after that time, even if dockerd is
+        down. For a process with CPU-bound threads, `job_duration` is CPU time, and the threads
+        start after `startup_ps`.
         """
         task, node, spec = container.task, container.node, container.task.spec
         name, on_oom_kill = self.channel.task_names[task], partial(self._on_oom_kill, task)
@@ -214,7 +214,10 @@ class Agents(SwarmComponent):
         self.kill_task(task)
 
     def on_health_checks_timed_out(self, name: str) -> None:
-        """Shut down a task, given by its name in the data plane, that the load made unhealthy."""
+        """Shut down a task whose health checks have timed out because it is overloaded.
+
+        `name` is the task's name in the data plane.
+        """
         task = next(task for task, known in self.channel.task_names.items() if known == name)
         container = self.get_container(task)
         if container and container.is_serving and task.desired_state <= TaskState.RUNNING:

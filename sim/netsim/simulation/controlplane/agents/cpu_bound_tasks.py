@@ -129,7 +129,11 @@ class CpuBoundThreadScheduler(MachineCpu):
         super()._update_remaining_work()
 
     def allocate_rates(self) -> None:
-        """Divide the cores max-min fairly between nodes, and then between their containers."""
+        """Set how many CPU cores each container with CPU-bound threads gets.
+
+        The machine's cores are divided max-min fairly between its nodes, and each node's share
+        between its containers. The shares are then reduced by contention with requests.
+        """
         jobs_by_node: dict[int, list[FairShareJob]] = {}
         for job in self.jobs.values():
             jobs_by_node.setdefault(job.node, []).append(job)

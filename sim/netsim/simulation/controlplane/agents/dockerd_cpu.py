@@ -84,11 +84,13 @@ class CompetingBackgroundThreads:
 class MachineCpu(FairShareResource):
     """A machine's CPU cores, which control plane jobs share with request processing.
 
+    A job is a piece of CPU work: a dockerd operation or a container's CPU-bound threads.
+
     Attributes:
         total_cores: The number of cores that the machine has.
         cores: The number of cores that CPU steal currently leaves.
         get_load: Returns the latest sample of the CPU usage of requests.
-        demand_cores: The cores that the jobs would get without the load.
+        demand_cores: The cores that the jobs would get if there were no requests.
         granted_fraction: The fraction of those cores that they get.
     """
 

@@ -86,7 +86,10 @@ class HealthMonitor(SwarmComponent):
         self._on_unhealthy(container, reason)
 
     def start_periodic_checks(self, container: TaskContainer) -> None:
-        """Have the data plane check a healthy container, starting one interval from now."""
+        """Have the data plane run the periodic Docker health checks of a healthy container.
+
+        The first check runs one health check interval from now.
+        """
         container.last_healthy_check_at_ps = self.env.now_ps
         if container.task.spec.enabled_healthcheck:
             self.channel.record_task_event(CommandKind.HEALTH_CHECKS_STARTED, container.task)

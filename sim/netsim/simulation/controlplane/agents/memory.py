@@ -147,7 +147,11 @@ class OomKiller(SwarmComponent):
 
 
 def _sample_memory_usage_bytes(plane: DataPlane, process: ContainerMemoryAccountingEntry) -> float:
-    """Return the mean memory usage of a process since its previous sample."""
+    """Return the mean memory usage of a container's process since the previous call for it.
+
+    The usage is the base memory plus the memory per request times the mean number of requests being
+    served.
+    """
     memory, previous_ps = process.spec.memory, process.worker_busy_ps
     if not memory.per_request:
         return memory.base

@@ -401,7 +401,10 @@ class VrrpGroup(SwarmComponent):
         return self.env.now_ps < backup.preempt_at_ps < NEVER_PS
 
     def _send_gratuitous_arp(self, node: int) -> None:
-        """Send a burst of gratuitous ARPs, one of which is enough to update the router."""
+        """Announce with a burst of gratuitous ARPs that `node` now has the virtual IP.
+
+        The upstream router sends the IP's traffic to the node if at least one of them arrives.
+        """
         underlay = self.underlay
         delivery = float(
             (1 - underlay.loss_rate[DIRECTION_TX, node]) * (1 - underlay.queue_drop_rate[node])
@@ -456,5 +459,8 @@ class VrrpGroup(SwarmComponent):
 
 
 def _compute_next_timer_expiry_ps(now_ps: int, due_ps: int, period_ps: int) -> int:
-    """Return the first expiry of a periodic timer that is not in the past."""
+    """Return the first time, at or after `now_ps`, at which a periodic timer expires.
+
+    The timer expires at `due_ps` and every `period_ps` after that.
+    """
     return due_ps if due_ps >= now_ps else due_ps - (due_ps - now_ps) // period_ps * period_ps

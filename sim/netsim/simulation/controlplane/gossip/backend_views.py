@@ -174,7 +174,11 @@ class PerNodeLoadBalancerBackends(SwarmComponent):
     def record_endpoint_change(
         self, container: str, network: str, node: int, entry_id: int, *, attached: bool
     ) -> None:
-        """Record that a container joins or leaves a network, and update DNS on its own node."""
+        """Record that a container joins or leaves a network, and update DNS on its own node.
+
+        `attached` is True for a join. `entry_id` identifies the DNS change when it later reaches
+        other nodes through `deliver_entry`.
+        """
         kind = CommandKind.NETWORK_CONNECT if attached else CommandKind.NETWORK_DISCONNECT
         self.channel.send(DataPlaneCommand(kind, container, self.env.now_ps, network=network))
         self._endpoint_entries[entry_id] = EndpointEntry(

@@ -23,7 +23,10 @@ from netsim.simulation.controlplane.gossip.draws import GossipRng, draw_integer_
 
 @cache
 def compute_retransmit_limit(multiplier: int, member_count: int) -> int:
-    """Return how often a node transmits each message (memberlist util.go, retransmitLimit)."""
+    """Return how many times a node transmits each gossip message before it discards it.
+
+    The limit is `multiplier * ceil(log10(member_count + 1))` (memberlist util.go, retransmitLimit).
+    """
     return multiplier * math.ceil(math.log10(member_count + 1))
 
 
@@ -66,7 +69,12 @@ def create_broadcast_queues(
 ) -> BroadcastQueues:
     """Create an empty gossip broadcast queue for each node.
 
-    `sent_bits` has one element for each node, followed by the total.
+    Args:
+        rng_key: The seed of the queues' random number generator.
+        sent_bits: The traffic counters to add to: one for each node, followed by the total.
+        max_transmits: The most times that a node transmits one message.
+        packet_bytes: The space for messages in one packet.
+        message_bytes: The size of one message.
     """
     node_count, messages_per_packet = len(sent_bits) - 1, max(1, packet_bytes // message_bytes)
     return BroadcastQueues(
@@ -203,7 +211,11 @@ def count_sent_packet(queues, node, header_bytes, message_count):
 
 
 def add_delayed_message(queues, arrival_ps, receiver, message, version):
-    """Store a gossip message until it arrives in a later time step, and return its record."""
+    """Store a gossip message until it arrives in a later time step, and return its record.
+
+    `message` is the message's index in the queues. `version` is the incarnation number of the
+    member, or the version of the NetworkDB entry, that the message is about.
+    """
     delayed = queues.delayed_messages[queues.counters.delayed_message_count]
     queues.counters.delayed_message_count += 1
     delayed.arrival_ps, delayed.receiver = arrival_ps, receiver

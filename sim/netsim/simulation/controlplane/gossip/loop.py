@@ -65,6 +65,9 @@ class MembershipLoop(SwarmComponent):
         """Run the periodic state exchanges until every node has all NetworkDB entries again.
 
         Probes and gossip are not simulated meanwhile, because all nodes agree on who is alive.
+
+        `sleep_count` is the number of the current idle period. The process exits if gossip has
+        resumed since that period began.
         """
         live, push_pull_ps = self.underlay.live, self.members.nodes["push_pull"]["next_start_ps"]
         while self.networkdb.attachments.has_missing_attachments_or_entries(live):

@@ -154,7 +154,9 @@ def _build_config(
 ) -> tuple[views.MemberlistConfig, Int64Array, Int64Array, Int64Array]:
     """Return memberlist's constants and its lookup tables for a cluster of `count` nodes.
 
-    The tables hold retransmit limits, confirmation limits and suspicion timeouts by cluster size.
+    Three tables follow the constants, each indexed by cluster size. The first holds how many times
+    a message is transmitted. The second holds how many confirmations reduce a suspicion timeout to
+    its minimum. The third holds that timeout (ps) for each number of confirmations.
     """
     fields = views.MemberlistConfig.FIELDS
     config = views.MemberlistConfig.one(
@@ -213,7 +215,11 @@ class Memberlist(SwarmComponent):
         )
 
     def _create_nodes(self, count: int, push_pull_ps: int) -> Any:
-        """Create each node's memberlist state, with random start times for its periodic timers."""
+        """Create each node's memberlist state, with random start times for its periodic timers.
+
+        Returns an array of `count` `MemberlistNodeState` records. `push_pull_ps` is the interval
+        between a node's TCP exchanges of membership state.
+        """
         now_ps, tick_ps = self.env.now_ps, self.constants.gossip_interval_ps
         nodes = views.MemberlistNodeState.array(count)
         phases = self.rng.create_generator("memberlist").random((3, count))

@@ -76,9 +76,11 @@ def receive_gossiped_entry_update(table, members, node, message, delivery_count)
 def gossip_updates(table, members, node, delivery_count, now_ps):
     """Gossip a node's queued NetworkDB updates to a few random peers.
 
-    Returns `delivery_count` plus the number of updates that the peers accepted.
+    `delivery_count` is the number of updates that nodes have accepted so far in this time step.
+    Returns that number plus the updates that the peers accepted.
 
-    Unlike in memberlist, this counts as a single transmission (Moby networkdb/cluster.go, gossip).
+    Unlike in memberlist, sending to all of the peers counts only once toward an update's
+    retransmit limit (Moby networkdb/cluster.go, gossip).
     """
     queues, config = table.queues, members.config
     size = broadcasts.fill_packet_from_broadcast_queue(queues, node)
@@ -107,8 +109,8 @@ def gossip_updates(table, members, node, delivery_count, now_ps):
 def run_networkdb_step(table, members, due_nodes, now_ps):
     """Advance NetworkDB by one time step, in which the nodes in `due_nodes` gossip.
 
-    Returns the number of updates that reached a node for the first time, or
-    `STEP_NEEDS_LARGER_ARRAYS`.
+    Returns the number of updates that reached a node for the first time. If the queues may be too
+    small for the step, it does nothing and returns `STEP_NEEDS_LARGER_ARRAYS`.
     """
     queues, live, delivery_count = table.queues, members.links.live, 0
     if not broadcasts.has_room_for_messages(

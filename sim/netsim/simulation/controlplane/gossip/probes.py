@@ -134,7 +134,10 @@ def send_ping(state, node, target, now_ps):
 
 
 def mark_probe_successful(local):
-    """End a node's current probe as successful, and improve its Lifeguard health score."""
+    """End a node's current probe as successful, and improve its Lifeguard health score.
+
+    `local` is the node's `MemberlistNodeState`. A lower score means a healthier node.
+    """
     local.local_health_score, local.probe.target = max(0, local.local_health_score - 1), NO_NODE
 
 

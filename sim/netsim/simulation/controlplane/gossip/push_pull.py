@@ -52,18 +52,21 @@ def start_due_state_exchanges(state, node, now_ps):
 
 
 def dial_peer(connection, peer, now_ps, deadline_ps):
-    """Start a TCP connection for exchanging membership state, unless `peer` is `NO_NODE`."""
+    """Start a TCP connection for exchanging membership state, unless `peer` is `NO_NODE`.
+
+    Failed attempts to connect are repeated until `deadline_ps`.
+    """
     if peer != NO_NODE:
         connection.peer, connection.stage, connection.backoff_ps = peer, STAGE_DIALING, 0
         connection.next_stage_at_ps, connection.deadline_ps = now_ps, deadline_ps
 
 
 def run_next_state_exchange_stage(state, node, connection, is_reconnect, now_ps):
-    """Advance a TCP exchange of membership state to its next stage: dial, stream or announce.
+    """Run the next stage of a node's TCP exchange of membership state with a peer.
 
-    `is_reconnect` is true if the node is contacting a peer that it considered dead.
-
-    The state is exchanged two round trips after the SYN.
+    The node first connects. Two round trips after the SYN, both sides merge each other's state.
+    `is_reconnect` is true if the node considered the peer dead. In that case a last stage waits
+    while the node gossips that it has rejoined, and then requests a NetworkDB bulk sync.
     """
     config, peer = state.config, connection.peer
     connection.next_stage_at_ps = NEVER_PS

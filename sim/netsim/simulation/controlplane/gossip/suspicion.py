@@ -43,7 +43,8 @@ def compute_suspicion_timeout_range_ps(
 ) -> tuple[int, int]:
     """Return the shortest and longest time before memberlist declares a suspected node dead.
 
-    The formula is that of suspicionTimeout in memberlist's util.go.
+    The shortest is `multiplier * max(1, log10(member_count))` probe intervals. The longest is
+    `max_multiplier` times that (memberlist util.go, suspicionTimeout).
     """
     min_ps = round(multiplier * max(1.0, math.log10(max(1, member_count))) * probe_interval_ps)
     return min_ps, min_ps * max_multiplier
@@ -110,6 +111,8 @@ def suspect_member(state, node, member, incarnation, accuser, since_ps):
 
     If the node already suspects the member, a report from a new accuser shortens the time until the
     member is declared dead. Reports with an outdated incarnation number are ignored.
+
+    The timeout of a new suspicion counts from the time `since_ps`.
     """
     belief = state.beliefs[allocate_belief_row_for_member(state, member), node]
     local = state.nodes[node]

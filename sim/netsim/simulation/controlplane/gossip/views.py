@@ -94,20 +94,20 @@ class MemberlistConfig(Row, line=False):
     """
 
     gossip_interval_ps: int
-    gossip_step_ps: int
-    gossip_nodes: int
-    gossip_to_dead_ps: int
+    gossip_step_ps: int  # The time step of the gossip simulation.
+    gossip_nodes: int  # The number of peers that a node gossips to in each interval.
+    gossip_to_dead_ps: int  # How long a dead member still receives gossip.
     probe_interval_ps: int
     probe_timeout_ps: int
-    indirect_checks: int
-    awareness_max: int
-    redial_ps: int
-    arp_expiry_ps: int
+    indirect_checks: int  # The number of members asked to repeat an unanswered ping.
+    awareness_max: int  # The limit of the Lifeguard health score.
+    redial_ps: int  # The initial delay before a failed TCP connect is retried.
+    arp_expiry_ps: int  # The time from suspecting a member until its ARP entry expires.
     reconnect_interval_ps: int
-    arp_unreachable_ps: int
-    stream_timeout_ps: int
-    ping_bytes: int
-    datagram_bytes: int
+    arp_unreachable_ps: int  # How long a node tries to connect to a dead member.
+    stream_timeout_ps: int  # The timeout of a TCP exchange of membership state.
+    ping_bytes: int  # The size of a ping on the wire.
+    datagram_bytes: int  # A gossip packet's size on the wire without its messages.
     scaled_push_pull_interval_ps: int  # The push/pull interval for a cluster of this size.
     probe_round_length: int  # The smallest prime that is at least the number of members.
 

@@ -13,18 +13,18 @@ class KvStoreConstants:
     """The timing parameters of one key-value store: Consul, etcd or ZooKeeper.
 
     Attributes:
-        raft_tick_ps: The unit of the election timeouts.
+        raft_tick_ps: The length of one Raft tick, the unit of the `*_ticks` attributes.
         election_ticks: A follower's minimum election timeout.
-        election_spread: The number of different values that the timeout can have.
+        election_spread: A random number of ticks below this is added to each election timeout.
         campaign_ticks: A candidate's minimum election timeout.
         lease_ticks: How long a follower ignores votes after a heartbeat; 0 for hashicorp/raft.
         expiry_scan_ps: How often the store looks for expired keys.
         session_timeout_ps: The lifetime of a client's keys; 0 if each key has its own TTL.
         request_timeout_ps: How long a client waits for a response before it retries.
-        connect_refused_ps: When `docker network connect` fails if the store has no quorum.
-        disconnect_refused_ps: When `docker network disconnect` fails if the store has no quorum.
-        port_closed_timeout_ps: When either command fails if the store refuses connections.
-        unreachable_timeout_ps: When either command fails if the store does not respond.
+        connect_refused_ps: The time until `docker network connect` fails without a quorum.
+        disconnect_refused_ps: The time until `docker network disconnect` fails without a quorum.
+        port_closed_timeout_ps: The time until either fails if the store refuses connections.
+        unreachable_timeout_ps: The time until either fails if the store does not respond.
         endpoint_creation_ps: The time from `docker network connect` to publishing the name.
         sandbox_join_ps: The time from publishing the name until the container has joined.
         quiescent_ps: How long Serf holds back an event in order to coalesce it.

@@ -186,7 +186,10 @@ class AddressAllocator(SwarmComponent):
             self._get_pool(network).release(address)
 
     def _get_pool(self, network_name: str, node_name: str = "") -> AddressPool:
-        """Return the IP address pool of a network, copying it from the model on first use."""
+        """Return the IP address pool of a network, copying it from the model on first use.
+
+        For a node-local network, such as a bridge, `node_name` selects that node's own pool.
+        """
         key = network_name, node_name
         if key not in self._pools:
             network = self.model.networks[network_name]

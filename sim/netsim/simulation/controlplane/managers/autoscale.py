@@ -27,7 +27,7 @@ class ScalingDecision(NamedTuple):
 
 
 def compute_desired_replicas(rule: Autoscale, metric_total: float, replicas: int) -> int:
-    """Return the number of replicas that keeps each task at or below the rule's target.
+    """Return how many replicas keep the mean metric per task at the autoscaling rule's target.
 
     Args:
         rule: The autoscaling rule.

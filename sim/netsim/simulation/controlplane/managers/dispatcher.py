@@ -144,9 +144,10 @@ class Dispatcher(SwarmComponent):
         )
 
     def _choose_manager(self, session: AgentSession) -> int:
-        """Choose the manager that an agent connects to (remotes/remotes.go).
+        """Return the node index of the manager that an agent connects to next.
 
-        A manager node chooses itself. A worker chooses at random, weighted by past experience.
+        A manager node chooses itself. A worker chooses at random, and prefers the managers with
+        which its recent exchanges succeeded (SwarmKit remotes/remotes.go).
         """
         if session.node in self.raft.peers:
             return session.node

@@ -23,7 +23,7 @@ ROLE_FOLLOWER, ROLE_CANDIDATE, ROLE_LEADER = "follower", "candidate", "leader"
 
 
 def draw_first_leader(rng: SwarmRandomStreams, members: Sequence[ItemT]) -> ItemT:
-    """Draw the member that is the leader when a run starts."""
+    """Pick at random which of the Raft cluster's members is the leader when a run starts."""
     return rng.choice("raft", "first leader", members)
 
 
