@@ -46,7 +46,10 @@ class CommandLine:
     """The command that a container ends up running, with its environment."""
 
     def __init__(self, arguments: Sequence[str], environment: Mapping[str, str]) -> None:
-        """Read the entrypoint and command. In a shell script, only the last command counts."""
+        """Join a container's entrypoint and command (`arguments`), and expand their variables.
+
+        If they run a shell script, only the script's final main command is kept.
+        """
         self.environment = environment
         text = " ".join(arguments)[:_MAX_COMMAND_CHARS]
         if script := _SHELL_SCRIPT_PATTERN.search(text):

@@ -163,8 +163,8 @@ def list_route_handlers(spec: EndpointSpec) -> tuple[RouteHandler, ...]:
 def iter_calls(spec: EndpointSpec) -> Iterator[tuple[PathTuple, CallSpec]]:
     """Yield every outgoing call of a service or container, with the call's relative key path.
 
-    The top-level calls come first, followed by the calls of each URL route. A group is replaced by
-    its calls, whose `share` is multiplied by that of the group.
+    The top-level calls come first, followed by the calls of each URL route. Nested groups of calls
+    are flattened: each call's probability (`share`) is multiplied by that of its group.
     """
     yield from _flatten_groups(spec.calls)
     for name, route in getattr(spec, "routes", {}).items():
@@ -186,11 +186,12 @@ def _flatten_groups(
 
 
 class CallCondition(NamedTuple):
-    """A random condition that decides whether a request makes an optional downstream call.
+    """A random condition that decides whether a request makes a call to another service.
 
     Attributes:
-        draw_index: Identifies the draw within the request. The calls of a group share it.
-        share: The probability of winning.
+        draw_index: Identifies which of the request's random numbers decides the condition. Calls in
+            the same call group use the same number, so they are made or skipped together.
+        share: The probability that the condition holds.
     """
 
     draw_index: int
@@ -200,8 +201,9 @@ class CallCondition(NamedTuple):
 def list_call_conditions(spec: EndpointSpec, path: PathTuple) -> list[CallCondition]:
     """Return the random conditions that must all hold for a request to make a call.
 
-    The call and each group around it add one if their `share` is below 1. `path` is the call's key
-    path, as `iter_calls` yields it.
+    A call can be nested in groups of calls. There is one condition for the call and for each
+    enclosing group whose probability (`share`) is below 1. `path` is the call's key path within the
+    service or container `spec`, as `iter_calls` yields it.
     """
     entry: Any = spec
     if isinstance(spec, ServiceSpec) and path[0] == "routes":
@@ -301,10 +303,11 @@ def has_calls_using_service_discovery(scenario: Scenario) -> bool:
 
 
 def has_conditional_calls(scenario: Scenario) -> bool:
-    """Return whether the calls that a request causes, or their backends, can vary by request.
+    """Return whether requests can differ in which calls they cause or how backends are chosen.
 
-    This is the case with URL routes, calls that have a share or are not awaited, task discovery,
-    and non-default rules for choosing a backend.
+    This is true if the scenario has any of these: URL routes, calls with a probability below 1,
+    calls that do not wait for a response, callers that keep their own list of the target's tasks
+    (`discovery`), or non-default rules for choosing a backend.
     """
     calls = [call for spec in scenario.endpoints.values() for _, call in iter_calls(spec)]
     return (
@@ -444,6 +447,9 @@ class RequestFanOut:
 
         Each item maps route handlers to request counts. The search ends when the counts become
         negligible.
+
+        `level` holds the counts at depth 0. Calls whose caller does not wait for the response are
+        followed only within the first `unawaited_depth_limit` levels.
         """
         levels: list[dict[RouteHandlerKey, float]] = []
         while level and len(levels) <= MAX_CALL_DEPTH:
@@ -529,7 +535,11 @@ def list_used_endpoints(scenario: Scenario) -> list[str]:
 
 
 def find_required_endpoints(scenario: Scenario) -> set[str]:
-    """Return the endpoints whose failure fails requests: not those behind optional calls."""
+    """Return the services and containers that the workloads' requests need in order to succeed.
+
+    These are the workloads' targets and everything that they call, directly or indirectly. Calls
+    that are optional, or whose caller does not wait for the response, are not followed.
+    """
     pending = [resolve_target_to_endpoint(scenario, w.to, w.from_) for w in scenario.load.values()]
     required: set[str] = set()
     while pending:

@@ -30,7 +30,10 @@ class IgnoreRule(NamedTuple):
 
 
 def read_ignore_rules(tree: YamlNode) -> tuple[list[IgnoreRule], list[Finding]]:
-    """Return the rules in a scenario or stack file, and a finding for each invalid entry."""
+    """Read the `x-netsim.ignore` lists, which suppress warnings, from a scenario or stack file.
+
+    Returns the ignore rules, and a finding (a message for the user) for each invalid entry.
+    """
     rules, findings = [], []
     owners = [((), tree), *tree.find_all("services", "*"), *tree.find_all("containers", "*")]
     for path, owner in owners:

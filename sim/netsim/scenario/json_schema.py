@@ -15,18 +15,18 @@ JSON_SCHEMA_DRAFT_URL = "http://json-schema.org/draft-07/schema#"
 
 
 def build_schema() -> dict[str, Any]:
-    """Generate the schema from the Pydantic models."""
+    """Generate the JSON Schema (draft 7) of scenario files from the Pydantic models."""
     schema = _convert_to_draft07(Scenario.model_json_schema(by_alias=True))
     return {"$schema": JSON_SCHEMA_DRAFT_URL, **schema, "title": "netsim scenario"}
 
 
 def format_schema() -> str:
-    """Generate the schema as the JSON text that is shipped in the package."""
+    """Generate the JSON Schema of scenario files as the text for `data/scenario.schema.json`."""
     return json.dumps(build_schema(), indent=1, ensure_ascii=False) + "\n"
 
 
 def read_shipped_schema() -> str:
-    """Return the JSON text of the schema in the package, which is faster than generating it."""
+    """Read the JSON Schema of scenario files from the package, instead of generating it."""
     return (files("netsim") / "data" / "scenario.schema.json").read_text(encoding="utf-8")
 
 

@@ -95,7 +95,7 @@ class _OverrideWriter:
         raise ScenarioError([Problem(self.origin, 0, 0, "BAD_PATH", self.path, text, help)])
 
     def _resolve_path(self) -> PathTuple:
-        """Convert the dotted path to keys and list indices."""
+        """Split this option's path, such as `services.web.ports[0]`, into keys and list indices."""
         parts = _KEY_PATH_PART_PATTERN.findall(self.path)
         if not parts:
             self._abort("the path is empty", "write a path such as services.web.replicas")
@@ -150,7 +150,13 @@ class _OverrideWriter:
     def _find_closest_path(
         self, parent: PathTuple, siblings: list[str], parts: list[str]
     ) -> str | None:
-        """Find the path that the user most likely meant, given that `parts[0]` is unknown."""
+        """Suggest a valid key path in place of this option's misspelled one, or return None.
+
+        Args:
+            parent: The leading part of the path, which is valid.
+            siblings: The keys that are valid under `parent`.
+            parts: The rest of the path, starting with the unknown key.
+        """
         candidates = islice(_iter_paths(self.tree, ()), MAX_SUGGESTION_CANDIDATES)
         paths = [format_key_path(path) for path in candidates]
         if longer := next((path for path in paths if path.endswith(f".{self.path}")), None):

@@ -78,14 +78,16 @@ class Program(NamedTuple):
     def compute_settings(
         self, options: Mapping[str, int | str], cores: int, route: Mapping[str, str] | None = None
     ) -> dict[str, Any]:
-        """Return the scenario values that the program implies, such as `{"work.workers": 4}`.
+        """Compute the scenario settings that model this program, such as `{"work.workers": 4}`.
 
-        A value is left out if its formula yields nothing or needs an option whose value is unknown.
+        The program's file in `data/software` gives a constant or a formula for each setting. A
+        setting is left out if its formula has no result or needs an option with an unknown value.
 
         Args:
-            options: The options that are set. The others have their defaults.
+            options: The program's options that are set, such as its worker count. The others have
+                their defaults.
             cores: The number of CPUs of a node.
-            route: The `proxy_options` of the service that the values for calls are meant for.
+            route: If the program is a proxy, the `proxy_options` of the service that it calls.
         """
         variables: dict[str, Any] = {"cores": cores, "route": route or {}}
         for key, option in self.facts["options"].items():
@@ -184,7 +186,10 @@ def identify_program(image: str, service: str = "", software: str | None = None)
 
 
 def identify_endpoint(scenario: Scenario, name: str) -> Program:
-    """Identify what a scenario's service or container runs."""
+    """Identify the software, such as nginx, that the service or container `name` runs.
+
+    The evidence is its `software` setting, its image and its name.
+    """
     spec = scenario.services.get(name) or scenario.containers[name]
     return identify_program(spec.image.name, name, spec.software)
 

@@ -97,10 +97,11 @@ def compute_preset_values(scenario: Scenario, name: str, callee: str = "") -> _V
     Args:
         scenario: The scenario.
         name: The service or container.
-        callee: The service whose `proxy_options` the entries for calls refer to.
+        callee: A service that `name` calls. If `name` is a proxy, the defaults for its calls
+            depend on the `proxy_options` of that service.
 
     Returns:
-        Values in scenario notation, such as `{"work.workers": 4}`.
+        Values as written in a scenario file, by dotted key, such as `{"work.workers": 4}`.
     """
     spec = scenario.services.get(name) or scenario.containers[name]
     if spec.software is None and spec.image.name == Image.defaults().name:
@@ -150,7 +151,11 @@ def _has_explicit_connection_on_all_calls(scenario: Scenario, callee: str) -> bo
 
 
 def describe_preset_entry(key: str, entry: Mapping[str, Any], value: Any) -> PresetValue:
-    """Format one entry of a software preset and its value for display to the user."""
+    """Format a default setting of known software, such as nginx, for display to the user.
+
+    `key` is the setting's dotted path and `value` is the value that was applied. `entry` is its
+    definition in `data/software`, which names the source of the default.
+    """
     if "after_last_request" in entry:
         value = f"{entry['after_last_request']} after the last request"
     return PresetValue(key, str(value).replace("'", "").lower(), entry["source"])

@@ -156,7 +156,10 @@ def _anonymize_service(
 
 
 def _anonymize_address(text: str, hosts: Mapping[str, str]) -> str:
-    """Replace the service name in an address such as `tcp://tasks.api:7000`."""
+    """Replace the service name in an address such as `tcp://tasks.api:7000` with a placeholder.
+
+    `hosts` maps host names to their placeholders. An unknown host becomes `elsewhere`.
+    """
     host, colon, port = text.removeprefix("tcp://").partition(":")
     return f"tcp://{hosts.get(host.removeprefix('tasks.'), 'elsewhere')}{colon}{port}"
 

@@ -62,7 +62,10 @@ class RecordedNode:
 
 @dataclass(slots=True)
 class ContainerStatsSample:
-    """A container's resource counters since it started. Network bytes exclude the headers."""
+    """One reading of a container's CPU time, network traffic and memory use.
+
+    CPU time and traffic are totals since the container started. Traffic excludes packet headers.
+    """
 
     time_s: Annotated[float, Field(alias="at")]  # By the daemon's clock.
     cpu_s: Annotated[float, Field(alias="cpu")]
@@ -169,7 +172,10 @@ def parse_networks_response(
 def parse_services_response(
     response: Sequence[Mapping[str, Any]], networks: Mapping[str, tuple[str, Mapping[str, Any]]]
 ) -> dict[str, dict[str, Any]]:
-    """Convert the Docker API's `GET /services` response to stack file settings by service name."""
+    """Convert the Docker API's `GET /services` response to stack file settings by service name.
+
+    `networks` maps each network ID to its name and settings, as from `parse_networks_response`.
+    """
     names = {item["Spec"]["Name"].lower() for item in response}
     for item in response:
         names |= {

@@ -89,14 +89,14 @@ def apply_measured_cpu_times(
     *,
     is_load_known: bool,
 ) -> None:
-    """Replace the assumed CPU times in a draft with measured ones.
+    """Replace the estimated CPU times per request in a draft scenario with measured ones.
 
     Args:
-        draft: The draft, which is modified in place.
-        swarm: The recorded swarm.
-        usages: The full name and resource usage of each service, by its name in the scenario.
+        draft: The draft scenario, which is modified in place.
+        swarm: The recorded swarm, with the CPU usage samples of its containers.
+        usages: The Docker name and resource usage of each service, by its name in the scenario.
         traffic: The requests in the access log, if there is one.
-        is_load_known: Whether the user gave the load during the recording.
+        is_load_known: Whether the user stated the request rate that the swarm was serving.
     """
     rates = compute_request_rate_by_service(draft)
     total = sum(

@@ -9,12 +9,13 @@ from netsim.importers.stack.draft import ScenarioDraft
 def apply_traffic_to_workloads(
     draft: ScenarioDraft, traffic: Traffic, load: float | None = None
 ) -> None:
-    """Set the response size and connection reuse of the external workloads.
+    """Copy the observed response size and connection reuse to a draft's external workloads.
 
     Args:
-        draft: The draft, which is modified in place.
-        traffic: The requests.
-        load: The req/s that the user gave. If None, the rate is marked as measured.
+        draft: The draft scenario, which is modified in place. Its request rates do not change.
+        traffic: A summary of the real requests, such as those in an access log.
+        load: The request rate that the user gave, in req/s. If None, each workload's rate gets a
+            YAML comment that says it was measured from `traffic`.
     """
     rate, when = traffic.find_peak_request_rate()
     for name, settings in draft.load.items():

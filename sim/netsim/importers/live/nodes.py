@@ -14,7 +14,11 @@ from netsim.scenario.schema.nodes import parse_kernel_version
 def build_node_groups(swarm: RecordedSwarm) -> tuple[dict[str, dict[str, object]], list[str]]:
     """Combine similar nodes of a recorded swarm into the node groups of a scenario.
 
-    Returns the groups and remarks about them for the user. Nodes that are down are omitted.
+    Nodes that are down are omitted.
+
+    Returns:
+        The scenario settings of each group by its name, and a sentence for the user about each node
+        that is down, paused or drained.
     """
     remarks = []
     calls = set(re.findall(r"engine\.labels\.([\w.-]+)", json.dumps(swarm.services)))

@@ -39,7 +39,9 @@ SamplesByContainer = dict[str, dict[float, float]]
 def add_prometheus_samples(
     swarm: RecordedSwarm, url: str, duration_s: float, timeout_s: float = 30.0
 ) -> int:
-    """Add samples for the tasks whose Docker daemon was not queried.
+    """Add CPU, memory and network usage samples from Prometheus to a recorded swarm.
+
+    The samples are cAdvisor metrics. Tasks that were sampled through the Docker API are skipped.
 
     Args:
         swarm: The swarm, which is modified in place.
@@ -48,7 +50,7 @@ def add_prometheus_samples(
         timeout_s: The timeout of each query.
 
     Returns:
-        The number of tasks that were added.
+        The number of tasks for which samples were added.
 
     Raises:
         SwarmReadError: The query fails, or Prometheus has no cAdvisor metrics of services.
@@ -105,7 +107,9 @@ def add_prometheus_samples(
 def read_request_counter(
     url: str, counter: str, duration_s: float, timeout_s: float = 30.0
 ) -> Traffic:
-    """Return the requests that all series of a Prometheus counter have counted.
+    """Read a request counter from Prometheus, and return the number of requests over time.
+
+    All time series that match the selector are added up.
 
     Args:
         url: The base URL of Prometheus.
@@ -163,6 +167,8 @@ def _query_container_metric(
     """Query Prometheus for a cAdvisor metric, and return each container's values by timestamp.
 
     The series of a container's individual CPUs or network interfaces are added up.
+
+    `labels` is an output: it receives the Prometheus labels of each container, by container name.
     """
     samples: SamplesByContainer = {}
     for series in _query_series(

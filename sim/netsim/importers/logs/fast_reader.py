@@ -57,9 +57,10 @@ def parse_texts_to_array(texts: Sequence[bytes], read: Callable[[bytes], Any], k
 
 @cache
 def _locate_field_columns(program: str, text: str) -> tuple[int, dict[str, int]] | None:
-    """Return the number of columns in a log format and the column index of each field.
+    """Return the number of space-separated columns in a log format and each field's column index.
 
-    Returns None if lines in this format cannot be split into columns reliably.
+    `program` is the server, such as "nginx", and `text` is its format string. Returns None if lines
+    in this format cannot be split into columns reliably.
     """
     program_info = load_log_format_catalog()[program]
     token = re.compile(program_info["token"])
@@ -137,9 +138,10 @@ def split_log_block_into_fields(block: bytes, log_format: LogFormat) -> dict[str
 
 
 def _read_log_columns_with_pandas(block: bytes, count: int, types: dict[int, Any]) -> Any:
-    """Read the selected columns from a block of access log lines with pandas.
+    """Read some of the space-separated columns of access log lines into a pandas DataFrame.
 
-    Returns None if a numeric column holds an invalid number, as in a truncated line.
+    `count` is the number of columns per line. `types` maps the index of each wanted column to its
+    dtype. Returns None if a numeric column holds an invalid number, as in a truncated line.
     """
     import pandas as pd
 

@@ -117,9 +117,14 @@ def read_locust_tables(path: Path) -> Traffic:
 def _summarize_locust_routes(
     rows: Sequence[Mapping[str, str]], names: Mapping[str, Sequence[str]], count: int
 ) -> dict[str, dict[str, Any]]:
-    """Summarize the rows of Locust's statistics table by URL route.
+    """Return the request share, response size, latency and errors of each URL route in Locust.
 
     If several rows belong to one route, its latency is omitted: percentiles cannot be merged.
+
+    Args:
+        rows: The rows of Locust's statistics table.
+        names: The possible column names of each latency statistic.
+        count: The total number of requests in the load test.
     """
     routes, requested = RouteNumberByUrlPath(), [int(item["Request Count"]) for item in rows]
     numbers = [routes[item["Name"].partition("?")[0].encode()] for item in rows]
@@ -176,7 +181,11 @@ def _count_arrivals_per_second(
 def _make_load_test_traffic(
     program: str, count: int, failed: int, seconds: float, latency: dict[str, float] | None
 ) -> Traffic:
-    """Create the `Traffic` summary of a load test that has a duration but no start time."""
+    """Create the `Traffic` summary of a load test that has a duration but no start time.
+
+    `program` is the load test tool. It sent `count` requests in `seconds`, of which `failed`
+    failed. `latency` holds the mean and percentiles of the response time, in seconds.
+    """
     return Traffic(
         program,
         count,

@@ -151,10 +151,12 @@ def _parse_block(block: bytes, log_format: LogFormat) -> _ParsedLogBlock:
 
 
 def detect_log_format(text: bytes, name: str = "the log") -> LogFormat:
-    """Return the default format that matches the most lines, preferring more fields.
+    """Detect which built-in access log format matches the most lines at the start of `text`.
+
+    In a near tie, the format with more fields wins. `name` identifies the log in the error message.
 
     Raises:
-        LogReadError: No default format matches.
+        LogReadError: No built-in format matches.
     """
     text = _ANSI_COLOR_PATTERN.sub(
         b"",

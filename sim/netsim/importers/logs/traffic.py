@@ -131,7 +131,10 @@ class Traffic:
 
 
 def summarize_log(log: AccessLog) -> Traffic:
-    """Summarize a parsed access log."""
+    """Compute an access log's request counts over time, response times, errors and URL routes.
+
+    WebSockets and requests that the client aborted do not count toward response times and sizes.
+    """
     columns = log.columns
     plain = ~columns.is_websocket & ~columns.is_aborted
     traffic = Traffic(
@@ -171,6 +174,12 @@ def _select_low_load_requests(arrival: Any, first: float, step: float, counts: A
     """Return a boolean mask that selects the requests that arrived while the load was low.
 
     These are the half of all requests that fall into the time steps with the fewest arrivals.
+
+    Args:
+        arrival: The arrival time of each request as Unix time, or NaN if it is unknown.
+        first: The Unix time at which the first time step starts.
+        step: The length of a time step in seconds.
+        counts: The number of arrivals in each time step.
     """
     step_counts = counts[
         ((np.where(np.isnan(arrival), first, arrival) - first) // step).astype(np.int64)
@@ -198,7 +207,10 @@ def _summarize_url_routes(
 
 
 def redact_rare_url_segments(names: list[str], counts: Any) -> list[str]:
-    """Replace rarely requested URL path segments with `*`, as they can be user names or secrets."""
+    """Replace rarely requested URL path segments with `*`, as they can be user names or secrets.
+
+    `names` holds the URL paths, and `counts` is an array with the number of requests for each.
+    """
     parts = [name.split("/") for name in names]
     for place in range(1, max(map(len, parts), default=0)):
         seen: Counter[tuple[str, ...]] = Counter()

@@ -45,13 +45,16 @@ def compute_request_rate_by_service(draft: ScenarioDraft) -> dict[str, float]:
 def find_sustainable_rate(
     draft: ScenarioDraft, capacities: Mapping[str, ServiceCapacity], node_cpus: int, rate: float
 ) -> float:
-    """Return a round request rate, at most `rate`, that a draft scenario can handle easily.
+    """Return a total request rate, in req/s, that does not overload a draft scenario.
+
+    The result is the highest round rate (1, 2 or 5 times a power of ten) at which CPUs and workers
+    stay within `MAX_ASSUMED_UTILIZATION`, or `rate` if that is lower.
 
     Args:
-        draft: The scenario, whose workloads add up to `rate`.
-        capacities: The capacity of each service.
+        draft: The draft scenario.
+        capacities: The CPUs and workers of each service.
         node_cpus: The CPUs of one node, which in the worst case runs all busy tasks.
-        rate: The load in req/s.
+        rate: The current total rate of the draft's workloads, in req/s.
     """
     calls, rates = _count_calls_per_request(draft), compute_request_rate_by_service(draft)
     response_s: dict[str, float] = {}

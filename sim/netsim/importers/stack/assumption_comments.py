@@ -20,7 +20,10 @@ _ASSUMPTION_COMMENT_PATTERN = re.compile(
 
 
 def format_assumption_comment(assumption: Assumption) -> str:
-    """Return the comment that marks an assumed value, without the leading `#`."""
+    """Return the YAML comment that marks a scenario value as an estimate, without the `#`.
+
+    The comment has the form `assumed 10ms (1ms to 100ms): REASON`.
+    """
     bounds = (
         f" ({assumption.low} to {assumption.high})" if assumption.low != assumption.high else ""
     )

@@ -216,7 +216,11 @@ def _find_variables_only_written_to_config(service: StackService) -> set[str]:
 def _iter_settings_that_may_hold_addresses(
     stack: Stack, service: StackService
 ) -> Iterator[tuple[str, str, YamlNode]]:
-    """Yield the key, text and YAML node of every setting that can contain an address."""
+    """Yield the key, text and YAML node of each service setting that could name another host.
+
+    These are environment variables, command arguments and the lines of mounted configuration files.
+    The key is the name of the variable or option, or empty if there is none.
+    """
     for key, node in service.get_mapping_at_path("environment").items():
         if isinstance(node.value, str):
             yield key, node.value, node

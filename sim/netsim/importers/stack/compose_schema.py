@@ -70,7 +70,11 @@ class SchemaViolation:
 
 @cache
 def parse_type_expression(text: str) -> tuple[ComposeType, ...]:
-    """Parse a type expression such as `string | list of mount @3.2`."""
+    """Parse a type expression from netsim's Compose file schema into the types that it allows.
+
+    For example, `string | list of mount @3.2` allows a string or, from Compose file version 3.2 on,
+    a list of mounts.
+    """
     parsed = []
     for item in text.split(" | "):
         match = _TYPE_EXPRESSION_PATTERN.fullmatch(item)
@@ -111,6 +115,9 @@ class _SchemaValidator:
         """Yield the ways in which a YAML value violates the Compose file schema.
 
         `text` is the expected type, as an expression such as `string | list of mount`.
+
+        `path` is the value's key path. `key` is the file and line to report instead of the value's
+        own position.
         """
         place = key or (node.file, node.line)
         allowed = [

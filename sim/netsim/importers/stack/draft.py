@@ -179,9 +179,10 @@ def _add_services(
 
 
 def _get_call_cost(stack: Stack, call: StackCall) -> dict[str, Any]:
-    """Return the typical count and CPU time of a call from a known program to its backend.
+    """Look up how often a known program typically calls a backend, and the CPU time of a call.
 
-    The figures come from the caller's file in `data/software`. The result is empty if it has none.
+    The values come from the calling program's file in `data/software` and depend on the backend's
+    role, such as "database". The result is empty if the file has none for that role.
     """
     costs = identify_service(stack.services[call.source]).facts["cost"].get("calls", {})
     return dict(costs.get(infer_service_role(stack.services[call.to]), {}))
@@ -226,7 +227,10 @@ def _set_assumed_cpu_and_memory(
 
 
 def _drop_platform_constraints(draft: ScenarioDraft, name: str, service: StackService) -> None:
-    """Let a service that needs another CPU architecture or system run on the assumed nodes."""
+    """Remove a service's CPU architecture and OS constraints that the simulated nodes cannot meet.
+
+    Otherwise, the service could not be scheduled. `name` is its name in the draft scenario.
+    """
     rules = [
         rule[:3] for rule in parse_constraints(service) if rule[0] not in ("node.id", "node.ip")
     ]
@@ -247,7 +251,12 @@ def _drop_platform_constraints(draft: ScenarioDraft, name: str, service: StackSe
 def _fit_load_to_limits(
     draft: ScenarioDraft, stack: Stack, translator: StackTranslator, *, is_rate_assumed: bool
 ) -> None:
-    """Shrink the assumed pools and load to the connections, CPUs and workers of the services."""
+    """Reduce the workloads of a draft scenario so that they do not overload its services.
+
+    Each workload's connection pool is capped at its share of the target's connection limit. If the
+    request rates are estimates (`is_rate_assumed`), they are also lowered until the services have
+    enough CPUs and workers.
+    """
     cores = int(str(next(iter(draft.nodes.values()))["cores"]))
     capacities = {}
     for service in stack.services.values():
@@ -334,7 +343,11 @@ def _add_background_workloads(
     load: float | None,
     default_rps: float,
 ) -> None:
-    """Add workloads for background workers that call other services."""
+    """Add a workload to a draft scenario for each call that a background worker makes.
+
+    The workloads share the total rate `load` equally, or `default_rps` if `load` is None. Both are
+    in req/s.
+    """
     pairs = [
         (entry_point.service, call.to)
         for entry_point in tree.entry_points

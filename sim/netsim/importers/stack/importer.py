@@ -59,7 +59,7 @@ class ImportedStack:
         return self.draft.assumptions
 
     def split_findings(self) -> tuple[list[Finding], list[Finding]]:
-        """Return the problems in the stack and the settings that are not modeled."""
+        """Split the findings into two lists: problems, and settings that netsim does not model."""
         unmodeled = [each for each in self.findings if each.kind.group == "not_modeled"]
         return [each for each in self.findings if each.kind.group != "not_modeled"], unmodeled
 
@@ -183,7 +183,11 @@ def import_parsed_stack(
 
 
 def generate_scenario_yaml(path: str, nodes: str | None = None) -> str:
-    """Return scenario YAML for a stack file, with assumed load, CPU time and (if None) nodes."""
+    """Import the stack file at `path`, and return the YAML text of a scenario for it.
+
+    The load and CPU times are estimated. `nodes` is the cluster size, such as "3x4" for three nodes
+    with four CPUs each. If it is None, the size is estimated too.
+    """
     return import_stack(path, nodes=nodes).to_yaml(os.path.dirname(path))[0]
 
 

@@ -28,7 +28,7 @@ _TRUE_WORDS, _FALSE_WORDS = ("y", "yes", "true", "on"), ("n", "no", "false", "of
 
 @cache
 def load_compose_schema() -> Any:
-    """Return the contents of `data/compose.yaml`."""
+    """Load `data/compose.yaml`, which describes the keys and types that stack files allow."""
     return load_data_table("compose.yaml")
 
 
@@ -75,7 +75,11 @@ class VariableInterpolator:
         )
 
     def log_unset_variables(self, folder: str) -> None:
-        """Log the unset variables, which the Docker CLI silently replaces with empty strings."""
+        """Add warnings to `findings` about unset variables, which Docker replaces with "".
+
+        Variables that the `.env` file in `folder` defines get a separate warning, because `docker
+        stack deploy` does not read that file.
+        """
         dotenv = read_env_file(os.path.join(folder, ".env"))
         in_dotenv = [name for name in self.unset_variables if name in dotenv]
         others = [name for name in self.unset_variables if name not in dotenv]

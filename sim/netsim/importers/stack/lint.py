@@ -272,7 +272,11 @@ def _find_shared_local_volumes(stack: Stack) -> Iterator[Finding]:
 
 
 def _get_update_order(service: StackService) -> str | None:
-    """Return a service's update order, or None if its updates do not matter to clients."""
+    """Return the order of a service's rolling updates: "stop-first" or "start-first".
+
+    Returns None for services that are exempt from the check for update downtime: those that are not
+    in replicated mode, have no replicas, do monitoring, or must never run twice at once.
+    """
     if (
         service.mode != "replicated"
         or not service.task_count

@@ -56,7 +56,10 @@ class _PlacementRequirements(NamedTuple):
 
     @property
     def node_count(self) -> int:
-        """The number of nodes that the tasks need."""
+        """The fewest nodes that can hold all replicas of the service.
+
+        This exceeds 1 only if a host-mode port or `max_replicas_per_node` limits tasks per node.
+        """
         limit = self.service.get_text_at_path("deploy", "placement", "max_replicas_per_node")
         per_node = 1 if self.host_ports else int(limit) if limit.isdecimal() else 0
         is_limited = per_node and "global" not in self.service.mode
@@ -80,7 +83,10 @@ class _AssumedNode:
     host_ports: set[tuple[int, str]] = field(default_factory=set)
 
     def can_satisfy(self, demand: _PlacementRequirements) -> bool:
-        """Return whether more attributes could make the node meet a service's constraints."""
+        """Return whether the node could meet a service's placement constraints.
+
+        Attributes that the node lacks, such as labels, may be added. Existing ones may not change.
+        """
         merged = {
             (key, v.casefold()) for key, v in (*self.attributes.items(), *demand.required.items())
         }
@@ -208,10 +214,15 @@ def _compute_required_cpus_per_node(
     demands: Sequence[_PlacementRequirements],
     nodes: Sequence[_AssumedNode],
 ) -> float:
-    """Return a number of CPUs per node with which a service's tasks fit in any scheduling order.
+    """Return how many CPUs each node needs so that a service's CPU reservations always fit.
 
-    The emptiest of its nodes has no more than the mean of all reservations that can end up on them.
-    A global service needs room on the fullest node instead.
+    The result covers the worst case: the task is scheduled last, and all other reservations are
+    spread evenly over the nodes on which it may run.
+
+    Args:
+        demand: The placement requirements of the service.
+        demands: The placement requirements of all services, including this one.
+        nodes: The nodes of the cluster.
     """
     eligible = [node for node in nodes if node.satisfies(demand)] if demand.reserved_cpus else []
     if not eligible:

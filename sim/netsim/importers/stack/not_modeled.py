@@ -61,7 +61,11 @@ def find_unmodeled_settings(stack: Stack) -> Iterator[Finding]:
 
 
 def _iter_definitions(stack: Stack) -> Iterator[tuple[str, str, YamlNode]]:
-    """Yield the top-level key, the name (if any) and the value of everything in a stack."""
+    """Yield (section, name, YAML node) for each service, network, volume, config and secret.
+
+    `section` is the top-level key, such as "services". Settings that the importer did not read,
+    such as other top-level keys, follow with an empty name.
+    """
     for name, service in stack.services.items():
         yield "services", name, service.node
     for section, entries in stack.resources_by_section.items():
@@ -70,9 +74,11 @@ def _iter_definitions(stack: Stack) -> Iterator[tuple[str, str, YamlNode]]:
 
 
 def _classify_stack_setting(setting: str) -> tuple[str, str | None]:
-    """Return the category of a stack file setting, which is given as `PATH=VALUE`.
+    """Classify a stack file setting, given as `PATH=VALUE`, by whether netsim simulates it.
 
-    The first matching rule decides. The second item is the text that its regex captured, if any.
+    Returns:
+        The category of the first regex in `data/modeled_keys.yaml` that matches, such as "modeled"
+        or "irrelevant", and the part of the setting that the regex captured, if any.
     """
     for name, pattern in _load_setting_classification_rules():
         if match := pattern.match(setting[:_MAX_SETTING_CHARS]):

@@ -45,6 +45,8 @@ def build_override_file(stack: Stack, advice: Sequence[Mapping[str, Any]]) -> St
     """Convert recommended scenario changes to a stack file that overrides the original one.
 
     The file is empty if no recommendation can be expressed in a stack file.
+
+    Each item in `advice` has a description under "text" and new values by key path under "set".
     """
     override: dict[str, Any] = {}
     reason, left = [], []

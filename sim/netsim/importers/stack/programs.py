@@ -42,7 +42,10 @@ def identify_software_from_settings(service: StackService) -> str | None:
 
 
 def identify_service(service: StackService) -> Program:
-    """Identify what a service runs."""
+    """Identify the software, such as nginx or PostgreSQL, that a service in a stack file runs.
+
+    The evidence is its image, name, command, environment variables and `x-netsim.software` key.
+    """
     if not service.program_cache:
         program = identify_program(
             service.image, service.name, identify_software_from_settings(service)
@@ -57,7 +60,11 @@ def infer_service_role(service: StackService) -> str:
 
 
 def read_service_options(stack: Stack, service: StackService) -> ProgramOptions:
-    """Read the options of a service's program. Those under `x-netsim` take precedence."""
+    """Read the options, such as the worker count, of the software that a service runs.
+
+    They come from the command, environment variables and mounted configuration files. Values under
+    the service's `x-netsim.software_options` key take precedence.
+    """
     program = identify_service(service)
     files = read_config_files(stack, service) if program.facts["options"] else ()
     options = _get_command_line(service).read_options(program, [text for _, text in files])

@@ -284,7 +284,10 @@ class StackTranslator:
                 yield part, YamlEntry(given.line, given.col, copy_node_with_value(given, settings))
 
     def _translate_policies(self, service: StackService) -> Iterator[tuple[str, YamlEntry]]:
-        """Yield the restart, update, rollback and health check settings."""
+        """Translate a service's restart, update, rollback, health check and stop settings.
+
+        Yields a (scenario key, value) pair for each one that the stack file sets.
+        """
         policy = service.get_yaml_node_at_path("deploy", "restart_policy")
         if policy is not None:
             yield (
@@ -444,7 +447,11 @@ def _drop_null_and_zero_values(node: YamlNode) -> dict[str, YamlEntry]:
 
 
 def sanitize_network_name(name: str) -> str:
-    """Convert a Docker network name, which can contain dots, to a scenario name."""
+    """Convert a Docker network name to a name that is valid for a network in a scenario.
+
+    Invalid characters, such as dots, become hyphens. A reserved name such as `ingress` gets the
+    suffix `-net`.
+    """
     plain = (_INVALID_NAME_CHARS_PATTERN.sub("-", name).strip("-_") or "network")[:60]
     return (
         f"{plain}-net" if plain in (*NODE_LOCAL_NETWORKS, "ingress", "docker_gwbridge") else plain

@@ -26,7 +26,14 @@ _FRACTION_ROUNDING_TOLERANCE = 1e-9
 
 
 class _AwaitedCall(NamedTuple):
-    """An edge of the call graph: a handler calls `callee` and waits for the response."""
+    """An edge of the call graph: a call whose caller waits for the response.
+
+    Attributes:
+        callee: The called service or container, and the index of the URL route that is requested.
+        probability: The probability that a request makes this call to that route.
+        repeats: How many times the call is then made.
+        path: The key path of the call in the scenario.
+    """
 
     callee: RouteHandlerKey
     probability: float

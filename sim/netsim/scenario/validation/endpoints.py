@@ -47,7 +47,11 @@ def _check_name_and_networks(
 def _check_container_links(
     collector: ProblemCollector, name: str, container: ContainerSpec
 ) -> None:
-    """Apply Docker's rules for links ("cannot link to" in daemon/container_operations.go)."""
+    """Report the legacy `links` of the container `name` that Docker would reject.
+
+    Linked containers must be on the same node, share a network and not link to each other. See
+    "cannot link to" in Docker's daemon/container_operations.go.
+    """
     containers = collector.scenario.containers
     order = list(containers)
     local = [other for other in order if other != name and containers[other].node == container.node]

@@ -18,7 +18,7 @@ _VRRP_ADVERT_INTERVAL_LIMITS_PS = {
 
 
 def check_load_balancer(collector: ProblemCollector) -> None:
-    """Report unknown ingress nodes and invalid VRRP settings."""
+    """Validate the external load balancer: its nodes must exist and its VRRP settings be valid."""
     balancer, names = collector.scenario.outside.load_balancer, collector.scenario.node_names()
     if isinstance(balancer.nodes, tuple):
         for index, name in enumerate(balancer.nodes):

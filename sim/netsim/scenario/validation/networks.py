@@ -13,7 +13,11 @@ RESERVED_NETWORKS = (*BUILT_IN_NETWORKS, "ingress", "docker_gwbridge")
 
 
 def check_networks(collector: ProblemCollector) -> None:
-    """Report reserved names, overlapping subnets, a small address pool and driver problems."""
+    """Validate a scenario's Docker networks, and report the problems to `collector`.
+
+    The checks cover reserved network names, overlapping subnets, an address pool that is too small,
+    and the rules of each network driver.
+    """
     subnets: dict[str, IPv4Network] = {}
     for name, network in collector.scenario.networks.items():
         if name in RESERVED_NETWORKS:
