@@ -32,7 +32,7 @@ class Result(ResultData):
 
     @classmethod
     def wrap(cls, result: ResultData) -> Self:
-        """Add this class's methods to the plain result that the lower layers produce."""
+        """Convert a `ResultData` to a `Result`, which adds methods such as `save` and `figure`."""
         wrapped = cls.model_construct(**dict(result))
         return wrapped.with_tables(result.all_resources, result.series, result.source)
 

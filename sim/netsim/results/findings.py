@@ -16,9 +16,10 @@ _NAMED_SECTIONS = ("services", "containers", "networks", "nodes", "load", "hyper
 
 
 def collect_findings(model: Model, warnings: Iterable[Message] = ()) -> list[Finding]:
-    """Return all findings that are not ignored, the most serious first.
+    """Return the errors, warnings and notes to report about a scenario, the most serious first.
 
-    A hard limit that keeps the swarm from starting cannot be ignored.
+    They come from the input files, the capacity limits and the simulation. Those that match the
+    scenario's ignore rules are dropped, except for a limit that keeps the swarm from starting.
 
     Args:
         model: The model whose scenario and limits are reported.
@@ -70,9 +71,9 @@ def convert_limit_to_finding(limit: Limit, scenario: Scenario) -> Finding:
 
 
 def convert_warnings(warnings: Iterable[Message], scenario: Scenario) -> Iterator[Finding]:
-    """Yield a finding for each distinct warning of a simulation.
+    """Convert the warnings of a simulation to `Finding` objects, without duplicates.
 
-    Warnings that differ only in their numbers count as repeats, because each run reports its own.
+    Warnings that differ only in their numbers are duplicates, because each run reports its own.
     """
     first_by_subject: dict[tuple[object, ...], Message] = {}
     for warning in warnings:

@@ -153,7 +153,7 @@ class ResultData(ResultModel):
         return "estimate" if self.summary.is_load_assumed and is_unchecked else "pass"
 
     def with_verdict(self) -> Self:
-        """Return a copy in which `summary.result` reflects the current thresholds."""
+        """Return a copy whose overall verdict, `summary.result`, is updated to match `status`."""
         summary = self.summary.model_copy(update={"result": self.status})
         return self.model_copy(update={"summary": summary})
 

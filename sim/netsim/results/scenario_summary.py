@@ -79,7 +79,7 @@ def describe_setup(model: Model, engine: str, workloads: Mapping[str, WorkloadMe
 
 
 def _list_model_validation_notes(scenario: Scenario, engine: str) -> Iterator[Message]:
-    """Yield how each model that the scenario uses was validated."""
+    """Yield notes on how the parts of the simulator that this scenario uses were validated."""
     if scenario.load:
         yield from (
             message("validity.queues"),

@@ -74,7 +74,9 @@ ADVICE_LEVELS: tuple[AdviceLevel, ...] = ("none", "quick", "full")
 class _AdviceLimits(NamedTuple):
     """The limits on the extra simulations for one advice level, such as `quick`.
 
-    `trial_to_original_events_ratio` is a multiple of the number of events in the original runs.
+    The extra simulations (trials) of modified scenarios share a budget of simulated events.
+    `trial_to_original_events_ratio` gives it as a multiple of the events in the runs that the user
+    asked for.
     """
 
     trial_to_original_events_ratio: float
@@ -118,8 +120,9 @@ def build_capacity_and_advice_summary(
     """Build the summary of a result: its maximum load, its bottleneck and recommended changes.
 
     Args:
-        run: The original runs.
-        level: The effort to spend. With "none", nothing more is simulated.
+        run: The finished runs of the user's scenario.
+        level: The effort to spend on trials, which are extra simulations of modified scenarios.
+            With "none", there are no trials.
         stop: Returns True to interrupt the trials. The summary is then unreliable.
         on_trial: Called after each trial with the number of trials so far.
 
@@ -138,16 +141,17 @@ def build_capacity_and_advice_summary(
 
 @dataclass
 class _SteadyStateFindings:
-    """The findings about a scenario's load while all nodes are up.
+    """What the analysis found about a scenario's maximum load and bottleneck, without faults.
 
     Most attributes become the corresponding `Summary` fields.
 
     Attributes:
         scenario: The scenario, without the workloads that fail at any load.
-        capacity_search: The capacity search, if there was one.
-        helpful_changes_with_load_rps: The changes that helped, each with the load in req/s that its
-            search refers to.
-        max_rps_range_by_assumption: The effect of the most influential assumed inputs.
+        capacity_search: The result of the search for the maximum load, if there was one.
+        helpful_changes_with_load_rps: The scenario changes that helped. Each is paired with the
+            current load in req/s, which converts its load factors to request rates.
+        max_rps_range_by_assumption: For the most influential inputs that netsim had to assume, the
+            maximum load in req/s at the low and at the high end of their plausible range.
     """
 
     scenario: Scenario
@@ -368,8 +372,8 @@ class _SummaryBuilder:
     ) -> Trial | None:
         """Return the most precise measurement of the scenario at its current load.
 
-        The original runs are used if their load was constant and nothing disturbed the tasks.
-        Otherwise the capacity search's trial at the current load is used.
+        The runs that the user asked for are used if their load was constant and no task was
+        disturbed. Otherwise, the measurement at the current load is taken from `search`.
         """
         if self._is_original_scenario_with_stable_tasks(scenario) and not _has_load_ramp(scenario):
             return self._trial_from_original_runs
@@ -460,8 +464,9 @@ class _SummaryBuilder:
     ) -> None:
         """Simulate more loads to fill the gaps in the curve of latency against load.
 
-        The new loads are `fractions` of the maximum load. Loads up to `min_factor` times the
-        current load are skipped.
+        The new loads are `fractions` of the maximum load, and their outcomes are added to `search`.
+        A load is skipped if a similar one was already simulated, or if it is at most `min_factor`
+        times the current load.
         """
         # Queues are short at these loads, so fewer requests are enough.
         length = replace(
@@ -568,8 +573,8 @@ def _propose_changes_to_relieve_bottlenecks(
 def _list_capacity_caveats(scenario: Scenario) -> Iterator[Message]:
     """Yield notes that qualify the reported maximum load.
 
-    A note says that the figure refers to the peak rate of a varying workload, or to the replica
-    count before a scaling operation.
+    A note says that the maximum load refers to the peak rate of a varying workload, or to the
+    replica count before a scaling operation.
     """
     for name, peak_rps in get_peak_rates(scenario).items():
         rate = scenario.load[name].rate

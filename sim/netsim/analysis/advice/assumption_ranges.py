@@ -33,17 +33,20 @@ MaxRpsRangeByAssumption = dict[Assumption, tuple[float, float]]
 def estimate_capacity_range(
     tester: LoadTester, scenario: Scenario, capacity: float, load_rps: float
 ) -> tuple[CapacityRange | None, MaxRpsRangeByAssumption]:
-    """Estimate the maximum load across the plausible ranges of the assumed inputs.
+    """Estimate how much the maximum load depends on the inputs that netsim had to assume.
+
+    Assumed inputs, such as a CPU time per request, are varied across their plausible ranges.
 
     Args:
-        tester: Simulates the trials.
-        scenario: The scenario in steady state.
+        tester: Simulates a scenario at a given load and checks its thresholds.
+        scenario: The scenario with a constant load and without faults or operations.
         capacity: The maximum load with the assumed values, as a multiple of the current load.
-        load_rps: The current load.
+        load_rps: The current load in req/s.
 
     Returns:
-        The overall range, which is None if no input has a range, and the effect of the most
-        influential inputs, the strongest first.
+        The overall range of the maximum load, or None if no input has a range. Then, for the most
+        influential inputs, the maximum load at the input's low and high value. All loads are in
+        req/s, and the strongest input comes first.
     """
     variable = [each for each in scenario.assumptions if each.low != each.high]
     if not variable:

@@ -32,11 +32,11 @@ class SearchPointVerdict(NamedTuple):
     """The pass or fail verdict on one value, such as a load, that the bisection tried.
 
     Attributes:
-        status: Whether the point passes.
-        log_ratio_to_limit: How far it is from the limit, positive on the failing side. None if
-            unknown.
-        predicted_pass_fail_boundary: Where the utilization at this point suggests that the boundary
-            is.
+        status: Whether the value passes.
+        log_ratio_to_limit: The logarithm of the ratio between the worst metric and its limit. It is
+            positive if the limit is violated, and None if unknown.
+        predicted_pass_fail_boundary: The value at which passing is expected to turn into failing,
+            extrapolated from the measured utilization. None if there is no prediction.
     """
 
     status: Status
@@ -52,8 +52,9 @@ class SearchSpace(NamedTuple):
         high: The largest point.
         larger_values_tend_to_fail: True for a load, False for a number of nodes.
         is_integer: Whether only integers are allowed.
-        relative_tolerance: The search stops when the bracket's ends differ by this fraction.
-        step_factor: The ratio between steps while the boundary is not bracketed yet.
+        relative_tolerance: The search stops when a passing and a failing value differ by at most
+            this fraction.
+        step_factor: The ratio between successive values until one has passed and one has failed.
     """
 
     low: float
@@ -98,11 +99,14 @@ class SearchResult(NamedTuple):
     """The result of a bisection: the closest passing and failing values, and their boundary.
 
     Attributes:
-        end_reason: "found" if the bracket is within twice the tolerance, otherwise why it is not.
+        end_reason: "found" if the passing and the failing bound are within twice the search
+            tolerance of each other. Otherwise, why the search ended without that.
         passing_bound: The passing point next to the boundary, if there is one.
         failing_bound: The failing point next to the boundary, if there is one.
-        boundary_estimate: The best estimate of the boundary. None unless the bracket has both ends.
-        non_monotonic_pairs: Pairs of a passing and a failing point that are in the wrong order.
+        boundary_estimate: The estimated value at which passing turns into failing. None unless both
+            bounds were found.
+        non_monotonic_pairs: Pairs of a passing and a failing value that contradict each other, such
+            as a load that passed although a lower one failed.
     """
 
     end_reason: SearchEndReason
@@ -265,11 +269,11 @@ def find_pass_fail_boundary(
         start: The first point to evaluate.
         max_points: The maximum number of points, not counting those of `check_monotonic`.
         stop: Returns True to end the search early.
-        check_monotonic: Whether to evaluate one more point well outside each end of the bracket,
-            to detect contradictions.
+        check_monotonic: Whether to evaluate one more value well on each side of the boundary, to
+            detect contradictory verdicts.
 
     Returns:
-        The final bracket.
+        The closest passing and failing values, and the estimated boundary between them.
     """
     search = _BoundarySearch(evaluate, space)
     start = space.clamp(start)

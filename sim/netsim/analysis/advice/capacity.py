@@ -41,10 +41,10 @@ class CapacitySearchResult:
     Attributes:
         max_load_factor: The maximum load with its 95% confidence interval. The value is 0 if every
             load failed. It is None if no load failed; `low` is then the highest load tried.
-        duration_policy: The length of the trials.
-        outcome_by_load_factor: The outcome of every trial, by load.
-        analytically_predicted_bottleneck: The bottleneck, if it is a limit that takes minutes to
-            reach.
+        duration_policy: How long each load was simulated.
+        outcome_by_load_factor: The verdict and measurements for each load that was simulated.
+        analytically_predicted_bottleneck: The bottleneck, if a formula found it instead of the
+            simulation. This applies to resources that take minutes to run out, such as ports.
     """
 
     max_load_factor: Estimate
@@ -70,9 +70,10 @@ class CapacitySearchResult:
 
     @property
     def utilization_at_capacity(self) -> float:
-        """The estimated utilization of the busiest resource at the maximum load.
+        """The estimated utilization of the busiest resource at the maximum load, from 0 to 1.
 
-        It is 1 if the estimate is too low for queueing to be what limits the load.
+        It is extrapolated from the highest passing load. The result falls back to 1 if the
+        extrapolated value is above 1, or too low for queues to form.
         """
         factor, trial = self.get_highest_passing_trial()
         utilization = (
@@ -138,16 +139,21 @@ def find_capacity(
 ) -> CapacitySearchResult | None:
     """Search for the highest load at which a scenario meets the thresholds in `objectives`.
 
+    The search is a bisection. Each step is a short simulation of the scenario at another load.
+
     Args:
-        runner: Simulates the trials.
+        runner: Runs those simulations.
         objectives: The thresholds to meet.
-        scenario: A scenario in steady state.
-        runs: The number of original runs. The length of trials is proportional to it.
-        current: The first run at the current load, if it was already simulated.
-        max_utilization: The expected utilization at the maximum load, which guides the search.
+        scenario: The scenario with a constant load and without faults or operations.
+        runs: The number of runs that the user's own simulation of the scenario had. With more runs,
+            each step is simulated for longer.
+        current: Measurements at the scenario's own load. If None, that load is simulated first.
+        max_utilization: The expected utilization of the busiest resource at the maximum load. It
+            helps to choose the next load to try.
 
     Returns:
-        The search, or None if the scenario is invalid or the first trial was interrupted.
+        The maximum load and the outcome of each step. None if the scenario is invalid or the
+        simulation of its own load was interrupted.
     """
     current = current or runner.evaluate(objectives.apply_to(scenario), objectives).trial
     if current is None:

@@ -50,7 +50,8 @@ def find_harmful_faults_and_operations(
     An event did harm if the swarm did not fully recover from it, or if many requests failed.
 
     Returns:
-        For each distinct cause, the index of the first event that it explains.
+        For each distinct cause, the first fault or operation that it explains, as an index into the
+        list of all faults and operations in time order.
     """
     events: dict[Cause, int] = {}
     for index, event in enumerate(compute_failover_metrics(records)):
@@ -160,9 +161,10 @@ class FaultRemedyExperiment:
 
     Attributes:
         scenario: The scenario.
-        records: Its first runs.
+        records: The runs of the scenario that have been simulated so far.
         workload: The workload whose latency and errors are reported, if there is one.
-        simulate: Simulates the run with a given index. Returns None if it is interrupted.
+        simulate: Simulates one run, given a scenario and a run index. Returns None if it is
+            interrupted.
     """
 
     scenario: Scenario
@@ -183,9 +185,11 @@ class FaultRemedyExperiment:
         return next(filter(None, tries), None)
 
     def find_remedy_for_unhealthy_tasks(self, cause: Cause) -> Recommendation | None:
-        """Recommend the first fix after which the load makes no task of a service unhealthy.
+        """Recommend a fix for a service whose tasks fail their health checks under load.
 
-        Fixes are tried on the first run in which that happened. Return None if none helps.
+        `cause.where` names the service. Each fix is tried on the first run that had an unhealthy
+        task. Return the first fix that keeps the tasks healthy without raising the error rate, or
+        None if there is none.
         """
         index = next(
             index
@@ -252,10 +256,12 @@ class FaultRemedyExperiment:
         More runs are simulated first, so that the comparison rests on averages.
 
         Args:
-            change: The change.
-            after: The first runs with the change.
-            event_index: The fault or operation that the change is for, if there is one.
-            before: The runs without the change, if they were extended.
+            change: The fix.
+            after: The runs with the fix that have been simulated so far.
+            event_index: The position of the fault or operation that the fix is for, in time order.
+                None if it is not for a particular one.
+            before: Longer runs without the fix, if this experiment's own runs were too short.
+                Defaults to this experiment.
         """
         before, runs = before or self, min(MIN_RUNS_TO_AVERAGE, len(self.records))
         is_extended = before.scenario is not self.scenario

@@ -27,9 +27,11 @@ MIN_SLOWDOWN_FOR_OVERLOAD = 3
 
 
 def explain_long_outage_after_crash(scenario: Scenario, event: FailoverMetrics) -> Cause | None:
-    """Return why a crash caused errors after the other nodes had stopped using the failed one.
+    """Return why requests kept failing after the swarm had stopped routing to a crashed node.
 
-    Return None if it did not, if the cause is unknown, or if the event names no particular node.
+    The cause is either a call without a timeout that hangs on the dead node, or a service that had
+    all its tasks there. Return None if neither applies, or if `event` is not the crash of a named
+    node.
     """
     outage_s, detected_s = event.outage_s.value or 0.0, event.gossip_removed_s.value
     if event.kind != "crash" or detected_s is None or event.target not in scenario.node_names():

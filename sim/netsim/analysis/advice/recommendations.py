@@ -43,11 +43,12 @@ class CapacityExperiment:
     """Tries changes on a scenario whose maximum load is known.
 
     Attributes:
-        scenario: The scenario in steady state.
-        capacity_before: Its capacity search.
+        scenario: The scenario with a constant load and without faults or operations.
+        capacity_before: The maximum load of the unchanged scenario.
         objectives: The thresholds that define the maximum load.
-        user_facing_load_tester: Judges trials by the user-facing thresholds only.
-        original_run_count: The number of original runs.
+        user_facing_load_tester: Simulates a load and checks the thresholds that users notice, which
+            excludes those on utilization.
+        original_run_count: The number of runs that the user's own simulation of the scenario had.
     """
 
     scenario: Scenario

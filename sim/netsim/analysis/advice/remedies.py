@@ -130,7 +130,11 @@ def _list_updates(scenario: Scenario, service: str) -> list[ServiceSpec]:
 
 
 def get_unguarded_startup_time_ps(scenario: Scenario, service: str) -> int:
-    """Return how long a new task receives traffic before it can serve. 0 with a health check."""
+    """Return how long a new task of a service receives requests before it can serve them.
+
+    This is its longest startup time. It is 0 if the service has a health check, because Swarm then
+    sends no traffic to a task until it is healthy.
+    """
     updates = _list_updates(scenario, service)
     changed = [spec.healthcheck for spec in updates if "healthcheck" in spec.model_fields_set]
     checks = changed or [scenario.services[service].healthcheck]
@@ -196,7 +200,10 @@ def propose_graceful_shutdown(scenario: Scenario, where: str) -> Iterator[Scenar
 
 
 def propose_no_retries(scenario: Scenario, where: str = "") -> Iterator[ScenarioChange]:
-    """Propose turning off all retries that repeat work which a server has already begun."""
+    """Propose turning off the retries of workloads and calls, because they add to an overload.
+
+    Retries that happen only when no connection could be opened are kept. `where` is unused.
+    """
     retries: dict[PathTuple, RetrySpec] = {
         **{("load", name): load.retries for name, load in scenario.load.items()},
         **{

@@ -47,9 +47,10 @@ class RootCause(NamedTuple):
     """The resource or setting that simulation confirmed as the bottleneck.
 
     Attributes:
-        bottleneck: The bottleneck.
-        affects_users: False if it only violates a threshold on utilization.
-        is_sufficient: Whether the tested load passes without it, and not only improves.
+        bottleneck: The limiting resource or setting.
+        affects_users: False if requests are served well and only a utilization threshold fails.
+        is_sufficient: True if removing this limit makes the tested load pass. False if the load
+            only fails by less.
     """
 
     bottleneck: BottleneckCandidate
@@ -62,14 +63,18 @@ def find_bottleneck(
 ) -> RootCause | None:
     """Find the resource that determines the maximum load.
 
+    A failing load is simulated again with one suspected resource enlarged at a time.
+
     Args:
-        tester: Judges trials by the user-facing thresholds.
-        scenario: The scenario in steady state.
-        search: Its capacity search. A trial beyond the maximum load may be added to it.
-        max_candidates: The maximum number of candidates to test.
+        tester: Simulates a load and checks the thresholds that users notice, which excludes those
+            on utilization.
+        scenario: The scenario with a constant load and without faults or operations.
+        search: The result of the search for its maximum load. The outcome of one more failing load
+            may be added to it.
+        max_candidates: The maximum number of resources to test.
 
     Returns:
-        The bottleneck, or None if no load failed or relieving the candidates did not help.
+        The bottleneck, or None if no load failed or enlarging the resources did not help.
     """
     if search.analytically_predicted_bottleneck is not None:
         return RootCause(search.analytically_predicted_bottleneck)
@@ -157,11 +162,12 @@ def find_bottleneck_by_enlarging_resources(
     """Identify the bottleneck by simulating a failing load with one resource enlarged at a time.
 
     Args:
-        tester: Judges trials by the user-facing thresholds.
-        scenario: The scenario in steady state.
-        factor: The load of the failed trial, as a multiple of the current load.
-        before: The failed trial.
-        max_candidates: The maximum number of candidates to test.
+        tester: Simulates a load and checks the thresholds that users notice, which excludes those
+            on utilization.
+        scenario: The scenario with a constant load and without faults or operations.
+        factor: The failing load, as a multiple of the current load.
+        before: The outcome of simulating that load without any enlargement.
+        max_candidates: The maximum number of resources to test.
 
     Returns:
         The resource whose enlargement helped most, or None if no enlargement helped.

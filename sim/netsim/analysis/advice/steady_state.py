@@ -115,11 +115,12 @@ class TrialDurationPolicy:
 
     Attributes:
         rps_by_workload: The request rates at the current load.
-        requests_per_trial: The number of requests in a trial.
-        min_requests_per_workload: A trial is up to four times as long to have this many requests
-            of its rarest workload.
+        requests_per_trial: The number of requests to simulate at each load.
+        min_requests_per_workload: The number of requests that even the rarest workload should get.
+            A simulation is made up to four times as long to reach it.
         min_duration_ps: The shortest measured period.
-        max_load_factor: The highest multiple of the current load that takes reasonable time.
+        max_load_factor: The highest multiple of the current load that can be simulated in
+            reasonable time.
     """
 
     rps_by_workload: dict[str, float]
@@ -140,9 +141,9 @@ class TrialDurationPolicy:
 
     @classmethod
     def from_record(cls, scenario: Scenario, record: RunRecord, runs: int) -> TrialDurationPolicy:
-        """Create a policy that keeps each extra simulation much cheaper than the original runs.
+        """Create a policy that keeps each extra simulation much cheaper than the user's own.
 
-        `record` is one of the scenario's original runs, and `runs` is their number.
+        `runs` is the number of runs in the user's simulation, and `record` is one of them.
         """
         names = list_non_bulk_transfer_workloads(scenario)
         sent = sum(

@@ -102,14 +102,19 @@ class TrialOutcome:
         )
 
     def predict_capacity(self, factor: float, max_utilization: float = 1.0) -> float | None:
-        """Predict the maximum load from this trial alone. Queues grow as 1 / (1 - utilization).
+        """Extrapolate the maximum load from this one simulated load.
+
+        If the load failed, the prediction is the throughput that was achieved. Otherwise,
+        utilization is assumed to grow in proportion to the load, and latency as 1 / (1 -
+        utilization).
 
         Args:
-            factor: The load of this trial, as a multiple of the current load.
-            max_utilization: The utilization at the maximum load, if a similar scenario showed it.
+            factor: The simulated load, as a multiple of the current load.
+            max_utilization: The utilization at which the maximum load is assumed to be reached,
+                unless the measured latency gives a better estimate.
 
         Returns:
-            The maximum load as a multiple of the current load, or None if the trial gives no hint.
+            The maximum load as a multiple of the current load, or None if it cannot be predicted.
         """
         if self.trial is None:
             return None
@@ -131,7 +136,11 @@ class TrialOutcome:
 
 
 class _OverloadEvidence(NamedTuple):
-    """Evidence that a trial was overloaded, with its severity as the logarithm of a ratio."""
+    """A sign that a simulated load is too high, such as a growing backlog of requests.
+
+    `log_ratio_to_limit` is its severity: the logarithm of the measured value divided by the
+    tolerated one. Signs without a measured value get a fixed severity.
+    """
 
     reason: Message
     log_ratio_to_limit: float
@@ -270,7 +279,10 @@ def _detect_overload(trial: Trial, workload: str, margin: float = 0.0) -> _Overl
 
 
 def _detect_unhealthy_tasks(trial: Trial) -> _OverloadEvidence | None:
-    """Check for unhealthy tasks. A trial does not replace them, so their requests still succeed."""
+    """Return evidence of overload if health check timeouts made a task unhealthy, or None.
+
+    These short simulations do not replace unhealthy tasks, so the error rate would not show this.
+    """
     if not (services := list_unhealthy_services(trial.records)):
         return None
     reason = message("overload.unhealthy", services=services)

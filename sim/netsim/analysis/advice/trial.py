@@ -77,9 +77,10 @@ class Trial(TrialMeasurements):
 
     @cached_property
     def utilization_relative_standard_error(self) -> float:
-        """The sampling noise in the utilization of the busiest resources in the first run.
+        """The standard error of the busiest resources' utilization, as a fraction of its value.
 
-        It is estimated from time slices, and is at least that of a Poisson count of the requests.
+        It is estimated from the variation between the time slices of the first run. It is at least
+        1 / sqrt(number of requests), the noise of a Poisson count.
         """
         table = ResourceTable.from_records(self.records[0].resources)
         busy_ps, servers = table.get_counter("busy_ps"), table.get_counter("servers")

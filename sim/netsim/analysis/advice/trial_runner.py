@@ -147,7 +147,7 @@ class TrialRunner:
         Args:
             scenario: The variant.
             engine: An engine name that `get_simulator` accepts.
-            run_index: Selects the random streams, as in the original runs.
+            run_index: The run number, from 0. With the seed, it determines the random numbers.
             is_finished: Can end the run early. See `SimulationRun`.
 
         Returns:

@@ -62,8 +62,8 @@ _MIN_UTILIZATION_TO_COMPARE = 0.01
 class _MetricSamplePair(NamedTuple):
     """One metric's per-run values in each of the two results that are being compared.
 
-    `clear_difference` is the smallest difference that can count without being statistically
-    significant. It is None for a metric that varies too much between runs.
+    A metric that doubles or halves counts as changed even without statistical significance, if the
+    absolute change also exceeds `clear_difference`. None turns this rule off.
     """
 
     metric: str
@@ -240,9 +240,10 @@ def _run_significance_tests(
 
 
 def _is_too_large_for_noise(pair: _MetricSamplePair) -> bool:
-    """Return whether a workload metric at least doubled or halved, in all runs alike.
+    """Return whether a metric at least doubled or halved between two results.
 
-    With few runs, the t-test misses such a change if its size varies from run to run.
+    Every run of one result must also be higher than every run of the other. With few runs, a t-test
+    can miss such a change.
     """
     sides = ([x for x in side if x is not None] for side in (pair.samples_a, pair.samples_b))
     low, high = sorted(sides, key=lambda values: min(values, default=0.0))

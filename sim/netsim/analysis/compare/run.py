@@ -44,7 +44,11 @@ def compare(
     callbacks = progress or ProgressCallbacks()
 
     def simulate(scenario: Scenario, other: ResultData | Scenario, position: int) -> ResultData:
-        """Simulate a scenario, by default with the settings of the result `other`."""
+        """Simulate one side of the comparison.
+
+        If the other side, `other`, is a result, its seed, run count, engine and advice level are
+        the defaults. `position` counts the scenarios simulated before, for the progress report.
+        """
         template = other.manifest if isinstance(other, ResultData) else None
         command = template and template.command
         on_progress = callbacks.on_progress

@@ -30,7 +30,11 @@ MIN_COMPARED_OUTAGE_S = 0.25
 
 
 def list_summary_changes(a: Summary, b: Summary) -> Iterator[MetricChange]:
-    """Yield the changes of the max load and of the failure matrix, if both results have them."""
+    """Yield how the maximum load and the impact of failures changed from `a` to `b`.
+
+    The failures are the simulated node crashes and rolling updates. A value is compared only if
+    both summaries have it.
+    """
     if a.capacity and b.capacity:
         before, after = _get_capacity_bounds(a.capacity.rps), _get_capacity_bounds(b.capacity.rps)
         # Lower is worse, so the sides are swapped.
@@ -104,8 +108,8 @@ def _judge_metric_change(
 ) -> ChangeVerdict:
     """Return "worse", "better", "same" or "unclear" for a metric for which higher is worse.
 
-    A change counts if it exceeds `min_factor` and the confidence intervals do not overlap, or if it
-    exceeds `clear_factor`.
+    A change counts if the ratio of the larger to the smaller value exceeds `min_factor` and the
+    confidence intervals do not overlap. If the ratio also exceeds `clear_factor`, they may overlap.
     """
 
     def is_higher(this: Estimate, other: Estimate) -> bool:

@@ -56,11 +56,15 @@ def add_failure_matrix(
     stop: Callable[[], bool],
     on_progress: Callable[[float], None],
 ) -> Summary:
-    """Simulate the failure matrix, and return a copy of the summary that has it and its fixes.
+    """Return a copy of the summary with the failure matrix and recommended fixes added.
+
+    The failure matrix has a row for each node crash and each rolling update, with its impact on
+    clients. This function simulates each of them separately.
 
     Args:
-        summary: The summary of the original runs.
-        run: The original runs. Their own faults and operations are no part of the matrix.
+        summary: The summary of `run`.
+        run: The finished runs of the user's scenario. Its own faults and operations are left out of
+            the matrix.
         level: The effort to spend, "quick" or "full".
         stop: Returns True to interrupt the simulation. The rows so far are kept.
         on_progress: Receives the fraction of the work that is done, from 0 to 1.

@@ -72,13 +72,13 @@ class Case:
 def list_cases(model: Model, baseline: RunRecord) -> list[Case]:
     """List the node failures and rolling updates to simulate for the failure matrix.
 
-    The two kinds alternate, and the riskiest come first.
-
-    Each distinct manager appears twice, as the leader and as a follower.
+    Failures and updates alternate, and the riskiest come first. Of several equivalent nodes, only
+    one is listed. A manager is listed both as the Raft leader and, unless it is the only manager,
+    as a follower.
 
     Args:
         model: The swarm, without faults or operations.
-        baseline: A run of it. Among otherwise equal nodes, the busiest is the riskiest.
+        baseline: A run of that swarm. Its CPU usage ranks otherwise equal nodes, the busiest first.
     """
     used = set(list_used_endpoints(model.scenario))
     busy_ps = ResourceTable.from_records(baseline.resources).sum_cpu_busy_ps()
@@ -118,10 +118,11 @@ def _list_managers(model: Model) -> list[str]:
 
 
 def _group_equivalent_nodes(model: Model) -> list[tuple[list[str], Counter[str]]]:
-    """Group the nodes whose loss has the same effect, and count the tasks of one of them.
+    """Group the nodes whose loss has the same effect.
 
-    Such nodes are in one node group, run the same tasks and get external traffic in the same way.
-    A node that a workload names, directly or through a task, is in a group of its own.
+    Such nodes are in one node group, run the same tasks and get external traffic in the same way. A
+    node that a workload names, directly or through a task, is in a group of its own. Each item of
+    the result holds a group's node names and the number of tasks per service on one of its nodes.
     """
     scenario = model.scenario
     tasks: dict[str, Counter[str]] = defaultdict(Counter)

@@ -52,9 +52,9 @@ class FailureCaseRun(NamedTuple):
     """One simulation run of a node failure or rolling update, with its impact on clients.
 
     Attributes:
-        scenario: The scenario that was simulated, with the event.
-        record: The run. The case is its only entry of `failovers`.
-        impact: What the event cost the clients.
+        scenario: The simulated scenario, including the failure or update.
+        record: The measurements of the run. Its `failovers` list has only this failure or update.
+        impact: The failed requests, outages and recovery time that clients saw.
         observed_s: How long the run went on after the event.
     """
 
@@ -73,8 +73,9 @@ class FailureCaseSimulator:
     Attributes:
         runner: Simulates the runs.
         model: The swarm without faults or operations.
-        baseline: A run of that swarm, which shows its request rate and the cost of a second.
-        work: The work done so far, in events.
+        baseline: A run of that swarm. It gives the request rate and the number of events per
+            simulated second.
+        work: The computation spent so far, in simulated events.
     """
 
     runner: TrialRunner
@@ -101,12 +102,12 @@ class FailureCaseSimulator:
         Args:
             scenario: The scenario to add the case to.
             case: The node failure or update.
-            run_index: Selects the random streams.
-            max_work: The run is not started if it is expected to take `work` beyond this. Once
-                started, it is always observed to its end.
+            run_index: The run number, from 0. With the seed, it determines the random numbers.
+            max_work: The budget for `self.work`, in simulated events. A run that is expected to
+                exceed it is not started. A run that has started is always finished.
 
         Returns:
-            The run, or None if it would take too long or was interrupted.
+            The run, or None if it would exceed the budget or was interrupted.
         """
         lead_s = min(max(REQUESTS_BEFORE_FAULT / self.load_rps, MIN_LEAD_IN_S), MAX_LEAD_IN_S)
         at_ps = round(lead_s * PS_PER_S)
@@ -184,13 +185,15 @@ def _is_service_permanently_down(case: Case, outcome: RecoveryOutcome) -> bool:
 class _ClientRecoveryDetector:
     """Ends the simulation of a failure early once clients appear to be served normally again.
 
-    It only saves time. If the record of the run shows otherwise, the run is repeated in full.
+    It only saves time. If the record of the run shows otherwise, the run is repeated in full. Two
+    attributes come from a preliminary run of the same failure without any requests.
 
     Attributes:
-        baseline: A run that shows the usual service.
-        settled_s: When the control plane had nothing left to do in the run without load.
-        quiet_s: How long the service must have been as usual.
-        awaits_swarm: Whether the swarm recovered in that run. Under load it may take longer.
+        baseline: A run without the failure, which gives the normal throughput and error rate.
+        settled_s: The time at which the control plane finished reacting in the preliminary run.
+        quiet_s: How long throughput and error rate must have been normal before the run ends.
+        awaits_swarm: Whether to wait until the swarm has recovered too. This is true if it
+            recovered in the preliminary run.
     """
 
     baseline: RunRecord

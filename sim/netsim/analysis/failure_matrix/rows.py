@@ -66,14 +66,16 @@ def build_failure_matrix_row(case: Case, runs: Sequence[FailureCaseRun]) -> Fail
 
 
 def _estimate(samples: Sequence[float], count: float, resolution: float) -> SampledEstimate:
-    """Estimate a mean, with an interval that is at least as wide as that of a Poisson count.
+    """Estimate the mean impact of a failure, such as its outage time, over several runs.
 
-    A few runs with small counts can agree by chance, which would make a t interval too narrow.
+    The confidence interval is at least as wide as that of a Poisson count of the failed requests. A
+    few runs with small counts can agree by chance, which would make a t interval too narrow.
 
     Args:
-        samples: The value of each run.
+        samples: The impact in each run.
         count: The number of failed requests in all runs.
-        resolution: What one failure would add to a run, for the case that there was none.
+        resolution: How much one failed request would add to a sample. It sets the width of the
+            interval if no request failed.
     """
     mean = SampledEstimate.from_samples(samples)
     unit = (sum(samples) / count if count and sum(samples) else resolution) / len(samples)

@@ -34,12 +34,12 @@ def build_runnable_variant(
 ) -> tuple[Scenario | Message, dict[str, Message]]:
     """Build the scenario that is left after some nodes have failed and Swarm has reacted.
 
-    All tasks must fit while all nodes are up. After a failure, tasks may stay pending, and a
-    simulation has to show whether the remaining ones are enough.
+    If `nodes_down` is empty, every task must fit on a node. Otherwise, tasks that no longer fit are
+    left out, and a simulation has to show whether the remaining ones are enough.
 
     Returns:
-        The variant, or the reason why it is certain to fail, and a note for each service with
-        pending tasks.
+        A pair. The first item is the new scenario, or a message that says why it is certain to
+        fail. The second maps each service that lost tasks to a note about them.
     """
     if len(nodes_down) == len(scenario.node_names()):
         return message("analysis.no_node_left"), {}

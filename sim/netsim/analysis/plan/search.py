@@ -428,7 +428,11 @@ class _CapacityPlanner:
 def _list_caveats(
     scenario: Scenario, question: PlanQuestion, summary: PlanSummary
 ) -> list[Message]:
-    """Return what a plan's answer does not say about node failures."""
+    """Return warnings about the node failure risks that a `netsim plan` answer does not cover.
+
+    With tolerated node failures, these are local data that is left behind and the time until the
+    swarm has recovered. Without them, a smaller cluster was not checked for redundancy.
+    """
     if question.n_plus:
         stateful = [
             name for f in scenario.findings if f.code == "local-data" for name in f.subjects

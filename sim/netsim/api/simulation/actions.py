@@ -11,12 +11,15 @@ from netsim.scenario.loader import EventListKey
 
 
 class FaultAndOperationMethods(ABC):
-    """One method for each key under `faults` and `operations` in the scenario reference.
+    """Methods that inject a fault or start a swarm operation in a running simulation.
 
-    A call has the same effect as that entry with `at` set to the current time, or to 0 during the
-    warm-up. It has no effect after the scenario's `duration`. A target can take any form that the
-    scenario language allows, such as "worker-3", "leader", "random(worker)" or "rack=a". A fault
-    without `duration_s` lasts until the end of the run. Invalid arguments raise `ScenarioError`.
+    There is one method for each kind of entry under `faults` and `operations` in a scenario file. A
+    call has the same effect as that entry with `at` set to the current time, or to 0 during the
+    warm-up. It has no effect after the scenario's `duration`.
+
+    A target can take any form that a scenario file allows, such as "worker-3", "leader",
+    "random(worker)" or "rack=a". A fault without `duration_s` lasts until the end of the run.
+    Invalid arguments raise `ScenarioError`.
     """
 
     @abstractmethod

@@ -80,10 +80,11 @@ def measure_backlog_growth(
 def measure_overload_fraction(
     records: Sequence[WorkloadRecord], until_ps: int, *, is_saturated: bool
 ) -> float:
-    """Return the fraction of a workload's requests that pile up, at a constant or varying rate.
+    """Return the fraction of a workload's requests that pile up because of overload, or 0.
 
-    More requests are also in flight when the rate rises, or when responses take longer than the
-    warm-up. So unless a resource is saturated, the latency must rise too.
+    A rising number of requests in flight does not prove overload. It also rises with the request
+    rate, and when responses take longer than the warm-up. So it counts only if a resource is
+    saturated, the latency rises too, or requests never finish.
 
     Args:
         records: The workload's record from each run.

@@ -15,7 +15,10 @@ from netsim.results.schema.resources import BurstCreditMetrics
 def compute_nic_burst_credit_metrics(
     model: Model, records: Sequence[RunRecord]
 ) -> list[BurstCreditMetrics]:
-    """Compute the credit metrics of each NIC direction that has burst credit.
+    """Compute how much network burst credit each NIC direction has left, and when it runs out.
+
+    Burst credit is the number of bytes that a cloud instance may transfer above its baseline rate.
+    NICs without such a credit are left out.
 
     Args:
         model: The simulated system.

@@ -17,11 +17,15 @@ MIN_LIMIT_USAGE_FOR_BOTTLENECK = 0.01
 
 
 def find_tighter_connection_limit(model: Model, busiest: Bottleneck) -> Bottleneck | None:
-    """Return the limit on connections that is closer to its maximum than the busiest resource.
+    """Return the fullest connection limit if its utilization is higher than that of `busiest`.
 
-    The usage of ports and conntrack tables is calculated, because they fill over minutes. The
-    usage of a server's connection limit follows from its callers' pools and not from the load, so
-    that limit counts only if it is exceeded.
+    `busiest` is the most utilized resource in the simulation, such as a CPU. The limits are SNAT
+    ports, ephemeral ports, conntrack tables and each server's maximum number of connections. Return
+    None if no limit is both fuller than `busiest` and full enough to matter.
+
+    Port and conntrack usage comes from a formula, because a run is too short to fill them. A
+    server's maximum counts only if it is exceeded, because its connection count depends on its
+    callers' pool sizes and does not grow with the load.
     """
     limits = {
         "snat_ports": check_snat_port_exhaustion(model),

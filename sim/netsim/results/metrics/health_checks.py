@@ -12,13 +12,16 @@ from netsim.scenario.schema.services import ServiceSpec
 
 
 def list_unhealthy_services(records: Sequence[RunRecord]) -> list[str]:
-    """Return the services of which the load made a task unhealthy in any of the runs."""
+    """Return the services with a task that health check timeouts made unhealthy in any run."""
     endpoints = (item for record in records for item in record.endpoints.items())
     return sorted({name for name, each in endpoints if each.sum_over_tasks("unhealthy_count")})
 
 
 def explain_health_check_timeouts(service: str, spec: ServiceSpec) -> Cause:
-    """Return the cause `health_check` for a service that has a health check."""
+    """Build a `Cause` that tells the user that a service's health checks time out under load.
+
+    The service must have a health check. The message states its timeout and retries.
+    """
     check = spec.healthcheck
     assert check is not None
     text = message(

@@ -48,11 +48,12 @@ class ClientImpact(NamedTuple):
 
     Attributes:
         outcome: The state of the recovery, of both the swarm and its clients.
-        recovered_s: The time until both had recovered. None if they did not.
+        recovered_s: The time until the swarm and its clients had recovered. None if they did not.
         failed_requests: The unserved requests, minus those expected at the earlier error rate.
         outages_s: The length of each outage of the workload whose outages are longest in total.
             None if the scenario has no load.
-        problem: What was still wrong for clients at the end, whatever the state of the swarm.
+        problem: Why clients were still badly served at the end, such as errors or a backlog. None
+            if they were served normally.
     """
 
     outcome: RecoveryOutcome
@@ -183,8 +184,8 @@ class _ClientRecoveryChecker:
     def find_problem(self, since_ps: int, until_ps: int, where: str) -> Cause | None:
         """Return why clients are still badly served at the end of a period, or None.
 
-        The reasons are failed requests, low throughput and a backlog. `where` is copied to the
-        cause.
+        The reasons are failed requests, low throughput and a backlog. `where` is the name that the
+        returned `Cause` gives as the location of the problem.
         """
         history = self.history
         demand, _ = history.count_demand_and_unserved(since_ps, until_ps)

@@ -372,7 +372,9 @@ def _compute_batch_utilization(table: ResourceTable, record: RunRecord) -> Float
 def find_bottleneck(model: Model, resources: ResourceStatistics) -> Bottleneck:
     """Return the busiest resource that can limit the load, and its headroom.
 
-    On CPUs with SMT, the idle hardware threads add less capacity than the busy ones provide.
+    The headroom is the fraction by which the load can grow until that resource is saturated. For a
+    CPU with SMT (hyper-threading), it takes into account that a core's second thread adds less
+    capacity than its first.
     """
     saturated = takewhile(
         lambda name: resources.get_utilization(name) >= BACKPRESSURE_UTILIZATION, resources

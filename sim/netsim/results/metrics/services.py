@@ -23,7 +23,10 @@ SERVICE_LATENCY_QUANTILES = {"p50": 0.5, "p95": 0.95, "p99": 0.99}
 def compute_service_metrics(
     model: Model, name: str, records: Sequence[RunRecord]
 ) -> ServiceMetrics:
-    """Compute the metrics of a service over all runs, with those of a job or an autoscaler."""
+    """Compute the request rate, CPU usage and latency of the service `name` over all runs.
+
+    For a job or an autoscaled service, the result is a subclass with additional metrics.
+    """
     runs = [record.endpoints.get(name, EndpointRecord(0, {}, {})) for record in records]
     duration_ps = records[0].duration_ps
     requests_by_task: Counter[str] = Counter()

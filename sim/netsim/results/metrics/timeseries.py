@@ -62,7 +62,10 @@ def _compute_timeseries_rows(
 
 
 def _compute_quantile_s(counts: Int64Array, buckets: Int64Array, quantile: float) -> float | None:
-    """Return a quantile of the histogram that has these counts in these buckets."""
+    """Return a latency quantile in seconds from a histogram, or None if it is empty.
+
+    `counts[i]` is the number of requests in the histogram bucket whose index is `buckets[i]`.
+    """
     if not np.count_nonzero(counts):
         return None
     return get_bucket_midpoint(int(buckets[find_quantile_bucket(counts, quantile)])) / PS_PER_S

@@ -11,7 +11,10 @@ BUCKET_COUNT = 57 << SUB_BUCKET_BITS
 
 
 def get_bucket_index(value: int) -> int:
-    """Return the bucket of an integer from 0 to 2**62 - 1. Compiled code also calls this."""
+    """Return the index of the log-linear histogram bucket that holds a value.
+
+    `value` must be from 0 to 2**62 - 1. The compiled engine also calls this function.
+    """
     shift = max(0, int(value).bit_length() - SUB_BUCKET_BITS - 1)
     return (shift << SUB_BUCKET_BITS) + (value >> shift)
 

@@ -98,11 +98,13 @@ class RequestLog:
 class WorkloadRecord:
     """Counts and histograms of the requests of a workload that started in the measured period.
 
+    The period is divided in two ways: into time slices for most metrics, and into shorter
+    intervals, called outage buckets, that show when an outage starts and ends.
+
     Attributes:
         name: The name of the workload.
         slice_ps: The length of a time slice.
-        outage_bucket_duration_ps: The length of the finer time buckets of
-            `started_and_failed_by_outage_bucket`.
+        outage_bucket_duration_ps: The length of an outage bucket.
         outcome_counts_by_start_slice: A row per slice in which the requests started. There is a
             column for each of `REQUEST_OUTCOMES`, and a last one for requests still in flight at
             the end.
@@ -111,14 +113,16 @@ class WorkloadRecord:
         latency_sum_and_max_by_start_slice: A row per start slice, for completed requests. The
             columns are the whole seconds of the summed latency, its remaining picoseconds, and the
             maximum in ps.
-        histogram: The completed requests, with a row per start slice and a column per bucket.
+        histogram: The completed requests, with a row per start slice and a column per latency
+            bucket.
         components_ps: The summed time of the completed requests, with a row per latency bucket and
             a column per latency component.
         started_and_failed_by_outage_bucket: A row per outage bucket: the requests that started, and
             how many failed.
-        stalls_by_outage_bucket: A row per outage bucket: the requests that started in it and were
-            still in flight at the end, and the change in the number of waiting requests that ended
-            after `STALLED_REQUEST_AGE_PS` or more.
+        stalls_by_outage_bucket: Requests that hung, with a row per outage bucket and two columns.
+            Column 0 counts the requests that started in the bucket and never finished. Column 1
+            tracks requests that finished after 10 s or more: each adds 1 in the bucket where it
+            started and subtracts 1 where it finished, so the running sum is the number waiting.
         completed_in_measured_period: The requests that completed in the measured period, including
             those that started in the warm-up.
         goodput_bytes_in_period: The payload delivered in the measured period.
@@ -282,9 +286,11 @@ class RecoveryOutcome:
     """The state of the recovery from a fault or operation when a run ended.
 
     Attributes:
-        state: As `FailoverMetrics.outcome`. None if the recovery was still in progress.
+        state: Whether the swarm recovered, such as "recovered", "degraded" or "not_recovered". None
+            if the recovery was still in progress.
         cause: What prevented or delayed the recovery, if anything did.
-        missed_milestones: The `FAILOVER_MILESTONES` that were due but not reached.
+        missed_milestones: The recovery steps from `FAILOVER_MILESTONES` that should have happened
+            but did not.
         is_permanent: Whether the state would be the same after a longer run.
     """
 

@@ -40,15 +40,16 @@ _LIMITS_WITH_ASSUMED_DEFAULTS = ("connections", "open-files")
 def evaluate_implicit_thresholds(
     metrics: RunMetrics, events: Sequence[FailoverMetrics], findings: Sequence[Finding]
 ) -> list[ThresholdResult]:
-    """Evaluate the implicit thresholds of a scenario.
+    """Evaluate the default checks that apply although the scenario does not list them.
 
-    The thresholds on workloads, queues and limits do not apply to an assumed load, because an
+    They cover failed requests, growing backlogs, recovery from faults, capacity limits and rolling
+    updates. If netsim had to assume the load, only rolling updates are checked, because an
     assumption must not fail a run.
 
     Args:
         metrics: The metrics of the runs.
         events: The recovery from each fault and operation.
-        findings: The findings that the scenario does not ignore.
+        findings: The errors and warnings about the scenario, which include exceeded limits.
 
     Returns:
         The verdicts. Those that pass are left out if the scenario has thresholds of its own.
@@ -160,7 +161,11 @@ def _measure_undisturbed_error_rate(
 def _count_final_requests(
     scenario: Scenario, record: RunRecord, workload: WorkloadRecord
 ) -> tuple[int, int]:
-    """Count the successful and the other requests that started in the final period of a run."""
+    """Return the numbers of successful and of failed or unfinished requests at the end of a run.
+
+    Requests count if they started in the last quarter of the time that remains after all faults and
+    recoveries.
+    """
     settled_s = [
         float(event["at_s"] or 0) + float(event.get("recovered_s") or 0)
         for event in record.failovers
@@ -174,7 +179,11 @@ def _count_final_requests(
 
 
 def _count_last_requests(workload: WorkloadRecord) -> tuple[int, int]:
-    """Count the successful and the other requests among the last few that started in a run."""
+    """Return the numbers of successful and of failed or unfinished requests among the last few.
+
+    Whole time slices are counted, from the end of the run, until they hold `LAST_REQUEST_COUNT`
+    requests.
+    """
     totals = workload.outcome_counts_by_start_slice[::-1].cumsum(axis=0)
     outcomes = totals[min(totals.sum(axis=1).searchsorted(LAST_REQUEST_COUNT), len(totals) - 1)]
     return int(outcomes[0]), int(outcomes[1:].sum())
@@ -254,7 +263,7 @@ def _judge_queues(scenario: Scenario, records: Sequence[RunRecord]) -> Iterator[
 def _list_exceeded_limits(model: Model, findings: Sequence[Finding]) -> Iterator[ThresholdResult]:
     """Yield a failed verdict for each kind of exceeded capacity limit, such as a conntrack table.
 
-    The limits are calculated, so they fail even if a run is too short to reach them.
+    Usage is predicted by formulas, so a limit fails even if a run is too short to reach it.
     """
     certain = {limit.detail for limit in enforced_connection_limits(model)}
     exceeded = {

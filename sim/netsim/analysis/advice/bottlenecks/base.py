@@ -39,15 +39,15 @@ class BottleneckCandidate:
     """A resource or setting that could limit the load.
 
     Attributes:
-        cause_code: The cause code, such as "cpu".
+        cause_code: The kind of limit, such as "cpu".
         owner_name: The service, node group or workload that it belongs to.
         description: Its name for the user, as a noun phrase.
         utilization: The fraction of it that is in use. 1 means saturated.
         overrides_that_remove_bottleneck: Scenario values, by key path, that remove this limit and
-            no other.
+            no other. Simulating them tests whether it is the real bottleneck.
         proposed_changes: Realistic changes that raise the limit, the most promising first.
-        is_utilization_analytical_estimate: Whether it takes minutes to run out, so that its
-            utilization is calculated instead of measured.
+        is_utilization_analytical_estimate: Whether `utilization` comes from a formula. This is so
+            for resources that take longer to run out than a short simulation lasts.
         is_on_load_generator: Whether it belongs to the clients of a workload, not to the swarm.
         is_throttling: Whether it delays requests even at a low utilization, as a CPU limit does.
         parts: If it stands for several limits that are reached together, those limits.
@@ -124,14 +124,14 @@ class TrialMeasurements:
     """The simulated runs of one modified scenario, from which bottlenecks are identified.
 
     Attributes:
-        scenario: The variant.
-        model: Its model.
+        scenario: The modified scenario.
+        model: The nodes, networks and tasks that were built from it.
         records: One record for each run.
         skip_resource_confidence_intervals: Whether to skip the confidence intervals of resources,
             which saves time.
-        load_to_capacity_ratio: The load divided by the maximum load, if that is above 1. A
-            saturated resource does not show how much more of it is needed, so changes are scaled
-            by this factor.
+        load_to_capacity_ratio: The simulated load divided by the maximum load, but at least 1.
+            Proposed increases, such as more cores, are multiplied by it, because a utilization of
+            100% does not show how large the overload is.
     """
 
     scenario: Scenario
@@ -142,7 +142,7 @@ class TrialMeasurements:
 
     @cached_property
     def metrics(self) -> RunMetrics:
-        """The metrics of the workloads and resources."""
+        """The latency, throughput, errors and utilization, estimated over all runs in `records`."""
         return compute_run_metrics(
             self.model, self.records, brief=self.skip_resource_confidence_intervals
         )
@@ -153,7 +153,10 @@ class TrialMeasurements:
         return self.records[0].duration_ps / PS_PER_S
 
     def compute_scale_up_factor(self, utilization: float) -> float:
-        """Return the factor by which a resource must grow to reach `TARGET_UTILIZATION`."""
+        """Return the factor by which a resource must grow to be only 70% utilized.
+
+        `utilization` is its measured utilization, from 0 to 1. The factor also covers any overload.
+        """
         return utilization * self.load_to_capacity_ratio / TARGET_UTILIZATION
 
     def get_task_rps(self, task: str) -> float:

@@ -114,9 +114,10 @@ def find_service_pool_bottlenecks(trial: TrialMeasurements) -> Iterator[Bottlene
 def _build_pool_bottleneck_candidate(
     path: PathTuple, pool: ConnectionPolicy, description: Message, demand: float, callee: str | None
 ) -> BottleneckCandidate:
-    """Build the bottleneck candidate for a connection pool.
+    """Build the bottleneck candidate for a connection pool, with a proposal to enlarge it.
 
-    `demand` is the number of connections needed, divided by the size of the pool.
+    `path` is the pool's key path in the scenario. `demand` is the number of connections needed,
+    divided by the size of the pool. `callee` names the service that is called, if any.
     """
     client = str(path[1])
     relief_size = min(MAX_POOL_SIZE, max(1000, pool.pool * SCALE_UP_FACTOR_TO_CONFIRM_BOTTLENECK))
