@@ -113,7 +113,7 @@ def simulate_explicit(
     states = (impact.outcome.state or "degraded" for impact in impacts)
     outcome = min(states, key=MATRIX_OUTCOMES_WORST_FIRST.index)
     return ExplicitResult(
-        "unaffected" if outcome == "recovered" and sum(failed) < 0.5 else outcome,
+        "unaffected" if outcome == "recovered" and fmean(failed) < 0.5 else outcome,
         any(impact.problem and impact.problem.code == "unserved" for impact in impacts),
         [sum(impact.outages_s or ()) for impact in impacts],
         failed,

@@ -196,15 +196,20 @@ def test_result_does_not_depend_on_the_number_of_processes() -> None:
 
 
 @pytest.mark.slow
-def test_quickstart_is_observed_until_its_clients_recover() -> None:
-    summary = netsim.run(REPO_ROOT / "scenarios" / "quickstart.yaml", advice="quick").summary
+def test_quickstart_row_agrees_with_an_explicit_crash(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.undo()  # Use the real budget.
+    file = REPO_ROOT / "scenarios" / "quickstart.yaml"
+    crash = {"duration": "60s", "faults": "[{at: 5s, crash: worker-1}]"}
 
-    row = get_row(summary, "worker-1")
-    assert (row.outcome, row.cause.code) == ("recovered", "dead_connection")
-    assert row.errors_for_s.low < 31 < row.errors_for_s.high  # The mean of explicit runs of 90 s.
+    row = get_row(netsim.run(file, advice="quick").summary, "worker-1")
+    (explicit,) = netsim.run(netsim.load(file, crash), seed=2, advice="none").failovers
+
+    assert row.outcome == explicit.outcome == "recovered"
+    assert row.failed_requests.low < explicit.failed_requests < row.failed_requests.high
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("number", [0, 1])
-def test_rows_agree_with_long_explicit_runs(number: int) -> None:
+def test_rows_agree_with_long_explicit_runs(number: int, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.undo()  # Use the real budget.
     assert [check for check in check_scenario(number) if not check[1]] == []

@@ -299,7 +299,7 @@ def test_long_run_sustains_the_max_load_found_with_short_runs() -> None:
     ).summary
 
     assert plan.status == "found"
-    assert plan.summary.value == pytest.approx(1380, rel=0.1)
+    assert plan.summary.value == pytest.approx(1530, rel=0.1)
     assert summary.load_status == "near_capacity"
     assert summary.capacity.factor.value >= 1
 

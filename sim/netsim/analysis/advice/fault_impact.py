@@ -56,6 +56,11 @@ def find_harmful_faults_and_operations(
     events: dict[Cause, int] = {}
     for index, event in enumerate(compute_failover_metrics(records)):
         cause = event.cause if event.outcome in ("not_recovered", "degraded") else None
+        if cause and cause.code == "backlog":
+            # Requests also pile up while a proxy still sends them to tasks that have stopped.
+            cause = next(
+                (each for _, each in _explain_stale_task_list(scenario, cause.where)), cause
+            )
         if (
             not cause
             and event.failed_requests

@@ -40,7 +40,7 @@ def build_failure_matrix_row(case: Case, runs: Sequence[FailureCaseRun]) -> Fail
     failed = [run.impact.failed_requests for run in runs]
     outcome: MatrixOutcome = event.outcome or "degraded"
     cause = event.cause if outcome != "recovered" else None
-    if outcome == "recovered" and sum(failed) < 0.5:
+    if outcome == "recovered" and fmean(failed) < 0.5:
         outcome = "unaffected"
     elif outcome == "recovered":
         cause = explain_failed_requests(runs[0].scenario, event, records) or event.cause

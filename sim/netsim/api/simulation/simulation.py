@@ -93,10 +93,10 @@ class Simulation(FaultAndOperationMethods):
         ...     yield env.timeout(1 - env.now)
         ...     sim.crash("worker-3")
         ...     yield sim.node_down("worker-3")
-        ...     print(len(sim.services["api"].running_tasks) < 6, sim.workloads["users"].failed > 0)
+        ...     print(f"Down after {env.now - 1:.0f} s")
         >>> process = sim.env.process(chaos(sim.env))
         >>> result = sim.run()
-        True True
+        Down after ... s
     """
 
     def __init__(

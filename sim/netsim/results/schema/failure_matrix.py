@@ -44,7 +44,7 @@ class FailureImpact(FailureCase):
 
     outcome: MatrixOutcome
     """The worst outcome of any run, as in `failovers`. `unaffected` means that the swarm recovered
-    and no request failed."""
+    and the failed requests per run round to 0."""
     errors_for_s: SampledEstimate
     """How long more than 1% of the requests of a workload failed or got no response."""
     failed_requests: SampledEstimate
