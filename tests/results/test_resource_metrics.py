@@ -8,6 +8,7 @@ import pytest
 
 import netsim
 from netsim.analysis.loading import loads
+from netsim.testing.minimal_scenario import MINIMAL_SCENARIO
 from tests.results.fake_results import (
     make_resource_record,
     make_result,
@@ -136,3 +137,12 @@ def test_bottleneck_is_the_ephemeral_ports_if_they_fill_before_the_cpu() -> None
     bottleneck = netsim.run(loads(text), runs=1, advice="none").bottleneck
     assert bottleneck.resource == "proxy -> web/ephemeral_ports"
     assert bottleneck.utilization.value == pytest.approx(200 * 60 / 28_232, rel=0.02)
+
+
+def test_users_who_mostly_wait_for_responses_exhaust_no_ports() -> None:
+    """With 1 ms of think time and two round trips of 20 ms, a user sends 24 req/s, not 1,000."""
+    scenario = loads(MINIMAL_SCENARIO, overrides={"duration": "1s"})
+    result = netsim.run(scenario, runs=1, advice="none")
+    (snat_ports,) = (limit for limit in result.limits if limit.id == "snat-ports")
+    assert snat_ports.used == pytest.approx(120 / 0.041, rel=0.03)
+    assert result.status == "pass"

@@ -22,6 +22,7 @@ from netsim.network.model.entities import Model
 from netsim.results.build import build_result
 from netsim.results.findings import collect_findings
 from netsim.results.io import load_result
+from netsim.results.metrics.connection_limits import add_response_time_to_think_time
 from netsim.results.records.run_record import RunRecord
 from netsim.results.result import ResultData
 from netsim.results.schema.manifest import RunCommand
@@ -186,8 +187,9 @@ def run(
         on_progress(1.0)
     if not is_summary_complete:
         warnings.append(message("run_warning.advice_interrupted"))
+    measured_model = add_response_time_to_think_time(model, result.workload_metrics)
     result = result.model_copy(
-        update={"findings": collect_findings(model, [*warnings, *result.warnings])}
+        update={"findings": collect_findings(measured_model, [*warnings, *result.warnings])}
     )
     summary = summary.model_copy(update={"not_modelled": scenario.not_modeled})
     overrides = scenario.overrides

@@ -12,7 +12,10 @@ from netsim.network.limits import check_limits
 from netsim.network.model.entities import Model
 from netsim.results.findings import collect_findings
 from netsim.results.metrics.burst_credit import compute_nic_burst_credit_metrics
-from netsim.results.metrics.connection_limits import find_tighter_connection_limit
+from netsim.results.metrics.connection_limits import (
+    add_response_time_to_think_time,
+    find_tighter_connection_limit,
+)
 from netsim.results.metrics.failovers import compute_failover_metrics
 from netsim.results.metrics.failure_domains import compute_failure_domain_metrics
 from netsim.results.metrics.queues import compute_queue_metrics
@@ -65,7 +68,8 @@ def build_result(
     """
     scenario, first = model.scenario, records[0]
     metrics = compute_run_metrics(model, records)
-    limit = find_tighter_connection_limit(model, metrics.bottleneck)
+    measured_model = add_response_time_to_think_time(model, metrics.workloads)
+    limit = find_tighter_connection_limit(measured_model, metrics.bottleneck)
     metrics = replace(metrics, bottleneck=limit or _add_source_position_to_bottleneck(metrics))
     samples = collect_per_run_values_by_metric(metrics, MAX_RESOURCES_IN_JSON)
     baseline_samples = (
@@ -81,7 +85,7 @@ def build_result(
     if not any(nic.exhausted_runs for nic in burst_credit):
         warnings = [*find_warmup_warnings(scenario, records), *warnings]
     failovers = compute_failover_metrics(records)
-    findings = collect_findings(model, warnings)
+    findings = collect_findings(measured_model, warnings)
     result = ResultData(
         scenario=ScenarioIdentity(name=scenario.name, sha256=scenario.sha256),
         summary=Summary(is_load_assumed=scenario.is_load_assumed),
@@ -102,7 +106,7 @@ def build_result(
         queues={name: compute_queue_metrics(name, records) for name in first.queues},
         failovers=failovers,
         timeline=[TimelineEvent.model_validate(event) for event in first.timeline],
-        limits=list(check_limits(model)),
+        limits=list(check_limits(measured_model)),
         setup=describe_setup(model, engine, metrics.workloads),
         manifest=Manifest(
             seed=first.seed,

@@ -1,8 +1,12 @@
-"""Ports, conntrack tables and connection limits as the bottleneck of a result."""
+"""Ports, conntrack tables and connection limits as a result reports them."""
 
 from __future__ import annotations
 
+from collections.abc import Mapping
+from dataclasses import replace
+
 from netsim.core.stats.intervals import Estimate
+from netsim.core.time_units import PS_PER_S
 from netsim.network.limits.connections import (
     check_conntrack_table_capacity,
     check_ephemeral_port_exhaustion,
@@ -11,9 +15,32 @@ from netsim.network.limits.connections import (
 from netsim.network.limits.max_connections import enforced_connection_limits
 from netsim.network.model.entities import Model
 from netsim.results.schema.resources import Bottleneck
+from netsim.results.schema.workloads import WorkloadMetrics
+from netsim.scenario.problems import PathTuple
+from netsim.scenario.replace import replace_values
+from netsim.scenario.schema.work import Distribution
 
 #: Below this usage, a table is of no interest even if the CPUs are less busy still.
 MIN_LIMIT_USAGE_FOR_BOTTLENECK = 0.01
+
+
+def add_response_time_to_think_time(
+    model: Model, workloads: Mapping[str, WorkloadMetrics]
+) -> Model:
+    """Return a model in which the limit checks see the measured rate of closed-loop workloads.
+
+    Without a simulation, the checks have to assume that a user waits only for the think time. That
+    overstates the rate if the response time is similar or longer.
+    """
+    think_times: dict[PathTuple, Distribution] = {}
+    for name, load in model.scenario.load.items():
+        if load.users and load.think_time.mean:
+            response_ps = round((workloads[name].latency_s["mean"].value or 0) * PS_PER_S)
+            cycle = Distribution("constant", load.think_time.mean + response_ps)
+            think_times["load", name, "think_time"] = cycle
+    if not think_times:
+        return model
+    return replace(model, scenario=replace_values(model.scenario, think_times))
 
 
 def find_tighter_connection_limit(model: Model, busiest: Bottleneck) -> Bottleneck | None:

@@ -31,6 +31,7 @@ from netsim.network.limits.connections import (
 from netsim.network.limits.max_connections import find_connection_cap
 from netsim.network.limits.open_files import open_connections_per_task
 from netsim.network.model.entities import Task
+from netsim.results.metrics.connection_limits import add_response_time_to_think_time
 from netsim.results.records.latency_components import COLUMN_BY_LATENCY_COMPONENT
 from netsim.scenario.call_graph import (
     count_calls_per_request,
@@ -210,12 +211,13 @@ def find_port_and_conntrack_limits(trial: TrialMeasurements) -> Iterator[Bottlen
 
     Both can run out because a closed connection keeps its entry for a minute or two.
     """
+    model = add_response_time_to_think_time(trial.model, trial.metrics.workloads)
     for rule in (
         check_snat_port_exhaustion,
         check_ephemeral_port_exhaustion,
         check_conntrack_table_capacity,
     ):
-        for limit in rule(trial.model):
+        for limit in rule(model):
             if not limit.max:
                 continue
             *_, caller = iter_values_along_key_path(trial.scenario, limit.key_path)
