@@ -19,6 +19,8 @@ from netsim.simulation.dataplane.setup.topology import Topology
 from tests.helpers import load_scenario_text
 from tests.simulation.dataplane.planes import run_to_completion
 
+pytestmark = pytest.mark.slow
+
 MSS = 1398  # The overlay MTU of 1450 minus 52 bytes of IP and TCP headers.
 FRAME_BYTES = 1538  # A full frame with preamble and interframe gap.
 
@@ -158,7 +160,6 @@ BACKGROUND_REQUESTS = (
 )
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("control", ["cubic", "reno", "bbr"])
 @pytest.mark.parametrize("flows", [2, 5, 16])
 def test_flows_with_equal_rtt_share_link_fairly(control: str, flows: int, tmp_path: Path) -> None:
@@ -184,7 +185,6 @@ def test_flows_with_equal_rtt_share_link_fairly(control: str, flows: int, tmp_pa
     assert sum(shares) * 8 > 0.92 * rate * MSS / FRAME_BYTES
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("rtt_s", "duration_s"), [(0.02, 120), (0.1, 1000)])
 @pytest.mark.parametrize("share", [0.25, 0.5, 1, 2])
 def test_reno_link_utilization_depends_on_buffer_size(

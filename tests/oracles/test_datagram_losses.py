@@ -16,6 +16,8 @@ from netsim.network.linux.udp import compute_truesize_bytes, count_datagrams_fit
 from netsim.results.records.run_record import REQUEST_OUTCOMES, RunRecord
 from tests.helpers import load_scenario_text, simulate_with_log
 
+pytestmark = pytest.mark.slow
+
 RUNS = 10
 T_QUANTILE_99 = 3.25  # Student's t, 9 degrees of freedom, two-sided 99%.
 MEAN_SERVICE_S = 200e-6

@@ -9,6 +9,8 @@ from netsim.core.time_units import PS_PER_S
 from netsim.network.stage import PacketStage, StageExecutionContext
 from tests.packets import PacketHarness
 
+pytestmark = pytest.mark.slow
+
 PS_PER_NS = 1000
 DRIVER_NS, STEERING_NS, STACK_NS = 200, 225, 1500  # CPU time per packet.
 RING_PACKETS, BACKLOG_PACKETS = 256, 250

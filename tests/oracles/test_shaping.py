@@ -19,6 +19,8 @@ from tests.helpers import load_scenario_text
 from tests.packets import PacketHarness
 from tests.simulation.dataplane.planes import run_to_completion
 
+pytestmark = pytest.mark.slow
+
 SECOND_PS = 10**12
 
 

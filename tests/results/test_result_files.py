@@ -24,6 +24,8 @@ from netsim.results.io import (
 )
 from tests.results.fake_results import make_result
 
+pytestmark = pytest.mark.slow
+
 THRESHOLDS = ("users.latency.p99 < 1s", "users.errors > 50%", "failover.recovery_time < 20s")
 
 

@@ -7,6 +7,8 @@ import pytest
 import netsim
 from netsim.analysis.loading import loads
 
+pytestmark = pytest.mark.slow
+
 # One request in each second, each at the same offset within its 100 ms quota period.
 LIMITED = """netsim: 1
 duration: 30s

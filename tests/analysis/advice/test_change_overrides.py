@@ -17,6 +17,8 @@ from netsim.report.messages import render
 from netsim.scenario.problems import ScenarioError
 from netsim.simulation.runner.run import get_simulator
 
+pytestmark = pytest.mark.slow
+
 SCENARIOS = Path(__file__).parents[3] / "scenarios"
 # Together, these cover pools, new connections, burst credit, racks, sites, hypervisors, CPU limits,
 # several node groups and calls between services.

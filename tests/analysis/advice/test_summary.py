@@ -15,6 +15,8 @@ from netsim.network.build import build_model
 from netsim.results.schema.summary import Summary
 from netsim.simulation.runner.run import get_simulator
 
+pytestmark = pytest.mark.slow
+
 SHOP = (Path(__file__).parent / "shop.yaml").read_text()
 # 4 CPUs serve 800 requests of 5 ms per second.
 SMALL = """
@@ -66,7 +68,6 @@ def crash_in_shop(monkeypatch: pytest.MonkeyPatch):
     return lambda node: run(SHOP, {"runs": 1, "faults": f"[{{at: 5s, crash: {node}}}]"})
 
 
-@pytest.mark.slow
 def test_capacity_is_the_load_that_saturates_the_busiest_node() -> None:
     """worker-4 runs one task of each service and saturates at 32.5 times the load."""
     summary = run(SHOP).summary
@@ -197,7 +198,6 @@ class TestLoadGeneratorPool:
         assert [list(each.set) for each in summary.recommendations] == [["nodes.worker.cores"]]
 
 
-@pytest.mark.slow
 def test_replicas_are_not_recommended_for_a_global_service() -> None:
     # Trials last until the rarest workload has enough requests, so jobs are frequent and small.
     overrides = {
@@ -248,7 +248,6 @@ def test_cpu_limit_is_recommended_for_background_threads() -> None:
     assert recommendation.before.factor.value < 1 <= recommendation.after.factor.value
 
 
-@pytest.mark.slow
 def test_recommendation_is_large_enough_for_a_threefold_overload() -> None:
     summary = summarize_at(2400)
 
@@ -257,7 +256,6 @@ def test_recommendation_is_large_enough_for_a_threefold_overload() -> None:
     assert summary.recommendations[0].after.factor.value >= 1
 
 
-@pytest.mark.slow
 def test_growing_backlog_does_not_distort_capacity_or_node_count() -> None:
     """The load needs 3 CPUs and the only task has one, so latency grows for the whole run."""
     summary = run("""

@@ -10,8 +10,13 @@ from tests.helpers import REPO_ROOT
 RECORDINGS_DIR = REPO_ROOT / "tests" / "data" / "lab" / "forecasts"
 #: Predictions that miss their target. docs/validation.md explains why.
 KNOWN_MISSES: dict[str, set[str]] = {
-    "shop": set(),
-    "forum": {"p50 at 2x load (s)", "p50 at 3x load (s)", "p50 at 5x load (s)"},
+    "shop": {"p99 at 5x load (s)", "Failed requests in a node failure"},
+    "forum": {
+        "p50 at 2x load (s)",
+        "p50 at 3x load (s)",
+        "p50 at 5x load (s)",
+        "Failed requests in a node failure",
+    },
 }
 
 

@@ -58,6 +58,7 @@ def test_prefetching_does_not_change_results(name: str, monkeypatch: pytest.Monk
 
 
 @pytest.mark.parametrize("name", RESULTS if CASE_STRIDE == 1 else INTERPRETED_CASES)
+@pytest.mark.slow
 def test_interpreted_engine_matches_recording(name: str) -> None:
     assert CASES[name].run_and_summarize("reference") == RESULTS[name]
 

@@ -15,6 +15,9 @@ if TYPE_CHECKING:
 
 #: An assumed load keeps every service below this utilization, so that it cannot cause an overload.
 MAX_ASSUMED_UTILIZATION = 0.6
+#: Under a tiny CPU limit a request takes longer than this, and even a short queue would time out.
+#: The assumed utilization is then lowered in proportion.
+MAX_QUEUEABLE_SERVICE_TIME_S = 0.4
 #: The time that a worker waits for the network in each call between two services.
 CALL_ROUND_TRIP_S = 0.0002
 
@@ -69,8 +72,9 @@ def find_sustainable_rate(
         capacity = capacities.get(name, ServiceCapacity(node_cpus, math.inf))
         own_rate = rates.get(name, 0.0)
         total_cpus += own_rate * cpu_s
+        service_time_s = cpu_s / capacity.cpus
         utilizations += [
-            own_rate * cpu_s / capacity.cpus,
+            own_rate * service_time_s * max(1.0, service_time_s / MAX_QUEUEABLE_SERVICE_TIME_S),
             own_rate * response_s[name] / capacity.workers,
         ]
     limit = rate * MAX_ASSUMED_UTILIZATION / max(total_cpus / node_cpus, *utilizations)

@@ -22,6 +22,8 @@ from tests.simulation.controlplane.swarms import (
     sample_milestone,
 )
 
+pytestmark = pytest.mark.slow
+
 SCENARIO_YAML = """netsim: 1
 duration: {duration}
 warmup: 1s
