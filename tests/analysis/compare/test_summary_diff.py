@@ -84,6 +84,17 @@ def test_worse_node_failure_is_a_regression_on_whichever_node(
     assert not compare_results(after, before).regression
 
 
+@pytest.mark.parametrize(("outage_s", "is_regression"), [(1.2, False), (3.5, True)])
+def test_outage_from_one_run_must_be_long_to_be_a_regression(
+    outage_s: float, *, is_regression: bool
+) -> None:
+    def with_outage(value_s: float) -> ResultData:
+        one_run = SampledEstimate(value_s, value_s / 3, value_s * 3, samples=(value_s,))
+        return with_node_loss("a-1", [3], errors_for_s=one_run)
+
+    assert compare_results(with_outage(0.2), with_outage(outage_s)).regression is is_regression
+
+
 def test_result_without_a_capacity_search_is_compared_with_a_note() -> None:
     comparison = compare_results(with_capacity(1000, 950, 1050), with_summary())
 

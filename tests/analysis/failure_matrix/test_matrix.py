@@ -10,6 +10,7 @@ import pytest
 import netsim
 from netsim.analysis.failure_matrix import build
 from netsim.analysis.loading import loads
+from netsim.results.schema.base import SampledEstimate
 from netsim.results.schema.failure_matrix import FailureImpact
 from netsim.results.schema.summary import Summary
 from netsim.results.thresholds.failure_matrix import evaluate_matrix_threshold
@@ -17,7 +18,7 @@ from netsim.scenario.problems import ScenarioError
 from netsim.scenario.thresholds import parse_threshold
 from tests.analysis.failure_matrix.scenarios import PINNED_DB, RPS, SHOP, simulate_matrix
 from tests.helpers import REPO_ROOT
-from tools.validate_failure_matrix import check_scenario
+from tools.validate_failure_matrix import check_scenario, generate_scenario, simulate_explicit
 
 
 @pytest.fixture(autouse=True)
@@ -180,6 +181,23 @@ def test_too_few_remaining_tasks_are_named_as_overload() -> None:
     assert {"services.web.update_config.order": "start-first"} in [
         fix.set for fix in summary.recommendations
     ]
+
+
+def test_errors_that_never_end_are_ranked_by_their_rate() -> None:
+    row = simulate_pinned_db().failure_matrix[0]
+    observed_longer = row.model_copy(
+        update={"observed_s": 3 * row.observed_s, "failed_requests": SampledEstimate(120 * RPS)}
+    )
+
+    assert observed_longer.severity < row.severity
+
+
+@pytest.mark.slow
+def test_users_who_wait_forever_have_not_recovered() -> None:
+    # Ten users without a timeout. About four of them have a connection to the node that crashes.
+    result = simulate_explicit(generate_scenario(10), "node", "worker-2")
+
+    assert (result.outcome, result.is_ongoing) == ("not_recovered", True)
 
 
 @pytest.mark.slow

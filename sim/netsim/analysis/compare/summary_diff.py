@@ -27,6 +27,8 @@ CONCLUSIVE_CAPACITY_CHANGE_FACTOR = 1.5
 MIN_IMPACT_FACTOR, CLEAR_IMPACT_FACTOR = 2.0, 4.0
 #: A smaller impact counts as this many seconds of errors, or as the requests of that time.
 MIN_COMPARED_OUTAGE_S = 0.25
+#: Shorter outages come from a handful of requests, so only intervals that do not overlap count.
+MIN_CLEAR_OUTAGE_S = 3.0
 
 
 def list_summary_changes(a: Summary, b: Summary) -> Iterator[MetricChange]:
@@ -55,6 +57,7 @@ def list_summary_changes(a: Summary, b: Summary) -> Iterator[MetricChange]:
                     _convert_impact_to_outage_seconds(after, rps_b),
                     MIN_IMPACT_FACTOR,
                     CLEAR_IMPACT_FACTOR,
+                    MIN_CLEAR_OUTAGE_S,
                 )
             yield _build_change(f"failure_matrix.{case}.{metric}", unit, before, after, verdict)
 
@@ -104,12 +107,13 @@ def _convert_impact_to_outage_seconds(impact: Estimate, per_s: float) -> Estimat
 
 
 def _judge_metric_change(
-    before: Estimate, after: Estimate, min_factor: float, clear_factor: float
+    before: Estimate, after: Estimate, min_factor: float, clear_factor: float, min_clear: float = 0
 ) -> ChangeVerdict:
     """Return "worse", "better", "same" or "unclear" for a metric for which higher is worse.
 
     A change counts if the ratio of the larger to the smaller value exceeds `min_factor` and the
-    confidence intervals do not overlap. If the ratio also exceeds `clear_factor`, they may overlap.
+    confidence intervals do not overlap. They may overlap if the ratio also exceeds `clear_factor`
+    and the larger value exceeds `min_clear`.
     """
 
     def is_higher(this: Estimate, other: Estimate) -> bool:
@@ -117,7 +121,7 @@ def _judge_metric_change(
         if other.high == math.inf or value <= min_factor * reference:
             return False
         is_apart = this.low is not None and other.high is not None and this.low > other.high
-        return is_apart or value > clear_factor * reference
+        return is_apart or value > max(clear_factor * reference, min_clear)
 
     if is_higher(after, before):
         return "worse"

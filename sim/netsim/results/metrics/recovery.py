@@ -33,7 +33,8 @@ RECOVERY_STATES_WORST_FIRST = ("not_recovered", "degraded", "recovered", None)
 #: this many requests if that is longer. Outages that are this far apart count as separate.
 FINAL_PERIOD_PS = 10 * PS_PER_S
 FINAL_PERIOD_REQUESTS = 100
-#: Clients have not recovered if most of their requests are unserved this long after all tasks run.
+#: Clients have not recovered if, this long after all tasks run, most of their requests are unserved
+#: or users still wait for a request that the event interrupted.
 MIN_TIME_TO_DECLARE_NOT_RECOVERED_PS = 60 * PS_PER_S
 #: A closed loop is degraded below this fraction of its earlier throughput.
 MIN_RECOVERED_THROUGHPUT_FRACTION = 0.85
@@ -128,9 +129,10 @@ def measure_client_impact(record: RunRecord, index: int) -> ClientImpact:
     recovered_s = None if swarm_s is None else float(swarm_s) + (recovered_ps - swarm_ps) / PS_PER_S
     if problem and outcome.state == "recovered":
         is_lasting = until_ps - swarm_ps >= MIN_TIME_TO_DECLARE_NOT_RECOVERED_PS
-        state: RecoveryState = (
-            "not_recovered" if is_lasting and _get_success_rate(problem) < 0.5 else "degraded"
+        is_severe = _get_success_rate(problem) < 0.5 or (
+            problem.code == "unserved" and any(each.has_stuck_users(swarm_ps) for each in clients)
         )
+        state: RecoveryState = "not_recovered" if is_lasting and is_severe else "degraded"
         missed = outcome.missed_milestones | {"recovered_s"}
         # Tasks that were killed explain the clients' problem, which is only the symptom.
         cause = outcome.cause if is_health_check_cause(outcome.cause) else problem
@@ -180,6 +182,13 @@ class _ClientRecoveryChecker:
             since_ps - self.lead_ps, None if until_ps is None else until_ps - self.lead_ps
         )
         return max(0.0, unserved - self.usual_error_rate * demand)
+
+    def has_stuck_users(self, before_ps: int) -> bool:
+        """Return whether a closed-loop user sent a request before this time that never ended."""
+        never_finished = self.workload.stalls_by_outage_bucket[:, 0]
+        return bool(
+            self.workload.users and never_finished[: before_ps // self.history.bucket_ps].any()
+        )
 
     def find_problem(self, since_ps: int, until_ps: int, where: str) -> Cause | None:
         """Return why clients are still badly served at the end of a period, or None.

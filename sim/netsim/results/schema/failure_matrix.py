@@ -61,9 +61,11 @@ class FailureImpact(FailureCase):
     @property
     def severity(self) -> tuple[int, bool, float, float]:
         """A sort key that is larger the more harm this node failure or update does to clients."""
+        # Errors that never end grow with the length of the run, so their rate is compared.
+        period_s = self.observed_s if self.is_ongoing else 1
         return (
             -MATRIX_OUTCOMES_WORST_FIRST.index(self.outcome),
             self.is_ongoing,
-            self.failed_requests.value or 0.0,
+            (self.failed_requests.value or 0.0) / period_s,
             self.errors_for_s.value or 0.0,
         )
