@@ -7,9 +7,10 @@ from typing import Any, NamedTuple
 
 from netsim.core.units import BIT_RATE_UNITS, DURATION_UNITS, SIZE_UNITS
 from netsim.scenario.renamed_keys import RENAMED_KEYS
+from netsim.scenario.schema.connection import PoolForm
+from netsim.scenario.schema.distributions import DistributionForm
 from netsim.scenario.schema.load import ArrivalsForm
 from netsim.scenario.schema.root import Scenario
-from netsim.scenario.schema.work import DistributionForm, PoolForm
 
 Schema = dict[str, Any]
 
@@ -152,6 +153,8 @@ services:
             "RouteSpec": "Route",
             "RouteWork": "Route work",
             "PoolForm": "Connection",
+            "KeepaliveSpec": "Keepalive",
+            "ReconnectSpec": "Reconnection",
             "RetrySpec": "Retries",
             "ActiveCheck": "Active health check",
             "PassiveCheck": "Passive health check",

@@ -30,9 +30,10 @@ from netsim.network.path.routes import (
     build_request_packet_path,
 )
 from netsim.network.stage import PacketPath, StageExecutionContext
+from netsim.scenario.schema.distributions import Distribution
 from netsim.scenario.schema.load import WorkloadSpec
 from netsim.scenario.schema.root import Scenario
-from netsim.scenario.schema.work import CallSpec, Distribution
+from netsim.scenario.schema.work import CallSpec
 from tests.oracles.request_resources import (
     SECOND_PS,
     BoundedPool,

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from functools import cache
 from importlib.resources import files
 from typing import Any
@@ -23,6 +23,14 @@ def load_data_table(name: str) -> dict[str, Any]:
         Loader=getattr(yaml, "CSafeLoader", yaml.SafeLoader),
     )
     return rows
+
+
+@cache
+def compile_formula(formula: str) -> Callable[[Mapping[str, Any]], Any]:
+    """Compile a Jinja expression from a data file to a function of its variables."""
+    from jinja2 import Environment, StrictUndefined
+
+    return Environment(undefined=StrictUndefined).compile_expression(formula)
 
 
 def extract_data_table_values(rows: Mapping[str, Mapping[str, Any]]) -> dict[str, Any]:

@@ -26,9 +26,9 @@ from netsim.scenario.call_graph import (
     list_route_handlers,
     resolve_target_to_endpoint,
 )
+from netsim.scenario.schema.distributions import Distribution
 from netsim.scenario.schema.load import WorkloadSpec
 from netsim.scenario.schema.root import Scenario
-from netsim.scenario.schema.work import Distribution
 
 
 def describe_setup(model: Model, engine: str, workloads: Mapping[str, WorkloadMetrics]) -> Setup:

@@ -12,15 +12,10 @@ from typing import Any, NamedTuple
 from zlib import crc32
 
 from netsim.scenario.problems import PathTuple
+from netsim.scenario.schema.distributions import Distribution
 from netsim.scenario.schema.root import Scenario
 from netsim.scenario.schema.services import EndpointSpec, ServiceSpec
-from netsim.scenario.schema.work import (
-    LOCALHOST,
-    TARGET_NODE_SEPARATOR,
-    TASKS_DNS_PREFIX,
-    CallSpec,
-    Distribution,
-)
+from netsim.scenario.schema.work import LOCALHOST, TARGET_NODE_SEPARATOR, TASKS_DNS_PREFIX, CallSpec
 
 #: A cycle of calls that has not died out at this depth is considered endless.
 MAX_CALL_DEPTH = 2000

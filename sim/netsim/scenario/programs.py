@@ -8,12 +8,12 @@ can have both: `wordpress:fpm` is the program php-fpm and belongs to the family 
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Iterator, Mapping
 from fnmatch import fnmatchcase
 from functools import cache
 from typing import Any, NamedTuple
 
-from netsim.core.data_files import load_data_table
+from netsim.core.data_files import compile_formula, load_data_table
 from netsim.scenario.schema.root import Scenario
 from netsim.scenario.schema.software import DISABLED_PRESET_NAME, list_presets
 
@@ -109,16 +109,9 @@ def _evaluate(formula: str, variables: Mapping[str, Any]) -> Any:
     from jinja2 import UndefinedError
 
     try:
-        return _compile_formula(formula)(variables)
+        return compile_formula(formula)(variables)
     except UndefinedError:
         return None
-
-
-@cache
-def _compile_formula(formula: str) -> Callable[[Mapping[str, Any]], Any]:
-    from jinja2 import Environment, StrictUndefined
-
-    return Environment(undefined=StrictUndefined).compile_expression(formula)
 
 
 @cache

@@ -8,7 +8,7 @@ import pytest
 
 from netsim.network.linux.congestion import dispatch
 from netsim.network.linux.congestion.window import INFINITE_SSTHRESH
-from netsim.scenario.schema.work import TCP_CONGESTION_ALGORITHMS
+from netsim.scenario.schema.connection import TCP_CONGESTION_ALGORITHMS
 from tests.network.linux.congestion_harness import CongestionHarness
 
 MILLISECOND_PS = 10**9

@@ -12,9 +12,9 @@ from netsim.network.model.entities import OUTSIDE_ENDPOINT
 from netsim.results.metrics.latency import compute_mean_latency_ps
 from netsim.results.records.run_record import RunRecord
 from netsim.scenario.load_factor import scale_scenario_load
+from netsim.scenario.schema.distributions import Distribution
 from netsim.scenario.schema.load import WorkloadSpec
 from netsim.scenario.schema.root import Scenario
-from netsim.scenario.schema.work import Distribution
 
 MIN_TRIAL_DURATION_PS = PS_PER_S // 4
 MAX_TRIAL_DURATION_PS = 3600 * PS_PER_S

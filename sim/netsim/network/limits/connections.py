@@ -24,8 +24,9 @@ from netsim.network.model.entities import OUTSIDE_ENDPOINT, Model
 from netsim.network.path.reachability import UnreachableError, determine_how_target_is_reached
 from netsim.scenario.call_graph import RequestFanOut, resolve_target_to_endpoint
 from netsim.scenario.problems import PathTuple
+from netsim.scenario.schema.connection import ConnectionPolicy
 from netsim.scenario.schema.load import WorkloadSpec
-from netsim.scenario.schema.work import TARGET_NODE_SEPARATOR, CallSpec, ConnectionPolicy
+from netsim.scenario.schema.work import TARGET_NODE_SEPARATOR, CallSpec
 
 #: Ports that the kernel can choose when it translates a source port of 1024 or above
 #: (nf_nat_l4proto_unique_tuple in nf_nat_core.c).

@@ -18,7 +18,7 @@ from netsim.results.schema.resources import Bottleneck
 from netsim.results.schema.workloads import WorkloadMetrics
 from netsim.scenario.problems import PathTuple
 from netsim.scenario.replace import replace_values
-from netsim.scenario.schema.work import Distribution
+from netsim.scenario.schema.distributions import Distribution
 
 #: Below this usage, a table is of no interest even if the CPUs are less busy still.
 MIN_LIMIT_USAGE_FOR_BOTTLENECK = 0.01

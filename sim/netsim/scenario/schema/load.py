@@ -12,6 +12,9 @@ from netsim.core.units import (
     parse_events_per_second,
 )
 from netsim.scenario.problems import format_yaml_value
+from netsim.scenario.schema.client_presets import ClientName, ClientOptions, expand_client_preset
+from netsim.scenario.schema.connection import ConnectionPolicy, ConnectionPolicyField
+from netsim.scenario.schema.distributions import ZERO_DURATION, RandomDuration
 from netsim.scenario.schema.types import (
     PER_SECOND_PATTERN,
     DurationPs,
@@ -31,11 +34,7 @@ from netsim.scenario.schema.types import (
     require_single_key,
 )
 from netsim.scenario.schema.work import (
-    ZERO_DURATION,
-    ConnectionPolicy,
-    ConnectionPolicyField,
     DnsSpec,
-    RandomDuration,
     RetrySpec,
     UrlRouteName,
     split_url_route_from_target,
@@ -200,10 +199,20 @@ class WorkloadSpec(SchemaModel):
     )
     request_size: SizeBytes = Field(default=400, description="Size of each request.")
     response_size: SizeBytes = Field(default=4096, description="Size of each response.")
+    client: ClientName | None = Field(
+        default=None,
+        description="Client library, such as `grpcio` or `sqlalchemy`. Its preset supplies the "
+        "keys of `connection`, `dns`, the timeouts and `retries` that are not given.",
+    )
+    client_options: ClientOptions = Field(
+        default_factory=dict,
+        description="Settings of the `client` library under their real names, such as "
+        "`{keepalive_time: 10s}`.",
+    )
     connection: ConnectionPolicyField = Field(
         default=ConnectionPolicy(),
         description="`new` for one connection per request, or a connection pool whose size is the "
-        "total over all clients.",
+        "total over all clients. With `client`, each sending task has a pool of this size.",
     )
     dns: DnsSpec = Field(
         default=DnsSpec.defaults(),
@@ -245,8 +254,8 @@ class WorkloadSpec(SchemaModel):
 
     @classmethod
     def expand_short_form(cls, value: Any) -> Any:
-        """Expand `to: web:8080/search` to separate `to` and `route` keys."""
-        return split_url_route_from_target(value)
+        """Expand `to: web:8080/search` to `to` and `route`, and apply the `client` preset."""
+        return split_url_route_from_target(expand_client_preset(value))
 
     @property
     def request_and_response_bytes(self) -> tuple[int, int]:

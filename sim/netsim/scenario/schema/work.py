@@ -1,18 +1,18 @@
 """The work that a task does for a request: CPU time, waiting, and calls to other services."""
 
-from dataclasses import dataclass
 from typing import Annotated, Any
 
 from pydantic import ConfigDict, Field
 
 from netsim.core.time_units import PS_PER_S
-from netsim.core.units import UnitError, parse_duration
+from netsim.core.units import parse_duration
+from netsim.scenario.schema.client_presets import ClientName, ClientOptions, expand_client_preset
+from netsim.scenario.schema.connection import ConnectionPolicy, ConnectionPolicyField
+from netsim.scenario.schema.distributions import ZERO_DURATION, RandomDuration
 from netsim.scenario.schema.types import (
     DURATION_PATTERN,
     DurationPs,
-    InputForm,
     NonEmptyText,
-    ParsedFromInputForm,
     PositiveDurationPs,
     SchemaModel,
     SizeBytes,
@@ -25,202 +25,17 @@ from netsim.scenario.schema.types import (
     choice,
     make_integer_range_parser,
     make_name_parser,
-    make_number_range_parser,
     make_schema_error,
-    require_single_key,
 )
 
-#: The supported TCP congestion control algorithms. The first is the default.
-TCP_CONGESTION_ALGORITHMS = ("cubic", "reno", "bbr")
+#: The values of `retries.retry_on`, in the order of the data plane's `RETRY_ON_*` constants.
+RETRY_CONDITIONS = ("any", "no-response", "no-connection", "connection-error")
 #: In Docker's DNS, `tasks.NAME` resolves to the addresses of a service's tasks instead of its VIP.
 TASKS_DNS_PREFIX = "tasks."
 #: The target by which a workload on a node reaches that node's published ports.
 LOCALHOST = "localhost"
 #: The loader rewrites the target `node-2:80` as `web:80@node-2`, naming the port's owner.
 TARGET_NODE_SEPARATOR = "@"
-
-
-@dataclass(frozen=True, slots=True)
-class Distribution:
-    """A probability distribution of durations.
-
-    Attributes:
-        kind: "constant", "exponential", "lognormal" or "uniform".
-        mean: The mean in picoseconds.
-        cv: The coefficient of variation of an exponential or lognormal distribution.
-        low: The minimum of a uniform distribution in picoseconds.
-        high: The maximum of a uniform distribution in picoseconds.
-    """
-
-    kind: str
-    mean: int
-    cv: float = 0.0
-    low: int = 0
-    high: int = 0
-
-
-class Exponential(SchemaModel):
-    """An exponential distribution of durations."""
-
-    mean: PositiveDurationPs = Field(description="Mean duration.")
-
-
-class Lognormal(SchemaModel):
-    """A lognormal distribution of durations."""
-
-    mean: PositiveDurationPs = Field(description="Mean duration.")
-    cv: Annotated[float, make_number_range_parser(0.001, 100)] = Field(
-        default=1.0,
-        description="Coefficient of variation: the standard deviation divided by the mean.",
-    )
-
-
-class Uniform(SchemaModel):
-    """A uniform distribution of durations."""
-
-    low: DurationPs = Field(default=0, description="Minimum duration.")
-    high: PositiveDurationPs = Field(description="Maximum duration.")
-
-
-class DistributionForm(InputForm):
-    """A fixed duration such as `2ms`, or a mapping with exactly one distribution."""
-
-    constant: DurationPs | None = Field(default=None, description="Fixed duration.")
-    exponential: Exponential | None = Field(default=None, description="Exponential distribution.")
-    lognormal: Lognormal | None = Field(default=None, description="Lognormal distribution.")
-    uniform: Uniform | None = Field(default=None, description="Uniform distribution.")
-
-    short_form_json_schema = build_string_json_schema(DURATION_PATTERN)
-    expected_description = (
-        "a duration or a distribution, such as 2ms or {lognormal: {mean: 2ms, cv: 1}}"
-    )
-
-    @classmethod
-    def expand_short_form(cls, value: Any) -> Any:
-        """Expand a plain duration to `{constant: DURATION}`."""
-        if isinstance(value, dict):
-            require_single_key(value, cls.model_fields)
-            return value
-        try:
-            parse_duration(value)
-        except UnitError as error:
-            expected = (
-                cls.expected_description if error.code in ("UNIT", "WRONG_TYPE") else error.expected
-            )
-            raise make_schema_error(error.code, expected=expected, help=error.help) from None
-        return {"constant": value}
-
-    def resolve(self) -> Distribution:
-        """Convert the one setting that is given, such as `lognormal`, to a `Distribution`."""
-        if self.exponential is not None:
-            return Distribution("exponential", self.exponential.mean, 1.0)
-        if self.lognormal is not None:
-            return Distribution("lognormal", self.lognormal.mean, self.lognormal.cv)
-        if self.uniform is not None:
-            low, high = self.uniform.low, self.uniform.high
-            if low > high:
-                text, help = '"low" is greater than "high"', "swap the two values"
-                raise make_schema_error("BAD_VALUE", text, help=help, at=("uniform", "low"))
-            return Distribution("uniform", (low + high) // 2, 0.0, low, high)
-        if self.constant is None:
-            raise make_schema_error("WRONG_TYPE", expected=self.expected_description)
-        return Distribution("constant", self.constant)
-
-
-RandomDuration = Annotated[Distribution, ParsedFromInputForm(DistributionForm)]
-ZERO_DURATION = Distribution("constant", 0)
-
-
-class PoolForm(InputForm):
-    """How a client uses TCP connections: `new` for one per request, or a keep-alive pool."""
-
-    pool: Annotated[int, make_integer_range_parser(1, 1_000_000)] = Field(
-        default=1,
-        description="Maximum number of keep-alive connections. A call opens them on demand. A "
-        "workload stands for many clients and uses all of them in turn, unless it sets `max_idle`.",
-    )
-    max_idle: Annotated[int, make_integer_range_parser(0, 1_000_000)] | None = Field(
-        default=None,
-        description="Maximum number of idle connections that the pool keeps, as with Go's "
-        "`SetMaxIdleConns`. Further connections are closed after use. Default: `pool`.",
-    )
-    requests: Annotated[int, make_integer_range_parser(1, 10**9)] | None = Field(
-        default=None,
-        description="Close a connection after this number of requests. Default: no limit.",
-    )
-    idle: PositiveDurationPs | None = Field(
-        default=None,
-        description="Close a connection after it has been idle for this time. Default: never.",
-    )
-    tls: StrictBoolean = Field(
-        default=False, description="Use TLS 1.3, which adds a round trip and CPU time."
-    )
-    congestion: Annotated[str, choice(*TCP_CONGESTION_ALGORITHMS)] = Field(
-        default="cubic",
-        description="TCP congestion control at both ends (`net.ipv4.tcp_congestion_control`).",
-    )
-
-    short_form_json_schema = {"enum": ["new"]}
-    expected_description = '"new" or a connection pool such as {pool: 200}'
-
-    @classmethod
-    def expand_short_form(cls, value: Any) -> Any:
-        """Expand the shorthand `connection: new` to `{requests: 1}`, one request per connection."""
-        if value == "new":
-            return {"requests": 1}
-        if not isinstance(value, dict) or set(value) == {"new"}:
-            code = "BAD_VALUE" if isinstance(value, (str, dict)) else "WRONG_TYPE"
-            raise make_schema_error(code, expected=cls.expected_description)
-        return value
-
-    def resolve(self) -> "ConnectionPolicy":
-        """Convert the settings to a `ConnectionPolicy`. Connections are reused if `pool` is set."""
-        kind = "pool" if "pool" in self.model_fields_set else "new"
-        requests = self.requests if kind == "pool" else 1
-        if kind != "pool" and self.max_idle is not None:
-            text, help = '"max_idle" requires a pool', "add the pool's size, such as pool: 100"
-            raise make_schema_error("BAD_VALUE", text, help=help, at=("max_idle",))
-        return ConnectionPolicy(
-            kind, self.pool, requests, self.idle, self.tls, self.congestion, self.max_idle
-        )
-
-
-@dataclass(frozen=True, slots=True)
-class ConnectionPolicy:
-    """How a client opens and reuses TCP connections.
-
-    Attributes:
-        kind: "new" for one connection per request, or "pool" for keep-alive connections.
-        pool: The maximum number of connections in the pool.
-        requests: The number of requests after which a connection is closed; None for no limit.
-        idle: The idle timeout in picoseconds; None for no timeout.
-        tls: Whether connections use TLS 1.3.
-        congestion: One of `TCP_CONGESTION_ALGORITHMS`.
-        max_idle: The maximum number of idle connections that are kept; None to keep all.
-    """
-
-    kind: str = "new"
-    pool: int = 1
-    requests: int | None = 1
-    idle: int | None = None
-    tls: bool = False
-    congestion: str = "cubic"
-    max_idle: int | None = None
-
-    @property
-    def max_kept_connections(self) -> int:
-        """The most connections that stay open between requests."""
-        if self.kind == "new":
-            return 0
-        return self.pool if self.max_idle is None else min(self.pool, self.max_idle)
-
-    @property
-    def max_requests_per_connection(self) -> int | None:
-        """The most requests that one connection serves, or None without a limit."""
-        return self.requests if self.max_kept_connections else 1
-
-
-ConnectionPolicyField = Annotated[ConnectionPolicy, ParsedFromInputForm(PoolForm)]
 
 
 class RetrySpec(SchemaModel):
@@ -230,6 +45,9 @@ class RetrySpec(SchemaModel):
         default=0, description="Maximum number of retries."
     )
     backoff: DurationPs = Field(default=0, description="Delay before the first retry.")
+    max_backoff: PositiveDurationPs | None = Field(
+        default=None, description="Longest delay before a retry. Default: no limit."
+    )
     jitter: ZeroToOneFraction = Field(
         default=0.0, description="Fraction of the delay that is randomized."
     )
@@ -238,10 +56,11 @@ class RetrySpec(SchemaModel):
         description="Double the delay after each retry. If false, the delay is fixed and counts "
         "from the start of the previous attempt.",
     )
-    retry_on: Annotated[str, choice("any", "no-response", "no-connection")] = Field(
+    retry_on: Annotated[str, choice(*RETRY_CONDITIONS)] = Field(
         default="any",
         description="Failures to retry. `any` includes error responses, `no-response` covers "
-        "attempts that got no response, and `no-connection` covers only failures to connect.",
+        "attempts that got no response, `connection-error` covers those except for an expired "
+        "`timeout`, and `no-connection` covers only failures to connect.",
     )
     try_all_backends: StrictBoolean = Field(
         default=False,
@@ -299,6 +118,11 @@ class DnsSpec(SchemaModel):
     once: StrictBoolean = Field(
         default=False,
         description="Resolve the name once and keep the result forever, as many proxies do.",
+    )
+    min_interval: DurationPs = Field(
+        default=0,
+        description="Shortest time between a successful lookup and the next one, which is 30s in "
+        "gRPC. Until then, the client connects to the addresses that it has.",
     )
     address_selection: Annotated[str, choice("any", "nearest")] = Field(
         default="any",
@@ -410,6 +234,16 @@ class CallSpec(SchemaModel):
         description="Make these calls concurrently, together with adjacent calls that are also "
         "parallel.",
     )
+    client: ClientName | None = Field(
+        default=None,
+        description="Client library, such as `grpcio` or `sqlalchemy`. Its preset supplies the "
+        "keys of `connection`, `dns`, the timeouts and `retries` that are not given.",
+    )
+    client_options: ClientOptions = Field(
+        default_factory=dict,
+        description="Settings of the `client` library under their real names, such as "
+        "`{keepalive_time: 10s}`.",
+    )
     connection: ConnectionPolicyField = Field(
         default=ConnectionPolicy("pool", 64, None),
         description="`new` for one connection per call, or a connection pool for each calling "
@@ -445,6 +279,7 @@ class CallSpec(SchemaModel):
                 help = "move the key to the calls in the group"
                 raise make_schema_error("BAD_VALUE", text, help=help, at=(extra[0],))
             return {**value, "to": "group"}
+        value = expand_client_preset(value)
         if not isinstance(value, dict) or "publish" not in value:
             return split_url_route_from_target(value)
         if "to" in value or "route" in value:

@@ -12,7 +12,7 @@ from collections.abc import Iterator, Mapping
 from pydantic import BaseModel
 
 from netsim.network.linux.qdisc import FAIR_QDISCS
-from netsim.scenario.schema import ingress, load, networks, nodes, services, work
+from netsim.scenario.schema import connection, ingress, load, networks, nodes, services, work
 from netsim.scenario.schema.root import Scenario
 
 #: The supported fields of each class of the scenario schema, separated by spaces.
@@ -63,7 +63,7 @@ SUPPORTED_FIELDS_BY_SECTION: dict[type, str] = {
     ),
     services.Image: "name size startup_time shutdown_time",
     work.WorkSpec: "cpu io_wait workers blocking connections backlog receive_buffer",
-    work.ConnectionPolicy: "kind pool requests congestion",
+    connection.ConnectionPolicy: "kind pool requests congestion",
     load.WorkloadSpec: "from_ to connection bulk start flows",
 }
 #: These sections apply only to requests and operations, so their keys cannot affect a transfer.

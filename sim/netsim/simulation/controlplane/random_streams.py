@@ -9,7 +9,7 @@ from typing import TypeVar
 
 import numpy as np
 
-from netsim.scenario.schema.work import Distribution
+from netsim.scenario.schema.distributions import Distribution
 from netsim.simulation.dataplane.random_streams import make_random_stream_key, uniform
 
 ItemT = TypeVar("ItemT")

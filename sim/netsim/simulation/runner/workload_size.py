@@ -24,9 +24,9 @@ from netsim.network.path.reachability import UnreachableError, determine_how_tar
 from netsim.network.path.routes import build_request_packet_path
 from netsim.network.path.trace import trace
 from netsim.scenario.call_graph import RequestFanOut, resolve_target_to_endpoint
+from netsim.scenario.schema.connection import ConnectionPolicy
 from netsim.scenario.schema.load import ArrivalRate, WorkloadSpec
 from netsim.scenario.schema.root import Scenario
-from netsim.scenario.schema.work import ConnectionPolicy
 
 NS_PER_S = 1_000_000_000
 #: The payload of a 1,500-byte packet, after IP and TCP headers with timestamps.

@@ -40,7 +40,8 @@ from netsim.scenario.call_graph import (
 )
 from netsim.scenario.problems import PathTuple
 from netsim.scenario.replace import iter_values_along_key_path
-from netsim.scenario.schema.work import CallSpec, ConnectionPolicy
+from netsim.scenario.schema.connection import ConnectionPolicy
+from netsim.scenario.schema.work import CallSpec
 
 MAX_POOL_SIZE = 1_000_000
 # The size of the pool that is proposed instead of a new connection for each request.

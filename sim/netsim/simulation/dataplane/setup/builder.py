@@ -28,7 +28,8 @@ from netsim.scenario.call_graph import (
     list_route_handlers,
     resolve_target_to_endpoint,
 )
-from netsim.scenario.schema.work import DISCOVERY_ONLY_AT_STARTUP, Distribution
+from netsim.scenario.schema.distributions import Distribution
+from netsim.scenario.schema.work import DISCOVERY_ONLY_AT_STARTUP
 from netsim.simulation.dataplane import tables
 from netsim.simulation.dataplane.commands import ReusedIpAddressOwner
 from netsim.simulation.dataplane.keys import hash_name

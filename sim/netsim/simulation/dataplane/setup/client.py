@@ -15,7 +15,8 @@ if TYPE_CHECKING:
     from collections.abc import Sequence
 
     from netsim.scenario.call_graph import CallCondition
-    from netsim.scenario.schema.work import CallSpec, ConnectionPolicy, PassiveCheck, RetrySpec
+    from netsim.scenario.schema.connection import ConnectionPolicy
+    from netsim.scenario.schema.work import CallSpec, PassiveCheck, RetrySpec
     from netsim.simulation.dataplane.setup.topology import Topology
 
 

@@ -14,8 +14,9 @@ from netsim.scenario.call_graph import (
     list_call_conditions,
     list_workload_url_routes,
 )
+from netsim.scenario.schema.connection import ConnectionPolicy
 from netsim.scenario.schema.root import Scenario
-from netsim.scenario.schema.work import CallSpec, ConnectionPolicy, RetrySpec
+from netsim.scenario.schema.work import CallSpec, RetrySpec
 from netsim.simulation.dataplane.random_streams import make_random_stream_key
 from netsim.simulation.dataplane.request_stats import RequestAggregator
 from netsim.simulation.dataplane.setup.backend_sets import BackendSet, BackendSets

@@ -1,0 +1,20 @@
+description: asyncpg's connection pool
+measured_on: asyncpg 0.32.0
+options:
+  max_size: {type: count, default: 10}
+  command_timeout: {type: duration}
+  timeout: {type: duration, default: 60s}
+settings:
+  connection:
+    formula: "{'pool': max_size, 'order': 'lifo', 'idle': 300.0}"
+    source: >-
+      https://magicstack.github.io/asyncpg/current/api/; measured: it notices when an idle
+      connection is closed
+  timeout:
+    formula: command_timeout
+    source: >-
+      documented. The second wait, for the cancellation of the query, is not modeled, so real
+      outages are longer
+  connect_timeout: {formula: timeout, source: documented}
+fixes:
+  dead_connection: {command_timeout: 5s, timeout: 2s}

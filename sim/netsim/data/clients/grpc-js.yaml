@@ -1,0 +1,7 @@
+description: "@grpc/grpc-js, the gRPC library for Node.js"
+extends: grpc
+measured_on: "@grpc/grpc-js 1.14.7"
+settings:
+  connect_timeout:
+    value: null
+    source: "measured: an attempt to connect lasts until the kernel gives up"

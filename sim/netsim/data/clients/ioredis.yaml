@@ -1,0 +1,27 @@
+description: ioredis
+measured_on: ioredis 6.2.0
+options:
+  commandTimeout: {type: duration}
+  socketTimeout: {type: duration}
+  connectTimeout: {type: duration, default: 10s}
+  enableOfflineQueue: {type: flag, default: true}
+settings:
+  connection.streams: {value: 1000000, source: "documented: commands are pipelined"}
+  connection.reconnect:
+    formula: >-
+      {'delay': 0.05, 'backoff': 0.1, 'multiplier': 2, 'max_backoff': 5.0, 'jitter': '0%',
+      'offline_queue': enableOfflineQueue}
+    source: "the default retryStrategy: 50 ms, doubling to at most 5 s"
+  timeout: {formula: commandTimeout, source: "measured: the timeout leaves the connection open"}
+  connection.user_timeout:
+    formula: socketTimeout
+    source: "measured: socketTimeout closes a connection on which a command gets no reply"
+  connection.keepalive:
+    formula: "{'interval': socketTimeout, 'timeout': socketTimeout} if socketTimeout else none"
+    source: stands for socketTimeout when the server fails after it has acknowledged a command
+  connect_timeout: {formula: connectTimeout, source: measured}
+  retries:
+    formula: "{'max': 20 if enableOfflineQueue else 0, 'retry_on': 'connection-error'}"
+    source: "documented: autoResendUnfulfilledCommands and maxRetriesPerRequest"
+fixes:
+  dead_connection: {socketTimeout: 2s, connectTimeout: 2s}
