@@ -61,12 +61,12 @@ runs:
         if [ -n "$NETSIM_BASELINE" ]; then extra_args+=(--baseline "$NETSIM_BASELINE"); fi
         code=0
         netsim run "$NETSIM_SCENARIO" --out "$NETSIM_OUT" --sarif "$NETSIM_OUT/netsim.sarif" \
-          --jobs 0 "${extra_args[@]}" || code=$?
+          "${extra_args[@]}" || code=$?
         if [ -n "$NETSIM_BASE" ]; then
           base_dir=$(mktemp -d)
           git worktree add --quiet --detach "$base_dir/tree" "$NETSIM_BASE"
           (cd "$base_dir/tree" && netsim run "$NETSIM_SCENARIO" --out "$base_dir/out" \
-            --jobs 0 --quiet "${extra_args[@]}") || true
+            --quiet "${extra_args[@]}") || true
           git worktree remove --force "$base_dir/tree"
           if [ -f "$base_dir/out/result.json" ] && [ -f "$NETSIM_OUT/result.json" ]; then
             compare_code=0

@@ -10,6 +10,8 @@ from hypothesis import settings
 
 # The advice search is slow, so tests that need it request it explicitly.
 os.environ.setdefault("NETSIM_ADVICE", "none")
+# The test workers already use all cores.
+os.environ.setdefault("NETSIM_JOBS", "1")
 # Terminal output wraps at this width, also in the commands that tests start.
 os.environ["COLUMNS"] = "100"
 

@@ -71,17 +71,21 @@ class Execution:
     """Where the runs are simulated. This never affects the results.
 
     Attributes:
-        jobs: The number of local processes.
+        jobs: The number of simulations that run at the same time on this machine. With 0, it is
+            `$NETSIM_JOBS`, or else the number of cores, as far as memory allows. A sweep uses
+            processes, and everything else uses threads.
         dask_address: The address of a Dask scheduler whose workers are used instead.
     """
 
-    jobs: int = 1
+    jobs: int = 0
     dask_address: str | None = None
 
 
 @dataclass(frozen=True, kw_only=True)
 class ProgressCallbacks:
     """Functions that are called while a simulation is in progress.
+
+    They can be called from a worker thread.
 
     Attributes:
         on_progress: Receives the fraction of the work that is done, from 0 to 1.
@@ -141,7 +145,7 @@ def run(
         scenario, runs, stopping.precision, stopping.max_runs, stopping.max_time_s
     )
     check_threshold_resources(model)
-    local_jobs = 0 if execution.dask_address else execution.jobs
+    local_jobs = None if execution.dask_address else execution.jobs
     work, cost = select_and_compile_engine(
         model, engine, seed, rule.planned_runs, local_jobs, progress.on_compile
     )
@@ -150,16 +154,16 @@ def run(
     run_fraction = 1.0 if level == "none" else PROGRESS_BAR_FRACTION_BEFORE_ADVICE * matrix_start
     on_progress = progress.on_progress or (lambda fraction: None)
     if progress.on_forecast is not None:
-        progress.on_forecast(cost.total_time_s(rule.planned_runs, execution.jobs) / run_fraction)
+        progress.on_forecast(cost.total_time_s(rule.planned_runs, work.threads) / run_fraction)
     records, interrupted = run_replications(
         work,
         rule,
-        execution.dask_address or execution.jobs,
+        execution.dask_address,
         progress.on_progress and (lambda fraction: on_progress(fraction * run_fraction)),
     )
     wall_s = time.perf_counter() - rule.started_at_s
     result = build_result(model, records, work.engine, wall_s, baseline=baseline)
-    completed = CompletedSimulation(scenario, model, records, work.engine)
+    completed = CompletedSimulation(scenario, model, records, work.engine, work.threads)
     summary, is_summary_complete = _build_summary_unless_interrupted(
         completed,
         "none" if interrupted else level,

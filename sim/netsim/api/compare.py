@@ -70,7 +70,7 @@ def compare(
         engine: The simulation engine, as for `netsim.run`.
         advice: The effort spent on the maximum load and the failure matrix, as for `netsim.run`.
             With "none", they are not compared.
-        execution: The number of processes or a Dask address. This does not affect the results.
+        execution: The number of threads or a Dask address. This does not affect the results.
         progress: Functions that receive progress updates.
 
     Returns:

@@ -56,8 +56,8 @@ def plan(
         growth: With `max_load`, a growth rate and its period, such as `(0.03, "month")`.
         overrides: Values to change in the file, as for `netsim.load`.
         search: The precision, seed and engine of the search.
-        execution: The number of processes. By default, all runs are simulated in the calling
-            process. This does not affect the results.
+        execution: The number of threads. By default, all cores are used. This does not affect the
+            results.
         progress: Only `on_compile` is called. See `SearchOptions.on_point` for the search.
 
     Returns:

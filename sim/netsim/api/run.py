@@ -41,8 +41,8 @@ def run(
             each service. The advice level "none" also turns this off.
         baseline: An earlier result, or its path, for thresholds that are relative to a baseline.
         stopping: A rule that adds runs until a target precision is reached.
-        execution: The number of processes or a Dask address. By default, the runs are simulated in
-            the calling process. This does not affect the results.
+        execution: The number of threads or a Dask address. By default, all cores are used.
+            This does not affect the results.
         progress: Functions that receive progress updates.
         replications: Deprecated name of `runs`.
 

@@ -57,7 +57,7 @@ def compare_scenarios(
     runs: options.RunsOption = None,
     seed: options.SeedOption = None,
     engine: options.EngineOption = "auto",
-    jobs: Annotated[int, options.declare_jobs_option(1)] = 1,
+    jobs: options.JobsOption = 0,
     out: Annotated[
         Path | None, options.declare_out_directory_option("report.html and comparison.json")
     ] = None,
@@ -77,6 +77,7 @@ def compare_scenarios(
         netsim compare before.yaml after.yaml --fail-on regression
         netsim compare scenario.yaml scenario.yaml --set services.web.replicas=2
     """
+    from netsim.analysis.run import Execution
     from netsim.api.compare import compare
     from netsim.report.text.compare import render_comparison_markdown, render_comparison_text
 
@@ -91,7 +92,7 @@ def compare_scenarios(
             runs=runs,
             engine=engine,
             advice=advice,
-            execution=options.build_execution_settings(jobs),
+            execution=Execution(jobs=jobs),
             progress=progress,
         )
     write_summary(lambda: render_comparison_markdown(comparison), summary_file)

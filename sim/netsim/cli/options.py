@@ -14,7 +14,6 @@ import typer
 from netsim.cli.errors import UsageError
 
 if TYPE_CHECKING:
-    from netsim.analysis.run import Execution
     from netsim.scenario.overrides import Overrides
 
 # Titles of the option groups in the help.
@@ -53,12 +52,15 @@ def declare_out_directory_option(files: str) -> Any:
     return declare_option("-o --out DIR", f"Write {files} to this directory.", OUTPUT_HELP_HEADING)
 
 
-def declare_jobs_option(default: int) -> Any:
-    """Declare `--jobs`, whose help states the given default."""
-    help = f"Number of parallel processes; 0 uses all CPUs. Default: {default}."
-    return declare_option("--jobs N", help, SIMULATION_HELP_HEADING, min=0)
-
-
+JobsOption = Annotated[
+    int,
+    declare_option(
+        "--jobs N",
+        "Number of simulations that run in parallel. Default: one per CPU.",
+        SIMULATION_HELP_HEADING,
+        min=0,
+    ),
+]
 ScenarioArgument = Annotated[
     Path, typer.Argument(metavar="FILE", help="A scenario file or a Docker stack file.")
 ]
@@ -252,14 +254,3 @@ def parse_seconds(option: str, text: str) -> float:
     from netsim.core.units import parse_duration
 
     return parse_quantity(option, text, lambda x: parse_duration(x, positive=True)) / PS_PER_S
-
-
-def build_execution_settings(jobs: int, dask_address: str | None = None) -> Execution:
-    """Return the settings for running simulations in parallel, from `--jobs` and `--dask`.
-
-    If `jobs` is 0, all usable CPU cores are used.
-    """
-    from netsim.analysis.run import Execution
-    from netsim.core.process_pool import count_usable_cores
-
-    return Execution(jobs=jobs or count_usable_cores(), dask_address=dask_address)

@@ -98,7 +98,7 @@ def plan_capacity(
     ] = 40,
     seed: options.SeedOption = None,
     engine: options.EngineOption = "auto",
-    jobs: Annotated[int, options.declare_jobs_option(0)] = 0,
+    jobs: options.JobsOption = 0,
     out: Annotated[
         Path | None, options.declare_out_directory_option("report.html and plan.json")
     ] = None,
@@ -117,7 +117,7 @@ def plan_capacity(
         netsim plan scenario.yaml --min-nodes worker --n-plus 1
     """
     from netsim.analysis.plan.search import SearchOptions
-    from netsim.analysis.run import ProgressCallbacks
+    from netsim.analysis.run import Execution, ProgressCallbacks
     from netsim.api.plan import plan
     from netsim.core.units import parse_relative_precision
     from netsim.report.text.plan import render_plan_text
@@ -136,7 +136,7 @@ def plan_capacity(
             search=SearchOptions(
                 tolerance=margin, max_runs=max_runs, seed=seed, engine=engine, on_point=on_point
             ),
-            execution=options.build_execution_settings(jobs),
+            execution=Execution(jobs=jobs),
             progress=ProgressCallbacks(on_compile=None if quiet else CompileProgress()),
         )
     report_path = save_report(result, out)

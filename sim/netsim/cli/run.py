@@ -84,7 +84,7 @@ def run_scenario(
     runs: options.RunsOption = None,
     seed: options.SeedOption = None,
     engine: options.EngineOption = "auto",
-    jobs: Annotated[int, options.declare_jobs_option(1)] = 1,
+    jobs: options.JobsOption = 0,
     dask: options.DaskOption = None,
     precision: Annotated[
         str | None,
@@ -151,6 +151,7 @@ def run_scenario(
         netsim run docker-stack.yml --write-override fixes.yml
     """
     from netsim.analysis.loading import load
+    from netsim.analysis.run import Execution
     from netsim.api.run import run
     from netsim.report.text.terminal import render_run
 
@@ -172,7 +173,7 @@ def run_scenario(
             failure_matrix=failure_matrix,
             baseline=baseline,
             stopping=stopping,
-            execution=options.build_execution_settings(jobs, dask),
+            execution=Execution(jobs=jobs, dask_address=dask),
             progress=progress,
         )
     report_path = save_report(result, out)

@@ -34,7 +34,7 @@ def run_sweep(
     runs: options.RunsOption = None,
     seed: options.SeedOption = None,
     engine: options.EngineOption = "auto",
-    jobs: Annotated[int, options.declare_jobs_option(0)] = 0,
+    jobs: options.JobsOption = 0,
     dask: options.DaskOption = None,
     no_cache: Annotated[
         bool,
@@ -92,6 +92,7 @@ def run_sweep(
         netsim sweep sweep.yaml -o out
         netsim sweep sweep.yaml --sensitivity morris --metric users.latency.p99
     """
+    from netsim.analysis.run import Execution
     from netsim.analysis.sweep.sensitivity import Sensitivity
     from netsim.api.sweep import sweep
     from netsim.core.extras import require_extra
@@ -113,7 +114,7 @@ def run_sweep(
             sensitivity=None
             if method is None
             else Sensitivity(method=method, metric=metric, samples=samples),
-            execution=options.build_execution_settings(jobs, dask),
+            execution=Execution(jobs=jobs, dask_address=dask),
             progress=progress,
         )
     report_path = None

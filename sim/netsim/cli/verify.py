@@ -39,7 +39,7 @@ def verify_scenario(
     runs: options.RunsOption = None,
     seed: options.SeedOption = None,
     engine: options.EngineOption = "auto",
-    jobs: Annotated[int, options.declare_jobs_option(1)] = 1,
+    jobs: options.JobsOption = 0,
     out: Annotated[
         Path | None, options.declare_out_directory_option("report.html and verification.json")
     ] = None,
@@ -57,7 +57,7 @@ def verify_scenario(
         netsim verify swarm.yaml --against recording --tolerance 30%
     """
     from netsim.analysis.loading import load
-    from netsim.analysis.run import run
+    from netsim.analysis.run import Execution, run
     from netsim.analysis.verify import verify
     from netsim.api.verify import Verification
     from netsim.core.units import parse_fraction
@@ -68,7 +68,7 @@ def verify_scenario(
     create_output_directory(out)
     recording, scenario = read_recording(against), load(file, options.parse_overrides(set_values))
     print_warnings(scenario.warnings)
-    execution = options.build_execution_settings(jobs)
+    execution = Execution(jobs=jobs)
     simulate = partial(run, seed=seed, runs=runs, engine=engine, advice="none", execution=execution)
     result = Verification.wrap(
         verify(scenario, recording, against.name or str(against), max_error, simulate)

@@ -11,7 +11,6 @@ import sys
 import time
 from collections.abc import Callable
 from concurrent.futures import Future
-from contextlib import suppress
 from pathlib import Path
 from types import SimpleNamespace
 
@@ -48,7 +47,7 @@ def simulate_to_json(jobs: int, engine: str, on_progress: Callable[[float], None
 @pytest.mark.slow
 @pytest.mark.parametrize("engine", ["fast", "reference"])
 def test_result_does_not_depend_on_number_of_jobs(engine: str) -> None:
-    """With three replications on two processes, one process simulates two of them."""
+    """With three replications on two threads, one thread simulates two of them."""
     serial_progress, parallel_progress = list[float](), list[float]()
     serial = simulate_to_json(1, engine, serial_progress.append)
     assert serial == simulate_to_json(2, engine, parallel_progress.append)
@@ -154,19 +153,15 @@ def test_ctrl_c_exits_with_130_and_leaves_no_processes(tmp_path: Path) -> None:
     process = subprocess.Popen(
         command, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True, start_new_session=True
     )
-    deadline = time.monotonic() + 12
-    # The command, two workers and multiprocessing's resource tracker.
-    while count_processes(process.pid) < 4 and time.monotonic() < deadline:
+    deadline = time.monotonic() + 60
+    while not (tmp_path / "out").exists() and time.monotonic() < deadline:
         time.sleep(0.1)
-    time.sleep(2)  # Let the workers start simulating.
+    time.sleep(2)  # Let the threads start simulating.
     os.killpg(process.pid, signal.SIGINT)
     _, stderr = process.communicate(timeout=60)
     assert process.returncode == 130
     assert "Traceback" not in stderr
-    deadline = time.monotonic() + 20
-    while is_group_alive(process.pid):  # The resource tracker exits last.
-        assert time.monotonic() < deadline
-        time.sleep(0.1)
+    assert not is_group_alive(process.pid)
 
 
 def test_starting_worker_ignores_sigint() -> None:
@@ -179,15 +174,6 @@ def test_starting_worker_ignores_sigint() -> None:
             os.kill(process.pid, signal.SIGINT)
             time.sleep(0.02)
         assert future.result(60) == 7
-
-
-def count_processes(group: int) -> int:
-    """Count the processes of a process group."""
-    count = 0
-    for folder in Path("/proc").glob("[0-9]*"):
-        with suppress(ProcessLookupError):
-            count += os.getpgid(int(folder.name)) == group
-    return count
 
 
 def is_group_alive(group: int) -> bool:

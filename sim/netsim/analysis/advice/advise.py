@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, field, replace
-from functools import cached_property
+from functools import cached_property, partial
 from typing import Literal, NamedTuple
 
 from netsim.analysis.advice.assumption_ranges import (
@@ -103,12 +103,13 @@ CLOSED_LOOP_SATURATED_UTILIZATION = 0.9
 
 
 class CompletedSimulation(NamedTuple):
-    """The complete runs of a scenario, and the engine that simulated them."""
+    """The complete runs of a scenario, and the engine and number of threads that simulated them."""
 
     scenario: Scenario
     model: Model
     records: Sequence[RunRecord]
     engine: str
+    threads: int = 1
 
 
 def build_capacity_and_advice_summary(
@@ -131,7 +132,7 @@ def build_capacity_and_advice_summary(
     """
     # The compiled engine gives the same numbers as the reference engine, 100 times as fast.
     run = run._replace(engine=run.engine.replace("reference", "fast"))
-    with TrialRunner(run.engine, run.records[0].seed, [1], 1, stop, on_trial) as runner:
+    with TrialRunner(run.engine, run.records[0].seed, [1], run.threads, stop, on_trial) as runner:
         events = sum(record.events for record in run.records)
         runner.event_budget = _LIMITS_BY_ADVICE_LEVEL[level].trial_to_original_events_ratio * max(
             MIN_BASE_EVENT_COUNT_FOR_TRIAL_BUDGET, events
@@ -427,7 +428,9 @@ class _SummaryBuilder:
         if self._is_original_scenario_with_stable_tasks(run.scenario) and is_cheap_to_repeat(
             run.records
         ):
-            records = [self._simulate_variant(variant, index) for index in range(len(run.records))]
+            records = self.runner.pool.map(
+                partial(self._simulate_variant, variant), range(len(run.records))
+            )
             if all(records):
                 before = measure_p99_latency_and_error_rate(run.scenario, run.records, workload)
                 after = measure_p99_latency_and_error_rate(

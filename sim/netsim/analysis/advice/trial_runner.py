@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import math
+import threading
 from collections.abc import Callable, Sequence
 
 from netsim.analysis.advice.bisection import MAX_SEQUENTIAL_TESTS_PER_SEARCH_POINT
@@ -15,13 +16,13 @@ from netsim.results.records.run_record import RunRecord
 from netsim.scenario.problems import ScenarioError
 from netsim.scenario.schema.root import Scenario
 from netsim.simulation.run import SimulationRun
-from netsim.simulation.runner.executor import WorkerPool
 from netsim.simulation.runner.run import (
     SimulationJob,
     check_engine,
     get_simulator,
     simulate_replication_batch,
 )
+from netsim.simulation.runner.threads import ThreadPool
 
 # The number of runs at the first checkpoint of a plan.
 MIN_RUNS_BEFORE_FIRST_THRESHOLD_CHECK = 5
@@ -54,7 +55,12 @@ def is_cheap_to_repeat(records: Sequence[RunRecord]) -> bool:
 class TrialRunner:
     """A context manager that simulates variants of a scenario (trials) and counts their cost.
 
+    Its methods can be called from several threads. Callers must read the counts only while no
+    trial is running, so that their decisions do not depend on the number of threads.
+
     Attributes:
+        pool: The threads in which independent trials can run.
+        stop: Returns True if trials should end early.
         runs: The number of runs simulated so far.
         events: The number of events simulated so far.
         event_budget: The number of events after which callers should not start optional trials.
@@ -76,22 +82,24 @@ class TrialRunner:
             seed: The seed that all variants share.
             checkpoints: The increasing run counts after which a variant is judged. With `[1]`, it
                 is judged by the values of one run, otherwise by confidence intervals.
-            jobs: The number of worker processes.
+            jobs: The number of threads.
             stop: Returns True to interrupt the simulation.
             on_trial: Called after each batch of runs with the number of runs so far.
         """
-        self.engine, self.seed, self.checkpoints, self.stop = engine, seed, checkpoints, stop
+        self.engine, self.seed, self.checkpoints = engine, seed, checkpoints
+        self.pool = ThreadPool(jobs, stop)
+        self.stop = self.pool.should_stop
         self.runs = self.events = 0
         self.event_budget = math.inf
-        self._on_trial, self._pool = on_trial, WorkerPool(jobs)
+        self._on_trial, self._count_lock = on_trial, threading.Lock()
 
     def __enter__(self) -> TrialRunner:
         """Return the runner itself."""
         return self
 
     def __exit__(self, *_: object) -> None:
-        """Shut down the worker processes."""
-        self._pool.close()
+        """Stop the trials that are still running."""
+        self.pool.__exit__()
 
     @property
     def is_over_event_budget(self) -> bool:
@@ -119,7 +127,7 @@ class TrialRunner:
         outcome = TrialOutcome("inconclusive")
         for total in self.checkpoints:
             batch = simulate_replication_batch(
-                job, range(len(records), total), self._pool, self.stop
+                job, range(len(records), total), self.pool, self.stop
             )
             self._update_run_and_event_counts(batch)
             records = [*records, *batch]
@@ -162,7 +170,8 @@ class TrialRunner:
         return record if record.complete else None
 
     def _update_run_and_event_counts(self, records: Sequence[RunRecord]) -> None:
-        self.runs += len(records)
-        self.events += sum(record.events for record in records)
-        if self._on_trial is not None:
-            self._on_trial(self.runs)
+        with self._count_lock:
+            self.runs += len(records)
+            self.events += sum(record.events for record in records)
+            if self._on_trial is not None:
+                self._on_trial(self.runs)

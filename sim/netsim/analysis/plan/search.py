@@ -64,6 +64,7 @@ from netsim.scenario.schema.root import Scenario
 from netsim.scenario.thresholds import ThresholdSyntaxError
 from netsim.simulation.runner.precompile import precompile_engine
 from netsim.simulation.runner.run import catch_first_ctrl_c, resolve_engine
+from netsim.simulation.runner.threads import resolve_job_count
 
 # The search stays within these factors of the scenario's load and node count.
 MAX_LOAD_FACTOR = 1024
@@ -131,10 +132,10 @@ def plan(
     run_counts = plan_run_counts_for_threshold_checks(
         MIN_RUNS_BEFORE_FIRST_THRESHOLD_CHECK, search.max_runs
     )
-    started_at_s = time.perf_counter()
+    started_at_s, threads = time.perf_counter(), resolve_job_count(execution.jobs)
     with (
         catch_first_ctrl_c() as interrupt,
-        TrialRunner(engine, seed, run_counts, execution.jobs, interrupt.is_set) as runner,
+        TrialRunner(engine, seed, run_counts, threads, interrupt.is_set) as runner,
     ):
         planner = _CapacityPlanner(runner, objectives, question.n_plus, search)
         if question.max_load is not None:

@@ -5,6 +5,7 @@ from __future__ import annotations
 import os
 from collections import Counter
 from collections.abc import Callable, Iterator, Mapping
+from dataclasses import replace
 from itertools import islice
 from typing import NamedTuple
 
@@ -33,6 +34,7 @@ from netsim.simulation.runner.executor import (
     WorkerPool,
 )
 from netsim.simulation.runner.run import catch_first_ctrl_c, resolve_engine
+from netsim.simulation.runner.threads import resolve_job_count
 
 
 class _PointSimulationArgs(NamedTuple):
@@ -86,7 +88,9 @@ def sweep(
             tasks[index] = _PointSimulationArgs(point, scenario, *settings, engine)
 
     with catch_first_ctrl_c() as interrupt:
-        finished = _simulate_points(tasks, execution or Execution(), interrupt.is_set)
+        execution = execution or Execution(jobs=1)
+        execution = replace(execution, jobs=resolve_job_count(execution.jobs))
+        finished = _simulate_points(tasks, execution, interrupt.is_set)
         for count, point in enumerate(finished, 1):
             points[point.point] = point
             if cache and point.status == "ok":

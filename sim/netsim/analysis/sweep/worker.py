@@ -8,7 +8,7 @@ import numpy as np
 
 from netsim.analysis.advice.sustainability import MIN_ERROR_RATE_FOR_FAILURE
 from netsim.analysis.rejections import describe_first_exceeded_hard_limit
-from netsim.analysis.run import run
+from netsim.analysis.run import Execution, run
 from netsim.analysis.sweep.result import PRICE_METRIC, MetricValues, SweepPoint
 from netsim.core.errors import Interrupted
 from netsim.core.messages import message
@@ -37,7 +37,14 @@ def simulate_point(
     try:
         if limit := describe_first_exceeded_hard_limit(scenario):
             return point.model_copy(update={"status": "limit", "reason": limit})
-        result = run(scenario, seed=seed, runs=runs, engine=engine, advice="none")
+        result = run(
+            scenario,
+            seed=seed,
+            runs=runs,
+            engine=engine,
+            advice="none",
+            execution=Execution(jobs=1),
+        )
     except Interrupted:
         return point
     except Exception as error:  # One failing point must not end a sweep that may take hours.

@@ -8,8 +8,10 @@ from __future__ import annotations
 
 import ctypes
 import inspect
+import threading
 import time
 from collections.abc import Callable, Iterable
+from dataclasses import replace
 from functools import cached_property, update_wrapper
 from typing import Any, NamedTuple
 
@@ -121,8 +123,8 @@ class CompiledFunction:
         if signature not in self._specializations:
             job = CompileJob(self, arg_types, emit_wrapper_for_python_callers)
             self._specializations[signature] = make_builtin_function(load_or_compile(job), args)
-        self._latest = self._specializations[signature]
-        return self._latest(*args)
+        self._latest = function = self._specializations[signature]
+        return function(*args)  # Another thread may already have replaced `_latest`.
 
 
 def emit_wrapper_for_native_callers(
@@ -211,6 +213,8 @@ class CompileJob(NamedTuple):
         translated = translate_function(
             self.function.__wrapped__, self.arg_types, self.function.emitter_class
         )
+        if hasattr(self.function.__wrapped__, "releases_gil"):
+            translated = replace(translated, releases_gil=True)
         return build_module_ir(translated, self.emit_entry_wrapper_ir(translated, self.arg_types))
 
 
@@ -219,8 +223,17 @@ class CompileJob(NamedTuple):
 _object_code_by_job: dict[CompileJob, bytes] = {}
 
 
+#: The compiler's caches of types and translated functions are not thread-safe.
+COMPILER_LOCK = threading.RLock()
+
+
 def load_or_compile(job: CompileJob) -> int:
     """Load a function's machine code, compiling it if it is not cached, and return its address."""
+    with COMPILER_LOCK:
+        return _load_or_compile(job)
+
+
+def _load_or_compile(job: CompileJob) -> int:
     object_code = _object_code_by_job.get(job) or job.read_cache()
     if object_code is None:
         ir = job.generate_ir()
@@ -287,6 +300,15 @@ def always_inline(function: Callable[..., Any]) -> Callable[..., Any]:
     Use this for functions whose main cost is passing the arguments.
     """
     function.always_inline = True  # type: ignore[attr-defined]
+    return function
+
+
+def releases_gil(function: Callable[..., Any]) -> Callable[..., Any]:
+    """Mark an entry point that lets other Python threads run while its machine code runs.
+
+    Apply it below `@entry_point`. No other thread may use the function's arguments meanwhile.
+    """
+    function.releases_gil = True  # type: ignore[attr-defined]
     return function
 
 

@@ -117,11 +117,14 @@ def emit_wrapper_for_python_callers(
         [text for obj, kind in arrays for text in _emit_array_checks(body, obj, kind)],
         "arrays",
     )
-    result = body.emit_call(
-        function.name,
-        function.return_type,
-        [_emit_unbox(body, *obj) for obj in zip(objects, arg_types, strict=True)],
-    )
+    args = [_emit_unbox(body, *obj) for obj in zip(objects, arg_types, strict=True)]
+    if function.releases_gil:
+        body.declare("PyEval_SaveThread", "ptr")
+        body.lines.append("%thread = call ptr @PyEval_SaveThread()")
+    result = body.emit_call(function.name, function.return_type, args)
+    if function.releases_gil:
+        body.declare("PyEval_RestoreThread", "void", "ptr")
+        body.lines.append("call void @PyEval_RestoreThread(ptr %thread)")
     if result.kind == VOID:
         body.lines.append(f"call void @Py_IncRef(ptr {none})\nret ptr {none}")
     else:

@@ -49,6 +49,7 @@ class TranslatedFunction:
         return_type: The type of the result.
         callees: The functions that it calls directly.
         declarations: The declarations of the external functions that it calls.
+        releases_gil: Whether a call from Python releases the GIL.
     """
 
     name: str
@@ -56,6 +57,7 @@ class TranslatedFunction:
     return_type: JitType
     callees: tuple[TranslatedFunction, ...]
     declarations: frozenset[str]
+    releases_gil: bool = False
 
 
 class _VariableTypeWidenedError(Exception):

@@ -49,7 +49,7 @@ from netsim.simulation.dataplane.setup.row_buffer import Int64RowValues, pack_in
 from netsim.simulation.dataplane.setup.topology import Topology
 
 # Events between two progress reports and checks for Ctrl-C.
-EVENTS_BETWEEN_PROGRESS_REPORTS = 2_000_000
+EVENTS_BETWEEN_PROGRESS_REPORTS = 500_000
 
 #: The tables whose rows are reused, and the offset of the field that links their free rows.
 FREE_LIST_LINK_OFFSET_BY_TABLE = {
@@ -672,5 +672,6 @@ class DataPlaneMemory:
                 self.grow_tables()
             elif status == LoopStatus.NEEDS_STATISTICS_FLUSH:
                 self.flush_finished_requests()
-            elif progress(self.run.now_ps):
+            # A pause for routes is in the middle of an event.
+            if status != LoopStatus.NEEDS_PACKET_ROUTES_BUILT and progress(self.run.now_ps):
                 return False

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import math
 import os
+import sys
 from collections.abc import Iterable
 from contextlib import suppress
 from pathlib import Path
@@ -54,7 +55,7 @@ class RunTimeAndMemoryEstimate(NamedTuple):
         process_startup_time_s: Time to start a process and build the model, spent once.
         setup_time_s: Time for each replication before its clock starts.
         simulation_time_s: Time for each replication after that.
-        process_memory_bytes: Memory of one process while it simulates.
+        process_memory_bytes: Memory of a process that simulates one run at a time.
         record_memory_bytes: Memory of the record that each replication leaves.
     """
 
@@ -65,23 +66,32 @@ class RunTimeAndMemoryEstimate(NamedTuple):
     record_memory_bytes: float
 
     def total_time_s(self, replications: int, jobs: int = 1) -> float:
-        """Return the estimated wall-clock time of `replications` runs on `jobs` processes."""
+        """Return the estimated wall-clock time of `replications` runs in `jobs` threads."""
         return self.process_startup_time_s + math.ceil(replications / jobs) * (
             self.setup_time_s + self.simulation_time_s
         )
 
     def total_memory_bytes(self, replications: int, jobs: int = 1) -> float:
-        """Return the estimated memory of all simulation processes on this machine.
+        """Return the estimated memory that the simulation needs on this machine.
 
-        `jobs` is the number of local processes, or 0 if Dask workers run the simulation.
+        `jobs` is the number of local threads, or 0 if Dask workers run the simulation.
         """
-        workers = min(jobs, replications)
-        parent_bytes = 0 if workers == 1 else load_unit_costs()["startup_bytes"]
+        shared_bytes = load_unit_costs()["startup_bytes"]
         return (
-            parent_bytes
-            + workers * self.process_memory_bytes
+            shared_bytes
+            + min(jobs, replications) * (self.process_memory_bytes - shared_bytes)
             + replications * self.record_memory_bytes
         )
+
+    def count_jobs_that_fit_in_memory(self, replications: int) -> int:
+        """Return how many runs can safely be simulated at the same time, but at least 1.
+
+        They may use half of the memory, because the estimate can be off by a factor of two.
+        """
+        shared_bytes = self.total_memory_bytes(replications, 0)
+        run_bytes = max(1.0, self.total_memory_bytes(replications, 1) - shared_bytes)
+        free_bytes = min(get_memory_limit_bytes(), sys.maxsize) / 2 - shared_bytes
+        return max(1, int(free_bytes / run_bytes))
 
     @property
     def setup_time_fraction(self) -> float:
@@ -151,7 +161,7 @@ def check_fits_in_memory(
         model: The model to simulate.
         cost: Its estimated cost.
         replications: The number of replications.
-        jobs: The number of local processes, or 0 if Dask workers simulate.
+        jobs: The number of local threads, or 0 if Dask workers simulate.
 
     Raises:
         EngineError: It does not fit. The message suggests settings that would.

@@ -1,19 +1,17 @@
-"""Runs tasks in parallel, in local processes or on a Dask cluster.
+"""Runs tasks in other processes, on this machine or on a Dask cluster.
 
-Replications, sweep points and the trials behind recommendations all go through `WorkerPool`.
+Sweeps use local processes, so that a point that runs out of memory does not end the others. All
+other local work uses `netsim.simulation.runner.threads`.
 """
 
 # mypy: disable-error-code="no-untyped-call"
 from __future__ import annotations
 
-import ctypes
 import logging
 from collections.abc import Callable, Iterator, Mapping
 from concurrent.futures import Executor, Future
 from concurrent.futures.process import BrokenProcessPool
 from contextlib import ExitStack, suppress
-from dataclasses import dataclass, field
-from multiprocessing.sharedctypes import RawArray, RawValue
 from queue import Empty, SimpleQueue
 from typing import Any, Self, TypeVar
 
@@ -26,45 +24,12 @@ POLL_INTERVAL_S = 0.2
 MAX_WORKER_DEATHS_PER_TASK = 3
 #: Long enough for a TCP handshake whose first packets are lost.
 DASK_CONNECT_TIMEOUT_S = 5.0
-#: Tasks whose number is below this can report their progress.
-MAX_POOL_TASKS_WITH_PROGRESS = 10_000
 
 TaskResult = TypeVar("TaskResult")
 
 
 class WorkerDiedError(EngineError):
     """A worker process was killed, usually because the machine ran out of memory."""
-
-
-@dataclass
-class SharedWorkerState:
-    """The stop flag and progress values that a worker pool shares with its local processes.
-
-    A task is one function call that the pool runs, not a Swarm task.
-
-    Dask workers share no memory with the pool, so each of them has an unconnected copy.
-
-    It has no lock, because a worker that is killed could never release it.
-
-    Attributes:
-        stop_flag: Its `value` is True if the running tasks should end early.
-        progress_by_task: The progress of each task by its number, from 0 to 1.
-    """
-
-    stop_flag: Any = field(default_factory=ctypes.c_bool)
-    progress_by_task: Any = field(default_factory=ctypes.c_double * MAX_POOL_TASKS_WITH_PROGRESS)
-
-    def should_stop(self) -> bool:
-        """Return whether the running tasks should end early."""
-        return bool(self.stop_flag.value)
-
-
-#: In a worker process, the channel to its pool.
-worker_channel = SharedWorkerState()
-
-
-def _init_worker_channel(channel: SharedWorkerState) -> None:
-    vars(worker_channel).update(vars(channel))
 
 
 class WorkerPool:
@@ -75,12 +40,10 @@ class WorkerPool:
     Attributes:
         workers: The number of local processes, or the address of a Dask scheduler. Dask workers
             need netsim, and any profile files of the scenario at the same paths.
-        channel: The pool's side of `worker_channel`.
     """
 
     def __init__(self, workers: int | str) -> None:
         self.workers = workers
-        self.channel = SharedWorkerState()
         self._executor: Executor | None = None
         self._death_error: type[Exception] = BrokenProcessPool
         self._cleanup = ExitStack()
@@ -93,7 +56,6 @@ class WorkerPool:
 
     def close(self) -> None:
         """Stop the workers. If the pool is used again, it starts new ones."""
-        self.channel.stop_flag.value = True
         self._cleanup.close()
         self._executor = None
 
@@ -109,8 +71,7 @@ class WorkerPool:
         Args:
             function: A module-level function.
             arguments: The arguments of each task, by task number. Tasks start in this order.
-            stop: Polled regularly. Once it returns True, waiting tasks are canceled and running
-                tasks are asked to end through `worker_channel`.
+            stop: Polled regularly. Once it returns True, waiting tasks are canceled.
             on_poll: Called after each result, and at least every `POLL_INTERVAL_S`.
 
         Yields:
@@ -141,7 +102,6 @@ class WorkerPool:
                 on_poll()
                 if not is_stopping and stop():
                     is_stopping = True
-                    self.channel.stop_flag.value = True
                     for future in pending:
                         future.cancel()
         except self._death_error:
@@ -154,8 +114,7 @@ class WorkerPool:
     def _start_workers(self) -> Executor:
         if isinstance(self.workers, str):
             return self._connect_to_dask(self.workers)
-        self.channel = SharedWorkerState(RawValue("b"), RawArray("d", MAX_POOL_TASKS_WITH_PROGRESS))
-        executor = create_process_pool(self.workers, _init_worker_channel, self.channel)
+        executor = create_process_pool(self.workers)
         self._cleanup.callback(executor.shutdown, cancel_futures=True)
         return executor
 

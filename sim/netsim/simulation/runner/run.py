@@ -25,9 +25,10 @@ from netsim.simulation.runner.cost_model import (
     check_fits_in_memory,
     estimate_run_time_and_memory,
 )
-from netsim.simulation.runner.executor import WorkerPool, worker_channel
+from netsim.simulation.runner.executor import WorkerPool
 from netsim.simulation.runner.precompile import precompile_engine
 from netsim.simulation.runner.stopping import StoppingRule
+from netsim.simulation.runner.threads import ThreadPool, resolve_job_count
 from netsim.simulation.runner.workload_size import estimate_workload_size
 
 #: Receives the fraction of the work that is done, from 0 to 1.
@@ -49,6 +50,7 @@ class SimulationJob(NamedTuple):
         setup_time_fraction: The fraction of a replication's run time that passes before its clock
             starts. It is used only to report progress.
         ideal_swarm: Whether to leave out control traffic, as `SimulationRun` explains.
+        threads: The number of runs that this machine simulates at the same time.
     """
 
     model: Model
@@ -56,6 +58,7 @@ class SimulationJob(NamedTuple):
     seed: int
     setup_time_fraction: float = 0.0
     ideal_swarm: bool = False
+    threads: int = 1
 
 
 class Simulator(Protocol):
@@ -123,7 +126,7 @@ def select_and_compile_engine(
     engine: str,
     seed: int,
     runs: int,
-    local_jobs: int,
+    local_jobs: int | None,
     on_compile: Callable[[float, float], None] | None,
 ) -> tuple[SimulationJob, RunTimeAndMemoryEstimate]:
     """Choose the engine, check that the runs fit in memory, and compile the engine if needed.
@@ -133,7 +136,8 @@ def select_and_compile_engine(
         engine: The requested engine, one of `ENGINE_NAMES`.
         seed: The random seed.
         runs: The number of runs that are planned.
-        local_jobs: The number of processes on this machine, or 0 if Dask is used.
+        local_jobs: The number of threads, or None if Dask is used. With 0, it is as many as
+            there are cores and as fit in memory.
         on_compile: Receives the compiled fraction and the estimated seconds left.
 
     Returns:
@@ -150,21 +154,27 @@ def select_and_compile_engine(
         engine = "flow"
     engine = check_engine(resolve_engine(engine), scenario)
     cost = estimate_run_time_and_memory(size, engine)
-    check_fits_in_memory(model, cost, runs, local_jobs)
+    threads = resolve_job_count(local_jobs or 0)
+    if not local_jobs:
+        threads = min(threads, cost.count_jobs_that_fit_in_memory(runs))
+    check_fits_in_memory(model, cost, runs, 0 if local_jobs is None else threads)
     if engine == "fast":
         precompile_engine(on_compile, scenario)
-    return SimulationJob(model, engine, seed, cost.setup_time_fraction), cost
+    return SimulationJob(model, engine, seed, cost.setup_time_fraction, threads=threads), cost
 
 
 def run_replications(
-    job: SimulationJob, rule: StoppingRule, workers: int | str, on_progress: ProgressCallback | None
+    job: SimulationJob,
+    rule: StoppingRule,
+    dask_address: str | None,
+    on_progress: ProgressCallback | None,
 ) -> tuple[list[RunRecord], bool]:
     """Simulate replications until the stopping rule is satisfied or the user presses Ctrl-C.
 
     Args:
         job: The job returned by `select_and_compile_engine`.
         rule: Decides how many replications are needed. Its clock is started here.
-        workers: The number of local processes, or the address of a Dask scheduler.
+        dask_address: The address of a Dask scheduler, or None to simulate on this machine.
         on_progress: Receives the fraction of the replications that is done, from 0 to 1.
 
     Returns:
@@ -177,14 +187,15 @@ def run_replications(
     rule.started_at_s = time.perf_counter()
     scenario = job.model.scenario
     records: list[RunRecord] = []
-    if rule.planned_runs == 1 and isinstance(workers, int):
-        workers = 1
 
     def report_progress(replications_done: float) -> None:
         if on_progress is not None:
             on_progress((len(records) + replications_done) / rule.planned_runs)
 
-    with catch_first_ctrl_c() as interrupt, WorkerPool(workers) as pool:
+    with (
+        catch_first_ctrl_c() as interrupt,
+        WorkerPool(dask_address) if dask_address else ThreadPool(job.threads) as pool,
+    ):
         while True:
             records += simulate_replication_batch(
                 job,
@@ -209,7 +220,7 @@ def run_replications(
 def simulate_replication_batch(
     job: SimulationJob,
     replications: range,
-    pool: WorkerPool,
+    pool: ThreadPool | WorkerPool,
     stop: Callable[[], bool],
     on_progress: Callable[[float], object] = lambda done: None,
 ) -> list[RunRecord]:
@@ -220,9 +231,10 @@ def simulate_replication_batch(
     Args:
         job: The model, engine and seed.
         replications: The indices of the replications.
-        pool: The workers. With a pool of one worker, the calling process does the work itself.
+        pool: The local threads or the Dask workers.
         stop: Polled regularly. The batch ends early when it returns True.
         on_progress: Receives the number of replications that are done, including fractions.
+            It is called from any thread, but from only one at a time.
 
     Returns:
         The complete records, sorted by replication. Some are missing if the batch was stopped.
@@ -230,25 +242,31 @@ def simulate_replication_batch(
     Raises:
         EngineError: A worker died, or the Dask cluster cannot be used.
     """
-    records: dict[int, RunRecord] = {}
-    if pool.workers == 1:
-        for index in replications:
-            records[index] = _simulate_replication(
-                job, index, lambda fraction: on_progress(len(records) + fraction), stop
-            )
-            if not records[index].complete or stop():
-                break
-    else:
+    fractions, lock = dict[int, float](), threading.Lock()
 
-        def report_progress() -> None:
-            running = (pool.channel.progress_by_task[k] for k in replications if k not in records)
-            on_progress(len(records) + sum(running))
+    def report_progress(index: int, fraction: float) -> None:
+        with lock:
+            fractions[index] = fraction
+            on_progress(sum(fractions.values()))
 
-        shared = (pickle.dumps(job.model.scenario), job[1:])
+    if isinstance(pool, WorkerPool):
+        shared, by_index = (pickle.dumps(job.model.scenario), job[1:]), {}
         arguments = {index: (*shared, index) for index in replications}
-        for index, record in pool.run_tasks(_simulate_in_worker, arguments, stop, report_progress):
-            records[index] = record
-    return [records[index] for index in sorted(records) if records[index].complete]
+        for index, record in pool.run_tasks(_simulate_in_worker, arguments, stop):
+            by_index[index] = record
+            report_progress(index, 1.0)
+        return [by_index[index] for index in sorted(by_index)]
+
+    def should_stop() -> bool:
+        return stop() or pool.should_stop()
+
+    def simulate_unless_stopped(index: int) -> RunRecord | None:
+        if should_stop():
+            return None
+        record = _simulate_replication(job, index, partial(report_progress, index), should_stop)
+        return record if record.complete else None
+
+    return list(filter(None, pool.map(simulate_unless_stopped, replications)))
 
 
 @lru_cache(maxsize=1)
@@ -261,8 +279,7 @@ def _simulate_in_worker(
     pickled_scenario: bytes, settings: tuple[Any, ...], index: int
 ) -> RunRecord:
     job = SimulationJob(_build_cached_model_from_pickle(pickled_scenario), *settings)
-    report_progress = partial(worker_channel.progress_by_task.__setitem__, index)
-    return _simulate_replication(job, index, report_progress, worker_channel.should_stop)
+    return _simulate_replication(job, index, lambda fraction: None, lambda: False)
 
 
 def _simulate_replication(

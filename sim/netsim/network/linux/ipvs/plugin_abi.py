@@ -12,7 +12,7 @@ from functools import cache
 from types import FunctionType
 from typing import Any, NamedTuple
 
-from netsim.core.jit.compiled import LazilyCompiledFunction
+from netsim.core.jit.compiled import COMPILER_LOCK, LazilyCompiledFunction
 from netsim.core.jit.types import CompileError
 from netsim.core.messages import Message, message
 from netsim.network.linux.ipvs import dispatch
@@ -93,7 +93,8 @@ def init_virtual_service(
             for function_name, unit in dispatch.get_compiled_scheduler_functions(scheduler).items()
         }
     else:
-        addresses = load_plugin_scheduler(scheduler).function_addresses
+        with COMPILER_LOCK:  # If two threads loaded it, one's callbacks would be freed in use.
+            addresses = load_plugin_scheduler(scheduler).function_addresses
     service.schedule, service.changed = addresses.get("schedule", 0), addresses.get("changed", 0)
 
 

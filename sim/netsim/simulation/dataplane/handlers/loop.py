@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from netsim.core.jit.compiled import call_at, entry_point
+from netsim.core.jit.compiled import call_at, entry_point, releases_gil
 from netsim.core.jit.records import NULL_ROW_INDEX
 from netsim.network.linux.conntrack.layout import (
     RESULT_ACCEPTED,
@@ -455,6 +455,7 @@ def handle_rx_ring_arrival(run: RunState, skb_id: int, hop_id: int) -> bool:
 
 
 @entry_point
+@releases_gil
 def run_events_until(
     run: RunState, until_ps: int, reserve_rows: int, max_events: int, max_finished: int
 ) -> int:

@@ -1,0 +1,97 @@
+"""Runs independent simulations on all cores of this machine, in threads.
+
+The compiled event loop releases the GIL, so threads simulate in parallel. Unlike processes, they
+start at once and share the model, the machine code and the records.
+"""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Callable, Iterable, Sequence
+from concurrent.futures import ThreadPoolExecutor
+from functools import partial
+from typing import Generic, Self, TypeVar
+
+from netsim.core.errors import EngineError
+from netsim.core.process_pool import count_usable_cores
+
+Item = TypeVar("Item")
+Value = TypeVar("Value")
+
+
+def resolve_job_count(jobs: int) -> int:
+    """Return `jobs`, or for 0 the environment variable `NETSIM_JOBS` or else the number of cores.
+
+    Raises:
+        EngineError: The number is negative, or the variable is not a number.
+    """
+    text = str(jobs or os.environ.get("NETSIM_JOBS") or 0)
+    if not text.isdecimal():
+        raise EngineError(f'the number of jobs must be a whole number from 0 up, not "{text}"')
+    return int(text) or count_usable_cores()
+
+
+class PendingCall(Generic[Value]):
+    """A function call that runs in a pool's thread, or in the thread that needs its result."""
+
+    def __init__(self, call: Callable[[], Value], executor: ThreadPoolExecutor | None) -> None:
+        self._call, self._future = call, executor.submit(call) if executor else None
+        self._values: list[Value] = []
+
+    def run_unless_started(self) -> None:
+        """Make the call in this thread, unless a thread of the pool has started it."""
+        if not self._values and (self._future is None or self._future.cancel()):
+            self._values.append(self._call())
+
+    def result(self) -> Value:
+        """Return the call's result, or raise its exception. This makes or awaits the call."""
+        self.run_unless_started()
+        return self._values[0] if self._values or not self._future else self._future.result()
+
+
+class ThreadPool:
+    """Makes function calls in parallel. Use it as a context manager.
+
+    The calling thread counts as one of the jobs, and does any work that it would otherwise wait
+    for. Urgent work is therefore never stuck behind background work, and one job needs no thread.
+
+    Args:
+        jobs: The number of calls that can run at the same time.
+        stop: Returns True if running simulations should end early, such as after Ctrl-C.
+    """
+
+    def __init__(self, jobs: int, stop: Callable[[], bool] = lambda: False) -> None:
+        self._executor = ThreadPoolExecutor(jobs - 1, "netsim") if jobs > 1 else None
+        self._stop, self._is_closed = stop, False
+
+    def __enter__(self) -> Self:
+        """Return the pool itself."""
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        """Cancel the waiting calls, ask the running ones to stop, and wait until they have."""
+        self._is_closed = True
+        if self._executor is not None:
+            self._executor.shutdown(cancel_futures=True)
+
+    def should_stop(self) -> bool:
+        """Return whether running simulations should end early. They must poll this."""
+        return self._is_closed or self._stop()
+
+    def start(self, call: Callable[[], Value]) -> PendingCall[Value]:
+        """Make a call in the background as soon as a thread is free."""
+        return PendingCall(call, self._executor)
+
+    def map(self, function: Callable[[Item], Value], items: Iterable[Item]) -> list[Value]:
+        """Call a function for each item in parallel, and return the results in the same order."""
+        calls = [partial(function, item) for item in items]
+        # The first call is kept for this thread, which would otherwise start by waiting.
+        first = [PendingCall(call, None) for call in calls[:1]]
+        return collect_results([*first, *map(self.start, calls[1:])])
+
+
+def collect_results(calls: Sequence[PendingCall[Value]]) -> list[Value]:
+    """Help to make the calls that have not started yet, and return the results of all in order."""
+    for call in calls:
+        call.run_unless_started()
+    return [call.result() for call in calls]
