@@ -9,6 +9,7 @@ import threading
 import time
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
+from contextvars import ContextVar
 from functools import lru_cache, partial
 from typing import Any, NamedTuple, Protocol
 
@@ -317,14 +318,27 @@ def _free_previous_control_plane() -> None:
         _next_gc_time_s = start_s + (time.perf_counter() - start_s) / MAX_GC_TIME_FRACTION
 
 
+_caller_interrupt: ContextVar[threading.Event | None] = ContextVar("interrupt", default=None)
+
+
+@contextmanager
+def interrupt_on(event: threading.Event) -> Iterator[None]:
+    """Let `event` stop the simulations that this thread starts in the block, in place of Ctrl-C."""
+    token = _caller_interrupt.set(event)
+    try:
+        yield
+    finally:
+        _caller_interrupt.reset(token)
+
+
 @contextmanager
 def catch_first_ctrl_c() -> Iterator[threading.Event]:
     """Turn the first Ctrl-C into an event. The second one raises `KeyboardInterrupt` as usual.
 
     The previous signal handler is restored on exit. Outside the main thread, which cannot
-    handle signals, the event is never set.
+    handle signals, only the event of an enclosing `interrupt_on` can be set.
     """
-    interrupt = threading.Event()
+    interrupt = _caller_interrupt.get() or threading.Event()
     if threading.current_thread() is not threading.main_thread():
         yield interrupt
         return
