@@ -111,6 +111,10 @@ scenario:
     severity: note
     why: A stack file does not give the nodes, the load or the CPU time per request. netsim assumes them, so the result is an estimate.
     fix: Replace the values that are marked as assumed.
+  job-loss:
+    title: A dead worker loses or delays jobs
+    why: A worker that acknowledges a job before running it loses the job if it dies. Its other jobs return only after a timeout. netsim reads these settings from commands and variables, but not from application code.
+    fix: Acknowledge jobs after they have run, make them idempotent, and shorten the timeout. If your code already does, add the settings to `software_options`.
   overridden-value:
     title: Scenario overrides the stack file
     severity: note
@@ -408,6 +412,10 @@ not_modeled:
     title: Compose extends, include or profile
     why: "`docker stack deploy` does not support these keys, and netsim does not read the services and settings that they bring in."
     fix: Resolve the file with `docker compose config`, and pass the output to netsim.
+  job-delivery:
+    title: Job acknowledgment and redelivery
+    why: What happens to the jobs of a dead worker depends on its library. Without that information, netsim assumes that jobs return as soon as the worker's connection is reset, which is optimistic.
+    fix: Set `software` on the consumer, such as `celery`, or `ack`, `prefetch` and `redeliver` on the queue.
   cluster-store:
     title: Failures of the key-value store
     why: netsim simulates the quorum of Consul, etcd or ZooKeeper, but not their load or the defects of Docker's integration with them.

@@ -26,7 +26,7 @@ from netsim.scenario.load_series import inline_csv_rates
 from netsim.scenario.not_modeled import find_unmodeled_features
 from netsim.scenario.overrides import Overrides
 from netsim.scenario.problems import Problem, ScenarioError, format_yaml_value
-from netsim.scenario.queues import point_publish_calls_at_brokers
+from netsim.scenario.queues import find_delivery_risks, point_publish_calls_at_brokers
 from netsim.scenario.renamed_keys import DeprecatedKeyRenamer
 from netsim.scenario.schema.root import Scenario
 from netsim.scenario.software_presets import apply_presets
@@ -136,7 +136,7 @@ def parse_scenario(
         overrides, load=1.0, load_rps=None
     )  # scale_scenario_load records the factor.
     rules, findings = read_ignore_rules(tree)
-    findings += find_unmodeled_features(scenario)
+    findings += [*find_unmodeled_features(scenario), *find_delivery_risks(scenario)]
     for warning in renamer.warnings.values():
         location = str(warning.params["file"]), cast("int", warning.params["line"])
         findings.append(make_finding(FINDING_DEPRECATED_KEY, location, warning))

@@ -76,7 +76,11 @@ class Program(NamedTuple):
         return match and (int(match[1]) if match[1].isdecimal() else match[1])
 
     def compute_settings(
-        self, options: Mapping[str, int | str], cores: int, route: Mapping[str, str] | None = None
+        self,
+        options: Mapping[str, int | str],
+        cores: int,
+        route: Mapping[str, str] | None = None,
+        **context: Any,
     ) -> dict[str, Any]:
         """Compute the scenario settings that model this program, such as `{"work.workers": 4}`.
 
@@ -88,8 +92,9 @@ class Program(NamedTuple):
                 their defaults.
             cores: The number of CPUs of a node.
             route: If the program is a proxy, the `proxy_options` of the service that it calls.
+            **context: Further variables for the formulas.
         """
-        variables: dict[str, Any] = {"cores": cores, "route": route or {}}
+        variables: dict[str, Any] = {"cores": cores, "route": route or {}, **context}
         for key, option in self.facts["options"].items():
             given = options.get(key)
             value = option.get("default") if given is None else self.parse_option(key, str(given))

@@ -1,11 +1,25 @@
-"""Resolution of the calls that publish to a message queue."""
+"""Resolves the broker of each call that publishes a message, and how consumers get messages."""
 
 from __future__ import annotations
 
-from netsim.scenario.call_graph import transform_calls, transform_endpoints
+from collections.abc import Iterator
+from typing import Any
+
+from netsim.core.messages import Message, message
+from netsim.core.time_units import PS_PER_S
+from netsim.scenario.call_graph import iter_calls, transform_calls, transform_endpoints
+from netsim.scenario.findings import Finding, make_finding
 from netsim.scenario.problems import PathTuple
+from netsim.scenario.programs import identify_endpoint, load_program_files
+from netsim.scenario.replace import replace_values
+from netsim.scenario.schema.queues import MAX_PREFETCH, QueueSpec
 from netsim.scenario.schema.root import Scenario
 from netsim.scenario.schema.work import CallSpec
+
+#: The keys of a queue that say what happens to messages when a consumer or the broker dies.
+DELIVERY_KEYS = frozenset({"ack", "prefetch", "redeliver", "broker_timeout"})
+#: A redelivery is reported as a problem if it takes longer than this.
+SLOW_REDELIVERY_PS = 60 * PS_PER_S
 
 
 def point_publish_calls_at_brokers(scenario: Scenario) -> Scenario:
@@ -21,3 +35,107 @@ def point_publish_calls_at_brokers(scenario: Scenario) -> Scenario:
         return call if queue is None else call.model_copy(update={"to": queue.at})
 
     return transform_endpoints(scenario, lambda _, spec: transform_calls(spec, target_broker))
+
+
+def uses_amqp(scenario: Scenario, queue: str) -> bool:
+    """Return whether a queue's broker is a message broker such as RabbitMQ, rather than Redis."""
+    return identify_endpoint(scenario, scenario.queues[queue].at).role == "queue"
+
+
+def compute_delivery_preset(scenario: Scenario, consumer: str) -> dict[str, Any]:
+    """Return the queue settings that a consumer's software supplies, in scenario notation.
+
+    Keys that the queue sets itself are left out.
+    """
+    spec = scenario.services[consumer]
+    assert spec.consume is not None
+    settings = identify_endpoint(scenario, consumer).compute_settings(
+        spec.software_options,
+        max(group.cores for group in scenario.nodes.values()),
+        slots=spec.work.workers,
+        amqp=uses_amqp(scenario, spec.consume),
+    )
+    return {
+        key: settings[f"queue.{key}"]
+        for key in sorted(DELIVERY_KEYS - scenario.queues[spec.consume].model_fields_set)
+        if f"queue.{key}" in settings
+    }
+
+
+def resolve_delivery(scenario: Scenario, consumer: str) -> QueueSpec:
+    """Return the queue of a consuming service, completed with the defaults of its software.
+
+    `redeliver` is None only if neither the queue nor the software has any delivery setting.
+    """
+    queue = scenario.queues[scenario.services[consumer].consume or ""]
+    preset = compute_delivery_preset(scenario, consumer)
+    if queue.redeliver is None and (preset or DELIVERY_KEYS & queue.model_fields_set):
+        preset.setdefault("redeliver", load_program_files()["rabbitmq"]["redeliver"])
+    # A product of options can exceed the largest value allowed, which amounts to no limit.
+    bounded = {"prefetch": min(preset.get("prefetch", 0), MAX_PREFETCH)}
+    values = {key: None if value == "never" else value for key, value in preset.items()}
+    parsed = QueueSpec.model_validate({"at": queue.at, **values, **bounded})
+    return queue.model_copy(update={key: getattr(parsed, key) for key in preset})
+
+
+def has_publisher(scenario: Scenario, queue: str) -> bool:
+    """Return whether any call publishes to a queue."""
+    specs = scenario.endpoints.values()
+    return any(call.publish == queue for spec in specs for _, call in iter_calls(spec))
+
+
+def find_delivery_risks(scenario: Scenario) -> Iterator[Finding]:
+    """Yield a finding for each consumer that can lose or delay jobs, or has no such settings."""
+    for name, spec in scenario.services.items():
+        if spec.consume is None:
+            continue
+        queue, location = (
+            resolve_delivery(scenario, name),
+            scenario.get_location(("services", name)),
+        )
+        if queue.redeliver is None:
+            detail = message("jobs.no_settings", service=name, queue=spec.consume)
+            yield make_finding("job-delivery", location, detail)
+            continue
+        delay_ps = queue.redeliver.after + queue.redeliver.sweep
+        can_wait = queue.ack == "late" or queue.prefetch > 0
+        if queue.ack == "early" or delay_ps > SLOW_REDELIVERY_PS:
+            detail = message(
+                "jobs.risk",
+                service=name,
+                is_early=queue.ack == "early",
+                slots=spec.work.workers,
+                prefetch=queue.prefetch,
+                delay_s=delay_ps / PS_PER_S if can_wait else None,
+                program=identify_endpoint(scenario, name).facts["description"]
+                if compute_delivery_preset(scenario, name)
+                else None,
+            )
+            yield make_finding("job-loss", location, detail, propose_job_options(scenario, name)[1])
+
+
+def propose_job_options(scenario: Scenario, consumer: str) -> tuple[dict[str, str], Message | None]:
+    """Return the options of a consumer's software that protect its jobs, and how to set them.
+
+    Only options that would change a delivery setting are included. Without any, the instruction is
+    None.
+    """
+    spec, current = scenario.services[consumer], resolve_delivery(scenario, consumer)
+    options: dict[str, str] = {}
+    settings = []
+    for fix in identify_endpoint(scenario, consumer).facts.get("job_fixes", ()):
+        values = {key: str(value).lower() for key, value in fix["options"].items()}
+        path = ("services", consumer, "software_options")
+        changed = replace_values(scenario, {path: spec.software_options | values})
+        if _rank_delivery_risk(resolve_delivery(changed, consumer)) < _rank_delivery_risk(current):
+            options |= values
+            settings.append(fix["setting"])
+    step = message("jobs.set_options", service=consumer, settings=settings)
+    return options, step if options else None
+
+
+def _rank_delivery_risk(queue: QueueSpec) -> tuple[bool, float]:
+    """Return a key that is smaller the safer a queue's jobs are when a consumer dies."""
+    rule = queue.redeliver
+    delay_ps = rule.after + rule.sweep + (rule.poll or 0) / (rule.sweep_chance or 1) if rule else 0
+    return queue.ack == "early", delay_ps

@@ -27,6 +27,7 @@ from netsim.scenario.call_graph import (
     transform_endpoints,
 )
 from netsim.scenario.programs import identify_endpoint
+from netsim.scenario.queues import compute_delivery_preset
 from netsim.scenario.schema.root import Scenario
 from netsim.scenario.schema.services import EndpointSpec, Image
 from netsim.scenario.schema.software import (
@@ -85,6 +86,10 @@ def _apply_preset(
             used |= {f"{section}.{key}": own[key] for key in update}
     if _select_section(facts, "calls"):
         spec = transform_calls(spec, lambda _, call: _apply_to_call(scenario, name, call, used))
+    if getattr(spec, "consume", None):
+        # Only shown here. A simulation resolves them anew, so that it follows changed options.
+        completed = scenario.model_copy(update={"services": scenario.services | {name: spec}})
+        used |= {f"queue.{k}": v for k, v in compute_delivery_preset(completed, name).items()}
     if used:
         shown = tuple(describe_preset_entry(k, facts[k], used[k]) for k in facts if k in used)
         applied.append(AppliedPreset(name, facts["description"], bool(spec.software), shown))

@@ -40,6 +40,11 @@ MIN_RUNS_TO_AVERAGE = 3
 # Runs are extended by this much if recovery is still in progress at their end.
 RUN_EXTENSION_FOR_RECOVERY_PS = 60 * PS_PER_S
 RECOVERY_OUTCOMES_WORST_FIRST = ("not_recovered", "degraded", None, "recovered")
+#: For causes that do not show as failed requests: the figure that a remedy must reduce.
+HARM_BY_CAUSE: dict[str, Callable[[Performance], float]] = {
+    "jobs_lost": lambda each: each.jobs.lost if each.jobs else 0,
+    "slow_redelivery": lambda each: each.jobs.longest_redelivery_s if each.jobs else 0,
+}
 
 
 def find_harmful_faults_and_operations(
@@ -67,8 +72,9 @@ def find_harmful_faults_and_operations(
             > MIN_FAILED_REQUEST_FRACTION_FOR_REMEDY * count_requests(records[0])
         ):
             cause = explain_failed_requests(scenario, event, records)
-        if cause:
-            events.setdefault(cause, index)
+        for each in filter(None, (cause, *event.other_causes)):
+            if each is cause or all((each.code, each.where) != (c.code, c.where) for c in events):
+                events.setdefault(each, index)
     return events
 
 
@@ -222,6 +228,10 @@ class FaultRemedyExperiment:
         if before is None or after is None:
             return None
         runs = min(MIN_RUNS_TO_AVERAGE, len(self.records))
+        if measure_harm := HARM_BY_CAUSE.get(cause.code):
+            fix = self.recommend(change, after, event_index, before)
+            limit = MAX_FAILURES_LEFT_BY_REMEDY_FRACTION * measure_harm(fix.before)
+            return fix if measure_harm(fix.after) < limit else None
         # The age of a polled task list at the time of the event is random, so one run is too few.
         deciding_runs = runs if cause.code == "old_list" else 1
         before = before._copy_with_more_simulated_runs(deciding_runs)
@@ -324,6 +334,7 @@ class FaultRemedyExperiment:
                 "outcome": event.outcome,
                 "recovered_s": event.recovered_s.value,
                 "failed_requests": event.failed_requests,
+                "jobs": event.jobs,
             }
             return performance.model_copy(update=impact)
         # The change has prevented the event itself, such as an OOM kill.

@@ -13,6 +13,7 @@ from typing import Any
 
 from netsim.analysis.advice.change import ScenarioChange, round_up_to_odd
 from netsim.analysis.advice.health_checks import propose_fixes_for_check_timeouts
+from netsim.analysis.advice.jobs import propose_safer_job_delivery
 from netsim.core.messages import message
 from netsim.core.time_units import PS_PER_S
 from netsim.scenario.call_graph import iter_calls, list_used_endpoints, resolve_target_to_endpoint
@@ -440,5 +441,7 @@ REMEDY_PROPOSERS_BY_CAUSE: dict[str, Callable[[Scenario, str], Iterator[Scenario
     "not_ready": propose_healthcheck,
     "single_replica": propose_overlapping_tasks,
     "task_stopped": propose_graceful_shutdown,
+    "jobs_lost": propose_safer_job_delivery,
+    "slow_redelivery": propose_safer_job_delivery,
     "old_list": propose_fixes_for_stale_proxy_backends,
 }

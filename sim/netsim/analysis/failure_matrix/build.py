@@ -5,10 +5,10 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, field, replace
 from functools import partial
-from itertools import islice
+from itertools import chain, islice
 
 from netsim.analysis.advice.advise import AdviceLevel, CompletedSimulation
-from netsim.analysis.advice.fault_impact import FaultRemedyExperiment
+from netsim.analysis.advice.fault_impact import HARM_BY_CAUSE, FaultRemedyExperiment
 from netsim.analysis.advice.objectives import parse_scenario_threshold, remove_workloads
 from netsim.analysis.advice.remedies import REMEDY_PROPOSERS_BY_CAUSE
 from netsim.analysis.advice.steady_state import count_requests, to_steady_state
@@ -83,7 +83,8 @@ def add_failure_matrix(
         builder.simulate_failure_cases(on_progress)
         rows = builder.list_rows_worst_first()
         recommendations = list(summary.recommendations)
-        for fix in builder.find_fixes(rows, MAX_ROWS_WITH_FIXES[level]):
+        fixes = builder.find_fixes(rows, MAX_ROWS_WITH_FIXES[level])
+        for fix in chain(fixes, builder.find_fixes_for_jobs_and_sessions(rows)):
             if not stop() and all(fix.set != other.set for other in recommendations):
                 recommendations.append(fix)
     done = {(row.kind, row.target) for row, _ in rows}
@@ -226,6 +227,7 @@ class _FailureMatrixBuilder:
             if (
                 cause is None
                 or cause.code not in REMEDY_PROPOSERS_BY_CAUSE
+                or cause.code in HARM_BY_CAUSE
                 or (cause.code, cause.where) in tried
                 or (row.outcome == "recovered" and lost_s < MIN_LOST_SECONDS_FOR_FIX)
             ):
@@ -233,20 +235,36 @@ class _FailureMatrixBuilder:
             if len(tried) == max_rows or (tried and observer.work > self.first_runs_budget):
                 return
             tried.add((cause.code, cause.where))
-            experiment = FaultRemedyExperiment(
-                series.runs[0].scenario,
-                [run.record for run in series.runs],
-                None,
-                partial(self._simulate_fix, series.case, cause),
+            yield from self._find_fix(series, cause, index)
+
+    def find_fixes_for_jobs_and_sessions(
+        self, rows: Sequence[tuple[FailureImpact, _FailureCaseRuns]]
+    ) -> Iterator[Recommendation]:
+        """Simulate a fix for each cause that does not show as failed requests, on its worst row."""
+        tried = set[tuple[str, str]]()
+        for index, (row, series) in enumerate(rows):
+            for cause in (each.cause for each in (row.jobs,) if each):
+                if cause and cause.code in HARM_BY_CAUSE and (cause.code, cause.where) not in tried:
+                    tried.add((cause.code, cause.where))
+                    yield from self._find_fix(series, cause, index)
+
+    def _find_fix(
+        self, series: _FailureCaseRuns, cause: Cause, row_index: int
+    ) -> Iterator[Recommendation]:
+        experiment = FaultRemedyExperiment(
+            series.runs[0].scenario,
+            [run.record for run in series.runs],
+            None,
+            partial(self._simulate_fix, series.case, cause),
+        )
+        if fix := experiment.find_remedy(cause, 0, MAX_FIXES_TRIED_PER_ROW):
+            yield fix.model_copy(
+                update={
+                    "goal": "failure_matrix",
+                    "failover_index": None,
+                    "failure_matrix_index": row_index,
+                }
             )
-            if fix := experiment.find_remedy(cause, 0, MAX_FIXES_TRIED_PER_ROW):
-                yield fix.model_copy(
-                    update={
-                        "goal": "failure_matrix",
-                        "failover_index": None,
-                        "failure_matrix_index": index,
-                    }
-                )
 
     def _simulate_fix(
         self, case: Case, cause: Cause, scenario: Scenario, number: int

@@ -41,7 +41,8 @@ def build_failure_matrix_row(case: Case, runs: Sequence[FailureCaseRun]) -> Fail
     outcome: MatrixOutcome = event.outcome or "degraded"
     cause = event.cause if outcome != "recovered" else None
     if outcome == "recovered" and fmean(failed) < 0.5:
-        outcome = "unaffected"
+        cause = next(iter(event.other_causes), None)
+        outcome = "recovered" if event.jobs else "unaffected"
     elif outcome == "recovered":
         cause = explain_failed_requests(runs[0].scenario, event, records) or event.cause
     elif event.outcome is None and not is_health_check_cause(cause):
@@ -58,6 +59,7 @@ def build_failure_matrix_row(case: Case, runs: Sequence[FailureCaseRun]) -> Fail
         outcome=outcome,
         errors_for_s=_estimate(outages_s, sum(failed), window_s),
         failed_requests=_estimate(failed, sum(failed), 1),
+        jobs=event.jobs,
         is_ongoing=any(problem and problem.code == "unserved" for problem in problems),
         observed_s=round(max(run.observed_s for run in runs), 1),
         cause=cause,

@@ -55,6 +55,7 @@ class ScenarioDraft:
         assumptions: The values that were estimated.
         header_comment_sentences: Sentences for the comment at the top of the file.
         networks: The settings of each network. Empty if the scenario refers to a stack file.
+        queues: The settings of each message queue.
         swarm: The swarm's settings. Empty if the scenario refers to a stack file.
         measurement_comment_by_path: A comment for each measured value, by its dotted path.
     """
@@ -66,6 +67,7 @@ class ScenarioDraft:
     assumptions: list[Assumption] = field(default_factory=list)
     header_comment_sentences: list[str] = field(default_factory=list)
     networks: dict[str, object] = field(default_factory=dict)
+    queues: dict[str, object] = field(default_factory=dict)
     swarm: dict[str, object] = field(default_factory=dict)
     measurement_comment_by_path: dict[str, str] = field(default_factory=dict)
 
@@ -122,6 +124,7 @@ def build_scenario_draft(
         )
     tree = build_call_tree(stack, graph, machines.unschedulable_services)
     _add_services(draft, stack, translator, tree)
+    _add_job_queues(draft, stack, translator, graph)
     for name in machines.unschedulable_services:
         if "global" not in stack.services[name].mode:
             draft.services[translator.names[name]]["replicas"] = 0
@@ -176,6 +179,34 @@ def _add_services(
             settings["image"] = {"job_duration": "30s"}
             path = f"services.{translator.names[name]}.image.job_duration"
             draft.record_assumption(path, "30s", "run time of one task of this job", ("1s", "1h"))
+
+
+def _add_job_queues(
+    draft: ScenarioDraft, stack: Stack, translator: StackTranslator, graph: Sequence[StackCall]
+) -> None:
+    """Add a queue for each worker whose library is known, such as Celery, at its likely broker.
+
+    Nothing publishes to it, because a stack file shows neither the rate nor the length of jobs.
+    """
+    for name, service in stack.services.items():
+        brokers = [
+            call
+            for call in graph
+            if call.source == name
+            and identify_service(stack.services[call.to]).name in ("rabbitmq", "redis")
+            and stack.services[call.to].has_tasks
+            and stack.list_shared_networks(name, call.to)
+        ]
+        if brokers and "queue.ack" in identify_service(service).facts:
+            # Redis is often only the result backend or a cache.
+            call = max(brokers, key=lambda c: ("broker" in c.evidence.lower(), c.kind == "queue"))
+            queue = f"{translator.names[name][:58]}-jobs"
+            draft.queues[queue] = {"at": translator.names[call.to]}
+            draft.services[translator.names[name]]["consume"] = queue
+            draft.header_comment_sentences.append(
+                f"{name} is assumed to be fully busy when it dies. To simulate its jobs, add "
+                f"{{publish: {queue}}} to the calls of another service"
+            )
 
 
 def _get_call_cost(stack: Stack, call: StackCall) -> dict[str, Any]:

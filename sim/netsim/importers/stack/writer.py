@@ -112,6 +112,8 @@ def format_draft_as_yaml_blocks(
         lines = list(_format_service(name, settings, draft.calls.get(name, ()), assumptions))
         if lines:
             parts.append(YamlBlock(f"services.{name}", tuple(lines)))
+    if draft.queues:
+        parts.append(YamlBlock("queues", (f"queues: {format_single_line_yaml(draft.queues)}",)))
     if draft.load:
         lines = ["load:"]
         for name, settings in draft.load.items():
@@ -232,6 +234,7 @@ def split_into_yaml_blocks(text: str) -> tuple[list[YamlBlock], dict[str, str]]:
             "operations",
             "networks",
             "containers",
+            "queues",
         ):
             parts.append((top[1], [line] if top[1] != "services" else []))
         elif service is not None:

@@ -5,6 +5,7 @@ from __future__ import annotations
 from netsim.core.formatting import (
     MISSING_VALUE_TEXT,
     format_duration,
+    format_number,
     join_with_conjunction,
 )
 from netsim.report.messages import render
@@ -13,6 +14,7 @@ from netsim.report.presentation.view import EventRow, EventsView, Tone
 from netsim.results.docker_releases import list_bugs_fixed_in_later_releases
 from netsim.results.result import ResultData
 from netsim.results.schema.failovers import FailoverMetrics, RecoveryState
+from netsim.results.schema.failure_matrix import FailureImpact
 
 # Errors that last until this close to the end of a run probably continue after it.
 ONGOING_ERRORS_END_OF_RUN_MARGIN_S = 1.0
@@ -78,6 +80,29 @@ def _describe_recovery(
     return format_recovery_outcome(outcome, recovered_s)
 
 
+def describe_other_effects(impact: FailoverMetrics | FailureImpact) -> str:
+    """Describe what a fault or operation did to jobs and sessions. Return "" if it did nothing."""
+    parts = []
+    if jobs := impact.jobs:
+        prefix = "up to " if jobs.is_assumed else ""
+        if jobs.lost:
+            parts.append(f"{prefix}{_format_mean_count(jobs.lost, 'job')} lost")
+        if jobs.redelivered:
+            count = _format_mean_count(jobs.redelivered, "job")
+            delay = format_duration(jobs.longest_redelivery_s)
+            when = f"after {delay}" if jobs.longest_redelivery_s else "at once"
+            parts.append(f"{prefix}{count} redelivered {when}")
+        if jobs.cause and jobs.cause.code == "stalled_consumer":
+            parts.append(f"{jobs.cause.where} stops taking jobs")
+    return "; ".join(parts)
+
+
+def _format_mean_count(count: float, noun: str) -> str:
+    return (
+        f"{format_number(count, 2) if count < 10 else f'{count:,.0f}'} {noun}{'s' * (count != 1)}"
+    )
+
+
 def _format_outage(errors_for_s: float | None, observed_s: float) -> str:
     is_ongoing = errors_for_s and errors_for_s >= observed_s - ONGOING_ERRORS_END_OF_RUN_MARGIN_S
     return ("at least " if is_ongoing else "") + format_seconds(errors_for_s)
@@ -98,6 +123,11 @@ def describe_events(result: ResultData) -> EventsView | None:
         f"Requests failed because {render(cause.message)}."
         for cause in result.summary.causes
         if cause.message.code.startswith("impact.") and cause.code != "retry_storm"
+    ]
+    notes += [
+        f"After {format_event(event)}: {effects}."
+        for event in events
+        if (effects := describe_other_effects(event))
     ]
     notes += map(render, list_bugs_fixed_in_later_releases(result.setup.docker))
     runs = result.manifest.runs

@@ -7,6 +7,7 @@ from collections.abc import Iterator
 from netsim.core.formatting import format_count, format_number, join_with_conjunction
 from netsim.core.messages import Message
 from netsim.report.messages import render
+from netsim.report.presentation.events import describe_other_effects
 from netsim.report.presentation.phrases import format_seconds, to_sentence
 from netsim.report.presentation.view import FailureMatrixRow, FailureMatrixView, Tone
 from netsim.results.result import ResultData
@@ -75,7 +76,15 @@ def describe_worst_case(result: ResultData) -> str | None:
     """Return a sentence on the node failure or update that harms clients most, if any does."""
     row = max(_list_distinct_rows(result), key=_rank_by_client_impact, default=None)
     if row is None or not round(row.failed_requests.value or 0):
-        return None
+        row = next(
+            (
+                each
+                for each in _list_distinct_rows(result)
+                if each.cause and describe_other_effects(each)
+            ),
+            None,
+        )
+        return row and f"After {format_failure_case_name(row)}: {describe_other_effects(row)}."
     if not row.is_ongoing:
         return to_sentence(f"{format_failure_case_name(row)} causes {describe_client_impact(row)}")
     if nodes := name_fatal_nodes(result):
@@ -162,6 +171,8 @@ def describe_failure_matrix(result: ResultData) -> FailureMatrixView:
         if row in distinct or index in addressed
     ]
     notes = list(_list_data_losses(result))
+    if any(row.jobs and row.jobs.is_assumed for row in summary.failure_matrix):
+        notes.append("The job rate is unknown, so the job counts assume fully busy workers.")
     reason = summary.failure_matrix_note and render(summary.failure_matrix_note)
     if not rows:
         is_off = result.manifest.command and result.manifest.command.advice == "none"
@@ -210,6 +221,7 @@ def _describe_row(row: FailureImpact) -> FailureMatrixRow:
         tone=_TONE_BY_OUTCOME[row.outcome],
         error_rates=row.error_rates,
         observed=format_seconds(row.observed_s),
+        other_effects=describe_other_effects(row),
     )
 
 

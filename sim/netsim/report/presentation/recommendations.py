@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import shlex
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 
 from netsim.core.formatting import format_count, format_duration, format_number, format_percent
 from netsim.report.messages import render
@@ -23,6 +23,11 @@ HOURS_PER_MONTH = 730
 MIN_WORSENING_FACTOR_FOR_TRADE_OFF = 1.05
 # A remedy for a fault mentions latency only if it multiplies the p99 by this much.
 MIN_REPORTED_P99_SLOWDOWN_FACTOR = 1.5
+# The effects on jobs and sessions: the section of `Performance`, its field, a caption and a format.
+_OTHER_EFFECTS: tuple[tuple[str, str, str, Callable[[float], str]], ...] = (
+    ("jobs", "lost", "Jobs lost", format_number),
+    ("jobs", "longest_redelivery_s", "Longest redelivery", format_duration),
+)
 
 
 def list_recommendations(result: ResultData) -> list[RecommendationView]:
@@ -107,6 +112,14 @@ def _iter_recommendation_effects(
         )
         yield RecommendationEffect(
             label, old, new, _is_clearly_higher(after.failed_requests, before.failed_requests)
+        )
+    for section, field, caption, format_value in _OTHER_EFFECTS:
+        old_value, new_value = (
+            getattr(getattr(each, section), field, 0.0) for each in (before, after)
+        )
+        is_worse = _is_clearly_higher(new_value, old_value)
+        yield RecommendationEffect(
+            caption, format_value(old_value), format_value(new_value), is_worse
         )
     if before.p99_s and after.p99_s:
         is_slower = after.p99_s >= MIN_REPORTED_P99_SLOWDOWN_FACTOR * before.p99_s

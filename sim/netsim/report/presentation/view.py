@@ -96,6 +96,7 @@ class FailureMatrixRow(NamedTuple):
         tone: How to color the result.
         error_rates: The fraction of requests that failed in each equal time step after the event.
         observed: The total duration of those time steps.
+        other_effects: The effect on jobs and sessions, or an empty string.
     """
 
     label: str
@@ -108,6 +109,7 @@ class FailureMatrixRow(NamedTuple):
     tone: Tone
     error_rates: tuple[float, ...]
     observed: str
+    other_effects: str = ""
 
 
 class FailureMatrixView(NamedTuple):

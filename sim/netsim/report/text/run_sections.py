@@ -274,7 +274,7 @@ def _list_service_load_table(result: ResultData, *, verbose: bool) -> list[Secti
 
 
 def list_service_tables(result: ResultData) -> Iterator[SectionContentBlock]:
-    """Yield up to three tables, with the results of jobs, autoscaled services and message queues.
+    """Yield tables with the results of jobs, autoscaled services and message queues.
 
     A table is left out if it would have no rows.
     """
@@ -294,13 +294,16 @@ def list_service_tables(result: ResultData) -> Iterator[SectionContentBlock]:
     )
     header = ("Autoscaled service", "Mean replicas", "Max replicas", "Scaling steps")
     yield from _truncate_table(header, scaled, None, (1, 2, 3))
-    queues = []
+    queues, redeliveries = [], []
     for name, queue in result.queues.items():
         lost = sum(each.value or 0.0 for each in (queue.rejected, queue.dropped, queue.lost))
         figures_of_queue = (queue.published, queue.failed, queue.depth["mean"], queue.depth["max"])
         published, failed, *depths = (format_number(each.value) for each in figures_of_queue)
         wait = format_duration(queue.oldest_s.value)
         queues.append((name, published, failed, format_number(lost), *depths, wait))
+        if queue.redelivered.value:
+            count, delay = queue.redelivered.value, queue.longest_redelivery_s.value
+            redeliveries.append((name, format_number(count), format_duration(delay)))
     queue_header = (
         "Queue",
         "Published",
@@ -311,6 +314,8 @@ def list_service_tables(result: ResultData) -> Iterator[SectionContentBlock]:
         "Longest wait",
     )
     yield from _truncate_table(queue_header, queues, None, range(1, 7))
+    redelivery_header = ("Queue", "Redelivered", "Longest redelivery")
+    yield from _truncate_table(redelivery_header, redeliveries, None, (1, 2))
 
 
 def _build_events_section(events: EventsView, limit: int | None) -> TextSection:
@@ -328,6 +333,8 @@ def _build_matrix_section(matrix: FailureMatrixView, *, verbose: bool) -> TextSe
     header = ("Node or update", "Errors for", "Failed requests", "Result", "Cause")
     limit = None if verbose else MAX_TABLE_ROWS_SHOWN
     blocks = _truncate_table(header, [row[:5] for row in matrix.rows], limit)
+    effects = [(row.label, row.other_effects) for row in matrix.rows if row.other_effects]
+    blocks += _truncate_table(("Node or update", "Jobs and sessions"), effects, limit)
     blocks += [row.cause for row in matrix.rows[: None if verbose else 1] if row.cause]
     scope = "worst result first" if matrix.rows else ""
     if any("(" in row.failed_requests for row in matrix.rows[:limit]):

@@ -3,11 +3,16 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
+from statistics import fmean
 
+from netsim.core.cause import Cause
+from netsim.core.messages import message
 from netsim.core.stats.intervals import Estimate, estimate_mean
 from netsim.core.time_units import PS_PER_S
-from netsim.results.records.run_record import RunRecord
+from netsim.results.records.run_record import JobInterruption, RunRecord
+from netsim.results.schema.failovers import JobImpact
 from netsim.results.schema.services import QueueMetrics
+from netsim.scenario.queues import SLOW_REDELIVERY_PS
 
 
 def compute_queue_metrics(name: str, records: Sequence[RunRecord]) -> QueueMetrics:
@@ -15,6 +20,10 @@ def compute_queue_metrics(name: str, records: Sequence[RunRecord]) -> QueueMetri
     runs = [record.queues[name] for record in records]
     waiting = [record.resources[name] for record in records]
     mean_waits_s = (run.wait_sum_ps / run.waits / PS_PER_S for run in waiting if run.waits)
+    exits = [
+        [each for each in record.job_interruptions if each.queue == name and not each.is_assumed]
+        for record in records
+    ]
     return QueueMetrics(
         depth={
             "mean": _estimate_nonnegative_mean(run.depth_mean for run in runs),
@@ -29,7 +38,58 @@ def compute_queue_metrics(name: str, records: Sequence[RunRecord]) -> QueueMetri
         rejected=_estimate_nonnegative_mean(run.rejected for run in runs),
         dropped=_estimate_nonnegative_mean(run.dropped for run in runs),
         lost=_estimate_nonnegative_mean(run.lost for run in runs),
+        redelivered=_estimate_nonnegative_mean(
+            sum(each.redelivered for each in run) for run in exits
+        ),
+        longest_redelivery_s=_estimate_nonnegative_mean(
+            [find_longest_redelivery_s(run) for run in exits if any(e.redelivered for e in run)]
+            or [0.0] * len(exits)
+        ),
     )
+
+
+def find_longest_redelivery_s(interruptions: Iterable[JobInterruption]) -> float:
+    """Return the longest time from the exit of a consumer until its jobs return, or 0."""
+    delays_ps = (each.delay_ps or 0 for each in interruptions if each.redelivered)
+    return max(delays_ps, default=0) / PS_PER_S
+
+
+def summarize_job_impact(runs: Sequence[Sequence[JobInterruption]]) -> JobImpact | None:
+    """Average what a fault did to jobs, given its interruptions in each run. None if nothing."""
+    interruptions = [each for run in runs for each in run]
+    if not interruptions:
+        return None
+    delays_s = [find_longest_redelivery_s(run) for run in runs if any(e.redelivered for e in run)]
+    return JobImpact(
+        lost=sum(each.lost for each in interruptions) / len(runs),
+        redelivered=sum(each.redelivered for each in interruptions) / len(runs),
+        longest_redelivery_s=fmean(delays_s or [0.0]),
+        is_assumed=any(each.is_assumed for each in interruptions),
+        cause=explain_job_interruptions(interruptions),
+    )
+
+
+def explain_job_interruptions(interruptions: Iterable[JobInterruption]) -> Cause | None:
+    """Return the cause of the worst interruption, unless all jobs return within a minute."""
+    worst = max(
+        interruptions,
+        key=lambda each: (each.delay_ps is None, each.lost > 0, each.delay_ps or 0),
+        default=None,
+    )
+    if worst is None or (
+        not worst.lost and worst.delay_ps is not None and worst.delay_ps <= SLOW_REDELIVERY_PS
+    ):
+        return None
+    service = worst.service
+    # Rounded, so that runs which differ only by noise share one cause.
+    delay_s = worst.delay_ps and float(f"{worst.delay_ps / PS_PER_S:.2g}")
+    if worst.lost:
+        return Cause(code="jobs_lost", where=service, message=message("jobs.lost", service=service))
+    if worst.is_broker:
+        text = message("jobs.stalled", service=service, delay_s=delay_s)
+        return Cause(code="stalled_consumer", where=service, message=text)
+    text = message("jobs.slow_redelivery", service=service, delay_s=delay_s)
+    return Cause(code="slow_redelivery", where=service, message=text)
 
 
 def _estimate_nonnegative_mean(samples: Iterable[float]) -> Estimate:

@@ -24,7 +24,13 @@ from netsim.results.metrics.outage import (
     OUTAGE_ERROR_THRESHOLD_PERCENT,
     ServedRequestHistory,
 )
-from netsim.results.records.run_record import RecoveryOutcome, RunRecord, WorkloadRecord
+from netsim.results.metrics.queues import explain_job_interruptions
+from netsim.results.records.run_record import (
+    JobInterruption,
+    RecoveryOutcome,
+    RunRecord,
+    WorkloadRecord,
+)
 from netsim.results.schema.failovers import RecoveryState
 
 #: None (still in progress) is last, so that it is only reported if no run has a definite outcome.
@@ -55,6 +61,7 @@ class ClientImpact(NamedTuple):
             None if the scenario has no load.
         problem: Why clients were still badly served at the end, such as errors or a backlog. None
             if they were served normally.
+        job_interruptions: The exits of consumers and brokers that affected jobs.
     """
 
     outcome: RecoveryOutcome
@@ -62,6 +69,7 @@ class ClientImpact(NamedTuple):
     failed_requests: float
     outages_s: list[float] | None
     problem: Cause | None
+    job_interruptions: Sequence[JobInterruption] = ()
 
 
 def get_fault_and_next_fault_times_ps(record: RunRecord, index: int) -> tuple[int, int | None]:
@@ -138,10 +146,25 @@ def measure_client_impact(record: RunRecord, index: int) -> ClientImpact:
         cause = outcome.cause if is_health_check_cause(outcome.cause) else problem
         outcome = replace(outcome, state=state, cause=cause, missed_milestones=missed)
         recovered_s = None
+    jobs = [each for each in record.job_interruptions if start_ps <= each.at_ps < until_ps]
+    if outcome.state == "recovered" and (cause_of_jobs := _find_lasting_job_problem(record, jobs)):
+        missed = outcome.missed_milestones | {"recovered_s"}
+        outcome = replace(outcome, state="degraded", cause=cause_of_jobs, missed_milestones=missed)
+        recovered_s = None
     lengths_s = [[(end - begin) / PS_PER_S for begin, end in each] for each in outages]
     failed = sum(each.count_failed_requests(start_ps, next_ps) for each in clients)
     return ClientImpact(
-        outcome, recovered_s, failed, max(lengths_s, key=sum, default=None), problem
+        outcome, recovered_s, failed, max(lengths_s, key=sum, default=None), problem, jobs
+    )
+
+
+def _find_lasting_job_problem(record: RunRecord, jobs: Sequence[JobInterruption]) -> Cause | None:
+    """Return why jobs are lost or still held up at the end of a run. Assumed jobs do not count."""
+    return explain_job_interruptions(
+        each
+        for each in jobs
+        if not each.is_assumed
+        and (each.lost or each.delay_ps is None or each.at_ps + each.delay_ps > record.duration_ps)
     )
 
 

@@ -226,6 +226,32 @@ class QueueRecord:
     oldest_message_age_ps: int = 0
 
 
+@dataclass(slots=True, kw_only=True)
+class JobInterruption:
+    """What the exit of one consumer task, or of its broker, did to the jobs of a queue.
+
+    Attributes:
+        at_ps: The time of the exit.
+        queue: The name of the queue.
+        service: The service of the consumer.
+        is_assumed: Whether the consumer was assumed to be full, because the queue has no publisher.
+        is_broker: Whether it was the broker that exited.
+        lost: The jobs that never run again.
+        redelivered: The jobs that return to the queue.
+        delay_ps: The time until the last of them returns, or until the consumer notices that its
+            broker is gone. It can end after the run. None means never.
+    """
+
+    at_ps: int
+    queue: str
+    service: str
+    is_assumed: bool = False
+    is_broker: bool = False
+    lost: int = 0
+    redelivered: int = 0
+    delay_ps: int | None = 0
+
+
 class TaskRecord(NamedTuple):
     """The counters of one task or standalone container in the measured period.
 
@@ -322,6 +348,7 @@ class RunRecord:
         removed_by_node_s: For each entry of `failovers`, the seconds until each node had removed
             the lost tasks from load balancing, earliest first.
         queues: The record of each message queue, by name.
+        job_interruptions: The exits of consumers and brokers that affected jobs, in time order.
         services: The counters of each job and autoscaled service. An unknown value is None.
         warnings: Problems that the engine noticed.
         endpoints: The record of each service and standalone container that had a task, by name.
@@ -342,6 +369,7 @@ class RunRecord:
     outcomes: list[RecoveryOutcome] = field(default_factory=list)
     removed_by_node_s: list[dict[str, float]] = field(default_factory=list)
     queues: dict[str, QueueRecord] = field(default_factory=dict)
+    job_interruptions: list[JobInterruption] = field(default_factory=list)
     services: dict[str, dict[str, float | None]] = field(default_factory=dict)
     warnings: list[Message] = field(default_factory=list)
     endpoints: dict[str, EndpointRecord] = field(default_factory=dict)

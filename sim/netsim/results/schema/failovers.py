@@ -12,6 +12,22 @@ from netsim.results.schema.base import ResultModel, SampledEstimate
 RecoveryState = Literal["recovered", "degraded", "not_recovered"]
 
 
+class JobImpact(ResultModel):
+    """What a fault or operation did to the jobs of message queues, as a mean over the runs."""
+
+    lost: RoundedFloat
+    """The jobs that never run again."""
+    redelivered: RoundedFloat
+    """The jobs that return to their queue."""
+    longest_redelivery_s: RoundedFloat
+    """The time until the last job returns, in the runs in which any does. It can end after the
+    run."""
+    is_assumed: bool = False
+    """Whether the consumers were assumed to be fully busy, because nothing publishes jobs."""
+    cause: Cause | None = None
+    """Why jobs were lost, or waited for more than a minute."""
+
+
 class FailoverMetrics(ResultModel):
     """The recovery from one fault or operation. Milestones are in seconds after `at_s`."""
 
@@ -46,6 +62,8 @@ class FailoverMetrics(ResultModel):
     """The number of requests per run that failed because of the event: the failures until the
     next event, minus those expected at the earlier error rate, plus requests that never get a
     response and those that blocked users of a closed loop did not send."""
+    jobs: JobImpact | None = None
+    """The effect on the jobs of message queues. Null if there was none."""
     total_failures: int
     """All failed requests that started between this event and the next, summed over all runs."""
     outage_s: SampledEstimate
@@ -55,6 +73,11 @@ class FailoverMetrics(ResultModel):
     removed_by_node_s: dict[str, RoundedFloat]
     """First run only: when each node removed the lost tasks from load balancing, earliest first.
     At most 100 evenly spaced nodes are listed."""
+
+    @property
+    def other_causes(self) -> list[Cause]:
+        """The causes of harm other than failed requests, such as lost jobs."""
+        return [each.cause for each in (self.jobs,) if each and each.cause]
 
     @property
     def kind(self) -> str:

@@ -7,6 +7,7 @@ from typing import Literal
 from netsim.core.cause import Cause
 from netsim.core.stats.intervals import RoundedFloat
 from netsim.results.schema.base import ResultModel, SampledEstimate
+from netsim.results.schema.failovers import JobImpact
 
 MatrixOutcome = Literal["unaffected", "recovered", "degraded", "not_recovered"]
 MATRIX_OUTCOMES_WORST_FIRST: tuple[MatrixOutcome, ...] = (
@@ -49,6 +50,8 @@ class FailureImpact(FailureCase):
     """How long more than 1% of the requests of a workload failed or got no response."""
     failed_requests: SampledEstimate
     """The requests that failed, never got a response, or were not sent by blocked users."""
+    jobs: JobImpact | None = None
+    """The effect on the jobs of message queues. Null if there was none."""
     is_ongoing: bool = False
     """Whether requests still failed at the end of a run. Both figures are then lower bounds."""
     observed_s: RoundedFloat

@@ -82,4 +82,9 @@ class QueueMetrics(ResultModel):
     dropped: Estimate
     """The number of old messages that were discarded to make room."""
     lost: Estimate
-    """The number of messages that were lost when the broker exited."""
+    """The number of messages that were lost when the broker or a consumer exited."""
+    redelivered: Estimate = Estimate()
+    """The number of messages that return to the queue because their consumer exited."""
+    longest_redelivery_s: Estimate = Estimate()
+    """The longest time from the exit of a consumer until its messages return. It is computed from
+    the queue's settings if it ends after the run."""

@@ -8,7 +8,7 @@ from netsim.core.cause import Cause
 from netsim.core.messages import Message
 from netsim.core.stats.intervals import Estimate, RoundedFloat
 from netsim.results.schema.base import ResultModel
-from netsim.results.schema.failovers import RecoveryState
+from netsim.results.schema.failovers import JobImpact, RecoveryState
 from netsim.results.schema.failure_matrix import FailureCase, FailureImpact
 from netsim.results.schema.thresholds import OverallResult
 from netsim.scenario.findings import Finding
@@ -68,6 +68,8 @@ class Performance(ResultModel):
     """Time from the fault to recovery."""
     failed_requests: RoundedFloat | None = None
     """Requests per run that failed because of the fault."""
+    jobs: JobImpact | None = None
+    """The effect of the fault on the jobs of message queues. Null if there was none."""
 
 
 class Recommendation(ResultModel):

@@ -13,6 +13,7 @@ from netsim.core.stats.intervals import (
 )
 from netsim.network.model.entities import Model
 from netsim.results.metrics.failovers import collect_longest_recovery_step_times_s
+from netsim.results.metrics.queues import compute_queue_metrics
 from netsim.results.metrics.resources import list_resource_names
 from netsim.results.metrics.run_metrics import RunMetrics
 from netsim.results.schema.failure_matrix import LEADER_TARGET
@@ -86,6 +87,9 @@ def check_threshold_resources(model: Model) -> None:
         if threshold.kind == "resource":
             noun, name, names = "resource", threshold.name, list(list_resource_names(model))
             is_known = not set(names).isdisjoint(threshold.filter_matching_names(names))
+        elif threshold.kind == "queue":
+            noun, name, names = "queue", threshold.name, list(scenario.queues)
+            is_known = not set(names).isdisjoint(threshold.filter_matching_names(names))
         elif threshold.kind == "failure_matrix":
             kind, _, name = threshold.name.partition(".")
             nodes = [LEADER_TARGET, *model.nodes] if kind != "update" else []
@@ -126,6 +130,7 @@ def _evaluate_threshold(
         "workload": metrics.workloads,
         "resource": metrics.resources,
         "node": metrics.model.nodes,
+        "queue": metrics.model.scenario.queues,
     }
     names = threshold.filter_matching_names(candidates.get(threshold.kind, ())) or [threshold.name]
     if not threshold.relative:
@@ -161,6 +166,11 @@ def _get_estimate(threshold: Threshold, name: str, metrics: RunMetrics) -> Estim
     """Return the threshold's metric for the workload, node or resource `name`."""
     if threshold.kind == "workload":
         return _get_workload_estimate(threshold, metrics.workloads[name])
+    if threshold.kind == "queue":
+        if name not in metrics.records[0].queues:
+            return Estimate(reason=REASON_NO_DATA)
+        queue = compute_queue_metrics(name, metrics.records)
+        return queue.lost if threshold.metric == "lost" else queue.longest_redelivery_s
     if threshold.kind != "resource":
         section = metrics.nodes[name] if threshold.kind == "node" else metrics.bottleneck
         estimate: Estimate = getattr(section, threshold.metric)

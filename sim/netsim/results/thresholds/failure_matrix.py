@@ -6,6 +6,7 @@ from collections.abc import Iterable
 from fnmatch import fnmatchcase
 
 from netsim.core.messages import message
+from netsim.core.stats.intervals import Estimate
 from netsim.results.schema.failure_matrix import FailureCase, FailureImpact
 from netsim.results.schema.summary import Summary
 from netsim.results.schema.thresholds import ThresholdResult
@@ -15,6 +16,9 @@ from netsim.results.thresholds.verdict import (
     select_worst_verdict,
 )
 from netsim.scenario.thresholds import Threshold
+
+#: The metrics that have no confidence interval, with the section of a row and the field in it.
+_FIELD_BY_METRIC = {"jobs_lost": ("jobs", "lost"), "redelivery": ("jobs", "longest_redelivery_s")}
 
 
 def evaluate_matrix_threshold(threshold: Threshold, summary: Summary) -> ThresholdResult:
@@ -53,6 +57,13 @@ def _does_threshold_cover_case(threshold: Threshold, case: FailureCase) -> bool:
 
 
 def _judge_failure_matrix_row(threshold: Threshold, row: FailureImpact) -> ThresholdResult:
+    if threshold.metric in _FIELD_BY_METRIC:
+        section, field = _FIELD_BY_METRIC[threshold.metric]
+        value = getattr(getattr(row, section), field, 0.0)
+        mean = Estimate(value, value, value)
+        return judge_estimate_against_threshold(
+            threshold, mean, len(row.errors_for_s.samples), row.target
+        )
     estimate = row.errors_for_s if threshold.metric == "errors_for" else row.failed_requests
     if row.is_ongoing:  # The figures only depend on how long the case was observed.
         reason = message("matrix.errors_continue", target=row.target, observed_s=row.observed_s)

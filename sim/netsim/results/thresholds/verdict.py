@@ -18,7 +18,7 @@ from netsim.core.stats.intervals import (
     t_quantile,
 )
 from netsim.results.schema.thresholds import Status, ThresholdResult
-from netsim.scenario.thresholds import Threshold
+from netsim.scenario.thresholds import DURATION_METRICS, Threshold
 
 #: No number of additional runs is suggested if the total would exceed this.
 MAX_SUGGESTED_RUNS = 10_000
@@ -44,7 +44,7 @@ def get_threshold_unit(threshold: Threshold) -> str:
         return "share"
     if threshold.kind == "workload":
         return get_workload_metric(threshold).unit
-    return "s" if threshold.kind == "failover" or threshold.metric in ("wait", "errors_for") else ""
+    return "s" if threshold.kind == "failover" or threshold.metric in DURATION_METRICS else ""
 
 
 def build_verdict(

@@ -5,17 +5,62 @@ from typing import Annotated
 from pydantic import Field
 
 from netsim.scenario.schema.types import (
+    DurationPs,
+    PositiveDurationPs,
     SchemaModel,
+    StrictBoolean,
     ValidatedName,
     choice,
     make_integer_range_parser,
+    make_number_range_parser,
 )
+from netsim.scenario.schema.distributions import ZERO_DURATION, RandomDuration
+
+MAX_PREFETCH = 1_000_000
+
+
+class RedeliverySpec(SchemaModel):
+    """When the unacknowledged messages of a consumer that has died return to the queue."""
+
+    after: DurationPs = Field(
+        description="Time until such a message expires, such as a visibility timeout or the "
+        "duration of a lock. It returns at the next `sweep`."
+    )
+    from_: Annotated[str, choice("delivery", "heartbeat", "disconnect")] = Field(
+        default="delivery",
+        alias="from",
+        description="When `after` starts: at the `delivery` of the message, or at the consumer's "
+        "last `heartbeat`. `disconnect` is like `heartbeat`, but the broker does the sweeps, and "
+        "returns the messages at once if the connection closes (AMQP).",
+    )
+    heartbeat: DurationPs = Field(default=0, description="Time between a consumer's heartbeats.")
+    sweep: DurationPs = Field(
+        default=0,
+        description="Time between two searches for expired messages. Each consumer task searches "
+        "on its own schedule, beginning at its start. Default: messages return when they expire.",
+    )
+    shared_sweep: StrictBoolean = Field(
+        default=False, description="Only one consumer task sweeps per interval, as in BullMQ."
+    )
+    poll: PositiveDurationPs | None = Field(
+        default=None,
+        description="Time between the wake-ups of an idle consumer, if it can sweep only when it "
+        "wakes up or gets a message, as in RQ.",
+    )
+    sweep_chance: Annotated[float, make_number_range_parser(1e-6, 1)] | None = Field(
+        default=None,
+        description="Probability that a `poll` or a new message starts a sweep, as in Dramatiq. "
+        "Replaces `sweep`.",
+    )
+
+    expected_description = "a redelivery rule such as {after: 1h, sweep: 100s}"
 
 
 class QueueSpec(SchemaModel):
     """A message queue on a broker.
 
-    Services publish with `calls: [{publish: NAME}]` and consume with `consume: NAME`.
+    Services publish with `calls: [{publish: NAME}]` and consume with `consume: NAME`. The
+    `software` of a consumer, such as `celery`, supplies the delivery settings that are omitted.
     """
 
     at: ValidatedName = Field(
@@ -30,6 +75,27 @@ class QueueSpec(SchemaModel):
         default="reject",
         description="What happens when the queue is full. `reject` returns an error to the "
         "publisher, `block` makes the publisher wait, and `drop` discards the oldest message.",
+    )
+    ack: Annotated[str, choice("early", "late")] = Field(
+        default="late",
+        description="When a consumer acknowledges a message. With `early`, it does so before the "
+        "job runs, so the job is lost if the consumer dies. With `late`, the job runs again.",
+    )
+    prefetch: Annotated[int, make_integer_range_parser(0, MAX_PREFETCH)] = Field(
+        default=0,
+        description="Number of messages that each consumer task holds in addition to those that "
+        "it is processing.",
+    )
+    redeliver: RedeliverySpec | None = Field(
+        default=None,
+        description="When the messages of a dead consumer return. Default with `ack` or "
+        "`prefetch`: as in RabbitMQ, at once if the connection closes, and otherwise after two "
+        "to three heartbeats of 60s.",
+    )
+    broker_timeout: RandomDuration | None = Field(
+        default=ZERO_DURATION,
+        description="Time until a consumer notices that a `dnsrr` broker has gone silent, and "
+        "connects to its replacement. `null` means never. Behind a VIP, it reconnects at once.",
     )
 
     expected_description = "a queue such as {at: rabbitmq, size: 10000, overflow: reject}"

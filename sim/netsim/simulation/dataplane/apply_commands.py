@@ -47,6 +47,7 @@ def _start_task(plane: DataPlane, command: DataPlaneCommand) -> None:
         memory.builder.workload_sources.activate_task_clients(command.subject)
         if memory.builder.pending_updates:
             memory.copy_builder_changes_to_tables()
+        plane.redelivery.on_task_started(command.subject)
         memory.deliver_queued_messages()
 
 
@@ -72,6 +73,7 @@ def _stop_listening(plane: DataPlane, command: DataPlaneCommand) -> None:
     server = get_server_row(plane.memory, command.subject)
     if not has_exited(server.process_epoch):
         server.is_listening = 0
+        plane.redelivery.on_task_stopping(command.subject)
 
 
 @register_handler(CommandKind.TASK_EXITED)
@@ -96,10 +98,17 @@ def _end_task(plane: DataPlane, command: DataPlaneCommand) -> None:
         memory.call(message_queues.discard_broker_queues, server)
     for client in (*exited_task.call_clients, *exited_task.other_clients):
         memory.call_handler_until_done(handlers.stop_client, memory.builder.client_ids[client])
-    if not get_server_row(memory, task).is_unreachable:
+    is_silent = bool(get_server_row(memory, task).is_unreachable)
+    plane.redelivery.on_task_exited(task, is_silent=is_silent)
+    if not is_silent:
         memory.call_handler_until_done(
             handlers.break_server_connections, server, ServerSocketState.RESET
         )
+
+
+@register_handler(CommandKind.REDELIVERY_TIMER)
+def _redeliver_due_messages(plane: DataPlane, command: DataPlaneCommand) -> None:
+    plane.redelivery.redeliver_due_messages()
 
 
 @register_handler(CommandKind.SANDBOX_REMOVED)

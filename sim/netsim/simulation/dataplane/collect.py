@@ -5,7 +5,7 @@ from __future__ import annotations
 import numpy as np
 
 from netsim.core.arrays import Int64Array
-from netsim.core.jit.records import NULL_ROW_INDEX, view_table_rows_as_numpy
+from netsim.core.jit.records import view_table_rows_as_numpy
 from netsim.network.linux.shaping import MILLION, refill_burst_credit
 from netsim.results.records.histogram import BUCKET_COUNT
 from netsim.results.records.resource_table import RESOURCE_COUNTERS, ResourceTable
@@ -50,12 +50,10 @@ def collect_queue_records(memory: DataPlaneMemory) -> dict[str, QueueRecord]:
     duration = memory.run.duration_ps
     for (name, _), number in memory.builder.queue_ids.items():
         row, record = memory.run.message_queues[number], records[name]
-        waits, entry_id = [], row.messages.head
-        while entry_id != NULL_ROW_INDEX:
-            entry = memory.run.queue_entries[entry_id]
-            waits.append(max(0, duration - max(entry.first, 0)))
-            record.oldest_message_age_ps = max(record.oldest_message_age_ps, duration - entry.first)
-            entry_id = entry.next_id
+        waits = []
+        for sent_ps, _, _ in memory.list_queue_entries(row.messages.head):
+            waits.append(max(0, duration - max(sent_ps, 0)))
+            record.oldest_message_age_ps = max(record.oldest_message_age_ps, duration - sent_ps)
         for count in ("published", "done", "failed", "rejected", "dropped", "lost"):
             setattr(record, count, getattr(record, count) + getattr(row, f"{count}_count"))
         record.depth_mean += sum(waits) / duration

@@ -57,6 +57,9 @@ class CommandKind(IntEnum):
     HEALTH_CHECKS_STARTED = 18  # The task is healthy, and its next check is one interval from now.
     HEALTH_CHECKS_STOPPED = 19
 
+    # The data plane's own timer, at which the messages of dead consumers may be due.
+    REDELIVERY_TIMER = 70
+
     # Nodes and links. `subject` is the node.
     NODE_DOWN = 20
     NODE_UP = 21  # It has power again, but no tasks.

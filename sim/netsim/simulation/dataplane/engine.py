@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator, Sequence
 from heapq import heappop, heappush
 from typing import NamedTuple
+from weakref import proxy
 
 import numpy as np
 import numpy.typing as npt
@@ -25,6 +26,7 @@ from netsim.simulation.dataplane.handlers.opcodes import NotificationKind
 from netsim.simulation.dataplane.health_checks import start_health_checks
 from netsim.simulation.dataplane.link_state import LinkConditions
 from netsim.simulation.dataplane.memory import DataPlaneMemory
+from netsim.simulation.dataplane.redelivery import Redelivery
 from netsim.simulation.dataplane.setup.topology import Topology
 
 MAX_REQUEST_DRAIN_TIME_PS = 30 * PS_PER_S  # The extra time that measured requests get to finish.
@@ -85,6 +87,7 @@ class DataPlane:
         core_counts = list(map(len, topology.resources.cores_by_machine.values()))
         self._first_core_by_machine = np.cumsum([0, *core_counts[:-1]])
         self.memory = DataPlaneMemory(topology, interpreter=interpreter)
+        self.redelivery = Redelivery(proxy(self))  # A proxy avoids a reference cycle.
         if topology.scenario.outside.has_packet_faults:
             apply_commands.sync_link_conditions_to_tables(self)
         self.memory.start_workloads()
@@ -205,7 +208,9 @@ class DataPlane:
 
     def collect_run_statistics(self, *, complete: bool) -> RunRecord:
         """Return all statistics up to now. `complete` is False for a run that was stopped early."""
-        return collect_run_record(self.memory, complete=complete)
+        record = collect_run_record(self.memory, complete=complete)
+        record.job_interruptions = self.redelivery.list_interruptions()
+        return record
 
 
 def create_interpreter(engine: str) -> Interpreter | BoundsCheckingRunner | None:

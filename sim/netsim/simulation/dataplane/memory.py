@@ -424,6 +424,15 @@ class DataPlaneMemory:
             table.free = first
             table.left += count - first
 
+    def list_queue_entries(self, head_id: int) -> list[tuple[int, int, int]]:
+        """Return the three values of each entry of the linked queue that starts at `head_id`."""
+        entries = []
+        while head_id != NULL_ROW_INDEX:
+            entry = self.run.queue_entries[head_id]
+            entries.append((entry.first, entry.second, entry.third))
+            head_id = entry.next_id
+        return entries
+
     def deliver_queued_messages(self) -> None:
         """Deliver the waiting messages of all message queues after a consumer has started."""
         while self.run.message_queue_handler_address and self.call(

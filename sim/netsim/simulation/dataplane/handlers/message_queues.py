@@ -1,9 +1,10 @@
 """Message queues at a broker task, from which consumer tasks take their work.
 
 A publisher sends a request to the broker and continues once the broker has the message. The broker
-delivers messages to the consumers in turn over pooled connections, with at most one message per
-consumer worker (RabbitMQ's prefetch). The response is the acknowledgment. If the consumer exits
-first, the message returns to the front of the queue. The queue therefore behaves like M/M/c.
+delivers messages to the consumers in turn over pooled connections, with one message per consumer
+worker, so the queue behaves like M/M/c. A prefetched message is reserved for its consumer, and sent
+when a worker is free. `dataplane.redelivery` decides what happens to the messages of a consumer
+that exits. Without delivery settings, they return to the queue when the connection is reset.
 """
 
 from netsim.core.jit.compiled import entry_point
@@ -90,7 +91,7 @@ def try_unblock_publisher_or_deliver(run: RunState, queue_id: int) -> bool:
 
 
 def pick_free_consumer(run: RunState, queue: MessageQueue) -> int:
-    """Choose a message queue's next consumer that has a free worker, in round-robin order.
+    """Choose a message queue's next consumer that can take a message, in round-robin order.
 
     Return the ID of the broker's connection pool to that consumer, or `NULL_ROW_INDEX` if no
     consumer is available.
@@ -98,11 +99,14 @@ def pick_free_consumer(run: RunState, queue: MessageQueue) -> int:
     for step in range(queue.consumer_count):
         index = (queue.next_consumer_index + step) % queue.consumer_count
         client_id = run.int_lists[queue.consumer_list_offset + index]
-        server = run.servers[run.clients[client_id].consumer_server_id]
+        client = run.clients[client_id]
         if (
-            run.clients[client_id].free_consumer_workers > 0
-            and server.is_listening
-            and not has_exited(server.process_epoch)
+            client.free_consumer_workers + client.free_prefetch_slots > 0
+            and (
+                run.servers[client.consumer_server_id].is_listening
+                or client.is_consumer_presumed_alive
+            )
+            and run.now_ps >= client.consumer_connects_at_ps
         ):
             queue.next_consumer_index = index + 1
             return client_id
@@ -110,20 +114,40 @@ def pick_free_consumer(run: RunState, queue: MessageQueue) -> int:
 
 
 def deliver_message(run: RunState, queue_id: int, client_id: int) -> None:
-    """Send the oldest message of a queue to a consumer.
+    """Give the oldest message of a queue to a consumer, which starts or prefetches it.
 
     `client_id` is the broker's connection pool to that consumer.
     """
     queue, client = run.message_queues[queue_id], run.clients[client_id]
-    published_at_ps, message_number, redelivery_count = primitives.pop_linked_queue_front(
+    published_at_ps, number, redelivery_count = primitives.pop_linked_queue_front(
         run, queue.messages
     )
     queue.depth -= 1
+    run.resources[queue.counters_id].served_count += 1
+    primitives.record_busy_time(run, queue.counters_id, published_at_ps, run.now_ps)
+    if client.free_consumer_workers > 0:
+        start_job(run, client_id, published_at_ps, number, redelivery_count, run.now_ps)
+    else:
+        client.free_prefetch_slots -= 1
+        primitives.append_queue_entry(
+            run, client.prefetched_messages, published_at_ps, number, run.now_ps
+        )
+
+
+def start_job(
+    run: RunState,
+    client_id: int,
+    published_at_ps: int,
+    message_number: int,
+    redelivery_count: int,
+    delivered_at_ps: int,
+) -> None:
+    """Send a message to a free worker of the consumer that `client_id` delivers to."""
+    client = run.clients[client_id]
+    queue = run.message_queues[client.message_queue_id]
     client.free_consumer_workers -= 1
     if primitives.is_in_measured_period(run):
         queue.max_wait_ps = max(queue.max_wait_ps, run.now_ps - published_at_ps)
-    run.resources[queue.counters_id].served_count += 1
-    primitives.record_busy_time(run, queue.counters_id, published_at_ps, run.now_ps)
     primitives.record_queueing_delay(
         run, queue.counters_id, published_at_ps, run.now_ps - published_at_ps
     )
@@ -135,6 +159,7 @@ def deliver_message(run: RunState, queue_id: int, client_id: int) -> None:
     request = run.requests[start_request(run, client_id, key, -1, message_number)]
     request.published_at_ps, request.redelivery_count = published_at_ps, redelivery_count
     request.consumer_process_epoch = run.servers[client.consumer_server_id].process_epoch
+    request.delivered_at_ps = delivered_at_ps
 
 
 def finish_message_delivery(run: RunState, request_id: int, outcome: int) -> None:
@@ -145,8 +170,10 @@ def finish_message_delivery(run: RunState, request_id: int, outcome: int) -> Non
     request = run.requests[request_id]
     client = run.clients[request.client_id]
     queue = run.message_queues[client.message_queue_id]
-    if has_exited(client.process_epoch):  # The broker has exited, and the message is gone with it.
-        queue.lost_count += primitives.is_in_measured_period(run)
+    if has_exited(client.process_epoch):
+        # If the broker has exited, the message is gone. Otherwise `redelivery` has taken it.
+        if has_exited(run.servers[queue.server_id].process_epoch):
+            queue.lost_count += primitives.is_in_measured_period(run)
         return
     client.free_consumer_workers += 1
     if outcome == RequestOutcome.COMPLETED:
@@ -156,6 +183,12 @@ def finish_message_delivery(run: RunState, request_id: int, outcome: int) -> Non
         requeue_message(run, queue, request.published_at_ps, request.sequence_number, redeliveries)
     else:
         queue.failed_count += primitives.is_in_measured_period(run)
+    if client.prefetched_messages.head != NULL_ROW_INDEX:
+        published_at_ps, number, delivered_at_ps = primitives.pop_linked_queue_front(
+            run, client.prefetched_messages
+        )
+        client.free_prefetch_slots += 1
+        start_job(run, request.client_id, published_at_ps, number, 0, delivered_at_ps)
     while try_unblock_publisher_or_deliver(run, client.message_queue_id):
         pass
 
@@ -178,6 +211,18 @@ def requeue_message(
         run.queue_entries[queue.messages.head].next_id = old_head_id
         queue.messages.tail = old_tail_id
     increment_queue_depth(run, queue)
+
+
+@entry_point
+def return_message(run: RunState, queue_id: int, published_at_ps: int, message_number: int) -> None:
+    """Put a message that a consumer held back at the front of its queue."""
+    requeue_message(run, run.message_queues[queue_id], published_at_ps, message_number, 1)
+
+
+@entry_point
+def clear_prefetched_messages(run: RunState, client_id: int) -> None:
+    """Empty the list of messages that a consumer has prefetched."""
+    primitives.clear_queue(run, run.clients[client_id].prefetched_messages)
 
 
 @entry_point

@@ -399,6 +399,9 @@ class TableBuilder:
                 "message_queue_id": self.queue_ids[client.delivered_queue, client.source],
                 "consumer_server_id": self.server_ids[client.settings.target],
                 "free_consumer_workers": client.max_connections,
+                "free_prefetch_slots": self.topology.get_delivery(client).prefetch,
+                "prefetched_messages": NULL_ROW_INDEX,
+                "consumer_connects_at_ps": -tables.NEVER,
             }
         endpoint = resolve_target_to_endpoint(
             self.topology.scenario, client.settings.target, client.node

@@ -15,6 +15,8 @@ from netsim.scenario.call_graph import (
     list_workload_url_routes,
 )
 from netsim.scenario.schema.connection import ConnectionPolicy
+from netsim.scenario.queues import resolve_delivery
+from netsim.scenario.schema.queues import QueueSpec
 from netsim.scenario.schema.root import Scenario
 from netsim.scenario.schema.work import CallSpec, RetrySpec
 from netsim.simulation.dataplane.random_streams import make_random_stream_key
@@ -85,6 +87,11 @@ class Topology:
                 queue.at,
             )
             self.resources.add(name, "queue", node_name, queue.size or UNBOUNDED_QUEUE_SIZE)
+        self._delivery_by_consumer = {
+            name: resolve_delivery(scenario, name)
+            for name, service in scenario.services.items()
+            if service.consume
+        }
         #: By queue and broker task: one delivering client for each consumer task, in name order.
         self.deliveries: dict[tuple[str, str], list[SimulatedClient]] = {}
         for server in self.servers.values():
@@ -111,6 +118,10 @@ class Topology:
         self._add_downstream_call_clients(server)
         self._add_queue_delivery_clients(server)
         return server, grown_sets
+
+    def get_delivery(self, client: SimulatedClient) -> QueueSpec:
+        """Return the queue settings that apply to the consumer to which `client` delivers."""
+        return self._delivery_by_consumer[self.servers[client.settings.target].task.endpoint]
 
     def make_stream_key(self, name: str, purpose: str) -> int:
         """Return the seed of the random numbers that the object `name` draws for `purpose`.

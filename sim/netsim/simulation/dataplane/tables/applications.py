@@ -115,6 +115,11 @@ class ClientRow(Row):
     idle_connection_count: int
     max_idle_connections: int
     first_empty_slot_id: int  # The top of the stack of free slots without a connection.
+    # For the delivery of queue messages, like `free_consumer_workers`.
+    free_prefetch_slots: int
+    prefetched_messages: LinkedQueueHeadAndTail  # Entries: publish time, number, delivery time.
+    is_consumer_presumed_alive: int  # The consumer has died, but the broker has not noticed yet.
+    consumer_connects_at_ps: int
 
 
 class BackendPolicy(Row, line=False):

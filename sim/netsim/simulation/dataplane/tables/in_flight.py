@@ -120,6 +120,7 @@ class RequestRow(Row):
     redelivery_count: int
     is_awaited: int  # Whether a SimPy process waits for its outcome.
     consumer_process_epoch: int
+    delivered_at_ps: int  # When the broker handed the message to the consumer.
 
 
 class ConnectionRow(Row):

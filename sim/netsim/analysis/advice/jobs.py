@@ -1,0 +1,36 @@
+"""Proposes settings that keep the jobs of a dead consumer from being lost or delayed."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from netsim.analysis.advice.change import ScenarioChange
+from netsim.core.messages import message
+from netsim.scenario.problems import PathTuple
+from netsim.scenario.queues import propose_job_options
+from netsim.scenario.schema.queues import RedeliverySpec
+from netsim.scenario.schema.root import Scenario
+
+PROPOSED_REDELIVERY_TIMEOUT_S = 30
+
+
+def propose_safer_job_delivery(scenario: Scenario, where: str) -> Iterator[ScenarioChange]:
+    """Propose late acknowledgments and a shorter timeout for the consuming service `where`.
+
+    The first change uses the options of its software, if it has any that help. The second one sets
+    the keys of its queue.
+    """
+    spec, notes = scenario.services[where], (message("jobs.caveat"),)
+    options, step = propose_job_options(scenario, where)
+    if step is not None:
+        path: PathTuple = ("services", where, "software_options")
+        overrides = {f"services.{where}.software_options.{k}": v for k, v in options.items()}
+        yield ScenarioChange({path: spec.software_options | options}, overrides, (step,), notes)
+    queue, after = spec.consume or "", f"{PROPOSED_REDELIVERY_TIMEOUT_S}s"
+    rule = RedeliverySpec.model_validate({"after": after})
+    yield ScenarioChange(
+        {("queues", queue, "ack"): "late", ("queues", queue, "redeliver"): rule},
+        {f"queues.{queue}.ack": "late", f"queues.{queue}.redeliver": f"{{after: {after}}}"},
+        (message("jobs.set_keys", queue=queue, after_s=PROPOSED_REDELIVERY_TIMEOUT_S),),
+        notes,
+    )

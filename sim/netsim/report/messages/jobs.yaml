@@ -1,0 +1,24 @@
+# What happens to the jobs of a queue when a consumer dies, and how to protect them.
+no_settings: >-
+  netsim does not know how {{ service }} acknowledges the messages of "{{ queue }}". It assumes that
+  they return when the connection is reset, and counts them as lost if the node goes silent.
+risk: >-
+  If a task of {{ service }} dies,
+  {% if is_early %}it loses up to {{ slots | plural("running job") }}{% endif %}
+  {{- ", and " if is_early and delay_s is not none }}
+  {%- if delay_s is not none %}{{ "up to " ~ prefetch | plural("prefetched job") if is_early else "its jobs" }}
+  can take {{ delay_s | duration }} to return{% endif %}.
+  {%- if program %} This assumes the defaults of {{ program }} for settings that its command,
+  variables and software_options do not show.{% endif %}
+lost: >-
+  {{ service }} acknowledges jobs before it runs them, so its running jobs are lost
+slow_redelivery: >-
+  the jobs that {{ service }} held return to the queue only after {{ delay_s | duration }}
+stalled: >-
+  {{ service }} keeps waiting on its connection to the lost broker, and takes no jobs
+  {{ "until it is restarted" if delay_s is none else "for " ~ delay_s | duration }}
+set_options: >-
+  in {{ service }}, set {{ settings | listed }}
+set_keys: >-
+  acknowledge the jobs of "{{ queue }}" after they have run, and redeliver them after {{ after_s | duration }}
+caveat: A job can then run twice, so it must be idempotent and finish within the timeout.

@@ -1,0 +1,325 @@
+"""Decides what happens to the jobs of a queue's consumer when it or its broker exits.
+
+Exits are rare, so this is ordinary Python. A message expires as `RedeliverySpec` says, and returns
+at the first sweep after that. Its return time can be computed in advance, so a run of two minutes
+also reports a redelivery that takes an hour.
+"""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Iterable, Iterator, Sized
+from dataclasses import dataclass, field
+from typing import TYPE_CHECKING, Any
+
+from netsim.core.jit.records import NULL_ROW_INDEX
+from netsim.results.records.run_record import JobInterruption
+from netsim.scenario.queues import has_publisher
+from netsim.scenario.schema.queues import RedeliverySpec
+from netsim.simulation.dataplane.commands import CommandKind, DataPlaneCommand
+from netsim.simulation.dataplane.handlers import changes, message_queues
+from netsim.simulation.dataplane.random_streams import DistributionKind, sample_distribution
+from netsim.simulation.dataplane.tables import NEVER, MessageQueue, RequestAttempt
+
+if TYPE_CHECKING:
+    from netsim.simulation.dataplane.engine import DataPlane
+    from netsim.simulation.dataplane.setup.client import SimulatedClient
+
+#: The publish time, number and delivery time of a message. The number is None for a job that is
+#: only assumed, because nothing publishes to its queue.
+HeldMessage = tuple[int, int | None, int]
+
+
+@dataclass
+class _DeadConsumer:
+    """A consumer task that has exited, and the unacknowledged messages that it has left behind.
+
+    Attributes:
+        client: The broker's connection pool to it.
+        rule: When its messages return.
+        interruption: The record of the exit, which is updated as messages return.
+        expiring: The expiry time (ps) of each message that has not returned yet, and the message.
+            An entry without a message stands for a connection that the broker will close.
+        published_count: The number of messages that the queue had received at the exit.
+        messages_per_ps: The rate of new messages from the exit to the first expiry, once known.
+    """
+
+    client: SimulatedClient
+    rule: RedeliverySpec
+    interruption: JobInterruption
+    expiring: list[tuple[int, HeldMessage | None]]
+    published_count: int
+    messages_per_ps: float | None = field(default=None, init=False)
+
+
+class Redelivery:
+    """Tracks the messages of dead consumers, and returns them to their queues when they are due."""
+
+    def __init__(self, plane: DataPlane) -> None:
+        self._plane, self._memory, self._topology = plane, plane.memory, plane.topology
+        self._dead: list[_DeadConsumer] = []
+        self._interruptions: list[JobInterruption] = []
+        self._stopping: set[str] = set()  # The tasks that have begun a graceful shutdown.
+        self._started_at_ps: dict[str, int] = {}  # By task that started during the run.
+        self._connects_at_ps: dict[str, int] = {}  # By consumer task whose broker went silent.
+
+    def on_task_started(self, task: str) -> None:
+        """Connect a new broker to its consumers, or let a new consumer take part in the sweeps."""
+        self._started_at_ps[task] = self._plane.now_ps
+        for client in self._iter_deliveries():
+            if client.source == task and client.settings.target in self._connects_at_ps:
+                at_ps = self._connects_at_ps[client.settings.target]
+                self._memory.run.clients[self._get_id(client)].consumer_connects_at_ps = at_ps
+                self._wake_at(at_ps)
+        self.redeliver_due_messages()
+
+    def on_task_stopping(self, task: str) -> None:
+        """Return the prefetched messages of a consumer that shuts down gracefully."""
+        self._stopping.add(task)
+        for client in self._iter_deliveries():
+            if client.settings.target == task:
+                self._return_messages(client, self._take_prefetched(client))
+        self.redeliver_due_messages()
+
+    def on_task_exited(self, task: str, *, is_silent: bool) -> None:
+        """Handle the exit of a consumer or a broker. If `is_silent`, it closed no connection."""
+        for client in self._iter_deliveries():
+            if client.source == task:
+                self._lose_broker(client, is_silent=is_silent)
+            elif client.settings.target == task and self._is_listening(client.source):
+                self._lose_consumer(client, is_silent=is_silent)
+        self.redeliver_due_messages()
+
+    def redeliver_due_messages(self) -> None:
+        """Return the messages whose sweep has come, and set a timer for the next ones."""
+        now_ps = self._plane.now_ps
+        for dead in self._dead:
+            if dead.messages_per_ps is None and now_ps >= dead.expiring[0][0]:
+                dead.messages_per_ps = self._measure_messages_per_ps(dead)
+            while dead.expiring and self._find_sweep_ps(dead, dead.expiring[0][0]) <= now_ps:
+                messages = [dead.expiring.pop(0)[1], *self._take_prefetched(dead.client)]
+                self._memory.run.clients[self._get_id(dead.client)].is_consumer_presumed_alive = 0
+                self._count_redelivery(dead, [each for each in messages if each], now_ps)
+                self._return_messages(dead.client, [each for each in messages if each])
+        self._dead = [dead for dead in self._dead if dead.expiring]
+        for dead in self._dead:
+            expiry_ps = dead.expiring[0][0]
+            self._wake_at(expiry_ps if expiry_ps > now_ps else self._find_sweep_ps(dead, expiry_ps))
+        self._memory.deliver_queued_messages()
+
+    def list_interruptions(self) -> list[JobInterruption]:
+        """Return the exits that affected jobs. Call it once, at the end of the run.
+
+        Messages that have not returned yet count with the time at which they will.
+        """
+        for dead in self._dead:
+            expiry_ps = dead.expiring[-1][0]
+            due_ps = self._find_sweep_ps(dead, expiry_ps)
+            held = [each for _, each in dead.expiring if each] + self._take_prefetched(dead.client)
+            self._count_redelivery(dead, held, expiry_ps if due_ps == NEVER else due_ps)
+        return [
+            each
+            for each in self._interruptions
+            if each.lost or each.delay_ps != 0 or each.redelivered
+        ]
+
+    def _iter_deliveries(self) -> Iterator[SimulatedClient]:
+        for clients in self._topology.deliveries.values():
+            yield from clients
+
+    def _get_id(self, client: SimulatedClient) -> int:
+        return self._memory.builder.client_ids[client]
+
+    def _is_listening(self, task: str) -> bool:
+        return bool(self._memory.run.servers[self._memory.builder.server_ids[task]].is_listening)
+
+    def _get_queue(self, client: SimulatedClient) -> MessageQueue:
+        run = self._memory.run
+        return run.message_queues[run.clients[self._get_id(client)].message_queue_id]
+
+    def _wake_at(self, at_ps: int) -> None:
+        if self._plane.now_ps < at_ps < NEVER:
+            self._plane.apply([DataPlaneCommand(CommandKind.REDELIVERY_TIMER, "", at_ps)])
+
+    def _draw_uniform(self, task: str, purpose: str) -> float:
+        """Return a number between 0 and 1 that depends only on the run, the task and `purpose`."""
+        return (self._topology.make_stream_key(task, purpose) % 2**53 + 0.5) / 2**53
+
+    def _record_interruption(self, client: SimulatedClient, **fields: Any) -> JobInterruption:
+        queue = client.delivered_queue or ""
+        interruption = JobInterruption(
+            at_ps=self._plane.now_ps,
+            queue=queue,
+            service=self._topology.servers[client.settings.target].task.endpoint,
+            is_assumed=not has_publisher(self._topology.scenario, queue),
+            **fields,
+        )
+        self._interruptions.append(interruption)
+        return interruption
+
+    def _count_lost(self, client: SimulatedClient, messages: Iterable[HeldMessage | None]) -> None:
+        if 0 <= self._plane.now_ps < self._memory.run.duration_ps:
+            lost = sum(each is not None and each[1] is not None for each in messages)
+            self._get_queue(client).lost_count += lost
+
+    def _lose_broker(self, client: SimulatedClient, *, is_silent: bool) -> None:
+        """Discard what a broker had reserved for one consumer, which may not notice the exit."""
+        self._count_lost(client, self._take_prefetched(client))
+        for dead in [each for each in self._dead if each.client is client]:
+            self._count_lost(client, (each for _, each in dead.expiring))
+            self._dead.remove(dead)
+        consumer, queue = client.settings.target, self._topology.get_delivery(client)
+        is_direct = self._topology.scenario.services[queue.at].endpoint_mode == "dnsrr"
+        if is_silent and is_direct and self._is_listening(consumer):
+            delay_ps = None
+            if (timeout := queue.broker_timeout) is not None:
+                key = self._topology.make_stream_key(consumer, f"timeout of {client.source}")
+                parameters = map(float, (timeout.mean, timeout.cv, timeout.low, timeout.high))
+                kind = int(DistributionKind[timeout.kind.upper()])
+                delay_ps = round(sample_distribution(kind, *parameters, key, 0))
+            now_ps = self._plane.now_ps
+            self._connects_at_ps[consumer] = NEVER if delay_ps is None else now_ps + delay_ps
+            if delay_ps != 0:
+                self._record_interruption(client, is_broker=True, delay_ps=delay_ps)
+
+    def _lose_consumer(self, client: SimulatedClient, *, is_silent: bool) -> None:
+        """Lose the acknowledged jobs of a consumer that has exited, and let the others expire."""
+        queue, now_ps = self._topology.get_delivery(client), self._plane.now_ps
+        running, held = self._list_jobs_in_progress(client)
+        if (rule := queue.redeliver) is None:
+            self._count_lost(client, running if is_silent else ())
+            return
+        self._memory.call_handler_until_done(changes.stop_client, self._get_id(client))
+        held += self._take_prefetched(client)
+        interruption = self._record_interruption(client)
+        if interruption.is_assumed and client.settings.target not in self._stopping:
+            running = [(now_ps, None, now_ps)] * client.max_connections
+            held = [(now_ps, None, now_ps)] * queue.prefetch
+        if queue.ack == "early":
+            interruption.lost = len(running)
+            self._count_lost(client, running)
+        else:
+            held += running
+        expiring: list[tuple[int, HeldMessage | None]] = sorted(
+            ((self._compute_expiry_ps(client, rule, each[2]), each) for each in held),
+            key=lambda pair: pair[0],
+        )
+        if rule.from_ == "disconnect" and not is_silent:
+            interruption.redelivered = len(held)
+            self._return_messages(client, held)
+            return
+        if rule.from_ == "disconnect":
+            # The broker goes on filling the consumer's window until it closes the connection.
+            row = self._memory.run.clients[self._get_id(client)]
+            window = queue.prefetch + client.max_connections * (queue.ack == "late")
+            row.free_consumer_workers, row.free_prefetch_slots = 0, window - len(held)
+            row.is_consumer_presumed_alive = 1
+            expiring.append((self._compute_expiry_ps(client, rule, now_ps), None))
+        if expiring:
+            count = self._get_queue(client).next_message_number
+            self._dead.append(_DeadConsumer(client, rule, interruption, expiring, count))
+
+    def _list_jobs_in_progress(
+        self, client: SimulatedClient
+    ) -> tuple[list[HeldMessage], list[HeldMessage]]:
+        """Return the messages that a consumer's workers have started, and those on their way."""
+        attempts = self._memory.view_table("attempts", RequestAttempt)
+        is_open = (attempts["reference_count"] > 0) & (attempts["is_finished"] == 0)
+        running: list[HeldMessage] = []
+        sent: list[HeldMessage] = []
+        for attempt in attempts[is_open & (attempts["client_id"] == self._get_id(client))]:
+            request = self._memory.run.requests[int(attempt["request_id"])]
+            has_started = attempt["worker_id"] != NULL_ROW_INDEX or attempt["next_call_index"]
+            (running if has_started else sent).append(
+                (request.published_at_ps, request.sequence_number, request.delivered_at_ps)
+            )
+        return running, sent
+
+    def _take_prefetched(self, client: SimulatedClient) -> list[HeldMessage]:
+        memory, client_id = self._memory, self._get_id(client)
+        messages = memory.list_queue_entries(memory.run.clients[client_id].prefetched_messages.head)
+        if messages:
+            memory.call(message_queues.clear_prefetched_messages, client_id)
+        return list(messages)
+
+    def _return_messages(self, client: SimulatedClient, messages: Iterable[HeldMessage]) -> None:
+        memory = self._memory
+        queue_id = memory.run.clients[self._get_id(client)].message_queue_id
+        for published_at_ps, number, _ in sorted(messages, key=lambda each: -each[0]):
+            if number is not None:
+                while memory.run.queue_entries.left < memory.reserve_rows:
+                    memory.grow_tables()
+                memory.call(message_queues.return_message, queue_id, published_at_ps, number)
+
+    def _count_redelivery(self, dead: _DeadConsumer, messages: Sized, at_ps: int) -> None:
+        if messages:
+            dead.interruption.redelivered += len(messages)
+            dead.interruption.delay_ps = at_ps - dead.interruption.at_ps
+
+    def _compute_expiry_ps(
+        self, client: SimulatedClient, rule: RedeliverySpec, delivered_at_ps: int
+    ) -> int:
+        """Return when a message expires if its consumer exits now."""
+        now_ps = self._plane.now_ps
+        if rule.from_ == "delivery":
+            return max(now_ps, delivered_at_ps + rule.after)
+        age_ps = round(self._draw_uniform(client.settings.target, "heartbeat") * rule.heartbeat)
+        if rule.from_ == "heartbeat" and rule.heartbeat and delivered_at_ps < now_ps:
+            age_ps = (now_ps - delivered_at_ps) % rule.heartbeat  # Each job has its own.
+        return max(now_ps, now_ps - age_ps + rule.after)
+
+    def _measure_messages_per_ps(self, dead: _DeadConsumer) -> float:
+        elapsed_ps = min(self._plane.now_ps, self._memory.run.duration_ps) - dead.interruption.at_ps
+        published = self._get_queue(dead.client).next_message_number - dead.published_count
+        return published / elapsed_ps if elapsed_ps > 0 else 0.0
+
+    def _find_sweep_ps(self, dead: _DeadConsumer, expiry_ps: int) -> int:
+        """Return the time of the first sweep after an expiry, or `NEVER` if no task can sweep."""
+        rule, broker = dead.rule, dead.client.source
+        if not rule.sweep and not rule.sweep_chance:
+            return expiry_ps
+        if rule.from_ == "disconnect":
+            return self._find_periodic_sweep_ps(
+                dead.client.settings.target, rule.sweep, expiry_ps, None
+            )
+        clients = self._topology.deliveries[dead.interruption.queue, broker]
+        tasks = [
+            client.settings.target
+            for client in clients
+            if self._memory.run.servers[
+                self._memory.builder.server_ids[client.settings.target]
+            ].is_listening
+        ]
+        tasks.sort(key=lambda task: self._started_at_ps.get(task, -NEVER))
+        messages_per_ps = dead.messages_per_ps
+        if messages_per_ps is None:
+            messages_per_ps = self._measure_messages_per_ps(dead)
+        wakeups_per_ps = (1 / rule.poll if rule.poll else 0) + messages_per_ps / max(1, len(tasks))
+        times_ps = []
+        for task in tasks[:1] if rule.shared_sweep else tasks:
+            started_ps = self._started_at_ps.get(task)
+            if rule.sweep_chance and wakeups_per_ps:
+                draw = self._draw_uniform(task, f"sweep for {dead.client.settings.target}")
+                wait_ps = round(-math.log(draw) / (rule.sweep_chance * wakeups_per_ps))
+                times_ps.append(max(expiry_ps, started_ps or expiry_ps) + wait_ps)
+            elif rule.sweep:
+                period_ps = rule.sweep
+                if rule.poll:
+                    period_ps = round(
+                        math.ceil(round(period_ps * wakeups_per_ps, 6) or 1) / wakeups_per_ps
+                    )
+                times_ps.append(
+                    self._find_periodic_sweep_ps(task, period_ps, expiry_ps, started_ps)
+                )
+        return min([*times_ps, NEVER])
+
+    def _find_periodic_sweep_ps(
+        self, task: str, period_ps: int, expiry_ps: int, started_ps: int | None
+    ) -> int:
+        """Return a task's first sweep after an expiry. An initial task has a random phase."""
+        phase_ps = started_ps
+        if phase_ps is None:
+            phase_ps = round(self._draw_uniform(task, "sweep") * period_ps)
+        elif phase_ps >= expiry_ps:
+            return phase_ps
+        return expiry_ps + (phase_ps - expiry_ps) % period_ps
