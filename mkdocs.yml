@@ -45,6 +45,7 @@ nav:
       - howto/capacity.md
       - howto/runtimes.md
       - howto/failures.md
+      - howto/job-queues.md
       - howto/compare.md
       - howto/sweep.md
       - howto/hardware.md

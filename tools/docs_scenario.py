@@ -160,6 +160,7 @@ services:
             "PassiveCheck": "Passive health check",
             "DnsSpec": "DNS",
             "QueueSpec": "Queue",
+            "RedeliverySpec": "Redelivery",
             "DistributionForm": "Distribution",
             "Exponential": "Exponential",
             "Lognormal": "Lognormal",

@@ -132,7 +132,8 @@ class _OverrideWriter:
             if (dotted_key := ".".join([key, *parts[1:count]])) in entries:
                 return dotted_key, count
         valid_keys = list_valid_keys_at_path(parent)
-        if key in (valid_keys or ()):
+        # The program's data file decides which options exist, and validation checks them.
+        if key in (valid_keys or ()) or parent[-1:] == ("software_options",):
             return key, 1
         if self.option == "--add":
             return (0 if _parse_list_index(key, 1) == 0 else key), 1

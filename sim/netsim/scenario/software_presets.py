@@ -123,7 +123,8 @@ def compute_preset_values(scenario: Scenario, name: str, callee: str = "") -> _V
         values["image.shutdown_time"] = format_exact_duration(drain_ps + parse_duration(entry))
     if "alpine" in spec.image.name:  # Unlike glibc, musl does not sort addresses.
         values.pop("calls.dns", None)
-    return values
+    # The settings of a queue belong to it, not to the service. See `compute_delivery_preset`.
+    return {key: value for key, value in values.items() if not key.startswith("queue.")}
 
 
 def _parse_values(model: type[SchemaModel], values: _ValuesByKey, **required: str) -> _ValuesByKey:

@@ -166,7 +166,7 @@ def select_load_sensitive_objectives(
         threshold
         for threshold in (parse_scenario_threshold(scenario, text) for text in scenario.thresholds)
         if not threshold.relative
-        and threshold.kind not in ("failover", "failure_matrix", "baseline")
+        and threshold.kind in ("workload", "resource", "node", "bottleneck")
         and threshold.metric not in LOAD_INDEPENDENT_METRICS
         and threshold.op in ("<", "<=")
         and (threshold.kind == "workload" or not user_facing)

@@ -84,7 +84,9 @@ def describe_worst_case(result: ResultData) -> str | None:
             ),
             None,
         )
-        return row and f"After {format_failure_case_name(row)}: {describe_other_effects(row)}."
+        if row is None:
+            return None
+        return f"After {format_failure_case_name(row)}: {describe_other_effects(row)}."
     if not row.is_ongoing:
         return to_sentence(f"{format_failure_case_name(row)} causes {describe_client_impact(row)}")
     if nodes := name_fatal_nodes(result):

@@ -4,6 +4,7 @@ from typing import Annotated
 
 from pydantic import Field
 
+from netsim.scenario.schema.distributions import ZERO_DURATION, RandomDuration
 from netsim.scenario.schema.types import (
     DurationPs,
     PositiveDurationPs,
@@ -14,7 +15,6 @@ from netsim.scenario.schema.types import (
     make_integer_range_parser,
     make_number_range_parser,
 )
-from netsim.scenario.schema.distributions import ZERO_DURATION, RandomDuration
 
 MAX_PREFETCH = 1_000_000
 

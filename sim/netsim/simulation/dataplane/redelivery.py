@@ -118,9 +118,7 @@ class Redelivery:
             held = [each for _, each in dead.expiring if each] + self._take_prefetched(dead.client)
             self._count_redelivery(dead, held, expiry_ps if due_ps == NEVER else due_ps)
         return [
-            each
-            for each in self._interruptions
-            if each.lost or each.delay_ps != 0 or each.redelivered
+            each for each in self._interruptions if each.lost or each.redelivered or each.is_broker
         ]
 
     def _iter_deliveries(self) -> Iterator[SimulatedClient]:
@@ -283,13 +281,7 @@ class Redelivery:
                 dead.client.settings.target, rule.sweep, expiry_ps, None
             )
         clients = self._topology.deliveries[dead.interruption.queue, broker]
-        tasks = [
-            client.settings.target
-            for client in clients
-            if self._memory.run.servers[
-                self._memory.builder.server_ids[client.settings.target]
-            ].is_listening
-        ]
+        tasks = [*filter(self._is_listening, (client.settings.target for client in clients))]
         tasks.sort(key=lambda task: self._started_at_ps.get(task, -NEVER))
         messages_per_ps = dead.messages_per_ps
         if messages_per_ps is None:

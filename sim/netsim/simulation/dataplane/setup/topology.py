@@ -14,8 +14,8 @@ from netsim.scenario.call_graph import (
     list_call_conditions,
     list_workload_url_routes,
 )
-from netsim.scenario.schema.connection import ConnectionPolicy
 from netsim.scenario.queues import resolve_delivery
+from netsim.scenario.schema.connection import ConnectionPolicy
 from netsim.scenario.schema.queues import QueueSpec
 from netsim.scenario.schema.root import Scenario
 from netsim.scenario.schema.work import CallSpec, RetrySpec
