@@ -46,6 +46,8 @@ nav:
       - howto/runtimes.md
       - howto/failures.md
       - howto/job-queues.md
+      - howto/replica-sets.md
+      - howto/several-stacks.md
       - howto/compare.md
       - howto/sweep.md
       - howto/hardware.md

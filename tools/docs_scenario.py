@@ -159,6 +159,7 @@ services:
             "ActiveCheck": "Active health check",
             "PassiveCheck": "Passive health check",
             "DnsSpec": "DNS",
+            "ReplicaSetSpec": "Replica set",
             "QueueSpec": "Queue",
             "RedeliverySpec": "Redelivery",
             "DistributionForm": "Distribution",

@@ -1,4 +1,4 @@
-"""Network aliases resolve to real names, and ambiguous ones are rejected."""
+"""Network aliases resolve to real names."""
 
 from __future__ import annotations
 
@@ -7,6 +7,7 @@ import pytest
 
 from netsim.analysis.loading import loads
 from netsim.network.build import build_model
+from netsim.scenario.schema.targets import list_targets
 from tests.helpers import simulate_data_plane
 from tests.scenario.helpers import (
     collect_codes_and_paths,
@@ -77,21 +78,10 @@ def test_alias_on_only_some_shared_networks_is_unsupported() -> None:
     assert collect_codes_and_paths(text) == [("UNSUPPORTED", "services.web.calls[0].to")]
 
 
-def test_alias_of_two_endpoints_is_reported_at_both() -> None:
-    text = make_text().replace("{shop: {aliases: [cache]", "{back: {aliases: [database]")
+def test_alias_equal_to_name_of_other_endpoint_stands_for_both() -> None:
+    text = make_text("db", "box").replace("{shop: {aliases: [cache]", "{back: {aliases: [db]")
 
-    assert set(collect_codes_and_paths(text)) >= {
-        ("UNSUPPORTED", "containers.box.networks.back.aliases[0]"),
-        ("UNSUPPORTED", "services.db.networks.back.aliases[0]"),
-    }
-
-
-def test_alias_equal_to_name_of_other_endpoint_is_unsupported() -> None:
-    text = make_text("db", "box").replace("[cache]", "[web]")
-
-    assert collect_codes_and_paths(text) == [
-        ("UNSUPPORTED", "containers.box.networks.shop.aliases[0]")
-    ]
+    assert list_targets(loads(text).services["web"].calls[0].to) == ("db:5432", "box:5432")
 
 
 def test_alias_problems_are_reported_together_with_others() -> None:

@@ -24,7 +24,8 @@ def import_scenario(
         typer.Argument(
             metavar="[SOURCE]...",
             help="Stack files, in the order you pass them to docker stack deploy -c, and at most "
-            "one directory written by netsim record. Optional with --live.",
+            "one directory written by netsim record. Optional with --live. For several stacks on "
+            "one swarm, write each file as NAME=FILE.",
         ),
     ] = None,
     *,
@@ -70,6 +71,7 @@ def import_scenario(
 
     Examples:
         netsim import docker-stack.yml --nodes 3x4 --load 200/s -o scenario.yaml
+        netsim import shop=shop.yml blog=blog.yml -o swarm.yaml
         netsim import --live --host ssh://manager-1 --requests access.log -o swarm.yaml
     """
     from netsim.importers.live.importer import import_swarm

@@ -245,6 +245,8 @@ def _read_stack(scenario: Scenario) -> Stack:
     from netsim.importers.stack.include import read_scenario_stack
 
     stack = read_scenario_stack(scenario)
+    if stack is not None and stack.parts:
+        raise UsageError("--write-override works with one stack, but the scenario has several")
     if stack is None:
         raise UsageError('--write-override requires a stack file, or a scenario with a "stack" key')
     return stack

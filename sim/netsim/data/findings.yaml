@@ -106,6 +106,15 @@ stack:
     fix: Add the placement constraint node.role == manager.
 
 scenario:
+  shared-name:
+    title: Several services have the same name
+    why: A stack's service is known by its short name on every network that it joins, including networks that other stacks share. If several services have a name on one network, Docker's DNS returns the addresses of all, and some connections reach the wrong service. netsim simulates that, and counts the wrong service's responses as successes. If the services are on different networks of the caller, the first network by name wins.
+    fix: Call the service by its full name, such as `shop_db`, or keep it off the shared network.
+  replica-set-bypassed:
+    title: Call bypasses its replica set
+    severity: note
+    why: A call or workload that names a member always goes to that member, and fails while it is down. A driver for a replica set sends its requests to the current primary.
+    fix: Set `to` to the name of the replica set, unless the client really uses only this member.
   assumed-input:
     title: Inputs are assumed
     severity: note
@@ -288,6 +297,10 @@ risk:
     title: Tasks have no fallback node
     why: If their node fails, no other node meets the constraints and has room for the tasks, so they stay pending.
     fix: Add a node that can run the service.
+  single-point.replica-set:
+    title: Replica set depends on one node
+    why: A promotion needs a running member and a quorum of the voters. If one node runs all members, or so many voters that the rest are no quorum, its failure leaves the set without a primary.
+    fix: Run at least three voters, and place the members and the voters on different nodes.
   single-point.service:
     title: Service runs on one node
     why: All tasks of the service are on one node, so it is down from that node's failure until Swarm has rescheduled it.

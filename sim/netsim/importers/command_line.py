@@ -52,6 +52,10 @@ class CommandLine:
         """
         self.environment = environment
         text = " ".join(arguments)[:_MAX_COMMAND_CHARS]
+        # A script can contain a configuration file, with its line breaks written as \n.
+        self._scripts = (
+            "\n".join([text, *environment.values()]).replace("\\n", "\n").replace('\\"', '"')
+        )
         if script := _SHELL_SCRIPT_PATTERN.search(text):
             commands = reversed(_SHELL_COMMAND_PATTERN.findall(script[1]))
             text = next((each for each in commands if not _SCRIPT_EPILOGUE_PATTERN.match(each)), "")
@@ -71,10 +75,15 @@ class CommandLine:
             if (match := re.search(rf"(?:^| )(?:\S*/)?(?:{pattern})(?= |$)", self.text))
         )
         name = min(matches, default=("",))[-1]
-        # Services often share one environment file, so variables identify only an application.
-        if not name and default.role == "app" and not default.facts["options"]:
-            is_set = self.environment.get
-            name = next((n for n, file in files if any(map(is_set, file.get("variables", ())))), "")
+        # Services often share one environment file, so variables identify only an unknown
+        # application, or a data store of the kind that the image suggests.
+        is_unknown = default.role == "app" and not default.facts["options"]
+        for candidate, file in () if name else files:
+            if any(map(self.environment.get, file.get("variables", ()))) and (
+                is_unknown or _is_variant_of_data_store(candidate, default)
+            ):
+                name = candidate
+                break
         return name if name and name not in list_program_and_ancestors(default.name) else None
 
     def read_options(self, program: Program, config_texts: Sequence[str] = ()) -> ProgramOptions:
@@ -121,7 +130,8 @@ class CommandLine:
         if directive := option.get("directive"):
             pattern = rf"(?<![\w.])({directive})(?:[ \t]*[=:][ \t]*|[ \t]+){_VALUE_PATTERN}"
             yield from reversed(re.findall(pattern, arguments))
-            in_files = re.findall(pattern, config)[::-1]
+            scripts = self._expand_variables(self._scripts) if option.get("in_scripts") else ""
+            in_files = re.findall(pattern, f"{config}\n{scripts}")[::-1]
         in_variables = [
             (key, self.environment[key].strip())
             for key in option.get("variables", ())
@@ -137,3 +147,11 @@ class CommandLine:
             lambda match: self.environment.get(match[1] or match[3]) or match[2] or match[0],
             re.sub(r"\$\(nproc\)|`nproc`", "auto", text),
         )
+
+
+def _is_variant_of_data_store(name: str, default: Program) -> bool:
+    """Return whether the program `name` can be what the image of a data store really runs."""
+    role = identify_program("", software=name).role
+    return (
+        default.is_stateful and role == default.role and "replica_set.failover" not in default.facts
+    )

@@ -12,7 +12,15 @@ from netsim.scenario.ignore_rules import drop_ignored_findings
 from netsim.scenario.schema.root import Scenario
 
 #: The sections of a scenario whose entries have names.
-_NAMED_SECTIONS = ("services", "containers", "networks", "nodes", "load", "hypervisors")
+_NAMED_SECTIONS = (
+    "services",
+    "containers",
+    "networks",
+    "nodes",
+    "load",
+    "hypervisors",
+    "replica_sets",
+)
 
 
 def collect_findings(model: Model, warnings: Iterable[Message] = ()) -> list[Finding]:

@@ -121,7 +121,9 @@ def _describe_service(model: Model, name: str) -> ServiceSetup:
         message(
             "setup.call",
             queue=call.publish,
-            target=f"{call.to}{call.route or ''}" if call.publish is None else None,
+            target=None
+            if call.publish
+            else format_target_for_display(call.to) + (call.route or ""),
             count=call.count,
             fraction=call.share,
             waits=call.wait,

@@ -2,56 +2,50 @@
 
 Docker resolves an alias exactly like the real name, including `tasks.ALIAS`
 (`addEndpointNameResolution` in libnetwork/service_common.go). Calls and workloads can therefore be
-rewritten to use the real name, and the rest of netsim never sees an alias.
+rewritten to use the real name, and the rest of netsim never sees an alias. Docker looks for a name
+in a container's networks in turn, and returns all its owners on the first network that has any
+(`ResolveName` in libnetwork/sandbox.go). A name with several owners becomes a `GroupTarget`.
 """
 
 from __future__ import annotations
 
 from collections import defaultdict
-from typing import TypeVar
 
-from netsim.core.formatting import join_with_conjunction
-from netsim.scenario.call_graph import transform_calls, transform_endpoints
+from netsim.core.messages import message
+from netsim.scenario.call_graph import ClientSpecT, transform_clients
+from netsim.scenario.findings import Finding, make_finding
 from netsim.scenario.problems import PathTuple, Problem
 from netsim.scenario.schema.attachments import get_aliases
-from netsim.scenario.schema.load import WorkloadSpec
 from netsim.scenario.schema.networks import BUILT_IN_NETWORKS
 from netsim.scenario.schema.root import Scenario
-from netsim.scenario.schema.services import EndpointSpec
-from netsim.scenario.schema.work import LOCALHOST, TASKS_DNS_PREFIX, CallSpec
+from netsim.scenario.schema.targets import GroupTarget
+from netsim.scenario.schema.work import LOCALHOST, TASKS_DNS_PREFIX
+from netsim.scenario.validation.collector import DriverCheckerFactory, ProblemCollector
 from netsim.scenario.yaml_tree import YamlNode
 
-_CallOrWorkloadT = TypeVar("_CallOrWorkloadT", WorkloadSpec, CallSpec)
 
-
-def resolve_network_aliases(scenario: Scenario, tree: YamlNode) -> tuple[Scenario, list[Problem]]:
+def resolve_network_aliases(
+    scenario: Scenario, tree: YamlNode, driver_checks: DriverCheckerFactory
+) -> tuple[Scenario, list[Problem]]:
     """Replace aliases in the targets of calls and workloads with real names.
 
     Args:
         scenario: The scenario to rewrite.
         tree: Its YAML tree, for the positions of problems.
+        driver_checks: Supplies the order of networks, which depends on their drivers.
 
     Returns:
-        The rewritten scenario, and the problems with its aliases.
+        The rewritten scenario, which has a finding for each ambiguous name that is used, and the
+        problems with its aliases.
     """
-    resolver = _NetworkAliasResolver(scenario, tree)
+    resolver = _NetworkAliasResolver(ProblemCollector(scenario, tree, driver_checks))
     resolver.check_alias_definitions()
     resolver.check_alias_updates()
     if not resolver.owners:
         return scenario, resolver.problems
-
-    def rewrite_calls(name: str, spec: EndpointSpec) -> EndpointSpec:
-        base = scenario.get_endpoint_path(name)
-        return transform_calls(
-            spec, lambda path, call: resolver.resolve_target_alias((*base, *path), name, call)
-        )
-
-    rewritten = transform_endpoints(scenario, rewrite_calls)
-    load = {
-        name: resolver.resolve_target_alias(("load", name), workload.from_, workload)
-        for name, workload in scenario.load.items()
-    }
-    return rewritten.model_copy(update={"load": load}), resolver.problems
+    rewritten = transform_clients(scenario, resolver.resolve_target_alias)
+    rewritten._findings = tuple(resolver.findings)
+    return rewritten, resolver.problems
 
 
 class _NetworkAliasResolver:
@@ -63,10 +57,14 @@ class _NetworkAliasResolver:
         definitions: The path, alias, network and endpoint of each definition.
     """
 
-    def __init__(self, scenario: Scenario, tree: YamlNode) -> None:
-        self.scenario = scenario
-        self.tree = tree
-        self.problems: list[Problem] = []
+    def __init__(self, collector: ProblemCollector) -> None:
+        scenario = self.scenario = collector.scenario
+        self.collector, self.problems, self._report = (
+            collector,
+            collector.problems,
+            collector.report,
+        )
+        self.findings: list[Finding] = []
         self.networks: dict[str, set[str]] = {name: set() for name in scenario.endpoints}
         self.owners: dict[str, list[tuple[str, str]]] = defaultdict(list)
         self.definitions: list[tuple[PathTuple, str, str, str]] = []
@@ -85,35 +83,21 @@ class _NetworkAliasResolver:
 
     def _add_attachment_aliases(self, path: PathTuple, attachment: str, endpoint: str) -> None:
         network = str(attachment)
-        self.networks.get(endpoint, set()).add(network)
+        self.networks.get(endpoint, set()).add(attachment)
         for index, alias in enumerate(get_aliases(attachment)):
             self.definitions.append(((*path, network, "aliases", index), alias, network, endpoint))
             self.owners[alias].append((network, endpoint))
 
-    def _report(self, path: PathTuple, code: str, text: str, help: str) -> None:
-        self.problems.append(self.tree.create_problem(path, code, text, help))
-
     def check_alias_definitions(self) -> None:
-        """Report aliases that are ambiguous, reserved, or on a network without DNS."""
+        """Report aliases that are reserved, or on a network without DNS."""
         reserved = {"outside", LOCALHOST, *self.scenario.node_names()}
-        for path, alias, network, endpoint in self.definitions:
-            rivals = [
-                name for net, name in self.owners[alias] if net == network and name != endpoint
-            ]
-            if alias != endpoint and network in self.networks.get(alias, ()):
-                rivals.append(alias)
+        for path, alias, network, _ in self.definitions:
             if network in BUILT_IN_NETWORKS:
                 text = f'the built-in network "{network}" does not support aliases'
                 self._report(path, "BAD_VALUE", text, "use a user-defined network")
             elif alias in reserved:
                 text = f'the alias "{alias}" is a reserved name or the name of a node'
                 self._report(path, "BAD_VALUE", text, "choose another alias")
-            elif rivals:
-                text = (
-                    f'on network "{network}", the name "{alias}" resolves to both "{endpoint}" and '
-                    f'"{rivals[0]}", and DNS round robin between them cannot be simulated'
-                )
-                self._report(path, "UNSUPPORTED", text, "give each a different alias")
 
     def check_alias_updates(self) -> None:
         """Report updates that would add or remove aliases during the run."""
@@ -134,8 +118,8 @@ class _NetworkAliasResolver:
                     )
 
     def resolve_target_alias(
-        self, path: PathTuple, source: str, client: _CallOrWorkloadT
-    ) -> _CallOrWorkloadT:
+        self, path: PathTuple, source: str, client: ClientSpecT
+    ) -> ClientSpecT:
         """Replace a network alias in the `to` field of a call or workload with the real name.
 
         `client` is the call or workload, and `source` names its sender. Returns a copy that targets
@@ -145,37 +129,62 @@ class _NetworkAliasResolver:
         name, colon, port = client.to.partition(":")
         alias = name if name in self.owners else name.removeprefix(TASKS_DNS_PREFIX)
         caller = source if source in self.networks else source.rpartition(".")[0]
-        if alias in self.networks or alias not in self.owners or caller not in self.networks:
+        is_alias = alias in self.owners and not isinstance(client.to, GroupTarget)
+        if not is_alias or caller not in self.networks:
             return client
-        owner = self._find_alias_owner((*path, "to"), caller, alias)
-        if owner is None:
+        owners = self._find_alias_owners((*path, "to"), caller, alias)
+        if not owners:
             return client
         prefix = "" if alias == name else TASKS_DNS_PREFIX
-        return client.model_copy(update={"to": f"{prefix}{owner}{colon}{port}"})
+        targets = [f"{prefix}{owner}{colon}{port}" for owner in owners]
+        group = GroupTarget.create(name, targets, is_replica_set=False)
+        return client.model_copy(update={"to": group if targets[1:] else targets[0]})
 
-    def _find_alias_owner(self, path: PathTuple, caller: str, alias: str) -> str | None:
-        """Return the service or container that a network alias resolves to for a caller.
+    def _list_owners(self, network: str, alias: str) -> list[str]:
+        """Return the endpoints that have a name on a network, as an alias or as their own name."""
+        own = [alias] if network in self.networks.get(alias, ()) else []
+        return list(
+            dict.fromkeys(own + [name for net, name in self.owners[alias] if net == network])
+        )
 
-        Reports a problem if the alias does not resolve for that caller.
+    def _find_alias_owners(self, path: PathTuple, caller: str, alias: str) -> list[str]:
+        """Return the services and containers that a network alias resolves to for a caller.
+
+        The result is empty if the target needs no change or if a problem was reported.
         """
-        visible = [pair for pair in self.owners[alias] if pair[0] in self.networks[caller]]
-        network, owner = (visible or self.owners[alias])[0]
-        shared = self.networks[caller] & self.networks.get(owner, set())
-        without_alias = sorted(shared - {net for net, _ in visible})
-        candidates = sorted({name for _, name in visible})
-        if not visible:
+        order = self.collector.driver_checker.sort_in_dns_search_order(self.networks[caller])
+        found = {
+            network: names for network in order if (names := self._list_owners(network, alias))
+        }
+        if alias in self.networks:  # The real name counts as the caller's choice of network.
+            found = {network: names for network, names in found.items() if alias in names}
+            if not any(names[1:] for names in found.values()):
+                return []
+        if not found:
+            network, owner = self.owners[alias][0]
             text = f'"{caller}" cannot resolve "{alias}", an alias of "{owner}" on "{network}" only'
             help = f"attach {caller} to {network}, or add the alias on a network of {caller}"
             self._report(path, "UNKNOWN_TARGET", text, help)
-        elif without_alias or len(candidates) > 1:
-            reason = (
-                f"{owner} has it on {network} but not on {without_alias[0]}"
-                if without_alias
-                else f"it names {join_with_conjunction(candidates)} on different networks of "
-                f"{caller}"
+            return []
+        network, owners = next(iter(found.items()))
+        for owner in owners:
+            shared = self.networks[caller] & self.networks.get(owner, set())
+            if without := sorted(net for net in shared if owner not in found.get(net, ())):
+                reason = f"{owner} has it on {network} but not on {without[0]}"
+                text = f'cannot simulate a call to the alias "{alias}": {reason}'
+                self._report(path, "UNSUPPORTED", text, f"call {owner} by its name")
+                return []
+        others = {name: net for net in found for name in found[net] if name not in owners}
+        if owners[1:] or others:
+            detail = message(
+                "scenario.shared_name",
+                caller=caller,
+                name=alias,
+                network=str(network),
+                owners=owners,
+                others=list(others),
+                other_networks=sorted(set(map(str, others.values()))),
             )
-            text = f'cannot simulate a call to the alias "{alias}": {reason}'
-            self._report(path, "UNSUPPORTED", text, f"call {owner} by its name")
-        else:
-            return owner
-        return None
+            location = self.collector.tree.get_position(path)[:2]
+            self.findings.append(make_finding("shared-name", location, detail))
+        return owners

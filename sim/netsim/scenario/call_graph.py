@@ -8,13 +8,15 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass
-from typing import Any, NamedTuple
+from typing import Any, NamedTuple, TypeVar
 from zlib import crc32
 
 from netsim.scenario.problems import PathTuple
 from netsim.scenario.schema.distributions import Distribution
+from netsim.scenario.schema.load import WorkloadSpec
 from netsim.scenario.schema.root import Scenario
 from netsim.scenario.schema.services import EndpointSpec, ServiceSpec
+from netsim.scenario.schema.targets import GroupTarget, get_replica_set_name, list_targets
 from netsim.scenario.schema.work import LOCALHOST, TARGET_NODE_SEPARATOR, TASKS_DNS_PREFIX, CallSpec
 
 #: A cycle of calls that has not died out at this depth is considered endless.
@@ -24,6 +26,7 @@ NEGLIGIBLE_REQUEST_COUNT = 1e-9
 
 #: An endpoint's name and an index into its `list_route_handlers`.
 RouteHandlerKey = tuple[str, int]
+ClientSpecT = TypeVar("ClientSpecT", WorkloadSpec, CallSpec)
 
 
 def resolve_target_to_endpoint(scenario: Scenario, target: str, source: str = "") -> str:
@@ -86,6 +89,8 @@ def find_endpoint_publishing_port(
 
 def format_target_for_display(target: str) -> str:
     """Return a target as the user wrote it: `node-2:80` for the internal `web:80@node-2`."""
+    if isinstance(target, GroupTarget):
+        return target.name
     endpoint, _, node = target.partition(TARGET_NODE_SEPARATOR)
     return f"{node}:{endpoint.partition(':')[2]}" if node else target
 
@@ -243,6 +248,31 @@ def transform_endpoints(
     services = {name: transform(name, spec) for name, spec in scenario.services.items()}
     containers = {name: transform(name, spec) for name, spec in scenario.containers.items()}
     return scenario.model_copy(update={"services": services, "containers": containers})
+
+
+def iter_clients(scenario: Scenario) -> Iterator[tuple[PathTuple, str, CallSpec | WorkloadSpec]]:
+    """Yield the key path, the sender's name and the settings of every call and workload."""
+    for name, spec in scenario.endpoints.items():
+        for path, call in iter_calls(spec):
+            yield (*scenario.get_endpoint_path(name), *path), name, call
+    yield from ((("load", name), spec.from_, spec) for name, spec in scenario.load.items())
+
+
+def transform_clients(
+    scenario: Scenario, transform: Callable[[PathTuple, str, Any], Any]
+) -> Scenario:
+    """Return a copy of a scenario with each call and workload replaced.
+
+    `transform` receives an item of `iter_clients` and returns the new settings.
+    """
+
+    def transform_endpoint(name: str, spec: EndpointSpec) -> EndpointSpec:
+        base = scenario.get_endpoint_path(name)
+        return transform_calls(spec, lambda path, call: transform((*base, *path), name, call))
+
+    rewritten = transform_endpoints(scenario, transform_endpoint)
+    load = {name: transform(("load", name), w.from_, w) for name, w in scenario.load.items()}
+    return rewritten.model_copy(update={"load": load})
 
 
 def count_calls_per_request(spec: EndpointSpec, path: PathTuple) -> float:
@@ -419,7 +449,8 @@ class RequestFanOut:
         if spec is not None:
             self._handlers[name] = list_route_handlers(spec)
             for _, call in iter_calls(spec):
-                yield resolve_target_to_endpoint(self.scenario, call.to)
+                for target in list_targets(call.to):
+                    yield resolve_target_to_endpoint(self.scenario, target)
                 yield from list_queue_consumers(self.scenario, call.publish)
 
     def _iter_handlers_with_probability(
@@ -470,7 +501,11 @@ class RequestFanOut:
         publishes to a queue, another `count` requests are divided among the queue's consumers.
         """
         consumers = list_queue_consumers(self.scenario, call.publish)
-        callees = [(resolve_target_to_endpoint(self.scenario, call.to), count)]
+        targets = [call.to] if get_replica_set_name(call.to) else list_targets(call.to)
+        callees = [
+            (resolve_target_to_endpoint(self.scenario, each), count / len(targets))
+            for each in targets
+        ]
         callees += [(consumer, count / len(consumers)) for consumer in consumers]
         for callee, requests in callees:
             for key, share in self._iter_handlers_with_probability(callee, call.route):
@@ -523,8 +558,9 @@ def count_requests_by_endpoint(
 def list_used_endpoints(scenario: Scenario) -> list[str]:
     """Return the services and containers that the workloads reach, callers before callees."""
     reached = (
-        count_requests_by_endpoint(scenario, load.to, load.from_, load.route)
+        count_requests_by_endpoint(scenario, target, load.from_, load.route)
         for load in scenario.load.values()
+        for target in list_targets(load.to)
     )
     return list(dict.fromkeys(name for names in reached for name in names))
 

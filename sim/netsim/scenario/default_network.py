@@ -4,9 +4,10 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from netsim.scenario.call_graph import iter_calls, resolve_target_to_endpoint
+from netsim.scenario.call_graph import iter_clients, resolve_target_to_endpoint
 from netsim.scenario.schema.networks import NetworkSpec
 from netsim.scenario.schema.root import Scenario
+from netsim.scenario.schema.targets import list_targets
 
 DEFAULT_NETWORK = "default"
 
@@ -38,11 +39,9 @@ def attach_default_network(scenario: Scenario) -> Scenario:
 
 
 def _iter_communicating_pairs(scenario: Scenario) -> Iterator[tuple[str, str]]:
+    for _, source, client in iter_clients(scenario):
+        for target in list_targets(client.to):
+            yield source, resolve_target_to_endpoint(scenario, target)
     for name, service in scenario.services.items():
-        yield from (
-            (name, resolve_target_to_endpoint(scenario, call.to)) for _, call in iter_calls(service)
-        )
         if service.consume in scenario.queues:
             yield name, scenario.queues[service.consume].at
-    for workload in scenario.load.values():
-        yield workload.from_, resolve_target_to_endpoint(scenario, workload.to)

@@ -28,6 +28,10 @@ from netsim.scenario.overrides import Overrides
 from netsim.scenario.problems import Problem, ScenarioError, format_yaml_value
 from netsim.scenario.queues import find_delivery_risks, point_publish_calls_at_brokers
 from netsim.scenario.renamed_keys import DeprecatedKeyRenamer
+from netsim.scenario.replica_sets import (
+    find_calls_that_bypass_replica_sets,
+    point_clients_at_replica_sets,
+)
 from netsim.scenario.schema.root import Scenario
 from netsim.scenario.software_presets import apply_presets
 from netsim.scenario.thresholds import parse_threshold
@@ -137,6 +141,7 @@ def parse_scenario(
     )  # scale_scenario_load records the factor.
     rules, findings = read_ignore_rules(tree)
     findings += [*find_unmodeled_features(scenario), *find_delivery_risks(scenario)]
+    findings += [*scenario.findings, *find_calls_that_bypass_replica_sets(scenario)]
     for warning in renamer.warnings.values():
         location = str(warning.params["file"]), cast("int", warning.params["line"])
         findings.append(make_finding(FINDING_DEPRECATED_KEY, location, warning))
@@ -231,7 +236,7 @@ def _build_scenario(
     if scenario.warmup is None:
         scenario = scenario.model_copy(update={"warmup": scenario.warmup_ps})
     scenario, alias_problems = resolve_network_aliases(
-        point_publish_calls_at_brokers(scenario), tree
+        point_clients_at_replica_sets(point_publish_calls_at_brokers(scenario)), tree, driver_checks
     )
     scenario = attach_default_network(scenario)
     for batch in (alias_problems, validate_scenario(scenario, tree, driver_checks)):

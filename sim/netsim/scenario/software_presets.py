@@ -28,12 +28,18 @@ from netsim.scenario.call_graph import (
 )
 from netsim.scenario.programs import identify_endpoint
 from netsim.scenario.queues import compute_delivery_preset
+from netsim.scenario.replica_sets import (
+    apply_replica_set_preset,
+    compute_replica_set_preset,
+    identify_replica_set_software,
+)
 from netsim.scenario.schema.root import Scenario
 from netsim.scenario.schema.services import EndpointSpec, Image
 from netsim.scenario.schema.software import (
     AppliedPreset,
     PresetValue,
 )
+from netsim.scenario.schema.targets import GroupTarget
 from netsim.scenario.schema.types import SchemaModel
 from netsim.scenario.schema.work import TASKS_DNS_PREFIX, CallSpec
 
@@ -56,6 +62,20 @@ def apply_presets(scenario: Scenario) -> Scenario:
     result = transform_endpoints(
         scenario, lambda name, spec: _apply_preset(scenario, name, spec, applied)
     )
+    sets = {name: apply_replica_set_preset(spec) for name, spec in scenario.replica_sets.items()}
+    result = result.model_copy(update={"replica_sets": sets})
+    for name, spec in sets.items():
+        facts = identify_replica_set_software(spec).facts
+        shown = tuple(
+            describe_preset_entry(key, facts[f"replica_set.{key}"], value)
+            for key, value in compute_replica_set_preset(spec).items()
+            if key not in spec.model_fields_set
+        )
+        applied += (
+            [AppliedPreset(name, facts["description"], is_explicit=True, values=shown)]
+            if shown
+            else []
+        )
     result._presets = tuple(applied)
     return result if applied else scenario
 
@@ -123,8 +143,8 @@ def compute_preset_values(scenario: Scenario, name: str, callee: str = "") -> _V
         values["image.shutdown_time"] = format_exact_duration(drain_ps + parse_duration(entry))
     if "alpine" in spec.image.name:  # Unlike glibc, musl does not sort addresses.
         values.pop("calls.dns", None)
-    # The settings of a queue belong to it, not to the service. See `compute_delivery_preset`.
-    return {key: value for key, value in values.items() if not key.startswith("queue.")}
+    # The settings of a queue or a replica set belong to it, not to the service.
+    return {k: value for k, value in values.items() if not k.startswith(("queue.", "replica_set."))}
 
 
 def _parse_values(model: type[SchemaModel], values: _ValuesByKey, **required: str) -> _ValuesByKey:
@@ -181,6 +201,8 @@ def _apply_to_call(scenario: Scenario, caller: str, call: CallSpec, used: _Value
     bypasses_vip = entries.pop("tasks", False)
     sees_tasks = service is not None and (bypasses_vip or service.endpoint_mode == "dnsrr")
     has_many_addresses = sees_tasks or call.to.startswith(TASKS_DNS_PREFIX)
+    if isinstance(call.to, GroupTarget):  # These settings follow the tasks of one service.
+        sees_tasks = has_many_addresses = False
     values = {
         key: value
         for key, value in entries.items()

@@ -36,6 +36,7 @@ FAILOVER_METRICS = (
     "recovery_time",
     "node_back",
     "takeover",
+    "promoted",
     "outage",
 )
 #: The start of a threshold that limits the regression of every metric.

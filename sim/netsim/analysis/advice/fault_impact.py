@@ -14,6 +14,7 @@ from netsim.analysis.advice.remedies import (
     get_unguarded_startup_time_ps,
     propose_call_timeouts,
 )
+from netsim.analysis.advice.replica_sets import explain_promotion
 from netsim.analysis.advice.steady_state import count_requests
 from netsim.analysis.advice.trial_runner import is_cheap_to_repeat
 from netsim.core.cause import Cause
@@ -61,6 +62,8 @@ def find_harmful_faults_and_operations(
     events: dict[Cause, int] = {}
     for index, event in enumerate(compute_failover_metrics(records)):
         cause = event.cause if event.outcome in ("not_recovered", "degraded") else None
+        if cause and cause.code == "member_lost":
+            cause = explain_promotion(scenario, event, records) or cause
         if cause and cause.code == "backlog":
             # Requests also pile up while a proxy still sends them to tasks that have stopped.
             cause = next(
@@ -87,7 +90,8 @@ def explain_failed_requests(
     """
     if is_health_check_cause(event.cause):
         return event.cause
-    cause = explain_long_outage_after_crash(scenario, event)
+    cause = explain_promotion(scenario, event, records)
+    cause = cause or explain_long_outage_after_crash(scenario, event)
     if cause := cause or explain_overload(scenario, event, records):
         return cause
     names = re.findall(r"[\w-]+", event.target)
@@ -239,7 +243,14 @@ class FaultRemedyExperiment:
         old, new = (
             each._measure_event_impact(event_index, deciding_runs) for each in (before, after)
         )
-        if not _is_improvement(old, new):
+        # Safe settings shorten an election only so much.
+        is_election = cause.code == "failover"
+        max_left = (
+            MAX_FAILURES_LEFT_BY_TIMEOUTS_FRACTION
+            if is_election
+            else MAX_FAILURES_LEFT_BY_REMEDY_FRACTION
+        )
+        if not _is_improvement(old, new, max_left):
             return None
         failed = new.failed_requests or 0.0
         if failed >= MAX_FAILURES_LEFT_BY_REMEDY_FRACTION * (old.failed_requests or 0.0) > 0:

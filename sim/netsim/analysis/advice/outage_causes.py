@@ -18,6 +18,7 @@ from netsim.scenario.call_graph import (
     list_used_endpoints,
     resolve_target_to_endpoint,
 )
+from netsim.scenario.replica_sets import find_replica_set_of
 from netsim.scenario.schema.root import Scenario
 
 #: Errors that end within this time of a recovery step are attributed to the wait for that step.
@@ -39,7 +40,9 @@ def explain_long_outage_after_crash(scenario: Scenario, event: FailoverMetrics) 
     model, node = build_model(scenario), event.target
     used = list_used_endpoints(scenario)
     hosts = {name: {task.node.name for task in model.tasks_of(name)} for name in used}
-    required = find_required_endpoints(scenario)
+    required = {
+        n for n in find_required_endpoints(scenario) if not find_replica_set_of(scenario, n)
+    }
     sole = [name for name in used if hosts[name] == {node} and name in required]
     replaced_s = event.replaced_s.value if sole else None
     if outage_s > max(detected_s, replaced_s or 0.0) + MAX_ERROR_DELAY_S:

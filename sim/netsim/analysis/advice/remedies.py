@@ -14,6 +14,7 @@ from typing import Any
 from netsim.analysis.advice.change import ScenarioChange, round_up_to_odd
 from netsim.analysis.advice.health_checks import propose_fixes_for_check_timeouts
 from netsim.analysis.advice.jobs import propose_safer_job_delivery
+from netsim.analysis.advice.replica_sets import propose_faster_failover
 from netsim.core.messages import message
 from netsim.core.time_units import PS_PER_S
 from netsim.scenario.call_graph import iter_calls, list_used_endpoints, resolve_target_to_endpoint
@@ -438,6 +439,7 @@ REMEDY_PROPOSERS_BY_CAUSE: dict[str, Callable[[Scenario, str], Iterator[Scenario
     "low_throughput": propose_timeouts_or_another_node,
     "overload": propose_spare_capacity,
     "dead_connection": propose_call_timeouts,
+    "failover": propose_faster_failover,
     "not_ready": propose_healthcheck,
     "single_replica": propose_overlapping_tasks,
     "task_stopped": propose_graceful_shutdown,

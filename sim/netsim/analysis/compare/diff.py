@@ -49,6 +49,7 @@ _FAILOVER_TIME_FIELDS = (
     "replaced_s",
     "recovered_s",
     "takeover_s",
+    "promoted_s",
     "outage_s",
 )
 #: Small counts of errors double by chance, and so does the latency of a few slow requests.

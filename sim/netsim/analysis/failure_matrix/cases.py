@@ -12,6 +12,7 @@ from netsim.results.records.resource_table import ResourceTable
 from netsim.results.records.run_record import RunRecord
 from netsim.results.schema.failure_matrix import LEADER_TARGET, FailureCase
 from netsim.scenario.call_graph import list_used_endpoints
+from netsim.scenario.replica_sets import find_replica_set_of
 from netsim.scenario.schema.events import OperationSpec
 from netsim.scenario.schema.fault_spec import FaultSpec
 from netsim.scenario.schema.root import Scenario
@@ -85,7 +86,11 @@ def list_cases(model: Model, baseline: RunRecord) -> list[Case]:
     managers, nodes = _list_managers(model), []
     for (node, *others), tasks in _group_equivalent_nodes(model):
         shares = {name: tasks[name] / len(model.tasks_of(name)) for name in tasks if name in used}
-        sole = tuple(sorted(name for name, share in shares.items() if share == 1))
+        sole = tuple(
+            name
+            for name in sorted(shares)
+            if shares[name] == 1 and not find_replica_set_of(model.scenario, name)
+        )
         risk = (max(shares.values(), default=0.0), sum(shares.values()), busy_ps.get(node, 0))
         row = FailureCase(
             kind="node", target=node, equivalent=tuple(others), services=tuple(sorted(tasks))
@@ -121,8 +126,9 @@ def _group_equivalent_nodes(model: Model) -> list[tuple[list[str], Counter[str]]
     """Group the nodes whose loss has the same effect.
 
     Such nodes are in one node group, run the same tasks and get external traffic in the same way. A
-    node that a workload names, directly or through a task, is in a group of its own. Each item of
-    the result holds a group's node names and the number of tasks per service on one of its nodes.
+    node that a workload names, directly or through a task, is in a group of its own, as is the
+    node of a replica set's primary. Each item of the result
+    holds a group's node names and the number of tasks per service on one of its nodes.
     """
     scenario = model.scenario
     tasks: dict[str, Counter[str]] = defaultdict(Counter)
@@ -139,6 +145,8 @@ def _group_equivalent_nodes(model: Model) -> list[tuple[list[str], Counter[str]]
             load.to.partition(TARGET_NODE_SEPARATOR)[2],
         )
     }
+    primaries = map(model.find_first_primary, scenario.replica_sets)
+    special |= {task.node.name for task in primaries if task}
     receivers = set(entries[:1] if is_failover else entries)
     store = scenario.list_cluster_store_nodes() if scenario.cluster_store else ()
     voters = {*store, *_list_managers(model)}

@@ -1,5 +1,5 @@
 description: a Go program
-images: [etcd*, consul*, vault*, prometheus*, alertmanager*, victoria*, thanos*, minio*, seaweedfs*,
+images: [consul*, vault*, prometheus*, alertmanager*, victoria*, thanos*, minio*, seaweedfs*,
   registry*, cockroach*, influxdb*, grafana*, loki*, tempo*, jaeger*, otel*, telegraf*,
   cloudflared*, nats*, node-exporter, mysqld-exporter, golang]
 variables: [GOMAXPROCS]

@@ -13,6 +13,13 @@ options:
     source: >-
       redis.conf in Redis; the variables with flags are those of the redis-stack, Bitnami and Valkey
       images
+  primary:
+    flags: [--replicaof, --slaveof]
+    directive: replicaof|slaveof
+    variables: [REDIS_MASTER_HOST, REDIS_PRIMARY_HOST, VALKEY_PRIMARY_HOST, VALKEY_MASTER_HOST]
+    pattern: '([\w.-]{1,253})'
+    in_scripts: true
+    source: redis.conf in Redis; the variables are those of the Bitnami images
 work.connections:
   formula: maxclients
   source: >-

@@ -132,6 +132,11 @@ def _anonymize_service(
     if program := settings.get(NETSIM_EXTENSION_KEY):
         options = dict(program.get("software_options", {}))
         options |= {"network": "hidden"} if "network" in options else {}
+        if "primary" in options:
+            host = str(options["primary"]).lower().removeprefix("tasks.")
+            options["primary"] = hosts.get(host, "elsewhere")
+        if "replica_set" in options:
+            options["replica_set"] = names.get_placeholder("set", str(options["replica_set"]))
         renamed[NETSIM_EXTENSION_KEY] = {**program, "software_options": options}
     deploy = dict(settings.get("deploy", {}))
     deploy["labels"] = {

@@ -97,7 +97,7 @@ def import_swarm(
             f"The swarm runs Docker Engine {engine}, which netsim has no data for"
         )
     names = {
-        full: plain.names.get(short, short)
+        full: plain.names.get(full if stack.parts else short, short)
         for full, short in strip_stack_prefixes(swarm, list(swarm.services)).items()
     }
     usages = {

@@ -10,11 +10,13 @@ from __future__ import annotations
 import os
 import re
 from collections.abc import Iterable, Iterator
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 
 from netsim.importers.stack.addresses import find_hosts_and_ports_in_setting
 from netsim.importers.stack.loader import Stack
+from netsim.importers.stack.normalize import get_list_items
 from netsim.importers.stack.programs import identify_service, infer_service_role, read_config_files
+from netsim.importers.stack.replica_sets import StackReplicaSet, find_replica_sets
 from netsim.importers.stack.service import StackService
 from netsim.importers.stack.traefik import list_traefik_services
 from netsim.scenario.programs import DATA_STORE_ROLES, MONITORING_ROLES
@@ -45,6 +47,8 @@ class StackCall:
         kind: "request", "queue", or "background" for calls that no user request waits for.
         port: The port of the called service, if the evidence names one.
         count: How many times each request makes the call.
+        client: The client preset with which the call is simulated, if one is known.
+        shared_name: The name that the caller uses, if several services have it on its networks.
     """
 
     source: str
@@ -56,6 +60,8 @@ class StackCall:
     kind: str
     port: int | None = None
     count: int = 1
+    client: str | None = None
+    shared_name: str | None = None
 
 
 @dataclass(slots=True)
@@ -127,7 +133,38 @@ def infer_calls(stack: Stack) -> list[StackCall]:
     _add_traefik_calls(graph)
     _add_inferred_calls(graph)
     order = {name: k for k, name in enumerate(stack.services)}
-    return sorted(graph.calls.values(), key=lambda call: (order[call.source], call.line))
+    calls = sorted(graph.calls.values(), key=lambda call: (order[call.source], call.line))
+    for replica_set in list_replica_sets(stack):
+        calls = _merge_calls_to_replica_set(calls, replica_set)
+    return calls
+
+
+def list_replica_sets(stack: Stack) -> list[StackReplicaSet]:
+    """Return the replica sets that the services of a stack form."""
+    resolver = _HostResolver(stack)
+    return find_replica_sets(
+        stack, lambda source, host: next(iter(resolver.list_services(source, host)), None)
+    )
+
+
+def _merge_calls_to_replica_set(
+    calls: list[StackCall], replica_set: StackReplicaSet
+) -> list[StackCall]:
+    """Give each client of a replica set one call, to the member that starts as the primary.
+
+    A client lists several members or Sentinels only to find the primary. The traffic within the
+    set, and that of monitoring tools, is not part of any request.
+    """
+    own = (*replica_set.members, *replica_set.helpers)
+    driver = replica_set.program.facts.get("driver")
+    merged: dict[tuple[str, str], StackCall] = {}
+    for call in calls:
+        if call.source in own and call.to in (*own, *replica_set.voters):
+            call = replace(call, kind="background")
+        elif call.to in own and call.kind != "background":
+            call = replace(call, to=replica_set.members[0], client=driver, shared_name=None)
+        merged.setdefault((call.source, call.to), call)
+    return list(merged.values())
 
 
 def map_aliases_to_services(stack: Stack) -> dict[str, str]:
@@ -149,38 +186,53 @@ def map_aliases_to_services(stack: Stack) -> dict[str, str]:
     return owners | {name.lower(): name for name in stack.services}
 
 
-def _resolve_host_to_service(names: dict[str, str], host: str) -> str | None:
-    """Return the service that a hostname such as `web`, `tasks.web` or `shop_web` refers to.
+class _HostResolver:
+    """Finds the services that a host name such as `web`, `tasks.web` or `shop_web` refers to."""
 
-    `names` maps lowercase names and aliases to service names. Returns None for an unknown host.
-    """
-    plain = host.lower().rstrip(".").removeprefix("tasks.")
-    if plain in names:
-        return names[plain]
-    for name, service in names.items():
-        if plain.endswith(f"_{name}") and len(name) > 1:
-            return service
-    return None
+    def __init__(self, stack: Stack) -> None:
+        self.stack, self.names = stack, map_aliases_to_services(stack)
+        # The services that Docker's DNS knows by each name, on each network.
+        self.owners: dict[tuple[str, str], list[str]] = {}
+        for name, service in stack.services.items():
+            for network, entry in service.networks.items():
+                aliases = (node.value for node in get_list_items(entry.value.get_child("aliases")))
+                for alias in (name, *aliases):
+                    self.owners.setdefault((network, str(alias).lower()), []).append(name)
+
+    def list_services(self, source: str, host: str) -> list[str]:
+        """Return the services that `host` can mean in the settings of the service `source`.
+
+        The one that the author most likely meant is first: a service of the same stack.
+        """
+        plain, stack = host.lower().rstrip(".").removeprefix("tasks."), self.stack
+        networks = stack.services[source].networks
+        if found := [n for network in networks for n in self.owners.get((network, plain), ())]:
+            return sorted(
+                dict.fromkeys(found),
+                key=lambda n: (n.lower() != plain, -len(os.path.commonprefix([n, source]))),
+            )
+        if plain in self.names:
+            # The short name of another stack's service means nothing without a common network.
+            origins, name = stack.origins, self.names[plain]
+            is_known = name.lower() == plain or origins.get(name) is origins.get(source)
+            return [name] if is_known else []
+        prefixed = (n for name, n in self.names.items() if plain.endswith(f"_{name}") and name[1:])
+        return [] if stack.parts else list(prefixed)[:1]
 
 
 def _add_explicit_calls(graph: CallCollector) -> None:
-    names = map_aliases_to_services(graph.stack)
+    resolver = _HostResolver(graph.stack)
     for name, service in graph.stack.services.items():
         stored = _find_variables_only_written_to_config(service)
         for key, text, node in _iter_settings_that_may_hold_addresses(graph.stack, service):
-            if key in stored:
-                continue
-            for host, port in find_hosts_and_ports_in_setting(text, key):
-                target = _resolve_host_to_service(names, host)
-                if target is not None:
-                    graph.add(
-                        name,
-                        target,
-                        node,
-                        f"{key}: {text}" if key else text,
-                        CONFIDENCE_EXPLICIT,
-                        port,
-                    )
+            for host, port in () if key in stored else find_hosts_and_ports_in_setting(text, key):
+                targets = resolver.list_services(name, host)
+                if not targets or (name, targets[0]) in graph.calls:
+                    continue
+                evidence = f"{key}: {text}" if key else text
+                graph.add(name, targets[0], node, evidence, CONFIDENCE_EXPLICIT, port)
+                if targets[1:] and (call := graph.calls.get((name, targets[0]))):
+                    graph.calls[name, call.to] = replace(call, shared_name=host.lower().rstrip("."))
 
 
 def _find_variables_only_written_to_config(service: StackService) -> set[str]:

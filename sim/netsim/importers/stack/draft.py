@@ -56,6 +56,7 @@ class ScenarioDraft:
         header_comment_sentences: Sentences for the comment at the top of the file.
         networks: The settings of each network. Empty if the scenario refers to a stack file.
         queues: The settings of each message queue.
+        replica_sets: The settings of each replica set.
         swarm: The swarm's settings. Empty if the scenario refers to a stack file.
         measurement_comment_by_path: A comment for each measured value, by its dotted path.
     """
@@ -68,6 +69,7 @@ class ScenarioDraft:
     header_comment_sentences: list[str] = field(default_factory=list)
     networks: dict[str, object] = field(default_factory=dict)
     queues: dict[str, object] = field(default_factory=dict)
+    replica_sets: dict[str, dict[str, Any]] = field(default_factory=dict)
     swarm: dict[str, object] = field(default_factory=dict)
     measurement_comment_by_path: dict[str, str] = field(default_factory=dict)
 
@@ -81,6 +83,11 @@ class ScenarioDraft:
         """
         low, high = bounds or (value, value)
         self.assumptions.append(Assumption(tuple(path.split(".")), value, low, high, reason))
+
+    def get_target_name(self, service: str) -> str:
+        """Return the name by which clients call a service: its replica set's, or else its own."""
+        sets = self.replica_sets.items()
+        return next((name for name, each in sets if service == each["members"][0]), service)
 
     def scale_load(self, factor: float) -> None:
         """Multiply the rate of every workload, whether it is assumed or measured."""
@@ -111,7 +118,7 @@ def build_scenario_draft(
         load: The total load in req/s, or None to assume it.
     """
     machines = estimate_cluster_nodes(stack, size)
-    draft = ScenarioDraft(machines.groups)
+    draft = ScenarioDraft(machines.groups, replica_sets=translator.translate_replica_sets())
     reason = "; ".join(["nodes are not in the stack file", *machines.sizing_reasons])
     for group, settings in machines.groups.items() if size is None else ():
         count, cores = str(settings["count"]), str(settings["cores"])
@@ -137,8 +144,24 @@ def build_scenario_draft(
     if models:
         for settings in draft.load.values():
             settings["timeout"] = DEFAULT_LLM_CLIENT_TIMEOUT
+    _spread_load_over_replica_sets(draft)
     _add_header_remarks(draft, stack, tree)
     return draft
+
+
+def _spread_load_over_replica_sets(draft: ScenarioDraft) -> None:
+    """Send workloads to replica sets, and give all members the estimates of the first one."""
+    for workload in draft.load.values():
+        if workload["from"] != "outside":
+            workload["to"] = draft.get_target_name(str(workload["to"]))
+    for settings in draft.replica_sets.values():
+        first, *others = settings["members"]
+        estimates = [each for each in draft.assumptions if each.path[:2] == ("services", first)]
+        for name in others:
+            for each in estimates:
+                key = str(each.path[2])
+                draft.services[name][key] = draft.services[first][key]
+                draft.assumptions.append(each._replace(path=("services", name, *each.path[2:])))
 
 
 def _add_services(
@@ -364,7 +387,7 @@ def _build_equal_share_proxy_routes(
     draft.header_comment_sentences.append(
         f'{proxy} is assumed to split its requests equally. Set "share" on a route to change that'
     )
-    return {f"/{target}": {"calls": [{"to": target}]} for target in targets}
+    return {f"/{target}": {"calls": [{"to": draft.get_target_name(target)}]} for target in targets}
 
 
 def _add_background_workloads(
@@ -473,10 +496,15 @@ def _add_header_remarks(draft: ScenarioDraft, stack: Stack, tree: CallTree) -> N
             f"({format_location(call.file, call.line)}) is omitted, "
             "because it forms a cycle"
         )
+    replicated = {
+        name
+        for each in draft.replica_sets.values()
+        for name in (*each["members"], *each.get("voters", ()))
+    }
     idle = [
         name
         for name, service in stack.services.items()
-        if name not in tree.calls and service.task_count
+        if name not in tree.calls and name not in replicated and service.task_count
     ]
     if idle and tree.entry_points:
         draft.header_comment_sentences.append(

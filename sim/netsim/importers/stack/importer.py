@@ -73,11 +73,11 @@ class ImportedStack:
         Returns:
             The YAML text and the names of the preserved blocks.
         """
-        files = (
-            []
-            if self.is_standalone
-            else [_make_relative_path(path, folder) for path in self.stack.files]
-        )
+        stacks = {} if self.is_standalone else self.stack.parts or {"": self.stack}
+        files = {
+            name: [_make_relative_path(path, folder) for path in stack.files]
+            for name, stack in stacks.items()
+        }
         parts = format_draft_as_yaml_blocks(
             self.draft, files, [_make_relative_path(path, folder) for path in self.env_files]
         )
@@ -111,6 +111,7 @@ class ImportedStack:
             }
         return {
             "services": services,
+            "replica_sets": self.draft.replica_sets,
             **{
                 key: [finding.model_dump(mode="json", context=render) for finding in findings]
                 for key, findings in zip(
@@ -133,7 +134,8 @@ def import_stack(
     """Read stack files and estimate the other inputs of a scenario.
 
     Args:
-        *sources: The stack files, merged as by `docker stack deploy -c A -c B`.
+        *sources: The stack files, merged as by `docker stack deploy -c A -c B`. For several stacks
+            on one swarm, write each file as `NAME=FILE`.
         nodes: The cluster size, such as "3x4" for three nodes with four CPUs each. Defaults to an
             assumption.
         load: The total load in req/s. Defaults to an assumption.

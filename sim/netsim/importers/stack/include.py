@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 from dataclasses import dataclass, replace
+from typing import Any
 
 from netsim.core.messages import message
 from netsim.importers.stack.assumption_comments import get_value_text_at_path, parse_assumptions
@@ -14,6 +15,7 @@ from netsim.importers.stack.interpolation import read_env_file
 from netsim.importers.stack.lint import collect_findings
 from netsim.importers.stack.loader import Stack, parse_stack
 from netsim.importers.stack.normalize import get_list_items, get_mapping_entries
+from netsim.importers.stack.several_stacks import combine_stacks
 from netsim.importers.stack.translate import StackTranslator
 from netsim.scenario.assumptions import Assumption
 from netsim.scenario.findings import Finding
@@ -26,6 +28,7 @@ from netsim.scenario.problems import (
     format_yaml_value,
 )
 from netsim.scenario.schema.root import Scenario
+from netsim.scenario.schema.types import NAME_REGEX
 from netsim.scenario.yaml_tree import YamlEntry, YamlNode, read_text
 
 
@@ -89,18 +92,10 @@ def merge_stack_into_scenario(
         problems: Receives the errors if a stack file cannot be read.
     """
     assumptions = parse_assumptions(written, tree)
-    folder = os.path.dirname(source)
-    files = [os.path.join(folder, name) for name in _list_file_names(tree, "stack")]
-    if not files:
-        return IncludedStackMetadata(assumptions=assumptions)
     try:
-        texts = [(path, read_text(path)) for path in files]
-        stack = parse_stack(
-            texts,
-            read_environment_variables(
-                [os.path.join(folder, name) for name in _list_file_names(tree, "env_file")]
-            ),
-        )
+        stack = _read_included_stack(tree, source)
+        if stack is None:
+            return IncludedStackMetadata(assumptions=assumptions)
     except ScenarioError as error:
         problems += error.problems
         return IncludedStackMetadata()
@@ -109,6 +104,7 @@ def merge_stack_into_scenario(
     services, networks = translator.translate_services(), translator.translate_networks()
     _merge_section(tree, "services", services, findings)
     _merge_section(tree, "networks", networks, findings)
+    _merge_replica_sets(tree, translator.translate_replica_sets(), services, findings)
     for name, entry in get_mapping_entries(tree.get_child("services")).items():
         close = None if name in services else find_closest_name(name, services)
         if close:
@@ -120,10 +116,10 @@ def merge_stack_into_scenario(
         collect_findings(replace(stack, ignore_rules=all_rules), infer_calls(stack), findings)
     )
     return IncludedStackMetadata(
-        "".join(text for _, text in texts),
+        "".join(map(read_text, stack.files)),
         summary,
         assumptions,
-        tuple(files),
+        stack.files,
         source,
         tuple(stack.ignore_rules),
     )
@@ -131,14 +127,26 @@ def merge_stack_into_scenario(
 
 def read_scenario_stack(scenario: Scenario) -> Stack | None:
     """Read the stack that a scenario refers to. Return None if it refers to none."""
-    if not scenario.stack or scenario.source is None:
+    if scenario._tree is None or scenario.source is None:
         return None
-    folder = os.path.dirname(scenario.source)
-    files, env = (
-        [os.path.join(folder, name) for name in names]
-        for names in (scenario.stack, scenario.env_file)
-    )
-    return read_stack_with_env_files(files, env)
+    return _read_included_stack(scenario._tree, scenario.source)
+
+
+def _read_included_stack(tree: YamlNode, source: str) -> Stack | None:
+    """Read the files that the `stack` key of the scenario at the path `source` names, if any."""
+    folder, node = os.path.dirname(source), tree.get_child("stack")
+    stacks = {name: node.get_child(name) for name in get_mapping_entries(node) if node}
+    stacks = stacks or {"": node}
+    files = {name: paths for name, each in stacks.items() if (paths := _list_paths(each, folder))}
+    return _read_stacks(files, _list_paths(tree.get_child("env_file"), folder)) if files else None
+
+
+def _read_stacks(files_by_stack: dict[str, list[str]], env_files: list[str]) -> Stack:
+    """Read one stack without a name, or combine several named ones."""
+    texts = {name: [(p, read_text(p)) for p in paths] for name, paths in files_by_stack.items()}
+    variables = read_environment_variables(env_files)
+    stacks = {name: parse_stack(each, variables) for name, each in texts.items()}
+    return stacks[""] if "" in stacks else combine_stacks(stacks)
 
 
 def read_environment_variables(files: list[str]) -> dict[str, str]:
@@ -154,16 +162,59 @@ def read_environment_variables(files: list[str]) -> dict[str, str]:
 
 
 def read_stack_with_env_files(files: list[str], env_files: list[str]) -> Stack:
-    """Read stack files, taking variables from the environment and from env files."""
-    return parse_stack(
-        [(path, read_text(path)) for path in files], read_environment_variables(env_files)
-    )
+    """Read stack files, taking variables from the environment and from env files.
+
+    Files that are given as `NAME=FILE` belong to the stack NAME, one of several on the same swarm.
+
+    Raises:
+        ScenarioError: A file cannot be read, or only some of the files have a stack name.
+    """
+    files_by_stack: dict[str, list[str]] = {}
+    for file in files:
+        name, _, path = file.partition("=")
+        is_named = path and NAME_REGEX.fullmatch(name) and not os.path.exists(file)
+        files_by_stack.setdefault(name if is_named else "", []).append(path if is_named else file)
+    if "" in files_by_stack and len(files_by_stack) > 1:
+        file = files_by_stack[""][0]
+        text = f"other files have a stack name, so this one needs one too, as in NAME={file}"
+        raise ScenarioError([Problem(file, 0, 0, "MISSING", "", text)])
+    return _read_stacks(files_by_stack, env_files)
 
 
-def _list_file_names(tree: YamlNode, key: str) -> list[str]:
-    node = tree.get_child(key)
-    nodes = [] if node is None else get_list_items(node) or [node]
-    return [item.value for item in nodes if isinstance(item.value, str) and item.value]
+def _list_paths(node: YamlNode | None, folder: str) -> list[str]:
+    names = [item.value for item in ([] if node is None else get_list_items(node) or [node])]
+    return [os.path.join(folder, name) for name in names if isinstance(name, str) and name]
+
+
+def _merge_replica_sets(
+    tree: YamlNode,
+    sets: dict[str, dict[str, Any]],
+    services: dict[str, YamlEntry],
+    findings: FindingLog,
+) -> None:
+    """Add a stack's replica sets to a scenario, unless it defines them under other names."""
+    owners = {
+        member.value: path[1]
+        for path, members in tree.find_all("replica_sets", "*", "members")
+        for member in get_list_items(members)
+        if isinstance(member.value, str)
+    }
+    entries = {
+        name: _convert_to_entry(settings, services[settings["members"][0]])
+        for name, settings in sets.items()
+        if all(owners.get(member, name) == name for member in settings["members"])
+    }
+    if entries:
+        _merge_section(tree, "replica_sets", entries, findings)
+
+
+def _convert_to_entry(value: Any, place: YamlEntry) -> YamlEntry:
+    """Convert nested dicts and lists to YAML that is located at another entry."""
+    if isinstance(value, dict):
+        value = {key: _convert_to_entry(item, place) for key, item in value.items()}
+    elif isinstance(value, list):
+        value = [_convert_to_entry(item, place).value for item in value]
+    return replace(place, value=YamlNode(place.value.file, place.line, place.col, value))
 
 
 def _merge_section(

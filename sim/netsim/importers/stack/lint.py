@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterator, Sequence
+from dataclasses import replace
 
 from netsim.core.messages import Message, message
 from netsim.core.units import UnitError
@@ -11,6 +12,8 @@ from netsim.importers.stack.addresses import find_hosts_and_ports_in_setting
 from netsim.importers.stack.call_graph import (
     CONFIDENCE_EXPLICIT,
     StackCall,
+    infer_calls,
+    list_replica_sets,
     map_aliases_to_services,
 )
 from netsim.importers.stack.deploy_checks import (
@@ -21,14 +24,24 @@ from netsim.importers.stack.deploy_checks import (
 )
 from netsim.importers.stack.loader import Stack
 from netsim.importers.stack.not_modeled import find_unmodeled_settings
-from netsim.importers.stack.programs import identify_service, infer_service_role
+from netsim.importers.stack.programs import (
+    identify_service,
+    infer_service_role,
+    read_service_options,
+)
 from netsim.importers.stack.service import StackService, VolumeMount
 from netsim.importers.stack.traefik import has_default_network
 from netsim.scenario.findings import FINDING_REFUSED_BY_DOCKER, Finding, make_finding
-from netsim.scenario.ignore_rules import drop_ignored_findings
+from netsim.scenario.ignore_rules import IgnoreRule, drop_ignored_findings
 from netsim.scenario.programs import DATA_STORE_ROLES, MONITORING_ROLES
 from netsim.scenario.schema.services import parse_constraint
 
+_CODES_SOLVED_BY_REPLICATION = (
+    "single-replica",
+    "update-downtime",
+    "unreplicated-data",
+    "pinned-data",
+)
 #: Mount targets that hold persistent data.
 _DATA_DIRECTORY_PATTERN = re.compile(r"/var/lib/|/data\b|/db\b|/bitnami|/storage|/var/opt")
 _DOCKER_SOCKET_PATH = "/var/run/docker.sock"
@@ -67,6 +80,8 @@ def collect_findings(
 
     Errors that prevent deployment come first in the result. Ignored findings are left out.
     """
+    if stack.parts:
+        return _collect_findings_of_several_stacks(stack, calls, findings)
     unique = list(dict.fromkeys([*findings, *find_deploy_errors(stack), *lint_stack(stack, calls)]))
     unique = list(
         drop_ignored_findings([*unique, *find_unmodeled_settings(stack)], stack.ignore_rules)
@@ -78,8 +93,41 @@ def collect_findings(
     ]
 
 
+def _collect_findings_of_several_stacks(
+    stack: Stack, calls: Sequence[StackCall], findings: Sequence[Finding]
+) -> list[Finding]:
+    """Check each stack on its own, as Docker does, and then the calls between them."""
+    files = set(stack.files)
+    collected = [each for each in findings if each.file not in files]
+    for prefix, part in stack.parts.items():
+        rules = [
+            rule._replace(service=rule.service and rule.service.removeprefix(f"{prefix}_"))
+            for rule in stack.ignore_rules
+            if rule.service is None or stack.origins.get(rule.service) is part
+        ]
+        own = [*part.findings, *(each for each in findings if each.file in part.files)]
+        for each in collect_findings(replace(part, ignore_rules=rules), infer_calls(part), own):
+            names = (f"{prefix}_{n}" if n in part.services else n for n in each.subjects)
+            collected.append(each.model_copy(update={"subjects": tuple(names)}))
+    between = [each for each in calls if stack.origins[each.source] is not stack.origins[each.to]]
+    return [*collected, *_find_unreachable_callees(stack, between)]
+
+
 def lint_stack(stack: Stack, calls: Sequence[StackCall]) -> list[Finding]:
     """Check a stack for problems that appear after deployment, and return the most severe first."""
+    # The tasks of a replica set stand in for each other, and replicate their data themselves.
+    stack = replace(
+        stack,
+        ignore_rules=[
+            *stack.ignore_rules,
+            *(
+                IgnoreRule(code, name)
+                for each in list_replica_sets(stack)
+                for name in (*each.members, *each.voters)
+                for code in _CODES_SOLVED_BY_REPLICATION
+            ),
+        ],
+    )
     findings = [
         *find_empty_secrets(stack),
         *_find_self_referencing_health_checks(stack),
@@ -97,7 +145,7 @@ def lint_stack(stack: Stack, calls: Sequence[StackCall]) -> list[Finding]:
         *_find_relative_bind_mounts(stack),
         *_find_external_resources(stack),
     ]
-    return list(dict.fromkeys(findings))
+    return list(drop_ignored_findings(dict.fromkeys(findings), stack.ignore_rules))
 
 
 def find_pinning_constraint(service: StackService) -> str | None:
@@ -455,8 +503,10 @@ def _find_replicas_with_conflicting_data(stack: Stack) -> Iterator[Finding]:
 def _has_clustered_replicas(stack: Stack, service: StackService) -> bool:
     """Return whether a service's replicas appear to form a cluster.
 
-    The evidence is a setting of the service that refers to the service's own name.
+    The evidence is a setting that names a primary, or that refers to the service's own name.
     """
+    if "primary" in read_service_options(stack, service).values:
+        return True
     names = map_aliases_to_services(stack)
     values = [
         *service.get_mapping_at_path("environment").values(),

@@ -47,6 +47,8 @@ class Stack:
         missing_required_variables: The missing variables that the files mark as required.
         ignore_rules: The `x-netsim` rules of all files.
         unread_settings: The other top-level keys, and the `profiles` of skipped services.
+        parts: If this combines several stacks on one swarm, those stacks by name.
+        origins: The one of those stacks that each service comes from.
     """
 
     files: tuple[str, ...]
@@ -59,6 +61,8 @@ class Stack:
     missing_required_variables: Sequence[str] = ()
     ignore_rules: Sequence[IgnoreRule] = ()
     unread_settings: Sequence[tuple[str, YamlNode]] = ()
+    parts: Mapping[str, Stack] = field(default_factory=dict)
+    origins: Mapping[str, Stack] = field(default_factory=dict)
 
     @property
     def folder(self) -> str:

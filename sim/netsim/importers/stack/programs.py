@@ -65,17 +65,26 @@ def read_service_options(stack: Stack, service: StackService) -> ProgramOptions:
     They come from the command, environment variables and mounted configuration files. Values under
     the service's `x-netsim.software_options` key take precedence.
     """
-    program = identify_service(service)
-    files = read_config_files(stack, service) if program.facts["options"] else ()
-    options = _get_command_line(service).read_options(program, [text for _, text in files])
+    options = read_options_as_program(stack, service, identify_service(service))
     for name, node in service.get_mapping_at_path(NETSIM_EXTENSION_KEY, "software_options").items():
         options.values[name] = format_scalar(node.value)
     return options
 
 
+def read_options_as_program(
+    stack: Stack, service: StackService, program: Program
+) -> ProgramOptions:
+    """Read the options of `program` from a service, even if the service runs something else."""
+    files = read_config_files(stack, service) if program.facts["options"] else ()
+    texts = [text for _, text in files]
+    if "setup_command" in program.facts:  # A health check is a common place to run it.
+        texts += [str(node.value) for node in service.get_scalars_at_path("healthcheck", "test")]
+    return _get_command_line(service).read_options(program, texts)
+
+
 def read_config_files(stack: Stack, service: StackService) -> Iterator[tuple[str, str]]:
     """Yield the path and text of each local configuration file that a service mounts."""
-    for path in _iter_config_paths(stack, service):
+    for path in _iter_config_paths(stack.origins.get(service.name, stack), service):
         with suppress(ScenarioError):
             yield path, read_text(path)[:MAX_CONFIG_FILE_CHARS]
 

@@ -10,9 +10,11 @@ import re
 from collections.abc import Iterator
 from dataclasses import dataclass, field, replace
 from ipaddress import IPv4Network
+from typing import Any
 
 from netsim.core.messages import message
 from netsim.core.units import UnitError
+from netsim.importers.stack.call_graph import list_replica_sets
 from netsim.importers.stack.finding_log import FINDING_IGNORED_SETTING, FindingLog
 from netsim.importers.stack.loader import Stack
 from netsim.importers.stack.merge import ZERO_DURATION_PATTERN
@@ -75,6 +77,10 @@ class StackTranslator:
             )
             for name, service in self.stack.services.items()
         }
+
+    def translate_replica_sets(self) -> dict[str, dict[str, Any]]:
+        """Return the scenario settings of all replica sets. Call `translate_services` first."""
+        return {each.name: each.to_settings(self.names) for each in list_replica_sets(self.stack)}
 
     def _sanitize_service_name(self, name: str) -> str:
         if NAME_REGEX.fullmatch(name) and name not in _RESERVED_SERVICE_NAMES:

@@ -11,7 +11,7 @@ import json
 import os
 import re
 from collections.abc import Iterator, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 from netsim.importers.stack.assumption_comments import format_assumption_comment
 from netsim.importers.stack.call_graph import StackCall
@@ -68,31 +68,31 @@ def format_single_line_yaml(value: object) -> str:
 
 
 def format_draft_as_yaml_blocks(
-    draft: ScenarioDraft, files: Sequence[str], env_files: Sequence[str]
+    draft: ScenarioDraft, stacks: Mapping[str, Sequence[str]], env_files: Sequence[str]
 ) -> list[YamlBlock]:
     """Format a draft as blocks of YAML.
 
     Args:
         draft: The scenario to format.
-        files: The stack files that the scenario refers to. Empty for a standalone scenario.
+        stacks: The files of each stack that the scenario refers to. A single stack has the name
+            "". Empty for a standalone scenario.
         env_files: The files with variables for the stack files.
     """
     assumptions = draft.measurement_comment_by_path | {
         format_key_path(assumption.path): format_assumption_comment(assumption)
         for assumption in draft.assumptions
     }
+    files = [file for paths in stacks.values() for file in paths]
+    included = {name: paths[0] if len(paths) == 1 else paths for name, paths in stacks.items()}
+    name = _derive_scenario_name(files[0]) if "" in stacks else "swarm"
     origin = f"# Adds nodes, CPU times and load to the services in {' and '.join(files)}."
     head = [
         origin if files else "# Imported from a running swarm.",
         '# Values marked "assumed" are estimates. Replace those that matter with measurements.',
         *(f"# {remark}." for remark in draft.header_comment_sentences),
         "netsim: 1",
-        f"name: {format_single_line_yaml(_derive_scenario_name(files[0]) if files else 'swarm')}",
-        *(
-            [f"stack: {format_single_line_yaml(files[0] if len(files) == 1 else list(files))}"]
-            if files
-            else []
-        ),
+        f"name: {format_single_line_yaml(name)}",
+        *([f"stack: {format_single_line_yaml(included.get('', included))}"] if files else []),
         *([f"env_file: {format_single_line_yaml(list(env_files))}"] if env_files else []),
         "duration: 20s",
         "runs: 3",
@@ -102,14 +102,18 @@ def format_draft_as_yaml_blocks(
         YamlBlock("", tuple(head)),
         YamlBlock("nodes", tuple(_format_nodes(draft, assumptions))),
     ]
-    if draft.networks:
+    for section, entries in (("networks", draft.networks), ("replica_sets", draft.replica_sets)):
         lines = [
             f"  {format_single_line_yaml(name)}: {format_single_line_yaml(settings)}"
-            for name, settings in draft.networks.items()
+            for name, settings in entries.items()
         ]
-        parts.append(YamlBlock("networks", ("networks:", *lines)))
+        parts += [YamlBlock(section, (f"{section}:", *lines))] if lines else []
     for name, settings in draft.services.items():
-        lines = list(_format_service(name, settings, draft.calls.get(name, ()), assumptions))
+        calls = [
+            replace(c, to=c.shared_name or draft.get_target_name(c.to))
+            for c in draft.calls.get(name, ())
+        ]
+        lines = list(_format_service(name, settings, calls, assumptions))
         if lines:
             parts.append(YamlBlock(f"services.{name}", tuple(lines)))
     if draft.queues:
@@ -166,7 +170,8 @@ def _format_service(
         for call in calls:
             text = f"{call.confidence}, {format_location(call.file, call.line)}: {call.evidence}"
             count = f", count: {call.count}" if call.count > 1 else ""
-            entry = f"      - {{to: {format_single_line_yaml(call.to)}{count}}}"
+            client = f", client: {call.client}" if call.client else ""
+            entry = f"      - {{to: {format_single_line_yaml(call.to)}{count}{client}}}"
             yield f"{entry:<{_COMMENT_COLUMN}} # {text}"
 
 
@@ -233,6 +238,7 @@ def split_into_yaml_blocks(text: str) -> tuple[list[YamlBlock], dict[str, str]]:
             "faults",
             "operations",
             "networks",
+            "replica_sets",
             "containers",
             "queues",
         ):

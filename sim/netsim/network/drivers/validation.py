@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from ipaddress import IPv4Network
 from typing import Any
 
 from netsim.network.drivers.attach_checks import check_network_attachments
 from netsim.network.drivers.base import MTU_OPTION, Driver, parse_mtu_option
 from netsim.network.drivers.bridge import INTER_CONTAINER_TRAFFIC_OPTION, MASQUERADE_OPTION
+from netsim.network.drivers.gateway import sort_networks_in_dns_search_order
 from netsim.network.drivers.overlay import DIRECT_SERVER_RETURN_OPTION
 from netsim.network.drivers.port_checks import check_published_ports
 from netsim.network.drivers.registry import (
@@ -22,6 +24,7 @@ from netsim.network.drivers.scheduler_checks import check_ipvs_scheduler_setting
 from netsim.network.drivers.subinterface import parent_nic_name
 from netsim.scenario.engine_versions import get_engine_behavior_value
 from netsim.scenario.problems import format_yaml_value, suggest_valid_names
+from netsim.scenario.schema.attachments import get_gateway_priority
 from netsim.scenario.schema.networks import NetworkSpec
 from netsim.scenario.schema.root import Scenario
 from netsim.scenario.validation.collector import ProblemCollector
@@ -58,6 +61,17 @@ class NetworkDriverValidator:
         """Return whether endpoints on a network can be called by name or by node address."""
         driver = find_driver(self.collector.scenario, network)
         return driver is None or driver.has_dns or driver.is_on_underlay
+
+    def sort_in_dns_search_order(self, networks: Iterable[str]) -> list[str]:
+        """Return a container's networks in the order in which Docker looks for a name in them."""
+        scenario = self.collector.scenario
+        # Unknown networks and drivers are reported elsewhere.
+        specs = {
+            name: spec for name, spec in scenario.networks.items() if find_driver(scenario, name)
+        }
+        attachments = [(n, specs.get(n, NetworkSpec()), get_gateway_priority(n)) for n in networks]
+        is_swarm_mode = scenario.cluster_store is None
+        return sort_networks_in_dns_search_order(attachments, is_swarm_mode=is_swarm_mode)
 
     def is_reachable_from_outside(self, network: str) -> bool:
         """Return whether external clients reach endpoints on a network without a published port."""

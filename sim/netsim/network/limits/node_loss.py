@@ -12,6 +12,7 @@ from netsim.network.limits.addresses import is_rescheduled_on_node_failure, sugg
 from netsim.network.limits.base import Limit, limit_rule, make_limit, scenario_key_path_of_network
 from netsim.network.model.entities import Model, SwarmNode, Task, count_tasks_by_network_and_node
 from netsim.network.model.ranking import TaskPlacementRanker
+from netsim.scenario.replica_sets import find_replica_set_of
 
 #: To bound the run time, only this many classes of equivalent nodes are checked.
 MAX_EQUIVALENT_NODE_GROUPS = 50
@@ -50,7 +51,8 @@ def check_tasks_fit_after_node_loss(model: Model) -> Iterator[Limit]:
     """
     nodes_by_outcome: dict[UnreschedulableTasks, list[str]] = defaultdict(list)
     for nodes, tasks in _find_unreschedulable_tasks(model):
-        nodes_by_outcome[tasks] += [node.name for node in nodes]
+        if not find_replica_set_of(model.scenario, tasks.service):  # Its peers take over.
+            nodes_by_outcome[tasks] += [node.name for node in nodes]
     for tasks, names in nodes_by_outcome.items():
         yield make_limit(
             "single-point.placement",

@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Iterator
 
 from netsim.core.messages import message
 from netsim.network.limits.base import Limit, limit_rule, make_limit
 from netsim.network.model.entities import Model
 from netsim.scenario.programs import identify_endpoint
+from netsim.scenario.replica_sets import find_replica_set_of
 
 
 @limit_rule
@@ -49,11 +51,15 @@ def check_key_value_store_redundancy(model: Model) -> Iterator[Limit]:
 def check_single_node_services(model: Model) -> Iterator[Limit]:
     """Report services whose tasks all run on one node of a multi-node swarm.
 
-    Programs that are meant to run as a single instance are not reported.
+    Programs that are meant to run as a single instance are not reported, nor are the parts of a
+    replica set.
     """
     for name, tasks in model.services.items():
         is_on_one_node = len({task.node.name for task in tasks}) == 1 and len(model.nodes) > 1
-        if is_on_one_node and not identify_endpoint(model.scenario, name).is_singleton:
+        if is_on_one_node and not (
+            identify_endpoint(model.scenario, name).is_singleton
+            or find_replica_set_of(model.scenario, name)
+        ):
             yield make_limit(
                 "single-point.service",
                 name,
@@ -67,6 +73,33 @@ def check_single_node_services(model: Model) -> Iterator[Limit]:
                     node=tasks[0].node.name,
                 ),
             )
+
+
+@limit_rule
+def check_replica_set_placement(model: Model) -> Iterator[Limit]:
+    """Report replica sets that cannot elect a primary after the failure of one node."""
+    for name, spec in model.scenario.replica_sets.items():
+        members, votes = (
+            Counter(task.node.name for service in services for task in model.services[service])
+            for services in (spec.members, spec.voting_services)
+        )
+        voters = model.count_voters(name)
+        required = spec.count_required_votes(voters)
+        for node in votes + members:
+            remaining = votes.total() - votes[node]
+            if remaining < required or members.keys() == {node}:
+                detail = message(
+                    "limit.replica_set_on_one_node",
+                    replica_set=name,
+                    node=node,
+                    remaining=remaining,
+                    voters=voters,
+                    required=required,
+                )
+                fix = message("limit.fix_replica_set_on_one_node", voters=voters, required=required)
+                path = ("replica_sets", name)
+                yield make_limit("single-point.replica-set", name, 1, None, path, detail, fix)
+                break
 
 
 @limit_rule

@@ -190,6 +190,19 @@ class Model:
             return self.services[name]
         return [self.containers[name]] if name in self.containers else []
 
+    def count_voters(self, replica_set: str) -> int:
+        """Return the number of tasks that elect a replica set's primary while all of them run."""
+        services = self.scenario.services
+        return sum(
+            len(self.services[name]) if services[name].is_global else services[name].replicas
+            for name in self.scenario.replica_sets[replica_set].voting_services
+        )
+
+    def find_first_primary(self, replica_set: str) -> Task | None:
+        """Return the task that starts as a replica set's primary, or None if it has no task."""
+        members = self.scenario.replica_sets[replica_set].members
+        return next((task for name in members for task in self.services[name]), None)
+
     def ports_of(self, endpoint: str) -> list[PublishedPort]:
         """Return the ports that a service or container publishes."""
         return [port for port in self.ports if port.endpoint == endpoint]

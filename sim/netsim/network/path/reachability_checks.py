@@ -7,8 +7,9 @@ from collections.abc import Iterator
 from netsim.network.model.entities import Model, Task
 from netsim.network.model.problems import ModelProblems
 from netsim.network.path.reachability import UnreachableError, determine_how_target_is_reached
-from netsim.scenario.call_graph import format_target_for_display, iter_calls
+from netsim.scenario.call_graph import format_target_for_display, iter_clients
 from netsim.scenario.problems import PathTuple
+from netsim.scenario.schema.targets import list_targets
 
 
 def check_reachability(model: Model, problems: ModelProblems) -> None:
@@ -29,19 +30,13 @@ def _connections_to_check(model: Model) -> Iterator[tuple[PathTuple, str, str]]:
     Calls between services that have VIPs and use only overlay networks need no check and are
     skipped.
     """
-    for name, load in model.scenario.load.items():
-        yield ("load", name, "to"), load.from_, load.to
-    for section, specs in (
-        ("services", model.scenario.services),
-        ("containers", model.scenario.containers),
-    ):
-        for name, spec in specs.items():
-            for call_path, call in iter_calls(spec):
-                if not (
-                    _is_overlay_vip_service(model, name)
-                    and _is_overlay_vip_service(model, call.to.partition(":")[0])
-                ):
-                    yield (section, name, *call_path, "to"), name, call.to
+    for path, source, client in iter_clients(model.scenario):
+        for target in list_targets(client.to):
+            if path[0] == "load" or not (
+                _is_overlay_vip_service(model, source)
+                and _is_overlay_vip_service(model, target.partition(":")[0])
+            ):
+                yield (*path, "to"), source, target
 
 
 def _is_overlay_vip_service(model: Model, endpoint: str) -> bool:

@@ -99,3 +99,12 @@ run_ended: >-
   the run ended {{ elapsed_s | duration }} after {{ event }}, before
   {% if services %}{{ services | listed(limit=2) }} had all replicas running
   {%- else %}a new leader was elected{% endif %}
+
+# Replica sets.
+no_primary: >-
+  {{ replica_set }} has no primary, because
+  {% if not has_members %}none of its members is running
+  {%- elif voters %}no member reaches {{ required }} of its {{ voters | plural('voter') }}
+  {%- else %}its members are cut off from the swarm{% endif %}
+run_ended_in_election: the run ended before {{ replica_set }} had a new primary
+member_lost: "{{ replica_set }} has a primary but less redundancy: {{ cause }}"

@@ -74,3 +74,5 @@ traefik_refresh: In Traefik, set providers.swarm.refreshSeconds=1.
 next_limit: >-
   The swarm is then no longer the limit, but the {{ resource }} is. Enlarge that pool only if your
   real clients open more connections.
+faster_failover: "set {{ settings }} for {{ replica_set }}"
+false_failovers: A shorter timeout also starts an election after a brief stall or network problem.

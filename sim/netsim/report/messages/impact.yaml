@@ -21,3 +21,8 @@ retry_storm: >-
   the retries of {{ clients | listed }} keep the swarm overloaded after the trigger is gone (a retry
   storm), and {{ error_rate | percent }} of the requests still fail at the end
 overload: the remaining tasks cannot handle the load, so requests queue up and time out
+failover: >-
+  {{ replica_set }} had no primary for {{ promoted_s | duration }}, until it promoted another member
+old_primary: >-
+  {{ replica_set }} had a new primary after {{ promoted_s | duration }}, but {{ caller }} kept waiting
+  on connections to the old one

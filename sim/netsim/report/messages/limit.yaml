@@ -45,6 +45,7 @@ title: >-
     "single-point.placement": "Tasks with no fallback node",
     "single-point.rack-quorum": "Managers per rack",
     "single-point.rack-replicas": "Replicas per rack",
+    "single-point.replica-set": "Replica set quorum",
     "single-point.service": "Service on a single node",
     "single-point.site-quorum": "Managers per site",
     "single-point.site-replicas": "Replicas per site",
@@ -283,6 +284,15 @@ single_node_service: >-
   {% if replicas == 1 %}{{ service }} has a single replica.
   {%- else %}All {{ replicas | number }} replicas of {{ service }} run on one node.{% endif %} If
   {{ node }} fails, the service is down until it is rescheduled.
+replica_set_on_one_node: >-
+  {% if remaining < required %}{{ node }} runs {{ voters - remaining }} of the {{ voters | plural('voter') }}
+  of {{ replica_set }}, and a promotion needs {{ required | plural('vote') }}.
+  {%- else %}{{ node }} runs all members of {{ replica_set }}.{% endif %} If that node fails, the
+  replica set cannot elect a primary.
+fix_replica_set_on_one_node: >-
+  {% if voters and voters <= required %}Run at least {{ [3, required + 1] | max }} voters, each on its own node.
+  {%- else %}Give each member and each voter its own node, with placement constraints or
+  max_replicas_per_node: 1.{% endif %}
 single_entry_node: >-
   All external traffic enters through {{ node }}. If it fails, clients cannot reach any service.
 single_switch: One switch connects all {{ nodes | number }} nodes and is a single point of failure.

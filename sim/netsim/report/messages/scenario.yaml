@@ -5,3 +5,12 @@ ignore_form: >-
   x-netsim takes the key ignore, with a list of codes. In a service of a stack file, it also takes
   software and software_options.
 unknown_code: 'x-netsim lists "{{ name }}", which is not the code of any finding.'
+replica_set_bypassed: >-
+  {{ caller }} calls {{ service }} directly, so these requests do not follow the primary of the replica
+  set {{ replica_set }}.
+shared_name: >-
+  {{ caller }} calls "{{ name }}", which resolves to {{ owners | listed }} on the network {{ network }}.
+  {%- if owners | length > 1 %} Docker's DNS returns their addresses in random order, so each new
+  connection can reach any of them.{% endif %}
+  {%- if others %} It is also the name of {{ others | listed }} on {{ other_networks | listed }},
+  which Docker's DNS returns whenever {{ network }} has no running task of that name.{% endif %}

@@ -1,6 +1,7 @@
 # Details of the events in the timeline.
 on_node: "on {{ node }}"
 from_node: "from {{ node }}"
+primary_of: "primary of {{ replica_set }}"
 term: "term {{ term }}"
 network: "{{ network }}"
 tasks: "{{ tasks | plural('task') }}"

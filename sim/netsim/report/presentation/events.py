@@ -150,6 +150,8 @@ def _describe_event(result: ResultData, event: FailoverMetrics) -> EventRow:
     samples = event.recovered_s.samples
     if event.outcome == "recovered" and recovered_s is not None and None in samples:
         text += f" in {len(samples) - samples.count(None)} of {len(samples)} runs"
+    if event.promoted_s is not None and event.promoted_s.value is not None:
+        text = f"new primary after {format_seconds(event.promoted_s.value)}, {text}"
     return EventRow(
         format_event(event, quote=""),
         text,

@@ -36,6 +36,7 @@ _MEANING_BY_FAILOVER_METRIC = {
     "recovery_time": "the swarm has fully recovered",
     "node_back": "the node is Ready again",
     "takeover": "another node takes over the VRRP address",
+    "promoted": "a replica set has a new primary",
 }
 
 

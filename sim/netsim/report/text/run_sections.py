@@ -44,6 +44,7 @@ RECOVERY_MILESTONE_LABELS = {
     "recovered_s": "Recovered",
     "node_back_s": "Node Ready again",
     "takeover_s": "VRRP takeover",
+    "promoted_s": "Primary promoted",
 }
 
 

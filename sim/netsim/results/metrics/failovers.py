@@ -61,7 +61,7 @@ def _compute_metrics_of_one_failover(records: Sequence[RunRecord], index: int) -
             ]
         )
         for name in (*FAILOVER_MILESTONES, "outage_s")
-        if name in first or name != "takeover_s"  # takeover_s exists only with VRRP.
+        if name in first or name not in ("takeover_s", "promoted_s")  # These two are optional.
     }
     failed_requests = sum(impact.failed_requests for impact in impacts) / len(runs)
     outcome, cause = merge_recovery_outcomes([impact.outcome for impact in impacts])

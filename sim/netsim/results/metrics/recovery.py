@@ -135,7 +135,10 @@ def measure_client_impact(record: RunRecord, index: int) -> ClientImpact:
         if begin_ps < recovered_ps + FINAL_PERIOD_PS:
             recovered_ps = max(recovered_ps, end_ps)
     recovered_s = None if swarm_s is None else float(swarm_s) + (recovered_ps - swarm_ps) / PS_PER_S
-    if problem and outcome.state == "recovered":
+    serves_clients = outcome.state == "recovered" or (
+        outcome.cause and outcome.cause.code == "member_lost"
+    )
+    if problem and serves_clients:
         is_lasting = until_ps - swarm_ps >= MIN_TIME_TO_DECLARE_NOT_RECOVERED_PS
         is_severe = _get_success_rate(problem) < 0.5 or (
             problem.code == "unserved" and any(each.has_stuck_users(swarm_ps) for each in clients)

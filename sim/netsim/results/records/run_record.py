@@ -57,6 +57,7 @@ FAILOVER_MILESTONES = (
     "recovered_s",
     "node_back_s",
     "takeover_s",
+    "promoted_s",
 )
 
 

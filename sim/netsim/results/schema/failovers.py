@@ -51,6 +51,8 @@ class FailoverMetrics(ResultModel):
     """The time until the node was Ready again."""
     takeover_s: SampledEstimate | None = None
     """The time until another node received the traffic of the VRRP address. Null without VRRP."""
+    promoted_s: SampledEstimate | None = None
+    """The time until a replica set had a new primary. Null without replica sets."""
     outcome: RecoveryState | None
     """The worst state at the end of any run. `degraded` means that all tasks run, but clients are
     not served as before, the cluster lost redundancy or an update was rolled back.

@@ -29,9 +29,11 @@ from netsim.scenario.schema.nodes import (
     SwarmSpec,
 )
 from netsim.scenario.schema.queues import QueueSpec
+from netsim.scenario.schema.replica_sets import ReplicaSetSpec
 from netsim.scenario.schema.services import ContainerSpec, EndpointSpec, ExtensionSpec, ServiceSpec
 from netsim.scenario.schema.software import AppliedPreset
 from netsim.scenario.schema.types import (
+    NAME_REGEX,
     NONEMPTY_STRING_SCHEMA,
     DurationPs,
     NonEmptyText,
@@ -55,14 +57,34 @@ def _parse_scenario_format_version(value: Any) -> int:
     return 1
 
 
+def _list_files_of_all_stacks(value: Any) -> Any:
+    if not isinstance(value, dict):
+        return wrap_in_list(value)
+    for name, files in value.items():
+        if not NAME_REGEX.fullmatch(name) or not files:
+            expected = "a stack's name and its files, such as shop: shop.yml"
+            raise make_schema_error("BAD_VALUE", expected=expected, at=(name,))
+    return [file for files in value.values() for file in wrap_in_list(files)]
+
+
+_PATHS_SCHEMAS = (
+    NONEMPTY_STRING_SCHEMA,
+    {"type": "array", "items": NONEMPTY_STRING_SCHEMA, "minItems": 1},
+)
 #: One path or a list of paths, relative to the scenario file.
 FilePathList = Annotated[
     tuple[NonEmptyText, ...],
     BeforeValidator(wrap_in_list),
+    WithJsonSchema(build_any_of_json_schema(*_PATHS_SCHEMAS)),
+]
+#: The files of one stack, or of several stacks by name. The model keeps only the paths.
+StackFiles = Annotated[
+    tuple[NonEmptyText, ...],
+    BeforeValidator(_list_files_of_all_stacks),
     WithJsonSchema(
         build_any_of_json_schema(
-            NONEMPTY_STRING_SCHEMA,
-            {"type": "array", "items": NONEMPTY_STRING_SCHEMA, "minItems": 1},
+            *_PATHS_SCHEMAS,
+            {"type": "object", "additionalProperties": build_any_of_json_schema(*_PATHS_SCHEMAS)},
         )
     ),
 ]
@@ -80,11 +102,12 @@ class Scenario(SchemaModel):
     description: NonEmptyText | None = Field(
         default=None, description="Free text that describes the scenario."
     )
-    stack: FilePathList = Field(
+    stack: StackFiles = Field(
         default=(),
         description="Stack files to include, merged as by `docker stack deploy -c A -c B`. Their "
         "services and networks become part of the scenario. Values in the scenario take "
-        "precedence.",
+        "precedence. For several stacks on one swarm, give each its name, as in `{shop: shop.yml, "
+        "blog: blog.yml}`. Their services are then called `shop_web` and `blog_web`.",
     )
     env_file: FilePathList = Field(
         default=(),
@@ -146,6 +169,9 @@ class Scenario(SchemaModel):
     )
     services: dict[ValidatedName, ServiceSpec] = Field(
         default={}, description="Swarm services, by name."
+    )
+    replica_sets: dict[ValidatedName, ReplicaSetSpec] = Field(
+        default={}, description="Replicated services with one primary, by name."
     )
     queues: dict[ValidatedName, QueueSpec] = Field(
         default={}, description="Message queues, by name."

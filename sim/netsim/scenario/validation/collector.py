@@ -25,6 +25,9 @@ class NetworkDriverChecker(Protocol):
     def is_reachable_by_name(self, network: str) -> bool:
         """Return whether endpoints on the network can reach each other by name."""
 
+    def sort_in_dns_search_order(self, networks: Iterable[str]) -> list[str]:
+        """Return a container's networks in the order in which Docker looks for a name in them."""
+
     def is_reachable_from_outside(self, network: str) -> bool:
         """Return whether external clients can reach the network without a published port."""
 

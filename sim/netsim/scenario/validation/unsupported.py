@@ -8,11 +8,12 @@ from typing import NamedTuple
 from netsim.scenario.call_graph import (
     find_endpoint_publishing_port,
     format_target_for_display,
-    iter_calls,
+    iter_clients,
 )
 from netsim.scenario.problems import PathTuple
 from netsim.scenario.schema.root import Scenario
 from netsim.scenario.schema.services import EndpointSpec
+from netsim.scenario.schema.targets import list_targets
 from netsim.scenario.schema.work import LOCALHOST, TASKS_DNS_PREFIX
 from netsim.scenario.validation.collector import ProblemCollector
 
@@ -133,14 +134,9 @@ def _iter_unsupported_service_updates(scenario: Scenario) -> Iterator[Unsupporte
 
 def _iter_source_target_pairs(scenario: Scenario) -> Iterator[tuple[PathTuple, str, str]]:
     """Yield (key path, source, target name) for every call and workload in a scenario."""
-    clients = [
-        ((*scenario.get_endpoint_path(name), *path), name, call.to)
-        for name, spec in scenario.endpoints.items()
-        for path, call in iter_calls(spec)
-    ]
-    clients += [(("load", name), spec.from_, spec.to) for name, spec in scenario.load.items()]
-    for path, source, target in clients:
-        yield (*path, "to"), source, target.partition(":")[0].removeprefix(TASKS_DNS_PREFIX)
+    for path, source, client in iter_clients(scenario):
+        for target in list_targets(client.to):
+            yield (*path, "to"), source, target.partition(":")[0].removeprefix(TASKS_DNS_PREFIX)
 
 
 def _iter_updates_breaking_connectivity(scenario: Scenario) -> Iterator[UnsupportedFeature]:

@@ -13,6 +13,7 @@ from pydantic import BaseModel
 
 from netsim.network.linux.qdisc import FAIR_QDISCS
 from netsim.scenario.schema import connection, ingress, load, networks, nodes, services, work
+from netsim.scenario.schema.replica_sets import ReplicaSetSpec
 from netsim.scenario.schema.root import Scenario
 
 #: The supported fields of each class of the scenario schema, separated by spaces.
@@ -20,7 +21,7 @@ SUPPORTED_FIELDS_BY_SECTION: dict[type, str] = {
     Scenario: (
         "netsim name description stack env_file seed duration warmup runs precision "
         "max_runs max_time swarm nodes hypervisors cluster_store fabric outside networks "
-        "services containers load thresholds extension"
+        "services replica_sets containers load thresholds extension"
     ),
     nodes.SwarmSpec: (
         "engine dispatcher_heartbeat task_history_limit snapshot_interval max_snapshots "
@@ -70,6 +71,7 @@ SUPPORTED_FIELDS_BY_SECTION: dict[type, str] = {
 IGNORED_SCENARIO_SECTIONS = (
     work.CallSpec,
     work.RouteSpec,
+    ReplicaSetSpec,
     services.UpdateConfig,
     services.RestartPolicy,
 )

@@ -15,6 +15,7 @@ A node failure moves through the package in this order:
    announces them.
 5. `outcomes` reports whether the swarm recovered. If it did not, `pending_reasons` has the cause.
 
+`replica_sets` promotes a new primary in a replicated application, such as MongoDB.
 `kv` replaces the managers with an external key-value store, for overlays without swarm mode.
 `link_feedback` and `cpu_feedback` measure how the load slows the control plane down.
 """

@@ -71,6 +71,10 @@ class FailoverRecord:
         """Whether the swarm has not yet recovered from this fault or operation."""
         return "recovered_s" not in self.milestone_times_s and not self.is_operation_refused
 
+    def record_milestone(self, milestone: str, now_ps: int) -> None:
+        """Record the time of a recovery milestone, such as `node_down_s`, if it is not yet set."""
+        self.milestone_times_s.setdefault(milestone, (now_ps - self.at_ps) / PS_PER_S)
+
 
 class FailoverTimeline(SwarmComponent):
     """Records how long the swarm takes to recover from each fault and operation of a run.
@@ -105,10 +109,6 @@ class FailoverTimeline(SwarmComponent):
         """Return whether the swarm is still recovering from any fault or operation."""
         return any(record.is_awaiting_recovery for record in self.records)
 
-    def _record_recovery_milestone_time(self, record: FailoverRecord, milestone: str) -> None:
-        """Record the time of a recovery milestone, such as `node_down_s`, if it is not yet set."""
-        record.milestone_times_s.setdefault(milestone, (self.env.now_ps - record.at_ps) / PS_PER_S)
-
     def on_oom_kill(self, task: StoredTask) -> None:
         """Track the first out-of-memory kill in each service as a separate fault."""
         label = f"oom_kill {task.service}"
@@ -123,7 +123,7 @@ class FailoverTimeline(SwarmComponent):
         """Record when the managers learned of a task's exit, for the faults that caused it."""
         for record in self.records:
             if task in record.ended_tasks and not record.failed_nodes:
-                self._record_recovery_milestone_time(record, "exit_detected_s")
+                record.record_milestone("exit_detected_s", self.env.now_ps)
 
     def on_node_down(self, node: int) -> None:
         """Record that the managers have marked a node Down.
@@ -134,7 +134,7 @@ class FailoverTimeline(SwarmComponent):
             if node in record.failed_nodes:
                 record.nodes_marked_down.add(node)
                 if record.nodes_marked_down == record.failed_nodes:
-                    self._record_recovery_milestone_time(record, "node_down_s")
+                    record.record_milestone("node_down_s", self.env.now_ps)
 
     def on_node_ready(self, node: int) -> None:
         """Record that a node which was marked Down is Ready again."""
@@ -142,7 +142,7 @@ class FailoverTimeline(SwarmComponent):
             if node in record.nodes_marked_down:
                 record.nodes_returned.add(node)
                 if record.nodes_returned == record.failed_nodes:
-                    self._record_recovery_milestone_time(record, "node_back_s")
+                    record.record_milestone("node_back_s", self.env.now_ps)
 
     def on_leader_elected(self) -> None:
         """Record that a new Raft leader has been elected.
@@ -151,7 +151,7 @@ class FailoverTimeline(SwarmComponent):
         """
         for record in self.records:
             if record.took_down_leader:
-                self._record_recovery_milestone_time(record, "leader_elected_s")
+                record.record_milestone("leader_elected_s", self.env.now_ps)
 
     def on_vip_moved(self, previous: int | None, holder: int | None) -> None:
         """Record the `takeover_s` milestone when the VRRP virtual IP moves to a new node.
@@ -165,7 +165,7 @@ class FailoverTimeline(SwarmComponent):
         if holder is not None:
             faults = [r for r in self.records if self._last_vip_holder in r.failed_nodes]
             for record in faults or self.records[-1:]:
-                self._record_recovery_milestone_time(record, "takeover_s")
+                record.record_milestone("takeover_s", self.env.now_ps)
 
     def _on_backend_removed(self, node: int, task: StoredTask) -> None:
         for record in self.records:
@@ -196,7 +196,7 @@ class FailoverTimeline(SwarmComponent):
             survivors = self.underlay.live.copy()
             survivors[failed] = False
             if 0 < np.count_nonzero(survivors) == np.count_nonzero(informed & survivors):
-                self._record_recovery_milestone_time(record, "gossip_removed_s")
+                record.record_milestone("gossip_removed_s", self.env.now_ps)
 
     def update_replacement_milestones(self) -> None:
         """Record the time at which a fault's affected services have all their replicas again.
@@ -210,7 +210,7 @@ class FailoverTimeline(SwarmComponent):
                 and self.env.now_ps > record.at_ps
                 and all(self.has_all_replicas(record, name) for name in record.affected_services)
             ):
-                self._record_recovery_milestone_time(record, "replaced_s")
+                record.record_milestone("replaced_s", self.env.now_ps)
 
     def has_all_replicas(self, record: FailoverRecord, service_name: str) -> bool:
         """Return whether a service has its desired replicas again after a fault or operation.
@@ -257,4 +257,4 @@ class FailoverTimeline(SwarmComponent):
                 and (not record.took_down_leader or "leader_elected_s" in reached)
                 and has_converged()
             ):
-                self._record_recovery_milestone_time(record, "recovered_s")
+                record.record_milestone("recovered_s", self.env.now_ps)

@@ -9,9 +9,11 @@ from netsim.core.cause import Cause
 from netsim.core.messages import Message, message
 from netsim.core.time_units import PS_PER_S
 from netsim.results.records.run_record import RecoveryOutcome
+from netsim.scenario.replica_sets import find_replica_set_of
 from netsim.simulation.controlplane.failover_timeline import FailoverRecord
 from netsim.simulation.controlplane.managers.store import TaskState
 from netsim.simulation.controlplane.pending_reasons import prepend_consequence_to_cause_message
+from netsim.simulation.controlplane.replica_sets import ReplicaSet
 from netsim.simulation.controlplane.swarm import SwarmCluster
 
 #: Causes that retries cannot remove. They persist until another fault or operation occurs.
@@ -41,6 +43,7 @@ def evaluate_recovery_outcomes(swarm: SwarmCluster) -> list[RecoveryOutcome]:
             ),
             "leader_elected_s": is_leaderless,
             "replaced_s": incomplete,
+            "promoted_s": _list_sets_without_primary(swarm, record),
         }
         missed = {name for name, is_due in due.items() if is_due} - record.milestone_times_s.keys()
         state, cause = _classify_recovery(
@@ -64,13 +67,21 @@ def _classify_recovery(
     Returns the classification and its cause, if any. The classification is None if the run ended
     while recovery was still in progress.
     """
-    cause = (
-        record.cause
-        if record.is_operation_refused
-        else _explain_missing_replicas(swarm, record, incomplete)
-    )
-    if record.is_operation_refused or cause is not None:
+    if record.is_operation_refused:
+        return "not_recovered", record.cause
+    for replica_set in _list_sets_without_primary(swarm, record):
+        if cause := replica_set.explain_missing_primary():
+            return "not_recovered", cause
+        reason = message("cause.run_ended_in_election", replica_set=replica_set.name)
+        return None, Cause(code="run_ended", where=replica_set.name, message=reason)
+    # A replica set with a primary serves its clients although some of its tasks are missing.
+    sets = {name: find_replica_set_of(swarm.scenario, name) for name in incomplete}
+    if cause := _explain_missing_replicas(swarm, record, [n for n in sets if not sets[n]]):
         return "not_recovered", cause
+    if all(sets.values()) and (cause := _explain_missing_replicas(swarm, record, incomplete)):
+        name = str(sets[cause.where if cause.where in sets else incomplete[0]])
+        reason = message("cause.member_lost", replica_set=name, cause=cause.message)
+        return "degraded", Cause(code="member_lost", where=name, message=reason)
     no_quorum = swarm.blockers.explain_lost_quorum()
     if incomplete or (awaits_leader and no_quorum is None):
         elapsed_s = (swarm.env.now_ps - record.at_ps) / PS_PER_S
@@ -94,6 +105,11 @@ def _classify_recovery(
             consequence = message("cause.drops_requests", service=name)
             return "recovered", prepend_consequence_to_cause_message(kill.cause, consequence)
     return "recovered", None
+
+
+def _list_sets_without_primary(swarm: SwarmCluster, record: FailoverRecord) -> list[ReplicaSet]:
+    """Return the replica sets that have had no primary since a fault or operation."""
+    return [s for s in swarm.replica_sets if s.affected_by is record and not s.has_primary]
 
 
 def _explain_health_check_kills(swarm: SwarmCluster, record: FailoverRecord) -> Cause | None:

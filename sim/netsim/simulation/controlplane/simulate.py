@@ -69,7 +69,8 @@ def collect_failovers(swarm: SwarmCluster) -> list[dict[str, str | float | None]
 
     Times are in seconds. A recovery step that has not been reached, such as `replaced_s`, is None.
     """
-    names = [name for name in FAILOVER_MILESTONES if name != "takeover_s" or swarm.vrrp is not None]
+    applies = {"takeover_s": swarm.vrrp is not None, "promoted_s": bool(swarm.replica_sets)}
+    names = [name for name in FAILOVER_MILESTONES if applies.get(name, True)]
     return [
         {
             "fault": record.label,

@@ -36,6 +36,7 @@ from netsim.simulation.controlplane.managers.tasks import TaskLifecycle
 from netsim.simulation.controlplane.managers.updates import ServiceUpdater
 from netsim.simulation.controlplane.pending_reasons import RecoveryBlockerTracker
 from netsim.simulation.controlplane.proxy_checks import ProxyHealthChecks
+from netsim.simulation.controlplane.replica_sets import ReplicaSet
 from netsim.simulation.dataplane.engine import DataPlane
 from netsim.simulation.environment import PicosecondEnvironment, SimpyProcessGenerator
 
@@ -104,6 +105,9 @@ class SwarmCluster(SwarmComponent):
         self.vrrp = None if vrrp is None else VrrpGroup(context, vrrp, self.raft, self.on_vip_moved)
         for name in self.scenario.services:
             self._register_initial_service_tasks(name)
+        self.replica_sets = [
+            ReplicaSet(context, name, self.failovers) for name in self.scenario.replica_sets
+        ]
 
     def _create_session_tracker(self) -> SessionTracker:
         return Dispatcher(self.context, self.raft, self.on_node_down, self.on_node_ready)
@@ -332,7 +336,8 @@ class SwarmCluster(SwarmComponent):
         start_ps, interval_ps = self.env.now_ps, self.constants.gossip_interval_ps
         while True:
             if self.failovers.has_unrecovered_failovers():
-                if self.blockers.quorum_lost_at_ps is None:
+                has_primaries = all(each.has_primary for each in self.replica_sets)
+                if self.blockers.quorum_lost_at_ps is None and has_primaries:
                     self.failovers.update_recovery_milestones(self.has_converged)
                 yield self.env.timeout_ps(interval_ps)
             else:

@@ -86,6 +86,10 @@ class CommandKind(IntEnum):
     # next DNS answer. If `network` is empty, the target's published ports refuse connections.
     CHANGE_CLIENT_NETWORK = 42
 
+    # The task `subject` is the primary of the replica set in `groups`. If `value` is 0, it has
+    # stepped down and the set has no primary.
+    PRIMARY_CHANGED = 90
+
 
 class ReusedIpAddressOwner(IntEnum):
     """What answers at an IP address after the task that had it has exited."""

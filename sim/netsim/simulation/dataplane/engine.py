@@ -17,7 +17,13 @@ from netsim.core.time_units import PS_PER_S
 from netsim.results.records.run_record import RunRecord
 
 # Importing these modules registers their command handlers.
-from netsim.simulation.dataplane import address_holders, apply_commands, endpoints, runtime_tasks  # noqa: F401
+from netsim.simulation.dataplane import (  # noqa: F401
+    address_holders,
+    apply_commands,
+    endpoints,
+    primaries,
+    runtime_tasks,
+)
 from netsim.simulation.dataplane.collect import collect_run_record
 from netsim.simulation.dataplane.command_registry import COMMAND_HANDLERS
 from netsim.simulation.dataplane.commands import DataPlaneCommand

@@ -178,12 +178,32 @@ def reserve_upstream_dns_query_slot(
     return add_cpu_time_to_latency(run, attempt_id, LatencyComponent.DNS_RETRY, wait_ps)
 
 
+def pick_service_with_shared_name(run: RunState, attempt_id: int) -> None:
+    """Choose which of the services that share a DNS name a client connects to next.
+
+    Each record in the answer is equally likely to be first. A service has one for its VIP, or one
+    for each task.
+    """
+    client, key = get_sending_client(run, attempt_id), run.attempts[attempt_id].entity_key
+    chosen_id, total = client.client_row_id_after_next_dns_lookup, 0
+    for index in range(client.shared_name_row_count):
+        row_id = run.int_lists[client.shared_name_rows_offset + index]
+        client.client_row_id_after_next_dns_lookup = row_id
+        count = count_dns_answer_addresses(run, client)
+        total += count
+        if draw_uniform(run, key, DNS_RECORD_CHOICE_RANDOM_KEY, index + 1) * total < count:
+            chosen_id = row_id
+    client.client_row_id_after_next_dns_lookup = chosen_id
+
+
 def pick_dns_address(run: RunState, attempt_id: int) -> bool:
     """Choose the address from a DNS answer that the client will connect to, and cache it.
 
     Return False if the answer contains no addresses.
     """
     attempt, client = run.attempts[attempt_id], get_sending_client(run, attempt_id)
+    if client.shared_name_row_count:
+        pick_service_with_shared_name(run, attempt_id)
     client.client_row_id_for_current_network = client.client_row_id_after_next_dns_lookup
     network_row = run.clients[client.client_row_id_for_current_network]
     count = count_dns_answer_addresses(run, client)

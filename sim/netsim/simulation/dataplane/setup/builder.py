@@ -114,6 +114,7 @@ class TableBuilder:
         self.client_ids: dict[SimulatedClient, int] = {}
         self.pending_updates: list[tuple[str, int, dict[str, int]]] = []
         self.max_calls_per_request = 1
+        self._clients_with_new_shared_names: list[SimulatedClient] = []
         self._add_new_resources()
         add_links(self)
         add_nodes(self)
@@ -129,6 +130,7 @@ class TableBuilder:
                 end_ps=stream.until_ps,
             )
         self.workload_sources = WorkloadSenders(proxy(self))
+        self._add_shared_name_rows()
 
     def add_runtime_server(self, server: SimulatedServer, grown_sets: Sequence[BackendSet]) -> None:
         """Add the table rows for a task that was created during the run, and for its calls.
@@ -143,6 +145,20 @@ class TableBuilder:
         for backends in grown_sets:
             for client in self.topology.discovering_clients.get(backends, ()):
                 self._add_discovered_backend_rows(client)
+        self._add_shared_name_rows()
+
+    def _add_shared_name_rows(self) -> None:
+        """Give each new client a row for every further service that has its target's name."""
+        while self._clients_with_new_shared_names:
+            client = self._clients_with_new_shared_names.pop()
+            others = (self.topology.add_alternative_target(client, t) for t in client.targets[1:])
+            rows = [self.client_ids[client], *map(self.add_client, others)]
+            self.enqueue_row_update(
+                "clients",
+                rows[0],
+                shared_name_rows_offset=self.int_lists.add(rows),
+                shared_name_row_count=len(rows),
+            )
 
     def enqueue_row_update(self, table: str, row: int, **fields: int) -> None:
         """Queue new field values for a row that the running simulation may already be using.
@@ -448,6 +464,8 @@ class TableBuilder:
             and dns_lookup.upstream_ps
         ):
             self._get_or_create_task_limits_row_id(source.name)
+        if dns_lookup is not None and client.targets[1:]:
+            self._clients_with_new_shared_names.append(client)
         row = self.client_ids[client] = self._reserve_client_id(client, client.networks[0])
         return self.clients.add(
             node_id=self.node_ids.get(client.node, NULL_ROW_INDEX),

@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 from weakref import proxy
 
 from netsim.network.path.dns import DnsLookup, plan_dns_lookup
 from netsim.network.path.reachability import Reachability
+from netsim.scenario.schema.targets import get_replica_set_name, list_targets
 from netsim.scenario.schema.work import DnsSpec
 from netsim.simulation.dataplane.setup.backend_sets import BackendSet, resolve_target
 
@@ -66,7 +67,16 @@ class SimulatedClient:
         conditions: Sequence[CallCondition] = (),
     ) -> None:
         self.topology: Topology = proxy(topology)  # A proxy avoids a reference cycle.
-        self.source, self.settings = source, settings
+        self.name, self.source, self.settings = name, source, settings
+        #: One target for each service that can serve its requests.
+        self.targets = list_targets(settings.target)
+        #: The task to which it connects, if its target is a replica set.
+        self.primary: str | None = None
+        if replica_set := get_replica_set_name(settings.target):
+            topology.clients_by_replica_set.setdefault(replica_set, []).append(self)
+            if first := topology.model.find_first_primary(replica_set):
+                self.primary = first.name
+                self.settings = replace(settings, target=self.get_member_target(first.name))
         self.node = topology.servers[source].node if source in topology.servers else source
         self.max_connections, self.call, self.conditions = pool, call, conditions
         self.calls_per_request = 1 if call is None else call.count
@@ -79,9 +89,19 @@ class SimulatedClient:
         self._targets: dict[str, tuple[Reachability, BackendSet]] = {}  # By network.
         reach = self.add_network(None)
         self.dns_lookup: DnsLookup | None = None
-        if settings.discovery_interval_ps is None:
+        if settings.discovery_interval_ps is None and not replica_set:
             self.dns_lookup = plan_dns_lookup(topology.model, reach, source, settings.target)
         topology.clients.append(self)
+
+    def get_member_target(self, task: str) -> str:
+        """Return the target at which the caller reaches one task of its replica set.
+
+        A container uses the task's own address, and a host uses the service's published port.
+        """
+        tasks = self.topology.model.tasks
+        if self.source in tasks:
+            return task
+        return next(each for each in self.targets if each.partition(":")[0] == tasks[task].service)
 
     def add_network(self, network: str | None) -> Reachability:
         """Let the caller use a Docker network, and return how it reaches its target there.

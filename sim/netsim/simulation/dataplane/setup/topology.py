@@ -71,6 +71,12 @@ class Topology:
         self.backend_sets = BackendSets(model, self.runtime_tasks)
         #: All clients, in order of creation.
         self.clients: list[SimulatedClient] = []
+        self.clients_by_replica_set: dict[str, list[SimulatedClient]] = {}
+        #: The task that is the primary of each replica set, or None while it has none.
+        self.primaries = {
+            name: getattr(model.find_first_primary(name), "name", None)
+            for name in scenario.replica_sets
+        }
         self.flow_tables = ConntrackAndIpvsRegistry(model, self.runtime_tasks)
         #: The calls with API discovery, which have a client for each backend of their set.
         self.discovering_clients: dict[BackendSet, list[SimulatedClient]] = {}
@@ -122,6 +128,16 @@ class Topology:
     def get_delivery(self, client: SimulatedClient) -> QueueSpec:
         """Return the queue settings that apply to the consumer to which `client` delivers."""
         return self._delivery_by_consumer[self.servers[client.settings.target].task.endpoint]
+
+    def add_alternative_target(self, client: SimulatedClient, target: str) -> SimulatedClient:
+        """Create a client whose table row tells `client` how to reach another of its targets.
+
+        The new client sends no requests of its own.
+        """
+        settings = replace(client.settings, target=target)
+        other = SimulatedClient(self, client.name, client.source, settings, pool=1)
+        other.dns_lookup = client.dns_lookup and other.dns_lookup
+        return other
 
     def make_stream_key(self, name: str, purpose: str) -> int:
         """Return the seed of the random numbers that the object `name` draws for `purpose`.

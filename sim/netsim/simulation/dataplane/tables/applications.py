@@ -106,6 +106,9 @@ class ClientRow(Row):
     free_consumer_workers: int  # As the broker counts them.
     # The DNS records or host ports to choose from. Static: `NULL_ROW_INDEX`.
     dns_address_list_id: int
+    # If several services share the target's name: one client row for each of them.
+    shared_name_rows_offset: int
+    shared_name_row_count: int
     connects_to_node_address: int  # If so, the node refuses SYNs when the task is gone.
     connect_timeout_ps: int  # Or `UNSET`, to wait for all SYN retries.
     pooled_connections_busy_ps: (

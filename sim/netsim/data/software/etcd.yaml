@@ -1,0 +1,25 @@
+description: etcd
+extends: [go, database]
+commands: [etcd]
+images: [etcd*]
+measured_on: etcd 3.4.16
+options:
+  primary:
+    flags: [--initial-cluster, -initial-cluster]
+    variables: [ETCD_INITIAL_CLUSTER]
+    pattern: '[^=]+=\w+://([\w.-]{1,253}).*'
+    source: https://etcd.io/docs/v3.5/op-guide/configuration/
+  election_timeout_ms:
+    flags: [--election-timeout]
+    variables: [ETCD_ELECTION_TIMEOUT]
+    default: 1000
+    source: https://etcd.io/docs/v3.5/tuning/
+replica_set.failover:
+  formula: >-
+    {'uniform': {'low': election_timeout_ms ~ 'ms', 'high': (2 * election_timeout_ms) ~ 'ms'}}
+  source: "measured: one to two election timeouts, whether the leader is killed or silent"
+replica_set.switchover:
+  value: 100ms
+  source: >-
+    estimated (low confidence): the leader transfers its leadership on SIGTERM, which takes about one
+    heartbeat interval

@@ -1,0 +1,196 @@
+"""Recognizes the replica sets of a stack, such as MongoDB members or Redis with Sentinels.
+
+Services of the same software belong together if they have the same `replica_set` option, or if the
+`primary` option of one names the other. The files in `data/software` say where these options are.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable, Iterator
+from dataclasses import dataclass, field, replace
+from typing import Any
+
+from netsim.importers.stack.addresses import find_hosts_and_ports_in_setting
+from netsim.importers.stack.loader import Stack
+from netsim.importers.stack.programs import (
+    identify_service,
+    read_options_as_program,
+    read_service_options,
+)
+from netsim.importers.stack.service import StackService
+from netsim.scenario.programs import OPTION_UNKNOWN, Program
+from netsim.scenario.schema.types import NAME_REGEX
+
+_LINKING_OPTIONS = ("replica_set", "primary")
+#: Returns the service that a host name refers to in the settings of a service, or None.
+HostResolver = Callable[[str, str], str | None]
+
+
+@dataclass(frozen=True, slots=True)
+class StackReplicaSet:
+    """A replica set among the services of a stack.
+
+    Attributes:
+        name: Its name in the scenario, which no service has.
+        program: The software that elects the primary.
+        members: The services that can be the primary. The first one starts as the primary.
+        helpers: The services that vote but hold no data, such as Sentinels and arbiters.
+        voters: All services that vote.
+        options: The timing settings that were found.
+    """
+
+    name: str
+    program: Program
+    members: tuple[str, ...]
+    helpers: tuple[str, ...] = ()
+    voters: tuple[str, ...] = ()
+    options: dict[str, int | str] = field(default_factory=dict)
+
+    def to_settings(self, names: dict[str, str]) -> dict[str, Any]:
+        """Return the entry for `replica_sets`. `names` has each service's name in the scenario."""
+        settings: dict[str, Any] = {
+            "software": self.program.name,
+            "members": [names[each] for each in self.members],
+            "voters": [names[each] for each in self.voters if self.voters != self.members],
+            "software_options": self.options,
+        }
+        return {key: value for key, value in settings.items() if value}
+
+
+def find_replica_sets(stack: Stack, resolve: HostResolver) -> list[StackReplicaSet]:
+    """Return the replica sets of a stack that have at least two tasks that can be the primary."""
+    sets: list[StackReplicaSet] = []
+    for group in _group_services(stack, resolve):
+        taken = {*stack.services, *(each.name for each in sets)}
+        sets += filter(None, [_describe_group(stack, group, resolve, taken)])
+    return [_add_external_voters(stack, each, sets) for each in sets]
+
+
+def _get_data_store_name(service: StackService) -> str:
+    """Return the program whose data a service holds or, like a Sentinel, watches."""
+    program = identify_service(service)
+    return str(program.facts.get("monitors", program.name))
+
+
+def _read_option(stack: Stack, service: StackService, key: str) -> str:
+    default = identify_service(service).facts["options"].get(key, {}).get("default", "")
+    value = read_service_options(stack, service).values.get(key, default)
+    return "" if value == OPTION_UNKNOWN else str(value)
+
+
+def _group_services(stack: Stack, resolve: HostResolver) -> list[list[StackService]]:
+    """Return the groups of services that replicate each other, with the services in file order."""
+    services = {
+        name: service
+        for name, service in stack.services.items()
+        if service.has_tasks
+        and not service.mode.endswith("-job")
+        and not identify_service(service).facts["options"].keys().isdisjoint(_LINKING_OPTIONS)
+    }
+    groups: dict[str, set[str]] = {}
+    for first, second in _iter_links(stack, services, resolve):
+        if (
+            second in services
+            and len({_get_data_store_name(services[n]) for n in (first, second)}) == 1
+        ):
+            merged = groups.get(first, {first}) | groups.get(second, {second})
+            groups |= dict.fromkeys(merged, merged)
+    distinct = dict.fromkeys(frozenset(groups[name]) for name in services if name in groups)
+    return [[services[name] for name in services if name in group] for group in distinct]
+
+
+def _iter_links(
+    stack: Stack, services: dict[str, StackService], resolve: HostResolver
+) -> Iterator[tuple[str, str | None]]:
+    """Yield pairs of services that belong to one replica set, if they run the same software."""
+    set_names = {name: _read_option(stack, each, "replica_set") for name, each in services.items()}
+    for name, service in services.items():
+        primary = resolve(name, _read_option(stack, service, "primary"))
+        yield name, primary
+        # A Sentinel whose configuration cannot be read watches the replicas next to it.
+        is_monitor = "monitors" in identify_service(service).facts
+        for other in services if set_names[name] and not primary else ():
+            is_watched = is_monitor and _read_option(stack, services[other], "primary")
+            is_peer = set_names[other] == set_names[name] or is_watched
+            if is_peer and stack.list_shared_networks(name, other):
+                yield name, other
+    # The members' configuration may be hidden in their image, but a client lists them.
+    for client in stack.services.values() if services else ():
+        for key, node in client.get_mapping_at_path("environment").items():
+            text = str(node.value)
+            hosts = find_hosts_and_ports_in_setting(text, key)
+            named = (resolve(client.name, host) or "" for host, _ in hosts)
+            listed = [name for name in named if name in services]
+            for name in listed:
+                marker = identify_service(services[name]).facts.get("replica_set_uri")
+                yield from [(name, listed[0])] if marker and marker in text else []
+
+
+def _describe_group(
+    stack: Stack, group: list[StackService], resolve: HostResolver, taken: set[str]
+) -> StackReplicaSet | None:
+    """Return the replica set that a group forms, or None if nothing can promote a member."""
+    electors = [each for each in group if "replica_set.failover" in identify_service(each).facts]
+    helpers = tuple(each.name for each in group if not _can_be_primary(stack, each))
+    named = {resolve(each.name, _read_option(stack, each, "primary")) for each in group}
+    members = sorted(
+        (each for each in group if each.name not in helpers), key=lambda s: s.name not in named
+    )
+    if not electors or sum(2 if s.mode == "global" else s.task_count for s in members) < 2:
+        return None
+    program = identify_service(electors[0])
+    label = re.sub(r"[^\w-]", "-", _read_option(stack, electors[0], "replica_set"))
+    name = label if NAME_REGEX.fullmatch(label) else program.name
+    while name in (*taken, "outside"):
+        name += "-set"
+    names = tuple(each.name for each in members)
+    voters = helpers if "replica_set.voters" in program.facts else (*names, *helpers)
+    return StackReplicaSet(name, program, names, helpers, voters, _read_timings(stack, electors))
+
+
+def _can_be_primary(stack: Stack, service: StackService) -> bool:
+    return (
+        identify_service(service).is_stateful
+        and _read_option(stack, service, "member_mode") not in ("arbiter", "hidden")
+        and "arbiter" not in service.name
+    )
+
+
+def _read_timings(stack: Stack, electors: list[StackService]) -> dict[str, int | str]:
+    """Return the options on which a set's preset depends, from its services or a setup script."""
+    program = identify_service(electors[0])
+    formulas = " ".join(
+        entry.get("formula", "")
+        for key, entry in program.facts.items()
+        if key.startswith("replica_set.")
+    )
+    marker = program.facts.get("setup_command", "")
+    sources = [read_service_options(stack, each).values for each in electors]
+    for service in stack.services.values() if marker else ():
+        # A script that configures the set names its members.
+        text = str(service.node.to_python())
+        if marker in text and any(each.name in text for each in electors):
+            sources.append(read_options_as_program(stack, service, program).values)
+    return {
+        key: value
+        for values in reversed(sources)
+        for key, value in values.items()
+        if key in re.findall(r"\w+", formulas) and value != OPTION_UNKNOWN
+    }
+
+
+def _add_external_voters(
+    stack: Stack, replica_set: StackReplicaSet, sets: list[StackReplicaSet]
+) -> StackReplicaSet:
+    """Make the store in which the members hold their election, such as etcd, the set's voters."""
+    if not (store := replica_set.program.facts.get("votes_in")):
+        return replica_set
+    first = replica_set.members[0]
+    reachable = [
+        name
+        for name, service in stack.services.items()
+        if identify_service(service).name == store and stack.list_shared_networks(first, name)
+    ]
+    clusters = (each.members for each in sets if each.members[0] in reachable)
+    return replace(replica_set, voters=next(clusters, tuple(reachable[:1])))

@@ -1,0 +1,75 @@
+"""Combines stacks that are deployed on one swarm, under the names that Docker gives their parts.
+
+`docker stack deploy` prefixes services and networks with the stack's name, and gives each service
+its short name as an alias on all its networks (`Services` in docker/cli's cli/compose/convert).
+External networks and networks with a `name` keep their name, so stacks can share them.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import replace
+
+from netsim.importers.stack.loader import Stack
+from netsim.importers.stack.normalize import (
+    copy_node_with_value,
+    get_list_items,
+    get_mapping_entries,
+)
+from netsim.importers.stack.programs import identify_service
+from netsim.importers.stack.service import StackService
+from netsim.scenario.yaml_tree import YamlEntry, YamlNode
+
+
+def combine_stacks(stacks: Mapping[str, Stack]) -> Stack:
+    """Return one stack with the services and networks of all `stacks`, which are given by name."""
+    services: dict[str, StackService] = {}
+    networks: dict[str, YamlEntry] = {}
+    origins: dict[str, Stack] = {}
+    for prefix, stack in stacks.items():
+        for service in stack.services.values():
+            renamed = _rename_service(prefix, stack, service)
+            services[renamed.name], origins[renamed.name] = renamed, stack
+            for key, attachment in service.networks.items():
+                name = _get_network_name(prefix, stack, key)
+                empty = replace(attachment, value=copy_node_with_value(attachment.value, None))
+                # The stack that creates a network has its settings.
+                if name not in networks or not stack.is_external("networks", key):
+                    networks[name] = stack.resources_by_section["networks"].get(key, empty)
+    rules = [
+        rule._replace(service=rule.service and f"{prefix}_{rule.service}")
+        for prefix, stack in stacks.items()
+        for rule in stack.ignore_rules
+    ]
+    files = tuple(file for stack in stacks.values() for file in stack.files)
+    sections = {"networks": networks, "volumes": {}, "configs": {}, "secrets": {}}
+    return Stack(files, services, sections, (), ignore_rules=rules, parts=stacks, origins=origins)
+
+
+def _get_network_name(prefix: str, stack: Stack, key: str) -> str:
+    entry = stack.resources_by_section["networks"].get(key)
+    is_named = stack.is_external("networks", key) or (entry and entry.value.get_child("name"))
+    return stack.get_external_name("networks", key) if is_named else f"{prefix}_{key}"
+
+
+def _rename_service(prefix: str, stack: Stack, service: StackService) -> StackService:
+    networks = {}
+    for key, entry in service.networks.items():
+        aliases = get_list_items(entry.value.get_child("aliases"))
+        short_name = copy_node_with_value(entry.value, service.name)
+        settings = get_mapping_entries(entry.value) | {
+            "aliases": _with_value(entry, [*aliases, short_name])
+        }
+        networks[_get_network_name(prefix, stack, key)] = _with_value(entry, settings)
+    entries = get_mapping_entries(service.node) | {"networks": _with_value(service.entry, networks)}
+    for key in entries.keys() & {"depends_on", "links"}:
+        names = service.get_scalars_at_path(key)
+        prefixed = [copy_node_with_value(node, f"{prefix}_{node.value}") for node in names]
+        entries[key] = _with_value(entries[key], prefixed)
+    renamed = StackService(f"{prefix}_{service.name}", _with_value(service.entry, entries))
+    renamed.program_cache.append(identify_service(service))  # The prefix says nothing about it.
+    return renamed
+
+
+def _with_value(entry: YamlEntry, value: list[YamlNode] | dict[str, YamlEntry]) -> YamlEntry:
+    return replace(entry, value=copy_node_with_value(entry.value, value))

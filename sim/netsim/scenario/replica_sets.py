@@ -1,0 +1,93 @@
+"""Resolution of the calls and workloads that go to a replica set, and the presets of such sets."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import Any
+
+from netsim.core.messages import message
+from netsim.scenario.call_graph import (
+    ClientSpecT,
+    iter_clients,
+    resolve_target_to_endpoint,
+    transform_clients,
+)
+from netsim.scenario.findings import Finding, make_finding
+from netsim.scenario.problems import PathTuple
+from netsim.scenario.programs import Program, identify_program
+from netsim.scenario.schema.replica_sets import ReplicaSetSpec
+from netsim.scenario.schema.root import Scenario
+from netsim.scenario.schema.targets import GroupTarget
+
+_PRESET_PREFIX = "replica_set."
+
+
+def point_clients_at_replica_sets(scenario: Scenario) -> Scenario:
+    """Replace each target that names a replica set with a `GroupTarget` for its members."""
+
+    def resolve(_: PathTuple, source: str, client: ClientSpecT) -> ClientSpecT:
+        name, colon, port = client.to.partition(":")
+        spec = scenario.replica_sets.get(name)
+        members = [each for each in spec.members if each in scenario.services] if spec else []
+        if not members:
+            return client
+        targets = [f"{member}{colon}{port}" for member in members]
+        if resolve_target_to_endpoint(scenario, source) not in scenario.endpoints:
+            targets = [_find_published_address(scenario, member, port) for member in members]
+        target = GroupTarget.create(name, targets, is_replica_set=True)
+        return client.model_copy(update={"to": target})
+
+    return transform_clients(scenario, resolve) if scenario.replica_sets else scenario
+
+
+def _find_published_address(scenario: Scenario, member: str, port: str) -> str:
+    """Return the target at which a host reaches a member, which has a published port of its own."""
+    ports = scenario.services[member].ports
+    matching = [each for each in ports if port in (str(each.target), str(each.published))]
+    return next((f"{member}:{each.published}" for each in matching or ports), member)
+
+
+def identify_replica_set_software(spec: ReplicaSetSpec) -> Program:
+    """Return the program that a replica set's `software` names."""
+    return identify_program("", software=spec.software)
+
+
+def compute_replica_set_preset(spec: ReplicaSetSpec) -> dict[str, Any]:
+    """Return the keys that a replica set's software supplies, as written in a scenario file."""
+    values = identify_replica_set_software(spec).compute_settings(spec.software_options, cores=1)
+    return {
+        key.removeprefix(_PRESET_PREFIX): value
+        for key, value in values.items()
+        if key.startswith(_PRESET_PREFIX)
+    }
+
+
+def apply_replica_set_preset(spec: ReplicaSetSpec) -> ReplicaSetSpec:
+    """Return a replica set whose omitted keys have the values of its software.
+
+    The filled-in keys do not count as set, so the function can be applied again after a change of
+    `software_options`.
+    """
+    values = compute_replica_set_preset(spec)
+    preset = ReplicaSetSpec.model_validate({"members": spec.members, **values})
+    fields = {key: getattr(preset, key) for key in values if key not in spec.model_fields_set}
+    return ReplicaSetSpec.model_construct(spec.model_fields_set, **(dict(spec) | fields))
+
+
+def find_replica_set_of(scenario: Scenario, service: str) -> str | None:
+    """Return the replica set in which a service is a member or a voter, or None."""
+    sets = scenario.replica_sets.items()
+    return next((name for name, s in sets if service in (*s.members, *s.voting_services)), None)
+
+
+def find_calls_that_bypass_replica_sets(scenario: Scenario) -> Iterator[Finding]:
+    """Yield a finding for each call or workload that names a member instead of its replica set."""
+    for name, spec in scenario.replica_sets.items():
+        for path, source, client in iter_clients(scenario):
+            member = resolve_target_to_endpoint(scenario, client.to)
+            is_direct = member in spec.members and not isinstance(client.to, GroupTarget)
+            if is_direct and find_replica_set_of(scenario, source) != name:
+                detail = message(
+                    "scenario.replica_set_bypassed", caller=source, service=member, replica_set=name
+                )
+                yield make_finding("replica-set-bypassed", scenario.get_location(path), detail)

@@ -1,0 +1,91 @@
+"""Checks of replica sets, and of the calls and workloads whose target is several services."""
+
+from __future__ import annotations
+
+from netsim.scenario.call_graph import iter_clients, resolve_target_to_endpoint
+from netsim.scenario.problems import PathTuple, suggest_valid_names
+from netsim.scenario.programs import load_program_files
+from netsim.scenario.replica_sets import identify_replica_set_software
+from netsim.scenario.schema.load import WorkloadSpec
+from netsim.scenario.schema.replica_sets import ReplicaSetSpec
+from netsim.scenario.schema.targets import GroupTarget
+from netsim.scenario.validation.collector import ProblemCollector
+from netsim.scenario.validation.networks import check_shared_network
+
+
+def check_replica_sets(collector: ProblemCollector) -> None:
+    """Report replica sets with unknown services, a name that is taken, or no failover time."""
+    scenario, owners = collector.scenario, dict[str, str]()
+    taken = {*scenario.endpoints, *scenario.node_names(), "outside"}
+    for name, spec in scenario.replica_sets.items():
+        path = ("replica_sets", name)
+        if name in taken and name not in spec.members:
+            text = f'"{name}" is already the name of a service, container or node'
+            collector.report(path, "NAME_CLASH", text, "choose another name", of_key=True)
+        if not spec.members:
+            collector.report_mismatch((*path, "members"), "BAD_VALUE", "at least one service", [])
+        for key, services in (("members", spec.members), ("voters", spec.voters or ())):
+            for index, service in enumerate(services):
+                here = (*path, key, index)
+                collector.check_reference(here, service, scenario.services, "service")
+                if service in services[:index] or (key == "members" and service in owners):
+                    text = f'"{service}" is already listed in "{owners.get(service, name)}"'
+                    collector.report(here, "BAD_VALUE", text, "remove it")
+        owners |= dict.fromkeys(spec.members, name)
+        _check_replica_set_software(collector, path, spec)
+
+
+def _check_replica_set_software(
+    collector: ProblemCollector, path: PathTuple, spec: ReplicaSetSpec
+) -> None:
+    program = identify_replica_set_software(spec)
+    if "replica_set.failover" not in program.facts and (spec.software or not spec.failover):
+        names = sorted(n for n, f in load_program_files().items() if "replica_set.failover" in f)
+        text = f"{spec.software or 'the replica set'} has no failover time"
+        fix = f"set either failover, such as 10s, or software: {' | '.join(names)}"
+        collector.report((*path, "software") if spec.software else path, "MISSING", text, fix)
+        return
+    known = program.facts["options"]
+    for key, value in spec.software_options.items():
+        here = (*path, "software_options", key)
+        if key not in known:
+            help = suggest_valid_names(key, known, "options") if known else 'set "software"'
+            collector.report(here, "UNKNOWN_KEY", f'unknown option "{key}"', help, of_key=True)
+        elif program.parse_option(key, value) is None:
+            collector.report_mismatch(here, "BAD_VALUE", f"a valid value for {key}", value)
+
+
+def check_group_targets(collector: ProblemCollector) -> None:
+    """Check that a sender can use every service that its target stands for.
+
+    The checks of calls and workloads cover only the first of these services.
+    """
+    scenario = collector.scenario
+    for path, source, client in iter_clients(scenario):
+        if not isinstance(group := client.to, GroupTarget):
+            continue
+        sender = resolve_target_to_endpoint(scenario, source)
+        names = [resolve_target_to_endpoint(scenario, target) for target in group.targets]
+        specs = [scenario.endpoints[name] for name in names]
+        is_external = sender not in scenario.endpoints
+        for name in () if is_external else names[1:]:
+            check_shared_network(collector, (*path, "to"), sender, name)
+        if is_external and not all(_has_own_mesh_port(collector, name) for name in names):
+            reason = "not all its members have one replica and a port in the routing mesh"
+            help = "send from a service on the members' network"
+        elif len({tuple(getattr(spec, "routes", ())) for spec in specs}) > 1:
+            reason, help = "its services have different routes", "give them the same routes"
+        elif getattr(client, "discovery", None) is not None:
+            reason, help = '"discovery" lists the tasks of one service', 'remove "discovery"'
+        elif isinstance(client, WorkloadSpec) and (client.bulk or client.datagram):
+            reason, help = "the workload sends no requests", f"send to {names[0]}"
+        else:
+            continue
+        text = f'cannot simulate traffic to "{group.name}", because {reason}'
+        collector.report((*path, "to"), "UNSUPPORTED", text, help)
+
+
+def _has_own_mesh_port(collector: ProblemCollector, name: str) -> bool:
+    service = collector.scenario.services[name]
+    modes = {port.mode for port in service.ports if port.published}
+    return modes == {"ingress"} and service.replicas == 1 and not service.is_global

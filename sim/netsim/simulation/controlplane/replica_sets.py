@@ -1,0 +1,181 @@
+"""Elections in the replica sets of applications, such as MongoDB or Redis with Sentinel."""
+
+from __future__ import annotations
+
+import numpy as np
+
+from netsim.core.cause import Cause
+from netsim.core.messages import message
+from netsim.simulation.controlplane.context import SwarmComponent, SwarmContext
+from netsim.simulation.controlplane.failover_timeline import FailoverRecord, FailoverTimeline
+from netsim.simulation.controlplane.managers.store import StoredTask, TaskState
+from netsim.simulation.dataplane.commands import CommandKind, DataPlaneCommand
+from netsim.simulation.environment import SimpyProcessGenerator
+
+_TASK_END_COMMANDS = (
+    CommandKind.TASK_STOPPING,
+    CommandKind.TASK_EXITED,
+    CommandKind.SANDBOX_REMOVED,
+)
+
+
+class ReplicaSet(SwarmComponent):
+    """Promotes another member of a replica set when its primary is lost.
+
+    The members' own heartbeats are not simulated. A promotion takes the set's failover time, and
+    needs a running member that reaches a quorum of the voters. A task that replaces a member joins
+    as a secondary, and is promoted only if no older member can be.
+
+    Attributes:
+        primary: The task to which clients are directed. It can be dead until the next promotion.
+        affected_by: The latest fault or operation at the time when the set last lost its primary.
+    """
+
+    def __init__(self, context: SwarmContext, name: str, failovers: FailoverTimeline) -> None:
+        super().__init__(context)
+        self.name, self.spec, self.failovers = name, self.scenario.replica_sets[name], failovers
+        self._services = {*self.spec.members, *self.spec.voting_services}
+        # The tasks whose process is running, with the time from which they listen, by name.
+        self._running = {
+            name: (task, self.env.now_ps)
+            for task, name in self.channel.task_names.items()
+            if task.service in self._services
+        }
+        self._voter_count = self.model.count_voters(name)
+        self._required_votes = self.spec.count_required_votes(self._voter_count)
+        self.primary = next(iter(self._list_listening(self.spec.members)), None)
+        self.affected_by: FailoverRecord | None = None
+        self._failover = self.spec.failover
+        self._has_changed_primary = self._has_stepped_down = False
+        self._changed = self.env.event()
+        self.channel.subscribe(self._on_task_end, *_TASK_END_COMMANDS)
+        self.channel.subscribe(self._on_node_down, CommandKind.NODE_DOWN)
+        self.channel.subscribe(self._wake, CommandKind.LINK_STATE, CommandKind.PARTITION)
+        self.channel.on_task_start.append(self._on_task_start)
+        self.env.process(self._replace_lost_primaries())
+
+    def _wake(self, _: object = None) -> None:
+        self._changed.succeed()
+        self._changed = self.env.event()
+
+    def _on_task_start(self, task: StoredTask, _: object) -> None:
+        if self._has_changed_primary:
+            self._direct_clients()  # The new task may be a client.
+        if task.service in self._services:
+            startup_ps = task.spec.image.startup_time
+            self._running[self.channel.task_names[task]] = task, self.env.now_ps + startup_ps
+            self.env.call_later(startup_ps, self._wake)
+
+    def _on_task_end(self, command: DataPlaneCommand) -> None:
+        if command.subject in self._running:
+            task, _ = self._running.pop(command.subject)
+            if task is self.primary:
+                is_planned = task.desired_state > TaskState.RUNNING
+                switchover = self.spec.switchover if is_planned else None
+                self._failover = switchover or self.spec.failover_after_exit or self.spec.failover
+            self._wake()
+
+    def _on_node_down(self, command: DataPlaneCommand) -> None:
+        node = self.underlay.index[command.subject]
+        self._running = {name: each for name, each in self._running.items() if each[0].node != node}
+        self._wake()
+
+    def _list_listening(self, services: tuple[str, ...]) -> list[StoredTask]:
+        """Return the tasks of some services that accept connections, in the services' order."""
+        tasks = [task for task, at_ps in self._running.values() if at_ps <= self.env.now_ps]
+        return [task for service in services for task in tasks if task.service == service]
+
+    def _has_quorum(self, task: StoredTask) -> bool:
+        """Return whether a member reaches enough voters to become or stay the primary."""
+        underlay, node = self.underlay, task.node
+        assert node is not None
+        if not self._voter_count:  # Unnamed voters are where most of the swarm is.
+            largest = np.bincount(underlay.partition_side, underlay.powered).argmax()
+            is_in_largest = bool(underlay.partition_side[node] == largest)
+            return is_in_largest and underlay.has_bidirectional_link(node)
+        votes = {
+            (voter.service, voter.slot)
+            for voter in self._list_listening(self.spec.voting_services)
+            if voter.node is not None
+            and underlay.can_deliver(node, voter.node)
+            and underlay.can_deliver(voter.node, node)
+        }
+        return len(votes) >= self._required_votes
+
+    def _list_electable(self) -> list[StoredTask]:
+        return list(filter(self._has_quorum, self._list_listening(self.spec.members)))
+
+    @property
+    def has_primary(self) -> bool:
+        """Whether the primary serves requests and will not be replaced."""
+        if self._has_stepped_down or self.primary not in self._list_listening(self.spec.members):
+            return False
+        electable = self._list_electable()
+        return self.primary in electable or not (electable or self.spec.steps_down)
+
+    def _replace_lost_primaries(self) -> SimpyProcessGenerator:
+        while True:
+            while self.has_primary:
+                yield self._changed
+            self.log("primary lost", self.name)
+            self.affected_by = next(reversed(self.failovers.records), None)
+            while not self.has_primary:
+                yield from self._hold_election()
+
+    def _hold_election(self) -> SimpyProcessGenerator:
+        """Wait for the failover time, and then promote a member or wait until one is electable."""
+        assert self._failover is not None
+        timer = self.env.timeout_ps(
+            self.rng.draw_duration_ps(self.name, "failover", self._failover)
+        )
+        while not timer.processed:
+            yield timer | self._changed
+            if self.has_primary:  # An unreachable primary has come back in time.
+                self.log("primary back", self.name)
+                return
+        if electable := self._list_electable():
+            # A task that has just started is still catching up.
+            ready_ps = dict(self._running.values())
+            self._promote(min(electable, key=ready_ps.__getitem__))
+            return
+        self.log("no primary", self.name, self._explain_missing_quorum().message)
+        if self.spec.steps_down and self.primary is not None:
+            self._has_stepped_down = self._has_changed_primary = True
+            self._direct_clients()
+        while not (self.has_primary or self._list_electable()):
+            yield self._changed
+
+    def _promote(self, task: StoredTask) -> None:
+        self.primary, self._failover = task, self.spec.failover
+        self._has_stepped_down, self._has_changed_primary = False, True
+        self.log("promoted", task.name, message("swarm.primary_of", replica_set=self.name))
+        if self.affected_by is not None:
+            self.affected_by.record_milestone("promoted_s", self.env.now_ps)
+        self._direct_clients()
+
+    def _direct_clients(self) -> None:
+        assert self.primary is not None
+        self.channel.send(
+            DataPlaneCommand(
+                CommandKind.PRIMARY_CHANGED,
+                self.channel.task_names[self.primary],
+                self.env.now_ps,
+                value=int(not self._has_stepped_down),
+                groups=((self.name,),),
+            )
+        )
+
+    def _explain_missing_quorum(self) -> Cause:
+        text = message(
+            "cause.no_primary",
+            replica_set=self.name,
+            has_members=bool(self._list_listening(self.spec.members)),
+            required=self._required_votes,
+            voters=self._voter_count,
+        )
+        return Cause(code="no_primary", where=self.name, message=text)
+
+    def explain_missing_primary(self) -> Cause | None:
+        """Return why the set cannot have a primary now. None if it has one or is electing one."""
+        is_stuck = not self.has_primary and not self._list_electable()
+        return self._explain_missing_quorum() if is_stuck else None

@@ -1,0 +1,50 @@
+"""Directs the clients of a replica set to its primary.
+
+A client keeps one connection pool to the set. Its new connections go to the current primary's own
+address, and its `connection.on_promotion` decides what happens to the ones that are open.
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from netsim.simulation.dataplane.command_registry import register_handler
+from netsim.simulation.dataplane.commands import CommandKind, DataPlaneCommand
+from netsim.simulation.dataplane.endpoints import copy_new_clients_to_tables
+from netsim.simulation.dataplane.handlers import changes
+from netsim.simulation.dataplane.handlers.opcodes import ServerSocketState
+from netsim.simulation.dataplane.setup.client import SimulatedClient
+
+if TYPE_CHECKING:
+    from netsim.simulation.dataplane.engine import DataPlane
+
+
+@register_handler(CommandKind.PRIMARY_CHANGED)
+def _change_primary(plane: DataPlane, command: DataPlaneCommand) -> None:
+    """Send a replica set's new connections to a task, or refuse them if it has stepped down."""
+    memory, topology, name = plane.memory, plane.topology, command.groups[0][0]
+    primary = command.subject if command.value else None
+    previous, topology.primaries[name] = topology.primaries[name], primary
+    if previous not in (None, primary):  # A demoted primary closes its connections.
+        memory.call_handler_until_done(
+            changes.break_server_connections,
+            memory.builder.server_ids[previous],
+            ServerSocketState.RESET,
+        )
+    for client in topology.clients_by_replica_set.get(name, ()):
+        if client.primary != primary:
+            _follow_primary(plane, client, primary)
+
+
+def _follow_primary(plane: DataPlane, client: SimulatedClient, primary: str | None) -> None:
+    memory, client.primary = plane.memory, primary
+    pool_id = memory.builder.client_ids[client]
+    old_id = memory.run.clients[pool_id].client_row_id_for_current_network
+    if primary is None:
+        memory.run.clients[old_id].backend_count = 0
+        return
+    target = client.get_member_target(primary)
+    new_id = memory.builder.add_client(plane.topology.add_alternative_target(client, target))
+    copy_new_clients_to_tables(plane)
+    pool = memory.run.clients[pool_id]
+    pool.client_row_id_for_current_network = pool.client_row_id_after_next_dns_lookup = new_id
