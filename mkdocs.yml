@@ -48,6 +48,8 @@ nav:
       - howto/job-queues.md
       - howto/replica-sets.md
       - howto/several-stacks.md
+      - howto/firewall.md
+      - howto/vpn.md
       - howto/compare.md
       - howto/sweep.md
       - howto/hardware.md

@@ -166,8 +166,8 @@ SIMPLIFICATIONS = """\
   smaller packets. Kernels before 5.9 fragment the packet instead. Kernels from 5.9 until the fixes
   of August 2023 (5.10.191, 5.15.127, 6.1.46, 6.4.11, 6.5) send the report with a bad checksum, so
   full-size packets are lost. In a profile, `kernel: {version: 5.10}` means 5.10.0.
-- TCP knows the path MTU of its own node from the start on an unencrypted overlay, and external
-  clients know that of the entry node.
+- TCP knows the path MTU of its own node from the start. An external client learns that of the entry
+  node in one round trip, during which its first segments are held instead of being sent twice.
 - A network whose packets exceed the receiver's MTU violates a hard limit, so `netsim run` refuses
   it. With `--ignore-limits`, the NIC drops the entire skb, including a smaller last packet.
 - When an skb is fragmented, its last packet counts as full-size. NIC rings count packets, not

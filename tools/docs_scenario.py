@@ -236,7 +236,13 @@ nodes:
 fabric:
   leaf_spine: {spines: 2, uplink: 40Gbit}
 """,
-        {"FabricSpec": "Fabric", "LeafSpine": "Leaf-spine", "Wan": "WAN", "Vlan": "VLAN"},
+        {
+            "FabricSpec": "Fabric",
+            "LeafSpine": "Leaf-spine",
+            "Wan": "WAN",
+            "Vlan": "VLAN",
+            "UnderlaySpec": "Underlay",
+        },
     ),
 )
 HEADING_BY_MODEL = {model: title for section in SECTIONS for model, title in section.tables.items()}

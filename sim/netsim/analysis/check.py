@@ -12,6 +12,7 @@ from netsim.analysis.result_base import AnalysisModel, get_hostnames
 from netsim.core.messages import Message
 from netsim.network.build import build_model
 from netsim.network.limits import Limit, check_limits
+from netsim.network.model.required_ports import RequiredPort, list_required_ports
 from netsim.results.findings import collect_findings
 from netsim.scenario.findings import FINDING_DEPRECATED_KEY, FINDING_WILL_NOT_DEPLOY, Finding
 from netsim.scenario.overrides import Overrides
@@ -33,6 +34,7 @@ class CheckData(AnalysisModel):
         workloads: Number of workloads.
         thresholds: Number of thresholds.
         limits: The usage of every limit, worst first.
+        required_ports: The ports and protocols that firewalls between the nodes must allow.
         findings: The problems in the input and its limits, the most serious first.
         not_modelled: The settings that can affect the result but are not simulated.
         hostnames: The user's hostnames by node name.
@@ -46,6 +48,7 @@ class CheckData(AnalysisModel):
     workloads: int = 0
     thresholds: int = 0
     limits: tuple[Limit, ...] = ()
+    required_ports: tuple[RequiredPort, ...] = ()
     findings: tuple[Finding, ...] = ()
     not_modelled: tuple[Finding, ...] = ()
     hostnames: dict[str, str] = Field(default_factory=dict)
@@ -101,6 +104,7 @@ def check(
         workloads=len(scenario.load),
         thresholds=len(scenario.thresholds),
         limits=tuple(check_limits(model)),
+        required_ports=tuple(list_required_ports(model)),
         findings=tuple(collect_findings(model)),
         not_modelled=scenario.not_modeled,
         hostnames=get_hostnames(scenario),

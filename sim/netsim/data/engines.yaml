@@ -89,6 +89,27 @@ behaviors:
     steps:
       - {since: "20.10", value: 30, text: "is a /30", evidence: measured, confidence: high, source: "No available addresses on this pool"}
       - {since: "23.0", value: 31, text: "is a /31, for one container", evidence: measured, confidence: high, source: "28.5.2 and 29.7.2; 3a938df4b5"}
+  gateway_modes:
+    subject: the gateway mode of a bridge network
+    relevant_to: bridge options
+    steps:
+      - {since: "20.10", value: [nat], text: "is always nat", evidence: read, confidence: high, source: "the bridge driver ignores options that it does not know"}
+      - {since: "27.0", value: [nat, routed], text: "can be nat or routed", evidence: read, confidence: high, source: "release notes of 27.0.1"}
+      - {since: "28.0", value: [nat, routed, nat-unprotected, isolated], text: "can also be nat-unprotected or isolated", evidence: measured, confidence: high,
+         source: "28.5.2, except for isolated; release notes of 28.0.0"}
+  drops_direct_access:
+    subject: a container on a bridge without masquerading
+    relevant_to: bridge options
+    steps:
+      - {since: "20.10", value: false, text: "reaches other hosts that have a route back", evidence: measured, confidence: high, source: "20.10.24"}
+      - {since: "28.2", value: true, text: "gets no replies from other hosts in the gateway mode nat", evidence: measured, confidence: medium,
+         source: "28.5.2: its DROP rule in raw PREROUTING counts the replies; moby#49829 made that rule cover all ports, and the version follows from its date"}
+  isolates_routed_bridges:
+    subject: a published port on a bridge in the gateway mode routed
+    relevant_to: bridge options
+    steps:
+      - {since: "20.10", value: true, text: "cannot be reached from other bridges of its node", evidence: read, confidence: medium, source: "the DOCKER-ISOLATION chains"}
+      - {since: "28.0", value: false, text: "can be reached from other bridges of its node", evidence: measured, confidence: high, source: "28.5.2; release notes of 28.0.0"}
   macvlan_shares:
     subject: a second macvlan network on the same parent interface
     relevant_to: networks that share a parent

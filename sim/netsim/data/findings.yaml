@@ -144,6 +144,13 @@ scenario:
     fix: "Write x-netsim: {ignore: [CODE, ...]} with the codes that netsim check prints."
 
 limit:
+  blocked:
+    title: Traffic is blocked
+    severity: error
+    why: >-
+      The swarm deploys and all nodes are Ready, but some connections always fail. The causes are a node without IPVS, a NIC that
+      corrupts VXLAN checksums, and bridge options that close a path.
+    fix: Change the setting that the message names.
   addresses:
     title: Subnet runs out of IP addresses
     why: Each task, each VIP and each node's load balancer takes an address. A /24 network has 254, and a task without one never starts.
@@ -253,6 +260,12 @@ risk:
     title: Many VXLAN forwarding entries
     why: Each node keeps an entry for every remote task on its overlay networks. Users have reported stale entries in very large tables.
     fix: Attach fewer tasks to the overlay networks.
+  path-mtu:
+    title: Routing mesh depends on ICMP
+    why: >-
+      The MTU between the nodes is too small for the ingress network, as is usual on a VPN. The entry node tells each external client
+      by ICMP. If a firewall drops that, small requests work and large ones hang. Older kernels do not send a valid error at all.
+    fix: Recreate the ingress network with com.docker.network.driver.mtu set to the MTU between the nodes.
   fragments:
     title: Packets are fragmented
     why: Encapsulated packets exceed the MTU and are fragmented. This costs CPU time, and one lost fragment loses the packet.

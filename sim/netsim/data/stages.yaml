@@ -80,6 +80,9 @@ esp.encrypt:
   description: "AES-GCM encryption and adding the ESP header and trailer"
 esp.decrypt:
   description: "AES-GCM decryption and removing the ESP header and trailer"
+vpn:
+  description: "a VPN between the nodes encrypts or decrypts the packet"
+  optional: true
 macvlan:
   description: "switching between a macvlan interface and its parent by MAC address"
 ipvlan:

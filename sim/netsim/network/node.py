@@ -7,6 +7,7 @@ from dataclasses import dataclass, field
 
 from netsim.network.linux.host_profile import HostProfile
 from netsim.scenario.schema.nodes import NicSpec
+from netsim.scenario.vpns import VpnImplementation
 
 #: The name that stands for all hosts outside the swarm.
 OUTSIDE_ENDPOINT = "outside"
@@ -50,6 +51,8 @@ class SwarmNode:
         memory_bytes: Its memory, or None if memory never runs out.
         hostname: The value that `node.hostname` constraints match. If empty, they match `name`.
         engine_labels: The labels of its Docker Engine.
+        vpn: The VPN that carries its traffic to other nodes, if any.
+        private_mtu_bytes: The MTU of its interface to other nodes, or None if that is the NIC.
     """
 
     name: str
@@ -70,6 +73,8 @@ class SwarmNode:
     memory_bytes: int | None = None
     hostname: str = ""
     engine_labels: Mapping[str, str] = field(default_factory=dict)
+    vpn: VpnImplementation | None = None
+    private_mtu_bytes: int | None = None
 
     @property
     def is_virtual_machine(self) -> bool:
@@ -93,6 +98,26 @@ class SwarmNode:
     def effective_mtu_bytes(self) -> int:
         """The largest IP packet that can reach the node: the lower of the NIC and fabric MTUs."""
         return min(self.nic.mtu, self.fabric_mtu_bytes or self.nic.mtu)
+
+    @property
+    def underlay_mtu_bytes(self) -> int:
+        """The MTU of the route to other nodes, from which tunnels derive the path MTU."""
+        return self.private_mtu_bytes or self.nic.mtu
+
+    @property
+    def vpn_header_bytes(self) -> int:
+        """The bytes that the VPN adds to each packet, or 0 without a VPN."""
+        return 0 if self.vpn is None else self.vpn.header_bytes
+
+    @property
+    def max_unfragmented_bytes(self) -> int:
+        """The largest IP packet that reaches another node in one piece, without VPN headers."""
+        return min(self.underlay_mtu_bytes, self.nic.mtu - self.vpn_header_bytes)
+
+    @property
+    def max_receivable_bytes(self) -> int:
+        """The largest IP packet that can arrive from another node, without VPN headers."""
+        return self.effective_mtu_bytes - self.vpn_header_bytes
 
     @property
     def link_count(self) -> int:

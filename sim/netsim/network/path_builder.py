@@ -9,6 +9,7 @@ from typing import Any
 from netsim.network.linux.host_profile import INSERTED_STAGE_RULES, StageCost
 from netsim.network.node import SwarmNode
 from netsim.network.stage import PacketPath, PacketStage, StageExecutionContext
+from netsim.network.traffic import TrafficKind
 
 #: IPv4 header 20, TCP header 20, timestamps 12 (RFC 7323), per wire packet.
 TCP_IP_HEADER_BYTES = 52
@@ -32,6 +33,7 @@ class PathBuilder:
         node: The node that is processing the packet; see `set_cpu_context`.
         header_bytes: The headers that currently count against the MTU.
         is_encapsulated: Whether a tunnel on the current node has wrapped the packet.
+        traffic_kind: The `TrafficKind` that a firewall between two nodes would see now.
         is_segmented: Whether each wire packet is currently a separate skb.
         black_hole_bytes: The payload size above which the most recent tunnel drops packets, or -1.
         fragments: The number of IP fragments of a payload above `unfragmented_bytes`. Each has at
@@ -59,6 +61,7 @@ class PathBuilder:
         self.stages: list[PacketStage] = []
         self.context = StageExecutionContext.THREAD
         self.is_destination = False
+        self.traffic_kind = TrafficKind.OTHER
         self.is_encapsulated = self.is_segmented = self.uses_lro = self.is_between_guests = False
         self.black_hole_bytes = self.unfragmented_bytes = -1
         self.fragments, self.fragment_mtu_bytes = 1, 0
@@ -214,6 +217,7 @@ class PathBuilder:
                 max_payload_bytes=self.unfragmented_bytes if self.fragments > 1 else None,
                 link_count=link_count,
                 fragments=self.fragments,
+                traffic_kind=self.traffic_kind,
             )
         )
         self._first_stage_on_node, self.is_encapsulated = len(self.stages), False

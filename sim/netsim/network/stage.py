@@ -107,6 +107,8 @@ class PacketStage(NamedTuple):
             entry per skb (1) or per wire packet (2).
         free_up_to_bytes: The stage is skipped for payloads up to this size. -1 means never.
         counter: The device counter that a packet increments here, if any.
+        traffic_kind: On a link, the packet's `TrafficKind`. It includes `ICMP` where an external
+            client's full segments are too large until it has discovered the path MTU.
     """
 
     stage: str
@@ -128,6 +130,7 @@ class PacketStage(NamedTuple):
     rps_mode: int = 0
     free_up_to_bytes: int = -1
     counter: DeviceCounterKey | None = None
+    traffic_kind: int = 0
 
     @property
     def has_contention_cost(self) -> bool:

@@ -10,6 +10,7 @@ from collections.abc import Callable, Iterator, Mapping
 from ipaddress import IPv4Network
 
 from netsim.core.messages import Message, message
+from netsim.network.drivers.bridge import has_gateway_options
 from netsim.network.limits.base import NEAR_LIMIT_USAGE_FRACTION
 from netsim.network.limits.open_files import open_connections_per_task, open_file_limit
 from netsim.network.model.entities import Model
@@ -112,6 +113,7 @@ USAGE_CHECK_BY_DOCKER_FEATURE: dict[str, Callable[[Model], bool]] = {
         network.subnet is not None and IPv4Network(network.subnet).prefixlen > 30
         for network in model.scenario.networks.values()
     ),
+    "bridge options": lambda model: any(map(has_gateway_options, model.scenario.networks.values())),
     "networks that share a parent": _has_shared_macvlan_parent,
 }
 

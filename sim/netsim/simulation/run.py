@@ -13,6 +13,8 @@ from netsim.core.arrays import Float64Array, Int64Array
 from netsim.core.messages import Message, message
 from netsim.core.time_units import PS_PER_S
 from netsim.network.model.entities import Model
+from netsim.network.path.blockages import list_permanent_drop_rules
+from netsim.network.traffic import TrafficKind
 from netsim.results.records.resource_table import ResourceTable
 from netsim.results.records.run_record import RunRecord
 from netsim.scenario.problems import format_key_path
@@ -110,7 +112,9 @@ class SimulationRun:
                 self._start_monitors(self.data_plane)
         # The control plane accounts for the CPU time of background threads from their start.
         has_threads = any(spec.work.background_threads for spec in scenario.endpoints.values())
-        if scenario.has_task_changes or (has_threads and not ideal_swarm):
+        rules = list_permanent_drop_rules(model)
+        is_cut_off = any(rule.traffic & TrafficKind.CONTROL_PLANE for rule in rules)
+        if scenario.has_task_changes or is_cut_off or (has_threads and not ideal_swarm):
             _ = self._control_plane
         self.env.process(self._measure_and_drain())
 

@@ -88,7 +88,7 @@ def explain_failed_requests(
 
     If several mechanisms apply, the one that lasts longest is named. Return None if none is known.
     """
-    if is_health_check_cause(event.cause):
+    if is_health_check_cause(event.cause) or (event.cause and event.cause.code == "blocked"):
         return event.cause
     cause = explain_promotion(scenario, event, records)
     cause = cause or explain_long_outage_after_crash(scenario, event)

@@ -424,7 +424,27 @@ def propose_spare_capacity(scenario: Scenario, where: str) -> Iterator[ScenarioC
         yield change
 
 
+def propose_unblocking_traffic(scenario: Scenario, where: str) -> Iterator[ScenarioChange]:
+    """Propose fixes for the `block` and `restart_vpn` faults whose target is `where`.
+
+    To open a firewall, the faults are shortened to an instant instead of being removed, so that all
+    events keep their positions in the result.
+    """
+    faults = {index: fault for index, fault in enumerate(scenario.faults) if fault.block == where}
+    if faults:
+        traffic = list(dict.fromkeys(fault.traffic for fault in faults.values()))
+        step = message("change.open_firewall", node=where, traffic=traffic)
+        paths: list[PathTuple] = [("faults", index, "for") for index in faults]
+        yield ScenarioChange.from_keys_and_value(paths, PS_PER_S // 10**9, step, "1ns")
+    groups = [name for name, spec in scenario.nodes.items() if spec.behind_nat]
+    if groups and any(fault.restart_vpn == where for fault in scenario.faults):
+        paths = [("nodes", group, "behind_nat") for group in groups]
+        step = message("change.vpn_endpoints", groups=groups)
+        yield ScenarioChange.from_keys_and_value(paths, value=False, step=step, yaml_value="false")
+
+
 REMEDY_PROPOSERS_BY_CAUSE: dict[str, Callable[[Scenario, str], Iterator[ScenarioChange]]] = {
+    "blocked": propose_unblocking_traffic,
     "no_majority": propose_more_managers,
     "no_suitable_node": propose_fewer_placement_constraints,
     "no_room": propose_fixes_for_unschedulable_tasks,

@@ -24,6 +24,7 @@ MIN_CANDIDATE_TO_TOP_UTILIZATION_RATIO = 0.85
 MAX_SIMULTANEOUS_BOTTLENECKS = 4
 # Causes before symptoms: a busy CPU ties up workers, and busy workers tie up connections.
 CAUSAL_ORDER = (
+    "blocked",
     "cpu",
     "cpu_limit",
     "threads",

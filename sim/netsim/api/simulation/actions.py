@@ -114,6 +114,23 @@ class FaultAndOperationMethods(ABC):
             "link", node, duration_s, loss=loss, delay_s=delay_s, rate_bps=rate_bps, one_way=one_way
         )
 
+    def block(
+        self, node: str, traffic: str, *, duration_s: float | None = None, one_way: bool = False
+    ) -> None:
+        """Let a node's firewall drop one kind of traffic.
+
+        Args:
+            node: The node.
+            traffic: "vxlan", "esp", "gossip", "control" or "icmp".
+            duration_s: How long the rule stays.
+            one_way: Whether only outgoing packets are dropped.
+        """
+        self._inject("block", node, duration_s, traffic=traffic, one_way=one_way)
+
+    def restart_vpn(self, node: str, *, duration_s: float | None = None) -> None:
+        """Restart a node's VPN, which takes `duration_s`, or 0.5 s by default."""
+        self._inject("restart_vpn", node, duration_s)
+
     def partition(self, *groups: Iterable[str], duration_s: float | None = None) -> None:
         """Split the network into groups of nodes that cannot reach each other."""
         self._inject(

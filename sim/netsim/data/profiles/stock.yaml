@@ -58,6 +58,7 @@ stages:
   ip.reassemble: {per_packet: 500, unit: ns, source: "like conntrack.hit: a lookup and an insert in the fragment table, plus NIC receive processing per fragment", confidence: low}
   esp.encrypt: {per_packet: 1300, per_byte: 0.4, unit: ns, source: "AES-GCM with AES-NI 0.6-1.3 cycles/B; the xfrm pass estimated at 1000-2600 per packet", confidence: low}
   esp.decrypt: {per_packet: 1300, per_byte: 0.4, unit: ns, source: "AES-GCM with AES-NI 0.6-1.3 cycles/B; the xfrm pass estimated at 1000-2600 per packet", confidence: low}
+  vpn: {fixed: 0, unit: ns, source: "without a cost here, that of the scenario's VPN in vpns.yaml applies", confidence: high}
   # macvlan, ipvlan and VLAN subinterfaces
   macvlan: {fixed: 80, unit: ns, source: "estimate: 50-100 to find the MAC address in a hash", confidence: low}
   ipvlan: {fixed: 100, unit: ns, source: "estimate: 50-150 to find the IP address in a hash", confidence: low}

@@ -10,6 +10,7 @@ from typing import Any, ClassVar, NamedTuple
 from netsim.network.devices.counters import CounterSource, Traffic, require_counter_source
 from netsim.network.path_builder import PathBuilder
 from netsim.network.stage import DeviceCounterKey
+from netsim.network.traffic import TrafficKind
 
 #: Names of stages from `data/stages.yaml`, in the order in which a packet passes them.
 Stages = tuple[str, ...]
@@ -56,6 +57,8 @@ class Device:
     can_fragment: ClassVar[bool] = False
     #: Whether all its traffic between two nodes looks like one flow to NICs and switches.
     hides_flows: ClassVar[bool] = False
+    #: The `TrafficKind` that firewalls see in its packets, or 0 if it does not change that.
+    traffic_kind: ClassVar[int] = 0
 
     @property
     def counter_name(self) -> str:
@@ -157,6 +160,8 @@ class DeviceCrossing(NamedTuple):
                 previous_bytes = path.header_bytes
                 path.header_bytes += added_bytes * device.is_header_in_mtu
                 fields["bytes_added"] = added_bytes
+                if device.traffic_kind:
+                    path.traffic_kind = device.traffic_kind if is_outbound else TrafficKind.OTHER
                 if device.counter_name:
                     outer_bytes = max(previous_bytes, path.header_bytes)
                     fields["counter"] = DeviceCounterKey(

@@ -14,6 +14,7 @@ from netsim.network.devices.ipvs import Ipvs
 from netsim.network.devices.nat import Nat
 from netsim.network.devices.nic import Nic
 from netsim.network.devices.socket import Socket
+from netsim.network.devices.vpn import VpnTunnel
 from netsim.network.devices.vxlan import VxlanTunnel
 from netsim.network.node import SwarmNode
 from netsim.network.path_builder import PathBuilder
@@ -79,6 +80,12 @@ class Host:
     def ipsec(self) -> IpsecTunnel:
         """The IPsec encryption of all encrypted overlay networks on the node, as one device."""
         return IpsecTunnel(node=self.name, source=self._source)
+
+    @cached_property
+    def vpn(self) -> VpnTunnel:
+        """The VPN to the other nodes. Its counters stay 0 if the scenario has none."""
+        header_bytes = self.node.vpn_header_bytes
+        return VpnTunnel(header_bytes, node=self.name, source=self._source)
 
     @cached_property
     def nat(self) -> Nat:

@@ -8,6 +8,7 @@ from netsim.network.devices.base import Tunnel
 from netsim.network.devices.nic import IP_HEADER_BYTES
 from netsim.network.linux.sysctl import has_esp_gso_bug
 from netsim.network.node import SwarmNode
+from netsim.network.traffic import TrafficKind
 
 ESP_ALIGNMENT_BYTES = 4
 #: ESP pads a packet's payload together with its own 2-byte trailer, but not the IP header.
@@ -20,6 +21,7 @@ class IpsecTunnel(Tunnel):
     outbound_stages = ("gso.segment", "esp.encrypt")
     inbound_stages = ("esp.decrypt",)
     counter_name = "ipsec"
+    traffic_kind = TrafficKind.ESP
     #: Before padding: SPI 4, sequence 4, IV 8, pad length 1, next header 1, ICV 8.
     header_bytes = 26
     # ESP has no ports, so all traffic from one node arrives in the same receive queue.

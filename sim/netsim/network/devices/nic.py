@@ -192,7 +192,8 @@ class Nic:
         (ip_finish_output_gso in net/ipv4/ip_output.c). Fragment payloads are multiples of 8 bytes
         (RFC 791).
         """
-        mtu_bytes, payload_bytes = self.node.nic.mtu, path.mss_bytes
+        mtu_bytes = self.node.max_unfragmented_bytes + self.node.vpn_header_bytes
+        payload_bytes = path.mss_bytes
         black_hole_bytes = None if path.udp else path.find_black_hole_bytes(self.node)
         if black_hole_bytes is not None:
             payload_bytes = path.black_hole_bytes = min(

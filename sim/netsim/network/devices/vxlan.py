@@ -6,6 +6,7 @@ from typing import Any
 
 from netsim.network.devices.base import Tunnel
 from netsim.network.path_builder import PathBuilder
+from netsim.network.traffic import TrafficKind
 
 
 class VxlanTunnel(Tunnel):
@@ -14,6 +15,7 @@ class VxlanTunnel(Tunnel):
     outbound_stages = ("vxlan.encap",)
     inbound_stages = ("vxlan.decap",)
     counter_name = "vxlan"
+    traffic_kind = TrafficKind.VXLAN
     #: Inner Ethernet 14, VXLAN 8, UDP 8, IPv4 20.
     header_bytes = 50
     # Since Linux 5.9: skb_tunnel_check_pmtu in net/ipv4/ip_tunnel_core.c.

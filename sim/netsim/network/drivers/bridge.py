@@ -7,7 +7,7 @@ through published ports.
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 
 from typing_extensions import override
 
@@ -20,6 +20,7 @@ from netsim.network.drivers.base import (
     DriverProblem,
     is_option_enabled,
 )
+from netsim.scenario.engine_versions import get_engine_behavior_value
 from netsim.scenario.problems import format_yaml_value
 from netsim.scenario.schema.networks import NetworkSpec
 
@@ -116,3 +117,32 @@ class DefaultBridgeDriver(BridgeDriver):
 def get_bridge_gateway_mode(network: NetworkSpec) -> str:
     """Return the bridge's IPv4 gateway mode: nat, nat-unprotected, routed or isolated."""
     return str(network.options.get(GATEWAY_MODE_OPTION, "nat"))
+
+
+def remove_unsupported_gateway_mode(network: NetworkSpec, releases: Iterable[str]) -> NetworkSpec:
+    """Return a network without its gateway mode if none of the Docker Engine releases has it."""
+    mode = get_bridge_gateway_mode(network)
+    if mode == "nat" or any(
+        mode in get_engine_behavior_value("gateway_modes", r) for r in releases
+    ):
+        return network
+    options = {key: value for key, value in network.options.items() if key != GATEWAY_MODE_OPTION}
+    return network.model_copy(update={"options": options})
+
+
+def drops_replies_from_other_hosts(network: NetworkSpec, release: str) -> bool:
+    """Return whether a bridge's containers get no replies because masquerading is turned off.
+
+    Replies are then addressed to the container itself. In the gateway mode "nat", newer releases of
+    Docker Engine drop such packets before conntrack sees them.
+    """
+    return (
+        get_bridge_gateway_mode(network) == "nat"
+        and not is_option_enabled(network, MASQUERADE_OPTION, default=True)
+        and get_engine_behavior_value("drops_direct_access", release)
+    )
+
+
+def has_gateway_options(network: NetworkSpec) -> bool:
+    """Return whether a network sets the gateway mode or masquerading."""
+    return GATEWAY_MODE_OPTION in network.options or MASQUERADE_OPTION in network.options

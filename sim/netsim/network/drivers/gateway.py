@@ -12,8 +12,9 @@ def choose_gateway_network(attachments: Iterable[tuple[str, NetworkSpec, int]]) 
     """Choose the network that provides a container's default route.
 
     Docker takes the first network with a gateway, ordered by priority and then by name
-    (`Endpoint.Less` in daemon/libnetwork/sandbox.go). If there is none, it adds docker_gwbridge for
-    networks that need it (`needDefaultGW` in default_gateway.go).
+    (`Endpoint.Less` in daemon/libnetwork/sandbox.go). A dual-stack network wins regardless of that
+    order (moby#51999; measured on 20.10.24 and 28.5.2). If no network has a gateway, Docker adds
+    docker_gwbridge for networks that need it (`needDefaultGW` in default_gateway.go).
 
     Args:
         attachments: The name, specification and gateway priority of each of its networks.
@@ -21,7 +22,7 @@ def choose_gateway_network(attachments: Iterable[tuple[str, NetworkSpec, int]]) 
     Returns:
         The name of the network, or None if the container has no default route.
     """
-    ranked = sorted(attachments, key=lambda item: (-item[2], item[0]))
+    ranked = sorted(attachments, key=lambda item: (not item[1].ipv6, -item[2], item[0]))
     for name, network, _ in ranked:
         if get_network_driver(name, network).provides_gateway(network):
             return name

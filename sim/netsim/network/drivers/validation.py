@@ -8,7 +8,11 @@ from typing import Any
 
 from netsim.network.drivers.attach_checks import check_network_attachments
 from netsim.network.drivers.base import MTU_OPTION, Driver, parse_mtu_option
-from netsim.network.drivers.bridge import INTER_CONTAINER_TRAFFIC_OPTION, MASQUERADE_OPTION
+from netsim.network.drivers.bridge import (
+    INTER_CONTAINER_TRAFFIC_OPTION,
+    MASQUERADE_OPTION,
+    get_bridge_gateway_mode,
+)
 from netsim.network.drivers.gateway import sort_networks_in_dns_search_order
 from netsim.network.drivers.overlay import DIRECT_SERVER_RETURN_OPTION
 from netsim.network.drivers.port_checks import check_published_ports
@@ -76,7 +80,9 @@ class NetworkDriverValidator:
     def is_reachable_from_outside(self, network: str) -> bool:
         """Return whether external clients reach endpoints on a network without a published port."""
         driver = find_driver(self.collector.scenario, network)
-        return driver is not None and driver.is_on_underlay
+        spec = self.collector.scenario.networks.get(network)
+        is_unprotected = spec is not None and get_bridge_gateway_mode(spec) == "nat-unprotected"
+        return is_unprotected or (driver is not None and driver.is_on_underlay)
 
     def check(self) -> None:
         """Report all problems of networks, attachments, published ports and IPVS schedulers."""

@@ -19,6 +19,7 @@ from netsim.network.limits.base import (
 from netsim.network.model.entities import Model
 from netsim.network.model.mtu_checks import (
     LargestPacket,
+    find_mesh_path_mtu_bytes,
     iter_largest_packet_per_network,
     iter_packets_needing_fragmentation,
     largest_fitting_mtu,
@@ -159,14 +160,14 @@ def check_packets_fit_underlay_mtu(model: Model) -> Iterator[Limit]:
         yield make_limit(
             "mtu",
             f"{network} on {node.name}",
-            packet.size_bytes,
+            packet.size_bytes + node.vpn_header_bytes,
             node.effective_mtu_bytes,
             scenario_key_path_of_network(model, network),
             message(
                 "limit.mtu",
                 network=network,
                 node=node.name,
-                packet_bytes=packet.size_bytes,
+                packet_bytes=packet.size_bytes + node.vpn_header_bytes,
                 mtu_bytes=node.effective_mtu_bytes,
             ),
             _suggest_mtu(packet) if packet.is_oversize else None,
@@ -184,17 +185,33 @@ def check_fragmentation(model: Model) -> Iterator[Limit]:
             "fragments",
             f"{network} on {node.name}",
             packet.size_bytes,
-            node.nic.mtu,
+            node.max_unfragmented_bytes,
             scenario_key_path_of_network(model, network),
             message(
                 "limit.fragments",
                 network=network,
                 node=node.name,
                 packet_bytes=packet.size_bytes,
-                mtu_bytes=node.nic.mtu,
+                mtu_bytes=node.max_unfragmented_bytes,
             ),
             _suggest_mtu(packet),
             near_fraction=1,
+        )
+
+
+@limit_rule
+def check_mesh_needs_no_icmp(model: Model) -> Iterator[Limit]:
+    """Find a routing mesh that passes large requests only if ICMP reaches the clients."""
+    if (mtu_bytes := find_mesh_path_mtu_bytes(model)) is not None:
+        network = model.ingress_network
+        yield make_limit(
+            "path-mtu",
+            network,
+            mtu_bytes,
+            None,
+            scenario_key_path_of_network(model, network),
+            message("limit.path_mtu", network=network, mtu_bytes=mtu_bytes),
+            message("limit.sentence", clause=message("change.ingress_mtu", mtu_bytes=mtu_bytes)),
         )
 
 

@@ -23,6 +23,7 @@ class TcpConstants:
     syn_retries: int
     retries2: int
     time_wait_ps: int
+    path_mtu_expiry_ps: int
     tls_hello_bytes: int
     tls_answer_bytes: int
 

@@ -12,6 +12,7 @@ from dataclasses import dataclass, field
 from functools import cache
 from ipaddress import IPv4Network, collapse_addresses
 
+from netsim.network.drivers.bridge import remove_unsupported_gateway_mode
 from netsim.network.drivers.ipam import (
     AddressPool,
     address_to_int,
@@ -45,8 +46,13 @@ def create_networks_with_subnets(
     """Create all networks, by name, with a subnet and a gateway but no other addresses yet."""
     ingress = ingress_network_name(scenario)
     known = {**PREDEFINED_NETWORKS, **scenario.networks}
+    releases = [scenario.release(group) for group in scenario.nodes]
     deployed_networks = {
-        name: DeployedNetwork(name, network, str(network.subnet) if network.subnet else "")
+        name: DeployedNetwork(
+            name,
+            remove_unsupported_gateway_mode(network, releases),
+            str(network.subnet) if network.subnet else "",
+        )
         for name, network in known.items()
         if name != INGRESS_NETWORK_NAME or ingress == INGRESS_NETWORK_NAME
     }

@@ -19,6 +19,7 @@ from netsim.network.drivers.registry import (
     get_network_driver,
 )
 from netsim.network.node import OUTSIDE_ENDPOINT, SwarmNode, nic_tx_queue_name, parallel_link_names
+from netsim.network.traffic import TrafficKind
 from netsim.scenario.schema.networks import NetworkSpec
 from netsim.scenario.schema.nodes import FabricSpec, OutsideSpec
 from netsim.scenario.schema.root import Scenario
@@ -112,6 +113,12 @@ class DeployedNetwork:
     def __post_init__(self) -> None:
         """Look up the network's driver by the name in its settings."""
         self.driver = get_network_driver(self.name, self.spec)
+
+    @property
+    def traffic_kind(self) -> int:
+        """The `TrafficKind` of its packets between nodes."""
+        kinds = [device.traffic_kind for device in self.driver.underlay_devices(self.spec)]
+        return next(filter(None, reversed(kinds)), TrafficKind.OTHER)
 
     @property
     def has_bridge(self) -> bool:

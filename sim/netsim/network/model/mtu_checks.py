@@ -9,6 +9,7 @@ dropped silently while small ones get through.
 from __future__ import annotations
 
 from collections.abc import Iterator
+from dataclasses import replace
 from typing import NamedTuple
 
 from netsim.network.linux.sysctl import (
@@ -19,6 +20,8 @@ from netsim.network.linux.sysctl import (
 from netsim.network.model.entities import DeployedNetwork, Model, SwarmNode
 from netsim.network.model.problems import ModelProblems
 
+INTERNET_MTU_BYTES = 1500
+
 
 class LargestPacket(NamedTuple):
     """The largest IP packet that a network sends between nodes.
@@ -26,7 +29,7 @@ class LargestPacket(NamedTuple):
     Attributes:
         network: The network.
         node: The node whose MTU is smallest relative to the packet.
-        size_bytes: The size on the wire, including tunnel headers.
+        size_bytes: The size between nodes, including tunnel headers but not those of a VPN.
     """
 
     network: DeployedNetwork
@@ -36,7 +39,7 @@ class LargestPacket(NamedTuple):
     @property
     def is_oversize(self) -> bool:
         """Whether the packet exceeds the MTU of the node or the fabric."""
-        return self.size_bytes > self.node.effective_mtu_bytes
+        return self.size_bytes > self.node.max_receivable_bytes
 
 
 def pmtu_black_hole_threshold_bytes(
@@ -51,8 +54,32 @@ def pmtu_black_hole_threshold_bytes(
     relies_on_icmp = driver.reports_path_mtu(network) and driver.can_fragment(network)
     if not relies_on_icmp or not has_pmtu_checksum_bug(node.profile.kernel["version"]):
         return None
-    max_bytes = driver.reported_mtu(network, node.nic.mtu)
+    max_bytes = driver.reported_mtu(network, node.underlay_mtu_bytes)
     return max_bytes if driver.mtu(network, node.nic.mtu) > max_bytes else None
+
+
+def find_mesh_path_mtu_bytes(model: Model, entry: SwarmNode | None = None) -> int | None:
+    """Return the MTU that external clients must discover by ICMP to send through the routing mesh.
+
+    Args:
+        model: The swarm.
+        entry: The node at which they enter. Default: the entry node with the smallest MTU.
+
+    Returns:
+        None if the mesh is unused, if the segments that clients send fit its tunnel, or if the
+        node's kernel fragments or drops them instead of reporting the path MTU.
+    """
+    if len(model.nodes) < 2 or not any(port.mode == "ingress" for port in model.ports):
+        return None
+    entry = entry or min(
+        map(model.nodes.__getitem__, model.entry_nodes()), key=lambda node: node.underlay_mtu_bytes
+    )
+    mesh, kernel = model.networks[model.ingress_network], entry.profile.kernel["version"]
+    if not has_tunnel_pmtu_discovery(kernel) or has_pmtu_checksum_bug(kernel):
+        return None
+    mtu_bytes = mesh.driver.reported_mtu(mesh.spec, entry.underlay_mtu_bytes)
+    announced_bytes = min(INTERNET_MTU_BYTES, mesh.driver.mtu(mesh.spec, entry.nic.mtu))
+    return mtu_bytes if mtu_bytes < announced_bytes else None
 
 
 def iter_packets_needing_fragmentation(model: Model) -> Iterator[LargestPacket]:
@@ -67,11 +94,13 @@ def iter_packets_needing_fragmentation(model: Model) -> Iterator[LargestPacket]:
             if driver.reports_path_mtu(network) and has_tunnel_pmtu_discovery(
                 node.profile.kernel["version"]
             ):
-                inner = min(inner, driver.reported_mtu(network, nic_mtu))
-            if inner + overhead > nic_mtu:
+                inner = min(inner, driver.reported_mtu(network, node.underlay_mtu_bytes))
+            if inner + overhead > node.max_unfragmented_bytes:
                 packets.append(LargestPacket(deployed_network, node, inner + overhead))
         if packets:
-            yield max(packets, key=lambda packet: packet.size_bytes - packet.node.nic.mtu)
+            yield max(
+                packets, key=lambda packet: packet.size_bytes - packet.node.max_unfragmented_bytes
+            )
 
 
 def _iter_networks_with_sample_nodes(
@@ -89,7 +118,10 @@ def _iter_networks_with_sample_nodes(
             kinds: dict[tuple[str, bool], SwarmNode] = {}
             for node in nodes:
                 kinds.setdefault((node.group, node.is_virtual_machine), node)
-            yield deployed_network, list(kinds.values())
+            samples = list(kinds.values())
+            if deployed_network.driver.has_parent:  # It is bound to the NIC, and bypasses a VPN.
+                samples = [replace(node, vpn=None, private_mtu_bytes=None) for node in samples]
+            yield deployed_network, samples
 
 
 def iter_largest_packet_per_network(model: Model) -> Iterator[LargestPacket]:
@@ -105,18 +137,19 @@ def iter_largest_packet_per_network(model: Model) -> Iterator[LargestPacket]:
         if sizes and (
             deployed_network.driver.reports_path_mtu(deployed_network.spec)
             or deployed_network.driver.can_fragment(deployed_network.spec)
+            or nodes[0].vpn
         ):
             max_bytes = max(
                 size
                 if pmtu_black_hole_threshold_bytes(deployed_network, node)
-                else min(size, node.nic.mtu)
+                else min(size, node.max_unfragmented_bytes)
                 for size, node in sizes
             )
             sizes = [(max_bytes, node) for _, node in sizes]
         packets = [LargestPacket(deployed_network, node, size) for size, node in sizes if size]
         if packets:
             yield max(
-                packets, key=lambda packet: packet.size_bytes - packet.node.effective_mtu_bytes
+                packets, key=lambda packet: packet.size_bytes - packet.node.max_receivable_bytes
             )
 
 
@@ -144,7 +177,8 @@ def check_packet_sizes(model: Model, problems: ModelProblems) -> None:
                 if name in model.scenario.networks
                 else ("nodes", node.group, "nic", "mtu"),
                 "PACKET_TOO_LARGE",
-                f'network "{name}" sends packets of {packet.size_bytes} bytes between nodes, but '
+                f'network "{name}" sends packets of {packet.size_bytes + node.vpn_header_bytes} '
+                f"bytes between nodes, but "
                 f"the MTU of {device} is {node.effective_mtu_bytes}",
                 help,
             )
@@ -157,7 +191,7 @@ def largest_fitting_mtu(packet: LargestPacket) -> int:
     """
     driver = packet.network.driver
     network = packet.network.spec
-    max_bytes = packet.node.effective_mtu_bytes
+    max_bytes = min(packet.node.max_receivable_bytes, packet.node.max_unfragmented_bytes)
     mtu = driver.mtu(network, max_bytes) - (packet.size_bytes - max_bytes)
     while driver.underlay_mtu(network.model_copy(update={"mtu": mtu}), max_bytes) > max_bytes:
         mtu -= 1

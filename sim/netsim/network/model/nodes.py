@@ -6,10 +6,12 @@ import os
 from dataclasses import replace
 
 from netsim.network.devices.nic import TUNNEL_TSO_OFFLOAD
+from netsim.network.devices.vpn import VPN_STAGE
 from netsim.network.linux.cpu_speed import scale_to_cpu_generation, scale_to_cpu_socket_count
 from netsim.network.linux.host_profile import (
     PROFILES_SCALED_BY_CPU_MODEL,
     HostProfile,
+    StageCost,
     load_profile,
 )
 from netsim.network.linux.sysctl import KernelVersion, change_kernel_version
@@ -19,6 +21,7 @@ from netsim.network.model.problems import ModelProblems
 from netsim.scenario.problems import ScenarioError, format_yaml_value
 from netsim.scenario.schema.nodes import NicSpec
 from netsim.scenario.schema.root import Scenario
+from netsim.scenario.vpns import VpnImplementation, load_vpns
 
 
 def build_nodes(scenario: Scenario, problems: ModelProblems) -> dict[str, SwarmNode]:
@@ -28,6 +31,7 @@ def build_nodes(scenario: Scenario, problems: ModelProblems) -> dict[str, SwarmN
     nodes: dict[str, SwarmNode] = {}
     hypervisor_by_node = scenario.map_nodes_to_hypervisors()
     check_rack_and_site_labels(scenario, problems)
+    vpn = load_vpns().get(scenario.underlay.vpn or "")
     for group, spec in scenario.nodes.items():
         if spec.profile not in profiles:
             profiles[spec.profile] = _load_group_profile(
@@ -36,6 +40,10 @@ def build_nodes(scenario: Scenario, problems: ModelProblems) -> dict[str, SwarmN
         profile = profiles[spec.profile]
         if profile is None:
             continue
+        private_mtu_bytes = scenario.underlay.mtu
+        if vpn is not None:
+            profile = _add_vpn_cost(profile, vpn)
+            private_mtu_bytes = private_mtu_bytes or vpn.get_default_mtu_bytes(spec.nic.mtu)
         if spec.cpu_model is not None and spec.profile in PROFILES_SCALED_BY_CPU_MODEL:
             profile = scale_to_cpu_generation(profile, spec.cpu_model)
         if spec.kernel is not None:
@@ -68,12 +76,27 @@ def build_nodes(scenario: Scenario, problems: ModelProblems) -> dict[str, SwarmN
                 memory_bytes=spec.memory,
                 hostname=spec.hostname(group, i),
                 engine_labels=spec.engine_labels,
+                vpn=vpn,
+                private_mtu_bytes=private_mtu_bytes,
                 hypervisor_nic=scenario.hypervisors[machine].nic
                 if name in hypervisor_by_node
                 else None,
             )
             nodes[node.name] = node
     return nodes
+
+
+def _add_vpn_cost(profile: HostProfile, vpn: VpnImplementation) -> HostProfile:
+    """Return a host profile with the CPU cost of a VPN, unless the profile has its own."""
+    if profile.cost(VPN_STAGE).has_cost:
+        return profile
+    cost = StageCost(
+        fixed_ps=round(vpn.per_buffer_ns * 1e3),
+        per_packet_ps=round(vpn.per_packet_ns * 1e3),
+        per_byte_fs=round(vpn.per_byte_ns * 1e6),
+        cold_start_ps=round(vpn.wakeup_ns * 1e3),
+    )
+    return replace(profile, stages={**profile.stages, VPN_STAGE: cost})
 
 
 def _as_virtual_nic(nic: NicSpec) -> NicSpec:

@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from typing import NamedTuple
 
-from netsim.network.devices import Ipvs
+from netsim.network.devices import Ipvs, VpnTunnel
 from netsim.network.devices.base import DeviceCrossing, DeviceCrossings, Devices, Direction, cross
 from netsim.network.devices.nat import FORWARDING_STAGE
 from netsim.network.devices.proxy import DockerProxy
+from netsim.network.drivers.bridge import GATEWAY_MODE_OPTION
 from netsim.network.drivers.ingress import IngressDriver
 from netsim.network.model.entities import OUTSIDE_ENDPOINT, DeployedNetwork, Model, SwarmNode
 from netsim.network.path.reachability import Reachability
@@ -109,6 +111,9 @@ def plan_device_route(
     network, egress = (
         model.networks[n] for n in (reachability.network, reachability.egress_network)
     )
+    if reachability.uses_container_address:  # There is no DNAT, as in the gateway mode "routed".
+        options = {GATEWAY_MODE_OPTION: "routed"}
+        network = replace(network, spec=network.spec.model_copy(update={"options": options}))
     name, driver, spec, kind = network.name, network.driver, network.spec, reachability.kind
     # These take a container to a port of a remote or local node. Nodes need no such devices.
     to_remote_port = DeviceChain(egress.name, egress.driver.egress_devices(egress.spec), OUTBOUND)
@@ -135,11 +140,30 @@ def plan_device_route(
         to_ipvs = (DeviceChain(name, driver.vip_devices(spec), OUTBOUND),) if kind == "vip" else ()
         visits = _plan_visits_across_network(network, client, server, to_ipvs, ())
     elif client is not None and client is server:
-        visits = (NodeVisit(client, (to_local_port, _plan_same_node_chain(network, kind))),)
+        leaving = to_remote_port if reachability.uses_container_address else to_local_port
+        visits = (NodeVisit(client, (leaving, _plan_same_node_chain(network, kind))),)
     else:
         to_nic = DeviceChain(name, driver.egress_devices(spec), OUTBOUND)
         visits = NodeVisit(client, (to_nic,)), NodeVisit(server, ())
-    return DeviceRoute(visits, entry)
+    is_between_node_addresses = not (driver.has_parent or egress.driver.has_parent)
+    return DeviceRoute(_add_vpn(visits) if is_between_node_addresses else visits, entry)
+
+
+def _add_vpn(visits: tuple[NodeVisit, ...]) -> tuple[NodeVisit, ...]:
+    """Add the nodes' VPN, if they have one, wherever a packet goes from one node to another."""
+    result = list(visits)
+    for index in range(1, len(visits)):
+        sender, receiver = result[index - 1], result[index]
+        if sender.node is None or receiver.node is None or sender.node.vpn is None:
+            continue
+        outbound = DeviceChain("", (VpnTunnel(sender.node.vpn_header_bytes),), OUTBOUND)
+        inbound = outbound.reverse()
+        result[index - 1] = sender._replace(chains=(*sender.chains, outbound))
+        if receiver.balancer:
+            result[index] = receiver._replace(balancer=(inbound, *receiver.balancer))
+        else:
+            result[index] = receiver._replace(chains=(inbound, *receiver.chains))
+    return tuple(result)
 
 
 def _plan_visits_across_network(

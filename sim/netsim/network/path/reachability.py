@@ -3,9 +3,11 @@
 from __future__ import annotations
 
 from dataclasses import dataclass, replace
+from typing import Literal
 
 from netsim.core.errors import NetsimError
 from netsim.network.devices import Nat
+from netsim.network.drivers.bridge import drops_replies_from_other_hosts, get_bridge_gateway_mode
 from netsim.network.drivers.gateway import sort_networks_in_dns_search_order
 from netsim.network.model.entities import (
     OUTSIDE_ENDPOINT,
@@ -16,6 +18,7 @@ from netsim.network.model.entities import (
     cached_per_model,
 )
 from netsim.scenario.call_graph import find_endpoint_publishing_port
+from netsim.scenario.engine_versions import get_engine_behavior_value
 from netsim.scenario.problems import find_closest_name
 from netsim.scenario.schema.attachments import get_gateway_priority
 from netsim.scenario.schema.work import LOCALHOST, TARGET_NODE_SEPARATOR, TASKS_DNS_PREFIX
@@ -47,6 +50,9 @@ class Reachability:
         requested_network: The network that the caller of `determine_how_target_is_reached`
             required, or "".
         egress_network: The network through which a container leaves to reach a node's port.
+        uses_container_address: Whether the source connects to a bridge address without DNAT.
+        failure: How every connection fails although Docker accepts the configuration. "timeout":
+            the source's bridge drops the replies. "refused": the node's port is closed.
     """
 
     kind: str
@@ -56,6 +62,8 @@ class Reachability:
     network: str = HOST_NETWORK_NAME
     requested_network: str = ""
     egress_network: str = HOST_NETWORK_NAME
+    uses_container_address: bool = False
+    failure: Literal["timeout", "refused"] | None = None
 
 
 def strip_tasks_prefix(model: Model, name: str) -> str:
@@ -132,6 +140,7 @@ def _resolve_node_port(
     )
     egress_network = HOST_NETWORK_NAME if egress is None else egress.network
     is_own_node = node in (src, model.tasks[src].node.name if src in model.tasks else "")
+    failure = egress.failure if egress else None
     if published.mode == "ingress":
         kind, entry_nodes = ("vip", ()) if is_own_node else ("ingress", (node,))
         return Reachability(
@@ -141,6 +150,7 @@ def _resolve_node_port(
             entry_nodes,
             model.ingress_network,
             egress_network=egress_network,
+            failure=failure,
         )
     network = _find_port_publishing_network(
         model, local, requested_network if src == OUTSIDE_ENDPOINT else None
@@ -153,7 +163,58 @@ def _resolve_node_port(
             "loopback" if egress is None else egress.kind, None, names, (), egress_network
         )
     return Reachability(
-        "own" if is_own_node else "host", None, names, (), network, egress_network=egress_network
+        "own" if is_own_node else "host",
+        None,
+        names,
+        (),
+        network,
+        egress_network=egress_network,
+        failure=failure or _get_host_port_failure(model, network),
+    )
+
+
+def _get_host_port_failure(model: Model, network: str) -> Literal["refused"] | None:
+    """Return "refused" if a network's published ports are not open at the node's addresses."""
+    return "refused" if get_bridge_gateway_mode(model.networks[network].spec) == "routed" else None
+
+
+def _find_directly_routed_bridge(model: Model, tasks: list[Task]) -> str | None:
+    """Return a bridge on which other hosts can reach the tasks at the tasks' own addresses.
+
+    The gateway mode "nat-unprotected" opens all ports, and "routed" the published ones. The hosts
+    are assumed to have a route to the bridge's subnet.
+    """
+    for task in tasks[:1]:
+        for name in task.networks:
+            mode = get_bridge_gateway_mode(model.networks[name].spec)
+            is_open = mode == "nat-unprotected" or (mode == "routed" and task.spec.ports)
+            if is_open and can_publish_ports(model, name):
+                return name
+    return None
+
+
+def _resolve_container_to_routed_bridge(
+    model: Model, source: Task, tasks: list[Task]
+) -> Reachability | None:
+    """Return how a container reaches the address of one on another bridge, or None if it cannot."""
+    network = _find_directly_routed_bridge(model, tasks)
+    if network is None or source.gateway_network is None:
+        return None
+    node, names = tasks[0].node, (tasks[0].name,)
+    if node is source.node and (
+        get_bridge_gateway_mode(model.networks[network].spec) != "routed"
+        or get_engine_behavior_value("isolates_routed_bridges", model.scenario.release(node.group))
+    ):
+        return None
+    egress = _resolve_container_to_underlay(model, source, node.name)
+    return Reachability(
+        "own" if node is source.node else "host",
+        None,
+        names,
+        network=network,
+        egress_network=egress.network,
+        uses_container_address=True,
+        failure=egress.failure,
     )
 
 
@@ -183,6 +244,9 @@ def _resolve_for_external_client(
         if reachability is not None
         else _find_externally_reachable_network(model, tasks)
     )
+    if network is None and (bridge := _find_directly_routed_bridge(model, tasks)):
+        names = tuple(task.name for task in tasks)
+        return Reachability("host", None, names, (), bridge, uses_container_address=True)
     if network is None:
         raise (
             _no_publishing_network_error(name)
@@ -219,6 +283,7 @@ def uses_node_address(model: Model, reachability: Reachability) -> bool:
     publishes = (
         reachability.network != HOST_NETWORK_NAME
         and model.networks[reachability.network].driver.publishes_ports
+        and not reachability.uses_container_address
     )
     return reachability.kind in ("host", "own", "proxy") and (
         reachability.network == HOST_NETWORK_NAME or publishes
@@ -363,7 +428,11 @@ def _resolve_node_to_localhost(model: Model, src: str, port: str) -> Reachabilit
         if network == HOST_NETWORK_NAME:
             return Reachability("loopback", None, tuple(task.name for task in tasks))
         if network is not None and model.networks[network].driver.publishes_ports:
-            return Reachability("proxy", None, tuple(task.name for task in tasks), (), network)
+            names, failure = (
+                tuple(task.name for task in tasks),
+                _get_host_port_failure(model, network),
+            )
+            return Reachability("proxy", None, names, (), network, failure=failure)
     raise UnreachableError(
         f"port {port} is not published on {src}" if port else "localhost needs a port number"
     )
@@ -391,7 +460,11 @@ def _resolve_container_to_underlay(
         raise UnreachableError(f"the switch does not route VLAN {number} (see fabric.vlans)")
     devices = deployed_network.driver.egress_devices(deployed_network.spec)
     nat = name != source.node.name and any(isinstance(device, Nat) for device in devices)
-    return Reachability("nat" if nat else "routed", None, (name,), (), gateway)
+    is_dropped = name != source.node.name and drops_replies_from_other_hosts(
+        deployed_network.spec, model.scenario.release(source.node.group)
+    )
+    failure: Literal["timeout"] | None = "timeout" if is_dropped else None
+    return Reachability("nat" if nat else "routed", None, (name,), (), gateway, failure=failure)
 
 
 def _find_bridge_to_own_node(model: Model, source: Task) -> str | None:
@@ -418,7 +491,7 @@ def _resolve_host_network_task(
         )
     (task,) = tasks
     reachability = _resolve_container_to_underlay(model, source, task.node.name, requested_network)
-    return Reachability(reachability.kind, None, (task.name,), (), reachability.network)
+    return replace(reachability, candidates=(task.name,))
 
 
 def _resolve_through_shared_network(
@@ -432,6 +505,8 @@ def _resolve_through_shared_network(
     if is_on_host_network(model, source, name):
         return _resolve_host_network_task(model, source, name, tasks, requested_network)
     shared = shared_networks(model, source, name)
+    if not shared and (routed := _resolve_container_to_routed_bridge(model, source, tasks)):
+        return routed
     if not shared:
         raise UnreachableError(
             f"{source.name} and {name} have no network in common; attach both to the same network"

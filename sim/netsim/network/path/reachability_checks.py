@@ -3,10 +3,16 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from contextlib import suppress
+from itertools import product
 
 from netsim.network.model.entities import Model, Task
 from netsim.network.model.problems import ModelProblems
-from netsim.network.path.reachability import UnreachableError, determine_how_target_is_reached
+from netsim.network.path.reachability import (
+    Reachability,
+    UnreachableError,
+    determine_how_target_is_reached,
+)
 from netsim.scenario.call_graph import format_target_for_display, iter_clients
 from netsim.scenario.problems import PathTuple
 from netsim.scenario.schema.targets import list_targets
@@ -22,6 +28,15 @@ def check_reachability(model: Model, problems: ModelProblems) -> None:
                 problem = f'"{source}" cannot reach "{format_target_for_display(target)}"'
                 problems.report(path, "UNREACHABLE", problem, str(error))
                 break
+
+
+def iter_reachabilities(model: Model) -> Iterator[tuple[str, Reachability]]:
+    """Yield each node (or "outside") that sends requests, with how it reaches their target."""
+    for _, source, client in iter_clients(model.scenario):
+        senders = {task.node.name: task.name for task in model.tasks_of(source)} or {source: source}
+        for (node, sender), target in product(senders.items(), list_targets(client.to)):
+            with suppress(UnreachableError):
+                yield node, determine_how_target_is_reached(model, sender, target)
 
 
 def _connections_to_check(model: Model) -> Iterator[tuple[PathTuple, str, str]]:

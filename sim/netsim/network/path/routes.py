@@ -15,13 +15,16 @@ from netsim.network.model.entities import (
     cached_per_model,
     nic_tx_queue_name,
 )
-from netsim.network.model.mtu_checks import pmtu_black_hole_threshold_bytes
+from netsim.network.model.mtu_checks import (
+    INTERNET_MTU_BYTES,
+    find_mesh_path_mtu_bytes,
+    pmtu_black_hole_threshold_bytes,
+)
 from netsim.network.path.device_route import DeviceRoute, list_device_crossings, plan_device_route
 from netsim.network.path.reachability import HOST_NETWORK_NAME, Reachability
 from netsim.network.path_builder import TCP_IP_HEADER_BYTES, PathBuilder
 from netsim.network.stage import LinkSpec, PacketPath
-
-INTERNET_MTU_BYTES = 1500
+from netsim.network.traffic import TrafficKind
 
 
 def build_request_packet_path(
@@ -93,6 +96,9 @@ def _build_path(
             host.send(path, crossings, is_new=is_new)
         elif index < len(visits) - 1:
             host.forward(path, crossings)
+            if visits[0].node is None and find_mesh_path_mtu_bytes(model, visit.node):
+                link = path.stages[-1]
+                path.stages[-1] = link._replace(traffic_kind=link.traffic_kind | TrafficKind.ICMP)
         else:
             host.receive(path, crossings, list_device_crossings(visit.balancer, is_new=is_new))
     return path.build()
@@ -134,6 +140,9 @@ def _path_mtu_bytes(
         mtus.append(INTERNET_MTU_BYTES)
     if kind in ("nat", "routed", "host"):
         mtus += [node.nic.mtu for node in nodes]
+    is_tunneled = entry is None and driver.can_fragment(network)
+    if sender and receiver and sender is not receiver and not (is_tunneled or driver.has_parent):
+        mtus += filter(None, (node.private_mtu_bytes for node in nodes))
     if reachability.egress_network != HOST_NETWORK_NAME and sender is not None:
         egress = model.networks[reachability.egress_network]
         mtus.append(egress.driver.mtu(egress.spec, sender.nic.mtu))
@@ -146,7 +155,11 @@ def _path_mtu_bytes(
         if is_reported and (
             udp or pmtu_black_hole_threshold_bytes(deployed_network, sender) is None
         ):
-            mtus.append(driver.reported_mtu(network, sender.nic.mtu))
+            mtus.append(
+                driver.reported_mtu(
+                    network, sender.nic.mtu if driver.has_parent else sender.underlay_mtu_bytes
+                )
+            )
     return min(mtus)
 
 

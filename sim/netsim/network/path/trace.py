@@ -50,6 +50,12 @@ def trace(
     reachability = determine_how_target_is_reached(model, src, dst)
     if not reachability.candidates:
         raise UnreachableError(f"{dst} has no running task to receive the request")
+    if reachability.failure is not None:
+        effect = "time out" if reachability.failure == "timeout" else "are refused"
+        raise UnreachableError(
+            f"connections from {src} to {dst} {effect} because of a bridge's gateway mode or "
+            "masquerading option"
+        )
     entry_node = reachability.entry_nodes[0] if reachability.entry_nodes else None
     target = reachability.candidates[0]
     links = build_link_specs_by_resource_name(model)

@@ -25,3 +25,4 @@ timeout: >-
 dns: lost DNS queries of {{ services | listed }}
 mtu: >-
   MTU of network {{ network }} ({{ packet_bytes }}-byte packets, but {{ node }} accepts only {{ max_bytes }})
+blocked: blocked traffic ({{ reason }})

@@ -88,6 +88,29 @@ broken_sandbox: >-
   restarted a second time
 
 # Complete causes.
+firewall: >-
+  the firewall of {{ nodes | listed(limit=2) }} drops {{ {
+    "vxlan": "VXLAN (" ~ port ~ "/udp), so overlay traffic to and from other nodes is lost",
+    "esp": "ESP (IP protocol 50), so encrypted overlay traffic to and from other nodes is lost",
+    "gossip": "gossip (port " ~ port ~ "), so the load balancers lose the tasks on the other side",
+    "control": "cluster management traffic (" ~ port ~ "/tcp), so the managers lose contact",
+    "icmp": "ICMP, so clients never learn the path MTU of the routing mesh and large requests hang",
+  }[traffic] }}
+vpn_restart: >-
+  the restarted VPN on {{ node }} has no endpoints for the nodes behind NAT, and they need
+  {{ gap_s | duration }} to start a new handshake
+no_ipvs: >-
+  the {{ groups | listed }} nodes have no IPVS, so they refuse connections to the VIP or routing mesh port
+  of {{ services | listed(limit=3) }}
+vxlan_checksum: >-
+  the NICs of the {{ groups | listed }} nodes send VXLAN packets with wrong checksums, so other nodes drop their
+  traffic on {{ networks | listed(limit=3) }}
+no_masquerade: >-
+  network {{ network }} has masquerading turned off, and Docker Engine 28.2 and later drop the replies that
+  other hosts send to its containers
+routed_port: >-
+  network {{ network }} has the gateway mode routed, so its published ports are open at the container's address,
+  but not at the node's
 endpoints_stay: >-
   the names and IP addresses of {{ containers | listed }} stay reserved until you run
   docker network disconnect -f

@@ -76,3 +76,15 @@ next_limit: >-
   real clients open more connections.
 faster_failover: "set {{ settings }} for {{ replica_set }}"
 false_failovers: A shorter timeout also starts an election after a brief stall or network problem.
+open_firewall: >-
+  allow {{ traffic | listed | replace("vxlan", "VXLAN") | replace("esp", "ESP") | replace("icmp", "ICMP") }} traffic
+  in the firewall of {{ node }} (`netsim check` lists the ports)
+vpn_endpoints: give the VPN an endpoint for each {{ groups | listed }} node (forward its port through the NAT)
+enable_ipvs: >-
+  make IPVS available on the {{ groups | listed }} nodes (load ip_vs on the LXC host, or use virtual machines)
+dnsrr: "set endpoint_mode: dnsrr for {{ services | listed }}"
+no_checksum_offload: >-
+  turn off checksum offload on the {{ groups | listed }} nodes (ethtool -K eth0 tx-checksum-ip-generic off)
+ingress_mtu: >-
+  recreate the ingress network with an MTU of {{ mtu_bytes }} inside containers
+gateway_mode: set the gateway mode of network {{ network }} to {{ mode }}

@@ -9,6 +9,7 @@ title: >-
     "addresses.lost": "IP addresses after faults",
     "arp": "ARP broadcast backlog",
     "uneven-balancing": "Uneven load balancing",
+    "blocked": "Blocked traffic",
     "bridge-ports": "Bridge ports",
     "nic.baseline": "NIC baseline (Mbit/s)",
     "nic.packets": "NIC packets per second",
@@ -34,6 +35,7 @@ title: >-
     "open-files": "Open files",
     "oversubscription": "Rack uplinks (Gbit/s)",
     "passthru": "Macvlan passthru containers",
+    "path-mtu": "Path MTU of the routing mesh",
     "published-port": "Port conflict",
     "published-ports": "Published ports",
     "reserved-port": "Port reserved by Docker",
@@ -301,3 +303,10 @@ store_quorum: >-
   The key-value store has {{ nodes | plural("node") }}. If {{ "it" if nodes == 1 else "either" }}
   fails, no container can join or leave an overlay network.
 fix_store_quorum: Run the store on 3 or 5 nodes.
+
+# Blocked traffic
+sentence: "{{ (clause | string)[:1] | upper }}{{ (clause | string)[1:] }}."
+path_mtu: >-
+  Only packets of up to {{ mtu_bytes }} bytes fit the tunnels of network {{ network }}, but its tasks announce more.
+  This works only through ICMP and needs a recent kernel. Each new client pays a round trip for its first large
+  request, and such requests hang if ICMP is filtered.

@@ -19,6 +19,10 @@ single_switch: >-
 several_switches: >-
   The network has {{ topology }}. Each switch adds {{ latency_s | duration }} and has a tail-drop buffer of
   {{ buffer_bytes | bytes }} per node port. A hash pins each connection to one spine (ECMP).
+vpn: >-
+  Traffic between nodes passes {{ name }} with an MTU of {{ mtu_bytes }}. Its CPU time is
+  {{ "measured on one machine" if name in ("wireguard-go", "tinc") else "an estimate" }}, and is charged to the
+  sending thread and the receiver's softirq. A limit of the VPN's own threads is not modeled.
 shared_buffer: >-
   The ports of a switch share its buffer. Each port can queue up to {{ alpha | number }} times the free space.
 machine: >-

@@ -7,7 +7,9 @@ from collections.abc import Iterable, Mapping, Sequence
 
 from netsim.analysis.check import CheckData
 from netsim.core.formatting import format_count, format_number, join_with_conjunction
+from netsim.core.messages import message
 from netsim.network.limits import Limit
+from netsim.network.model.required_ports import RequiredPort
 from netsim.report.messages import render
 from netsim.report.text.layout import format_section, wrap
 from netsim.report.text.page import FormattedTable, format_command_output, replace_node_names
@@ -39,6 +41,7 @@ def render_check(report: CheckData, file: str, *, verbose: bool = False) -> str:
         f"{file}: {', '.join(counts)}",
         format_section("FINDINGS", render_findings(findings, report.hostnames)),
         render_not_modeled(report.not_modelled, verbose=verbose),
+        format_section("FIREWALL", _build_port_table(report.required_ports)),
         format_section(
             "LIMITS",
             f"  {count} OK{':' if verbose else ' (-v lists them)'}" if others else "",
@@ -108,6 +111,20 @@ def _build_limit_table(limits: Iterable[Limit], hostnames: Mapping[str, str]) ->
             for limit in limits
         ],
     )
+
+
+def _build_port_table(ports: Sequence[RequiredPort]) -> str:
+    rows: list[tuple[str, ...]] = [
+        (
+            ", ".join(
+                f"{port.port}/{name}" if port.port else name.upper() for name in port.protocols
+            ),
+            render(message("firewall.scope", scope=port.scope)),
+            render(message("firewall.purpose", traffic=port.traffic, networks=port.networks)),
+        )
+        for port in ports
+    ]
+    return FormattedTable(("Allow", "Direction", "For"), rows).format() if rows else ""
 
 
 def _describe_verdict(report: CheckData) -> tuple[str, str]:

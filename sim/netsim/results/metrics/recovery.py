@@ -135,18 +135,19 @@ def measure_client_impact(record: RunRecord, index: int) -> ClientImpact:
         if begin_ps < recovered_ps + FINAL_PERIOD_PS:
             recovered_ps = max(recovered_ps, end_ps)
     recovered_s = None if swarm_s is None else float(swarm_s) + (recovered_ps - swarm_ps) / PS_PER_S
+    is_blocked = outcome.cause is not None and outcome.cause.code == "blocked"
     serves_clients = outcome.state == "recovered" or (
         outcome.cause and outcome.cause.code == "member_lost"
     )
-    if problem and serves_clients:
+    if problem and (serves_clients or is_blocked):
         is_lasting = until_ps - swarm_ps >= MIN_TIME_TO_DECLARE_NOT_RECOVERED_PS
         is_severe = _get_success_rate(problem) < 0.5 or (
             problem.code == "unserved" and any(each.has_stuck_users(swarm_ps) for each in clients)
         )
         state: RecoveryState = "not_recovered" if is_lasting and is_severe else "degraded"
         missed = outcome.missed_milestones | {"recovered_s"}
-        # Tasks that were killed explain the clients' problem, which is only the symptom.
-        cause = outcome.cause if is_health_check_cause(outcome.cause) else problem
+        # A firewall or killed tasks explain the clients' problem, which is only the symptom.
+        cause = outcome.cause if is_blocked or is_health_check_cause(outcome.cause) else problem
         outcome = replace(outcome, state=state, cause=cause, missed_milestones=missed)
         recovered_s = None
     jobs = [each for each in record.job_interruptions if start_ps <= each.at_ps < until_ps]

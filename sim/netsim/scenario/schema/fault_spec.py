@@ -17,6 +17,7 @@ from netsim.scenario.schema.types import (
     PositiveDurationPs,
     StrictBoolean,
     ZeroToOneFraction,
+    choice,
     make_integer_range_parser,
     make_number_range_parser,
 )
@@ -47,6 +48,8 @@ FAULT_KINDS = {
         "the link flapping of {}", ("one_way", "period", "times"), isolates_nodes=True
     ),
     "link": FaultKind("the link degradation of {}", ("loss", "delay", "rate", "one_way")),
+    "block": FaultKind("the firewall rule on {}", ("traffic", "one_way")),
+    "restart_vpn": FaultKind("the VPN restart on {}", isolates_nodes=True),
     "partition": FaultKind("the partition", targets_nodes=False, isolates_nodes=True),
     "switch_down": FaultKind(
         "the failure of the switch {}", targets_nodes=False, isolates_nodes=True
@@ -91,6 +94,14 @@ class FaultSpec(ScheduledEvent):
         default=None,
         description="Node whose network link is degraded by `loss`, `delay` or `rate`.",
     )
+    block: NonEmptyText | None = Field(
+        default=None, description="Node whose firewall drops one kind of `traffic`."
+    )
+    restart_vpn: NonEmptyText | None = Field(
+        default=None,
+        description="Node whose VPN restarts, which takes `for` (default: 0.5s). Peers that are "
+        "`behind_nat` stay cut off from it until they start a new handshake.",
+    )
     partition: tuple[tuple[NonEmptyText, ...], ...] | None = Field(
         default=None, description="Groups of nodes that cannot reach each other."
     )
@@ -119,6 +130,11 @@ class FaultSpec(ScheduledEvent):
     registry_down: StrictBoolean | NonEmptyText | None = Field(
         default=None, description="Set to `true` to make image pulls fail."
     )
+    traffic: Annotated[str, choice("vxlan", "esp", "gossip", "control", "icmp")] | None = Field(
+        default=None,
+        description="With `block`: `vxlan` (4789/udp), `esp` (encrypted overlays), `gossip` "
+        "(7946), `control` (2377/tcp), or `icmp` (path MTU errors to external clients).",
+    )
     loss: ZeroToOneFraction | None = Field(
         default=None, description="With `link`: packet loss rate."
     )
@@ -132,7 +148,7 @@ class FaultSpec(ScheduledEvent):
     )
     one_way: StrictBoolean = Field(
         default=False,
-        description="With `link`, `link_down` or `flap`: affect only outgoing packets.",
+        description="With `link`, `link_down`, `flap` or `block`: affect only outgoing packets.",
     )
     cable: Annotated[int, make_integer_range_parser(1, 8)] | None = Field(
         default=None,

@@ -45,6 +45,11 @@ class NetworkSpec(SchemaModel):
     ingress: StrictBoolean = Field(
         default=False, description="Use this network for the routing mesh."
     )
+    ipv6: StrictBoolean = Field(
+        default=False,
+        description="The network is dual-stack (`--ipv6`), so Docker prefers it for the IPv4 "
+        "default route. IPv6 traffic is not simulated.",
+    )
     subnet: Subnet | None = Field(
         default=None, description="IPv4 subnet. Default: allocated from `swarm.default_addr_pool`."
     )

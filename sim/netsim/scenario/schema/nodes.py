@@ -40,6 +40,7 @@ from netsim.scenario.schema.types import (
     make_number_range_parser,
     wrap_in_list,
 )
+from netsim.scenario.vpns import load_vpns
 
 BPS_PER_GBIT = 10**9
 PS_PER_US = 10**6
@@ -158,6 +159,11 @@ class NicSpec(SchemaModel):
         default=None,
         description="Packet rate limit in each direction. Default: no limit.",
     )
+    vxlan_checksum_bug: StrictBoolean = Field(
+        default=False,
+        description="The NIC sends VXLAN packets with wrong checksums while `tx-checksum` is among "
+        "its `offloads`, as some virtual NICs (vmxnet3) do. Other nodes drop them.",
+    )
 
 
 def _allow_single_label_value(schema: dict[str, Any]) -> None:
@@ -260,6 +266,16 @@ class NodeGroup(SchemaModel):
     )
     engine: EngineRelease | None = Field(
         default=None, description="Docker Engine version of this group. Default: `swarm.engine`."
+    )
+    ipvs: StrictBoolean = Field(
+        default=True,
+        description="Whether dockerd can use IPVS. If not, as in many LXC containers, the node "
+        "refuses connections to VIPs and to its routing mesh ports.",
+    )
+    behind_nat: StrictBoolean = Field(
+        default=False,
+        description="Other nodes have no VPN endpoint for these nodes, so only these can start a "
+        "handshake. It matters after a `restart_vpn` fault.",
     )
     live_restore: StrictBoolean = Field(
         default=False,
@@ -410,6 +426,21 @@ class FabricSpec(SchemaModel):
     )
     wan: Wan | None = Field(
         default=None, description="WAN links between sites. Default: a single site."
+    )
+
+
+class UnderlaySpec(SchemaModel):
+    """The network between the nodes' swarm addresses. External clients use the NIC directly."""
+
+    vpn: Annotated[str, choice(*load_vpns())] | None = Field(
+        default=None,
+        description="VPN that carries all traffic between nodes. `wireguard` runs in the kernel, "
+        "and the others in user mode. Default: none.",
+    )
+    mtu: Mtu | None = Field(
+        default=None,
+        description="MTU of the interface between the nodes in bytes. Default: that of the VPN, "
+        "such as 1420 for WireGuard on a NIC with 1500, or else that of the NIC.",
     )
 
 

@@ -27,6 +27,7 @@ from netsim.scenario.schema.nodes import (
     NodeGroup,
     OutsideSpec,
     SwarmSpec,
+    UnderlaySpec,
 )
 from netsim.scenario.schema.queues import QueueSpec
 from netsim.scenario.schema.replica_sets import ReplicaSetSpec
@@ -159,6 +160,9 @@ class Scenario(SchemaModel):
     )
     fabric: FabricSpec = Field(
         default=FabricSpec.defaults(), description="Physical network between the nodes."
+    )
+    underlay: UnderlaySpec = Field(
+        default=UnderlaySpec.defaults(), description="VPN or private network between the nodes."
     )
     outside: OutsideSpec = Field(
         default=OutsideSpec.defaults(),

@@ -36,6 +36,12 @@ def check_fault(collector: ProblemCollector, path: PathTuple, fault: FaultSpec) 
     match fault.verb:
         case "link_down" if fault.cable is not None:
             _check_bond_link(collector, (*path, "cable"), fault.target, fault.cable)
+        case "block" if fault.traffic is None:
+            text = "a block fault needs the kind of traffic to drop"
+            collector.report(path, "MISSING", text, "add a key such as traffic: vxlan")
+        case "restart_vpn" if collector.scenario.underlay.vpn is None:
+            text, help = "the nodes have no VPN to restart", "add underlay: {vpn: wireguard}"
+            collector.report(target_path, "BAD_VALUE", text, help)
         case "partition":
             _check_partition_groups(collector, target_path, fault.target)
         case "switch_down":

@@ -42,7 +42,7 @@ SUPPORTED_FIELDS_BY_SECTION: dict[type, str] = {
     nodes.OutsideSpec: "clients rtt load_balancer",
     ingress.LoadBalancerSpec: "nodes algorithm",
     networks.NetworkSpec: (
-        "driver encrypted attachable internal ingress subnet mtu parent mode icc options"
+        "driver encrypted attachable internal ingress ipv6 subnet mtu parent mode icc options"
     ),
     networks.PublishedPortSpec: "published target mode protocol",
     services.ServiceSpec: (

@@ -48,6 +48,7 @@ class CommandChannel:
         self._removed_slots: set[tuple[str, int]] = set()
         self._link_states: dict[tuple[int, str], LinkState] = {}
         self._partition: tuple[tuple[str, ...], ...] = ()
+        self._drop_rules = tuple(underlay.drop_rules)
         self._background_bps: dict[int, dict[str, int]] = {}  # By transmitter group and source.
         # The tasks that the Swarm API lists as running; None if no client queries the API.
         self._listed: set[StoredTask] | None = (
@@ -204,7 +205,7 @@ class CommandChannel:
                     self.send(DataPlaneCommand(CommandKind.EXTERNAL_LB_REMOVE, other, now_ps))
 
     def record_topology_changes(self) -> None:
-        """Tell the data plane about link states and partitions that changed since the last call."""
+        """Tell the data plane about changed link states, partitions and drop rules."""
         underlay = self.underlay
         for node in range(len(underlay.names)):
             for row, direction in enumerate(("sends", "receives")):
@@ -220,6 +221,11 @@ class CommandChannel:
                 if state != previous:
                     self._link_states[node, direction] = state
                     self.record_node_event(CommandKind.LINK_STATE, node, link=state)
+        if (rules := tuple(underlay.drop_rules)) != self._drop_rules:
+            self._drop_rules = rules
+            self.send(
+                DataPlaneCommand(CommandKind.DROP_RULES, "", self.env.now_ps, drop_rules=rules)
+            )
         sides = underlay.partition_side
         groups = tuple(
             tuple(underlay.names[node] for node in np.flatnonzero(sides == side).tolist())

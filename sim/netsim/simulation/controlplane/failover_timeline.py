@@ -36,6 +36,7 @@ class FailoverRecord:
         is_operation_refused: Whether the operation was refused.
         is_fault_active: Whether the fault has not ended yet.
         cause: Why the operation was refused or rolled back, or what lasting damage it did.
+        blocked_traffic_cause: What a firewall rule or a VPN restart drops, if the swarm needs it.
         max_task_id_before_fault: The highest task ID before the event.
         milestone_times_s: The time from the event to each milestone reached, by name.
         nodes_marked_down: The failed nodes that the managers have marked Down.
@@ -55,6 +56,7 @@ class FailoverRecord:
     is_operation_refused: bool = False
     is_fault_active: bool = False
     cause: Cause | None = None
+    blocked_traffic_cause: Cause | None = None
     max_task_id_before_fault: int = 0
     milestone_times_s: dict[str, float] = field(default_factory=dict)
     nodes_marked_down: set[int] = field(default_factory=set)

@@ -95,6 +95,9 @@ def _classify_recovery(
         return "degraded", prepend_consequence_to_cause_message(
             no_quorum, message("cause.swarm_frozen")
         )
+    if record.verb == "block" or record.blocked_traffic_cause:
+        is_lasting = record.is_fault_active and record.blocked_traffic_cause
+        return "degraded" if is_lasting else "recovered", record.blocked_traffic_cause
     if cause := record.cause or _explain_degradation(swarm, record):
         return "degraded", cause
     if cause := _explain_health_check_kills(swarm, record):

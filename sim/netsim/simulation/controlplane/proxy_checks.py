@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
+from netsim.network.traffic import TrafficKind
 from netsim.scenario.call_graph import iter_calls, resolve_target_to_endpoint
-from netsim.scenario.schema.work import ActiveCheck
 from netsim.simulation.controlplane.context import SwarmComponent, SwarmContext
 from netsim.simulation.dataplane.commands import NEVER_PS, CommandKind, DataPlaneCommand
 from netsim.simulation.environment import SimpyProcessGenerator
@@ -46,23 +46,21 @@ class ProxyHealthChecks(SwarmComponent):
             self._listed.add(name)
             task = next(task for task, each in channel.task_names.items() if each == name)
             if task.node is not None and task.service in self._caller_and_check_by_service:
-                caller, check = self._caller_and_check_by_service[task.service]
-                self.env.process(self._probe_periodically(name, task.node, caller, check))
+                self.env.process(self._probe_periodically(name, task.node, task.service))
 
-    def _probe_periodically(
-        self, name: str, node: int, caller: str, check: ActiveCheck
-    ) -> SimpyProcessGenerator:
-        """Send periodic health probes from the proxy service `caller` to the backend task `name`.
+    def _probe_periodically(self, name: str, node: int, service: str) -> SimpyProcessGenerator:
+        """Send periodic health probes from the proxy to the task `name` of the backend `service`.
 
         `node` is the index of the backend's node. Failures and recoveries are reported to the data
         plane. Probing ends once a probe has failed and the Swarm API no longer lists the task as
         running.
         """
+        caller, check = self._caller_and_check_by_service[service]
         yield self.env.timeout_ps(round(self.rng.uniform(name, "probe phase", 0, check.interval)))
         is_healthy = True
         while is_healthy or name in self._listed:
             next_ps, was_healthy = self.env.now_ps + check.interval, is_healthy
-            is_reachable = self._can_reach(caller, node)
+            is_reachable = self._can_reach(caller, service, node)
             is_healthy = (
                 is_reachable and self._listens_from_ps.get(name, -NEVER_PS) <= self.env.now_ps
             )
@@ -74,10 +72,13 @@ class ProxyHealthChecks(SwarmComponent):
                 self.context.channel.send(DataPlaneCommand(kind, name, self.env.now_ps, value=1))
             yield self.env.timeout_ps(max(0, next_ps - self.env.now_ps))
 
-    def _can_reach(self, caller: str, node: int) -> bool:
+    def _can_reach(self, caller: str, service: str, node: int) -> bool:
+        services = self.scenario.services
+        shared = [name for name in services[caller].networks if name in services[service].networks]
+        traffic = self.model.networks[shared[0]].traffic_kind if shared else TrafficKind.OTHER
         return any(
-            self.underlay.can_deliver(task.node, node)
-            and self.underlay.can_deliver(node, task.node)
+            self.underlay.can_deliver(task.node, node, traffic)
+            and self.underlay.can_deliver(node, task.node, traffic)
             for task, name in self.context.channel.task_names.items()
             if task.service == caller
             and task.node is not None

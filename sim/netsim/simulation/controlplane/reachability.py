@@ -14,6 +14,7 @@ import numpy.typing as npt
 from netsim.core.arrays import Float64Array, Int64Array
 from netsim.core.jit.compiled import entry_point
 from netsim.core.jit.records import Row
+from netsim.network.traffic import TrafficKind
 
 Bools = npt.NDArray[np.bool_]
 
@@ -58,6 +59,7 @@ class UnderlayArrays(NamedTuple):
     layers: Int64Array
     queue_delay_ps: Int64Array
     queue_drop_rate: Float64Array
+    drop_rule_masks: Int64Array  # By direction and node; see `network.traffic`.
 
 
 @entry_point
@@ -76,14 +78,16 @@ def can_deliver(links, src, dst):
 
 
 def can_reach_daemon(links, src, dst):
-    """Return whether datagrams get from one dockerd to another, ignoring random loss."""
+    """Return whether gossip gets from one dockerd to another, ignoring random loss."""
+    masks = links.drop_rule_masks
+    if src != dst and masks[DIRECTION_TX, src] & masks[DIRECTION_RX, dst] & TrafficKind.GOSSIP != 0:
+        return False
     return links.live[src] and links.live[dst] and can_deliver(links, src, dst)
 
 
-@entry_point
 def can_connect(links, src, dst):
-    """Return whether the daemons of two nodes reach each other in both directions."""
-    return can_reach_daemon(links, src, dst) and can_deliver(links, dst, src)
+    """Return whether the daemons of two nodes can exchange gossip in both directions."""
+    return can_reach_daemon(links, src, dst) and can_reach_daemon(links, dst, src)
 
 
 @entry_point

@@ -13,6 +13,8 @@ import numpy as np
 from netsim.core.arrays import Float64Array, Int64Array
 from netsim.network.model.entities import Model
 from netsim.network.model.fabric import rack_of, site_of
+from netsim.network.path.blockages import list_permanent_drop_rules
+from netsim.network.traffic import DropRule, TrafficKind, encode_drop_rules
 from netsim.simulation.controlplane import reachability
 from netsim.simulation.controlplane.reachability import Bools, FabricState, UnderlayArrays
 from netsim.simulation.controlplane.transmitters import ParallelLinkGroups, assign_ids_to_names
@@ -43,11 +45,13 @@ class Underlay:
         rate_limit_end_ps: When the reduced bandwidth ends, by direction and node.
         daemon_delay_ps: Time that a message waits for a busy dockerd.
         partition_side: Nodes with different values cannot reach each other.
+        drop_rules: The traffic that firewalls, VPN outages and defects drop at the moment.
         queue_delay_ps: Time that a message waits behind data, by transmitter group.
         queue_drop_rate: Fraction of messages that find the queue full, by transmitter group.
         has_extra_delay: Whether any message is slower than on an idle network.
         is_lossless: Whether no message is lost at random.
-        is_ideal: Whether all links are up and there is no extra delay, loss or partition.
+        is_ideal: Whether all links are up and there is no extra delay, loss, partition or
+            drop rule for control messages.
     """
 
     def __init__(self, model: Model) -> None:
@@ -65,6 +69,8 @@ class Underlay:
         self.rate_limit_end_ps = np.full((2, count), NEVER_PS)
         self.daemon_delay_ps = np.zeros(count, np.int64)
         self.partition_side = np.zeros(count, np.int64)
+        self.drop_rules = list(list_permanent_drop_rules(model))
+        self._drop_rule_masks = np.zeros((2, count), np.int64)
         self.transmitters = ParallelLinkGroups(model)
         self.queue_delay_ps = np.zeros(len(self.transmitters.resources), np.int64)
         self.queue_drop_rate = np.zeros(len(self.transmitters.resources))
@@ -100,9 +106,22 @@ class Underlay:
             np.array(self.transmitters.layers),
             self.queue_delay_ps,
             self.queue_drop_rate,
+            self._drop_rule_masks,
         )
         self._is_congested, self.has_extra_delay = False, False
         self.is_lossless, self.is_ideal = True, True
+        if self.drop_rules:
+            self.change_drop_rules()
+
+    def change_drop_rules(
+        self, *, add: Iterable[DropRule] = (), remove: Iterable[DropRule] = ()
+    ) -> None:
+        """Add and remove drop rules. Call `SwarmCluster.on_topology_change` afterward."""
+        self.drop_rules += add
+        for rule in remove:
+            self.drop_rules.remove(rule)
+        self._drop_rule_masks[:] = encode_drop_rules(self.drop_rules, len(self.names))
+        self.recompute_delay_and_loss_flags()
 
     def set_node_state(self, node: int, **states: bool) -> None:
         """Set any of `powered`, `daemon_running`, `joined` and `frozen` for a node."""
@@ -159,6 +178,7 @@ class Underlay:
             and self.tx_up.all()
             and self.rx_up.all()
             and (self.partition_side == self.partition_side[0]).all()
+            and not any(rule.traffic & TrafficKind.CONTROL_PLANE for rule in self.drop_rules)
         )
 
     def is_daemon_active_in_swarm(self, node: int) -> bool:
@@ -177,17 +197,21 @@ class Underlay:
         """Return whether a node's link to the switch works in both directions."""
         return bool(self.fabric.switch_up and self.tx_up[node] and self.rx_up[node])
 
-    def can_deliver(self, src: int, dst: int) -> bool:
-        """Return whether packets get from one host to another, ignoring random loss."""
+    def can_deliver(self, src: int, dst: int, traffic: int = TrafficKind.CONTROL) -> bool:
+        """Return whether a `TrafficKind` gets from one host to another, ignoring random loss."""
+        masks = self._drop_rule_masks
+        if self.drop_rules and src != dst and masks[0, src] & masks[1, dst] & traffic:
+            return False
         if self.is_ideal and self._live_list[src] and self._live_list[dst]:
             return True
         return bool(reachability.can_deliver(self.arrays, src, dst))
 
-    def can_connect(self, src: int, dst: int) -> bool:
-        """Return whether the daemons of two nodes reach each other in both directions."""
-        if self.is_ideal:
-            return self._live_list[src] and self._live_list[dst]
-        return bool(reachability.can_connect(self.arrays, src, dst))
+    def can_connect(self, src: int, dst: int, traffic: int = TrafficKind.CONTROL) -> bool:
+        """Return whether two daemons can exchange `TrafficKind.CONTROL` or `GOSSIP` traffic."""
+        is_live = self._live_list[src] and self._live_list[dst]
+        if self.is_ideal or not is_live:
+            return is_live
+        return self.can_deliver(src, dst, traffic) and self.can_deliver(dst, src, traffic)
 
     def get_loss_rate(self, src: int, dst: int) -> float:
         """Return the probability that a packet between two nodes is lost or dropped."""
@@ -205,8 +229,8 @@ class Underlay:
         """Return the total one-way delay between two nodes, which is at least 1 ps."""
         return int(reachability.get_one_way_delay_ps(self.arrays, src, dst))
 
-    def find_reachable_nodes(self, origin: int | None) -> Bools:
-        """Return a boolean mask of the live nodes that the node `origin` can reach.
+    def find_reachable_nodes(self, origin: int | None, traffic: int = TrafficKind.CONTROL) -> Bools:
+        """Return a boolean mask of the live nodes that `origin` can reach with a `TrafficKind`.
 
         If `origin` is None, the mask contains all live nodes.
         """
@@ -214,6 +238,9 @@ class Underlay:
             return self.live.copy()
         same_side = self.partition_side == self.partition_side[origin]
         reachable: Bools = self.live & self.tx_up & self.rx_up & same_side
+        if self.drop_rules:
+            sends, receives = self._drop_rule_masks
+            reachable &= (sends[origin] & receives | sends & receives[origin]) & traffic == 0
         if not self.has_bidirectional_link(origin):
             reachable[:] = False
         reachable[origin] = self.live[origin]

@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from netsim.core.jit.records import NULL_ROW_INDEX
+from netsim.network.traffic import TrafficKind, encode_drop_rules
 from netsim.simulation.dataplane import tables
 from netsim.simulation.dataplane.command_registry import register_handler
 from netsim.simulation.dataplane.commands import CommandKind, DataPlaneCommand, LinkState
@@ -266,6 +267,13 @@ def _set_partition(plane: DataPlane, command: DataPlaneCommand) -> None:
     sync_link_conditions_to_tables(plane)
 
 
+@register_handler(CommandKind.DROP_RULES)
+def _set_drop_rules(plane: DataPlane, command: DataPlaneCommand) -> None:
+    """Replace the rules that drop some kinds of traffic between some nodes."""
+    plane.link_conditions.drop_rules = command.drop_rules
+    sync_link_conditions_to_tables(plane)
+
+
 @register_handler(CommandKind.BOND_CABLE_STATE)
 def _set_bond_cable_state(plane: DataPlane, command: DataPlaneCommand) -> None:
     """Unplug or plug in one cable of a node's bond."""
@@ -326,15 +334,20 @@ def _update_link_rate(plane: DataPlane, resource: str) -> tables.LinkTransmitQue
 
 
 def sync_link_conditions_to_tables(plane: DataPlane, changed_node: str | None = None) -> None:
-    """Copy the current link rates, link faults and partitions into the data plane's tables.
+    """Copy the current link rates, link faults, partitions and drop rules into the tables.
 
     `changed_node` limits the work to the links of one node.
     """
     memory, conditions = plane.memory, plane.link_conditions
-    for name in memory.builder.node_ids if changed_node is None else ():
-        get_node_row(memory, name).partition_index = conditions.partition_by_node.get(
-            name, NULL_ROW_INDEX
-        )
+    if changed_node is None:
+        masks = encode_drop_rules(conditions.drop_rules, len(conditions.nodes))
+        for name, as_sender, as_receiver in zip(conditions.nodes, *masks, strict=True):
+            row = get_node_row(memory, name)
+            row.partition_index = conditions.partition_by_node.get(name, NULL_ROW_INDEX)
+            row.drop_rules_as_sender, row.drop_rules_as_receiver = as_sender, as_receiver
+    has_filter = bool(conditions.partition_by_node) or any(
+        rule.traffic & (TrafficKind.OVERLAY | TrafficKind.OTHER) for rule in conditions.drop_rules
+    )
     for resource, (node, is_switch_port) in conditions.node_and_side_by_link.items():
         if changed_node not in (None, node):
             continue
@@ -348,16 +361,15 @@ def sync_link_conditions_to_tables(plane: DataPlane, changed_node: str | None = 
             round(state.loss * PROBABILITY_FIXED_POINT_SCALE),
             state.delay_ps,
         )
-        link.drops_across_partition = (
-            is_switch_port and node in conditions.nodes and bool(conditions.partition_by_node)
-        )
-        is_faulty = link.is_down or state.loss or link.fault_delay_ps or link.drops_across_partition
+        link.filters_by_sender = is_switch_port and node in conditions.nodes and has_filter
+        is_faulty = link.is_down or state.loss or link.fault_delay_ps or link.filters_by_sender
         (conditions.faulty_links.add if is_faulty else conditions.faulty_links.discard)(resource)
     run = memory.run
     run.link_fault_count = (
         len(conditions.faulty_links)
         + (run.floating_vip_node_id != NO_FLOATING_VIP)
         + (run.external_loss_probability + run.external_reorder_probability > 0)
+        + (run.path_mtu_cache_size > 0)
     )
     if run.link_fault_count:
         run.link_fault_handler_address = memory.compile_lazy_handler_and_get_address(

@@ -12,6 +12,7 @@ from enum import IntEnum
 
 from netsim.core.arrays import Int64Array
 from netsim.network.build import TaskAddedDuringRun
+from netsim.network.traffic import DropRule
 
 #: The time of something that never happens.
 NEVER_PS = 1 << 62
@@ -65,6 +66,7 @@ class CommandKind(IntEnum):
     NODE_UP = 21  # It has power again, but no tasks.
     LINK_STATE = 22  # `link` is the new state of the link between its NIC and the switch.
     PARTITION = 23  # Nodes in different `groups` cannot reach each other. No groups heals it.
+    DROP_RULES = 29  # `drop_rules` replaces all earlier rules. There is no subject.
     CPU_STEAL = 24  # `value` is the CPU steal in parts per million.
     # `value` is a cable of the bond, counted from 1. `link.up` is its new state.
     BOND_CABLE_STATE = 25
@@ -130,3 +132,4 @@ class DataPlaneCommand:
     groups: tuple[tuple[str, ...], ...] = ()
     network: str = ""
     task: TaskAddedDuringRun | None = None
+    drop_rules: tuple[DropRule, ...] = ()

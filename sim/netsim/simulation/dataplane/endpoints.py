@@ -98,7 +98,7 @@ def copy_new_clients_to_tables(plane: DataPlane) -> None:
             flags |= missing.get((target, network, client.node), 0)
             if missing.get((target, network, "")):
                 flags |= _get_target_disconnect_flag(client, network)
-        memory.run.clients[row].disconnect_flags = flags
+        memory.run.clients[row].disconnect_flags |= flags
         for address, holders in memory.builder.address_holders.items():
             invalidate_cached_routes(memory, row, address, holders)
 

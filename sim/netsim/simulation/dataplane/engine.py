@@ -94,7 +94,8 @@ class DataPlane:
         self._first_core_by_machine = np.cumsum([0, *core_counts[:-1]])
         self.memory = DataPlaneMemory(topology, interpreter=interpreter)
         self.redelivery = Redelivery(proxy(self))  # A proxy avoids a reference cycle.
-        if topology.scenario.outside.has_packet_faults:
+        has_filters = self.link_conditions.drop_rules or self.memory.run.path_mtu_cache_size
+        if has_filters or topology.scenario.outside.has_packet_faults:
             apply_commands.sync_link_conditions_to_tables(self)
         self.memory.start_workloads()
         for task in self.memory.builder.health_check_ids:

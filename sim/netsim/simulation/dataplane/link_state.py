@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from netsim.network.path.blockages import list_permanent_drop_rules
 from netsim.simulation.dataplane.commands import DataPlaneCommand, LinkState
 from netsim.simulation.dataplane.setup.topology import Topology
 
@@ -20,6 +21,7 @@ class LinkConditions:
         # By node: the sending and the receiving direction.
         self.states: dict[str, list[LinkState]] = {}
         self.partition_by_node: dict[str, int] = {}
+        self.drop_rules = list_permanent_drop_rules(topology.model)
         self.faulty_links: set[str] = set()  # As of the last copy into the tables.
         self.down_nodes: set[str] = set()
         self.unplugged_cables: set[tuple[str, int]] = set()  # Node and cable number.

@@ -236,7 +236,9 @@ class DataPlaneMemory:
             tcp.tlp_least_ps,
         )
         run.syn_timeout_ps, run.max_syn_retries = tcp.syn_timeout_ps, tcp.syn_retries
-        run.tcp_retries2 = tcp.retries2
+        run.tcp_retries2, run.path_mtu_expiry_ps = tcp.retries2, tcp.path_mtu_expiry_ps
+        run.path_mtu_cache_offset = self.builder.path_mtu_cache_offset
+        run.path_mtu_cache_size = self.builder.path_mtu_cache_size
         run.tls_client_hello_bytes, run.tls_server_hello_bytes = (
             tcp.tls_hello_bytes,
             tcp.tls_answer_bytes,

@@ -7,6 +7,7 @@ finder, list it in `FINDERS` and add its cause code to `root_cause.CAUSAL_ORDER`
 from __future__ import annotations
 
 from netsim.analysis.advice.bottlenecks import (
+    blockages,
     connections,
     cpu,
     health_checks,
@@ -18,6 +19,7 @@ from netsim.analysis.advice.bottlenecks import (
 from netsim.analysis.advice.bottlenecks.base import BottleneckCandidate, TrialMeasurements
 
 FINDERS = (
+    blockages.find_blockage_bottlenecks,
     connections.find_client_pool_bottlenecks,
     connections.find_service_pool_bottlenecks,
     connections.find_connection_cap_bottlenecks,

@@ -28,6 +28,7 @@ _CAUSES_DETECTED_BY_ERRORS = (
     "timeout",
     "dns",
     "mtu",
+    "blocked",
     "connections",
     "open_files",
     "health_check",

@@ -7,7 +7,12 @@ from collections.abc import Callable, Iterable
 import numpy as np
 import simpy
 
+from netsim.core.cause import Cause
+from netsim.core.messages import message
+from netsim.core.time_units import PS_PER_S
 from netsim.network.model.fabric import nodes_by_rack
+from netsim.network.model.required_ports import list_required_ports
+from netsim.network.traffic import TRAFFIC_BY_FIREWALL_RULE, DropRule, TrafficKind
 from netsim.scenario.schema.fault_spec import FaultSpec
 from netsim.scenario.validation.targets import RANDOM_TARGET_PATTERN
 from netsim.simulation.controlplane.context import SwarmComponent
@@ -25,6 +30,7 @@ DEFAULT_FLAP_CYCLES = 5
 DEFAULT_FLAP_PERIOD_PS = 2 * 10**12
 DEFAULT_STEAL_FRACTION = 0.5
 DEFAULT_DISK_SLOWDOWN = 10.0
+DEFAULT_VPN_RESTART_PS = PS_PER_S // 2
 
 
 class FaultInjector(SwarmComponent):
@@ -42,6 +48,8 @@ class FaultInjector(SwarmComponent):
         self.bonds = BondDrivers(swarm.context, swarm.on_topology_change)
         for fault in swarm.scenario.faults:
             self.env.process(self._inject_after_timeout(fault))
+        if self.underlay.drop_rules:
+            swarm.on_topology_change()
 
     def start(self, fault: FaultSpec) -> None:
         """Schedule an additional fault during a running simulation, for now or a later time."""
@@ -138,6 +146,60 @@ class FaultInjector(SwarmComponent):
         yield from self._wait_for_fault_end(fault)
         for column, values in zip(columns, saved, strict=True):
             column[links] = values
+        self.swarm.on_topology_change()
+
+    def block(self, fault: FaultSpec, nodes: list[int]) -> SimpyProcessGenerator:
+        """Let the firewalls of the nodes drop one kind of traffic until the fault ends."""
+        traffic, everyone = str(fault.traffic), frozenset(range(len(self.underlay.names)))
+        rule = DropRule(TRAFFIC_BY_FIREWALL_RULE[traffic], frozenset(nodes), everyone)
+        rules = [rule] if fault.one_way else rule.in_both_directions()
+        # Only the loss of the control connection makes the managers replace a node's tasks.
+        record = self._start_failover_record(fault.label, nodes if traffic == "control" else ())
+        for port in list_required_ports(self.model):
+            if port.traffic == traffic:
+                names = [self.underlay.names[node] for node in nodes]
+                text = message("cause.firewall", nodes=names, traffic=traffic, port=port.port)
+                record.blocked_traffic_cause = Cause(
+                    code="blocked", where=fault.target, message=text
+                )
+        self._change_drop_rules(add=rules)
+        yield from self._wait_for_fault_end(fault)
+        self._change_drop_rules(remove=rules)
+
+    def restart_vpn(self, fault: FaultSpec, nodes: list[int]) -> SimpyProcessGenerator:
+        """Restart the VPN of the nodes, which loses their sessions with all other nodes.
+
+        A restarted node starts a new handshake with each peer for which it has an endpoint. It has
+        none for peers behind NAT, and those keep using the old session until their timer expires.
+        """
+        all_nodes, restarted = list(self.model.nodes.values()), frozenset(nodes)
+        vpn = all_nodes[0].vpn
+        assert vpn is not None
+        behind_nat = {n.index for n in all_nodes if self.scenario.nodes[n.group].behind_nat}
+        to_all, to_stale_peers = (
+            DropRule(TrafficKind.BETWEEN_NODES, restarted, frozenset(peers)).in_both_directions()
+            for peers in (range(len(all_nodes)), behind_nat - restarted)
+        )
+        down_ps = fault.for_ or DEFAULT_VPN_RESTART_PS
+        stale_ps = max(0, round(vpn.rehandshake_s * PS_PER_S) - down_ps)
+        was_reachable = self.swarm.raft.find_reachable_nodes()
+        self._change_drop_rules(add=to_stale_peers if stale_ps else ())
+        isolated = np.flatnonzero(was_reachable & ~self.swarm.raft.find_reachable_nodes()).tolist()
+        # A restart of the default length is too short for any node to be marked Down.
+        is_long = fault.for_ is not None and not isolated
+        record = self._start_failover_record(fault.label, nodes if is_long else isolated)
+        if stale_ps and behind_nat - restarted:
+            text = message("cause.vpn_restart", node=fault.target, gap_s=vpn.rehandshake_s)
+            record.blocked_traffic_cause = Cause(code="blocked", where=fault.target, message=text)
+        self._change_drop_rules(add=to_all)
+        yield self.env.timeout_ps(down_ps)
+        self._change_drop_rules(remove=to_all)
+        if stale_ps:
+            yield self.env.timeout_ps(stale_ps)
+            self._change_drop_rules(remove=to_stale_peers)
+
+    def _change_drop_rules(self, **changes: Iterable[DropRule]) -> None:
+        self.underlay.change_drop_rules(**changes)
         self.swarm.on_topology_change()
 
     def partition(self, fault: FaultSpec) -> SimpyProcessGenerator:

@@ -15,6 +15,7 @@ import numpy as np
 from netsim.core.arrays import Int64Array
 from netsim.core.jit.compiled import entry_point
 from netsim.core.jit.records import Row
+from netsim.network.traffic import TrafficKind
 from netsim.simulation.controlplane.context import SwarmComponent, SwarmContext
 from netsim.simulation.controlplane.gossip import broadcasts, views
 from netsim.simulation.controlplane.gossip.backend_views import PerNodeLoadBalancerBackends
@@ -358,7 +359,7 @@ class NetworkDB(SwarmComponent):
         self._earliest_sync_ps = int(self.next_sync_ps.min())
         for node in due_nodes.tolist():
             peer = pick_sync_peer(self.table, self.members.state, node)
-            if peer != NO_NODE and self.underlay.can_connect(node, peer):
+            if peer != NO_NODE and self.underlay.can_connect(node, peer, TrafficKind.GOSSIP):
                 self.recover_lost_entries(node, peer)
                 if self.message_by_entry:
                     self._sync_pending_updates_with_peer(node, peer)
@@ -398,7 +399,7 @@ class NetworkDB(SwarmComponent):
 
         In reality this takes a few gossip intervals. The model does it in one.
         """
-        reachable = self.underlay.find_reachable_nodes(source)
+        reachable = self.underlay.find_reachable_nodes(source, TrafficKind.GOSSIP)
         reachable[self.attachments.find_members_with_forgotten_attachments(source)] = False
         for owner in owners:
             beliefs = self.members.get_beliefs_about_members(owner)

@@ -4,6 +4,7 @@ from netsim.core.jit.records import NULL_ROW_INDEX
 from netsim.network.linux.conntrack import steps
 from netsim.network.linux.conntrack.layout import conntrack_state_at
 from netsim.network.linux.conntrack.names import count_dns_records, find_nth_dns_record
+from netsim.network.traffic import TrafficKind
 from netsim.results.records.latency_components import LatencyComponent
 from netsim.results.records.run_record import RequestOutcome
 from netsim.simulation.dataplane.handlers.attempt import get_sending_client
@@ -18,7 +19,11 @@ from netsim.simulation.dataplane.handlers.latency_breakdown import (
     add_elapsed_time_to_latency,
 )
 from netsim.simulation.dataplane.handlers.opcodes import DisconnectFlag, ExternalLbPolicy, Opcode
-from netsim.simulation.dataplane.handlers.primitives import push_operation, schedule_event
+from netsim.simulation.dataplane.handlers.primitives import (
+    is_traffic_blocked,
+    push_operation,
+    schedule_event,
+)
 from netsim.simulation.dataplane.handlers.requests import (
     end_attempt,
     fail_attempt_that_cannot_connect,
@@ -199,6 +204,19 @@ def handle_dns_answer(run: RunState, attempt_id: int) -> bool:
     return open_connection(run, attempt_id)
 
 
+def is_refused_by_node(run: RunState, client: ClientRow, ingress_node_index: int) -> bool:
+    """Return whether the node that should forward a new connection has no rule for it.
+
+    That is so if it cannot use IPVS, or if a bridge without NAT leaves the host's port closed.
+    """
+    if not client.ipvs_mode:
+        return client.disconnect_flags & DisconnectFlag.HOST_PORT_CLOSED != 0
+    node_id = client.node_id
+    if client.ingress_node_count > 0:
+        node_id = run.int_lists[client.ingress_node_list_offset + ingress_node_index]
+    return is_traffic_blocked(run, node_id, node_id, TrafficKind.IPVS)
+
+
 def open_connection(run: RunState, attempt_id: int) -> bool:
     """Start to open a connection for a request, or fail it if no backend or port is left.
 
@@ -241,6 +259,9 @@ def open_connection(run: RunState, attempt_id: int) -> bool:
         return True
     if network_row.uses_host_port:
         run.external_lb_connection_count += 1
+    if is_refused_by_node(run, network_row, ingress_node_index):
+        fail_attempt_that_cannot_connect(run, attempt_id, RequestOutcome.REFUSED)
+        return True
     flow_id = allocate_source_port_and_flow(
         run, network_row, ingress_node_index, machine_index, connection_routes_id
     )

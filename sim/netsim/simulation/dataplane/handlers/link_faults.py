@@ -1,9 +1,11 @@
-"""Applies link faults, partitions, lossy external clients and VIP failover to skbs in transit."""
+"""Applies link faults, partitions, drop rules, client loss and VIP failover to skbs in transit."""
 
 from netsim.core.jit.records import NULL_ROW_INDEX
 from netsim.network.linux.conntrack.layout import conntrack_state_at, tracked_flow_at
 from netsim.network.stage import StageExecutionContext
+from netsim.network.traffic import TrafficKind
 from netsim.results.records.run_record import RequestOutcome
+from netsim.simulation.dataplane.handlers.mesh_mtu import SKB_FITS_PATH_MTU, discover_path_mtu
 from netsim.simulation.dataplane.handlers.nic_tx import (
     dequeue_transmitted_skbs,
     select_link_id,
@@ -13,6 +15,7 @@ from netsim.simulation.dataplane.handlers.opcodes import DropCause, Opcode, Pack
 from netsim.simulation.dataplane.handlers.primitives import (
     count_arrival_at_resource,
     count_drop_at_resource,
+    is_traffic_blocked,
     schedule_event,
 )
 from netsim.simulation.dataplane.handlers.skb import free_skb, get_hop, get_next_hop
@@ -110,11 +113,14 @@ def reset_or_drop_misdirected_skb(run: RunState, skb_id: int) -> int:
 
 
 def can_cross_link(run: RunState, skb_id: int) -> bool:
-    """Return whether an skb's next link is up and on the sender's side of any partition."""
+    """Return whether an skb's next link is up, and no partition or drop rule stops the skb."""
     link = run.links[get_next_link_id(run, skb_id)]
-    origin = find_origin_node(run, skb_id) if link.drops_across_partition else NULL_ROW_INDEX
+    origin = find_origin_node(run, skb_id) if link.filters_by_sender else NULL_ROW_INDEX
     if link.is_down or origin < 0:
         return not link.is_down
+    traffic_kind = get_next_hop(run, run.skbs[skb_id]).traffic_kind
+    if is_traffic_blocked(run, origin, link.node_id, traffic_kind):
+        return False
     own_side = run.nodes[link.node_id].partition_index
     origin_side = run.nodes[origin].partition_index
     return own_side < 0 or origin_side < 0 or own_side == origin_side
@@ -132,6 +138,10 @@ def transmit_with_faults(run: RunState, skb_id: int, hop_id: int) -> int:
         dequeue_transmitted_skbs(run, link_id)
         count_drop_at_resource(run, run.links[link_id].counters_id)
         return DropCause.SILENT
+    if run.path_mtu_cache_size and run.hops[hop_id].traffic_kind & TrafficKind.ICMP:
+        cause = discover_path_mtu(run, skb_id, hop_id, run.links[link_id].node_id)
+        if cause != SKB_FITS_PATH_MTU:
+            return cause
     loss_probability = run.links[link_id].loss_probability
     if (
         run.external_loss_probability | run.external_reorder_probability

@@ -370,3 +370,9 @@ def count_arrival_at_resource(run: RunState, counters_id: int) -> None:
     `counters_id` identifies the resource.
     """
     run.resources[counters_id].arrival_count += 1
+
+
+def is_traffic_blocked(run: RunState, sender_id: int, receiver_id: int, traffic_kind: int) -> bool:
+    """Return whether a drop rule matches a `TrafficKind` between two nodes."""
+    rules = run.nodes[sender_id].drop_rules_as_sender
+    return rules & run.nodes[receiver_id].drop_rules_as_receiver & traffic_kind != 0

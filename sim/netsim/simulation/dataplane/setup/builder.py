@@ -13,6 +13,7 @@ from netsim.network.limits.max_connections import find_connection_cap
 from netsim.network.linux.congestion.dispatch import ALGORITHM_NAMES as CONGESTION_NAMES
 from netsim.network.linux.udp import requires_whole_datagram_to_fit
 from netsim.network.model.entities import OUTSIDE_ENDPOINT
+from netsim.network.model.mtu_checks import find_mesh_path_mtu_bytes
 from netsim.network.path.dns import (
     UNLIMITED_RECORD_COUNT,
     DnsLookup,
@@ -32,6 +33,7 @@ from netsim.scenario.schema.distributions import Distribution
 from netsim.scenario.schema.work import DISCOVERY_ONLY_AT_STARTUP
 from netsim.simulation.dataplane import tables
 from netsim.simulation.dataplane.commands import ReusedIpAddressOwner
+from netsim.simulation.dataplane.handlers.opcodes import DisconnectFlag
 from netsim.simulation.dataplane.keys import hash_name
 from netsim.simulation.dataplane.random_streams import (
     PROBABILITY_FIXED_POINT_SCALE,
@@ -54,6 +56,14 @@ from netsim.simulation.dataplane.setup.row_buffer import (
 from netsim.simulation.dataplane.setup.server import SimulatedServer
 from netsim.simulation.dataplane.setup.topology import Topology
 from netsim.simulation.dataplane.setup.workloads import WorkloadSenders
+
+#: With more pairs of an external client and an entry node, some forget the path MTU early.
+MAX_PATH_MTU_CACHE_ENTRIES = 2**18
+_DISCONNECT_FLAG_BY_FAILURE = {
+    None: 0,
+    "timeout": DisconnectFlag.REPLIES_DROPPED,
+    "refused": DisconnectFlag.HOST_PORT_CLOSED,
+}
 
 
 class TableBuilder:
@@ -115,6 +125,11 @@ class TableBuilder:
         self.pending_updates: list[tuple[str, int, dict[str, int]]] = []
         self.max_calls_per_request = 1
         self._clients_with_new_shared_names: list[SimulatedClient] = []
+        self.path_mtu_cache_size = 0
+        if find_mesh_path_mtu_bytes(topology.model):
+            pairs = topology.model.outside.clients * len(self.node_ids)
+            self.path_mtu_cache_size = min(pairs, MAX_PATH_MTU_CACHE_ENTRIES)
+        self.path_mtu_cache_offset = self.int_lists.add([0] * (2 * self.path_mtu_cache_size))
         self._add_new_resources()
         add_links(self)
         add_nodes(self)
@@ -614,6 +629,7 @@ class TableBuilder:
             "source_address": flow_tables.get_source_address(client.source, reach.network),
             "uses_host_port": reach.kind == "host" and not balanced,
             "dns_address_list_id": names,
+            "disconnect_flags": _DISCONNECT_FLAG_BY_FAILURE[reach.failure],
             "connects_to_node_address": uses_node_address(topology.model, reach),
         }
 

@@ -121,6 +121,7 @@ class RouteTables:
             hop.fragment_count,
             hop.rps_mode,
             hop.cost_per_extra_skb_ps if hop.context == StageExecutionContext.SOFTIRQ else 0,
+            hop.stages[0].traffic_kind,
         )
 
     def add_stages(self, stages: Sequence[PacketStage]) -> tuple[int, int]:

@@ -98,6 +98,7 @@ class RouteTemplateBuilder:
                 reach.kind,
                 reach.network,
                 reach.egress_network,
+                reach.uses_container_address,
                 udp,
             ),
             len(self._route_classes) + 1,

@@ -227,6 +227,9 @@ class RunState(Row):
     dns_retry_ps: int
     max_dns_attempts: int
     max_call_depth: int  # Cuts off endless cycles of asynchronous calls. 0: no limit.
+    path_mtu_cache_offset: int  # In `int_lists`; see `handlers.mesh_mtu`.
+    path_mtu_cache_size: int  # 0 if no external client has to discover the path MTU.
+    path_mtu_expiry_ps: int
     link_fault_count: int  # While it is 0, transmitters skip all fault checks.
 
     # The memory addresses of arrays that live outside this one.

@@ -57,7 +57,7 @@ class LinkTransmitQueue(Row):
     is_switch_port: int
     is_down: int
     loss_probability: int  # In units of 1 / `PROBABILITY_FIXED_POINT_SCALE`.
-    drops_across_partition: int  # Whether packets from another side of a partition are dropped.
+    filters_by_sender: int  # Whether a partition or a drop rule can apply to its packets.
     min_packet_interval_ps: int
     baseline_bytes_per_s: int  # The rate without burst credit.
     max_burst_credit_microbytes: int
@@ -149,6 +149,8 @@ class NodeRow(Row):
     conntrack_max: int
     can_evict_nat: int
     marks_late_duplicates_invalid: int  # Whether conntrack marks late duplicates as invalid.
+    drop_rules_as_sender: int  # Bit masks from `network.traffic.encode_drop_rules`.
+    drop_rules_as_receiver: int
 
 
 class ReceiveRing(Row):

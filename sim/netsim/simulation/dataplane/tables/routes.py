@@ -42,6 +42,7 @@ class HopRow(Row):
     fragment_count: int
     rps_mode: int  # 0 without RPS; 1 to queue whole skbs, 2 to queue single packets.
     cost_per_extra_skb_ps: int  # The cost of each further skb if GRO cannot merge all packets.
+    traffic_kind: int  # On a link; see `PacketStage.traffic_kind`.
     cached_payload_bytes: int  # The last arguments and result of `compute_hop_processing_time_ps`.
     cached_packet_count: int
     cached_processing_time_ps: int

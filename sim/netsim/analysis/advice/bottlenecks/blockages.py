@@ -1,0 +1,30 @@
+"""Bottleneck candidates: nodes and networks that drop or refuse traffic at any load."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from netsim.analysis.advice.bottlenecks.base import BottleneckCandidate, TrialMeasurements
+from netsim.analysis.advice.change import ScenarioChange
+from netsim.core.messages import message
+from netsim.network.path.blockages import list_blockages
+from netsim.scenario.overrides import to_yaml_text
+from netsim.scenario.problems import format_key_path
+
+
+def find_blockage_bottlenecks(trial: TrialMeasurements) -> Iterator[BottleneckCandidate]:
+    """Yield a bottleneck candidate for each blockage that affects the scenario's traffic."""
+    for cause, _, repairs, _, is_in_use in list_blockages(trial.model):
+        changes = [
+            ScenarioChange(
+                values,
+                {format_key_path(path): to_yaml_text(value) for path, value in values.items()},
+                (instruction,),
+            )
+            for instruction, values in repairs
+        ]
+        if is_in_use:
+            description = message("bottleneck.blocked", reason=cause.message)
+            yield BottleneckCandidate(
+                cause.code, cause.where, description, 1.0, repairs[-1].values, changes
+            )

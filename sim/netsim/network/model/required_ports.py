@@ -1,0 +1,62 @@
+"""Lists the ports and protocols that firewalls must allow for a swarm to work."""
+
+from __future__ import annotations
+
+from typing import Literal
+
+from pydantic import BaseModel, ConfigDict, Field
+
+from netsim.network.model.entities import Model
+from netsim.network.model.mtu_checks import find_mesh_path_mtu_bytes
+from netsim.network.traffic import TrafficKind
+
+CLUSTER_MANAGEMENT_PORT = 2377
+GOSSIP_PORT = 7946
+
+
+class RequiredPort(BaseModel):
+    """A port or IP protocol that firewalls must allow."""
+
+    model_config = ConfigDict(frozen=True, extra="forbid")
+
+    traffic: str = Field(description="Its name in a `block` fault, such as vxlan, or vpn.")
+    protocols: tuple[str, ...] = Field(description="tcp, udp, esp or icmp.")
+    port: int | None = Field(description="The destination port, or null for ESP and ICMP.")
+    scope: Literal["nodes", "managers", "clients"] = Field(
+        description="Between all nodes, from all nodes to the managers, or from the entry nodes to "
+        "external clients."
+    )
+    networks: tuple[str, ...] = Field(default=(), description="The networks that depend on it.")
+
+
+def list_required_ports(model: Model) -> list[RequiredPort]:
+    """Return what must be open between the nodes of a swarm. A single node needs nothing."""
+    scenario, ports = model.scenario, list[RequiredPort]()
+    if len(model.nodes) < 2:
+        return ports
+
+    def add(traffic: str, protocols: str, port: int | None, **fields: object) -> None:
+        values = {"traffic": traffic, "protocols": protocols.split(), "port": port}
+        ports.append(RequiredPort.model_validate({**values, "scope": "nodes", **fields}))
+
+    if (vpn := next(iter(model.nodes.values())).vpn) is not None:
+        add("vpn", vpn.protocols, vpn.port)
+    if scenario.cluster_store is None:
+        add("control", "tcp", CLUSTER_MANAGEMENT_PORT, scope="managers")
+    add("gossip", "tcp udp", GOSSIP_PORT)
+    if overlays := list_networks_with_traffic(model, TrafficKind.OVERLAY):
+        add("vxlan", "udp", scenario.swarm.data_path_port, networks=overlays)
+    if encrypted := list_networks_with_traffic(model, TrafficKind.ESP):
+        add("esp", "esp", None, networks=encrypted)
+    if find_mesh_path_mtu_bytes(model) is not None:
+        add("icmp", "icmp", None, scope="clients", networks=[model.ingress_network])
+    return ports
+
+
+def list_networks_with_traffic(model: Model, traffic: int) -> list[str]:
+    """Return the networks in use whose packets between nodes match a `TrafficKind` mask."""
+    return [
+        name
+        for name, network in model.networks.items()
+        if name in model.endpoint_counts and network.traffic_kind & traffic
+    ]

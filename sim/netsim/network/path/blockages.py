@@ -1,0 +1,156 @@
+"""Finds the properties of nodes and networks that stop traffic for a whole run.
+
+A `Blockage` needs no fault: the swarm deploys and looks healthy, but some connections fail. The
+simulation applies its rules from the start, `check` reports it, and the advice simulates its
+repairs. To add a kind, write a function that yields blockages and call it in `list_blockages`.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping, Sequence
+from typing import Any, NamedTuple
+
+from netsim.core.cause import Cause
+from netsim.core.messages import Message, message
+from netsim.network.drivers.bridge import GATEWAY_MODE_OPTION, has_gateway_options
+from netsim.network.model.entities import Model, cached_per_model
+from netsim.network.model.required_ports import list_networks_with_traffic
+from netsim.network.path.reachability import HOST_NETWORK_NAME, Reachability
+from netsim.network.path.reachability_checks import iter_reachabilities
+from netsim.network.traffic import DropRule, TrafficKind
+from netsim.scenario.problems import PathTuple
+
+CHECKSUM_OFFLOAD = "tx-checksum"
+
+
+class Repair(NamedTuple):
+    """A change to the scenario that removes or avoids a blockage.
+
+    Attributes:
+        instruction: What the user must do.
+        values: The new values by key path. They must be the same in YAML and in the schema.
+    """
+
+    instruction: Message
+    values: Mapping[PathTuple, Any]
+
+
+class Blockage(NamedTuple):
+    """A reason why some connections fail from the start.
+
+    Attributes:
+        cause: The explanation. Its code is also the code of the finding.
+        key_path: The scenario key that causes it.
+        repairs: The possible fixes, the most practical first. The last removes it completely.
+        rules: The traffic that it drops.
+        is_in_use: Whether the scenario has traffic that it affects. Otherwise it is not reported,
+            but its rules still apply, because tasks can move.
+    """
+
+    cause: Cause
+    key_path: PathTuple
+    repairs: Sequence[Repair]
+    rules: Sequence[DropRule] = ()
+    is_in_use: bool = True
+
+
+@cached_per_model
+def list_blockages(model: Model) -> list[Blockage]:
+    """Return everything in a scenario, other than faults, that drops or refuses traffic."""
+    return [
+        *_find_nodes_without_ipvs(model),
+        *_find_broken_checksum_offloads(model),
+        *_find_closed_bridges(model),
+    ]
+
+
+def list_permanent_drop_rules(model: Model) -> tuple[DropRule, ...]:
+    """Return the rules that apply from the start of the warm-up to the end of the run."""
+    return tuple(rule for blockage in list_blockages(model) for rule in blockage.rules)
+
+
+def _find_nodes_without_ipvs(model: Model) -> Iterator[Blockage]:
+    """Yield one blockage for all nodes on which VIPs and the routing mesh refuse connections."""
+    scenario = model.scenario
+    groups = [name for name, spec in scenario.nodes.items() if not spec.ipvs]
+    if not groups:
+        return
+    nodes = {name: node.index for name, node in model.nodes.items() if node.group in groups}
+    targets = {
+        model.tasks[reach.candidates[0]].endpoint: None
+        for source_node, reach in iter_reachabilities(model)
+        if reach.balancer and reach.candidates
+        if nodes.keys() & (reach.entry_nodes or (source_node,))
+    }
+    services = list(targets)
+    repairs = [
+        Repair(
+            message("change.enable_ipvs", groups=groups),
+            {("nodes", group, "ipvs"): True for group in groups},
+        )
+    ]
+    # Docker rejects dnsrr for a service with a port on the routing mesh.
+    if not any(port.mode == "ingress" and port.endpoint in targets for port in model.ports):
+        dnsrr: dict[PathTuple, str] = {("services", s, "endpoint_mode"): "dnsrr" for s in services}
+        repairs.insert(0, Repair(message("change.dnsrr", services=services), dnsrr))
+    text = message("cause.no_ipvs", groups=groups, services=services)
+    indexes = frozenset(nodes.values())
+    yield Blockage(
+        Cause(code="blocked", where=groups[0], message=text),
+        ("nodes", groups[0], "ipvs"),
+        repairs,
+        [DropRule(TrafficKind.IPVS, indexes, indexes)],
+        is_in_use=bool(services),
+    )
+
+
+def _find_broken_checksum_offloads(model: Model) -> Iterator[Blockage]:
+    """Yield one blockage for all nodes whose VXLAN packets the receivers drop as corrupt.
+
+    The kernel computes the checksum itself before it encrypts a packet, so encrypted overlays and
+    overlays on a VPN are not affected.
+    """
+    offloads_by_group = {
+        name: spec.nic.offloads
+        for name, spec in model.scenario.nodes.items()
+        if spec.nic.vxlan_checksum_bug and CHECKSUM_OFFLOAD in spec.nic.offloads
+    }
+    if not offloads_by_group or model.scenario.underlay.vpn:
+        return
+    groups = list(offloads_by_group)
+    senders = frozenset(node.index for node in model.nodes.values() if node.group in groups)
+    networks = list_networks_with_traffic(model, TrafficKind.VXLAN)
+    values: dict[PathTuple, Any] = {
+        ("nodes", group, "nic", "offloads"): tuple(o for o in offloads if o != CHECKSUM_OFFLOAD)
+        for group, offloads in offloads_by_group.items()
+    }
+    text = message("cause.vxlan_checksum", groups=groups, networks=networks)
+    yield Blockage(
+        Cause(code="blocked", where=groups[0], message=text),
+        ("nodes", groups[0], "nic", "vxlan_checksum_bug"),
+        [Repair(message("change.no_checksum_offload", groups=groups), values)],
+        [DropRule(TrafficKind.VXLAN, senders, frozenset(range(len(model.nodes))))],
+        is_in_use=bool(networks) and len(model.nodes) > 1,
+    )
+
+
+def _find_closed_bridges(model: Model) -> Iterator[Blockage]:
+    """Yield a blockage for each bridge whose options make a workload or call fail."""
+    if any(map(has_gateway_options, model.scenario.networks.values())):
+        failing = (reach for _, reach in iter_reachabilities(model) if reach.failure)
+        blockages = (_explain_bridge_failure(model, reach) for reach in failing)
+        yield from {blockage.cause: blockage for blockage in blockages}.values()
+
+
+def _explain_bridge_failure(model: Model, reach: Reachability) -> Blockage:
+    """Return the blockage behind a `Reachability.failure`."""
+    name = reach.network
+    if reach.failure == "timeout":
+        name = name if reach.egress_network == HOST_NETWORK_NAME else reach.egress_network
+        text, mode = message("cause.no_masquerade", network=name), "routed"
+    else:
+        text, mode = message("cause.routed_port", network=name), "nat"
+    path = ("networks", name, "options")
+    options = {**model.scenario.networks[name].options, GATEWAY_MODE_OPTION: mode}
+    repair = Repair(message("change.gateway_mode", network=name, mode=mode), {path: options})
+    return Blockage(Cause(code="blocked", where=name, message=text), path, [repair])

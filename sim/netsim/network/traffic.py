@@ -1,0 +1,99 @@
+"""The kinds of traffic between nodes, and rules that drop some of them between some nodes.
+
+Firewalls, VPN outages and defects of a NIC or of Docker Engine all become `DropRule`s. The control
+plane and the data plane read the rules as two bit masks per node. Each kind of traffic owns a range
+of bits, and each rule one bit in that range, so a packet is dropped if
+`sender_mask & receiver_mask & traffic` is not 0.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from typing import NamedTuple
+
+from netsim.core.errors import NetsimError
+
+MAX_RULES_PER_TRAFFIC_KIND = 9
+_KIND_MASKS = tuple(
+    (2**MAX_RULES_PER_TRAFFIC_KIND - 1) << (MAX_RULES_PER_TRAFFIC_KIND * kind) for kind in range(7)
+)
+
+
+class TrafficKind:
+    """Bit masks for the kinds of traffic that a `DropRule` can match. Combine them with `|`.
+
+    `VXLAN` is the traffic of unencrypted overlays, and `ESP` that of encrypted ones. `GOSSIP` is
+    memberlist and NetworkDB. `CONTROL` is Raft and the agents' sessions. `OTHER` is everything
+    else between node addresses, such as connections to published ports.
+
+    The last two concern a single node, which must be both a sender and a receiver of the rule.
+    `ICMP` is the "fragmentation needed" errors that it sends to external clients. `IPVS` is new
+    connections through its load balancers, which are refused instead of dropped.
+    """
+
+    VXLAN, ESP, GOSSIP, CONTROL, OTHER, ICMP, IPVS = _KIND_MASKS
+    OVERLAY = VXLAN | ESP
+    CONTROL_PLANE = GOSSIP | CONTROL
+    BETWEEN_NODES = OVERLAY | CONTROL_PLANE | OTHER
+
+
+#: What a firewall rule for each value of a `block` fault's `traffic` drops. A node's firewall sees
+#: the VXLAN packets of an encrypted overlay again after they have been decrypted.
+TRAFFIC_BY_FIREWALL_RULE = {
+    "vxlan": TrafficKind.OVERLAY,
+    "esp": TrafficKind.ESP,
+    "gossip": TrafficKind.GOSSIP,
+    "control": TrafficKind.CONTROL,
+    "icmp": TrafficKind.ICMP,
+}
+
+
+class DropRule(NamedTuple):
+    """Drops some kinds of traffic from any of the senders to any of the receivers.
+
+    Attributes:
+        traffic: A combination of `TrafficKind` masks.
+        senders: Node indexes.
+        receivers: Node indexes.
+    """
+
+    traffic: int
+    senders: frozenset[int]
+    receivers: frozenset[int]
+
+    def in_both_directions(self) -> tuple[DropRule, DropRule]:
+        """Return this rule and the one that drops the same traffic in the opposite direction."""
+        return self, DropRule(self.traffic, self.receivers, self.senders)
+
+
+def encode_drop_rules(rules: Iterable[DropRule], node_count: int) -> tuple[list[int], list[int]]:
+    """Return the sender mask and the receiver mask of each node.
+
+    Raises:
+        NetsimError: Too many rules for one kind of traffic remain after those with the same senders
+            or the same receivers have been merged.
+    """
+    rules, masks = list(rules), ([0] * node_count, [0] * node_count)
+    for kind in _KIND_MASKS:
+        pairs = [(rule.senders, rule.receivers) for rule in rules if rule.traffic & kind]
+        pairs = _merge_and_swap(_merge_and_swap(pairs))
+        if len(pairs) > MAX_RULES_PER_TRAFFIC_KIND:
+            raise NetsimError(
+                f"cannot block one kind of traffic between more than {MAX_RULES_PER_TRAFFIC_KIND} "
+                "different sets of nodes at once; let fewer faults overlap"
+            )
+        for number, pair in enumerate(pairs):
+            for mask_by_node, nodes in zip(masks, pair, strict=True):
+                for node in nodes:
+                    mask_by_node[node] |= (kind & -kind) << number
+    return masks
+
+
+def _merge_and_swap(
+    pairs: list[tuple[frozenset[int], frozenset[int]]],
+) -> list[tuple[frozenset[int], frozenset[int]]]:
+    """Unite the second sets of all pairs with the same first set, and swap the two."""
+    merged: dict[frozenset[int], frozenset[int]] = {}
+    for first, second in pairs:
+        merged[first] = merged.get(first, frozenset()) | second
+    return [(second, first) for first, second in merged.items()]

@@ -1,0 +1,12 @@
+# The ports and protocols that `netsim check` lists.
+scope: >-
+  {{ {"nodes": "between all nodes", "managers": "nodes to managers", "clients": "nodes to clients"}[scope] }}
+purpose: >-
+  {{ {
+    "vpn": "the VPN; allow the rest inside it",
+    "control": "heartbeats, task assignments and Raft",
+    "gossip": "gossip and service discovery",
+    "vxlan": "VXLAN",
+    "esp": "IPsec (IP protocol 50)",
+    "icmp": "path MTU discovery (type 3, code 4)",
+  }[traffic] }}{% if networks %} on {{ networks | listed(limit=2) }}{% endif %}

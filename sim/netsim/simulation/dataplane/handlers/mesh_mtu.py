@@ -1,0 +1,63 @@
+"""Path MTU discovery of external clients whose requests cross a tunnel of the routing mesh.
+
+The task announces an MSS that is too large for the tunnel. The entry node drops the client's first
+full segments and returns an ICMP error, and the client sends smaller ones. Routes always have the
+smaller MSS, so the segments are held at the entry node for that round trip instead.
+"""
+
+from netsim.core.jit.records import view_as_int64_array
+from netsim.network.traffic import TrafficKind
+from netsim.simulation.dataplane.handlers.opcodes import DropCause, Opcode, PacketKind
+from netsim.simulation.dataplane.handlers.primitives import is_traffic_blocked, schedule_event
+from netsim.simulation.dataplane.keys import RandomKeyPurpose, SimultaneousEventPriority, derive_key
+from netsim.simulation.dataplane.random_streams import uniform
+from netsim.simulation.dataplane.tables import RunState
+
+#: The result of `discover_path_mtu` for an skb that can be sent now. It is not a `DropCause`.
+SKB_FITS_PATH_MTU = -1
+
+
+def discover_path_mtu(run: RunState, skb_id: int, hop_id: int, node_id: int) -> int:
+    """Hold or drop an external client's skb if it is too large for the entry node's tunnel.
+
+    While the node's ICMP errors are blocked, no client knows the path MTU. That is the state after
+    the clients' cached values have expired.
+
+    Returns:
+        `SKB_FITS_PATH_MTU`, `DropCause.SILENT` if the skb is lost, or `DropCause.NONE` if it
+        arrives at the same hop again later.
+    """
+    skb = run.skbs[skb_id]
+    if skb.kind != PacketKind.DATA:
+        return SKB_FITS_PATH_MTU
+    transfer = run.transfers[skb.owner_id]
+    conn = run.connections[transfer.connection_id]
+    if transfer.size_bytes <= run.routes[skb.route_id].mss_bytes:
+        return SKB_FITS_PATH_MTU
+    if is_traffic_blocked(run, node_id, node_id, TrafficKind.ICMP):
+        conn.exceeded_mtu = 1
+        return DropCause.SILENT
+    # Each connection comes from a random client. A cache entry has a client and node, and
+    # the time at which resent data arrives.
+    client_count = run.clients[conn.client_id].external_client_host_count
+    key = 1 + int(uniform(conn.entity_key, 0) * client_count) + node_id * client_count
+    memory = view_as_int64_array(run)
+    entry = run.int_lists.first + run.path_mtu_cache_offset + 2 * (key % run.path_mtu_cache_size)
+    resent_at_ps = memory[entry + 1]
+    if memory[entry] != key or run.now_ps > resent_at_ps + run.path_mtu_expiry_ps:
+        resent_at_ps = run.now_ps + conn.handshake_rtt_ps
+        memory[entry] = key
+        memory[entry + 1] = resent_at_ps
+    if run.now_ps >= resent_at_ps:
+        return SKB_FITS_PATH_MTU
+    skb.last_packet_arrival_ps += resent_at_ps - run.now_ps
+    schedule_event(
+        run,
+        resent_at_ps,
+        SimultaneousEventPriority.ARRIVAL,
+        derive_key(skb.entity_key, RandomKeyPurpose.HOP, skb.next_hop_index),
+        Opcode.LINK_ARRIVAL,
+        skb_id,
+        hop_id,
+    )
+    return DropCause.NONE
