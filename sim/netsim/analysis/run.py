@@ -13,6 +13,7 @@ from netsim.analysis.advice.advise import (
     CompletedSimulation,
     build_capacity_and_advice_summary,
 )
+from netsim.analysis.early_stopping import plan_early_stops
 from netsim.analysis.failure_matrix.build import add_failure_matrix
 from netsim.analysis.loading import load
 from netsim.core.errors import EngineError
@@ -37,7 +38,7 @@ from netsim.simulation.runner.run import (
     run_replications,
     select_and_compile_engine,
 )
-from netsim.simulation.runner.stopping import build_stopping_rule
+from netsim.simulation.runner.stopping import StoppingRule, build_stopping_rule
 
 #: The fraction of the total time that the runs take if advice trials follow them.
 PROGRESS_BAR_FRACTION_BEFORE_ADVICE = 0.5
@@ -59,11 +60,14 @@ class Stopping:
             throughput, mean latency and p99 latency, as a fraction of the value.
         max_runs: The maximum number of runs.
         max_time_s: The wall-clock time after which no more runs are started.
+        allow_early_stop: Whether a large scenario may get fewer or shorter runs if these decide all
+            thresholds. This never happens if the number of runs, a precision or a baseline is set.
     """
 
     precision: float | None = None
     max_runs: int | None = None
     max_time_s: float | None = None
+    allow_early_stop: bool = True
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -153,15 +157,22 @@ def run(
     matrix_start = 1 - PROGRESS_BAR_FRACTION_OF_MATRIX * (failure_matrix and level != "none")
     run_fraction = 1.0 if level == "none" else PROGRESS_BAR_FRACTION_BEFORE_ADVICE * matrix_start
     on_progress = progress.on_progress or (lambda fraction: None)
+    is_fixed = runs or stopping.precision or baseline or not stopping.allow_early_stop
+    early_stops = [] if is_fixed or work.engine == "flow" else plan_early_stops(model)
     if progress.on_forecast is not None:
         progress.on_forecast(cost.total_time_s(rule.planned_runs, work.threads) / run_fraction)
-    records, interrupted = run_replications(
-        work,
-        rule,
-        execution.dask_address,
-        progress.on_progress and (lambda fraction: on_progress(fraction * run_fraction)),
-    )
-    wall_s = time.perf_counter() - rule.started_at_s
+    started_at_s = time.perf_counter()
+    attempts: list[tuple[Model, StoppingRule]] = [(each.model, each) for each in early_stops]
+    for model, rule in attempts or [(model, rule)]:  # noqa: B020
+        records, interrupted = run_replications(
+            work._replace(model=model),
+            rule,
+            execution.dask_address,
+            progress.on_progress and (lambda fraction: on_progress(fraction * run_fraction)),
+        )
+        if interrupted or rule.stop_reason:
+            break
+    scenario, wall_s = model.scenario, time.perf_counter() - started_at_s
     result = build_result(model, records, work.engine, wall_s, baseline=baseline)
     completed = CompletedSimulation(scenario, model, records, work.engine, work.threads)
     summary, is_summary_complete = _build_summary_unless_interrupted(
@@ -197,6 +208,7 @@ def run(
     )
     summary = summary.model_copy(update={"not_modelled": scenario.not_modeled})
     overrides = scenario.overrides
+    is_cut_short = early_stops and (interrupted or rule.stop_reason)
     command = RunCommand(
         file=scenario.source,
         set=dict(overrides.set),
@@ -204,7 +216,7 @@ def run(
         load=None if overrides.load == 1 else f"{overrides.load:.9g}x",
         nodes=overrides.nodes,
         seed=seed,
-        runs=rule.planned_runs if interrupted else len(records),
+        runs=None if is_cut_short else rule.planned_runs if interrupted else len(records),
         engine=work.engine if engine == "auto" and scenario.load else engine,
         advice=level,
         failure_matrix=failure_matrix,

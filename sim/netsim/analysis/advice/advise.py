@@ -343,7 +343,7 @@ class _SummaryBuilder:
         )
         tester = LoadTester(self.runner, objectives, search.duration_policy)
         findings.capacity_range_rps, findings.max_rps_range_by_assumption = estimate_capacity_range(
-            tester, steady, search.max_load_factor.value, load_rps
+            tester, steady, search, load_rps
         )
         return findings
 

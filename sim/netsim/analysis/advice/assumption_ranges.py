@@ -1,14 +1,21 @@
 """Measures how much the maximum load depends on the inputs that a stack file does not give.
 
-One trial for each assumed input, at its worst value, shows whether it matters. The maximum load is
-then estimated at both ends of the range of those that do.
+The utilization law (utilization = rate x time per request / servers) predicts the maximum load at
+each end of an input's range from a trial that already exists. For the inputs that matter most, one
+trial below the predicted load then confirms or corrects it.
 """
 
 from __future__ import annotations
 
+import math
+from collections import defaultdict
+from collections.abc import Iterable
 from typing import Literal
 
-from netsim.analysis.advice.capacity import MAX_LOAD_FACTOR, LoadTester
+from netsim.analysis.advice.capacity import MAX_LOAD_FACTOR, CapacitySearchResult, LoadTester
+from netsim.analysis.advice.trial import Trial
+from netsim.core.time_units import PS_PER_S
+from netsim.scenario.call_graph import count_requests_by_endpoint
 from netsim.importers.stack.assumption_comments import replace_assumed_values
 from netsim.results.schema.summary import AssumedInput, CapacityRange
 from netsim.scenario.assumptions import Assumption
@@ -18,10 +25,16 @@ from netsim.scenario.schema.root import Scenario
 # An input matters if its worst value cuts the maximum load to less than this fraction.
 CAPACITY_FRACTION_TO_FLAG_ASSUMPTION = 0.8
 MAX_INFLUENTIAL_ASSUMPTIONS = 3
-MAX_TRIALS_PER_CAPACITY_ESTIMATE = 4
+# A prediction is tested at this fraction of its load. If that fails, the load is halved.
+TEST_LOAD_FRACTION = 0.7
+MAX_TRIALS_PER_CAPACITY_ESTIMATE = 3
+# The law is applied to the trial nearest to this fraction of the maximum load. At a higher load,
+# waiting inflates the utilization of workers. At a lower one, idle overhead inflates that of CPUs.
+REFERENCE_LOAD_FRACTION = 0.5
 # A passing trial is trusted to predict a maximum load of up to this many times the load it had.
 MAX_LOAD_EXTRAPOLATION_FACTOR = 5.0
 
+_CAUSES_THAT_DEPEND_ON_CPU_TIME = ("cpu", "cpu_limit", "threads", "workers", "client_pool")
 _INPUT_KIND_BY_SCENARIO_SECTION: dict[object, Literal["cpu_time", "cores", "load"]] = {
     "nodes": "cores",
     "load": "load",
@@ -31,7 +44,7 @@ MaxRpsRangeByAssumption = dict[Assumption, tuple[float, float]]
 
 
 def estimate_capacity_range(
-    tester: LoadTester, scenario: Scenario, capacity: float, load_rps: float
+    tester: LoadTester, scenario: Scenario, search: CapacitySearchResult, load_rps: float
 ) -> tuple[CapacityRange | None, MaxRpsRangeByAssumption]:
     """Estimate how much the maximum load depends on the inputs that netsim had to assume.
 
@@ -40,7 +53,7 @@ def estimate_capacity_range(
     Args:
         tester: Simulates a scenario at a given load and checks its thresholds.
         scenario: The scenario with a constant load and without faults or operations.
-        capacity: The maximum load with the assumed values, as a multiple of the current load.
+        search: The search for the maximum load with the assumed values.
         load_rps: The current load in req/s.
 
     Returns:
@@ -49,35 +62,49 @@ def estimate_capacity_range(
         req/s, and the strongest input comes first.
     """
     variable = [each for each in scenario.assumptions if each.low != each.high]
-    if not variable:
+    capacity = search.max_load_factor.value
+    trials = {
+        factor: outcome.trial
+        for factor, outcome in search.outcome_by_load_factor.items()
+        if outcome.trial and outcome.status == "pass"
+    }
+    if not variable or not capacity or not trials:
         return None, {}
+    reference = trials[min(trials, key=lambda x: abs(x / capacity - REFERENCE_LOAD_FRACTION))]
 
-    def estimate(values: dict[Assumption, str], start: float) -> float:
-        return _estimate_capacity(tester, replace_assumed_values(scenario, values), start)
+    def vary(assumptions: Iterable[Assumption], end: int) -> Scenario:
+        """Return the scenario with these inputs at their worst (`end` 0) or best (1) values."""
+        values = {each: _get_worst_and_best_values(each)[end] for each in assumptions}
+        return replace_assumed_values(scenario, values) or scenario
 
-    test_factor = CAPACITY_FRACTION_TO_FLAG_ASSUMPTION * capacity
-    effects: MaxRpsRangeByAssumption = {}
-    for assumption in variable:
-        worst, best = _get_worst_and_best_values(assumption)
-        if _is_failing_at_load(
-            tester, replace_assumed_values(scenario, {assumption: worst}), test_factor
-        ):
-            min_rps = min(capacity, estimate({assumption: worst}, test_factor)) * load_rps
-            max_rps = max(capacity, estimate({assumption: best}, test_factor)) * load_rps
-            is_rising = worst == assumption.low
-            effects[assumption] = (min_rps, max_rps) if is_rising else (max_rps, min_rps)
-        if len(effects) == 2 * MAX_INFLUENTIAL_ASSUMPTIONS or tester.runner.stop():
-            break
-    ranked = sorted(effects.items(), key=lambda item: -max(item[1]) / max(min(item[1]), 1e-9))
-    effects = dict(ranked[:MAX_INFLUENTIAL_ASSUMPTIONS])
-    low = min(map(min, effects.values()), default=capacity * load_rps)
-    high = max(map(max, effects.values()), default=capacity * load_rps)
-    if len(effects) > 1:
-        all_worst = {each: _get_worst_and_best_values(each)[0] for each in effects}
-        all_best = {each: _get_worst_and_best_values(each)[1] for each in effects}
-        low = min(low, estimate(all_worst, low / load_rps) * load_rps)
-        high = max(high, estimate(all_best, high / load_rps) * load_rps)
-    return CapacityRange(low=low, high=high), effects
+    def predict(variant: Scenario) -> float:
+        before, after = (_predict_max_utilization(reference, each) for each in (scenario, variant))
+        return capacity * before / after if before and after else capacity
+
+    def screen(assumption: Assumption) -> float:
+        """Return the approximate maximum load at an input's worst value."""
+        variant = vary([assumption], 0)
+        if variant is scenario or {"cpu", "cores"} & {*assumption.path}:
+            return predict(variant)
+        return _test_prediction(tester, variant, capacity)  # The law does not cover this input.
+
+    worst = dict(zip(variable, tester.runner.pool.map(screen, variable), strict=True))
+    influential = sorted(
+        (each for each in variable if worst[each] < CAPACITY_FRACTION_TO_FLAG_ASSUMPTION * capacity),
+        key=lambda each: worst[each] / predict(vary([each], 1)),
+    )[:MAX_INFLUENTIAL_ASSUMPTIONS]
+    groups = [[each] for each in influential] + ([influential] if influential[1:] else [])
+    ends = tester.runner.pool.map(
+        lambda variant: _test_prediction(tester, variant, predict(variant)) * load_rps,
+        [vary(group, end) for group in groups for end in (0, 1)],
+    )
+    rps, effects = capacity * load_rps, {}
+    for each, at_worst, at_best in zip(influential, ends[::2], ends[1::2], strict=False):
+        effect = min(rps, at_worst), max(rps, at_best)
+        is_rising = _get_worst_and_best_values(each)[0] == each.low
+        effects[each] = effect if is_rising else (effect[1], effect[0])
+    ranked = sorted(effects.items(), key=lambda item: min(item[1]) / max(item[1]))
+    return CapacityRange(low=min([rps, *ends]), high=max([rps, *ends])), dict(ranked)
 
 
 def list_assumed_inputs(scenario: Scenario, effects: MaxRpsRangeByAssumption) -> list[AssumedInput]:
@@ -108,38 +135,60 @@ def _get_worst_and_best_values(assumption: Assumption) -> tuple[str, str]:
     return ends[::-1] if assumption.path[0] == "services" else ends
 
 
-def _is_failing_at_load(tester: LoadTester, scenario: Scenario | None, factor: float) -> bool:
-    try:
-        return scenario is not None and tester.evaluate(scenario, factor).status == "fail"
-    except ScenarioError:
-        return False
+def _predict_max_utilization(trial: Trial, variant: Scenario) -> float:
+    """Return how busy the busiest resource of a trial would be with other CPU times and cores.
 
-
-def _estimate_capacity(tester: LoadTester, scenario: Scenario | None, factor: float) -> float:
-    """Roughly estimate a scenario's maximum load from the utilization in a few short simulations.
-
-    `factor` is the first load to simulate. Both it and the result are multiples of the current
-    load.
+    `variant` is the trial's scenario with those values. The result can be above 1.
     """
-    if scenario is None:
-        return factor
-    estimate = None
-    max_factor = min(MAX_LOAD_FACTOR, max(tester.duration_policy.max_load_factor, factor))
+    added_cpu_s = {
+        name: (spec.work.cpu.mean - trial.scenario.endpoints[name].work.cpu.mean) / PS_PER_S
+        for name, spec in variant.endpoints.items()
+    }
+    get_utilization = trial.metrics.resources.get_utilization
+    utilizations = [
+        each.utilization
+        for each in trial.bottleneck_candidates
+        if each.cause_code not in _CAUSES_THAT_DEPEND_ON_CPU_TIME and not each.is_detected_by_errors
+    ]
+    added_cpus = defaultdict[str, float](float)
+    for name, spec in variant.endpoints.items():
+        # A worker is also occupied while it waits for the services that it calls.
+        calls = count_requests_by_endpoint(variant, name) if spec.work.blocking else {name: 1}
+        added_time_s = sum(count * added_cpu_s[callee] for callee, count in calls.items())
+        pools = (
+            ("workers", spec.work.workers, added_time_s),
+            ("threads", spec.work.threads, added_cpu_s[name]),
+            ("cpu_limit", spec.resources.limits.cpus, added_cpu_s[name]),
+        )
+        for task in trial.model.tasks_of(name):
+            rps = trial.get_task_rps(task.name)
+            added_cpus[task.node.name] += rps * added_cpu_s[name]
+            utilizations += [
+                get_utilization(f"{task.name}/{kind}") + rps * added_s / servers
+                for kind, servers, added_s in pools
+                if servers
+            ]
+    for node in trial.model.nodes.values():
+        cpus = get_utilization(node.cpu_resource_name) * node.cores + added_cpus[node.name]
+        utilizations.append(cpus / variant.nodes[node.group].cores)
+    return max(utilizations)
+
+
+def _test_prediction(tester: LoadTester, scenario: Scenario, predicted: float) -> float:
+    """Simulate a load below a predicted maximum load, and return the maximum that this implies.
+
+    Both are multiples of the current load. If even a quarter of the first load fails, the result is
+    that last load, although the true maximum is lower still.
+    """
+    max_factor = min(MAX_LOAD_FACTOR, tester.duration_policy.max_load_factor)
+    factor, failing = min(TEST_LOAD_FRACTION * predicted, max_factor), math.inf
     for _ in range(MAX_TRIALS_PER_CAPACITY_ESTIMATE):
         try:
             outcome = tester.evaluate(scenario, factor)
-        except ScenarioError:
+        except ScenarioError:  # The load is higher than a scenario allows.
             break
-        predicted = outcome.predict_capacity(factor)
-        if outcome.status == "fail":
-            if estimate is not None:
-                return min(estimate, factor)
-            factor = max(0.5 * (predicted or factor / 2), 1 / MAX_LOAD_FACTOR)
-        elif predicted is None and factor < max_factor:
-            factor = min(4 * factor, max_factor)
-        else:
-            estimate = predicted or factor
-            if estimate < MAX_LOAD_EXTRAPOLATION_FACTOR * factor or factor == max_factor:
-                return estimate
-            factor = min(0.8 * estimate, max_factor)
-    return estimate or factor
+        if outcome.status != "fail":
+            measured = outcome.predict_capacity(factor) or predicted
+            return min(measured, MAX_LOAD_EXTRAPOLATION_FACTOR * max(factor, predicted), failing)
+        factor, failing = factor / 2, factor
+    return min(predicted, failing)

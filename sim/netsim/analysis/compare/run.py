@@ -10,7 +10,7 @@ from pathlib import Path
 from netsim.analysis.compare.diff import compare_results
 from netsim.analysis.compare.result import ComparisonData
 from netsim.analysis.loading import load
-from netsim.analysis.run import Execution, ProgressCallbacks, run
+from netsim.analysis.run import Execution, ProgressCallbacks, Stopping, run
 from netsim.core.errors import ResultError
 from netsim.results.io import load_result
 from netsim.results.result import ResultData
@@ -55,7 +55,9 @@ def compare(
         return run(
             scenario,
             seed=template.seed if template and seed is None else seed,
-            runs=template.runs if template and runs is None else runs,
+            runs=(template.command or template).runs if template and runs is None else runs,
+            # Small differences need all runs, unless the other side stopped early.
+            stopping=Stopping(allow_early_stop=template is not None),
             engine=template.engine if template and engine == "auto" and scenario.load else engine,
             advice=command.advice if command and advice is None else advice,
             failure_matrix=command.failure_matrix if command else True,

@@ -434,6 +434,8 @@ def _list_run_details(result: ResultData, *, verbose: bool) -> Iterator[SectionC
             "max_runs": f"The maximum number of runs did not reach ±{target}. {worst}",
             "max_time": f"The time limit ended the runs before they reached ±{target}. {worst}",
             "no_data": f"The precision of ±{target} cannot be checked: a run measured nothing.",
+            "decided": f"The simulation stopped early because all thresholds were decided. {worst} "
+            "Pass --runs to simulate the scenario in full.",
         }[precision.stopped_by]
     if verbose:
         yield (

@@ -33,8 +33,8 @@ class RunCommand(ResultModel):
     """The value of `--nodes`, such as `3x4`. Null if it was not given."""
     seed: int
     """The value of `--seed`."""
-    runs: int
-    """The value of `--runs`."""
+    runs: int | None
+    """The value of `--runs`. Null if the simulation stopped early, which `--runs` would prevent."""
     engine: str
     """The value of `--engine`."""
     advice: str
@@ -69,8 +69,9 @@ class PrecisionReport(ResultModel):
     """The relative half-width of the least precise metric. Null if nothing was measured."""
     metric: str | None
     """The path of the least precise metric, such as `workloads.users.latency_s.p99`."""
-    stopped_by: Literal["precision", "max_runs", "max_time", "no_data"]
-    """The reason why no more runs were added."""
+    stopped_by: Literal["precision", "max_runs", "max_time", "no_data", "decided"]
+    """The reason why no more runs were added. `decided` means that a large scenario got fewer or
+    shorter runs than it specifies, because these decided all thresholds."""
     runs_at_checks: list[int]
     """The number of completed runs each time the precision was checked."""
 
@@ -101,4 +102,4 @@ class Manifest(ResultModel):
     command: RunCommand | None = None
     """The command that reproduces the result."""
     precision: PrecisionReport | None = None
-    """Null unless a target precision was requested."""
+    """Null unless a target precision was requested or the simulation stopped early."""

@@ -1,0 +1,211 @@
+"""Simulates only as much of a large scenario as its answer needs.
+
+A busy swarm handles more requests in a second than a small one in minutes. If nothing in it depends
+on time, a few short runs give the same steady state as the full ones. They are tried first, and are
+kept only if they show a settled system and decide every threshold. Otherwise the scenario is
+simulated as it is written, and only its last runs may be left out.
+"""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass, replace
+
+from pydantic import BaseModel
+
+from netsim.analysis.advice.objectives import parse_scenario_threshold
+from netsim.analysis.advice.steady_state import get_peak_rates
+from netsim.core.time_units import PS_PER_S
+from netsim.network.limits import check_limits
+from netsim.network.model.entities import Model
+from netsim.results.metrics.run_metrics import RunMetrics, compute_run_metrics
+from netsim.results.metrics.warmup_warnings import find_warmup_warnings
+from netsim.results.records.run_record import RunRecord
+from netsim.results.thresholds.evaluate import evaluate_thresholds
+from netsim.results.thresholds.implicit import evaluate_implicit_thresholds
+from netsim.scenario.call_graph import iter_calls
+from netsim.scenario.schema.connection import ConnectionPolicy
+from netsim.scenario.schema.root import Scenario
+from netsim.simulation.runner.stopping import StoppingRule
+from netsim.simulation.runner.workload_size import estimate_workload_size
+
+#: Runs with fewer events in total take about ten seconds or less, and are never cut short.
+MIN_EVENTS_FOR_EARLY_STOP = 25e6
+#: The half-width of the confidence intervals, as a fraction of the value, that is precise enough.
+EARLY_STOP_PRECISION = 0.1
+SHORT_RUN_COUNT, FULL_RUNS_BEFORE_CHECK = 4, 3
+#: A short run measures at least this long, this many events, and this many requests of each
+#: workload, which puts 40 of them above the p99. Its warm-up is half as long as that period.
+MIN_WINDOW_S, MIN_WINDOW_EVENTS, MIN_WINDOW_REQUESTS = 1, 5e5, 4000
+WINDOW_GROWTH_FACTOR = 4
+#: Short runs are tried only if they cost at most this fraction of the full ones.
+MAX_SHORT_RUN_COST_FRACTION = 0.3
+#: The queues of an M/M/1 system settle in 5 to 8 times its p99 if it is 85% to 90% utilized, and
+#: in far longer above that (the relaxation time; Morse, Operations Research 3, 1955).
+MIN_WARMUP_TO_P99_RATIO, MAX_SETTLED_UTILIZATION = 5, 0.88
+
+#: The keys that have the same effect in any second of a run, by section. A scenario that sets any
+#: other key of these sections, including a key that is added later, is simulated in full.
+TIME_INVARIANT_KEYS = {
+    "scenario": "netsim name description stack env_file seed duration warmup swarm nodes fabric "
+    "hypervisors outside networks services containers load thresholds extension",
+    "nodes": "count machine role cores memory sockets smt profile cpu_model kernel nic hostnames "
+    "labels engine_labels engine live_restore price",
+    "nic": "name rate mtu rx_queues ring offloads qdisc bond pps",
+    "load": "from_ to route rate request_size response_size connection timeout connect_timeout "
+    "retries",
+}
+#: The threshold metrics whose value does not depend on the length of a run.
+TIME_INVARIANT_METRICS = ("latency", "errors", "throughput", "goodput", "utilization", "cpu")
+TIME_INVARIANT_STATISTICS = ("", "mean", "p50", "p90", "p95", "p99")
+
+
+@dataclass(slots=True, kw_only=True)
+class EarlyStoppingRule(StoppingRule):
+    """Stops after the first batch of runs if it decides all thresholds and is precise enough.
+
+    Attributes:
+        model: The model to simulate. For short runs, its scenario has their duration and warm-up.
+        is_short: Whether the runs are shorter than the user's. If they do not suffice, they must be
+            discarded. Otherwise, the rule goes on to the scenario's number of runs.
+    """
+
+    model: Model
+    is_short: bool
+
+    def plan_next_batch(self, scenario: Scenario, records: Sequence[RunRecord]) -> bool:
+        """Return whether more runs are needed. `stop_reason` is "decided" after an early stop."""
+        if self.target_precision is None:
+            return False
+        self._check_precision(scenario, records)
+        if self.least_precise_metric and self.least_precise_metric[1] <= self.target_precision:
+            metrics = compute_run_metrics(self.model, records)
+            if _are_thresholds_decided(metrics) and (not self.is_short or _has_settled(metrics)):
+                self.stop_reason = "decided"
+                return False
+        self.planned_runs, self.target_precision = scenario.runs, None
+        return not self.is_short
+
+
+def plan_early_stops(model: Model) -> list[EarlyStoppingRule]:
+    """Return the rules to try in turn until one has a `stop_reason`. The last has full-length runs.
+
+    The list is empty if the scenario is small, sets its number of runs or its precision, or has
+    events whose timing varies from run to run.
+    """
+    scenario = model.scenario
+    events = estimate_workload_size(model)["event"]
+    if (
+        events * scenario.runs < MIN_EVENTS_FOR_EARLY_STOP
+        or "runs" in scenario.model_fields_set
+        or scenario.precision is not None
+        or scenario.has_task_changes
+    ):
+        return []
+    windows = _iter_short_scenarios(model, events) if _is_time_invariant(model) else ()
+    models = [*(replace(model, scenario=each) for each in windows), model]
+    return [
+        EarlyStoppingRule(
+            FULL_RUNS_BEFORE_CHECK if each is model else SHORT_RUN_COUNT,
+            EARLY_STOP_PRECISION,
+            model=each,
+            is_short=each is not model,
+        )
+        for each in models
+    ]
+
+
+def _iter_short_scenarios(model: Model, events_per_run: float) -> Iterator[Scenario]:
+    """Yield copies of the scenario with ever longer runs, while these are still much cheaper."""
+    scenario, rates = model.scenario, get_peak_rates(model.scenario)
+    full_s = (scenario.duration + scenario.warmup_ps) / PS_PER_S
+    thresholds = (parse_scenario_threshold(scenario, text) for text in scenario.thresholds)
+    # Without failures in n requests, the error rate is below 3 / n with 95% confidence.
+    requests = [
+        3 / max(each.limit, 1e-12) / SHORT_RUN_COUNT
+        for each in thresholds
+        if each.metric == "errors"
+    ]
+    window_s = math.ceil(
+        max(
+            MIN_WINDOW_S,
+            MIN_WINDOW_EVENTS * full_s / events_per_run,
+            max([MIN_WINDOW_REQUESTS, *requests]) / min(rates.values()),
+            # The warm-up uses each connection twice.
+            *(4 * scenario.load[name].connection.pool / rate for name, rate in rates.items()),
+        )
+    )
+    while SHORT_RUN_COUNT * 1.5 * window_s <= MAX_SHORT_RUN_COST_FRACTION * scenario.runs * full_s:
+        window_ps = window_s * PS_PER_S
+        warmup_ps = min(window_ps // 2, scenario.warmup_ps)
+        yield scenario.model_copy(update={"duration": window_ps, "warmup": warmup_ps})
+        window_s *= WINDOW_GROWTH_FACTOR
+
+
+def _is_time_invariant(model: Model) -> bool:
+    """Return whether the scenario is certain to behave the same in any second after its warm-up."""
+    scenario = model.scenario
+    loads, groups = scenario.load.values(), scenario.nodes.values()
+    sections: dict[str, Sequence[BaseModel]] = {
+        "scenario": [scenario],
+        "nodes": [*groups],
+        "nic": [group.nic for group in groups],
+        "load": [*loads],
+    }
+    calls = [call for spec in scenario.endpoints.values() for _, call in iter_calls(spec)]
+    thresholds = (parse_scenario_threshold(scenario, text) for text in scenario.thresholds)
+    checks = filter(None, (spec.enabled_healthcheck for spec in scenario.services.values()))
+    return (
+        all(
+            getattr(spec, key) == field.get_default(call_default_factory=True)
+            for section, specs in sections.items()
+            for spec in specs
+            for key, field in type(spec).model_fields.items()
+            if key not in TIME_INVARIANT_KEYS[section].split()
+        )
+        and all(
+            load.rate and len(load.rate.points) == 1 and load.rate.points[0][1] for load in loads
+        )
+        # Closed connections use up ports and conntrack entries over minutes.
+        and all(
+            replace(policy, pool=1, tls=False, order="fifo") == ConnectionPolicy("pool")
+            for policy in (*(load.connection for load in loads), *(c.connection for c in calls))
+        )
+        and all(
+            each.kind == "failure_matrix"
+            or (each.metric in TIME_INVARIANT_METRICS and each.detail in TIME_INVARIANT_STATISTICS)
+            for each in thresholds
+        )
+        # A task needs several intervals to become unhealthy, but in a settled system no check
+        # waits this long.
+        and all(check.timeout >= PS_PER_S for check in checks)
+        and all(limit.status == "ok" or limit.max is None for limit in check_limits(model))
+    )
+
+
+def _are_thresholds_decided(metrics: RunMetrics) -> bool:
+    scenario = metrics.model.scenario
+    explicit = (
+        verdict
+        for verdict, text in zip(
+            evaluate_thresholds(scenario, metrics), scenario.thresholds, strict=True
+        )
+        if parse_scenario_threshold(scenario, text).kind != "failure_matrix"
+    )
+    verdicts = (*explicit, *evaluate_implicit_thresholds(metrics, [], []))
+    return all(verdict.status != "inconclusive" for verdict in verdicts)
+
+
+def _has_settled(metrics: RunMetrics) -> bool:
+    """Return whether short runs reached a steady state, so that longer ones would show the same."""
+    scenario = metrics.model.scenario
+    max_p99_s = scenario.warmup_ps / PS_PER_S / MIN_WARMUP_TO_P99_RATIO
+    return (
+        (metrics.bottleneck.utilization.value or 0.0) <= MAX_SETTLED_UTILIZATION
+        and all(
+            each.sent == each.completed and (each.latency_s["p99"].value or math.inf) <= max_p99_s
+            for each in metrics.workloads.values()
+        )
+        and not any(find_warmup_warnings(scenario, metrics.records))
+    )
