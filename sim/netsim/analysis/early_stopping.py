@@ -17,7 +17,7 @@ from pydantic import BaseModel
 from netsim.analysis.advice.objectives import parse_scenario_threshold
 from netsim.analysis.advice.steady_state import get_peak_rates
 from netsim.core.time_units import PS_PER_S
-from netsim.network.limits import check_limits
+from netsim.network.linux.sysctl import load_conntrack_timeouts_ps
 from netsim.network.model.entities import Model
 from netsim.results.metrics.run_metrics import RunMetrics, compute_run_metrics
 from netsim.results.metrics.warmup_warnings import find_warmup_warnings
@@ -103,7 +103,7 @@ def plan_early_stops(model: Model) -> list[EarlyStoppingRule]:
         or scenario.has_task_changes
     ):
         return []
-    windows = _iter_short_scenarios(model, events) if _is_time_invariant(model) else ()
+    windows = _iter_short_scenarios(scenario, events) if _is_time_invariant(scenario) else ()
     models = [*(replace(model, scenario=each) for each in windows), model]
     return [
         EarlyStoppingRule(
@@ -116,9 +116,9 @@ def plan_early_stops(model: Model) -> list[EarlyStoppingRule]:
     ]
 
 
-def _iter_short_scenarios(model: Model, events_per_run: float) -> Iterator[Scenario]:
+def _iter_short_scenarios(scenario: Scenario, events_per_run: float) -> Iterator[Scenario]:
     """Yield copies of the scenario with ever longer runs, while these are still much cheaper."""
-    scenario, rates = model.scenario, get_peak_rates(model.scenario)
+    rates = get_peak_rates(scenario)
     full_s = (scenario.duration + scenario.warmup_ps) / PS_PER_S
     thresholds = (parse_scenario_threshold(scenario, text) for text in scenario.thresholds)
     # Without failures in n requests, the error rate is below 3 / n with 95% confidence.
@@ -143,9 +143,8 @@ def _iter_short_scenarios(model: Model, events_per_run: float) -> Iterator[Scena
         window_s *= WINDOW_GROWTH_FACTOR
 
 
-def _is_time_invariant(model: Model) -> bool:
+def _is_time_invariant(scenario: Scenario) -> bool:
     """Return whether the scenario is certain to behave the same in any second after its warm-up."""
-    scenario = model.scenario
     loads, groups = scenario.load.values(), scenario.nodes.values()
     sections: dict[str, Sequence[BaseModel]] = {
         "scenario": [scenario],
@@ -169,7 +168,7 @@ def _is_time_invariant(model: Model) -> bool:
         )
         # Closed connections use up ports and conntrack entries over minutes.
         and all(
-            replace(policy, pool=1, tls=False, order="fifo") == ConnectionPolicy("pool")
+            replace(policy, pool=1, tls=False) == ConnectionPolicy("pool", requests=None)
             for policy in (*(load.connection for load in loads), *(c.connection for c in calls))
         )
         and all(
@@ -180,7 +179,8 @@ def _is_time_invariant(model: Model) -> bool:
         # A task needs several intervals to become unhealthy, but in a settled system no check
         # waits this long.
         and all(check.timeout >= PS_PER_S for check in checks)
-        and all(limit.status == "ok" or limit.max is None for limit in check_limits(model))
+        # A rarely used connection may stay idle until IPVS forgets it.
+        and scenario.warmup_ps + scenario.duration <= load_conntrack_timeouts_ps()["idle"]
     )
 
 

@@ -48,6 +48,8 @@ from netsim.simulation.environment import PicosecondEnvironment, SimpyProcessGen
 
 #: The number of intervals in the time series of a run without a data plane.
 TIME_SERIES_INTERVALS_PER_RUN = 60
+#: The latency of only some requests is split by cause if each workload has this rate and count.
+MIN_RPS_TO_SAMPLE_BREAKDOWNS, MIN_REQUESTS_TO_SAMPLE_BREAKDOWNS = 2000, 4000
 
 
 class SimulationRun:
@@ -107,6 +109,9 @@ class SimulationRun:
             topology = Topology(scenario, model, seed, replication, keep_requests=keep_requests)
             interpreter = create_interpreter(engine)
             self.data_plane = DataPlane(topology, self._progress, interpreter)
+            is_trial = ideal_swarm or is_finished is not None
+            if not keep_requests and _can_sample_breakdowns(scenario, is_trial=is_trial):
+                self.data_plane.sample_latency_breakdowns()
             self.env.process(self._advance_data_plane(self.data_plane))
             if not ideal_swarm:
                 self._start_monitors(self.data_plane)
@@ -271,6 +276,23 @@ class SimulationRun:
                 swarm_results["warnings"][:0] = record.warnings
         self.record = replace(record, **swarm_results)
         self.env.call_later(0, self.env.end)
+
+
+def _can_sample_breakdowns(scenario: Scenario, *, is_trial: bool) -> bool:
+    """Return whether a sample of the requests is enough to split the latency by cause.
+
+    It is for a busy run, and for a trial, whose breakdown nobody sees.
+    """
+    min_rps = max(
+        MIN_RPS_TO_SAMPLE_BREAKDOWNS,
+        MIN_REQUESTS_TO_SAMPLE_BREAKDOWNS * PS_PER_S / scenario.duration,
+    )
+    return all(
+        load.bulk is None
+        and load.datagram is None
+        and (is_trial or (load.rate and min(rps for _, rps in load.rate.points) >= min_rps))
+        for load in scenario.load.values()
+    )
 
 
 def simulate(

@@ -10,15 +10,17 @@ from __future__ import annotations
 import math
 from collections import defaultdict
 from collections.abc import Iterable
+from dataclasses import replace
 from typing import Literal
 
 from netsim.analysis.advice.capacity import MAX_LOAD_FACTOR, CapacitySearchResult, LoadTester
+from netsim.analysis.advice.steady_state import get_peak_rates
 from netsim.analysis.advice.trial import Trial
 from netsim.core.time_units import PS_PER_S
-from netsim.scenario.call_graph import count_requests_by_endpoint
 from netsim.importers.stack.assumption_comments import replace_assumed_values
 from netsim.results.schema.summary import AssumedInput, CapacityRange
 from netsim.scenario.assumptions import Assumption
+from netsim.scenario.call_graph import count_requests_by_endpoint
 from netsim.scenario.problems import ScenarioError, format_key_path
 from netsim.scenario.schema.root import Scenario
 
@@ -31,6 +33,7 @@ MAX_TRIALS_PER_CAPACITY_ESTIMATE = 3
 # The law is applied to the trial nearest to this fraction of the maximum load. At a higher load,
 # waiting inflates the utilization of workers. At a lower one, idle overhead inflates that of CPUs.
 REFERENCE_LOAD_FRACTION = 0.5
+MAX_CLIENT_CONNECTION_IDLE_S = 60
 # A passing trial is trusted to predict a maximum load of up to this many times the load it had.
 MAX_LOAD_EXTRAPOLATION_FACTOR = 5.0
 
@@ -89,8 +92,9 @@ def estimate_capacity_range(
         return _test_prediction(tester, variant, capacity)  # The law does not cover this input.
 
     worst = dict(zip(variable, tester.runner.pool.map(screen, variable), strict=True))
+    max_factor = CAPACITY_FRACTION_TO_FLAG_ASSUMPTION * capacity
     influential = sorted(
-        (each for each in variable if worst[each] < CAPACITY_FRACTION_TO_FLAG_ASSUMPTION * capacity),
+        (each for each in variable if worst[each] < max_factor),
         key=lambda each: worst[each] / predict(vary([each], 1)),
     )[:MAX_INFLUENTIAL_ASSUMPTIONS]
     groups = [[each] for each in influential] + ([influential] if influential[1:] else [])
@@ -174,6 +178,20 @@ def _predict_max_utilization(trial: Trial, variant: Scenario) -> float:
     return max(utilizations)
 
 
+def _shrink_idle_client_pools(scenario: Scenario, factor: float) -> Scenario:
+    """Return the scenario with no more client connections than `factor` times its load keeps open.
+
+    Clients use their connections in turn. At a tiny load, each would otherwise stay idle until IPVS
+    forgets it, and the resets would look like overload.
+    """
+    load = dict(scenario.load)
+    for name, rps in get_peak_rates(scenario).items():
+        policy = load[name].connection
+        pool = min(policy.pool, math.ceil(rps * factor * MAX_CLIENT_CONNECTION_IDLE_S))
+        load[name] = load[name].model_copy(update={"connection": replace(policy, pool=pool or 1)})
+    return scenario.model_copy(update={"load": load})
+
+
 def _test_prediction(tester: LoadTester, scenario: Scenario, predicted: float) -> float:
     """Simulate a load below a predicted maximum load, and return the maximum that this implies.
 
@@ -184,7 +202,7 @@ def _test_prediction(tester: LoadTester, scenario: Scenario, predicted: float) -
     factor, failing = min(TEST_LOAD_FRACTION * predicted, max_factor), math.inf
     for _ in range(MAX_TRIALS_PER_CAPACITY_ESTIMATE):
         try:
-            outcome = tester.evaluate(scenario, factor)
+            outcome = tester.evaluate(_shrink_idle_client_pools(scenario, factor), factor)
         except ScenarioError:  # The load is higher than a scenario allows.
             break
         if outcome.status != "fail":

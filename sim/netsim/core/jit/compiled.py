@@ -161,7 +161,7 @@ def build_module_ir(function: TranslatedFunction, entry_ir: str) -> str:
     `entry_ir` is the IR of the wrapper through which the function is called from outside.
     """
     functions: dict[str, TranslatedFunction] = {}
-    declared: set[str] = set()
+    declared = {"declare i64 @llvm.cttz.i64(i64, i1)"}  # For `FLOOR_DIVMOD_IR`.
     pending = [function]
     while pending:
         callee = pending.pop()

@@ -83,6 +83,21 @@ _LLVM_PREDICATE_BY_COMPARISON = {
 FLOOR_DIVMOD_IR = """
 define internal {i64, i64} @floored(i64 %a, i64 %b) alwaysinline nounwind {
 entry:
+  ; A 64-bit division takes up to 90 cycles, and most divisors are counts such as 1, 2 or 16.
+  %mask = sub i64 %b, 1
+  %other_bits = and i64 %b, %mask
+  %is_one_bit = icmp eq i64 %other_bits, 0
+  %is_positive = icmp sgt i64 %b, 0
+  %is_power_of_two = and i1 %is_one_bit, %is_positive
+  br i1 %is_power_of_two, label %shift, label %divide
+shift:
+  %bits = call i64 @llvm.cttz.i64(i64 %b, i1 true)
+  %shifted = ashr i64 %a, %bits
+  %masked = and i64 %a, %mask
+  %half = insertvalue {i64, i64} undef, i64 %shifted, 0
+  %both_halves = insertvalue {i64, i64} %half, i64 %masked, 1
+  ret {i64, i64} %both_halves
+divide:
   %by_zero = icmp eq i64 %b, 0
   br i1 %by_zero, label %zero, label %some
 some:
@@ -103,8 +118,8 @@ fits:
   %remainder = add i64 %r, %more
   br label %zero
 zero:
-  %x = phi i64 [0, %entry], [0, %some], [%quotient, %fits]
-  %y = phi i64 [0, %entry], [0, %some], [%remainder, %fits]
+  %x = phi i64 [0, %divide], [0, %some], [%quotient, %fits]
+  %y = phi i64 [0, %divide], [0, %some], [%remainder, %fits]
   %first = insertvalue {i64, i64} poison, i64 %x, 0
   %both = insertvalue {i64, i64} %first, i64 %y, 1
   ret {i64, i64} %both

@@ -191,6 +191,10 @@ class DataPlane:
         self.memory.call(meters.write_core_usage_samples, samples)
         return np.add.reduceat(samples, self._first_core_by_machine)
 
+    def sample_latency_breakdowns(self) -> None:
+        """Split the latency of only one in eight requests by cause, which changes nothing else."""
+        self.memory.run.breakdown_sample_mask = 0b111
+
     def end_measured_period(self) -> None:
         """Stop recording statistics now instead of at the scenario's end. The load goes on."""
         self.memory.run.duration_ps = self.topology.request_stats.duration_ps = self.now_ps

@@ -13,11 +13,11 @@ import numpy as np
 import numpy.typing as npt
 from numpy.typing import ArrayLike
 
-from netsim.core.arrays import Int64Array
+from netsim.core.arrays import Float64Array, Int64Array
 from netsim.core.jit.compiled import entry_point
 from netsim.core.time_units import PS_PER_S
 from netsim.results.records.histogram import BUCKET_COUNT, get_bucket_index
-from netsim.results.records.latency_components import COMPONENT_COUNT
+from netsim.results.records.latency_components import COMPONENT_COUNT, LatencyComponent
 from netsim.results.records.run_record import (
     REQUEST_OUTCOMES,
     STALLED_REQUEST_AGE_PS,
@@ -33,9 +33,12 @@ MAX_OUTAGE_BUCKETS = 65_536
 IN_FLIGHT_SENTINEL = -1
 #: The columns of a finished request.
 COLUMN_WORKLOAD_ID, COLUMN_REQUEST_INDEX, COLUMN_START_PS, COLUMN_FINISH_PS = range(4)
-COLUMN_OUTCOME, COLUMN_ATTEMPT_COUNT, COLUMN_BYTES = range(4, 7)
-FIRST_LATENCY_COMPONENT_COLUMN = 7
+COLUMN_OUTCOME, COLUMN_ATTEMPT_COUNT, COLUMN_BYTES, COLUMN_SKIPS_BREAKDOWN = range(4, 8)
+FIRST_LATENCY_COMPONENT_COLUMN = 8
 REQUEST_ROW_COLUMN_COUNT = FIRST_LATENCY_COMPONENT_COLUMN + COMPONENT_COUNT
+#: Requests without a breakdown get that of the sampled requests within this many latency buckets,
+#: which is about 6%. The p99 then rests on as many requests as its own bucket has in all.
+BREAKDOWN_NEIGHBOR_BUCKETS = 4
 
 
 def choose_time_slice_ps(duration_ps: int) -> int:
@@ -109,7 +112,7 @@ class RequestAggregator:
         self.finished = np.zeros((count, slices, 3), np.int64)
         self.latency = np.zeros((count, slices, 3), np.int64)
         self.histogram = np.zeros((count, slices, BUCKET_COUNT), np.int32)
-        self.breakdowns = np.zeros((count, BUCKET_COUNT, COMPONENT_COUNT), np.float64)
+        self.breakdowns = np.zeros((count, BUCKET_COUNT, COMPONENT_COUNT + 1), np.float64)
         self.outage = np.zeros((count, -(-duration_ps // self.outage_ps), 4), np.int64)
         self.kept_rows: list[Int64Array] | None = [] if keep else None
 
@@ -169,7 +172,7 @@ class RequestAggregator:
                 self.finished[i],
                 self.latency[i],
                 self.histogram[i],
-                self.breakdowns[i],
+                _extend_sampled_breakdowns(self.breakdowns[i]),
                 self.outage[i, :buckets, :2],
                 self.outage[i, :buckets, 2:],
                 int(completed[i]),
@@ -194,6 +197,29 @@ class RequestAggregator:
             rows[:, COLUMN_ATTEMPT_COUNT].astype(np.int32),
             rows[:, FIRST_LATENCY_COMPONENT_COLUMN:],
         )
+
+
+def _extend_sampled_breakdowns(sums_ps: Float64Array) -> Float64Array:
+    """Split the latency of the requests without a breakdown like that of similar sampled ones.
+
+    `sums_ps` has a row for each latency bucket and a column for each cause, followed by one for the
+    requests without a breakdown. The result lacks that column, but has the same row sums.
+    """
+    known_ps, unknown_ps = sums_ps[:, :-1], sums_ps[:, -1]
+    buckets = np.flatnonzero(unknown_ps)
+    if not len(buckets):
+        return known_ps
+    sampled, totals_ps = np.flatnonzero(known_ps.any(axis=1)), np.zeros(known_ps.shape)
+    totals_ps[sampled] = known_ps[sampled]
+    if not len(sampled):
+        totals_ps[buckets, LatencyComponent.QUEUE_OTHER] = unknown_ps[buckets]
+        return totals_ps
+    for bucket in buckets.tolist():
+        distances = np.abs(sampled - bucket)
+        near = sampled[distances <= max(BREAKDOWN_NEIGHBOR_BUCKETS, distances.min())]
+        split_ps = known_ps[near].sum(axis=0)
+        totals_ps[bucket] += split_ps * (unknown_ps[bucket] / split_ps.sum())
+    return totals_ps
 
 
 @entry_point
@@ -223,7 +249,8 @@ def aggregate_requests(
         latency: The latency sum (seconds, then remaining ps) and maximum (ps) of successful
             requests, by time slice of the start.
         histogram: Successful requests by time slice of the start and by latency bucket.
-        breakdowns: Latency sums (ps) by latency bucket and by cause.
+        breakdowns: Latency sums (ps) by latency bucket and by cause. The last column is for
+            requests without a breakdown.
         outage: For each time bucket, the requests that started in it, how many of those failed,
             how many are unfinished, and the change in the number of stalled requests.
     """
@@ -259,6 +286,9 @@ def aggregate_requests(
         latency[workload, start_slice, 2] = max(latency[workload, start_slice, 2], latency_ps)
         bucket = get_bucket_index(latency_ps)
         histogram[workload, start_slice, bucket] += 1
+        if requests[i, COLUMN_SKIPS_BREAKDOWN]:
+            breakdowns[workload, bucket, COMPONENT_COUNT] += latency_ps
+            continue
         for component in range(COMPONENT_COUNT):
             breakdowns[workload, bucket, component] += requests[
                 i, FIRST_LATENCY_COMPONENT_COLUMN + component

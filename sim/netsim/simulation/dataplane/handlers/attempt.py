@@ -57,7 +57,6 @@ def create_attempt(run: RunState, request_id: int, client_id: int, key: int) -> 
     attempt_id = allocate_row(run, run.attempts)
     attempt = run.attempts[attempt_id]
     clear_row(attempt)
-    clear_latency_breakdown(run.attempt_breakdowns[attempt_id])
     attempt.request_id = request_id
     attempt.entity_key = key
     attempt.latency_recorded_until_ps = run.now_ps
@@ -71,6 +70,9 @@ def create_attempt(run: RunState, request_id: int, client_id: int, key: int) -> 
     if request_id != NULL_ROW_INDEX:
         attempt.url_route_index = run.requests[request_id].url_route_index
         attempt.call_depth = run.requests[request_id].call_depth
+        attempt.skips_breakdown = run.requests[request_id].skips_breakdown
+    if not attempt.skips_breakdown:
+        clear_latency_breakdown(run.attempt_breakdowns[attempt_id])
     return attempt_id
 
 

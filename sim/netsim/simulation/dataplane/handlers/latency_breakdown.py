@@ -1,4 +1,8 @@
-"""Attributes every picosecond of a request's latency to exactly one latency component."""
+"""Attributes every picosecond of a request's latency to exactly one latency component.
+
+This takes about a quarter of the event loop's time, so a busy run does it for only a sample of its
+requests. The breakdown of a request with `skips_breakdown` holds arbitrary values.
+"""
 
 from netsim.core.jit.compiled import always_inline
 from netsim.core.jit.records import IntView
@@ -15,7 +19,9 @@ def add_elapsed_time_to_latency(run: RunState, attempt_id: int, component: int) 
     attempt = run.attempts[attempt_id]
     now_ps = run.now_ps
     if now_ps > attempt.latency_recorded_until_ps:
-        run.attempt_breakdowns[attempt_id][component] += now_ps - attempt.latency_recorded_until_ps
+        if not attempt.skips_breakdown:
+            elapsed_ps = now_ps - attempt.latency_recorded_until_ps
+            run.attempt_breakdowns[attempt_id][component] += elapsed_ps
         attempt.latency_recorded_until_ps = now_ps
 
 
@@ -45,12 +51,13 @@ def merge_latency_breakdown(
     `owner` is the request or attempt that `breakdown` belongs to. Any time since its last update
     that `source` does not explain is added to the cause `rest_component`.
     """
-    total_ps = 0
-    for component in range(COMPONENT_COUNT):
-        time_ps = source[component]
-        breakdown[component] += time_ps
-        total_ps += time_ps
-    breakdown[rest_component] += run.now_ps - owner.latency_recorded_until_ps - total_ps
+    if not owner.skips_breakdown:
+        total_ps = 0
+        for component in range(COMPONENT_COUNT):
+            time_ps = source[component]
+            breakdown[component] += time_ps
+            total_ps += time_ps
+        breakdown[rest_component] += run.now_ps - owner.latency_recorded_until_ps - total_ps
     owner.latency_recorded_until_ps = run.now_ps
 
 
@@ -60,9 +67,10 @@ def add_cpu_wait_to_latency(run: RunState, attempt_id: int) -> None:
     The wait is the elapsed time minus the CPU time, and becomes part of the request's latency.
     """
     attempt, now_ps = run.attempts[attempt_id], run.now_ps
-    run.attempt_breakdowns[attempt_id][LatencyComponent.QUEUE_CPU] += (
-        now_ps - attempt.latency_recorded_until_ps - attempt.pending_cpu_work_ps
-    )
+    if not attempt.skips_breakdown:
+        run.attempt_breakdowns[attempt_id][LatencyComponent.QUEUE_CPU] += (
+            now_ps - attempt.latency_recorded_until_ps - attempt.pending_cpu_work_ps
+        )
     attempt.pending_cpu_work_ps = 0
     attempt.latency_recorded_until_ps = now_ps
 
@@ -72,8 +80,10 @@ def add_cpu_time_to_latency(run: RunState, attempt_id: int, component: int, time
 
     `component` is a `LatencyComponent`, such as TLS. Return `time_ps`, so that callers can sum it.
     """
-    run.attempt_breakdowns[attempt_id][component] += time_ps
-    run.attempts[attempt_id].pending_cpu_work_ps += time_ps
+    attempt = run.attempts[attempt_id]
+    if not attempt.skips_breakdown:
+        run.attempt_breakdowns[attempt_id][component] += time_ps
+    attempt.pending_cpu_work_ps += time_ps
     return time_ps
 
 
@@ -113,19 +123,18 @@ def compute_and_record_message_cpu_ps(
     stage_count = route.send_stage_count if is_sender else route.receive_stage_count
     skb_bytes, mss_bytes = run.max_skb_bytes, route.mss_bytes
     full_skb_count, last_skb_bytes = size_bytes // skb_bytes, size_bytes % skb_bytes
+    full_skb_packets = max(1, -(-skb_bytes // mss_bytes)) if full_skb_count else 0
+    last_skb_packets = 1 if last_skb_bytes <= mss_bytes else (last_skb_bytes - 1) // mss_bytes + 1
     total_ps = 0
     for stage_id in range(first_stage_id, first_stage_id + stage_count):
         time_ps = 0
         if full_skb_count:
-            time_ps += (
-                compute_stage_processing_time_ps(
-                    run, stage_id, skb_bytes, max(1, -(-skb_bytes // mss_bytes))
-                )
-                * full_skb_count
+            time_ps += full_skb_count * compute_stage_processing_time_ps(
+                run, stage_id, skb_bytes, full_skb_packets
             )
         if last_skb_bytes or not full_skb_count:
             time_ps += compute_stage_processing_time_ps(
-                run, stage_id, last_skb_bytes, max(1, -(-last_skb_bytes // mss_bytes))
+                run, stage_id, last_skb_bytes, last_skb_packets
             )
         stage = run.stages[stage_id]
         total_ps += add_cpu_time_to_latency(

@@ -140,7 +140,8 @@ def prefetch_packet_route_rows(run: RunState, step: int, row_id: int) -> None:
                 else PrefetchRowKind.NEXT_HOP,
                 operated_on_row_id if op == Opcode.SKB_DELIVERED else row_id,
             )
-            prefetch(run.skb_breakdowns[operated_on_row_id], CACHE_LINES_PER_LATENCY_BREAKDOWN)
+            if not run.breakdown_sample_mask:
+                prefetch(run.skb_breakdowns[operated_on_row_id], CACHE_LINES_PER_LATENCY_BREAKDOWN)
             prefetch(run.hops[event.first_operand], 2)
         elif op == Opcode.RUNNING_THREAD_STOP:
             prefetch_row(
@@ -159,7 +160,7 @@ def prefetch_packet_route_rows(run: RunState, step: int, row_id: int) -> None:
         if run.events[row_id].opcode == Opcode.LINK_ARRIVAL:
             prefetch_row(run, run.links[link_or_node_id], 2, PrefetchRowKind.LINK, link_or_node_id)
         else:
-            prefetch_row(run, run.nodes[link_or_node_id], 3, PrefetchRowKind.NODE, row_id)
+            prefetch_row(run, run.nodes[link_or_node_id], 2, PrefetchRowKind.NODE, row_id)
     elif step == PrefetchRowKind.ROUTE:
         route = run.routes[run.skbs[row_id].route_id]
         for hop_index in range(
@@ -239,7 +240,8 @@ def prefetch_attempt_rows(run: RunState, step: int, row_id: int, op: int) -> Non
         prefetch_row(run, run.attempts[attempt_id], 3, PrefetchRowKind.ATTEMPT, attempt_id, op)
     elif step == PrefetchRowKind.ATTEMPT:
         attempt = run.attempts[row_id]
-        prefetch(run.attempt_breakdowns[row_id], CACHE_LINES_PER_LATENCY_BREAKDOWN)
+        if not attempt.skips_breakdown:
+            prefetch(run.attempt_breakdowns[row_id], CACHE_LINES_PER_LATENCY_BREAKDOWN)
         prefetch(run.clients[attempt.client_id], 3)
         prefetch_connection_and_cwnd(run, attempt.connection_id, op)
         if op in (Opcode.END_ATTEMPT, Opcode.RESPONSE_READ_DONE) and not attempt.is_finished:
@@ -262,7 +264,8 @@ def prefetch_attempt_rows(run: RunState, step: int, row_id: int, op: int) -> Non
             parent,
             Opcode.DOWNSTREAM_CALLS_FINISHED,
         )
-        if parent < 0 or op == Opcode.RESPONSE_READ_DONE:
+        is_breakdown_needed = parent < 0 or op == Opcode.RESPONSE_READ_DONE
+        if is_breakdown_needed and not run.requests[row_id].skips_breakdown:
             prefetch(run.request_breakdowns[row_id], CACHE_LINES_PER_LATENCY_BREAKDOWN)
     elif step == PrefetchRowKind.CALLER:
         prefetch_row(

@@ -38,6 +38,7 @@ from netsim.simulation.dataplane.request_stats import (
     COLUMN_FINISH_PS,
     COLUMN_OUTCOME,
     COLUMN_REQUEST_INDEX,
+    COLUMN_SKIPS_BREAKDOWN,
     COLUMN_START_PS,
     COLUMN_WORKLOAD_ID,
     FIRST_LATENCY_COMPONENT_COLUMN,
@@ -78,9 +79,11 @@ def create_request(
     call between services has `NULL_ROW_INDEX` as its `workload_id`.
     """
     request_id = primitives.allocate_row(run, run.requests)
-    primitives.clear_latency_breakdown(run.request_breakdowns[request_id])
     request, client = run.requests[request_id], run.clients[client_id]
     clear_row(request)
+    request.skips_breakdown = run.breakdown_sample_mask & (key if workload_id >= 0 else 1)
+    if not request.skips_breakdown:
+        primitives.clear_latency_breakdown(run.request_breakdowns[request_id])
     request.client_id = client_id
     request.entity_key = key
     request.parent_attempt_id = request.last_tried_backend_client_id = NULL_ROW_INDEX
@@ -133,7 +136,11 @@ def start_downstream_call(
     key = derive_key(
         attempt.entity_key, RandomKeyPurpose.CALL, call_index * 1024 + call_repetition_index
     )
-    request = run.requests[start_request(run, client_id, key, -1, 0)]
+    request_id = start_request(run, client_id, key, -1, 0)
+    request = run.requests[request_id]
+    if request.skips_breakdown and not attempt.skips_breakdown:
+        request.skips_breakdown = 0
+        primitives.clear_latency_breakdown(run.request_breakdowns[request_id])
     request.call_index, request.call_repetition_index, request.call_depth = (
         call_index,
         call_repetition_index,
@@ -450,8 +457,9 @@ def record_finished_request(
     row[COLUMN_OUTCOME] = outcome
     row[COLUMN_ATTEMPT_COUNT] = request.attempt_count
     row[COLUMN_BYTES] = size_bytes if outcome == RequestOutcome.COMPLETED else 0
+    row[COLUMN_SKIPS_BREAKDOWN] = request.skips_breakdown
     breakdown = run.request_breakdowns[request_id]
-    for component in range(COMPONENT_COUNT):
+    for component in range(0 if request.skips_breakdown else COMPONENT_COUNT):
         row[FIRST_LATENCY_COMPONENT_COLUMN + component] = breakdown[component]
 
 

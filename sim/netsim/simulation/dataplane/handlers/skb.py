@@ -91,7 +91,10 @@ def create_skb(
     skb.data_or_acked_bytes = payload_bytes
     skb.transmission_id = transmission_id
     # Only the packets that a request waits for contribute to its latency breakdown.
-    tracks_latency = kind in (PacketKind.SYN, PacketKind.SYN_ACK, PacketKind.UDP, PacketKind.DATA)
+    tracks_latency = kind in (PacketKind.SYN, PacketKind.SYN_ACK, PacketKind.UDP) or (
+        kind == PacketKind.DATA
+        and not run.attempts[run.transfers[owner_id].attempt_id].skips_breakdown
+    )
     skb.accounting = SKB_TRACKS_LATENCY if tracks_latency else SKB_LATENCY_NOT_TRACKED
     skb.interleaving = 0
     skb.skb_count_after_gro = 1

@@ -190,6 +190,8 @@ class RunState(Row):
     finished_request_count: int  # Used rows of `finished_requests`.
     notifications: LinkedQueueHeadAndTail  # See `primitives.notify`.
     random_key: int  # Derived from the seed and the replication; salts all draws.
+    # A request gets a latency breakdown only if these bits of its key are 0.
+    breakdown_sample_mask: int
 
     # The routes that are missing when the loop returns `LoopStatus.NEEDS_PACKET_ROUTES_BUILT`.
     missing_route_client_id: int

@@ -111,28 +111,29 @@ class NodeRow(Row):
 
     first_core_id: int  # Of the physical machine.
     core_count: int
+    first_core_index_in_machine: int  # The position of its first core among the machine's.
+    machine_core_count: int
+    speed_with_busy_sibling_ppm: int  # 0 without simultaneous multithreading.
+    cpu_steal_ppm: int
+    uses_rfs: int
+    softirq_until_ps: int  # The maximum over its cores.
+    is_down: int
     first_ring_id: int
     ring_count: int
+    rx_queue_count: int  # The NIC's rings. Any further rings are per-core RPS backlogs.
+    shares_cores_with_other_vms: int  # Whether other VMs run on the same cores.
+    conntrack_node_id: int
+    conntrack_buckets: int
+    accept_cpu_ps: int
+    # A packet on an open connection without TLS reads only the fields above.
     time_slice_ps: int
     tls_handshake_cpu_ps: int  # CPU time for one side.
     tls_cpu_per_message_ps: int  # CPU time to encrypt or decrypt a message, plus the next field.
     tls_per_byte_fs: int
     entity_key: int
     non_container_thread_count: int  # Threads of processes that run outside any container.
-    is_down: int
-    cpu_steal_ppm: int
     partition_index: int  # The side of a network partition. Negative: reaches all sides.
     is_out_of_external_lb_rotation: int  # Whether the external load balancer skips it.
-    first_core_index_in_machine: int  # The position of its first core among the machine's.
-    machine_core_count: int
-    shares_cores_with_other_vms: int  # Whether other VMs run on the same cores.
-    speed_with_busy_sibling_ppm: int  # 0 without simultaneous multithreading.
-    conntrack_node_id: int
-    conntrack_buckets: int
-    uses_rfs: int
-    softirq_until_ps: int  # The maximum over its cores.
-    rx_queue_count: int  # The NIC's rings. Any further rings are per-core RPS backlogs.
-    accept_cpu_ps: int
     identical_hardware_group_id: (
         int  # Nodes of one class differ only in name, location and hypervisor.
     )

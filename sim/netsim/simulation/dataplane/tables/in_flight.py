@@ -50,6 +50,7 @@ class RequestAttempt(Row):
 
     request_id: int
     entity_key: int
+    skips_breakdown: int  # As in its `RequestRow`.
     latency_recorded_until_ps: int  # The end of the time in its latency breakdown.
     slot_id: int
     connection_id: int
@@ -107,6 +108,7 @@ class RequestRow(Row):
     user_index: int  # For a closed-loop workload. Otherwise `UNSET`.
     sequence_number: int  # Within its workload, user or message queue.
     latency_recorded_until_ps: int  # The end of the time in its latency breakdown.
+    skips_breakdown: int  # Whether it is outside the sample whose latency is split by cause.
     start_ps: int
     attempt_count: int
     is_measured: int  # Whether it started in the measured period.

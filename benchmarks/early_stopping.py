@@ -1,0 +1,71 @@
+"""Measures whether stopping early keeps the coverage of the 95% confidence intervals.
+
+Usage: `python -m benchmarks.early_stopping [--seeds 400]`
+
+The scenario is an M/M/1 queue, whose mean response time is known. It is treated as a large
+scenario. Its first short runs reach the target precision for only some of the seeds, which is the
+hardest case: stopping then favors the intervals that are narrow by chance.
+"""
+
+from __future__ import annotations
+
+import argparse
+from collections.abc import Iterable
+from pathlib import Path
+from tempfile import TemporaryDirectory
+from unittest import mock
+
+import netsim
+from netsim.analysis import early_stopping
+from netsim.scenario.schema.root import Scenario
+
+SINGLE_QUEUE = """netsim: 1
+duration: 30s
+warmup: 1s
+nodes: {node: {role: manager, profile: zero.yaml, nic: {rate: 1000Gbit}}}
+outside: {rtt: 0s}
+services:
+  web:
+    ports: [{published: 80, target: 80, mode: host}]
+    work: {cpu: 0s, io_wait: {exponential: {mean: 100us}}, workers: 1}
+load:
+  users:
+    {from: outside, to: 'web:80', rate: 4000/s, request_size: 1B, response_size: 1B,
+     connection: {pool: 200}}
+"""
+#: 1 / (service rate - arrival rate)
+MEAN_LATENCY_S = 1 / (10_000 - 4000)
+
+
+def load_single_queue(folder: Path, overrides: dict[str, str] | None = None) -> Scenario:
+    """Write the scenario and a host profile without CPU costs to a folder, and load it."""
+    (folder / "zero.yaml").write_text("name: free\nbase: zero\n")
+    (folder / "queue.yaml").write_text(SINGLE_QUEUE)
+    return netsim.load(folder / "queue.yaml", overrides=overrides)
+
+
+def count_covering_intervals(folder: Path, seeds: Iterable[int]) -> tuple[int, int]:
+    """Return for how many seeds the interval covers the true mean, and how many stopped early."""
+    scenario, covering, stopped_early = load_single_queue(folder), 0, 0
+    with mock.patch.multiple(early_stopping, MIN_EVENTS_FOR_EARLY_STOP=0, MIN_WINDOW_EVENTS=0):
+        for seed in seeds:
+            result = netsim.run(scenario, seed=seed, advice="none")
+            mean = result.workload_metrics["users"].latency_s["mean"]
+            covering += (mean.low or 0) <= MEAN_LATENCY_S <= (mean.high or 0)
+            stopped_early += result.manifest.precision is not None
+    return covering, stopped_early
+
+
+def main() -> None:
+    """Print the coverage."""
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("--seeds", type=int, default=400)
+    seeds = parser.parse_args().seeds
+    with TemporaryDirectory() as folder:
+        covering, stopped_early = count_covering_intervals(Path(folder), range(seeds))
+    print(f"{covering} of {seeds} intervals ({covering / seeds:.1%}) cover the true mean latency.")
+    print(f"{stopped_early} simulations stopped early.")
+
+
+if __name__ == "__main__":
+    main()
