@@ -125,6 +125,8 @@ SIMPLIFICATIONS = """\
   longest. IPVS balances connections, so a caller with few concurrent calls reaches few tasks. The
   pool of a workload stands for many clients and uses all its connections in turn.
 - A server spends `work.connect_cpu` when it reads a connection's first request.
+- A request costs `work.wakeup_cpu` in addition if the task has been idle for 6 ms, and a
+  proportional part after a shorter pause. A throttled task is not idle.
 
 ### NICs and offloads
 

@@ -182,7 +182,12 @@ load:
   staff: {{from: outside, to: "web:8080", users: 20, think_time: 5s}}
   backup: {{from: web, to: outside, bulk: 1GiB, flows: 4, start: 10s}}
 """,
-        {"WorkloadSpec": "Workload", "ArrivalsForm": "Rate", "LognormalGaps": "Lognormal arrivals"},
+        {
+            "WorkloadSpec": "Workload",
+            "ArrivalsForm": "Rate",
+            "LognormalGaps": "Lognormal arrivals",
+            "MeasuredLoad": "Measured load",
+        },
     ),
     ReferenceSection(
         "Faults and operations",

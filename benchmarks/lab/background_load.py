@@ -21,8 +21,8 @@ import numpy as np
 import netsim
 from benchmarks.lab.compare_predictions import import_recording_yaml
 from netsim.analysis.loading import loads
-from netsim.analysis.verify import get_client_network_time_s
 from netsim.importers.live.recording import read_recording
+from netsim.results.measured_load import get_client_network_time_s
 from netsim.scenario.load_factor import scale_scenario_load
 from netsim.scenario.overrides import Overrides
 from netsim.scenario.schema.root import Scenario

@@ -12,15 +12,17 @@ import json
 import sys
 from collections.abc import Iterator
 from dataclasses import dataclass
+from functools import cache
 from pathlib import Path
 from statistics import fmean
 from typing import Any
 
 import netsim
+from netsim.analysis.calibration import simulate_draft
 from netsim.analysis.loading import loads
-from netsim.analysis.verify import get_client_network_time_s
 from netsim.importers.live.importer import import_swarm
 from netsim.importers.live.recording import read_recording
+from netsim.results.measured_load import get_client_network_time_s
 from netsim.scenario.overrides import Overrides
 from netsim.scenario.schema.root import Scenario
 
@@ -45,10 +47,10 @@ class PredictionCheck:
         return self.predicted / fmean(self.trial_values) - 1
 
 
+@cache
 def import_recording_yaml(folder: Path) -> str:
     """Return the scenario that `netsim import` generates from a recording."""
-    recording = read_recording(folder)
-    return import_swarm(recording.swarm, traffic=recording.traffic).to_yaml()[0]
+    return import_swarm([read_recording(folder)], simulate=simulate_draft).to_yaml()[0]
 
 
 def load_recorded_scenario(folder: Path, load_factor: float = 1.0, **settings: str) -> Scenario:

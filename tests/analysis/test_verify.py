@@ -23,7 +23,7 @@ def recording() -> SwarmRecording:
 
 @pytest.fixture(scope="module")
 def imported_yaml(recording: SwarmRecording) -> str:
-    return import_swarm(recording.swarm, traffic=recording.traffic).to_yaml()[0]
+    return import_swarm([recording]).to_yaml()[0]
 
 
 def verify_yaml(text: str, recording: SwarmRecording, tolerance: float) -> VerificationData:

@@ -18,11 +18,12 @@ from netsim.core.messages import Message, message
 from netsim.core.stats.intervals import Estimate, RoundedFloat
 from netsim.core.time_units import PS_PER_S
 from netsim.importers.live.as_stack import strip_stack_prefixes
-from netsim.importers.live.costs import compute_recorded_rps, fit_cpu_time
+from netsim.importers.live.cost_fit import fit_cpu_cost, split_into_load_levels
 from netsim.importers.live.recording import SwarmRecording
 from netsim.importers.live.service_times import FITTED_QUANTILES
 from netsim.importers.live.usage import measure_container_usage, measure_service_usage
 from netsim.importers.stack.assumption_comments import replace_assumed_values
+from netsim.results.measured_load import get_client_network_time_s
 from netsim.results.result import ResultData
 from netsim.scenario.call_graph import count_requests_by_endpoint
 from netsim.scenario.load_factor import scale_scenario_load
@@ -31,6 +32,8 @@ from netsim.scenario.schema.root import Scenario
 
 #: CPU usage below this number of cores is too small for its relative error to matter.
 MIN_CPU_CORES_TO_REPORT_MISMATCH = 0.02
+#: The resolution of the response times in most access logs.
+LOG_RESOLUTION_S = 0.001
 #: The number of assumptions that are simulated at both ends of their range to explain a mismatch.
 MAX_ASSUMPTIONS_TO_TEST_FOR_MISMATCH = 6
 #: An assumption explains a mismatch if changing it leaves at most this fraction of the error.
@@ -46,7 +49,7 @@ class VerifiedMetric(AnalysisModel):
         model: The predicted value.
         model_95: Its 95% confidence interval, if it has one.
         measured: The measured value.
-        judged: Whether the value is large enough for its error to count.
+        judged: Whether the measurement is large and precise enough for its error to count.
         explanation: The most likely cause of a mismatch.
     """
 
@@ -128,7 +131,7 @@ def verify(
         ScenarioError: The scenario cannot be simulated.
         ResultError: The scenario and the recording have nothing in common.
     """
-    recorded_rps = compute_recorded_rps(recording.swarm, recording.traffic)
+    recorded_rps = recording.compute_rps()
     scenario_rps = sum(
         load.rate.points[0][1]
         for load in scenario.load.values()
@@ -187,9 +190,11 @@ def _estimate_idle_cpu_usage_by_service(recording: SwarmRecording) -> dict[str, 
     """
     idle_cores = {}
     for service in recording.swarm.services:
-        containers = [item for item in recording.swarm.containers if item.service == service]
-        if recording.traffic and (cost := fit_cpu_time(containers, recording.traffic)):
-            idle_cores[service] = cost.idle_cpus / len(containers)
+        levels = list(
+            split_into_load_levels(recording, service, recording.count_task_cpus(service))
+        )
+        if any(level.rps for level in levels):
+            idle_cores[service] = fit_cpu_cost(levels, 1).idle_cpus
     return idle_cores
 
 
@@ -207,8 +212,8 @@ def _compare_cpu_usage(
     scenario_names = strip_stack_prefixes(swarm, list(swarm.services))
     for service, usage in measure_service_usage(swarm).items():
         name = scenario_names.get(service, service)
-        if rps := rps_by_service.get(name):
-            predicted = rps * scenario.services[name].work.cpu.mean / PS_PER_S
+        if rps_by_service.get(name) and name in result.services:
+            predicted = result.services[name].cpu.value or 0.0
             tasks = max(usage.containers, swarm.running_tasks.get(service, 0))
             yield _compare_cpu_cores_used(
                 name, predicted, usage.cores - tasks * idle_cores.get(service, 0)
@@ -255,7 +260,7 @@ def _compare_throughput_and_latency(
     if traffic is None or not names:
         return
     workloads = [result.workload_metrics[name] for name in names]
-    if recorded_rps := compute_recorded_rps(recording.swarm, traffic):
+    if recorded_rps := recording.compute_rps():
         yield VerifiedMetric(
             metric="requests",
             unit="/s",
@@ -268,27 +273,21 @@ def _compare_throughput_and_latency(
     if len(names) > 1 or traffic.latency_s is None:
         return
     network_s = 0.0 if traffic.is_client_side else get_client_network_time_s(scenario, names[0])
+    # A time in whole milliseconds is the difference of two rounded clock readings.
+    is_rounded = round(traffic.latency_s.get("p50", 0) / LOG_RESOLUTION_S, 6) % 0.5 == 0
     for name in FITTED_QUANTILES:
         latency = workloads[0].latency_s[name]
         if latency.value is not None and name in traffic.latency_s:
+            predicted_s = max(0.0, latency.value - network_s)
+            is_resolved = abs(predicted_s - traffic.latency_s[name]) > LOG_RESOLUTION_S * is_rounded
             yield VerifiedMetric(
                 metric=f"latency {name}",
                 unit="s",
-                model=max(0.0, latency.value - network_s),
+                judged=is_resolved and name in recording.list_reliable_percentiles(),
+                model=predicted_s,
                 model_95=_get_scaled_confidence_bounds(latency, offset=-network_s),
                 measured=traffic.latency_s[name],
             )
-
-
-def get_client_network_time_s(scenario: Scenario, workload: str) -> float:
-    """Return the part of a workload's latency that a server-side access log does not include.
-
-    That is one round trip to the client, plus the TCP and TLS handshakes if every request opens a
-    connection.
-    """
-    connection = scenario.load[workload].connection
-    round_trips = 1 if connection.requests != 1 else 3 if connection.tls else 2
-    return round_trips * scenario.outside.rtt / PS_PER_S
 
 
 def _get_scaled_confidence_bounds(

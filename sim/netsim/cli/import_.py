@@ -23,9 +23,9 @@ def import_scenario(
         list[Path] | None,
         typer.Argument(
             metavar="[SOURCE]...",
-            help="Stack files, in the order you pass them to docker stack deploy -c, and at most "
-            "one directory written by netsim record. Optional with --live. For several stacks on "
-            "one swarm, write each file as NAME=FILE.",
+            help="Stack files, in the order you pass them to docker stack deploy -c, and "
+            "directories written by netsim record at different loads. Optional with --live. For "
+            "several stacks on one swarm, write each file as NAME=FILE.",
         ),
     ] = None,
     *,
@@ -88,29 +88,30 @@ def import_scenario(
         raise UsageError("nothing to import: pass stack files, a recording or --live")
     if not is_daemon_active_in_swarm and (hosts or prometheus_url):
         raise UsageError("--host and --prometheus require --live")
-    if swarm_count > 1:
-        raise UsageError("only one swarm can be imported: pass either --live or one recording")
+    if recordings and is_daemon_active_in_swarm:
+        raise UsageError("only one swarm can be imported: pass either --live or recordings")
+    if len(recordings) > 1 and requests is not None:
+        raise UsageError("--requests cannot be used with several recordings, which have their own")
     if swarm_count and nodes is not None:
         raise UsageError("--nodes cannot be used with --live or a recording, which list the nodes")
     options.check_nodes(nodes)
     load_factor, load_rps = options.parse_load(load)
 
     source = live.TrafficSource(requests, log_format, prometheus_url)
-    traffic = None if is_daemon_active_in_swarm else source.read(quiet=quiet)
     if swarm_count:
-        recording = (
-            live.measure_swarm(hosts, duration, source, quiet=quiet)
-            if is_daemon_active_in_swarm
-            else read_recording(recordings[0])
-        )
+        from netsim.analysis.calibration import simulate_draft
+
         imported: ImportedStack = import_swarm(
-            recording.swarm,
+            [live.measure_swarm(hosts, duration, source, quiet=quiet)]
+            if is_daemon_active_in_swarm
+            else [source.replace_traffic(read_recording(path), quiet=quiet) for path in recordings],
             *files,
             load=load_rps,
             env_files=env_files or (),
-            traffic=traffic or recording.traffic,
+            simulate=simulate_draft,
         )
     else:
+        traffic = source.read(quiet=quiet)
         peak_rps = (
             load_rps if traffic is None else load_rps or traffic.find_peak_request_rate()[0] or None
         )

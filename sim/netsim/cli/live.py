@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated
 
@@ -80,11 +80,14 @@ class TrafficSource:
     log_format: str | None
     prometheus_url: str | None
 
-    def read(self, window_s: float = 0.0, *, quiet: bool) -> Traffic | None:
+    def read(
+        self, window_s: float = 0.0, period: tuple[float, float] | None = None, *, quiet: bool
+    ) -> Traffic | None:
         """Read the request data from the file or the Prometheus counter, and print a summary.
 
         Args:
             window_s: How many seconds of recent history to read from Prometheus.
+            period: The Unix times to which an access log is limited.
             quiet: Whether to omit the summary.
 
         Returns:
@@ -96,7 +99,7 @@ class TrafficSource:
         if self.requests is None:
             return None
         if self.prometheus_url is None or self.requests.exists():
-            traffic = read_traffic(self.requests, self.log_format)
+            traffic = read_traffic(self.requests, self.log_format, period)
         else:
             traffic = read_request_counter(self.prometheus_url, str(self.requests), window_s)
         if not quiet:
@@ -104,6 +107,11 @@ class TrafficSource:
             for hint in traffic.hints:
                 print_stderr(f"note: {hint}")
         return traffic
+
+    def replace_traffic(self, recording: SwarmRecording, *, quiet: bool) -> SwarmRecording:
+        """Return a recording with the requests from this source, or unchanged without one."""
+        traffic = self.read(period=recording.swarm.get_sampling_period(), quiet=quiet)
+        return replace(recording, traffic=traffic or recording.traffic)
 
 
 def measure_swarm(
@@ -144,5 +152,8 @@ def measure_swarm(
     for problem in swarm.missing:
         print_warning(problem)
     return SwarmRecording(
-        swarm, source.read(duration_s + PROMETHEUS_SCRAPE_INTERVAL_S, quiet=quiet)
+        swarm,
+        source.read(
+            duration_s + PROMETHEUS_SCRAPE_INTERVAL_S, swarm.get_sampling_period(), quiet=quiet
+        ),
     )

@@ -380,6 +380,11 @@ simulation:
     messages: [run_warning.short_warmup]
     why: Latency was still changing when the measurement began, which biases the result.
     fix: Set a longer warmup.
+  contradicts-measurement:
+    title: Simulation contradicts a measurement
+    messages: [run_warning.measured_latency]
+    why: At the rate under the workload's `measured` key, the simulated median latency differs from the measured one by more than a factor of two.
+    fix: Measure the CPU times with `netsim import --live`, or correct `work`. If the scenario describes a changed system, remove `measured.p50`.
   ipvs-reset:
     title: IPVS reset open connections
     messages: [run_warning.ipvs_backend_removed, run_warning.ipvs_entry_expired]

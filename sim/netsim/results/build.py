@@ -11,6 +11,7 @@ from netsim.core.time_units import PS_PER_S
 from netsim.network.limits import check_limits
 from netsim.network.model.entities import Model
 from netsim.results.findings import collect_findings
+from netsim.results.measured_load import find_latency_contradictions
 from netsim.results.metrics.burst_credit import compute_nic_burst_credit_metrics
 from netsim.results.metrics.connection_limits import (
     add_response_time_to_think_time,
@@ -81,6 +82,7 @@ def build_result(
     )
     burst_credit = compute_nic_burst_credit_metrics(model, records)
     warnings = [warning for record in records for warning in record.warnings]
+    warnings += find_latency_contradictions(metrics)
     # Latency changes when burst credit runs out, and a longer warm-up would not fix that.
     if not any(nic.exhausted_runs for nic in burst_credit):
         warnings = [*find_warmup_warnings(scenario, records), *warnings]

@@ -161,6 +161,8 @@ def test_import_with_stack_file_adds_only_nodes_and_cpu_times(tmp_path: Path) ->
     assert actual["stack"] == "docker-stack.yml"
     assert set(actual["services"]["api"]) == {"work"}
     text = (tmp_path / "shop.yaml").read_text()
-    assert "# measured: " in text
-    assert netsim.load(tmp_path / "shop.yaml").assumptions == ()
+    assert "CPUs used over" in text
+    assumptions = netsim.load(tmp_path / "shop.yaml").assumptions
+    assert {each.path[2] for each in assumptions} == {"work", "calls"}
+    assert all(each.low != each.high for each in assumptions)
     assert netsim.load(tmp_path / "shop.yaml").nodes["worker"].cores == 2

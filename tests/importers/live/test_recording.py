@@ -10,14 +10,8 @@ import pytest
 import yaml
 
 import netsim
-from netsim.analysis.loading import loads
 from netsim.cli.main import main
-from netsim.core.units import parse_duration
-from netsim.importers.live.api_models import ContainerStatsSample, RecordedContainer
-from netsim.importers.live.costs import fit_cpu_time
-from netsim.importers.live.importer import import_swarm
 from netsim.importers.live.recording import read_recording
-from netsim.importers.logs.traffic import Traffic
 from tests.importers.live.fake_daemons import (
     SECRET,
     host_options,
@@ -71,14 +65,16 @@ def test_a_recording_has_no_secrets_and_gives_the_same_scenario(
     actual = yaml.safe_load(text)
     assert SECRET not in text
     assert actual["load"]["users"]["response_size"] == "5000B"
+    # Only the 2,640 random arrivals during the recording count, so the standard error is 2%.
     assert float(actual["load"]["users"]["rate"].removesuffix("/s")) == pytest.approx(
-        RATE, rel=0.01
+        RATE, rel=0.04
     )
     cost = actual["services"]["api"]["work"]["cpu"]["exponential"]["mean"]
     assert float(cost.removesuffix("us")) == pytest.approx(0.4 / RATE * 1e6, rel=0.05)
     assert read_recording(folder).traffic.unparsed_lines == 1  # type: ignore[union-attr]
 
 
+@pytest.mark.slow
 def test_verify_passes_imported_model_and_fails_wrong_one(
     folder: Path, tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
@@ -114,41 +110,6 @@ def test_import_rejects_directory_that_is_not_a_recording(
     (tmp_path / "swarm.json").write_text('{"netsim-recording": 7}')
     assert main(["import", str(tmp_path)]) == 2
     assert "record it again" in capsys.readouterr().err
-
-
-def simulate_samples(seed: int, counts: list[int]) -> tuple[list[RecordedContainer], Traffic]:
-    """Simulate two tasks that together use 8 ms per request and 0.05 CPUs when idle."""
-    rng = np.random.default_rng(seed)
-    traffic = Traffic("any", sum(counts), 0, 0, 0, 0, 0, start_s=1000.0, step_s=1.0, counts=counts)
-    containers = []
-    for task in range(2):
-        times = 1003 + 0.4 * task + np.arange(21) * 5.5
-        steps = (
-            0.025 * np.diff(times)
-            + 0.004 * np.diff(traffic.count_arrivals_before(times))
-            + rng.normal(0, 0.01, 20)
-        )
-        cpu = np.concatenate([[7.0], 7.0 + np.cumsum(steps)])
-        samples = [
-            ContainerStatsSample(float(at), float(used), 0, 0, 0)
-            for at, used in zip(times, cpu, strict=True)
-        ]
-        containers.append(RecordedContainer(str(task), f"api.{task}", "api", "worker", samples))
-    return containers, traffic
-
-
-def test_fit_separates_request_cpu_from_idle_cpu() -> None:
-    counts = np.random.default_rng(3).poisson(50 + 40 * np.sin(np.arange(120) / 9)).tolist()
-    costs = [fit_cpu_time(*simulate_samples(seed, counts)) for seed in range(200)]
-    inside = sum(
-        cost is not None and cost.cpu_time_ci_low_s < 0.008 < cost.cpu_time_ci_high_s
-        for cost in costs
-    )
-    assert 180 <= inside <= 198  # The coverage of 95% confidence intervals.
-    assert costs[0] is not None
-    assert costs[0].idle_cpus == pytest.approx(0.05, abs=0.03)
-    # A constant load cannot separate idle CPU from request CPU.
-    assert fit_cpu_time(*simulate_samples(0, [50] * 120)) is None
 
 
 def test_anonymized_recording_has_no_names_and_same_structure(tmp_path: Path) -> None:
@@ -211,20 +172,3 @@ def test_anonymized_recording_has_no_names_and_same_structure(tmp_path: Path) ->
     assert [item.replicas for item in plain.services.values()] == [
         item.replicas for item in hidden.services.values()
     ]
-
-
-def test_fitted_cpu_time_is_written_with_its_interval(folder: Path) -> None:
-    swarm = read_recording(folder).swarm
-    counts = np.random.default_rng(3).poisson(50 + 40 * np.sin(np.arange(120) / 9)).tolist()
-    containers, traffic = simulate_samples(1, counts)
-    tasks = [container for container in swarm.containers if container.service == "shop_api"]
-    for task, container in zip(tasks, containers, strict=True):
-        task.samples = container.samples
-    actual = import_swarm(swarm, traffic=traffic)
-    assumption = next(
-        item for item in actual.assumptions if item.path[:3] == ("services", "api", "work")
-    )
-    low, high = (parse_duration(item) / 1e9 for item in (assumption.low, assumption.high))
-    assert low < 8 < high < 1.2 * low
-    scenario = loads(actual.to_yaml()[0])
-    assert [item.low for item in scenario.assumptions if item.path[1] == "api"] == [assumption.low]

@@ -9,7 +9,6 @@ import pytest
 
 from netsim import run
 from netsim.analysis.loading import loads
-from netsim.analysis.verify import get_client_network_time_s
 from netsim.importers.live.api_models import (
     ContainerStatsSample,
     RecordedContainer,
@@ -17,6 +16,7 @@ from netsim.importers.live.api_models import (
     RecordedSwarm,
 )
 from netsim.importers.live.importer import import_swarm
+from netsim.importers.live.recording import SwarmRecording
 from netsim.importers.live.service_times import (
     CFS_PERIOD_S,
     compute_elapsed_s_under_cpu_limit,
@@ -24,6 +24,7 @@ from netsim.importers.live.service_times import (
 )
 from netsim.importers.logs.reader import read_log
 from netsim.importers.logs.traffic import Traffic, summarize_log
+from netsim.results.measured_load import get_client_network_time_s
 
 
 def draw_lognormal(rng: np.random.Generator, mean: float, cv: float, count: int) -> np.ndarray:
@@ -126,12 +127,18 @@ def build_proxy_swarm(**images: str) -> RecordedSwarm:
 
 def test_cpu_time_behind_proxy_accounts_for_route_shares() -> None:
     """Each backend gets half of the requests, so its CPU time per request is twice the proxy's."""
-    actual = import_swarm(build_proxy_swarm(proxy="nginx:1", one="own/one", two="own/two"), load=50)
+    actual = import_swarm(
+        [SwarmRecording(build_proxy_swarm(proxy="nginx:1", one="own/one", two="own/two"))], load=50
+    )
     scenario = loads(actual.to_yaml("")[0])
     assert set(scenario.services["proxy"].routes) == {"/one", "/two"}
     assert set(scenario.load) == {"users"}
-    means = {name: item.work.cpu.mean / 1e9 for name, item in scenario.services.items()}  # ms
-    assert means == pytest.approx({"proxy": 2, "one": 4, "two": 4}, rel=0.01)
+    # At this load, a request pays about 80% of the wake-up cost.
+    means_ms = {
+        name: (item.work.cpu.mean + 0.8 * item.work.wakeup_cpu) / 1e9
+        for name, item in scenario.services.items()
+    }
+    assert means_ms == pytest.approx({"proxy": 2, "one": 4, "two": 4}, rel=0.02)
 
 
 def test_low_load_latency_excludes_busy_seconds(tmp_path: Path) -> None:

@@ -2,11 +2,14 @@
 
 from __future__ import annotations
 
+import math
 from pathlib import Path
 
 import numpy as np
 import pytest
 
+import netsim
+from netsim.analysis.loading import loads
 from netsim.network.build import build_model
 from netsim.results.records.run_record import RunRecord
 from netsim.simulation.run import simulate
@@ -234,3 +237,25 @@ def test_all_features_together_pass_the_checked_build(seed: int, tmp_path: Path)
         if name.endswith("/threads"):
             assert fast.resources[name].in_progress >= 0
             assert fast.resources[name].busy_ps == checked.resources[name].busy_ps
+
+
+@pytest.mark.parametrize("rps", [10, 400])
+def test_wakeup_cost_follows_the_idle_time_before_a_request(rps: int) -> None:
+    """With Poisson arrivals, a request finds the task idle with probability 1 - utilization.
+
+    The idle time is then exponential, and the cost grows linearly over its first 6 ms.
+    """
+    scenario = loads(f"""
+netsim: 1
+duration: {4000 // rps}s
+nodes: {{a: {{role: manager, cores: 2}}}}
+services:
+  app: {{ports: ["80:80"], work: {{cpu: 1ms, wakeup_cpu: 2ms, threads: 1}}}}
+load: {{users: {{from: outside, to: "app:80", rate: {rps}/s, connection: {{pool: 50}}}}}}
+""")
+    app = netsim.run(scenario, runs=1, advice="none").services["app"]
+
+    cold = (1 - math.exp(-rps * 0.006)) / (rps * 0.006)
+    # cost = 1 ms + 2 ms * cold * (1 - rps * cost), apart from about 1% for the sockets.
+    expected_s = (0.001 + 0.002 * cold) / (1 + 0.002 * cold * rps)
+    assert app.cpu.value / app.rps.value == pytest.approx(expected_s, rel=0.04)

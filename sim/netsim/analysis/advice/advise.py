@@ -50,6 +50,7 @@ from netsim.analysis.advice.trial_runner import TrialRunner, is_cheap_to_repeat
 from netsim.core.cause import Cause
 from netsim.core.messages import Message, message
 from netsim.network.model.entities import Model
+from netsim.results.measured_load import SAME_LOAD_FACTOR, compute_load_to_measured_ratios
 from netsim.results.metrics.health_checks import (
     explain_health_check_timeouts,
     is_health_check_cause,
@@ -314,7 +315,7 @@ class _SummaryBuilder:
         findings.load_status = _classify_load_status(search, bottleneck)
         findings.capacity = self._describe_capacity(scenario, search, bottleneck, load_rps)
         findings.causes = (current_cause.bottleneck.to_cause(),) if current_cause else ()
-        findings.notes = tuple(_list_capacity_caveats(scenario))
+        findings.notes = tuple(_list_capacity_caveats(scenario, search.sustained_load_factor))
         if search.outcome_by_load_factor[1.0].status == "fail":
             findings.overload_reason = explain_failure(search.outcome_by_load_factor[1.0])
         elif search.analytically_predicted_bottleneck and search.sustained_load_factor < 1:
@@ -573,12 +574,15 @@ def _propose_changes_to_relieve_bottlenecks(
     ]
 
 
-def _list_capacity_caveats(scenario: Scenario) -> Iterator[Message]:
+def _list_capacity_caveats(scenario: Scenario, max_load_factor: float) -> Iterator[Message]:
     """Yield notes that qualify the reported maximum load.
 
     A note says that the maximum load refers to the peak rate of a varying workload, or to the
-    replica count before a scaling operation.
+    replica count before a scaling operation, or how far it lies beyond the measured load.
     """
+    ratio = max_load_factor * max(compute_load_to_measured_ratios(scenario).values(), default=0)
+    if ratio > SAME_LOAD_FACTOR:
+        yield message("summary.extrapolated", ratio=ratio)
     for name, peak_rps in get_peak_rates(scenario).items():
         rate = scenario.load[name].rate
         if rate and any(rps != peak_rps for _, rps in rate.points):

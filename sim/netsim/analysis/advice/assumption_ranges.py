@@ -136,7 +136,11 @@ def list_assumed_inputs(scenario: Scenario, effects: MaxRpsRangeByAssumption) ->
 def _get_worst_and_best_values(assumption: Assumption) -> tuple[str, str]:
     """Return the pessimistic and the optimistic end of an assumed input's plausible range."""
     ends = assumption.low, assumption.high
-    return ends[::-1] if assumption.path[0] == "services" else ends
+    return (
+        ends[::-1]
+        if assumption.path[0] == "services" and "max_idle" not in assumption.path
+        else ends
+    )
 
 
 def _predict_max_utilization(trial: Trial, variant: Scenario) -> float:

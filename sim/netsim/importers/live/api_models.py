@@ -112,6 +112,11 @@ class RecordedSwarm:
     containers: list[RecordedContainer] = field(default_factory=list)
     missing: list[str] = field(default_factory=list)
 
+    def get_sampling_period(self) -> tuple[float, float] | None:
+        """Return the Unix times of the first and the last CPU sample, or None without two."""
+        times = {sample.time_s for container in self.containers for sample in container.samples}
+        return (min(times), max(times)) if len(times) > 1 else None
+
 
 def parse_nodes_response(response: Iterable[Mapping[str, Any]]) -> list[RecordedNode]:
     """Parse the response to `GET /nodes`, sorted by role and hostname."""

@@ -1,175 +1,175 @@
-"""Estimates each service's CPU time per request from its measured CPU usage."""
+"""Replaces the assumed CPU times in a draft scenario with those that recordings show."""
 
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
+from typing import Any
 
 import numpy as np
 
 from netsim.core.time_units import PS_PER_S
-from netsim.core.units import format_exact_duration, parse_events_per_second
-from netsim.importers.live.api_models import RecordedContainer, RecordedSwarm
-from netsim.importers.live.usage import ContainerUsage
-from netsim.importers.logs.traffic import Traffic
+from netsim.core.units import format_exact_duration, parse_duration
+from netsim.importers.live.cost_fit import CpuCost, LoadLevel, fit_cpu_cost, split_into_load_levels
+from netsim.importers.live.recording import SwarmRecording
+from netsim.importers.live.usage import measure_service_usage
 from netsim.importers.stack.assumed_load import compute_request_rate_by_service
 from netsim.importers.stack.draft import ScenarioDraft
-from netsim.scenario.problems import format_key_path
+from netsim.scenario.programs import Program
 
-#: With fewer intervals between samples, idle CPU cannot be separated from request CPU.
-MIN_INTERVALS_FOR_CPU_FIT = 5
+#: The simulated network and connection costs replace at most this part of a measured CPU time.
+MAX_OVERHEAD_FRACTION = 0.7
 
 
 @dataclass(frozen=True, slots=True)
-class CpuTimeFit:
-    """CPU time per request with its 95% confidence interval, and the CPU used when idle."""
+class MeasuredService:
+    """A service that receives requests, with its fitted CPU usage.
 
-    cpu_time_s: float
-    cpu_time_ci_low_s: float
-    cpu_time_ci_high_s: float
-    idle_cpus: float
-
-
-def fit_cpu_time(containers: Sequence[RecordedContainer], traffic: Traffic) -> CpuTimeFit | None:
-    """Fit a service's CPU usage to the number of requests in each sampling interval.
-
-    The slope of the fit is the CPU time per request, and the intercept is the CPU usage when idle.
-    Each container is fitted separately, and the results are added. If the idle usage is not
-    statistically significant, all CPU time is attributed to requests, and the confidence interval
-    is widened to allow for that uncertainty.
-
-    Returns:
-        The fit, or None if there are too few samples, the load was nearly constant, or requests
-        were counted less often than CPU was sampled.
+    Attributes:
+        cost: The fit.
+        calls_per_request: How often an external request calls the service.
+        cpu_limit: The CPU limit of a task, or None.
+        lightest: The measurement at the lowest load that had requests.
+        heaviest: The measurement at the highest load.
+        basis: What the fit rests on, for the comment in the scenario.
     """
-    from scipy.special import stdtrit
 
-    containers = [
-        container for container in containers if len(container.samples) > MIN_INTERVALS_FOR_CPU_FIT
-    ]
-    if not containers:
-        return None
-    sums, variance, shared, shared_variance = np.zeros(2), np.zeros(2), 0.0, 0.0
-    degrees_of_freedom = 0
-    for container in containers:
-        times = np.array([sample.time_s for sample in container.samples])
-        if (
-            not traffic.covers_period(times[0], times[-1])
-            or traffic.step_s > 1.5 * np.diff(times).mean()
-        ):
-            return None
-        known = np.column_stack([np.diff(times), np.diff(traffic.count_arrivals_before(times))])
-        if (known[:, 1] / known[:, 0]).std() < 0.02 * max(1.0, (known[:, 1] / known[:, 0]).mean()):
-            return None
-        used = np.diff([sample.cpu_s for sample in container.samples])
-        own, *_ = np.linalg.lstsq(known, used, rcond=None)
-        spread = ((used - known @ own) ** 2).sum() / (len(used) - 2)
-        sums += own
-        variance += spread * np.diag(np.linalg.inv(known.T @ known))
-        degrees_of_freedom += len(used) - 2
-        each = used.sum() / known[:, 1].sum()
-        shared += each
-        shared_variance += ((used - each * known[:, 1]) ** 2).sum() / known[:, 1].sum() ** 2
-    t_quantile = float(stdtrit(degrees_of_freedom, 0.975))
-    (idle, value), (idle_half, half) = sums.tolist(), (t_quantile * np.sqrt(variance)).tolist()
-    if idle <= idle_half:
-        shared_half = t_quantile * float(np.sqrt(shared_variance))
-        low = min(shared - shared_half, max(value - half, shared / 2))
-        return CpuTimeFit(shared, low, shared + shared_half, 0.0)
-    if value <= 0 or half > value / 2:
-        return None
-    return CpuTimeFit(value, value - half, value + half, idle)
+    cost: CpuCost
+    calls_per_request: float
+    cpu_limit: float | None
+    lightest: LoadLevel
+    heaviest: LoadLevel
+    basis: str
+
+    def compute_cpu_s_per_call(self, level: LoadLevel) -> float:
+        """Return the mean CPU time of a call at a load, including the wake-up cost."""
+        cold = level.compute_cold_fraction(self.calls_per_request)
+        return self.cost.cpu_s + self.cost.wakeup_s * cold
+
+    def spread_over_fewer_calls(self, fraction: float) -> MeasuredService:
+        """Return a copy for the case that only a fraction of the requests reach the service."""
+        cost = self.cost
+        # A wake-up costs the same for fewer calls, so the rest of it goes to the call itself.
+        rest_s = (self.compute_cpu_s_per_call(self.heaviest) - cost.cpu_s) * (1 - fraction)
+        times_s = {
+            key: (getattr(cost, key) + rest_s) / fraction for key in ("cpu_s", "low_s", "high_s")
+        }
+        calls = self.calls_per_request * fraction
+        return replace(self, cost=replace(cost, **times_s), calls_per_request=calls)
+
+    def subtract_overhead(self, overhead_s: float) -> MeasuredService:
+        """Return a copy without `overhead_s` per call, which the simulation adds by itself.
+
+        Measured CPU usage includes system calls, new connections and health checks.
+        """
+        cost = self.cost
+        fraction = 1 - min(max(0.0, overhead_s / cost.cpu_s), MAX_OVERHEAD_FRACTION)
+        cpu_s = cost.cpu_s * fraction
+        low_s = max(cost.low_s - cost.cpu_s + cpu_s, cost.low_s * (1 - MAX_OVERHEAD_FRACTION))
+        high_s = cost.high_s - cost.cpu_s + cpu_s
+        return replace(self, cost=replace(cost, cpu_s=cpu_s, low_s=low_s, high_s=high_s))
 
 
-def apply_measured_cpu_times(
+def measure_services(
     draft: ScenarioDraft,
-    swarm: RecordedSwarm,
-    usages: Mapping[str, tuple[str, ContainerUsage]],
-    traffic: Traffic | None,
+    recordings: Sequence[SwarmRecording],
+    services: Mapping[str, tuple[str, Program]],
     *,
     is_load_known: bool,
-) -> None:
-    """Replace the estimated CPU times per request in a draft scenario with measured ones.
+) -> dict[str, MeasuredService]:
+    """Fit the CPU usage of each service that receives requests.
+
+    CPU usage that will not be simulated is noted in the header of the draft.
 
     Args:
-        draft: The draft scenario, which is modified in place.
-        swarm: The recorded swarm, with the CPU usage samples of its containers.
-        usages: The Docker name and resource usage of each service, by its name in the scenario.
-        traffic: The requests in the access log, if there is one.
-        is_load_known: Whether the user stated the request rate that the swarm was serving.
+        draft: The draft scenario, which says how often each service is called.
+        recordings: The recordings. The last one has the highest load.
+        services: The Docker name and the program of each service, by its name in the scenario.
+        is_load_known: Whether the draft's load was given or measured. It is taken as the load
+            during a recording that has no request counts.
     """
-    rates = compute_request_rate_by_service(draft)
-    total = sum(
-        parse_events_per_second(settings["rate"])
-        for settings in draft.load.values()
-        if settings["from"] == "outside"
-    )
-    during = compute_recorded_rps(swarm, traffic)
-    without_requests = []
-    for name, (full, usage) in usages.items():
-        settings, rate = draft.services.get(name, {}), rates.get(name, 0.0)
-        if "work" not in settings or not rate:
-            without_requests.append(f"{name} {usage.cores:.2g}")
+    rates, total_rps = compute_request_rate_by_service(draft), draft.external_rps
+    swarm = recordings[-1].swarm
+    usages, measured, background = measure_service_usage(swarm), {}, []
+    for name, (full, program) in services.items():
+        if (usage := usages.get(full)) is None:
             continue
-        path = f"services.{name}.work.cpu.exponential.mean"
-        draft.assumptions = [
-            item for item in draft.assumptions if format_key_path(item.path) != path
+        if "work" not in draft.services.get(name, {}) or not rates.get(name):
+            background.append(f"{name} {usage.cores:.2g}")
+            continue
+        calls = rates[name] / (total_rps or rates[name])
+        levels = [
+            level
+            for each in recordings
+            for level in split_into_load_levels(each, full, each.count_task_cpus(full))
+            if total_rps
         ]
-        values = f"{usage.cores:.3g} CPUs used over {usage.seconds:.0f} s"
-        containers = [container for container in swarm.containers if container.service == full]
-        cost = fit_cpu_time(containers, traffic) if traffic is not None and total else None
-        if cost is not None:
-            share = (
-                rate
-                / total
-                * usage.containers
-                / max(1, swarm.running_tasks.get(full, usage.containers))
-            )
-            value, low, high = (
-                format_seconds(item / share)
-                for item in (cost.cpu_time_s, cost.cpu_time_ci_low_s, cost.cpu_time_ci_high_s)
-            )
-            idle = (
-                f"{cost.idle_cpus:.2g} CPUs used" if cost.idle_cpus else "no significant CPU usage"
-            )
-            draft.record_assumption(
-                path, value, f"fitted to measured CPU usage; {idle} when idle", (low, high)
-            )
-        else:
-            if during is not None and total:
-                rate *= during / total
-            value = format_seconds(usage.cores / rate)
-            if is_load_known or during is not None:
-                draft.measurement_comment_by_path[path] = f"measured: {values} at {rate:.4g} req/s"
-            else:
-                origin = (
-                    "from another period" if traffic is not None and traffic.counts else "assumed"
-                )
-                draft.record_assumption(
-                    path, value, f"{values}, divided by {rate:.4g} req/s ({origin})"
-                )
-        settings["work"] = {"cpu": {"exponential": {"mean": value}}}
-    if without_requests:
+        tasks = max(usage.containers, swarm.running_tasks.get(full, 0))
+        loads = sorted({float(f"{level.rps * tasks:.2g}") for level in levels})
+        span = " to ".join(f"{rps:g}" for rps in dict.fromkeys(loads[:1] + loads[-1:]))
+        basis = f"fitted to CPU usage at {span} req/s"
+        if not any(loads):
+            rps = rates[name] / calls
+            totals = np.array([[1], [rps / tasks], [usage.cores / tasks]]) * usage.seconds
+            levels = [
+                LoadLevel(totals[0], totals[1], totals[2], recordings[-1].count_task_cpus(full))
+            ]
+            basis = f"{usage.cores:.3g} CPUs used over {usage.seconds:.0f} s at {rps:.4g} req/s"
+            basis += "" if is_load_known else " (assumed)"
+        cost = _allow_for_new_connections(fit_cpu_cost(levels, calls), program, calls)
+        if not any(loads) and not is_load_known:  # Nothing can be said about a range.
+            cpu_s = usage.cores / rates[name]
+            cost = CpuCost(cpu_s, cpu_s, cpu_s, 0.0, 0.0, cost.utilization)
+        if cost.idle_cpus:
+            background.append(f"{name} {cost.idle_cpus * tasks:.2g}")
+        levels = sorted((level for level in levels if level.rps), key=lambda level: level.rps)
+        limit = recordings[-1].get_cpu_limit(full)
+        measured[name] = MeasuredService(cost, calls, limit, levels[0], levels[-1], basis)
+    if background:
         draft.header_comment_sentences.append(
-            f"Background CPU usage that is not simulated: {', '.join(without_requests)}"
+            f"CPUs used in the background, which are not simulated: {', '.join(background)}"
         )
+    return measured
 
 
-def compute_recorded_rps(swarm: RecordedSwarm, traffic: Traffic | None) -> float | None:
-    """Return the request rate, in req/s, during the period in which the swarm was recorded.
+def _allow_for_new_connections(
+    cost: CpuCost, program: Program, calls_per_request: float
+) -> CpuCost:
+    """Widen a cost's range for a server, such as PostgreSQL, whose connections are expensive.
 
-    Returns None if the access log does not cover that period.
+    A pool that suffices at the recorded load can open a connection per request at a higher one.
     """
-    samples = [sample.time_s for container in swarm.containers for sample in container.samples]
-    if (
-        traffic is None
-        or not samples
-        or max(samples) <= min(samples)
-        or not traffic.covers_period(min(samples), max(samples))
-    ):
-        return None
-    before, after = traffic.count_arrivals_before([min(samples), max(samples)])
-    return float(after - before) / (max(samples) - min(samples)) or None
+    connect_s = (
+        parse_duration(program.facts.get("work.connect_cpu", {}).get("value", "0s")) / PS_PER_S
+    )
+    extra_s = connect_s * (1 - cost.utilization) / max(1.0, calls_per_request)
+    return replace(cost, high_s=cost.high_s * (1 + extra_s / cost.cpu_s))
+
+
+def write_cpu_time(
+    draft: ScenarioDraft, name: str, service: MeasuredService, cv: float | None
+) -> None:
+    """Set a service's `work` to its measured CPU time, and record the range as an assumption.
+
+    The CPU time is lognormal with the coefficient of variation `cv`, or exponential without one.
+    """
+    cost = service.cost
+    value, low, high = map(format_seconds, (cost.cpu_s, cost.low_s, cost.high_s))
+    work: dict[str, Any] = {"cpu": build_distribution(cost.cpu_s, cv)}
+    if cost.wakeup_s:
+        work["wakeup_cpu"] = format_seconds(cost.wakeup_s)
+    draft.services[name]["work"] = work
+    draft.assumptions = [
+        each for each in draft.assumptions if each.path[1:4] != (name, "work", "cpu")
+    ]
+    path = f"services.{name}.work.cpu.{next(iter(work['cpu']))}.mean"
+    draft.record_assumption(path, value, service.basis, (low, high))
+
+
+def build_distribution(mean_s: float, cv: float | None) -> dict[str, Any]:
+    """Return a lognormal distribution in scenario notation, or an exponential one without `cv`."""
+    mean = {"mean": format_seconds(mean_s)}
+    return {"exponential": mean} if cv is None else {"lognormal": {**mean, "cv": cv}}
 
 
 def format_seconds(seconds: float) -> str:

@@ -3,25 +3,27 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace
 from typing import Any
 
 from netsim.core.messages import MessageRenderer
-from netsim.importers.live.api_models import RecordedSwarm
 from netsim.importers.live.as_stack import convert_swarm_to_stack, strip_stack_prefixes
-from netsim.importers.live.costs import apply_measured_cpu_times
-from netsim.importers.live.load import apply_traffic_to_workloads
+from netsim.importers.live.calibration import Calibration, SimulatedLoad
+from netsim.importers.live.connections import assume_connection_reuse
+from netsim.importers.live.costs import measure_services
+from netsim.importers.live.errors import SwarmReadError
+from netsim.importers.live.load import apply_recorded_load, find_recorded_load
 from netsim.importers.live.nodes import (
     build_node_groups,
     find_most_common_engine_release,
     is_known_engine_release,
 )
-from netsim.importers.live.service_times import fit_draft_to_response_times
+from netsim.importers.live.recording import SwarmRecording
 from netsim.importers.live.usage import ContainerUsage, measure_node_usage, measure_service_usage
-from netsim.importers.logs.traffic import Traffic
 from netsim.importers.stack.importer import ImportedStack, import_parsed_stack
 from netsim.importers.stack.include import read_stack_with_env_files
+from netsim.importers.stack.programs import identify_service
 
 
 @dataclass(slots=True)
@@ -54,26 +56,31 @@ class ImportedSwarm(ImportedStack):
 
 
 def import_swarm(
-    swarm: RecordedSwarm,
+    recordings: Sequence[SwarmRecording],
     *sources: str | os.PathLike[str],
     load: float | None = None,
     env_files: Sequence[str | os.PathLike[str]] = (),
-    traffic: Traffic | None = None,
+    simulate: Callable[[str, float], SimulatedLoad | None] = lambda text, rps: None,
 ) -> ImportedSwarm:
     """Build a scenario from the recorded state of a swarm.
 
     Args:
-        swarm: The recorded swarm.
+        recordings: One or more recordings of the swarm. The one at the highest load gives the
+            nodes, the services and the load, and all of them give the CPU times.
         *sources: The stack files that the swarm was deployed from. The scenario then refers to
             them.
         load: The total load during the recording, in req/s.
         env_files: Files with values for the variables in the stack files.
-        traffic: The requests in an access log, which give the load and response times.
+        simulate: Simulates the text of a scenario at a rate in req/s, to correct the fit for
+            queueing and for the network's CPU time. By default, there is no such correction.
 
     Raises:
         ScenarioError: One of the sources is not a stack file.
+        SwarmReadError: Several recordings cannot be combined.
     """
-    known = load or (traffic.find_peak_request_rate()[0] if traffic is not None else 0.0) or None
+    recordings = _sort_by_load(recordings)
+    swarm, traffic = recordings[-1].swarm, recordings[-1].traffic
+    known = load or (find_recorded_load(recordings[-1])[0] if traffic else 0.0) or None
     files = [os.fspath(item) for item in env_files]
     stack = (
         read_stack_with_env_files([os.fspath(item) for item in sources], files)
@@ -105,15 +112,7 @@ def import_swarm(
         for full, usage in measure_service_usage(swarm).items()
         if full in names
     }
-    if traffic is not None:
-        apply_traffic_to_workloads(draft, traffic, load)
-    apply_measured_cpu_times(draft, swarm, usages, traffic, is_load_known=load is not None)
-    if traffic is not None:
-        fit_draft_to_response_times(
-            draft,
-            traffic,
-            {names[full]: cores for full, cores in _get_cpu_limits(swarm).items() if full in names},
-        )
+    apply_recorded_load(draft, recordings[-1], load)
     for full, count in swarm.running_tasks.items():
         deployed = swarm.services[full].get("deploy", {}).get("replicas")
         if not count and deployed and names[full] in draft.services:
@@ -135,7 +134,7 @@ def import_swarm(
             name: [replace(item, line=0) for item in calls] for name, calls in draft.calls.items()
         }
         plain.findings = [finding.model_copy(update={"line": 0}) for finding in plain.findings]
-    return ImportedSwarm(
+    imported = ImportedSwarm(
         stack,
         plain.service_calls,
         draft,
@@ -148,13 +147,28 @@ def import_swarm(
         ({name: usage for name, (_, usage) in usages.items()}, measure_node_usage(swarm)),
         tuple(swarm.missing),
     )
+    programs = {plain.names[name]: identify_service(each) for name, each in stack.services.items()}
+    services = {name: (full, programs[name]) for full, name in names.items() if name in programs}
+    assume_connection_reuse(draft, recordings[0], services)
+    measured = measure_services(draft, recordings, services, is_load_known=known is not None)
+    proxies = [name for name, program in programs.items() if program.role == "proxy"]
+    Calibration(draft, measured, recordings, proxies).apply(
+        lambda rps: simulate(imported.to_yaml()[0], rps)
+    )
+    return imported
 
 
-def _get_cpu_limits(swarm: RecordedSwarm) -> dict[str, float]:
-    """Return the CPU limit of each service that has one."""
-    limits = {}
-    for full, settings in swarm.services.items():
-        cores = settings.get("deploy", {}).get("resources", {}).get("limits", {}).get("cpus")
-        if cores:
-            limits[full] = float(cores)
-    return limits
+def _sort_by_load(recordings: Sequence[SwarmRecording]) -> list[SwarmRecording]:
+    """Sort recordings from the lowest load to the highest, and check that they fit together."""
+    for number, recording in enumerate(recordings if len(recordings) > 1 else (), 1):
+        if different := recording.swarm.services.keys() ^ recordings[0].swarm.services.keys():
+            raise SwarmReadError(
+                f"recordings 1 and {number} do not have the same services ({min(different)} is in "
+                "only one): import them separately"
+            )
+        if recording.find_period_with_requests() is None:
+            raise SwarmReadError(
+                f"recording {number} has no request counts for the time of its CPU samples: leave "
+                "it out, or record it again with --requests"
+            )
+    return sorted(recordings, key=lambda recording: recording.compute_peak_rps() or 0.0)

@@ -2,36 +2,167 @@
 
 from __future__ import annotations
 
-from netsim.importers.logs.traffic import Traffic
+from typing import Any
+
+from netsim.core.formatting import join_with_conjunction
+from netsim.core.time_units import PS_PER_S
+from netsim.core.units import parse_duration, parse_events_per_second
+from netsim.importers.live.api_models import RecordedSwarm
+from netsim.importers.live.costs import format_seconds
+from netsim.importers.live.recording import MAX_UNFILTERED_FRACTION, SwarmRecording
+from netsim.importers.logs.traffic import SECONDS_PER_HOUR, Traffic
+from netsim.importers.stack.assumed_load import compute_request_rate_by_service
 from netsim.importers.stack.draft import ScenarioDraft
+
+#: A run at a measured rate lasts long enough for this many requests, up to a limit.
+MIN_REQUESTS_PER_RUN, MAX_DURATION_S = 500, 600
+#: The capacity lies within these multiples of a saturated test's rate, which includes its ramp-up.
+SATURATED_CAPACITY_RANGE = (0.9, 2.0)
+_IGNORED_REQUEST_PHRASES = {
+    "earlier": "from before the recording",
+    "later": "from after the recording",
+    "cold_start": "during a cold start",
+}
+
+
+def find_recorded_load(recording: SwarmRecording) -> tuple[float, str]:
+    """Return the request rate to simulate, in req/s, and a phrase that names its period.
+
+    That is the highest load during the recording, or the busiest hour of a long log.
+    """
+    if recording.traffic is None:
+        return 0.0, ""
+    rps = recording.compute_peak_rps()
+    if (
+        rps is None
+        or recording.traffic.dropped
+        or recording.traffic.duration_s >= 2 * SECONDS_PER_HOUR
+    ):
+        return recording.traffic.find_peak_request_rate()
+    return (
+        rps,
+        "the recording" if rps == recording.compute_rps() else "the recording's highest load",
+    )
 
 
 def apply_traffic_to_workloads(
     draft: ScenarioDraft, traffic: Traffic, load: float | None = None
 ) -> None:
-    """Copy the observed response size and connection reuse to a draft's external workloads.
+    """Apply an access log or load test to the draft of a stack file, as `apply_recorded_load` does.
+
+    The rate of a saturated load test also becomes the capacity of the draft.
+    """
+    apply_recorded_load(draft, SwarmRecording(RecordedSwarm(), traffic), load)
+    if traffic.is_saturated and draft.external_rps:
+        _fit_cpu_time_to_capacity(draft, traffic.requests / traffic.duration_s)
+
+
+def apply_recorded_load(
+    draft: ScenarioDraft, recording: SwarmRecording, load: float | None
+) -> None:
+    """Copy the observed response size, connection reuse and latency to the external workloads.
 
     Args:
         draft: The draft scenario, which is modified in place. Its request rates do not change.
-        traffic: A summary of the real requests, such as those in an access log.
+        recording: The recording with the real requests.
         load: The request rate that the user gave, in req/s. If None, each workload's rate gets a
-            YAML comment that says it was measured from `traffic`.
+            YAML comment that says where it was measured.
     """
-    rate, when = traffic.find_peak_request_rate()
-    for name, settings in draft.load.items():
-        if settings["from"] != "outside":
-            continue
+    traffic, (rate, when) = recording.traffic, find_recorded_load(recording)
+    workloads = {name: each for name, each in draft.load.items() if each["from"] == "outside"}
+    served_rps = recording.compute_peak_rps() or (
+        rate * traffic.requests / (traffic.requests + traffic.dropped) if traffic and rate else load
+    )
+    for settings in workloads.values() if served_rps else ():
+        share = parse_events_per_second(settings["rate"]) / draft.external_rps
+        measured = settings["measured"] = {"rate": f"{share * (served_rps or 0):.4g}/s"}
+        is_comparable = len(workloads) == 1 and recording.compute_rps() in (None, served_rps)
+        if is_comparable and rate and traffic and (p50_s := (traffic.latency_s or {}).get("p50")):
+            measured["p50"] = format_seconds(p50_s)
+    if traffic is None:
+        return
+    for name, settings in workloads.items():
         if traffic.response_bytes:
             settings["response_size"] = f"{round(traffic.response_bytes)}B"
         if traffic.connections:
             each = round(traffic.requests / traffic.connections)
             settings["connection"] = "new" if each < 2 else {"pool": 1000, "requests": each}
         if load is None and rate:
-            path = f"load.{name}.rate"
-            draft.measurement_comment_by_path[path] = (
-                f"measured: {traffic.requests:,} requests {traffic.origin}, averaged over {when}"
+            dropped = f" and {traffic.dropped:,} that it dropped" if traffic.dropped else ""
+            draft.measurement_comment_by_path[f"load.{name}.rate"] = (
+                f"measured: {traffic.requests:,} requests {traffic.origin}{dropped}, "
+                f"averaged over {when}"
             )
-    if not rate:
+    if rate:
+        draft.duration_s = max(
+            draft.duration_s, min(MAX_DURATION_S, round(MIN_REQUESTS_PER_RUN / rate))
+        )
+    else:
         draft.header_comment_sentences.append(
             "The load is assumed, because the log has no arrival times"
         )
+    _report_ignored_requests(draft, recording, traffic)
+
+
+def _report_ignored_requests(
+    draft: ScenarioDraft, recording: SwarmRecording, traffic: Traffic
+) -> None:
+    parts = [
+        f"{count:,} {_IGNORED_REQUEST_PHRASES.get(reason, reason)}"
+        for reason, count in traffic.ignored.items()
+    ]
+    if parts:
+        draft.header_comment_sentences.append(f"Ignored requests: {join_with_conjunction(parts)}")
+    if (
+        count := recording.count_unfiltered_requests()
+    ) > MAX_UNFILTERED_FRACTION * traffic.requests:
+        draft.header_comment_sentences.append(
+            f"Ignored requests: {count:,} from before or after the recording. The log's p99 is "
+            "ignored too, because it includes them and may be that of a cold start"
+        )
+
+
+def _fit_cpu_time_to_capacity(draft: ScenarioDraft, capacity_rps: float) -> None:
+    """Change the assumed CPU times so that the draft is saturated at a measured request rate.
+
+    The test does not show the bottleneck, so the busiest service is taken for it. Other services
+    get cheaper if their assumed CPU time contradicts the measurement.
+    """
+    scale = capacity_rps / draft.external_rps
+    rates = {name: rps * scale for name, rps in compute_request_rate_by_service(draft).items()}
+    assumed = {
+        str(each.path[1]): each
+        for each in draft.assumptions
+        if each.path[2:4] == ("work", "cpu")
+        and rates.get(str(each.path[1]))
+        and each.path[1] in draft.capacities
+    }
+    max_cpu_s = {name: min(draft.capacities[name]) / rates[name] for name in assumed}
+    utilization = {
+        name: parse_duration(each.value) / PS_PER_S / max_cpu_s[name]
+        for name, each in assumed.items()
+    }
+    if not assumed:
+        return
+    busiest = max(utilization, key=utilization.__getitem__)
+    # Whatever else is assumed, the capacity remains the measured one.
+    draft.assumptions = [
+        each._replace(low=each.value, high=each.value)
+        for each in draft.assumptions
+        if each not in assumed.values()
+    ]
+    for name, old in assumed.items():
+        cpu_s = max_cpu_s[name] * min(utilization[name], 0.5)
+        bounds, reason = None, old.reason
+        if name == busiest:
+            cpu_s = max_cpu_s[name]
+            lowest, highest = SATURATED_CAPACITY_RANGE
+            bounds = format_seconds(cpu_s / highest), format_seconds(cpu_s / lowest)
+            reason = f"chosen so that the capacity is the load test's {capacity_rps:.3g} req/s"
+        work: Any = draft.services[name]["work"]
+        work["cpu"] = {"exponential": {"mean": format_seconds(cpu_s)}}
+        draft.record_assumption(old.path, format_seconds(cpu_s), reason, bounds)
+    draft.header_comment_sentences.append(
+        f"The load test saturated the system at {capacity_rps:.3g} req/s. The bottleneck is "
+        f"assumed to be the CPU of {busiest}"
+    )

@@ -12,8 +12,10 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
+import numpy as np
 from pydantic import TypeAdapter
 
+from netsim.core.arrays import Float64Array
 from netsim.importers.live.api_models import RecordedSwarm
 from netsim.importers.live.errors import SwarmReadError
 from netsim.importers.logs.traffic import Traffic
@@ -22,6 +24,13 @@ from netsim.scenario.sanitize import sanitize_strings
 #: The version of the file format.
 RECORDING_FORMAT_VERSION = 1
 SWARM_FILE_NAME, REQUESTS_FILE_NAME = "swarm.json", "requests.json"
+#: A load is steady if its coefficient of variation, beyond that of Poisson arrivals, is below this.
+MAX_STEADY_LOAD_CV = 0.2
+#: A varying load is split into levels whose rates differ by this factor.
+LOAD_LEVEL_RATIO = 1.5
+INTERVALS_TO_FIND_PEAK = 20
+#: A p99 needs five slower requests, and a log that has few requests from outside the recording.
+MIN_REQUESTS_FOR_P99, MAX_UNFILTERED_FRACTION = 500, 0.25
 
 
 @dataclass(frozen=True, slots=True)
@@ -34,12 +43,92 @@ class SwarmRecording:
     swarm: RecordedSwarm
     traffic: Traffic | None = None
 
+    def find_period_with_requests(self) -> tuple[float, float] | None:
+        """Return the Unix times between which both CPU usage and requests were recorded.
+
+        Returns None if the requests cover less than half of the CPU samples.
+        """
+        period, traffic = self.swarm.get_sampling_period(), self.traffic
+        if period is None or traffic is None:
+            return None
+        begin = max(period[0], traffic.start_s)
+        end = min(period[1], traffic.start_s + traffic.step_s * len(traffic.counts))
+        return (begin, end) if end - begin >= (period[1] - period[0]) / 2 else None
+
+    def compute_rps(self) -> float | None:
+        """Return the mean request rate while CPU usage was recorded, or None if it is unknown."""
+        if self.traffic is None or (period := self.find_period_with_requests()) is None:
+            return None
+        before, after = self.traffic.count_arrivals_before(period)
+        return float(after - before) / (period[1] - period[0]) or None
+
+    def compute_peak_rps(self) -> float | None:
+        """Return the request rate of the highest load level. For a steady load, it is the mean."""
+        if self.traffic is None or (period := self.find_period_with_requests()) is None:
+            return None
+        times = np.linspace(*period, INTERVALS_TO_FIND_PEAK + 1)
+        duration_s, requests = np.diff(times), np.diff(self.traffic.count_arrivals_before(times))
+        labels = label_load_levels(duration_s, requests)
+        peak = labels == labels.max()
+        return (
+            self.compute_rps()
+            if peak.all()
+            else float(requests[peak].sum() / duration_s[peak].sum())
+        )
+
+    def count_unfiltered_requests(self) -> int:
+        """Return how many requests outside the recorded period count toward the response times.
+
+        Recordings that `netsim record` has limited to that period have none.
+        """
+        if self.traffic is None or (period := self.find_period_with_requests()) is None:
+            return 0
+        before, after = self.traffic.count_arrivals_before(
+            [np.floor(period[0]), np.ceil(period[1])]
+        )
+        return max(0, round(self.traffic.requests - after + before))
+
+    def list_reliable_percentiles(self, share: float = 1.0) -> list[str]:
+        """Return the latency percentiles, such as `p50`, that enough requests exceed to trust them.
+
+        Requests from before the recording can include a cold start, which would decide the p99.
+        `share` is the fraction of the requests that the percentiles describe.
+        """
+        requests = self.traffic.requests if self.traffic else 0
+        is_filtered = self.count_unfiltered_requests() <= MAX_UNFILTERED_FRACTION * requests
+        has_tail = is_filtered and share * requests >= MIN_REQUESTS_FOR_P99
+        return ["p50", "p90", "p99"] if has_tail else ["p50", "p90"]
+
+    def get_cpu_limit(self, service: str) -> float | None:
+        """Return the CPU limit of a service, given by its name in Docker, or None."""
+        resources = self.swarm.services.get(service, {}).get("deploy", {}).get("resources", {})
+        return float(resources.get("limits", {}).get("cpus") or 0) or None
+
+    def count_task_cpus(self, service: str) -> float:
+        """Return the most CPUs that a task of a service can use: its limit or a whole node."""
+        return self.get_cpu_limit(service) or max(
+            (node.cores for node in self.swarm.nodes), default=1
+        )
+
     def serialize_files(self) -> dict[str, str]:
         """Return the contents of the recording's files by name."""
         files = {SWARM_FILE_NAME: _format_versioned_json(self.swarm)}
         if self.traffic is not None:
             files[REQUESTS_FILE_NAME] = _format_versioned_json(self.traffic)
         return files
+
+
+def label_load_levels(duration_s: Float64Array, requests: Float64Array) -> Float64Array:
+    """Number the intervals of a recording by their request rate, from the lowest to the highest.
+
+    Intervals at about the same rate get the same number. All get 0 if the load is steady, which
+    means that the counts vary little more than those of Poisson arrivals.
+    """
+    expected = duration_s * requests.sum() / duration_s.sum()
+    if ((requests - expected) ** 2 - expected).sum() <= MAX_STEADY_LOAD_CV**2 * (expected**2).sum():
+        return np.zeros(len(requests))
+    rps = np.maximum(requests / duration_s, 1e-6)
+    return np.asarray(np.ceil(np.log(rps / rps.max()) / np.log(LOAD_LEVEL_RATIO)) - 1)
 
 
 def is_recording_directory(path: str | os.PathLike[str]) -> bool:

@@ -7,73 +7,14 @@ from typing import Any
 
 import numpy as np
 
-from netsim.core.time_units import PS_PER_S
-from netsim.core.units import parse_duration
-from netsim.importers.live.costs import format_seconds
-from netsim.importers.logs.traffic import Traffic
-from netsim.importers.stack.assumed_load import compute_request_rate_by_service
-from netsim.importers.stack.draft import ScenarioDraft
-
 #: The number of random requests in a fit, and the quantiles that are compared.
 RANDOM_REQUESTS_PER_FIT, FITTED_QUANTILES = 4000, {"p50": 0.5, "p90": 0.9, "p99": 0.99}
 #: The CFS bandwidth control period that Docker uses for CPU limits.
 CFS_PERIOD_S = 0.1
 #: Bounds of the coefficient of variation. A fit beyond them reflects some other effect.
 MIN_COEFFICIENT_OF_VARIATION, MAX_COEFFICIENT_OF_VARIATION = 0.05, 3.0
-
-
-def fit_draft_to_response_times(
-    draft: ScenarioDraft, traffic: Traffic, limits: Mapping[str, float]
-) -> None:
-    """Adjust the service times in a draft scenario to match the response times in an access log.
-
-    Each service gets a lognormal CPU time. The service that receives the external requests also
-    gets an I/O wait for the time that CPU does not explain. Only the half of the requests that
-    arrived at the lowest load is used, because queueing is negligible there.
-
-    No fit is made unless the draft has exactly one external workload. Response times that clients
-    measured are not used either, because they include unknown network latency.
-
-    Args:
-        draft: The draft, which is modified in place.
-        traffic: The requests.
-        limits: The CPU limit of each service that has one.
-    """
-    users = [settings for settings in draft.load.values() if settings["from"] == "outside"]
-    times = traffic.low_load_latency_s
-    if traffic.is_client_side:
-        draft.header_comment_sentences.append(
-            "I/O wait is not simulated, because the response times were measured by clients"
-        )
-        return
-    if times is None or len(users) != 1 or not 0 < times["p50"] < times["p99"]:
-        return
-    entry_point = str(users[0]["to"]).partition(":")[0]
-    rates = compute_request_rate_by_service(draft)
-    means = {}
-    for name in rates:
-        work: Any = draft.services.get(name, {}).get("work") or {}
-        if "exponential" in work.get("cpu", ()):
-            means[name] = work["cpu"]["exponential"]["mean"]
-    if entry_point not in means:
-        return
-    cpu_times_s = [
-        parse_duration(mean) / PS_PER_S * rates[name] / rates[entry_point]
-        for name, mean in means.items()
-    ]
-    cv, waits_s, wait_cv = fit_cpu_and_io_wait_to_latencies(
-        cpu_times_s, times, [limits.get(name, 1.0) for name in means]
-    )
-    for name, mean in means.items():
-        draft.services[name]["work"] = {"cpu": {"lognormal": {"mean": mean, "cv": cv}}}
-        _move_yaml_comments_to_lognormal_mean(draft, f"services.{name}.work.cpu.")
-    if waits_s > 0:
-        waits = {"lognormal": {"mean": format_seconds(waits_s), "cv": wait_cv}}
-        draft.services[entry_point]["work"]["io_wait"] = waits  # type: ignore[index]
-        draft.header_comment_sentences.append(
-            f"At low load, responses take {format_seconds(waits_s)} longer than their CPU time. "
-            f"This is simulated as I/O wait in {entry_point}"
-        )
+#: Of the fits that match equally well, this weight selects one with typical variation.
+TYPICAL_VARIATION_WEIGHT = 0.001
 
 
 def fit_cpu_and_io_wait_to_latencies(
@@ -83,7 +24,7 @@ def fit_cpu_and_io_wait_to_latencies(
 
     Args:
         cpu_times_s: The mean CPU time per request of each service.
-        times: The p50, p90 and p99 of the response time, in seconds.
+        times: The p50, the p90 and optionally the p99 of the response time, in seconds.
         limits: The CPU limit of each service.
 
     Returns:
@@ -94,7 +35,9 @@ def fit_cpu_and_io_wait_to_latencies(
     rng = np.random.default_rng(1)
     normal = rng.standard_normal((len(cpu_times_s) + 1, RANDOM_REQUESTS_PER_FIT))
     begins = CFS_PERIOD_S * rng.random((len(cpu_times_s), RANDOM_REQUESTS_PER_FIT))
-    expected = np.log([times[name] for name in FITTED_QUANTILES])
+    expected = np.log(list(times.values()))
+    quantiles = [FITTED_QUANTILES[name] for name in times]
+    first = np.log([0.4, 1.0, 1.0])
     free_s = max(times["p50"] - sum(cpu_times_s), times["p50"] / 100)
 
     def scale_to_lognormal(cv: float, row: Any) -> Any:
@@ -114,11 +57,9 @@ def fit_cpu_and_io_wait_to_latencies(
             total += compute_elapsed_s_under_cpu_limit(
                 cost * scale_to_lognormal(cv, row), start_s, cores
             )
-        return float(
-            ((np.log(np.quantile(total, list(FITTED_QUANTILES.values()))) - expected) ** 2).sum()
-        )
+        error = ((np.log(np.quantile(total, quantiles)) - expected) ** 2).sum()
+        return float(error + TYPICAL_VARIATION_WEIGHT * ((point - first)[[0, 2]] ** 2).sum())
 
-    first = np.log([0.4, 1.0, 1.0])
     around = first + np.vstack([np.zeros(3), np.diag([0.5, 0.5, 0.5])])
     best = minimize(
         compute_error,
@@ -148,17 +89,3 @@ def compute_elapsed_s_under_cpu_limit(work: Any, start_s: Any, cores: float) -> 
     first = np.minimum(budget, left)
     periods, rest = np.divmod(work - first, budget)
     return np.where(work <= first, work, left + periods * CFS_PERIOD_S + rest)
-
-
-def _move_yaml_comments_to_lognormal_mean(draft: ScenarioDraft, path: str) -> None:
-    """Update a draft's YAML comments after a CPU time changes from exponential to lognormal.
-
-    Comments are stored by key path, and the mean has a different path in each distribution.
-    """
-    old, new = f"{path}exponential.mean", f"{path}lognormal.mean"
-    draft.assumptions = [
-        item._replace(path=tuple(new.split("."))) if ".".join(map(str, item.path)) == old else item
-        for item in draft.assumptions
-    ]
-    if old in draft.measurement_comment_by_path:
-        draft.measurement_comment_by_path[new] = draft.measurement_comment_by_path.pop(old)

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import csv
 import json
+import re
 from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import Any
@@ -11,6 +12,7 @@ from typing import Any
 import numpy as np
 
 from netsim.importers.logs.columns import RouteNumberByUrlPath
+from netsim.importers.logs.reader import open_log
 from netsim.importers.logs.traffic import MAX_REPORTED_ROUTES, Traffic, redact_rare_url_segments
 
 #: The names of each latency statistic (in ms) in the output formats of k6 and Locust.
@@ -24,6 +26,15 @@ _LOCUST_LATENCY_KEYS = {
     "mean": ("Average Response Time", "Total Average Response Time"),
     "p50": ("50%", "Total Median Response Time"),
 }
+_K6_ITERATION_COUNTERS = ("dropped_iterations", "iterations")
+_K6_ITERATION_PATTERN = re.compile(rb'(?:^|"metric": ?")((?:dropped_)?iterations)[",]')
+#: A saturated test has this many users waiting, and this fraction of its peak number of users. A
+#: ramp has half of its users on average.
+MIN_WAITING_USERS, MIN_WAITING_USER_FRACTION = 4, 0.4
+#: Its median latency is this many times the minimum or, if that is unknown, this long.
+SATURATED_LATENCY_FACTOR, SATURATED_LATENCY_S = 5.0, 1.0
+#: Failed requests are timeouts if they took this many times as long as the others.
+TIMEOUT_LATENCY_FACTOR = 3.0
 
 
 def read_k6_summary(path: Path) -> Traffic:
@@ -32,7 +43,8 @@ def read_k6_summary(path: Path) -> Traffic:
     The file can come from `--summary-export` or `handleSummary`, or be in k6's machine-readable
     summary format.
     """
-    data = json.loads(path.read_text(encoding="utf-8-sig"))
+    with open_log(path) as file:
+        data = json.loads(file.read())
     known = _get_k6_metrics(data)
     requested, times = known["http_reqs"], known["http_req_duration"]
     count = int(requested["count"])
@@ -43,10 +55,20 @@ def read_k6_summary(path: Path) -> Traffic:
     )
     latency = _extract_latency_statistics(times, _K6_LATENCY_KEYS)
     received = known.get("data_received", {}).get("count")
-    traffic = _make_load_test_traffic(
-        "k6", count, _count_failed_k6_requests(known.get("http_req_failed", {})), seconds, latency
-    )
-    traffic.response_bytes = _round_to_four_digits(received / count) if received and count else None
+    failed = _count_failed_k6_requests(known.get("http_req_failed", {}))
+    traffic = _make_load_test_traffic("k6", count, failed, seconds, latency)
+    users = known.get("vus", {}).get("max") or known.get("vus_max", {}).get("max", 0)
+    _detect_saturation(traffic, users, times.get("min", 0) / 1000)
+    if not traffic.is_saturated and latency:
+        traffic.span_s = _estimate_sending_time_s(seconds, max(latency.values()))
+    # If the failed requests were slow, they timed out and received nothing.
+    successful_ms = known.get("http_req_duration{expected_response:true}", times).get("avg", 0)
+    failed_ms = times.get("avg", 0) * count - successful_ms * (count - failed)
+    has_timeouts = failed < count and failed_ms > TIMEOUT_LATENCY_FACTOR * successful_ms * failed
+    responses = count - failed * has_timeouts
+    traffic.response_bytes = _round_to_four_digits(received / responses) if received else None
+    dropped, iterations = (known.get(name, {}).get("count", 0) for name in _K6_ITERATION_COUNTERS)
+    _add_dropped_requests(traffic, dropped, iterations)
     traffic.hints += [
         "a summary has no arrival times to match with CPU usage: run k6 with --out json",
         "response sizes include headers and are not broken down by route",
@@ -56,6 +78,59 @@ def read_k6_summary(path: Path) -> Traffic:
             "the summary has no p99: run k6 with --summary-trend-stats 'avg,med,p(90),p(99)'"
         )
     return traffic
+
+
+def add_dropped_k6_iterations(traffic: Traffic, path: Path) -> Traffic:
+    """Add the dropped iterations in the file of k6's `--out json` or `--out csv` to `traffic`."""
+    counts = dict.fromkeys(_K6_ITERATION_COUNTERS, 0)
+    with open_log(path) as file:
+        for line in file:
+            if (match := _K6_ITERATION_PATTERN.search(line)) and b'"Metric"' not in line:
+                counts[match[1].decode()] += 1
+    _add_dropped_requests(traffic, *counts.values())
+    return traffic
+
+
+def _add_dropped_requests(traffic: Traffic, dropped_iterations: int, iterations: int) -> None:
+    """Count the requests that k6's dropped iterations would have sent, and add a hint."""
+    if dropped_iterations:
+        per_iteration = traffic.requests / iterations if iterations else 1
+        traffic.dropped = round(dropped_iterations * per_iteration)
+        traffic.hints.append(
+            f"k6 dropped {dropped_iterations:,} iterations because all its users were busy: the "
+            "load includes them, but the latencies were measured without them"
+        )
+
+
+def _estimate_sending_time_s(total_s: float, slow_response_s: float) -> float:
+    """Return for how long a test sent requests, given the time until its last response.
+
+    k6 divides its counters by `total_s`, which understates the rate of a short test. A test is
+    configured to last a round number of seconds, at most one slow response less than that.
+    """
+    rounded = (total_s // step * step for step in (10, 5, 1))
+    return next((each for each in rounded if total_s - each <= slow_response_s and each), total_s)
+
+
+def _detect_saturation(traffic: Traffic, users: int, fastest_s: float) -> None:
+    """Mark a closed-loop test as saturated if many of its users were waiting in a queue.
+
+    By Little's law, the mean number of waiting users is the request rate times the mean latency.
+    They were queueing if the median took much longer than the fastest response, `fastest_s`.
+    """
+    latency = traffic.latency_s or {}
+    waiting = traffic.requests / traffic.duration_s * latency.get("mean", 0)
+    queueing_s = SATURATED_LATENCY_FACTOR * fastest_s or SATURATED_LATENCY_S
+    if (
+        users
+        and waiting >= max(MIN_WAITING_USERS, MIN_WAITING_USER_FRACTION * users)
+        and latency.get("p50", 0) > queueing_s
+    ):
+        traffic.is_saturated = True
+        traffic.hints.append(
+            f"the test saturated the system: on average, {waiting:.0f} of {users} users were "
+            "waiting for a response, so its request rate is taken as the capacity"
+        )
 
 
 def _get_k6_metrics(data: Mapping[str, Any]) -> dict[str, dict[str, Any]]:
@@ -99,6 +174,8 @@ def read_locust_tables(path: Path) -> Traffic:
     )
     traffic.response_bytes = _round_to_four_digits(float(last[f"{before}Average Content Size"]))
     if values:
+        users = max(int(item["User Count"]) for item in values)
+        _detect_saturation(traffic, users, float(last[f"{before}Min Response Time"]) / 1000)
         traffic.start_s, traffic.step_s, traffic.counts = _count_arrivals_per_second(values)
     else:
         traffic.hints.append(

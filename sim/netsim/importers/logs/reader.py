@@ -84,7 +84,7 @@ def read_log(path: str | os.PathLike[str], log_format: str | None = None) -> Acc
     parts, lines, matched = [], 0, 0
     names: dict[str, int] = {}
     try:
-        with _open_log(path) as file:
+        with open_log(path) as file:
             blocks = _iter_blocks(file)
             first = next(blocks, b"")
             forms = (
@@ -195,7 +195,8 @@ def _resolve_log_format(log_format: str, first: bytes) -> LogFormat:
     )
 
 
-def _open_log(path: str | os.PathLike[str]) -> BinaryIO | gzip.GzipFile:
+def open_log(path: str | os.PathLike[str]) -> BinaryIO | gzip.GzipFile:
+    """Open a file for reading, and decompress it if it is in gzip format."""
     with open(path, "rb") as file:
         packed = file.read(2) == b"\x1f\x8b"
     return gzip.open(path, "rb") if packed else open(path, "rb")

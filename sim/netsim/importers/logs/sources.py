@@ -18,8 +18,12 @@ from typing import Any
 from netsim.importers.logs.columns import LogFieldParser
 from netsim.importers.logs.formats import LogReadError, build_json_format
 from netsim.importers.logs.json_logs import extract_json_fields
-from netsim.importers.logs.load_test_summaries import read_k6_summary, read_locust_tables
-from netsim.importers.logs.reader import AccessLog, read_log
+from netsim.importers.logs.load_test_summaries import (
+    add_dropped_k6_iterations,
+    read_k6_summary,
+    read_locust_tables,
+)
+from netsim.importers.logs.reader import AccessLog, open_log, read_log
 from netsim.importers.logs.traffic import Traffic, summarize_log
 
 #: The number of bytes at the start of a file from which its kind is detected.
@@ -38,28 +42,34 @@ class TrafficFileKind:
     read: Callable[[Path], Traffic]
 
 
-def read_traffic(path: str | os.PathLike[str], log_format: str | None = None) -> Traffic:
+def read_traffic(
+    path: str | os.PathLike[str],
+    log_format: str | None = None,
+    period: tuple[float, float] | None = None,
+) -> Traffic:
     """Read the requests in an access log, load test result or HAR file.
 
     Args:
         path: The file.
         log_format: The format of an access log, as for `read_log`. By default, it is detected.
+        period: The Unix times to which an access log is limited, as for `summarize_log`.
 
     Raises:
         LogReadError: The file cannot be read or has an unknown format.
     """
     place = Path(path)
     try:
-        with place.open("rb") as file:
+        with open_log(place) as file:
             first = file.read(FILE_KIND_DETECTION_BYTES).removeprefix(b"\xef\xbb\xbf")
         for source in TRAFFIC_FILE_KINDS if log_format is None else ():
             if source.header_pattern.match(first):
                 return _read_traffic_file_of_kind(source, place)
-    except OSError as error:
+    except (OSError, EOFError) as error:
         raise LogReadError(
-            f"cannot read {path}: {(error.strerror or 'an error').lower()}"
+            f"cannot read {path}: {(getattr(error, 'strerror', None) or str(error)).lower()}"
         ) from None
-    return summarize_log(read_log(path, log_format))
+    traffic = summarize_log(read_log(path, log_format), period)
+    return add_dropped_k6_iterations(traffic, place) if traffic.program == "k6" else traffic
 
 
 def _read_traffic_file_of_kind(source: TrafficFileKind, path: Path) -> Traffic:
@@ -87,7 +97,7 @@ def _read_har(path: Path) -> Traffic:
     log = _summarize_request_records("har", map(_fill_missing_har_body_size, own), len(own))
     if len(own) < len(entries):
         log.hints.append(f"cached and third-party requests were ignored: {len(entries) - len(own)}")
-    return replace(log, start_s=0.0, step_s=1.0, counts=[], low_load_latency_s=None)
+    return replace(log, start_s=0.0, step_s=1.0, span_s=None, counts=[], low_load_latency_s=None)
 
 
 def _get_har_request_host(entry: Any) -> str:
@@ -121,7 +131,7 @@ def _read_k6_csv(path: Path) -> Traffic:
                 )
                 yield {**row, "timestamp": seconds}
 
-    return _summarize_request_records("k6-csv", rows())
+    return add_dropped_k6_iterations(_summarize_request_records("k6-csv", rows()), path)
 
 
 def _summarize_request_records(

@@ -20,6 +20,10 @@ MAX_REQUEST_COUNT_TIME_BUCKETS = 100_000
 MAX_REPORTED_ROUTES = 20
 #: A path segment with fewer requests is replaced by `*`.
 MIN_REQUESTS_TO_KEEP_URL_SEGMENT = 5
+#: A cold start is looked for in this first part of the requests. It lasts until the last one that
+#: takes this many times as long as the p99 of the remaining requests.
+COLD_START_FRACTION, COLD_START_LATENCY_FACTOR = 0.2, 3.0
+MIN_REQUESTS_TO_DETECT_COLD_START = 50
 
 
 @dataclass(slots=True)
@@ -46,6 +50,11 @@ class Traffic:
         connections: The number of connections that were opened.
         is_client_side: Whether clients measured the times, so that they include the network.
         routes: The fraction of requests, size, latency and errors of each route.
+        span_s: The time in which the requests arrived, if it is known more exactly than in steps.
+        dropped: The requests that a load test was to send but did not, for lack of virtual users.
+        is_saturated: Whether a load test's users spent most of their time queueing.
+        ignored: The number of requests that the other fields leave out, by reason: `earlier` or
+            `later` than the recording, or in a `cold_start`.
         hints: What the file does not contain, and how to log it.
     """
 
@@ -66,12 +75,16 @@ class Traffic:
     connections: int | None = None
     is_client_side: Annotated[bool, Field(alias="clients")] = False
     routes: dict[str, dict[str, Any]] = field(default_factory=dict)
+    span_s: Annotated[float | None, Field(alias="span")] = None
+    dropped: int = 0
+    is_saturated: Annotated[bool, Field(alias="saturated")] = False
+    ignored: dict[str, int] = field(default_factory=dict)
     hints: list[str] = field(default_factory=list)
 
     @property
     def duration_s(self) -> float:
         """The time from the first arrival to the last."""
-        return self.step_s * len(self.counts)
+        return self.span_s or self.step_s * len(self.counts)
 
     @property
     def origin(self) -> str:
@@ -96,11 +109,11 @@ class Traffic:
     def find_peak_request_rate(self) -> tuple[float, str]:
         """Return the request rate of the busiest hour in req/s, and a phrase naming that hour.
 
-        For a short log, the rate is the average over the whole log.
+        For a short log, the rate is the average over the whole log, including dropped requests.
         """
         if self.duration_s < 2 * SECONDS_PER_HOUR:
             return (
-                self.requests / self.duration_s if self.counts else 0.0,
+                (self.requests + self.dropped) / self.duration_s if self.counts else 0.0,
                 f"{self.duration_s:.0f} s",
             )
         steps = max(1, round(SECONDS_PER_HOUR / self.step_s))
@@ -130,12 +143,19 @@ class Traffic:
         return dict(TypeAdapter(Traffic).dump_python(self, by_alias=True))
 
 
-def summarize_log(log: AccessLog) -> Traffic:
+def summarize_log(log: AccessLog, period: tuple[float, float] | None = None) -> Traffic:
     """Compute an access log's request counts over time, response times, errors and URL routes.
 
     WebSockets and requests that the client aborted do not count toward response times and sizes.
+
+    Args:
+        log: The parsed log.
+        period: The Unix times between which the swarm was recorded. Requests outside this period
+            or in a cold start are ignored, except that a log of several hours keeps all its
+            counts, so that its busiest hour can be found.
     """
-    columns = log.columns
+    columns, ignored = _drop_unrepresentative_requests(log.columns, period)
+    is_long = np.ptp(_drop_nan(log.columns.arrival_s)) > 2 * SECONDS_PER_HOUR if ignored else False
     plain = ~columns.is_websocket & ~columns.is_aborted
     traffic = Traffic(
         log.log_format.program,
@@ -150,9 +170,10 @@ def summarize_log(log: AccessLog) -> Traffic:
         backend_latency_s=compute_mean_and_percentiles(columns.backend_time_s[plain]),
         connections=int(columns.is_new_connection.sum()) if "nth" in log.log_format.units else None,
         is_client_side=log.log_format.program_info.get("seen_by") == "clients",
+        ignored=ignored,
         hints=list_hints_for_missing_log_fields(log.log_format),
     )
-    known = columns.arrival_s[~np.isnan(columns.arrival_s)]
+    known = _drop_nan((log.columns if is_long else columns).arrival_s)
     if len(known):
         first, last = float(np.floor(known.min())), float(known.max())
         traffic.start_s, traffic.step_s = (
@@ -161,6 +182,8 @@ def summarize_log(log: AccessLog) -> Traffic:
         )
         counts = np.bincount(((known - first) // traffic.step_s).astype(np.int64))
         traffic.counts = counts.tolist()
+        if len(known) > 1 and get_timestamp_resolution_s(log.log_format) < 1:
+            traffic.span_s = float(np.ptp(known)) * len(known) / (len(known) - 1) or None
         traffic.low_load_latency_s = compute_mean_and_percentiles(
             columns.response_time_s[
                 plain & _select_low_load_requests(columns.arrival_s, first, traffic.step_s, counts)
@@ -168,6 +191,39 @@ def summarize_log(log: AccessLog) -> Traffic:
         )
     traffic.routes = _summarize_url_routes(columns, log.routes, plain)
     return traffic
+
+
+def _drop_unrepresentative_requests(
+    columns: RequestColumns, period: tuple[float, float] | None
+) -> tuple[RequestColumns, dict[str, int]]:
+    """Remove the requests outside a recorded period and those of a cold start, and count them.
+
+    Nothing is removed if there is no period or no request arrived in it.
+    """
+    arrival_s = columns.arrival_s
+    # Requests are counted by the second, so the period is extended to whole seconds.
+    begin, end = (np.floor(period[0]), np.ceil(period[1])) if period else (np.inf, np.inf)
+    inside = np.flatnonzero((arrival_s >= begin) & (arrival_s < end))
+    if not len(inside):
+        return columns, {}
+    inside = inside[np.argsort(arrival_s[inside], kind="stable")]
+    times_s = np.nan_to_num(columns.response_time_s[inside] * ~columns.is_websocket[inside])
+    head, tail = np.split(times_s, [int(COLD_START_FRACTION * len(inside))])
+    slow = np.flatnonzero(head > COLD_START_LATENCY_FACTOR * (np.quantile(tail, 0.99) or np.inf))
+    cold = (
+        int(slow[-1]) + 1 if len(slow) and len(inside) >= MIN_REQUESTS_TO_DETECT_COLD_START else 0
+    )
+    ignored = {
+        "earlier": int((arrival_s < begin).sum()),
+        "later": int((arrival_s >= end).sum()),
+        "cold_start": cold,
+    }
+    kept = (getattr(columns, name)[inside[cold:]] for name in RequestColumns.__slots__)
+    return RequestColumns(*kept), {reason: count for reason, count in ignored.items() if count}
+
+
+def _drop_nan(values: Any) -> Any:
+    return values[~np.isnan(values)]
 
 
 def _select_low_load_requests(arrival: Any, first: float, step: float, counts: Any) -> Any:
@@ -195,7 +251,9 @@ def _summarize_url_routes(
     route = np.array([numbers[name] for name in values])[columns.route]
     counts, kept = np.bincount(route, minlength=len(numbers)), list(numbers)
     routes = {}
-    for k in np.argsort(-counts, kind="stable")[:MAX_REPORTED_ROUTES]:
+    for k in np.argsort(-counts, kind="stable")[
+        : min(MAX_REPORTED_ROUTES, np.count_nonzero(counts))
+    ]:
         mine = route == k
         routes[kept[k]] = {
             "share": round(float(counts[k] / counts.sum()), 5),
@@ -269,7 +327,7 @@ def compute_mean_and_percentiles(values: Any) -> dict[str, float] | None:
 
     Returns None if the array has no other values.
     """
-    values = values[~np.isnan(values)]
+    values = _drop_nan(values)
     if not len(values):
         return None
     cuts = np.quantile(values, (0.5, 0.9, 0.99))
@@ -280,5 +338,5 @@ def compute_mean_and_percentiles(values: Any) -> dict[str, float] | None:
 
 
 def _compute_mean(values: Any) -> float | None:
-    values = values[~np.isnan(values)]
+    values = _drop_nan(values)
     return float(f"{values.mean():.4g}") if len(values) else None

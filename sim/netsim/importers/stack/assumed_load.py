@@ -8,7 +8,7 @@ from graphlib import TopologicalSorter
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from netsim.core.time_units import PS_PER_S
-from netsim.core.units import parse_duration, parse_events_per_second
+from netsim.core.units import parse_duration, parse_events_per_second, parse_fraction
 
 if TYPE_CHECKING:
     from netsim.importers.stack.draft import ScenarioDraft
@@ -32,7 +32,7 @@ class ServiceCapacity(NamedTuple):
 def compute_request_rate_by_service(draft: ScenarioDraft) -> dict[str, float]:
     """Return the request rate that each service of a draft scenario receives, in req/s.
 
-    A proxy is assumed to split its requests equally between its URL routes.
+    URL routes without a `share` get equal parts of their service's requests.
     """
     calls = _count_calls_per_request(draft)
     rates: dict[str, float] = {}
@@ -90,8 +90,15 @@ def _count_calls_per_request(draft: ScenarioDraft) -> dict[str, dict[str, float]
     }
     for name, settings in draft.services.items():
         routes: Any = settings.get("routes") or {}
+        default, own = calls.get(name, {}), dict[str, float]()
         for route in routes.values():
-            for call in route["calls"]:
-                own = calls.setdefault(name, {})
-                own[call["to"]] = own.get(call["to"], 0.0) + 1 / len(routes)
+            share = parse_fraction(route["share"]) if "share" in route else 1 / len(routes)
+            made = (
+                [(call["to"], 1) for call in route["calls"]]
+                if "calls" in route
+                else default.items()
+            )
+            for to, count in made:
+                own[to] = own.get(to, 0.0) + share * count
+        calls |= {name: own} if routes else {}
     return calls

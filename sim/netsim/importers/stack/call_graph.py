@@ -49,6 +49,7 @@ class StackCall:
         count: How many times each request makes the call.
         client: The client preset with which the call is simulated, if one is known.
         shared_name: The name that the caller uses, if several services have it on its networks.
+        connection: The call's `connection` settings, if the import assumes them.
     """
 
     source: str
@@ -62,6 +63,7 @@ class StackCall:
     count: int = 1
     client: str | None = None
     shared_name: str | None = None
+    connection: dict[str, int] | None = None
 
 
 @dataclass(slots=True)

@@ -29,6 +29,7 @@ from netsim.importers.stack.service import StackService
 from netsim.importers.stack.traefik import read_proxy_options
 from netsim.importers.stack.translate import StackTranslator, sanitize_network_name
 from netsim.scenario.assumptions import Assumption
+from netsim.scenario.problems import PathTuple
 from netsim.scenario.programs import identify_program
 
 #: Assumed load in req/s, for ordinary stacks and for stacks that serve a language model.
@@ -59,6 +60,8 @@ class ScenarioDraft:
         replica_sets: The settings of each replica set.
         swarm: The swarm's settings. Empty if the scenario refers to a stack file.
         measurement_comment_by_path: A comment for each measured value, by its dotted path.
+        capacities: The CPUs and workers that each service of the stack has in total.
+        duration_s: The duration of a run.
     """
 
     nodes: dict[str, dict[str, object]]
@@ -72,9 +75,17 @@ class ScenarioDraft:
     replica_sets: dict[str, dict[str, Any]] = field(default_factory=dict)
     swarm: dict[str, object] = field(default_factory=dict)
     measurement_comment_by_path: dict[str, str] = field(default_factory=dict)
+    capacities: dict[str, ServiceCapacity] = field(default_factory=dict)
+    duration_s: int = 20
+
+    @property
+    def external_rps(self) -> float:
+        """The total request rate of the workloads from outside."""
+        external = (each for each in self.load.values() if each["from"] == "outside")
+        return sum(parse_events_per_second(each["rate"]) for each in external)
 
     def record_assumption(
-        self, path: str, value: str, reason: str, bounds: tuple[str, str] | None = None
+        self, path: str | PathTuple, value: str, reason: str, bounds: tuple[str, str] | None = None
     ) -> None:
         """Record that the scenario value at a dotted key path is an estimate.
 
@@ -82,7 +93,8 @@ class ScenarioDraft:
         values, if they are known.
         """
         low, high = bounds or (value, value)
-        self.assumptions.append(Assumption(tuple(path.split(".")), value, low, high, reason))
+        keys = tuple(path.split(".")) if isinstance(path, str) else path
+        self.assumptions.append(Assumption(keys, value, low, high, reason))
 
     def get_target_name(self, service: str) -> str:
         """Return the name by which clients call a service: its replica set's, or else its own."""
@@ -312,7 +324,7 @@ def _fit_load_to_limits(
     enough CPUs and workers.
     """
     cores = int(str(next(iter(draft.nodes.values()))["cores"]))
-    capacities = {}
+    capacities = draft.capacities
     for service in stack.services.values():
         name, tasks = translator.names[service.name], service.task_count or 1
         options = read_service_options(stack, service).values

@@ -94,7 +94,7 @@ def format_draft_as_yaml_blocks(
         f"name: {format_single_line_yaml(name)}",
         *([f"stack: {format_single_line_yaml(included.get('', included))}"] if files else []),
         *([f"env_file: {format_single_line_yaml(list(env_files))}"] if env_files else []),
-        "duration: 20s",
+        f"duration: {draft.duration_s}s",
         "runs: 3",
         *([f"swarm: {format_single_line_yaml(draft.swarm)}"] if draft.swarm else []),
     ]
@@ -167,10 +167,14 @@ def _format_service(
         yield _append_comment(f"    {key}: {format_single_line_yaml(value)}", assumption)
     if calls:
         yield "    calls:"
-        for call in calls:
+        for index, call in enumerate(calls):
             text = f"{call.confidence}, {format_location(call.file, call.line)}: {call.evidence}"
             count = f", count: {call.count}" if call.count > 1 else ""
             client = f", client: {call.client}" if call.client else ""
+            if call.connection:
+                client += f", connection: {format_single_line_yaml(call.connection)}"
+                path = ("services", name, "calls", index, "connection", "max_idle")
+                yield f"      # {assumptions[format_key_path(path)]}"
             entry = f"      - {{to: {format_single_line_yaml(call.to)}{count}{client}}}"
             yield f"{entry:<{_COMMENT_COLUMN}} # {text}"
 

@@ -1,6 +1,9 @@
 # Conditions under which the maximum load holds: complete sentences.
 at_peak: Workload "{{ workload }}" varies over time and is counted at its peak of {{ peak_rps | rps }}.
 before_scaling: These figures apply before {{ service }} is scaled to {{ replicas | plural("replica") }}.
+extrapolated: >-
+  The max load is extrapolated: it is {{ "%.1f" | format(ratio) }}x the highest load at which the real
+  system was measured. CPU time per request changes with load, so a recording closer to it narrows the range.
 no_think_time: >-
   Clients in the "{{ workload }}" workload have no think time, so they send as fast as they can.
   {% if resource %}They saturate the {{ resource }}, so the current load is the maximum.

@@ -201,6 +201,9 @@ def describe_next_step(summary: Summary) -> str:
         if assumed.at_low_per_s and assumed.at_high_per_s:
             low, high = sorted((assumed.at_low_per_s, assumed.at_high_per_s))
             effect = f"Depending on this value, the max load is {format_rps_range(low, high, 2)}."
+            is_extrapolated = any(note.code == "summary.extrapolated" for note in summary.notes)
+            if is_extrapolated and assumed.kind == "cpu_time":
+                return f"Measure {assumed.name}'s CPU time at a higher load. {effect}"
             if assumed.kind == "cpu_time":
                 return (
                     f"Measure {assumed.name}'s CPU time per request (`netsim import --live`). "

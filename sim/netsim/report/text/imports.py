@@ -38,6 +38,7 @@ def render_import(
             for item in assumptions
         ],
     )
+    is_measured = any("measured" in each for each in imported.draft.load.values())
     problems, not_modeled = imported.split_findings()
     # `netsim check` can repeat the findings only if the scenario refers to stack files.
     if verbose or imported.is_standalone or not problems:
@@ -52,6 +53,14 @@ def render_import(
             "ASSUMPTIONS (replace them with your own values in the scenario)",
             table.format(),
             f"  {hidden_count} more, marked with a comment in {file}" if hidden_count else "",
+        ),
+        format_section(
+            "NOTES",
+            *(
+                wrap(f"{each}.", "  ")
+                for each in imported.draft.header_comment_sentences
+                if is_measured
+            ),
         ),
         format_section("FINDINGS", findings),
         render_not_modeled(not_modeled, verbose=verbose),

@@ -263,6 +263,7 @@ class TaskRecord(NamedTuple):
         pool_utilization: The mean fraction of the connections in use, in its busiest pool.
         accepted_connections: The new connections that it accepted.
         fallbacks: Its optional calls that failed.
+        wakeup_cpu_ps: The part of `cpu_ps` that is due to `work.wakeup_cpu`.
         health_checks: Its checks since it became healthy, including those in the warm-up.
         timed_out_checks: Those of them that timed out.
         unhealthy_count: How often enough checks in a row timed out to make it unhealthy.
@@ -277,6 +278,7 @@ class TaskRecord(NamedTuple):
     pool_utilization: float
     accepted_connections: int = 0
     fallbacks: int = 0
+    wakeup_cpu_ps: int = 0
     health_checks: int = 0
     timed_out_checks: int = 0
     unhealthy_count: int = 0

@@ -15,6 +15,7 @@ from netsim.core.stats.intervals import Estimate, estimate_mean
 from netsim.core.time_units import PS_PER_S
 from netsim.network.limits.max_connections import enforced_connection_limits
 from netsim.network.model.entities import Model
+from netsim.results.measured_load import explain_possible_overload
 from netsim.results.metrics.backlog import MAX_BACKLOG_GROWTH_FRACTION, measure_overload_fraction
 from netsim.results.metrics.run_metrics import RunMetrics
 from netsim.results.records.run_record import RecoveryOutcome, RunRecord, WorkloadRecord
@@ -61,6 +62,11 @@ def evaluate_implicit_thresholds(
     if not scenario.is_load_assumed:
         for name in scenario.load:
             verdicts += _judge_workload(name, metrics, events)
+        if (risk := explain_possible_overload(metrics)) and all(
+            each.status != "fail" for each in verdicts
+        ):
+            condition = message("implicit.headroom")
+            verdicts.append(_build_condition_verdict("headroom", condition, risk, "inconclusive"))
         verdicts += _judge_queues(scenario, metrics.records)
         verdicts += _list_exceeded_limits(metrics.model, findings)
     verdicts += _judge_updates(scenario, metrics.records)

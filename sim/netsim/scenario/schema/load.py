@@ -23,6 +23,7 @@ from netsim.scenario.schema.types import (
     ParsedFromInputForm,
     PositiveDurationPs,
     PositiveSizeBytes,
+    RatePerSecond,
     SchemaModel,
     SizeBytes,
     ValueParser,
@@ -160,6 +161,22 @@ class ArrivalsForm(InputForm):
         raise make_schema_error("WRONG_TYPE", expected=self.expected_description)
 
 
+class MeasuredLoad(SchemaModel):
+    """The highest load at which the real system was measured. `netsim import` writes it."""
+
+    rate: RatePerSecond = Field(
+        description="The measured request rate. Above it, a run is inconclusive if a service would "
+        "be saturated at the upper end of the range of its CPU time."
+    )
+    p50: PositiveDurationPs | None = Field(
+        default=None,
+        description="The median latency at that rate. A run at that rate warns if its own median "
+        "is off by more than a factor of two.",
+    )
+
+    expected_description = "a measurement such as {rate: 40/s, p50: 12ms}"
+
+
 class WorkloadSpec(SchemaModel):
     """A source of traffic: requests, a bulk transfer or a stream of UDP datagrams.
 
@@ -250,6 +267,9 @@ class WorkloadSpec(SchemaModel):
         default=1,
         description="Number of parallel connections of a bulk transfer, or of sockets that send "
         "datagrams in turn.",
+    )
+    measured: MeasuredLoad | None = Field(
+        default=None, description="A measurement of the real system to check the results against."
     )
 
     @classmethod

@@ -353,6 +353,12 @@ class WorkSpec(SchemaModel):
         description="CPU time for each accepted connection, such as PostgreSQL's fork and "
         "authentication. The connection's first request waits for it.",
     )
+    wakeup_cpu: DurationPs = Field(
+        default=0,
+        description="Additional CPU time for a request that finds the task idle, for waking up "
+        "and refilling CPU caches. It is spent in full after 6 ms without work and in proportion "
+        "after a shorter pause, so requests get cheaper as the load rises.",
+    )
     cancel_on_disconnect: StrictBoolean = Field(
         default=False,
         description="Stop working on a request when its client closes the connection, as a Go "

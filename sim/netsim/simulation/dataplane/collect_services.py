@@ -28,6 +28,7 @@ def collect_endpoint_records(
     quotas = memory.view_table("cpu_quotas", tables.CpuQuota)[list(_THROTTLING_COUNTERS)].tolist()
     cpu_ps, quota_ids = servers["cpu_ps"].tolist(), servers["quota_id"].tolist()
     accepted = servers["accepted_connection_count"].tolist()
+    wakeup_ps = servers["total_wakeup_cpu_ps"].tolist()
     fallbacks = servers["fallback_count"].tolist()
     counters = memory.view_table("resources", tables.ResourceCounters)
     requests = counters["wait_count"][servers["counters_id"]].tolist()
@@ -47,6 +48,7 @@ def collect_endpoint_records(
             pool_utilization[row],
             accepted[row],
             fallbacks[row],
+            wakeup_ps[row],
             *checks_by_task.get(name, (0, 0, 0)),
             *(() if quota_ids[row] == NULL_ROW_INDEX else quotas[quota_ids[row]]),
         )

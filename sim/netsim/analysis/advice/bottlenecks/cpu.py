@@ -212,7 +212,13 @@ def find_cpu_limit_bottlenecks(trial: TrialMeasurements) -> Iterator[BottleneckC
         demand = (rps * service.work.cpu.mean / PS_PER_S + service.work.background_threads) / cpus
         # The measurement includes the work of routes and of the kernel, but cannot exceed 1.
         limits = (f"{task.name}/cpu_limit" for task in tasks)
-        demand = max(demand, fmean(map(trial.metrics.resources.get_utilization, limits)))
+        measured = fmean(map(trial.metrics.resources.get_utilization, limits))
+        # A task that reaches its limit stops spending CPU time on waking up.
+        wakeup_ps = fmean(
+            run.endpoints[name].sum_over_tasks("wakeup_cpu_ps") for run in trial.records
+        )
+        wakeup_cpus = wakeup_ps / PS_PER_S / trial.duration_s / len(tasks)
+        demand = max(demand, measured - wakeup_cpus / cpus)
         throttled = fmean(run.endpoints[name].throttled_fraction for run in trial.records)
         scale = trial.compute_scale_up_factor(
             min(demand, 1.0) if trial.load_to_capacity_ratio > 1 else demand

@@ -39,6 +39,7 @@ from netsim.simulation.dataplane.tables import (
     NEVER,
     AttemptKind,
     RunState,
+    ServerRow,
     UrlRouteHandlerRow,
     has_exited,
 )
@@ -191,6 +192,8 @@ def start_request_processing(run: RunState, attempt_id: int, worker_id: int) -> 
         server.cpu_time_random_key,
     )
     if not cancel_if_client_left(run, attempt_id):
+        if server.wakeup_cpu_ps:
+            work_ps += wake_up_task(run, server, work_ps)
         cost_ps += add_cpu_time_to_latency(run, attempt_id, LatencyComponent.APP_WORK, work_ps)
     if client.uses_tls:
         cost_ps += compute_and_record_tls_cpu_ps(
@@ -199,11 +202,27 @@ def start_request_processing(run: RunState, attempt_id: int, worker_id: int) -> 
     start_cpu_work(run, run.workers[worker_id].thread_id, cost_ps, Opcode.APP_WORK_DONE, attempt_id)
 
 
+def wake_up_task(run: RunState, server: ServerRow, work_ps: int) -> int:
+    """Return the part of `work.wakeup_cpu` that a request with `work_ps` of CPU time costs now.
+
+    The part grows with the time for which the task has been idle. A throttled task is not idle: it
+    handles the requests that arrive in the meantime in one batch.
+    """
+    idle_ps = min(max(0, run.now_ps - server.warm_until_ps), server.cold_after_idle_ps)
+    if server.quota_id != NULL_ROW_INDEX and run.cpu_quotas[server.quota_id].throttled_thread_count:
+        idle_ps = 0
+    cost_ps = server.wakeup_cpu_ps // 1000 * (1000 * idle_ps // server.cold_after_idle_ps)
+    server.warm_until_ps = max(server.warm_until_ps, run.now_ps + work_ps + cost_ps)
+    server.total_wakeup_cpu_ps += cost_ps * primitives.is_in_measured_period(run)
+    return cost_ps
+
+
 def start_app_non_cpu_wait(run: RunState, attempt_id: int) -> None:
     """Start the random time in which a request waits at its server without CPU use, as for I/O."""
     attempt = run.attempts[attempt_id]
     server = run.servers[get_server_id(run, attempt_id)]
     work = run.url_route_handlers[server.first_url_route_handler_id + attempt.url_route_index]
+    server.warm_until_ps = max(server.warm_until_ps, run.now_ps)
     wait_ps = draw_duration_ps(
         run,
         work.io_wait_distribution_kind,

@@ -8,7 +8,9 @@ from itertools import accumulate, islice
 from typing import Any
 from weakref import proxy
 
+from netsim.core.data_files import load_data_table
 from netsim.core.jit.records import NULL_ROW_INDEX
+from netsim.core.time_units import PS_PER_S
 from netsim.network.limits.max_connections import find_connection_cap
 from netsim.network.linux.congestion.dispatch import ALGORITHM_NAMES as CONGESTION_NAMES
 from netsim.network.linux.udp import requires_whole_datagram_to_fit
@@ -327,6 +329,11 @@ class TableBuilder:
                 cancels_on_disconnect=work.cancel_on_disconnect,
                 connect_cpu_distribution=connect_kind,
                 connect_cpu_parameters_offset=connect_offset,
+                wakeup_cpu_ps=work.wakeup_cpu,
+                cold_after_idle_ps=round(
+                    load_data_table("calibration.yaml")["cold_after_idle_s"]["value"] * PS_PER_S
+                ),
+                warm_until_ps=-PS_PER_S,
                 max_workers=work.workers,
                 holds_worker_during_calls=work.blocking,
                 listen_backlog=work.backlog,

@@ -205,7 +205,11 @@ class ServerRow(Row):
     cancels_on_disconnect: int
     connect_cpu_distribution: int
     connect_cpu_parameters_offset: int
-    accepted_connection_count: int  # In the measured period, like the next field.
+    wakeup_cpu_ps: int  # 0: the next two fields are not used.
+    cold_after_idle_ps: int
+    warm_until_ps: int  # When its latest work on a request ended, or is expected to end.
+    total_wakeup_cpu_ps: int  # In the measured period, like the next two fields.
+    accepted_connection_count: int
     fallback_count: int  # Optional calls that have failed.
     max_threads: int  # 0: no limit, and the next four fields are not used.
     busy_thread_count: int

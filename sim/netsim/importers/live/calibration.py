@@ -1,0 +1,204 @@
+"""Sets the work of a draft's services so that its simulation reproduces the recordings."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping, Sequence
+from dataclasses import dataclass, field
+from typing import Any, NamedTuple
+
+import numpy as np
+
+from netsim.importers.live.costs import (
+    MeasuredService,
+    build_distribution,
+    format_seconds,
+    write_cpu_time,
+)
+from netsim.importers.live.recording import SwarmRecording
+from netsim.importers.live.routes import LoggedRoute, find_distinct_routes, write_routes
+from netsim.importers.live.service_times import (
+    MIN_COEFFICIENT_OF_VARIATION,
+    fit_cpu_and_io_wait_to_latencies,
+)
+from netsim.importers.stack.draft import ScenarioDraft
+
+#: How often the fit to the response times is corrected by a simulation, and by how much at most.
+LATENCY_CORRECTION_ROUNDS, MAX_LATENCY_CORRECTION = 2, 2.0
+#: Above this utilization, response times are mostly queueing and say little about service times.
+MAX_UTILIZATION_TO_CORRECT_LATENCY = 0.6
+
+
+class SimulatedLoad(NamedTuple):
+    """What a short simulation of a draft scenario shows.
+
+    Attributes:
+        cpu_s_per_call: The CPU time of each service, divided by the calls that it received.
+        latency_s: The percentiles of the response time without the clients' network, by URL route.
+            The key "" is for all requests.
+    """
+
+    cpu_s_per_call: Mapping[str, float]
+    latency_s: Mapping[str, Mapping[str, float]]
+
+
+#: Simulates a draft at a total external rate in req/s. It returns None if that is not possible.
+DraftSimulator = Callable[[float], SimulatedLoad | None]
+
+
+@dataclass(slots=True)
+class Calibration:
+    """Writes measured CPU times, routes and I/O wait to a draft scenario.
+
+    Attributes:
+        draft: The draft, which is modified in place.
+        measured: The fitted CPU usage of each service that receives requests.
+        recordings: The recordings, from the lowest to the highest load.
+        proxies: The services that run a reverse proxy.
+        routes: The routes that are kept apart.
+        entry_point: The service that receives the external requests, if there is only one.
+        application: The service behind it if it is a proxy, and otherwise the entry point.
+    """
+
+    draft: ScenarioDraft
+    measured: dict[str, MeasuredService]
+    recordings: Sequence[SwarmRecording]
+    proxies: Sequence[str]
+    routes: dict[str, LoggedRoute] = field(default_factory=dict)
+    entry_point: str = ""
+    application: str = ""
+
+    def apply(self, simulate: DraftSimulator) -> None:
+        """Write the work of all measured services, and correct it with short simulations."""
+        self._choose_routes()
+        # Nearly constant CPU times keep sampling noise out of the overhead.
+        self._write_work(MIN_COEFFICIENT_OF_VARIATION)
+        rps = self.recordings[-1].compute_peak_rps()
+        if rps and (simulated := simulate(rps)):
+            self._subtract_simulated_overhead(simulated)
+        self._write_work(None)
+        traffic = self.recordings[0].traffic
+        if traffic and traffic.is_client_side:
+            self._add_remark(
+                "I/O wait is not simulated, because the response times were measured by clients"
+            )
+        elif self.entry_point and (wait_s := self._fit_response_times(simulate)):
+            self._add_remark(
+                f"At low load, responses take {format_seconds(wait_s)} longer than their CPU time. "
+                f"This is simulated as I/O wait in {self.entry_point}"
+            )
+
+    def _add_remark(self, sentence: str) -> None:
+        self.draft.header_comment_sentences.append(sentence)
+
+    def _choose_routes(self) -> None:
+        """Find the entry point, the application behind it and the routes that differ.
+
+        If routes are static, the cost of the services behind the entry point is assigned to the
+        other routes.
+        """
+        targets = [each["to"] for each in self.draft.load.values() if each["from"] == "outside"]
+        name = str(targets[0]).partition(":")[0] if len(targets) == 1 else ""
+        traffic = self.recordings[0].traffic
+        if name not in self.measured or traffic is None:
+            return
+        self.entry_point = self.application = name
+        callees = ["" if call.client else call.to for call in self.draft.calls.get(name, ())]
+        if name in self.proxies and len(callees) == 1 and callees[0] in self.measured:
+            self.application = callees[0]
+        if traffic.is_client_side or "routes" in self.draft.services[name]:
+            return  # With several backends, the log does not show which one serves a route.
+        backends = {key: each for key, each in self.measured.items() if key != name}
+        self.routes = find_distinct_routes(
+            traffic, sum(each.cost.cpu_s * each.calls_per_request for each in backends.values())
+        )
+        if self.routes:
+            self._add_remark(
+                "The CPU time of each route is in proportion to its median response time"
+            )
+        for key, service in backends.items():
+            self.measured[key] = service.spread_over_fewer_calls(self._dynamic_share)
+
+    @property
+    def _dynamic_share(self) -> float:
+        """The fraction of the requests that reach the application."""
+        return 1 - sum(route.share for route in self.routes.values() if not route.weight)
+
+    def _write_work(self, cv: float | None, wait_s: float = 0.0, wait_cv: float = 1.0) -> None:
+        for name, service in self.measured.items():
+            write_cpu_time(self.draft, name, service, cv)
+        if self.routes:
+            services, cost = (self.entry_point, self.application), self.measured[self.application]
+            write_routes(self.draft, self.routes, services, (cost, cv), (wait_s, wait_cv))
+        elif wait_s:
+            work: Any = self.draft.services[self.entry_point]["work"]
+            work["io_wait"] = build_distribution(wait_s, wait_cv)
+
+    def _subtract_simulated_overhead(self, simulated: SimulatedLoad) -> None:
+        """Remove from the measured CPU times what the simulation adds for the network."""
+        for name, service in self.measured.items():
+            level = service.heaviest
+            idle_s = service.cost.idle_cpus / (level.rps * service.calls_per_request)
+            expected_s = service.compute_cpu_s_per_call(level) + idle_s
+            overhead_s = simulated.cpu_s_per_call.get(name, 0.0) - expected_s
+            self.measured[name] = service.subtract_overhead(overhead_s)
+
+    def _fit_response_times(self, simulate: DraftSimulator) -> float:
+        """Fit the variability of CPU times and an I/O wait to the lightest recording's latencies.
+
+        The fit ignores queueing and the network. Its targets are therefore corrected by the ratio
+        of the measured to the simulated response times. Returns the mean I/O wait in seconds.
+        """
+        recording = self.recordings[0]
+        traffic, rps = recording.traffic, recording.compute_rps()
+        if traffic is None or not traffic.latency_s or not traffic.low_load_latency_s:
+            return 0.0
+        dynamic = {
+            name: each for name, each in self.routes.items() if each.weight and each.latency_s
+        }
+        dynamic = dynamic or {"": LoggedRoute(1.0, traffic.latency_s, 1.0)}
+        keys = recording.list_reliable_percentiles(self._dynamic_share / len(dynamic))
+
+        def average(latency_s: Mapping[str, Mapping[str, float]]) -> Any:
+            """The percentiles for a route of weight 1, as a geometric mean over the routes."""
+            rows = [
+                [max(latency_s[name][key], 1e-6) / route.weight for key in keys]
+                for name, route in dynamic.items()
+            ]
+            return np.exp(
+                np.average(np.log(rows), axis=0, weights=[each.share for each in dynamic.values()])
+            )
+
+        measured_s = average({name: route.latency_s for name, route in dynamic.items()})
+        target_s = measured_s if self.routes else average({"": traffic.low_load_latency_s})
+        if not 1e-5 < target_s[0] < target_s[-1]:
+            return 0.0
+        is_light = all(
+            each.lightest.cpus < MAX_UTILIZATION_TO_CORRECT_LATENCY * each.lightest.available_cpus
+            for each in self.measured.values()
+        )
+        can_correct = is_light and recording.compute_peak_rps() == rps
+        wait_s = self._fit_and_write(dict(zip(keys, target_s, strict=True)))
+        for _ in range(LATENCY_CORRECTION_ROUNDS * can_correct):
+            simulated = simulate(rps) if rps else None
+            if simulated is None or not dynamic.keys() <= simulated.latency_s.keys():
+                break
+            ratio = measured_s / average(simulated.latency_s)
+            target_s = target_s * np.clip(ratio, 1 / MAX_LATENCY_CORRECTION, MAX_LATENCY_CORRECTION)
+            wait_s = self._fit_and_write(
+                dict(zip(keys, np.maximum.accumulate(target_s), strict=True))
+            )
+        return wait_s
+
+    def _fit_and_write(self, latency_s: Mapping[str, float]) -> float:
+        """Write the work that gives these response times to a request that does not queue."""
+        is_proxied = self.application != self.entry_point
+        cpu_times_s = [
+            each.compute_cpu_s_per_call(each.lightest)
+            * each.calls_per_request
+            / (1 if is_proxied and name == self.entry_point else self._dynamic_share)
+            for name, each in self.measured.items()
+        ]
+        limits = [each.cpu_limit or 1.0 for each in self.measured.values()]
+        cv, wait_s, wait_cv = fit_cpu_and_io_wait_to_latencies(cpu_times_s, latency_s, limits)
+        self._write_work(cv, wait_s, wait_cv)
+        return wait_s

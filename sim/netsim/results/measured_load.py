@@ -1,0 +1,98 @@
+"""Compares a simulation with the real measurements that its workloads name under `measured`."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from netsim.core.messages import Message, message
+from netsim.core.time_units import PS_PER_S
+from netsim.core.units import parse_duration
+from netsim.results.metrics.run_metrics import RunMetrics
+from netsim.scenario.schema.root import Scenario
+
+#: A load within this factor of the measured one counts as the same load.
+SAME_LOAD_FACTOR = 1.1
+#: A median latency that is off by more than this factor contradicts the measurement.
+MAX_LATENCY_ERROR_FACTOR = 2.0
+#: Above this utilization, a service may not sustain its load.
+MAX_SAFE_UTILIZATION = 0.9
+
+
+def get_client_network_time_s(scenario: Scenario, workload: str) -> float:
+    """Return the part of a workload's latency that a server-side access log does not include.
+
+    That is one round trip to the client, plus the TCP and TLS handshakes if every request opens a
+    connection.
+    """
+    connection = scenario.load[workload].connection
+    round_trips = 1 if connection.requests != 1 else 3 if connection.tls else 2
+    return round_trips * scenario.outside.rtt / PS_PER_S
+
+
+def compute_load_to_measured_ratios(scenario: Scenario) -> dict[str, float]:
+    """Return the peak rate of each measured workload as a multiple of its measured rate."""
+    return {
+        name: max(rate for _, rate in load.rate.points) / load.measured.rate
+        for name, load in scenario.load.items()
+        if load.measured and load.measured.rate and load.rate
+    }
+
+
+def find_latency_contradictions(metrics: RunMetrics) -> Iterator[Message]:
+    """Yield a warning for each workload whose median latency is far from the measured one.
+
+    Only a workload at its measured rate is compared. The measurement may or may not include the
+    clients' network, so the simulated latency may exceed it by that much.
+    """
+    scenario = metrics.model.scenario
+    for name, ratio in compute_load_to_measured_ratios(scenario).items():
+        measured, p50_s = (
+            scenario.load[name].measured,
+            metrics.workloads[name].latency_s["p50"].value,
+        )
+        is_same_load = 1 / SAME_LOAD_FACTOR < ratio < SAME_LOAD_FACTOR
+        if not (is_same_load and measured and measured.p50 and p50_s):
+            continue
+        real_s = measured.p50 / PS_PER_S
+        highest_s = MAX_LATENCY_ERROR_FACTOR * (real_s + get_client_network_time_s(scenario, name))
+        if not real_s / MAX_LATENCY_ERROR_FACTOR <= p50_s <= highest_s:
+            yield message(
+                "run_warning.measured_latency",
+                workload=name,
+                rps=measured.rate,
+                measured_s=real_s,
+                simulated_s=p50_s,
+            )
+
+
+def explain_possible_overload(metrics: RunMetrics) -> Message | None:
+    """Return why the load may be too high although the simulation sustains it, or None.
+
+    That is so if a service would be saturated at the upper end of the range of its CPU time. At
+    a load that was measured, the estimated CPU time is used instead.
+    """
+    scenario, records = metrics.model.scenario, metrics.records
+    ratio = max(compute_load_to_measured_ratios(scenario).values(), default=0.0)
+    for assumed in scenario.assumptions if ratio else ():
+        name = str(assumed.path[1])
+        tasks = metrics.model.services.get(name)
+        if assumed.path[2:4] != ("work", "cpu") or not tasks or name not in records[0].endpoints:
+            continue
+        spec, runs = scenario.services[name], [record.endpoints[name] for record in records]
+        cpu_time = assumed.high if ratio > SAME_LOAD_FACTOR else assumed.value
+        extra_ps = parse_duration(cpu_time) - parse_duration(assumed.value)
+        used_ps = sum(
+            run.sum_over_tasks("cpu_ps") + extra_ps * run.sum_over_tasks("requests") for run in runs
+        )
+        limits = (spec.resources.limits.cpus, spec.work.threads, spec.work.workers)
+        cpus = sum(min(task.node.cores, *filter(None, limits)) for task in tasks)
+        utilization = used_ps / (len(runs) * records[0].duration_ps * cpus)
+        if utilization > MAX_SAFE_UTILIZATION:
+            return message(
+                "implicit.may_be_saturated",
+                service=name,
+                cpu_s=parse_duration(cpu_time) / PS_PER_S,
+                utilization=utilization,
+                ratio=ratio,
+            )
+    return None

@@ -1,0 +1,143 @@
+"""Tests of fitting CPU usage to the load, on synthetic recordings with known costs."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import replace
+from pathlib import Path
+
+import numpy as np
+import pytest
+
+from netsim.analysis.loading import loads
+from netsim.cli.main import main
+from netsim.importers.live.api_models import (
+    ContainerStatsSample,
+    RecordedContainer,
+    RecordedNode,
+    RecordedSwarm,
+)
+from netsim.importers.live.cost_fit import CpuCost, fit_cpu_cost, split_into_load_levels
+from netsim.importers.live.errors import SwarmReadError
+from netsim.importers.live.importer import import_swarm
+from netsim.importers.live.recording import SwarmRecording
+from netsim.importers.logs.reader import read_log
+from netsim.importers.logs.traffic import Traffic, summarize_log
+
+START_S, STEP_S, COLD_AFTER_S = 1000.0, 3.0, 0.006
+LOG_FORMAT = 'nginx=$msec $request_time "$request" $status $body_bytes_sent'
+
+
+def record(
+    rates: Sequence[float], cpu_s: float, wakeup_s: float = 0.0, idle_cpus: float = 0.0
+) -> SwarmRecording:
+    """Record a single-threaded server, request by request, with one rate for each step."""
+    rng = np.random.default_rng(1)
+    counts = rng.poisson(np.multiply(rates, STEP_S))
+    used_s, idle_since_s = [0.0], 0.0
+    for step, count in enumerate(counts):
+        used_s.append(used_s[-1] + idle_cpus * STEP_S)
+        for arrival_s in np.sort(step + rng.random(count)) * STEP_S:
+            cost_s = cpu_s + wakeup_s * min(1, max(0, arrival_s - idle_since_s) / COLD_AFTER_S)
+            idle_since_s = max(idle_since_s, arrival_s) + cost_s
+            used_s[-1] += cost_s * rng.uniform(0.8, 1.2)
+    samples = [
+        ContainerStatsSample(START_S + k * STEP_S, each, 0, 0, 0) for k, each in enumerate(used_s)
+    ]
+    ports = [{"target": 80, "published": 80, "protocol": "tcp", "mode": "ingress"}]
+    swarm = RecordedSwarm(
+        [RecordedNode("1", "n1", "manager", 1, 2**33, "29.7.2")],
+        {"app": {"image": "own/app", "ports": ports}},
+        running_tasks={"app": 1},
+        containers=[RecordedContainer("1", "app.1", "app", "n1", samples)],
+    )
+    traffic = Traffic("nginx", int(counts.sum()), 1, 0, 0, 0, 0, START_S, STEP_S, counts.tolist())
+    return SwarmRecording(swarm, traffic)
+
+
+def fit(*recordings: SwarmRecording) -> CpuCost:
+    levels = [level for each in recordings for level in split_into_load_levels(each, "app", 1.0)]
+    return fit_cpu_cost(levels, 1)
+
+
+def test_second_load_finds_the_cost_at_saturation_and_narrows_the_range() -> None:
+    light, heavy = (record([rps] * 10, 0.0008, wakeup_s=0.002) for rps in (20, 400))
+
+    one, two = fit(light), fit(light, heavy)
+
+    assert one.low_s < 0.0008 < one.high_s
+    assert one.cpu_s > 0.0016  # A light load alone cannot find it.
+    assert two.cpu_s == pytest.approx(0.0008, rel=0.2)
+    assert two.wakeup_s == pytest.approx(0.002, rel=0.2)
+    assert two.high_s / two.low_s < one.high_s / one.low_s / 2
+
+
+def test_ramp_separates_idle_usage_from_requests() -> None:
+    cost = fit(record(np.linspace(2, 40, 20).tolist(), 0.008, idle_cpus=0.05))
+
+    assert cost.idle_cpus == pytest.approx(0.05, rel=0.2)
+    assert cost.cpu_s + cost.wakeup_s == pytest.approx(0.008, rel=0.1)
+
+
+def test_steady_load_gives_no_idle_usage_without_evidence() -> None:
+    cost = fit(record([3] * 20, 0.05))
+
+    assert (cost.idle_cpus, cost.wakeup_s) == (0, 0)
+    assert cost.cpu_s == pytest.approx(0.05, rel=0.03)
+
+
+def test_cost_that_rises_with_the_load_is_taken_from_the_higher_load() -> None:
+    assert fit(record([3] * 20, 0.02), record([12] * 20, 0.05)).cpu_s > 0.045
+
+
+def test_requests_that_queue_at_a_saturated_task_do_not_lower_its_cost() -> None:
+    """Arrivals exceed the capacity of 10 req/s for a while, and the backlog drains afterward."""
+    recording = record([2] * 8 + [20] * 4 + [0] * 8, 0.1)
+    samples = recording.swarm.containers[0].samples
+    for before, sample in zip(samples, samples[1:], strict=False):
+        sample.cpu_s = min(sample.cpu_s, before.cpu_s + STEP_S)
+
+    assert fit(recording).cpu_s == pytest.approx(0.1, rel=0.05)
+
+
+def test_several_recordings_are_imported_in_any_order(tmp_path: Path) -> None:
+    recordings = [record([rps] * 10, 0.004) for rps in (10, 60)]
+
+    text = import_swarm(recordings).to_yaml()[0]
+
+    assert text == import_swarm(recordings[::-1]).to_yaml()[0]
+    scenario = loads(text)
+    assert scenario.load["users"].measured.rate == pytest.approx(60, rel=0.05)
+    (assumed,) = scenario.assumptions
+    assert assumed.path[:4] == ("services", "app", "work", "cpu")
+    for number, recording in enumerate(recordings):
+        (tmp_path / str(number)).mkdir()
+        for name, content in recording.serialize_files().items():
+            (tmp_path / str(number) / name).write_text(content)
+    out = tmp_path / "swarm.yaml"
+    assert (
+        main(["import", str(tmp_path / "1"), str(tmp_path / "0"), "-o", str(out), "--quiet"]) == 0
+    )
+    assert loads(out.read_text()).load == scenario.load
+
+
+def test_recordings_that_do_not_fit_together_are_rejected() -> None:
+    first = record([10] * 10, 0.004)
+    other_swarm = replace(first, swarm=replace(first.swarm, services={"db": {"image": "mysql"}}))
+    for second in (other_swarm, replace(first, traffic=None)):
+        with pytest.raises(SwarmReadError):
+            import_swarm([first, second])
+
+
+def test_requests_before_the_recording_and_in_a_cold_start_are_ignored(tmp_path: Path) -> None:
+    times_s = [5.0] * 30 + [2.0, 0.1, 1.5] + [0.1, 0.12, 0.2] * 40
+    lines = [
+        f'{1000 + k + each:.3f} {each} "GET / HTTP/1.1" 200 5\n' for k, each in enumerate(times_s)
+    ]
+    (tmp_path / "access.log").write_text("".join(lines))
+
+    traffic = summarize_log(read_log(tmp_path / "access.log", LOG_FORMAT), (1030.0, 1150.0))
+
+    assert traffic.ignored == {"earlier": 30, "cold_start": 3, "later": 3}
+    assert (traffic.requests, traffic.start_s) == (117, 1033)
+    assert traffic.latency_s["p99"] == 0.2

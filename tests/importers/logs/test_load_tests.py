@@ -1,0 +1,81 @@
+"""Tests of what an import concludes from short, overloaded and saturated k6 tests.
+
+The dropped and timeouts files are from k6 1.2.3, which was asked for 20 req/s for 10 s. The
+saturated summary has the figures of a public report: 100 users, 6.59 req/s and a median of 11 s.
+"""
+
+from __future__ import annotations
+
+import json
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+import netsim
+from netsim.cli.main import main
+from netsim.importers.logs.sources import read_traffic
+from tests.helpers import REPO_ROOT
+
+FILES = REPO_ROOT / "tests" / "data" / "requests"
+SATURATED = FILES / "k6-saturated-summary.json"
+
+
+@pytest.mark.parametrize("kind", ["summary.json", "points.json.gz"])
+@pytest.mark.parametrize(("test", "sent", "dropped"), [("dropped", 82, 119), ("timeouts", 201, 0)])
+def test_rate_is_the_one_that_k6_was_asked_for(
+    test: str, kind: str, sent: int, dropped: int
+) -> None:
+    traffic = read_traffic(FILES / f"k6-{test}-{kind}")
+
+    assert (traffic.requests, traffic.dropped) == (sent, dropped)
+    assert traffic.find_peak_request_rate()[0] == pytest.approx(20, rel=0.02)
+    assert any("dropped" in hint for hint in traffic.hints) == bool(dropped)
+    assert not traffic.is_saturated
+
+
+def test_timeouts_do_not_count_toward_the_response_size() -> None:
+    assert read_traffic(FILES / "k6-timeouts-summary.json").response_bytes == 1041
+
+
+def import_test(folder: Path, requests: Path) -> Path:
+    stack, out = folder / "stack.yml", folder / "api.yaml"
+    stack.write_text("services: {api: {image: 'registry.example/api:1', ports: ['8000:8000']}}\n")
+    assert main(["import", str(stack), "--requests", str(requests), "-o", str(out), "--quiet"]) == 0
+    return out
+
+
+def write_unsaturated_test(folder: Path, **latency_ms: float) -> Path:
+    summary: dict[str, Any] = json.loads(SATURATED.read_text())
+    summary["metrics"]["http_req_duration"]["values"] = latency_ms
+    (folder / "k6.json").write_text(json.dumps(summary))
+    return folder / "k6.json"
+
+
+def test_users_who_wait_for_a_slow_server_without_queueing_are_not_saturation(
+    tmp_path: Path,
+) -> None:
+    assert not read_traffic(
+        write_unsaturated_test(tmp_path, avg=12e3, min=10e3, med=11e3)
+    ).is_saturated
+
+
+@pytest.mark.slow
+def test_rate_of_a_saturated_test_is_the_capacity(tmp_path: Path) -> None:
+    result = netsim.run(import_test(tmp_path, SATURATED), advice="quick", failure_matrix=False)
+
+    assert result.summary.capacity.rps.value == pytest.approx(6.59, rel=0.15)
+    assert 3 < result.summary.range_per_s.low <= result.summary.range_per_s.high < 20
+    assert result.status != "pass"
+
+
+@pytest.mark.parametrize(("median_ms", "is_reported"), [(900, True), (30, False)])
+def test_latency_that_contradicts_the_simulation_is_reported(
+    tmp_path: Path, median_ms: float, *, is_reported: bool
+) -> None:
+    """The assumed CPU time and client round trip give a median of about 30 ms."""
+    requests = write_unsaturated_test(tmp_path, avg=median_ms, min=1, med=median_ms)
+
+    result = netsim.run(import_test(tmp_path, requests), runs=1, advice="none")
+
+    assert any(each.code == "contradicts-measurement" for each in result.findings) == is_reported

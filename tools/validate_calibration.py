@@ -1,0 +1,287 @@
+"""Compares the forecasts from recordings of real applications with load tests of them.
+
+Usage: `python -m tools.validate_calibration [--write]`
+
+It prints the tables of "Real applications" in docs/validation.md and of the README. With `--write`,
+it replaces them in those files. It takes about three minutes.
+"""
+
+from __future__ import annotations
+
+import json
+import re
+import sys
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass, replace
+from functools import cache
+from pathlib import Path
+from typing import Any
+
+import numpy as np
+
+import netsim
+from netsim.analysis.calibration import simulate_draft
+from netsim.analysis.loading import loads
+from netsim.importers.live.api_models import ContainerStatsSample
+from netsim.importers.live.cost_fit import LoadLevel, fit_cpu_cost
+from netsim.importers.live.importer import import_swarm
+from netsim.importers.live.recording import SwarmRecording, read_recording
+from netsim.scenario.overrides import Overrides
+
+ROOT = Path(__file__).parents[1]
+DATA = ROOT / "tests" / "data" / "lab"
+#: The real clients ran on the same machine.
+CLIENT_RTT = "{rtt: 50us}"
+REQUESTS_PER_RUN, RUNS = 2000, 3
+TOLERANCE_BY_PERCENTILE = {"p50": 0.25, "p99": 0.5}
+CAPACITY_TOLERANCE, MAX_JUDGED_UTILIZATION = 0.15, 0.8
+
+
+@dataclass(frozen=True)
+class Case:
+    """An import of a real application.
+
+    Attributes:
+        title: The name in the tables.
+        folder: The directory in tests/data/lab/applications.
+        capacity_rps: The bounds of the measured breaking load, if it was measured.
+        recording: The recording at a light load.
+        second: The name of a load test that serves as a second recording.
+    """
+
+    title: str
+    folder: str
+    capacity_rps: tuple[float, float] | None
+    recording: str = "light"
+    second: str | None = None
+
+
+WORDPRESS = Case("WordPress", "wordpress", (6.9, 6.9))
+ASSETS = Case("WordPress, 80% static files", "wordpress-assets", None)
+EXPRESS = Case("Express", "express", (600, 600))
+GITEA = Case("Gitea", "gitea", (5.8, 9.5))
+COLD_START = replace(WORDPRESS, title="WordPress, cold start in the log", recording="cold-start")
+ONE_RECORDING = (WORDPRESS, COLD_START, ASSETS, EXPRESS, GITEA)
+#: The second load is the highest one measured below half the breaking load. Gitea has none.
+TWO_RECORDINGS = (
+    replace(WORDPRESS, second="2x"),
+    replace(ASSETS, second="2x"),
+    replace(EXPRESS, second="6x"),
+)
+RAMP = replace(EXPRESS, second="ramp")
+
+
+def read_load_tests(case: Case) -> dict[str, dict[str, Any]]:
+    """Return the measurements of an application at higher loads, by name."""
+    lines = (DATA / "applications" / case.folder / "load-tests.jsonl").read_text().splitlines()
+    return {row["name"]: row for row in map(json.loads, lines)}
+
+
+def convert_load_test_to_recording(light: SwarmRecording, test: dict[str, Any]) -> SwarmRecording:
+    """Build the recording that `netsim record` would have made during a load test.
+
+    The test has the same figures, request counts and the CPU time of each cgroup, every 2 s.
+    """
+    assert light.traffic is not None
+    step_s, containers = test["step_s"], []
+    for container in light.swarm.containers:
+        cpu_s = np.cumsum([0, *test["cpus_by_step"][container.service.partition("_")[2]]]) * step_s
+        samples = [ContainerStatsSample(k * step_s, each, 0, 0, 0) for k, each in enumerate(cpu_s)]
+        containers.append(replace(container, samples=samples))
+    counts = [round(rps * step_s) for rps in test["rps_by_step"]]
+    traffic = replace(
+        light.traffic,
+        requests=sum(counts),
+        connections=sum(counts),
+        errors=test["failed"],
+        start_s=0.0,
+        step_s=step_s,
+        counts=counts,
+        latency_s=test["latency_s"],
+    )
+    return SwarmRecording(replace(light.swarm, containers=containers), traffic)
+
+
+def read_recordings(case: Case) -> list[SwarmRecording]:
+    """Return the recordings that a case imports."""
+    light = read_recording(DATA / "applications" / case.folder / case.recording)
+    if case.second is None:
+        return [light]
+    return [light, convert_load_test_to_recording(light, read_load_tests(case)[case.second])]
+
+
+@cache
+def import_case(case: Case) -> str:
+    """Return the scenario that `netsim import` writes for a case."""
+    return import_swarm(read_recordings(case), simulate=simulate_draft).to_yaml()[0]
+
+
+@cache
+def forecast_capacity(case: Case) -> tuple[float, float, float]:
+    """Return the maximum load that `netsim run` states and the ends of its range, in req/s."""
+    summary = netsim.run(loads(import_case(case)), advice="quick", failure_matrix=False).summary
+    assert summary.capacity is not None
+    assert summary.range_per_s is not None
+    return summary.capacity.rps.value or 0.0, summary.range_per_s.low, summary.range_per_s.high
+
+
+@cache
+def forecast_load(case: Case, rps: float) -> tuple[str, dict[str, float]]:
+    """Return the verdict of a run at a request rate, and its latency percentiles in seconds."""
+    values = {
+        "load.users.rate": f"{rps}/s",
+        "duration": f"{max(20, round(REQUESTS_PER_RUN / rps))}s",
+    }
+    scenario = loads(import_case(case), overrides=Overrides(values, {"outside": CLIENT_RTT}))
+    result = netsim.run(scenario, runs=RUNS, advice="none")
+    latency_s = result.workload_metrics["users"].latency_s
+    return result.status, {key: latency_s[key].value or 0.0 for key in TOLERANCE_BY_PERCENTILE}
+
+
+def _format(number: float) -> str:
+    return f"{float(f'{number:.3g}'):,g}"
+
+
+def _format_error(predicted: float, measured: float, tolerance: float) -> str:
+    error = predicted / measured - 1
+    text = f"{error:+.0%}" if error < 2 else f"{error + 1:.1f}x"
+    return f"**{text}**" if abs(error) > tolerance else text
+
+
+def _format_table(header: Sequence[str], rows: Iterator[Sequence[str]]) -> str:
+    return "\n".join(f"| {' | '.join(row)} |" for row in (header, ["---"] * len(header), *rows))
+
+
+def _describe_loads(case: Case) -> str:
+    return " and ".join(_format(each.compute_peak_rps() or 0) for each in read_recordings(case))
+
+
+def _list_capacity_rows(cases: Sequence[Case]) -> Iterator[Sequence[str]]:
+    for case in cases:
+        if case.capacity_rps is None:
+            continue
+        value, low, high = forecast_capacity(case)
+        least, most = case.capacity_rps
+        is_inside = (
+            "Yes"
+            if low <= least and most <= high
+            else "Partly"
+            if low <= most and least <= high
+            else "**No**"
+        )
+        yield (
+            case.title,
+            _describe_loads(case) + " (ramp)" * (case.second == "ramp"),
+            _format(value),
+            f"{_format(low)} to {_format(high)}",
+            " to ".join(map(_format, dict.fromkeys(case.capacity_rps))),
+            " to ".join(
+                _format_error(value, each, CAPACITY_TOLERANCE)
+                for each in dict.fromkeys((most, least))
+            ),
+            is_inside,
+        )
+
+
+def _list_latency_rows(cases: Sequence[Case]) -> Iterator[Sequence[str]]:
+    for case in cases:
+        for name, test in read_load_tests(case).items():
+            if not name[0].isdigit():
+                continue
+            verdict, latency_s = forecast_load(case, test["rps"])
+            utilization = max(
+                float(np.mean(cpus))
+                / read_recordings(case)[0].count_task_cpus(
+                    f"{case.folder.partition('-')[0]}_{service}"
+                )
+                for service, cpus in test["cpus_by_step"].items()
+            )
+            cells = []
+            for key, tolerance in TOLERANCE_BY_PERCENTILE.items():
+                predicted_s, measured_s = latency_s[key], test["latency_s"][key]
+                cells += [
+                    f"{_format(predicted_s * 1e3)} / {_format(measured_s * 1e3)}",
+                    _format_error(predicted_s, measured_s, tolerance),
+                ]
+            load = _format(test["rps"]) + " (recorded)" * (name == case.second)
+            failed = f"{test['failed'] / test['requests']:.0%}"
+            yield case.title, load, f"{utilization:.0%}", *cells, verdict, failed
+
+
+def forecast_program(run: dict[str, Any]) -> tuple[float, float, float]:
+    """Extrapolate the light phase of benchmarks/lab/program_costs.py to its CPU limit.
+
+    Returns:
+        The maximum load and the ends of its range, in req/s.
+    """
+    light, limit = run["light"], run["cpu_limit"]
+    totals = np.array([[light["duration_s"]], [light["requests"]], [light["app"]["cpu_s"]]])
+    cost = fit_cpu_cost([LoadLevel(totals[0], totals[1], totals[2], limit)], 1)
+    return limit / cost.cpu_s, limit / cost.high_s, limit / cost.low_s
+
+
+def read_program_runs(file_name: str) -> list[dict[str, Any]]:
+    """Return the runs in a file of tests/data/lab/programs."""
+    return list(map(json.loads, (DATA / "programs" / file_name).read_text().splitlines()))
+
+
+def _list_program_rows(file_name: str) -> Iterator[Sequence[str]]:
+    for run in read_program_runs(file_name):
+        value, low, high = forecast_program(run)
+        light, measured = (
+            run[key]["requests"] / run[key]["duration_s"] for key in ("light", "saturated")
+        )
+        yield (
+            run["name"],
+            _format(light),
+            _format(value),
+            f"{_format(low)} to {_format(high)}",
+            _format(measured),
+            _format_error(value, measured, CAPACITY_TOLERANCE),
+            "Yes" if low <= measured <= high else "**No**",
+        )
+
+
+def build_tables() -> dict[str, str]:
+    """Return the Markdown tables by the name of their marker in the documentation."""
+    capacity = (
+        "Application",
+        "Recorded at (req/s)",
+        "Predicted max load",
+        "Stated range",
+        "Measured",
+        "Error",
+        "In range",
+    )
+    latency = (
+        "Application",
+        "Load (req/s)",
+        "Real utilization",
+        "p50, predicted / measured (ms)",
+        "Error",
+        "p99 (ms)",
+        "Error",
+        "Verdict",
+        "Real failures",
+    )
+    return {
+        "capacity": _format_table(
+            capacity, _list_capacity_rows((*ONE_RECORDING, *TWO_RECORDINGS, RAMP))
+        ),
+        "latency-one": _format_table(latency, _list_latency_rows(ONE_RECORDING)),
+        "latency-two": _format_table(latency, _list_latency_rows(TWO_RECORDINGS)),
+        "unseen-programs": _format_table(capacity, _list_program_rows("held-out.jsonl")),
+    }
+
+
+def main() -> None:
+    """Print the tables, and with `--write` replace them in the documentation."""
+    for name, table in build_tables().items():
+        print(table, end="\n\n")
+        for path in (ROOT / "README.md", ROOT / "docs" / "validation.md") * ("--write" in sys.argv):
+            marker = f"<!-- tools.validate_calibration: {name} -->\n\n"
+            path.write_text(re.sub(rf"{marker}(\|.*\n)*", f"{marker}{table}\n", path.read_text()))
+
+
+if __name__ == "__main__":
+    main()
