@@ -1,7 +1,7 @@
 # Short connections exhaust the source ports of the routing mesh. The ingress node gives each
 # connection a source port and holds it for the 120 s of TIME_WAIT. 64,512 ports allow 537 new
 # connections per second from one node to one task, and the rest fail (cause `snat_exhausted`). More
-# CPU does not help. More tasks, more ingress nodes or keep-alive connections do:
+# CPU does not help. More tasks, more ingress nodes, keep-alive connections or Linux 6.5 do:
 #   --set outside.load_balancer.nodes='[manager-1, manager-2]'
 #   --set 'load.users.connection={pool: 50}'
 netsim: 1
@@ -10,7 +10,7 @@ duration: 120s
 warmup: 125s
 runs: 2
 nodes:
-  manager: {count: 3, role: manager, cores: 4}
+  manager: {count: 3, role: manager, cores: 4, kernel: "6.1.195"}
 outside: {clients: 1000, rtt: 5ms, load_balancer: {nodes: [manager-1]}}
 networks:
   shop: {}

@@ -114,8 +114,21 @@ SIMPLIFICATIONS = """\
   remaining full segments, and a partial segment. The profile's `held` value is the extra CPU time
   for that split. Skbs are always full without `write_size`, after the sender has waited for its
   window, from external clients, and on loopback.
-- The receive window is `window_limit_bytes` minus the unread data from the start. Linux starts at
-  64 KiB but grows the window fast enough that it does not limit slow start.
+- The window is the smaller of the sender's `tcp_wmem_max` and half of the receiver's
+  `tcp_rmem_max`, minus the unread data, from the start. Linux starts at 64 KiB but grows the window
+  fast enough that it does not limit slow start.
+- A lost SYN is repeated after 1, 2, 3, 4, 5, 7 and 11 s, or after 1, 3 and 7 s before Linux 6.5.
+  External clients behave like the default kernel.
+- The client closes first and keeps its port for 60 s (TIME_WAIT), unless it already has
+  `tcp_max_tw_buckets` sockets in that state. Only the connections that a task opened count toward
+  that limit, and `tcp_tw_reuse` is off, as it is by default except on loopback.
+- If both sides close after the response, as with nginx's HTTP/1.0 requests, the real outcome is a
+  race. With nginx 1.22 and a backend that could run on another core, nginx held TIME_WAIT for 95 to
+  100% of its connections to Node.js 20, but only for 7 to 23% of those to gunicorn's sync worker.
+  The port limit is therefore too low for servers that close as quickly as gunicorn.
+- `connect()` tries all even ports before the odd ones, and each port in use costs `port_probe_s`.
+  This matters from 235 new connections per second to one address, and only once TIME_WAIT has
+  filled, so use a `warmup` of 60 s. A search that finds no port costs no CPU time.
 - A new connection costs six packets and a socket at each end (`tcp.socket`, which includes closing
   it). The client pays when it sends the SYN, and the server when it reads the first request. The
   client's two empty ACKs travel together with its FIN.

@@ -143,6 +143,6 @@ def test_users_who_mostly_wait_for_responses_exhaust_no_ports() -> None:
     """With 1 ms of think time and two round trips of 20 ms, a user sends 24 req/s, not 1,000."""
     scenario = loads(MINIMAL_SCENARIO, overrides={"duration": "1s"})
     result = netsim.run(scenario, runs=1, advice="none")
-    (snat_ports,) = (limit for limit in result.limits if limit.id == "snat-ports")
-    assert snat_ports.used == pytest.approx(120 / 0.041, rel=0.03)
+    (conntrack,) = (limit for limit in result.limits if limit.id == "conntrack")
+    assert conntrack.used == pytest.approx(120 / 0.041, rel=0.03)
     assert result.status == "pass"

@@ -54,6 +54,7 @@ def test_time_wait_caps_throughput_at_table_size_per_timeout(
         ("time-wait-ceiling", TWO_INGRESS_NODES),
         ("time-wait-ceiling", {"load.users.connection": "{pool: 50}"}),
         ("time-wait-ceiling", {"services.web.replicas": "2"}),
+        ("time-wait-ceiling", {"nodes.manager.kernel": "6.5"}),
         ("conntrack-full", {"nodes.manager.profile": "stock"}),
         ("conntrack-full", TWO_INGRESS_NODES),
     ],

@@ -233,8 +233,8 @@ limit:
     fix: Publish a different port.
   snat-ports:
     title: Routing mesh runs out of SNAT ports
-    why: The routing mesh replaces each client's address with the entry node's, so all clients share that node's source ports for each task.
-    fix: Add entry nodes or replicas, or use keep-alive connections.
+    why: The routing mesh replaces each client's address with the entry node's, so all clients share that node's source ports for each task. Before Linux 6.5, a closed connection keeps its port for two minutes.
+    fix: Add entry nodes or replicas, use keep-alive connections, or upgrade to Linux 6.5 or later.
 
 risk:
   update-stuck:

@@ -2,13 +2,13 @@
 # confidence: high (read in the source or a standard), medium (measured elsewhere), low (an estimate).
 initial_window_packets: {value: 10, unit: packets, source: "RFC 6928; TCP_INIT_CWND in include/net/tcp.h", confidence: high}
 unit_bytes: {value: 65160, unit: B, source: "45 segments of 1448 B: the largest skb under GSO_MAX_SIZE 65536", confidence: high}
-window_limit_bytes: {value: 3145728, unit: B, source: "half of net.ipv4.tcp_rmem[2] = 6 MiB, Documentation/networking/ip-sysctl.rst", confidence: medium}
 send_buffer_bytes: {value: 2621440, unit: B, source: "net.ipv4.tcp_wmem[1..2] autotuning, 16 KiB to 4 MiB; the data that a write can leave in the socket", confidence: low}
 rto_min_s: {value: 0.2, unit: s, source: "TCP_RTO_MIN in include/net/tcp.h", confidence: high}
 tlp_least_s: {value: 0.008, unit: s, source: "TCP_TIMEOUT_MIN in include/net/tcp.h, 2 jiffies of 4 ms: the margin that tcp_schedule_loss_probe adds to two RTTs", confidence: high}
 rto_max_s: {value: 120, unit: s, source: "TCP_RTO_MAX in include/net/tcp.h", confidence: high}
-syn_timeout_s: {value: 1, unit: s, source: "TCP_TIMEOUT_INIT, RFC 6298: retries 1, 3, 7 s after the first SYN", confidence: high}
+syn_timeout_s: {value: 1, unit: s, source: "TCP_TIMEOUT_INIT, RFC 6298: the wait for the first SYN-ACK; it doubles after `tcp_syn_linear_timeouts` retries", confidence: high}
 syn_retries: {value: 6, unit: count, source: "net.ipv4.tcp_syn_retries", confidence: high}
+port_probe_s: {value: 0.000000142, unit: s, source: "measured on Linux 7.3: connect() takes about 2 ms when it finds all 14,116 even ports in use; a second series on a busy machine gave 4.5 ms", confidence: low}
 retries2: {value: 15, unit: count, source: "net.ipv4.tcp_retries2", confidence: high}
 time_wait_s: {value: 120, unit: s, source: "nf_conntrack_tcp_timeout_time_wait", confidence: high}
 path_mtu_expiry_s: {value: 600, unit: s, source: "net.ipv4.route.mtu_expires", confidence: high}

@@ -77,7 +77,7 @@ many-clients-one-address:
   variants:
     "ip_local_port_first: 5000, ip_local_port_last: 65535":
       limits:
-        client-ports first -> server: [40000, 60536, ok]
+        client-ports first -> server: [40000, 60536, near]
         masqueraded-ports box-2 -> server: [80000, 64512, risk]
   scenario: |
     nodes: {box: {count: 2, role: manager, cores: 8, profile: kernel.yaml}}

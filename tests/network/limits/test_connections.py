@@ -8,7 +8,7 @@ from netsim.network.limits.connections import estimate_connection_demands
 from tests.network.limits.helpers import find_limit, find_limits, model_of, usage
 
 SCENARIO = """nodes:
-  m: {role: manager, count: 3}
+  m: {role: manager, count: 3, kernel: "6.1.195"}
   w: {count: 2}
 outside: {clients: 10, load_balancer: {nodes: [m-1, m-2]}}
 networks: {shop: {attachable: true}}
@@ -80,6 +80,24 @@ def test_one_task_runs_out_of_snat_ports_above_537_connections_per_second(
 
     assert usage(limit) == (rate * 120, 64_512, status)
     assert (limit.fix is None) == (status == "ok")
+
+
+def test_closed_connections_cannot_use_up_snat_ports_since_linux_6_5() -> None:
+    assert not find_limits(SCENARIO.replace("6.1.195", "6.5"), "snat-ports")
+
+
+@pytest.mark.parametrize(
+    ("memory", "rate", "statuses"),
+    [("8GiB", 230, ["ok"]), ("8GiB", 240, ["near"]), ("8GiB", 600, ["risk"]), ("4GiB", 600, [])],
+)
+def test_client_port_limit_depends_on_rate_and_memory(
+    memory: str, rate: int, statuses: list[str]
+) -> None:
+    text = SCENARIO.replace("w: {count: 2}", f"w: {{count: 2, memory: {memory}}}")
+
+    limits = find_limits(text.replace("50/s", f"{rate}/s"), "client-ports")
+
+    assert [limit.status for limit in limits if limit.where == "box -> api"] == statuses
 
 
 @pytest.mark.parametrize(

@@ -151,13 +151,13 @@ def test_powered_off_node_leaves_requests_unanswered(tmp_path: Path) -> None:
     assert record.resources["web.1/workers"].dropped == 1
 
 
-def test_syn_is_retransmitted_after_1_3_and_7_seconds(tmp_path: Path) -> None:
+def test_syn_is_retransmitted_each_second_before_backing_off(tmp_path: Path) -> None:
     load = "rate: {constant: 0.5/s}, connection: new, timeout: 8s"
     plane = build_web_plane(tmp_path, web=WEB_ON_M2, load=load, duration="3s")
     plane.apply([DataPlaneCommand(CommandKind.LINK_STATE, "m-2", 0, link=LinkState(up=False))])
     start_ps = 2 * SECOND_PS
     plane.advance(start_ps)
-    for attempt, wait_s in enumerate((0, 1, 3, 7)):
+    for attempt, wait_s in enumerate((0, 1, 2, 3, 4, 5, 7)):
         plane.advance(start_ps + wait_s * SECOND_PS + 4 * MS_PS)
         assert count_drops(plane, "switch/m-2") == attempt
         plane.advance(start_ps + wait_s * SECOND_PS + 6 * MS_PS)

@@ -228,7 +228,7 @@ def test_full_listen_queue_drops_syn(tmp_path: Path) -> None:
     ]
     assert waits_ps
     assert all(
-        min(abs(wait_ps - k * SECOND_PS) for k in (1, 3, 7)) < SECOND_PS // 20
+        min(abs(wait_ps - k * SECOND_PS) for k in (1, 2, 3, 4, 5)) < SECOND_PS // 20
         for wait_ps in waits_ps
     )
 

@@ -16,10 +16,12 @@ from netsim.core.messages import message
 from netsim.core.time_units import PS_PER_S
 from netsim.network.limits.base import Limit, limit_rule, make_limit, scenario_key_path_of_endpoint
 from netsim.network.linux.sysctl import (
+    can_evict_closing_nat_entries,
+    count_ephemeral_ports,
     load_conntrack_entry_bytes,
     load_conntrack_timeouts_ps,
-    load_default_settings,
 )
+from netsim.network.linux.tcp import load_tcp_constants
 from netsim.network.model.entities import OUTSIDE_ENDPOINT, Model
 from netsim.network.path.reachability import UnreachableError, determine_how_target_is_reached
 from netsim.scenario.call_graph import RequestFanOut, resolve_target_to_endpoint
@@ -217,16 +219,22 @@ def check_conntrack_table_capacity(model: Model) -> Iterator[Limit]:
     )
 
 
+def _nat_keeps_closed_ports(model: Model, node: str) -> bool:
+    """Return whether closed connections can use up a node's source NAT ports (before Linux 6.5)."""
+    return not can_evict_closing_nat_entries(model.get_kernel_settings(node)["version"])
+
+
 @limit_rule
 def check_snat_port_exhaustion(model: Model) -> Iterator[Limit]:
     """Check that the routing mesh has enough source NAT ports for connections to each task."""
     nodes = nodes_receiving_external_traffic(model)
+    affected = [node for node in nodes if _nat_keeps_closed_ports(model, node)]
     hold_s = load_conntrack_timeouts_ps()["time_wait"] / PS_PER_S
     for demand in estimate_connection_demands(model):
         service = find_service_behind_routing_mesh(model, demand.source, demand.destination)
         if (
             service is None
-            or not nodes
+            or not affected
             or not model.services[service]
             or demand.new_connections_per_s == 0
         ):
@@ -236,13 +244,13 @@ def check_snat_port_exhaustion(model: Model) -> Iterator[Limit]:
         )
         yield make_limit(
             "snat-ports",
-            f"{nodes[0]} -> {service}",
+            f"{affected[0]} -> {service}",
             used,
             SNAT_PORT_COUNT,
             demand.key_path,
             message(
                 "limit.snat_ports",
-                node=nodes[0],
+                node=affected[0],
                 service=service,
                 used=used,
                 max=SNAT_PORT_COUNT,
@@ -256,17 +264,24 @@ def check_snat_port_exhaustion(model: Model) -> Iterator[Limit]:
 def check_ephemeral_port_exhaustion(model: Model) -> Iterator[Limit]:
     """Check that each client has enough ephemeral ports for its connections to a destination.
 
-    A port is in use while its connection is open or in TIME_WAIT.
+    A port is in use while its connection is open or in TIME_WAIT. A node with little memory keeps
+    too few sockets in TIME_WAIT to run out (tcp_max_tw_buckets). The limit is near from half of the
+    range on, where connect() becomes slow.
     """
     hold_s = load_conntrack_timeouts_ps()["client_time_wait"] / PS_PER_S
     for demand in estimate_connection_demands(model):
         keep_alive = demand.keep_alive_connection_count / demand.client_count
-        if demand.new_connections_per_s == 0 and keep_alive < MIN_CONNECTIONS_TO_REPORT_PORT_USAGE:
-            continue
         tasks = model.tasks_of(demand.source)
-        kernel = tasks[0].node.profile.kernel if tasks else load_default_settings()
-        maximum = round(kernel["ip_local_port_last"] - kernel["ip_local_port_first"] + 1)
+        kernel = max(
+            map(model.get_kernel_settings, [task.node.name for task in tasks] or [demand.source]),
+            key=lambda kernel: kernel["tcp_max_tw_buckets"],
+        )
+        maximum = count_ephemeral_ports(kernel)
         time_wait = demand.new_connections_per_s * hold_s / demand.client_count
+        if kernel["tcp_max_tw_buckets"] + keep_alive < maximum:
+            time_wait = 0  # No rate of new connections can use up the ports.
+        if time_wait == 0 and keep_alive < MIN_CONNECTIONS_TO_REPORT_PORT_USAGE:
+            continue
         yield make_limit(
             "client-ports",
             f"{demand.source} -> {demand.destination}",
@@ -280,10 +295,12 @@ def check_ephemeral_port_exhaustion(model: Model) -> Iterator[Limit]:
                 used=round(time_wait + keep_alive),
                 max=maximum,
                 hold_s=None if keep_alive > time_wait else hold_s,
+                search_s=maximum / 2 * load_tcp_constants().port_probe_ps / PS_PER_S,
             ),
             message("limit.fix_pool_ports")
             if keep_alive > time_wait
             else message("limit.fix_time_wait_ports"),
+            near_fraction=0.5,
         )
 
 
@@ -297,12 +314,12 @@ def check_masquerade_port_exhaustion(model: Model) -> Iterator[Limit]:
     ports: dict[tuple[str, str], float] = defaultdict(float)
     key_paths: dict[tuple[str, str], PathTuple] = {}
     for demand in estimate_connection_demands(model):
-        per_task = (
-            demand.keep_alive_connection_count + demand.new_connections_per_s * hold_s
-        ) / demand.client_count
         for task in model.tasks_of(demand.source):
             if is_masqueraded(model, task.name, demand.destination):
-                ports[task.node.name, demand.destination] += per_task
+                used: float = demand.keep_alive_connection_count
+                if _nat_keeps_closed_ports(model, task.node.name):
+                    used += demand.new_connections_per_s * hold_s
+                ports[task.node.name, demand.destination] += used / demand.client_count
                 key_paths.setdefault((task.node.name, demand.destination), demand.key_path)
     for (node, destination), count in ports.items():
         # "outside" stands for many addresses, and each has its own port range.

@@ -22,6 +22,10 @@ VALID_RANGE_BY_KERNEL_SETTING: dict[str, tuple[float, float]] = {
     "expire_quiescent_template": (0, 1),
     "drop_entry": (0, 3),
     "tcp_limit_output_bytes": (1, 1 << 31),
+    "tcp_rmem_max": (1 << 17, 1 << 31),
+    "tcp_wmem_max": (1 << 16, 1 << 31),
+    "tcp_max_tw_buckets": (0, 1 << 31),
+    "tcp_syn_linear_timeouts": (0, 127),
     "netdev_max_backlog": (1, 1 << 31),
     "rmem_default": (0, 1 << 31),
 }
@@ -58,19 +62,18 @@ def _load_sysctls() -> Mapping[str, Mapping[str, Any]]:
 @cache
 def load_default_settings() -> Mapping[str, float]:
     """Return the default kernel version and sysctl values, for host profiles that set none."""
-    sysctls = extract_data_table_values(_load_sysctls())
-    return sysctls | {"version": KernelVersion(sysctls["version"])}
+    return _get_version_defaults(KernelVersion(_load_sysctls()["version"]["value"]))
 
 
 def _get_version_defaults(version: KernelVersion) -> Mapping[str, float]:
     """Return the default settings of a kernel version."""
     older = {
-        name: row["older"]["value"]
+        name: change["value"]
         for name, row in _load_sysctls().items()
-        if "older" in row
-        and parse_kernel_version(version) < parse_kernel_version(row["older"]["before"])
+        for change in row.get("older", ())
+        if parse_kernel_version(version) < parse_kernel_version(change["before"])
     }
-    return {**load_default_settings(), **older, "version": version}
+    return {**extract_data_table_values(_load_sysctls()), **older, "version": version}
 
 
 def change_kernel_version(kernel: Mapping[str, float], version: KernelVersion) -> dict[str, float]:
@@ -81,6 +84,34 @@ def change_kernel_version(kernel: Mapping[str, float], version: KernelVersion) -
     old = _get_version_defaults(KernelVersion(kernel["version"]))
     new = _get_version_defaults(version)
     return {name: new[name] if kernel[name] == old[name] else kernel[name] for name in kernel}
+
+
+def scale_to_memory(kernel: Mapping[str, float], memory_bytes: int) -> dict[str, float]:
+    """Return a copy of the kernel settings with the limits that Linux derives from its memory.
+
+    Settings that differ from the version's default are kept.
+    """
+    defaults, scaled = _get_version_defaults(KernelVersion(kernel["version"])), dict(kernel)
+    for name, row in _load_sysctls().items():
+        if "memory" in row and kernel[name] == defaults[name]:
+            limit = memory_bytes // row["memory"]["bytes_per_unit"]
+            if row["memory"].get("power_of_two"):
+                limit = 1 << (limit - 1).bit_length()
+            scaled[name] = max(VALID_RANGE_BY_KERNEL_SETTING[name][0], min(kernel[name], limit))
+    return scaled
+
+
+def get_tcp_window_limits(kernel: Mapping[str, float]) -> tuple[int, int]:
+    """Return the most bytes that a host's TCP sockets can have in flight as sender and receiver.
+
+    About half of the receive buffer is overhead (Documentation/networking/ip-sysctl.rst).
+    """
+    return int(kernel["tcp_wmem_max"]), int(kernel["tcp_rmem_max"]) // 2
+
+
+def count_ephemeral_ports(kernel: Mapping[str, float]) -> int:
+    """Return the size of the range from which a client takes its source ports."""
+    return max(1, int(kernel["ip_local_port_last"] - kernel["ip_local_port_first"]) + 1)
 
 
 @cache

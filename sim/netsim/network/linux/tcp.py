@@ -14,13 +14,13 @@ class TcpConstants:
 
     initial_window_packets: int
     unit_bytes: int
-    window_limit_bytes: int
     send_buffer_bytes: int
     rto_min_ps: int
     tlp_least_ps: int
     rto_max_ps: int
     syn_timeout_ps: int
     syn_retries: int
+    port_probe_ps: int
     retries2: int
     time_wait_ps: int
     path_mtu_expiry_ps: int

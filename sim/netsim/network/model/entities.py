@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter, defaultdict
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass, field
 from functools import wraps
 from typing import Any, TypeVar
@@ -18,6 +18,7 @@ from netsim.network.drivers.registry import (
     INGRESS_NETWORK_NAME,
     get_network_driver,
 )
+from netsim.network.linux.sysctl import load_default_settings
 from netsim.network.node import OUTSIDE_ENDPOINT, SwarmNode, nic_tx_queue_name, parallel_link_names
 from netsim.network.traffic import TrafficKind
 from netsim.scenario.schema.networks import NetworkSpec
@@ -190,6 +191,10 @@ class Model:
     def endpoint_counts(self) -> dict[str, Counter[str]]:
         """The number of initial tasks that have an address, by network and node."""
         return _count_initial_endpoints(self)
+
+    def get_kernel_settings(self, node: str | None) -> Mapping[str, float]:
+        """Return a node's kernel version and sysctls. Hosts outside the swarm have the defaults."""
+        return self.nodes[node].profile.kernel if node in self.nodes else load_default_settings()
 
     def tasks_of(self, name: str) -> list[Task]:
         """Return the tasks of a service or container, or an empty list for any other name."""

@@ -14,7 +14,7 @@ from netsim.network.linux.host_profile import (
     StageCost,
     load_profile,
 )
-from netsim.network.linux.sysctl import KernelVersion, change_kernel_version
+from netsim.network.linux.sysctl import KernelVersion, change_kernel_version, scale_to_memory
 from netsim.network.model.entities import SwarmNode
 from netsim.network.model.fabric import check_rack_and_site_labels
 from netsim.network.model.problems import ModelProblems
@@ -50,6 +50,8 @@ def build_nodes(scenario: Scenario, problems: ModelProblems) -> dict[str, SwarmN
             profile = replace(
                 profile, kernel=change_kernel_version(profile.kernel, KernelVersion(spec.kernel))
             )
+        if spec.memory is not None:
+            profile = replace(profile, kernel=scale_to_memory(profile.kernel, spec.memory))
         for i in range(spec.count):
             labels = {
                 key: value for key in spec.labels if (value := spec.label(key, i)) is not None

@@ -92,12 +92,14 @@ snat_ports: >-
   {{ node }} needs {{ used | plural("SNAT port") }} for each task of {{ service }} and has
   {{ max | number }}. A closed connection keeps its port for {{ hold_s | duration }}.
   {%- if used > max %} New connections fail when no port is free.{% endif %}
-fix_snat_ports: Add entry nodes or replicas, or use keep-alive connections.
+fix_snat_ports: Add entry nodes or replicas, use keep-alive connections, or upgrade to Linux 6.5 or later.
 client_ports: >-
   Each {{ "external client" if source == "outside" else "task of " ~ source }} needs
   {{ used | plural("ephemeral port") }} for {{ destination }} and has {{ max | number }}.
   {% if hold_s is none %}Every pooled connection holds a port.
   {%- else %}A closed connection keeps its port for {{ hold_s | duration }} (TIME_WAIT).{% endif %}
+  {%- if used > max / 2 %} With more than half of the ports in use, each connect() searches for up to
+  {{ search_s | duration }} of CPU time.{% endif %}
 fix_pool_ports: Use a smaller connection pool, or widen net.ipv4.ip_local_port_range.
 fix_time_wait_ports: Use keep-alive connections, or spread the load over more clients.
 masquerade_ports: >-

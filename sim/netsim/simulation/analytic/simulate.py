@@ -16,6 +16,7 @@ import numpy as np
 from netsim.core.arrays import Float64Array, Int64Array
 from netsim.core.messages import Message, message
 from netsim.core.time_units import PS_PER_S
+from netsim.network.linux.sysctl import get_tcp_window_limits
 from netsim.network.model.entities import Model
 from netsim.results.records.latency_components import COLUMN_BY_LATENCY_COMPONENT
 from netsim.results.records.run_record import (
@@ -255,9 +256,13 @@ def _build_transfers(
     """
     max_rates, starts_s = [], []
     for flow, cost, rate in zip(flows, costs, rates_bytes_per_s, strict=True):
+        send_bytes, _ = get_tcp_window_limits(world.model.get_kernel_settings(flow.sender_node))
+        _, receive_bytes = get_tcp_window_limits(
+            world.model.get_kernel_settings(flow.receiver_node)
+        )
         max_rate = min(
             1 / cost.thread_cpu_s_per_byte if cost.thread_cpu_s_per_byte else math.inf,
-            world.tcp.window_limit_bytes / cost.rtt_s if cost.rtt_s else math.inf,
+            min(send_bytes, receive_bytes) / cost.rtt_s if cost.rtt_s else math.inf,
         )
         initial_bytes = world.tcp.initial_window_packets * cost.mss_bytes
         delay_s = _estimate_slow_start_delay_s(cost.rtt_s, min(max_rate, rate), initial_bytes)

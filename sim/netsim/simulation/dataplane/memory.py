@@ -22,6 +22,7 @@ from netsim.core.jit.records import (
 )
 from netsim.network.linux.gro import load_napi_poll_budget
 from netsim.network.linux.qdisc import get_nic_ring_backlog_skbs
+from netsim.network.linux.sysctl import get_tcp_window_limits, load_default_settings
 from netsim.network.model.entities import OUTSIDE_ENDPOINT
 from netsim.network.path.dns import load_dns_constants
 from netsim.results.records.histogram import BUCKET_COUNT
@@ -226,9 +227,9 @@ class DataPlaneMemory:
             topology.scenario.outside.reorder * PROBABILITY_FIXED_POINT_SCALE
         )
         run.initial_cwnd_packets, run.max_skb_bytes = tcp.initial_window_packets, tcp.unit_bytes
-        run.receive_window_bytes, run.send_buffer_bytes = (
-            tcp.window_limit_bytes,
-            tcp.send_buffer_bytes,
+        run.send_buffer_bytes = tcp.send_buffer_bytes
+        run.external_send_window_bytes, run.external_receive_window_bytes = get_tcp_window_limits(
+            load_default_settings()
         )
         run.rto_min_ps, run.rto_max_ps, run.tlp_min_ps = (
             tcp.rto_min_ps,

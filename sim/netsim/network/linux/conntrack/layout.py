@@ -39,6 +39,7 @@ class ConntrackState(Row, line=False):
     failed_port_search_cache_offset: int
     #: Incremented when a port becomes free, which invalidates those results.
     port_search_cache_version: int
+    busy_ports_probed: int  # The ports that the latest search for a source port found in use.
     last_node_id: int  # The most recently added node, or 0.
     drop_entry_counters_offset: int  # The offset of the nine counters of drop_entry.
     client_time_wait_ps: int  # The duration of TIME_WAIT at a client.
@@ -131,6 +132,16 @@ class ConntrackNamespace(Row, line=False):
     can_evict_nat: int  # 1 if NAT can evict a connection in TIME_WAIT to reuse its port.
 
 
+class TimeWaitCounter(Row, line=False):
+    """Counts the sockets that one client has in TIME_WAIT, to enforce tcp_max_tw_buckets."""
+
+    count: int
+    max_count: int
+    slot_index: int  # The slot for the sockets that close now.
+    slot_end_ps: int
+    slots_offset: int  # The offset of a ring of `TIME_WAIT_SLOT_COUNT` counts, by closing time.
+
+
 class ConntrackNode(Row, line=False):
     """The conntrack counters of all namespaces on one node."""
 
@@ -176,12 +187,15 @@ persistence_template_at = make_row_accessor(PersistenceTemplate)
 destination_change_at = make_row_accessor(DestinationChange)
 namespace_at = make_row_accessor(ConntrackNamespace)
 conntrack_node_at = make_row_accessor(ConntrackNode)
+time_wait_counter_at = make_row_accessor(TimeWaitCounter)
 balancer_at = make_row_accessor(IpvsBalancer)
 
 #: The maximum number of namespaces that one flow passes.
 MAX_NAMESPACES_PER_FLOW = 4
-#: Who has closed a flow's connection. If the server has, the client's port is free at once.
-NOT_CLOSED, CLOSED_BY_CLIENT, CLOSED_BY_SERVER = 1, 0, -1
+#: How a flow's connection was closed. With a negative value, the client's port is free at once.
+NOT_CLOSED, CLOSED_BY_CLIENT, CLOSED_BY_SERVER, CLOSED_WITHOUT_TIME_WAIT = 1, 0, -1, -2
+#: The number of intervals into which a `TimeWaitCounter` divides the duration of TIME_WAIT.
+TIME_WAIT_SLOT_COUNT = 60
 #: The kinds of `DestinationChange`.
 CHANGE_ADD_DESTINATION, CHANGE_SET_WEIGHT, CHANGE_REMOVE_DESTINATION = range(3)
 

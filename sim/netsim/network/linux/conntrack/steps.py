@@ -6,14 +6,12 @@ from netsim.core.jit.records import NULL_ROW_INDEX, view_ints_at
 from netsim.network.linux.conntrack.destinations import apply_due_destination_changes
 from netsim.network.linux.conntrack.free_rows import allocate_record
 from netsim.network.linux.conntrack.keys import (
-    find_flow_by_port,
     hash_pair,
     insert_into_hash_table,
     make_client_port_key,
     make_nat_tuple_key,
 )
 from netsim.network.linux.conntrack.layout import (
-    CLOSED_BY_SERVER,
     MAX_NAMESPACES_PER_FLOW,
     NAT_SPACE_PER_DESTINATION,
     NOT_CLOSED,
@@ -34,7 +32,6 @@ from netsim.network.linux.conntrack.layout import (
     ConntrackState,
     TrackedFlow,
     balancer_at,
-    flow_expiry_queue_at,
     namespace_at,
     persistence_template_at,
     tracked_flow_at,
@@ -45,6 +42,7 @@ from netsim.network.linux.conntrack.namespaces import (
     remove_conntrack_entries,
     schedule_gc_scan,
 )
+from netsim.network.linux.conntrack.ports import find_ephemeral_port
 from netsim.network.linux.conntrack.scan import drop_random_ipvs_entries, run_gc_scan
 from netsim.network.linux.conntrack.templates import (
     bind_flow_to_persistence_template,
@@ -96,57 +94,6 @@ def expire_entries(tables: ConntrackState, now_ps: int) -> None:
     tables.now_ps = now_ps
 
 
-def _is_port_reusable(tables: ConntrackState, flow: TrackedFlow, now_ps: int) -> bool:
-    """Return whether a client can reuse the source port of an earlier flow for a new connection.
-
-    It cannot while the earlier connection is open or in TIME_WAIT at the client.
-    """
-    if flow.closed_by == CLOSED_BY_SERVER:
-        return True
-    time_wait = flow_expiry_queue_at(tables, STATE_TIME_WAIT).timeout_ps
-    return (
-        flow.state == STATE_TIME_WAIT
-        and flow.due_ps - now_ps <= time_wait - tables.client_time_wait_ps
-    )
-
-
-def _find_ephemeral_port(
-    tables: ConntrackState, client: int, server: int, now_ps: int, first: int, ports: int
-) -> tuple[int, int]:
-    """Find a source port for a client's new connection, among `ports` ports starting at `first`.
-
-    Even ports are tried first, then odd ones (__inet_hash_connect in net/ipv4/inet_hashtables.c). A
-    failed search is not repeated until a port is freed.
-
-    Returns the port, or 0 if none is free, and the ID of the closed flow that last used the port.
-    That ID is -1 if there is no such flow.
-    """
-    cursors = view_ints_at(tables, tables.port_cursors_offset)
-    cursor = client & tables.port_cursor_index_mask
-    full = view_ints_at(tables, tables.failed_port_search_cache_offset)
-    pair = hash_pair(hash_pair(client, server), tables.port_search_cache_version)
-    if full[cursor] == ~pair:  # Ports of both parities are exhausted.
-        return 0, NULL_ROW_INDEX
-    start = hash_pair(client, 0) % ports + cursors[cursor]
-    for parity in range(1 if full[cursor] == pair else 0, 2):
-        closing_ports = 0  # Ports that will become free by themselves.
-        for i in range(0, ports - parity, 2):
-            port = first + ((start + i) % ports & ~1) + parity
-            if port >= first + ports:
-                continue
-            old_id = find_flow_by_port(tables, client, server, port)
-            if old_id == NULL_ROW_INDEX or _is_port_reusable(
-                tables, tracked_flow_at(tables, old_id), now_ps
-            ):
-                cursors[cursor] += i + 2
-                return port, old_id
-            if tracked_flow_at(tables, old_id).state == STATE_TIME_WAIT:
-                closing_ports += 1
-        if closing_ports == 0:
-            full[cursor] = pair if parity == 0 else ~pair if full[cursor] == pair else 0
-    return 0, NULL_ROW_INDEX
-
-
 def begin_connection(
     tables: ConntrackState,
     client: int,
@@ -173,7 +120,7 @@ def begin_connection(
         The ID of the new flow, or `RESULT_NO_EPHEMERAL_PORT`.
     """
     expire_entries(tables, now_ps)
-    port, old_id = _find_ephemeral_port(tables, client, server, now_ps, first, ports)
+    port, old_id = find_ephemeral_port(tables, client, server, now_ps, first, ports)
     if port == 0:
         tables.ephemeral_port_exhaustion_count += 1
         return RESULT_NO_EPHEMERAL_PORT
@@ -392,7 +339,7 @@ def send_request_on_connection(tables: ConntrackState, flow_id: int, now_ps: int
 def end_connection(tables: ConntrackState, flow_id: int, now_ps: int, closed_by: int) -> None:
     """Close a connection. Its entries remain until they time out.
 
-    `closed_by` is `CLOSED_BY_CLIENT` or `CLOSED_BY_SERVER`.
+    `closed_by` is `CLOSED_BY_CLIENT`, `CLOSED_BY_SERVER` or `CLOSED_WITHOUT_TIME_WAIT`.
     """
     expire_entries(tables, now_ps)
     flow = tracked_flow_at(tables, flow_id)

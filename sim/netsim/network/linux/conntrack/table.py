@@ -317,6 +317,14 @@ class FlowTable:
         )
         return namespace_id
 
+    def add_time_wait_counter(self, max_count: int) -> int:
+        """Create the counter for a client's sockets in TIME_WAIT, and return its ID."""
+        width = layout.TimeWaitCounter.WIDTH
+        counter_id = self._allocate_zeroed_integers(width + layout.TIME_WAIT_SLOT_COUNT)
+        counter = layout.time_wait_counter_at(self.memory, counter_id)
+        counter.max_count, counter.slots_offset = max_count, counter_id + width
+        return counter_id
+
     def get_or_store_namespace_id_list(self, namespaces: Sequence[int]) -> int:
         """Store a list of up to four network namespace IDs and return its memory offset.
 

@@ -280,6 +280,9 @@ def open_connection(run: RunState, attempt_id: int) -> bool:
     conn.backend_index = backend_index
     conn.client_id = client.client_row_id_for_current_network
     conn.flow_id = flow_id
+    busy_ports = conntrack_state_at(run.conntrack_tables_address).busy_ports_probed
+    if busy_ports > 0 and client.node_id != NULL_ROW_INDEX:
+        conn.port_search_cpu_ps = busy_ports * run.nodes[client.node_id].port_probe_cpu_ps
     conn.entity_key = derive_key(
         client.flow_hash_random_seed, RandomKeyPurpose.RESET, client.opened_connection_count
     )

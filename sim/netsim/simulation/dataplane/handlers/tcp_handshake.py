@@ -169,7 +169,7 @@ def start_syn_send_cpu_work(run: RunState, attempt_id: int, retry_count: int) ->
         send_syn(run, attempt_id, retry_count, 0)
         return True
     route = run.routes[get_connection_routes(run, conn_id).syn_route_id]
-    cost_ps = 0
+    cost_ps = 0 if retry_count else conn.port_search_cpu_ps
     for stage_id in range(
         route.first_send_stage_id, route.first_send_stage_id + route.send_stage_count
     ):
@@ -204,11 +204,13 @@ def send_syn(run: RunState, attempt_id: int, retry_count: int, cpu_wait_ps: int)
                 compute_stage_processing_time_ps(run, stage_id, 0, 1) + stage.cold_start_ps
             )
         breakdown[LatencyComponent.QUEUE_CPU] += cpu_wait_ps
+        if retry_count == 0:
+            breakdown[LatencyComponent.TCP_SOCKET] += run.connections[conn_id].port_search_cpu_ps
     forward_skb(run, skb_id, run.now_ps)
 
 
 def schedule_syn_retry(run: RunState, attempt_id: int, retry_count: int) -> None:
-    """Schedule the retransmission of a lost SYN, with exponential backoff.
+    """Schedule the retransmission of a lost SYN, with a constant timeout that later doubles.
 
     The request attempt fails instead if its SYN retries are used up or its connect timeout expires
     first.
@@ -217,17 +219,16 @@ def schedule_syn_retry(run: RunState, attempt_id: int, retry_count: int) -> None
     conn = run.connections[attempt.connection_id]
     if conn.is_closed:
         return
-    if retry_count >= run.max_syn_retries:
-        push_operation(run, Opcode.END_ATTEMPT, attempt_id, get_connect_failure_outcome(conn))
-        return
+    client = get_sending_client(run, attempt_id)
     key = derive_key(attempt.entity_key, RandomKeyPurpose.RETRY, retry_count)
-    time_ps = max(
-        run.now_ps + 1, attempt.syn_sent_at_ps + (run.syn_timeout_ps << min(retry_count, 7))
-    )
-    connect_timeout_ps = get_sending_client(run, attempt_id).connect_timeout_ps
+    backoff_count = max(0, retry_count - client.syn_linear_timeouts)
+    time_ps = attempt.syn_sent_at_ps + (run.syn_timeout_ps << backoff_count)
+    gives_up = backoff_count >= run.max_syn_retries
     # Before the handshake, `last_used_ps` is when the connect began.
-    if connect_timeout_ps >= 0 and time_ps >= conn.last_used_ps + connect_timeout_ps:
-        time_ps = max(run.now_ps + 1, conn.last_used_ps + connect_timeout_ps)
+    if client.connect_timeout_ps >= 0 and time_ps >= conn.last_used_ps + client.connect_timeout_ps:
+        time_ps, gives_up = conn.last_used_ps + client.connect_timeout_ps, True
+    time_ps = max(run.now_ps + 1, time_ps)
+    if gives_up:
         schedule_event(
             run,
             time_ps,

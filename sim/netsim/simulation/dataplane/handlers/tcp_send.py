@@ -8,7 +8,13 @@ because the next message carries the final ones.
 from netsim.core.jit.records import NULL_ROW_INDEX, clear_row
 from netsim.network.linux.congestion import steps
 from netsim.network.linux.congestion.window import CongestionState
-from netsim.network.linux.conntrack.layout import CLOSED_BY_SERVER, conntrack_state_at
+from netsim.network.linux.conntrack.layout import (
+    CLOSED_BY_CLIENT,
+    CLOSED_BY_SERVER,
+    CLOSED_WITHOUT_TIME_WAIT,
+    conntrack_state_at,
+)
+from netsim.network.linux.conntrack.ports import try_enter_time_wait
 from netsim.network.linux.conntrack.steps import end_connection as end_flow
 from netsim.network.linux.segmentation import compute_skb_bytes, is_rest_of_write_split_in_two_skbs
 from netsim.simulation.dataplane.handlers.cpu import start_cpu_work
@@ -126,6 +132,21 @@ def record_handshake_rtt(conn: ConnectionRow, rtt_ps: int) -> None:
     steps.set_handshake_rtt(conn.server_congestion_state, rtt_ps)
 
 
+def get_socket_window_bytes(run: RunState, transfer: TcpTransfer) -> int:
+    """Return how much of a message the socket buffers at both ends allow to be in flight."""
+    conn = run.connections[transfer.connection_id]
+    sender_id = run.clients[conn.client_id].node_id
+    receiver_id = NULL_ROW_INDEX if conn.server_id < 0 else run.servers[conn.server_id].node_id
+    if transfer.is_server_to_client:
+        sender_id, receiver_id = receiver_id, sender_id
+    return min(
+        run.external_send_window_bytes if sender_id < 0 else run.nodes[sender_id].send_window_bytes,
+        run.external_receive_window_bytes
+        if receiver_id < 0
+        else run.nodes[receiver_id].receive_window_bytes,
+    )
+
+
 def get_sender_congestion_state(run: RunState, transfer_id: int) -> CongestionState:
     """Return the congestion window and RTT estimates of the side that sends a TCP message."""
     transfer = run.transfers[transfer_id]
@@ -227,8 +248,9 @@ def send_pending_data(run: RunState, transfer_id: int, *, is_new_write: bool) ->
                 )
             if transfer.in_flight_bytes + pending_bytes > cwnd_bytes:
                 window.cwnd_limited_at_ps = run.now_ps
+            window_bytes = min(cwnd_bytes, get_socket_window_bytes(run, transfer))
             size_bytes = clamp_bytes_to_send_window(
-                transfer, pending_bytes, min(cwnd_bytes, run.receive_window_bytes), mss_bytes
+                transfer, pending_bytes, window_bytes, mss_bytes
             )
         else:
             if not transfer.is_writing:
@@ -606,16 +628,17 @@ def close_connection(run: RunState, conn_id: int) -> None:
     conn.is_closed = 1
     remove_connection_from_server_counts(run, conn)
     if conn.flow_id >= 0:
-        is_closed_by_server = (
-            conn.server_socket_state == ServerSocketState.CLOSING
-            or conn.server_socket_state == ServerSocketState.RESET
-        )
-        end_flow(
-            conntrack_state_at(run.conntrack_tables_address),
-            conn.flow_id,
-            run.now_ps,
-            CLOSED_BY_SERVER if is_closed_by_server else 0,
-        )
+        tables = conntrack_state_at(run.conntrack_tables_address)
+        counter_id, closed_by = run.clients[conn.client_id].time_wait_counter_id, CLOSED_BY_CLIENT
+        if conn.server_socket_state in (ServerSocketState.CLOSING, ServerSocketState.RESET):
+            closed_by = CLOSED_BY_SERVER
+        elif (
+            counter_id != NULL_ROW_INDEX
+            and conn.handshake_rtt_ps > 0
+            and not try_enter_time_wait(tables, counter_id, run.now_ps)
+        ):
+            closed_by = CLOSED_WITHOUT_TIME_WAIT
+        end_flow(tables, conn.flow_id, run.now_ps, closed_by)
     transfer_id = conn.blocked_response_transfer_id
     if transfer_id != NULL_ROW_INDEX and run.transfers[transfer_id].blocks_server_worker:
         key = derive_key(run.transfers[transfer_id].entity_key, RandomKeyPurpose.ABORT, 0)

@@ -476,7 +476,6 @@ class TableBuilder:
         spec = client.settings.connection
         topology = self.topology
         dns_lookup = client.dns_lookup
-        first_port, ports = topology.flow_tables.get_ephemeral_port_start_and_count(client.node)
         source, outside = topology.servers.get(client.source), client.source == OUTSIDE_ENDPOINT
         self.floats.append(settings.retries.jitter)
         if (
@@ -520,8 +519,6 @@ class TableBuilder:
                 settings.timeout_ps, len(self.timeout_queue_ids)
             ),
             port_allocator_key=NULL_ROW_INDEX if outside else hash_name(client.source),
-            first_ephemeral_port=first_port,
-            ephemeral_port_count=ports,
             dns_cost_id=NULL_ROW_INDEX if dns_lookup is None else self._add_dns_cost(dns_lookup),
             dns_cache_mode=tables.DNS_CACHE_FOREVER if settings.dns.once else settings.dns.cache,
             dns_valid_until_ps=-tables.NEVER,
@@ -533,6 +530,7 @@ class TableBuilder:
             client_row_id_after_next_dns_lookup=row,
             connect_timeout_ps=encode_none_as_unset(settings.connect_timeout_ps),
             backend_policy_id=self._add_backend_policy(settings),
+            **topology.flow_tables.build_client_kernel_fields(client.source, client.node),
             **self._build_outgoing_call_fields(client),
             **self._build_reachability_fields(client, client.networks[0]),
         )

@@ -167,6 +167,7 @@ class ConntrackAndIpvsRegistry:
         self.table = FlowTable(model.outside.clients + len(model.tasks))
         self.node_ids = {name: self.table.add_node() for name in model.nodes}
         self._balancer_ids: dict[BackendListKey, int] = {}
+        self._time_wait_counter_ids: dict[str, int] = {}  # By task or node.
         # By service, then by kind, backend set and network.
         self._copies: dict[str, dict[tuple[object, ...], ReplicatedBackendList]] = {}
         # By node: the changes so far, for the lists of callers that start there later.
@@ -174,17 +175,21 @@ class ConntrackAndIpvsRegistry:
 
     def get_kernel_setting(self, node: str, name: str) -> float:
         """Return a kernel setting of a node. External clients have the defaults."""
-        kernel = (
-            self.model.nodes[node].profile.kernel
-            if node in self.model.nodes
-            else sysctls.load_default_settings()
-        )
-        return kernel[name]
+        return self.model.get_kernel_settings(node)[name]
 
-    def get_ephemeral_port_start_and_count(self, node: str) -> tuple[int, int]:
-        """Return a node's first ephemeral port and the number of ephemeral ports."""
-        first = int(self.get_kernel_setting(node, "ip_local_port_first"))
-        return first, max(1, int(self.get_kernel_setting(node, "ip_local_port_last")) - first + 1)
+    def build_client_kernel_fields(self, source: str, node: str) -> dict[str, int]:
+        """Return the `ClientRow` fields that depend on the kernel of `source`'s node."""
+        kernel = self.model.get_kernel_settings(node)
+        ports, max_sockets = sysctls.count_ephemeral_ports(kernel), kernel["tcp_max_tw_buckets"]
+        # A limit above the number of ports protects no port, so such clients need no counter.
+        if max_sockets < ports and source not in self._time_wait_counter_ids:
+            self._time_wait_counter_ids[source] = self.table.add_time_wait_counter(int(max_sockets))
+        return {
+            "first_ephemeral_port": int(kernel["ip_local_port_first"]),
+            "ephemeral_port_count": ports,
+            "time_wait_counter_id": self._time_wait_counter_ids.get(source, NULL_ROW_INDEX),
+            "syn_linear_timeouts": int(kernel["tcp_syn_linear_timeouts"]),
+        }
 
     def get_source_address(self, source: str, network: str) -> int:
         """Return the IPv4 address that a sender has on a network, as an integer.

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 from netsim.core.jit.records import NULL_ROW_INDEX
 from netsim.network.linux.gro import FLOW_COUNTING_BUCKETS
 from netsim.network.linux.shaping import MILLION
-from netsim.network.linux.sysctl import marks_late_duplicates_invalid
+from netsim.network.linux.sysctl import get_tcp_window_limits, marks_late_duplicates_invalid
 from netsim.network.model.entities import parallel_link_names
 from netsim.network.model.fabric import iter_bond_and_ecmp_link_groups
 from netsim.network.stage import LinkSpec
@@ -149,6 +149,7 @@ def add_nodes(builder: TableBuilder) -> None:
         cpu = resources.cpus_by_node[name]
         rings = resources.rings_by_node[name]
         cost = node.profile.cost
+        send_window_bytes, receive_window_bytes = get_tcp_window_limits(node.profile.kernel)
         machine = resources.cores_by_machine[cpu.cores[0].node]
         builder.nodes.add(
             first_core_id=rows[machine[0]],
@@ -166,6 +167,10 @@ def add_nodes(builder: TableBuilder) -> None:
             tls_cpu_per_message_ps=cost("tls.record").fixed_ps,
             tls_per_byte_fs=cost("tls.record").per_byte_fs,
             accept_cpu_ps=cost("tcp.socket").fixed_ps,
+            port_probe_cpu_ps=round(builder.topology.tcp.port_probe_ps / node.profile.speed)
+            * cost("tcp.socket").has_cost,
+            send_window_bytes=send_window_bytes,
+            receive_window_bytes=receive_window_bytes,
             entity_key=hash_name(name),
             partition_index=tables.UNSET,
             conntrack_node_id=state.node_ids[name],

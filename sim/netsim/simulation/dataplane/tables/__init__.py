@@ -212,7 +212,8 @@ class RunState(Row):
 
     initial_cwnd_packets: int
     max_skb_bytes: int
-    receive_window_bytes: int
+    external_send_window_bytes: int  # As in `NodeRow`, for hosts outside the swarm.
+    external_receive_window_bytes: int
     send_buffer_bytes: int
     rto_min_ps: int
     rto_max_ps: int

@@ -90,6 +90,8 @@ class ClientRow(Row):
     source_address: int
     first_ephemeral_port: int
     ephemeral_port_count: int
+    time_wait_counter_id: int  # A record of the flow tables, if tcp_max_tw_buckets can matter.
+    syn_linear_timeouts: int  # The SYN retries before the timeout starts to double.
     destination_hashes_offset: int  # For each ingress node, the key of its virtual service.
     disconnect_flags: int  # See `opcodes.DisconnectFlag`.
     congestion_algorithm: int

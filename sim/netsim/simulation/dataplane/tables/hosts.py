@@ -134,6 +134,9 @@ class NodeRow(Row):
     non_container_thread_count: int  # Threads of processes that run outside any container.
     partition_index: int  # The side of a network partition. Negative: reaches all sides.
     is_out_of_external_lb_rotation: int  # Whether the external load balancer skips it.
+    port_probe_cpu_ps: int  # What connect() spends on each source port that it finds in use.
+    send_window_bytes: int  # The limits that the socket buffers set on the data in flight.
+    receive_window_bytes: int
     identical_hardware_group_id: (
         int  # Nodes of one class differ only in name, location and hypervisor.
     )

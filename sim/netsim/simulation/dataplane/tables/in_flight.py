@@ -150,6 +150,7 @@ class ConnectionRow(Row):
     exceeded_mtu: int
     server_process_epoch: int  # The server's `process_epoch` at the handshake.
     backend_index: int
+    port_search_cpu_ps: int  # What connect() spends on the search for a source port.
     bypasses_nat_until_ps: int  # For UDP: how long a conntrack entry without NAT diverts the flow.
     client_congestion_state: CongestionState
     server_congestion_state: CongestionState
