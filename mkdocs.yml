@@ -43,6 +43,7 @@ nav:
       - howto/stack-file.md
       - howto/live-swarm.md
       - howto/capacity.md
+      - howto/what-if.md
       - howto/runtimes.md
       - howto/failures.md
       - howto/job-queues.md

@@ -23,6 +23,7 @@ from netsim.cli.record import record_swarm
 from netsim.cli.report import regenerate_report
 from netsim.cli.run import run_scenario
 from netsim.cli.schema import print_schema
+from netsim.cli.serve import serve_what_if_page
 from netsim.cli.sweep import run_sweep
 from netsim.cli.trace import trace_request
 from netsim.cli.verify import verify_scenario
@@ -59,6 +60,7 @@ _COMMANDS: dict[str, Callable[..., None]] = {
     "plan": plan_capacity,
     "sweep": run_sweep,
     "compare": compare_scenarios,
+    "serve": serve_what_if_page,
     "trace": trace_request,
     "import": import_scenario,
     "record": record_swarm,

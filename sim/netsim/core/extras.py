@@ -11,6 +11,7 @@ MODULE_BY_PIP_EXTRA = {
     "dask": "distributed",
     "parquet": "pyarrow",
     "sensitivity": "SALib",
+    "serve": "uvicorn",
     "ssh": "paramiko",
 }
 

@@ -7,6 +7,7 @@ from collections.abc import Sequence
 from typing import NamedTuple
 
 from netsim.analysis.advice.bisection import CONFIDENCE_LEVEL_PER_SEQUENTIAL_TEST
+from netsim.analysis.advice.steady_state import list_non_bulk_transfer_workloads
 from netsim.core.errors import EngineError
 from netsim.core.stats.intervals import CONFIDENCE_LEVEL, Estimate, t_quantile
 from netsim.results.schema.thresholds import Status
@@ -119,9 +120,10 @@ def parse_objectives(
         The parsed thresholds.
 
     Raises:
-        EngineError: There is no threshold, or one is invalid or refers to a baseline.
+        EngineError: There are neither thresholds nor requests, or a threshold is invalid or refers
+            to a baseline.
     """
-    if not texts and not scenario.thresholds:
+    if not (texts or scenario.thresholds or list_non_bulk_transfer_workloads(scenario)):
         raise EngineError(
             'no threshold to plan for: pass --threshold "p99 < 50ms" or add "thresholds" to the '
             "scenario"

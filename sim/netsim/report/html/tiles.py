@@ -68,8 +68,13 @@ def find_absolute_threshold_for_metric(result: ResultData, metric: str) -> Thres
     return next((each for each in matching if not (each.relative or each.implicit)), None)
 
 
-def list_run_tiles(result: ResultData, view: RunView) -> Iterator[StatTile]:
-    """Yield the tiles that apply to a result: max load, latency, errors, failures and cost."""
+def list_run_tiles(
+    result: ResultData, view: RunView, *, is_pending: bool = False
+) -> Iterator[StatTile]:
+    """Yield the tiles that apply to a result: max load, latency, errors, failures and cost.
+
+    With `is_pending`, the simulation is still in progress, and missing figures get a placeholder.
+    """
     summary = result.summary
     if view.max_load and summary.capacity:
         tone = (
@@ -79,6 +84,8 @@ def list_run_tiles(result: ResultData, view: RunView) -> Iterator[StatTile]:
         )
         label, value, detail = view.max_load
         yield StatTile(label, value, detail, tone)
+    elif view.max_load and is_pending:
+        yield StatTile(view.max_load.label, "…", "searching")
     elif view.max_load and view.current_load:
         detail = f"max load {view.max_load.value}"
         yield StatTile(view.current_load.label, view.current_load.value, detail)
@@ -86,7 +93,9 @@ def list_run_tiles(result: ResultData, view: RunView) -> Iterator[StatTile]:
         yield from _list_workload_tiles(result, main_workload)
     if view.events:
         yield _build_event_tile(result, view.events)
-    if result.workload_metrics or not view.events:
+    if is_pending and not summary.failure_matrix:
+        yield StatTile("If a node fails", "…", "simulating")
+    elif result.workload_metrics or not view.events:
         yield _build_node_failure_tile(result)
     if result.price_per_h is not None:
         cost = format_number(result.price_per_h * HOURS_PER_MONTH)

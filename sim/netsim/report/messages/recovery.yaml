@@ -1,5 +1,7 @@
 # Causes that are found when the recovery from a fault is evaluated over all runs.
-unserved: all tasks are running again, but only {{ success_rate | percent }} of requests succeed
+unserved: >-
+  all tasks are running again, but
+  {% if success_rate %}only {{ success_rate | percent }} of{% else %}no{% endif %} requests succeed
 low_throughput: >-
   all tasks are running again, but "{{ workload }}" has only {{ fraction | percent }} of its
   earlier throughput

@@ -42,21 +42,6 @@ async function drawCharts() {
   document.documentElement.classList.add("drawn");
 }
 
-async function copyText(button) {
-  const label = button.textContent;
-  try {
-    await navigator.clipboard.writeText(button.dataset.copy);
-    button.textContent = "Copied";
-    setTimeout(() => (button.textContent = label), 1500);
-  } catch {
-    // Browsers deny clipboard access on plain HTTP and in some sandboxed CI viewers.
-    prompt("Copy this text:", button.dataset.copy);
-  }
-}
-
-for (const button of document.querySelectorAll("[data-copy]")) {
-  button.addEventListener("click", () => copyText(button));
-}
 matchMedia("screen and (prefers-color-scheme: dark)").addEventListener("change", () => {
   for (const chart of charts) Plotly.relayout(chart, { "font.color": textColor() });
 });

@@ -1,0 +1,159 @@
+"""The settings that a what-if question can change, and the overrides that apply a change.
+
+A question holds only numbers within fixed ranges and names from fixed lists. It can therefore name
+no file, and cannot ask for a scenario that is much larger than the original.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+from contextlib import suppress
+from dataclasses import dataclass
+from typing import Literal
+
+from netsim.core.errors import NetsimError
+from netsim.core.time_units import PS_PER_S
+from netsim.scenario.instance_types import load_machine_catalog
+from netsim.scenario.load_factor import compute_load_factor_for_rate
+from netsim.scenario.overrides import Overrides
+from netsim.scenario.problems import ScenarioError
+from netsim.scenario.schema.root import Scenario
+from netsim.scenario.schema.services import ServiceSpec
+from netsim.scenario.schema.work import UNLIMITED_WORKERS
+
+ControlKind = Literal[
+    "load_rps", "load_factor", "count", "cores", "machine", "replicas", "cpus", "workers", "cpu_ms"
+]
+#: The load can be divided or multiplied by up to this factor. The page's slider has the same range.
+MAX_LOAD_FACTOR = 32
+#: Node and replica counts can grow by this factor, or up to `MIN_UPPER_COUNT` if that is more.
+MAX_COUNT_FACTOR, MIN_UPPER_COUNT = 4, 50
+MAX_CORES, MAX_CPU_TIME_MS = 256, 10_000
+_INTEGER_KINDS = ("count", "cores", "replicas", "workers")
+#: These node group keys take precedence over a machine type, so choosing a type removes them.
+_KEYS_SET_BY_MACHINE = ("cores", "cpu_model", "memory", "nic", "price")
+
+
+class InvalidChangeError(NetsimError):
+    """A question names an unknown setting, or gives a value that the setting does not allow."""
+
+
+@dataclass(frozen=True)
+class Control:
+    """A setting that a what-if question can change.
+
+    Attributes:
+        kind: What the setting means. `cpus` is the CPU limit of a task, and `cpu_ms` the mean CPU
+            time per request.
+        subject: The node group or service that it belongs to. Empty for the load.
+        path: The key path in the scenario, which also identifies the control.
+        value: The value in the file. None stands for no limit or no machine type.
+        low: The lowest number that is allowed.
+        high: The highest number that is allowed.
+        template: The YAML for the key, with `VALUE` in place of the new value.
+        choices: The allowed names, for a setting that is not a number.
+    """
+
+    kind: ControlKind
+    subject: str
+    path: str
+    value: float | str | None
+    low: float = 0
+    high: float = 0
+    template: str = "VALUE"
+    choices: tuple[str, ...] = ()
+
+    @property
+    def is_integer(self) -> bool:
+        """Whether only whole numbers are allowed."""
+        return self.kind in _INTEGER_KINDS
+
+    def allows(self, value: float | str | None) -> bool:
+        """Return whether the setting can take this value. Only limits can be removed with None."""
+        if value is None:
+            return self.kind in ("cpus", "workers")
+        if isinstance(value, str):
+            return value in self.choices
+        is_in_range = not self.choices and self.low <= value <= self.high
+        return is_in_range and (not self.is_integer or value == int(value))
+
+    def to_yaml(self, value: float | str | None) -> str:
+        """Return the YAML that gives the setting this value."""
+        if value is None:
+            return str(UNLIMITED_WORKERS) if self.kind == "workers" else "null"
+        return self.template.replace("VALUE", value if isinstance(value, str) else f"{value:.9g}")
+
+
+def list_controls(scenario: Scenario) -> Iterator[Control]:
+    """Yield the controls for a scenario's load, node groups and services, in that order."""
+    if scenario.load:
+        load = Control("load_factor", "", "load", 1, 1 / MAX_LOAD_FACTOR, MAX_LOAD_FACTOR)
+        with suppress(ScenarioError):  # A number of users has no fixed rate.
+            rps = float(f"{1 / compute_load_factor_for_rate(scenario, 1):.6g}")
+            load = Control("load_rps", "", "load", rps, rps * load.low, rps * load.high)
+        yield load
+    for name, group in scenario.nodes.items():
+        path, machines = f"nodes.{name}", tuple(load_machine_catalog())
+        yield Control("count", name, f"{path}.count", group.count, 1, _get_upper_count(group.count))
+        yield Control("cores", name, f"{path}.cores", group.cores, 1, max(MAX_CORES, group.cores))
+        yield Control("machine", name, f"{path}.machine", group.machine, choices=machines)
+    for name, service in scenario.services.items():
+        yield from _list_service_controls(name, service)
+
+
+def _get_upper_count(count: int) -> int:
+    return max(MIN_UPPER_COUNT, MAX_COUNT_FACTOR * count)
+
+
+def _list_service_controls(name: str, service: ServiceSpec) -> Iterator[Control]:
+    path, work = f"services.{name}", service.work
+    if not service.is_global and service.autoscale is None:
+        high = _get_upper_count(service.replicas)
+        yield Control("replicas", name, f"{path}.replicas", service.replicas, 0, high)
+    cpus = service.resources.limits.cpus
+    yield Control("cpus", name, f"{path}.resources.limits.cpus", cpus, 0.01, MAX_CORES)
+    workers = work.workers if work.workers < UNLIMITED_WORKERS else None
+    yield Control("workers", name, f"{path}.work.workers", workers, 1, UNLIMITED_WORKERS)
+    template = {
+        "constant": "VALUEms",
+        "exponential": "{exponential: {mean: VALUEms}}",
+        "lognormal": f"{{lognormal: {{mean: VALUEms, cv: {work.cpu.cv:g}}}}}",
+    }.get(work.cpu.kind)
+    if template and work.cpu.mean and not service.routes:
+        mean_ms = work.cpu.mean * 1000 / PS_PER_S
+        bounds_ms = min(0.001, mean_ms), max(MAX_CPU_TIME_MS, mean_ms)
+        yield Control("cpu_ms", name, f"{path}.work.cpu", mean_ms, *bounds_ms, template)
+
+
+def build_overrides(scenario: Scenario, values: Mapping[str, float | str | None]) -> Overrides:
+    """Return the overrides that give a scenario's controls new values.
+
+    Args:
+        scenario: The scenario as its file has it.
+        values: The new values by the `path` of their control.
+
+    Raises:
+        InvalidChangeError: A control is unknown, or does not allow its value.
+    """
+    controls = {control.path: control for control in list_controls(scenario)}
+    texts: dict[str, str] = {}
+    load, load_rps = 1.0, None
+    for path, value in values.items():
+        if (control := controls.get(path)) is None:
+            raise InvalidChangeError(f"{path} is not a setting of this scenario")
+        if not control.allows(value):
+            expected = f"a value from {control.low:g} to {control.high:g}"
+            raise InvalidChangeError(
+                f"{path}: expected {'a listed machine type' if control.choices else expected}"
+            )
+        if control.kind == "load_rps":
+            load_rps = float(control.to_yaml(value))
+        elif control.kind == "load_factor":
+            load = float(control.to_yaml(value))
+        else:
+            texts[path] = control.to_yaml(value)
+        if control.kind == "machine":
+            written = scenario.to_input_data()["nodes"][control.subject] or {}
+            for key in filter(written.__contains__, _KEYS_SET_BY_MACHINE):
+                texts.setdefault(f"nodes.{control.subject}.{key}", "null")
+    return Overrides(texts, load=load, load_rps=load_rps)

@@ -1,0 +1,80 @@
+"""Simulates a what-if question: a short preview, and the run that shows a failure step by step."""
+
+from __future__ import annotations
+
+import json
+import math
+from typing import Literal, NamedTuple
+
+from netsim.analysis.advice.steady_state import to_steady_state
+from netsim.analysis.loading import load
+from netsim.analysis.run import run
+from netsim.analysis.what_if.controls import InvalidChangeError
+from netsim.core.time_units import PS_PER_S
+from netsim.network.build import build_model
+from netsim.results.result import ResultData
+from netsim.scenario.overrides import Overrides
+from netsim.scenario.schema.root import Scenario
+from netsim.simulation.runner.workload_size import estimate_workload_size
+
+#: A preview simulates about this many events, which takes less than a tenth of a second.
+PREVIEW_EVENTS = 40_000
+MIN_PREVIEW_DURATION_PS = PS_PER_S // 2
+PREVIEW_WARMUP_FRACTION = 0.25
+#: The time of an action, and how long the run goes on after the swarm has settled.
+ACTION_AT_S, OBSERVATION_AFTER_SETTLING_S = 5, 20
+MAX_ACTION_RUN_S = 600
+
+
+class Action(NamedTuple):
+    """A crash or drain of a node, or a deploy of a new image to a service."""
+
+    verb: Literal["crash", "drain", "deploy"]
+    target: str
+
+
+def simulate_preview(scenario: Scenario) -> ResultData:
+    """Simulate one short run at the peak load, without faults, thresholds or a capacity search."""
+    steady = to_steady_state(scenario).model_copy(update={"thresholds": (), "precision": None})
+    events = estimate_workload_size(build_model(steady))["event"]
+    span_ps = (scenario.duration + scenario.warmup_ps) * PREVIEW_EVENTS / max(1.0, events)
+    duration_ps = min(scenario.duration, max(MIN_PREVIEW_DURATION_PS, round(span_ps)))
+    length = {"duration": duration_ps, "warmup": round(PREVIEW_WARMUP_FRACTION * duration_ps)}
+    return run(steady.model_copy(update=length), runs=1, advice="none")
+
+
+def add_action(file: str, overrides: Overrides, action: Action) -> Overrides:
+    """Return overrides that make an action the scenario's only fault or operation.
+
+    They also set a duration that covers the recovery, which a run without load finds cheaply.
+
+    Raises:
+        InvalidChangeError: The scenario has no such node or service.
+        ScenarioError: The scenario is invalid, or cannot be simulated with the action.
+    """
+    scenario = load(file, overrides)
+    hostnames = {
+        spec.hostname(group, index)
+        for group, spec in scenario.nodes.items()
+        for index in range(spec.count)
+    }
+    names = scenario.services if action.verb == "deploy" else {*hostnames, *scenario.node_names()}
+    if action.target not in names:
+        raise InvalidChangeError(f'cannot {action.verb} "{action.target}": it does not exist')
+    event = f"{action.verb}: {json.dumps(action.target)}"
+    if action.verb == "deploy":
+        # The new image has the same size and timings, but no node has pulled it yet.
+        image = scenario.to_input_data()["services"][action.target].get("image")
+        image = {**(image if isinstance(image, dict) else {}), "name": "next"}
+        event = f"update: {json.dumps({action.target: {'image': image}})}"
+    values = {key: "[]" for key in ("faults", "operations") if getattr(scenario, key)}
+    values["faults" if action.verb == "crash" else "operations"] = (
+        f"[{{at: {ACTION_AT_S}s, {event}}}]"
+    )
+    longest = load(file, overrides.with_values(values | {"duration": f"{MAX_ACTION_RUN_S}s"}))
+    idle = longest.model_copy(update={"load": {}, "thresholds": (), "precision": None})
+    settled_s = run(idle, runs=1, advice="none").timeline[-1].t_s
+    duration_s = min(
+        MAX_ACTION_RUN_S, 10 * math.ceil((settled_s + OBSERVATION_AFTER_SETTLING_S) / 10)
+    )
+    return overrides.with_values(values | {"duration": f"{duration_s}s"})

@@ -1,0 +1,219 @@
+"""Answers the what-if questions about one file, and renders each stage of an answer as HTML."""
+
+from __future__ import annotations
+
+import gc
+import os
+import shlex
+import threading
+from collections.abc import Callable
+from contextlib import suppress
+from typing import Any, Literal, NamedTuple
+
+from pydantic import BaseModel, ConfigDict
+
+from netsim.analysis.loading import load
+from netsim.analysis.plan.result import PlanQuestion
+from netsim.analysis.plan.search import SearchOptions, plan
+from netsim.analysis.run import Execution, ProgressCallbacks, run
+from netsim.analysis.what_if.controls import build_overrides, list_controls
+from netsim.analysis.what_if.stages import Action, add_action, simulate_preview
+from netsim.core.errors import Interrupted, NetsimError
+from netsim.importers.stack.include import read_scenario_stack
+from netsim.importers.stack.override import build_override_file
+from netsim.report.hostnames import copy_result_with_node_hostnames
+from netsim.report.html.page import load_template
+from netsim.report.html.tiles import StatTile, list_run_tiles
+from netsim.report.presentation import build_run_view
+from netsim.report.presentation.view import RunView
+from netsim.report.server.cluster_map import build_cluster_map
+from netsim.report.text import plan as plan_wording
+from netsim.results.result import ResultData
+from netsim.results.versions import get_versions
+from netsim.scenario.overrides import Overrides
+from netsim.scenario.problems import ScenarioError
+from netsim.scenario.schema.root import Scenario
+from netsim.simulation.runner.run import interrupt_on
+
+#: The full simulation starts once no new question has arrived for this long.
+REST_BEFORE_REFINING_S = 0.25
+#: `preview` is one short run, `partial` lacks some sections, and `final` equals `netsim run`.
+Stage = Literal["preview", "partial", "final"]
+#: Receives new HTML by the ID of the element to put it in, and the `stage` of the answer.
+Publish = Callable[[dict[str, str]], None]
+
+
+class Question(BaseModel):
+    """What the page asks.
+
+    Attributes:
+        values: The changed settings, by the path of their control.
+        action: A crash, drain or deploy to play.
+        size_group: A node group whose minimum size with one node down is wanted.
+    """
+
+    model_config = ConfigDict(extra="forbid", allow_inf_nan=False)
+
+    values: dict[str, float | str | None] = {}
+    action: Action | None = None
+    size_group: str | None = None
+
+
+class _Summary(NamedTuple):
+    """The figures of one stage of an answer."""
+
+    stage: Stage
+    result: ResultData
+    view: RunView
+    tiles: list[StatTile]
+
+    @classmethod
+    def from_result(cls, result: ResultData, stage: Stage) -> _Summary:
+        view = build_run_view(result)
+        named = copy_result_with_node_hostnames(result)
+        return cls(
+            stage, named, view, list(list_run_tiles(named, view, is_pending=stage != "final"))
+        )
+
+
+class WhatIfSession:
+    """Holds the unchanged scenario and its result, which is the baseline for every answer.
+
+    Only `read_revision` may be called while another method is running.
+    """
+
+    def __init__(self, file: str) -> None:
+        self._file, self._watched_files = file, [file]
+        self._revision = ""
+        self._original: Scenario | None = None
+        self._baseline: _Summary | None = None
+
+    def read_revision(self) -> str:
+        """Return a text that changes whenever the file, or a file that it names, is saved."""
+        times_ns = []
+        for file in self._watched_files:
+            with suppress(OSError):
+                times_ns.append(os.stat(file).st_mtime_ns)
+        return str(max(times_ns, default=0))
+
+    def render_page(self) -> str:
+        """Return the page with its controls, or with the problems of the file if it is invalid."""
+        try:
+            scenario, error = self._load_original(), ""
+        except ScenarioError as problem:
+            scenario, error = None, str(problem)
+            named = {each.file for each in problem.problems if os.path.isfile(each.file)}
+            self._watched_files = list({*self._watched_files, *named})
+        return load_template("what_if/page.html.j2").render(
+            title=os.path.basename(self._file),
+            controls=list(list_controls(scenario)) if scenario else [],
+            assumed={".".join(map(str, each.path)) for each in scenario.assumptions}
+            if scenario
+            else set(),
+            error=error,
+            revision=self.read_revision(),
+            version=get_versions()["netsim"],
+        )
+
+    def answer(self, question: Question, cancel: threading.Event, publish: Publish) -> None:
+        """Simulate a question, and publish each stage of the answer until `cancel` is set."""
+        if cancel.is_set():
+            return
+        try:
+            with interrupt_on(cancel), suppress(Interrupted):
+                self._answer(question, cancel, publish)
+        except NetsimError as error:
+            publish({"stage": "error", **_render("problem", text=str(error))})
+
+    def _load_original(self) -> Scenario:
+        if self._original is None or self._revision != self.read_revision():
+            self._original = self._baseline = None
+            scenario = load(self._file)
+            folder = os.path.dirname(self._file)
+            named = (os.path.join(folder, name) for name in (*scenario.stack, *scenario.env_file))
+            self._watched_files = [self._file, *named]
+            self._revision, self._original = self.read_revision(), scenario
+        return self._original
+
+    def _answer(self, question: Question, cancel: threading.Event, publish: Publish) -> None:
+        original = self._load_original()
+        overrides = build_overrides(original, question.values)
+        scenario = load(self._file, overrides)
+
+        def show(result: ResultData, stage: Stage, *parts: str) -> None:
+            if cancel.is_set():  # The result may be incomplete.
+                raise Interrupted
+            summary = _Summary.from_result(result, stage)
+            if overrides == Overrides() and not (
+                self._baseline and self._baseline.stage == "final"
+            ):
+                self._baseline = summary
+            html = _render("summary", "details", summary=summary)
+            if parts:
+                named = summary.result
+                html |= _render(*parts, result=named, map=build_cluster_map(named))
+            publish({"stage": stage, **html, **self._render_baseline(overrides)})
+
+        if question.action is None:
+            publish(self._render_changes(overrides))
+            show(simulate_preview(scenario), "preview", "map", "playback")
+        else:
+            overrides = add_action(self._file, overrides, question.action)
+            publish(self._render_changes(overrides))
+            scenario = load(self._file, overrides)
+            show(run(scenario, runs=1, advice="none"), "preview", "map", "playback")
+        if self._baseline is None and not cancel.is_set():
+            self._set_baseline(simulate_preview(original), "preview", cancel)
+            publish(self._render_baseline(overrides))
+        if cancel.wait(REST_BEFORE_REFINING_S):
+            return
+        gc.collect()  # Finished runs are reference cycles that hold large arrays.
+        if question.size_group is not None:
+            publish(self._find_minimum_size(question, question.size_group))
+        parts = () if question.action else ("map",)
+        show(run(scenario), "final", *parts)
+        if not (self._baseline and self._baseline.stage == "final"):
+            self._set_baseline(run(original), "final", cancel)
+            publish(self._render_baseline(overrides))
+
+    def _set_baseline(self, result: ResultData, stage: Stage, cancel: threading.Event) -> None:
+        if not cancel.is_set():  # The result is complete.
+            self._baseline = _Summary.from_result(result, stage)
+
+    def _render_baseline(self, overrides: Overrides) -> dict[str, str]:
+        return _render("baseline", summary=self._baseline, is_changed=overrides != Overrides())
+
+    def _render_changes(self, overrides: Overrides) -> dict[str, str]:
+        """Render the flags and the stack override file that reproduce a question."""
+        flags = [] if overrides.load == 1 else ["--load", f"{overrides.load:.9g}x"]
+        flags += [] if overrides.load_rps is None else ["--load", f"{overrides.load_rps:.9g}/s"]
+        for path, text in overrides.set.items():
+            flags += ["--set", f"{path}={text}"]
+        override = None
+        if overrides.set and (stack := read_scenario_stack(self._load_original())):
+            changes = [
+                {"set": {path: text}, "text": f"{path}={text}"}
+                for path, text in overrides.set.items()
+            ]
+            override = build_override_file(stack, changes)
+        return _render(
+            "changes", file=shlex.quote(self._file), flags=shlex.join(flags), override=override
+        )
+
+    def _find_minimum_size(self, question: Question, group: str) -> dict[str, str]:
+        found = plan(
+            self._file,
+            PlanQuestion(max_load=None, min_nodes=group, n_plus=1),
+            thresholds=(),
+            growth=None,
+            overrides=build_overrides(self._load_original(), question.values),
+            search=SearchOptions(),
+            execution=Execution(),
+            progress=ProgressCallbacks(),
+        )
+        return _render("sizing", plan=found, wording=plan_wording)
+
+
+def _render(*parts: str, **context: Any) -> dict[str, str]:
+    """Render parts of the page. Each has a template that is named after its element's ID."""
+    return {part: load_template(f"what_if/{part}.html.j2").render(context) for part in parts}

@@ -1,0 +1,101 @@
+"""The what-if server answers in stages, and refuses requests that are not from its own page."""
+
+from __future__ import annotations
+
+import json
+import os
+import threading
+from pathlib import Path
+
+import pytest
+from bs4 import BeautifulSoup
+from starlette.testclient import TestClient
+
+from netsim.report.server import app, session
+from netsim.report.server.app import WhatIfServer
+from netsim.report.server.session import Question, WhatIfSession
+
+ORIGIN = "http://127.0.0.1:8765"
+
+
+@pytest.fixture
+def client(scenario_file: Path, monkeypatch: pytest.MonkeyPatch) -> TestClient:
+    monkeypatch.setattr(session, "REST_BEFORE_REFINING_S", 0)
+    return TestClient(WhatIfServer(str(scenario_file)).app, ORIGIN, headers={"Origin": ORIGIN})
+
+
+def ask(client: TestClient, **question: object) -> list[dict[str, str]]:
+    return [json.loads(line) for line in client.post("/answer", json=question).iter_lines()]
+
+
+def list_stages(updates: list[dict[str, str]]) -> list[str]:
+    return list(dict.fromkeys(update["stage"] for update in updates if "stage" in update))
+
+
+def test_answer_starts_with_a_preview_and_writes_no_file(
+    client: TestClient, scenario_file: Path
+) -> None:
+    stages = list_stages(ask(client, values={"load": 20}))
+
+    assert (stages[0], stages[-1]) == ("preview", "final")
+    assert sorted(os.listdir(scenario_file.parent)) == ["shop.yaml", "stack.yml"]
+
+
+@pytest.mark.parametrize(
+    ("headers", "body", "status"),
+    [
+        ({"Host": "example.com", "Origin": "http://example.com"}, "{}", 400),
+        ({"Origin": "http://example.com"}, "{}", 403),
+        ({"Origin": "http://127.0.0.1:9000"}, "{}", 403),
+        ({"Origin": "null"}, "{}", 403),
+        ({}, '{"file": "other.yaml"}', 422),
+        ({}, "[", 422),
+        ({}, " " * (app.MAX_QUESTION_BYTES + 1), 413),
+    ],
+    ids=["host", "origin", "port", "null", "unknown-key", "not-json", "too-large"],
+)
+def test_foreign_or_malformed_request_is_refused(
+    client: TestClient, headers: dict[str, str], body: str, status: int
+) -> None:
+    assert client.post("/answer", content=body, headers=headers).status_code == status
+
+
+def test_value_outside_its_range_is_an_error_on_the_page(client: TestClient) -> None:
+    assert list_stages(ask(client, values={"nodes.node.count": 10_000})) == ["error"]
+
+
+def test_question_is_stopped_at_the_time_limit(
+    client: TestClient, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(app, "MAX_ANSWER_TIME_S", 0)
+    monkeypatch.setattr(session, "REST_BEFORE_REFINING_S", 60)
+
+    assert "final" not in list_stages(ask(client))
+
+
+def test_canceled_question_publishes_no_further_stage(scenario_file: Path) -> None:
+    cancel, updates = threading.Event(), []
+
+    def publish(update: dict[str, str]) -> None:
+        updates.append(update)
+        cancel.set()
+
+    WhatIfSession(str(scenario_file)).answer(Question(), cancel, publish)
+
+    assert list_stages(updates) == []
+
+
+def test_saving_the_stack_changes_the_revision_and_shows_its_error(
+    client: TestClient, scenario_file: Path
+) -> None:
+    stack = scenario_file.with_name("stack.yml")
+    assert BeautifulSoup(client.get("/").text, "html.parser").select("#controls")
+    revision = client.get("/revision").text
+
+    stack.write_text("services: [")
+    os.utime(stack, ns=(0, int(revision) + 1))
+    page = BeautifulSoup(client.get("/").text, "html.parser")
+
+    assert client.get("/revision").text != revision
+    assert not page.select("#controls")
+    assert "stack.yml:1" in page.select_one("[role=alert]").text
