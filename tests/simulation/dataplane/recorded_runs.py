@@ -229,7 +229,11 @@ def summarize_workload(workload: WorkloadRecord) -> RunSummary:
             workload.latency_sum_and_max_by_start_slice,
             workload.histogram,
             # The recorded digests lack this column. The splits above include it.
-            np.delete(workload.components_ps, LatencyComponent.QUEUE_THREADS, axis=1),
+            np.delete(
+                workload.components_ps,
+                (LatencyComponent.VPN, LatencyComponent.QUEUE_THREADS),
+                axis=1,
+            ),
             workload.started_and_failed_by_outage_bucket,
             workload.completed_in_measured_period,
             workload.goodput_bytes_in_period,

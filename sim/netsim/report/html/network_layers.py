@@ -43,6 +43,7 @@ _LAYER_BY_STAGE_PREFIX = {
         NetworkLayer("docker-proxy", ORANGE): "proxy",
         NetworkLayer("IPVS", PINK): "ipvs",
         NetworkLayer("IPsec", GREEN): "esp",
+        NetworkLayer("VPN", GREEN): "vpn",
         NetworkLayer("TLS", GREEN): "tls",
         NetworkLayer("DNS", GREEN): "dns",
         NetworkLayer("TCP/IP"): "tcp udp ip",
