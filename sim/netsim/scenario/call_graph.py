@@ -327,6 +327,14 @@ def has_calls_using_service_discovery(scenario: Scenario) -> bool:
     )
 
 
+def iter_callers(scenario: Scenario) -> Iterator[tuple[PathTuple, CallSpec | WorkloadSpec]]:
+    """Yield every workload and every call of a service, each with its key path."""
+    yield from ((("load", name), load) for name, load in scenario.load.items())
+    for section, specs in (("services", scenario.services), ("containers", scenario.containers)):
+        for name, spec in specs.items():
+            yield from (((section, name, *path), call) for path, call in iter_calls(spec))
+
+
 def has_conditional_calls(scenario: Scenario) -> bool:
     """Return whether requests can differ in which calls they cause or how backends are chosen.
 

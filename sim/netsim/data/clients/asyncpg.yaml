@@ -15,6 +15,7 @@ settings:
     source: >-
       documented. The second wait, for the cancellation of the query, is not modeled, so real
       outages are longer
+  connection.timeout_from: {value: send, source: "documented: connecting has its own timeout"}
   connect_timeout: {formula: timeout, source: documented}
 fixes:
   dead_connection: {command_timeout: 5s, timeout: 2s}

@@ -12,16 +12,22 @@ settings:
       {'delay': 0.05, 'backoff': 0.1, 'multiplier': 2, 'max_backoff': 5.0, 'jitter': '0%',
       'offline_queue': enableOfflineQueue}
     source: "the default retryStrategy: 50 ms, doubling to at most 5 s"
-  timeout: {formula: commandTimeout, source: "measured: the timeout leaves the connection open"}
-  connection.user_timeout:
-    formula: socketTimeout
-    source: "measured: socketTimeout closes a connection on which a command gets no reply"
-  connection.keepalive:
-    formula: "{'interval': socketTimeout, 'timeout': socketTimeout} if socketTimeout else none"
-    source: stands for socketTimeout when the server fails after it has acknowledged a command
+  timeout:
+    formula: commandTimeout or socketTimeout
+    source: "measured: commandTimeout leaves the connection open"
+  connection:
+    formula: >-
+      {'keepalive': {'interval': socketTimeout / 4, 'timeout': socketTimeout}}
+      if socketTimeout and commandTimeout
+      else {'on_timeout': 'close', 'timeout_from': 'send'} if socketTimeout else none
+    source: >-
+      measured: socketTimeout closes a connection on which a command gets no reply. Next to
+      commandTimeout, a frequent keepalive stands for it
   connect_timeout: {formula: connectTimeout, source: measured}
   retries:
-    formula: "{'max': 20 if enableOfflineQueue else 0, 'retry_on': 'connection-error'}"
+    formula: >-
+      {'max': 20 if enableOfflineQueue else 0,
+      'retry_on': 'connection-error' if commandTimeout else 'no-response'}
     source: "documented: autoResendUnfulfilledCommands and maxRetriesPerRequest"
 fixes:
   dead_connection: {socketTimeout: 2s, connectTimeout: 2s}

@@ -16,6 +16,7 @@ settings:
       {'interval': keepAliveInitialDelayMillis, 'timeout': 10.0, 'tcp': true} if keepAlive else none
     source: "documented: Node.js sends 10 probes, 1 s apart"
   timeout: {formula: query_timeout, source: "measured: the timeout closes the connection"}
+  connection.timeout_from: {value: send, source: "measured: query_timeout does not cover connecting"}
   connect_timeout:
     formula: connectionTimeoutMillis
     source: "measured: without it, an attempt to connect lasts until the kernel gives up"

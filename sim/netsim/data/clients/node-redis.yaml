@@ -7,7 +7,10 @@ settings:
   connection.streams: {value: 1000000, source: "documented: commands are pipelined"}
   connection.reconnect:
     formula: >-
-      {'backoff': 0.05, 'multiplier': 2, 'max_backoff': 2.0, 'jitter': '0%',
+      {'backoff': 0.125, 'max_backoff': 2.1, 'jitter': '20%',
       'offline_queue': not disableOfflineQueue}
-    source: "the default reconnectStrategy: 50 ms, doubling to at most 2 s"
+    source: >-
+      approximates the default reconnectStrategy: 50 ms, doubling to at most 2 s, plus a random 0 to
+      200 ms
+  connection.reconnect.multiplier: {value: 1.65, source: part of the same approximation}
   connect_timeout: {formula: connectTimeout, source: documented}

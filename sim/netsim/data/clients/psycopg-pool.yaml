@@ -10,8 +10,11 @@ settings:
   connection:
     formula: "{'pool': max_size or min_size, 'min_size': min_size, 'max_age': max_lifetime}"
     source: https://www.psycopg.org/psycopg3/docs/api/pool.html
-  connection.detect_close:
-    formula: "'idle' if check else 'on_use'"
+  connection.detect_close: {value: on_use, source: "measured: each closed connection fails once"}
+  retries:
+    formula: >-
+      {'max': 6, 'backoff': 0.5, 'retry_on': 'connection-error'} if check
+      else {'max': 5, 'backoff': 1.0, 'retry_on': 'no-connection'}
     source: >-
-      measured: each connection fails once. The pauses that `check` makes between closed
-      connections are not modeled
+      approximates AttemptWithBackoff in psycopg_pool/base.py: a caller waits for up to 30 s while
+      the pool reconnects after 1, 2, 4... s, and `check` sleeps 0, 1, 2... s between connections

@@ -10,6 +10,7 @@ settings:
     formula: "{'pool': max_connections, 'order': 'lifo'}"
     source: redis/connection.py
   timeout: {formula: socket_timeout, source: "measured: the timeout closes the connection"}
+  connection.timeout_from: {value: send, source: "documented: connecting has its own timeout"}
   connect_timeout: {formula: socket_connect_timeout, source: measured}
   retries:
     formula: >-

@@ -361,6 +361,8 @@ def check_ipvs_idle_timeout(model: Model) -> Iterator[Limit]:
             idle_s = connection.pool / rate
             if connection.idle is not None and connection.idle < timeout_s * PS_PER_S:
                 idle_s = min(idle_s, connection.idle / PS_PER_S)
+            if connection.keepalive is not None:
+                idle_s = min(idle_s, connection.keepalive.interval / PS_PER_S)
             yield make_limit(
                 "ipvs-idle",
                 f"{load.from_} -> "
@@ -388,7 +390,8 @@ def check_tasks_without_connections(model: Model) -> Iterator[Limit]:
             continue
         tasks, reached = len(model.services[service]), -(-connection.pool // node_count)
         is_round_robin = model.scenario.services[service].ipvs.scheduler in ("rr", "wrr")
-        if is_round_robin and connection.requests is None and reached < tasks:
+        is_permanent = connection.requests is None and connection.max_age is None
+        if is_round_robin and is_permanent and reached < tasks:
             yield make_limit(
                 "uneven-balancing",
                 f"{name} -> {service}",

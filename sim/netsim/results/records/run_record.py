@@ -264,6 +264,8 @@ class TaskRecord(NamedTuple):
         accepted_connections: The new connections that it accepted.
         fallbacks: Its optional calls that failed.
         wakeup_cpu_ps: The part of `cpu_ps` that is due to `work.wakeup_cpu`.
+        dead_connection_used_at_ps: The last time at which a request waited on a connection to it
+            that got no replies. 0 if that never happened.
         health_checks: Its checks since it became healthy, including those in the warm-up.
         timed_out_checks: Those of them that timed out.
         unhealthy_count: How often enough checks in a row timed out to make it unhealthy.
@@ -279,6 +281,7 @@ class TaskRecord(NamedTuple):
     accepted_connections: int = 0
     fallbacks: int = 0
     wakeup_cpu_ps: int = 0
+    dead_connection_used_at_ps: int = 0
     health_checks: int = 0
     timed_out_checks: int = 0
     unhealthy_count: int = 0

@@ -23,7 +23,7 @@ from netsim.scenario.schema.types import (
 #: The supported TCP congestion control algorithms. The first is the default.
 TCP_CONGESTION_ALGORITHMS = ("cubic", "reno", "bbr")
 #: The keys of `connection` that have no meaning for a channel, which owns its connections.
-_POOL_ONLY_KEYS = frozenset({"max_idle", "min_size", "order", "on_error", "detect_close"})
+_POOL_ONLY_KEYS = frozenset({"min_size", "order", "on_error", "detect_close"})
 
 
 class KeepaliveSpec(SchemaModel):
@@ -81,7 +81,8 @@ class PoolForm(InputForm):
     max_idle: Annotated[int, make_integer_range_parser(0, 1_000_000)] | None = Field(
         default=None,
         description="Maximum number of idle connections that the pool keeps, as with Go's "
-        "`SetMaxIdleConns`. Further connections are closed after use. Default: `pool`.",
+        "`SetMaxIdleConns`. Further connections are closed after use. It has no effect with "
+        "`streams`. Default: `pool`.",
     )
     requests: Annotated[int, make_integer_range_parser(1, 10**9)] | None = Field(
         default=None,
@@ -126,8 +127,8 @@ class PoolForm(InputForm):
     balance: Annotated[str, choice("pick_first", "round_robin")] = Field(
         default="pick_first",
         description="Connect to one of the name's addresses (`pick_first`), or to each of them and "
-        "use them in turn (`round_robin`). A VIP is one address, so `round_robin` needs "
-        "`to: tasks.NAME` or `endpoint_mode: dnsrr`.",
+        "use them in turn (`round_robin`), regardless of `pool`. A VIP is one address, so "
+        "`round_robin` needs `to: tasks.NAME` or `endpoint_mode: dnsrr`.",
     )
     max_age: PositiveDurationPs | None = Field(
         default=None,
@@ -139,6 +140,11 @@ class PoolForm(InputForm):
         description="Whether a request's `timeout` closes its connection. With `keep`, later "
         "requests use the same connection even if its server is gone. Default: `keep` with "
         "several `streams`, otherwise `close`.",
+    )
+    timeout_from: Annotated[str, choice("start", "send")] = Field(
+        default="start",
+        description="When a request's `timeout` begins: at its `start`, like a gRPC deadline, or "
+        "only when it has a connection to `send` on, like a socket's read timeout.",
     )
     keepalive: KeepaliveSpec | None = Field(
         default=None, description="Probe open connections. Default: no probes."
@@ -182,7 +188,7 @@ class PoolForm(InputForm):
             return policy
         if "pool" in given:
             return policy
-        if misplaced := misplaced or sorted(given & {"max_age"}):
+        if misplaced := misplaced or sorted(given & {"max_idle", "max_age"}):
             text = f'"{misplaced[0]}" requires a pool'
             help = "add the pool's size, such as pool: 100"
             raise make_schema_error("BAD_VALUE", text, help=help, at=(misplaced[0],))
@@ -220,6 +226,7 @@ class ConnectionPolicy:
     balance: str = "pick_first"
     max_age: int | None = None
     on_timeout: str = "close"
+    timeout_from: str = "start"
     keepalive: KeepaliveSpec | None = None
     user_timeout: int | None = None
     reconnect: ReconnectSpec | None = None
@@ -238,11 +245,24 @@ class ConnectionPolicy:
         )
 
     @property
+    def needs_manager(self) -> bool:
+        """Whether the client checks or replaces connections, beyond lending them to requests."""
+        return (
+            self.is_channel
+            or self.keepalive is not None
+            or self.max_age is not None
+            or self.timeout_from == "send"
+            or (self.on_error, self.detect_close) != ("discard_one", "idle")
+        )
+
+    @property
     def max_kept_connections(self) -> int:
         """The most connections that stay open between requests."""
         if self.kind == "new":
             return 0
-        return self.pool if self.max_idle is None else min(self.pool, self.max_idle)
+        return (
+            self.pool if self.max_idle is None or self.is_channel else min(self.pool, self.max_idle)
+        )
 
     @property
     def max_requests_per_connection(self) -> int | None:

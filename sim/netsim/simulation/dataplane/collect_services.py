@@ -9,6 +9,7 @@ from netsim.core.jit.records import NULL_ROW_INDEX
 from netsim.results.records.resource_table import ResourceTable
 from netsim.results.records.run_record import EndpointRecord, TaskRecord
 from netsim.simulation.dataplane import tables
+from netsim.simulation.dataplane.handlers.opcodes import ServerSocketState
 from netsim.simulation.dataplane.memory import DataPlaneMemory
 
 _THROTTLING_COUNTERS = ("active_period_count", "throttled_period_count", "throttled_ps")
@@ -30,6 +31,7 @@ def collect_endpoint_records(
     accepted = servers["accepted_connection_count"].tolist()
     wakeup_ps = servers["total_wakeup_cpu_ps"].tolist()
     fallbacks = servers["fallback_count"].tolist()
+    dead_use_ps = _find_last_uses_of_dead_connections_ps(memory)
     counters = memory.view_table("resources", tables.ResourceCounters)
     requests = counters["wait_count"][servers["counters_id"]].tolist()
     pool_utilization = _measure_max_connection_pool_utilization(memory, len(servers)).tolist()
@@ -49,10 +51,24 @@ def collect_endpoint_records(
             accepted[row],
             fallbacks[row],
             wakeup_ps[row],
+            dead_use_ps[row],
             *checks_by_task.get(name, (0, 0, 0)),
             *(() if quota_ids[row] == NULL_ROW_INDEX else quotas[quota_ids[row]]),
         )
     return records
+
+
+def _find_last_uses_of_dead_connections_ps(memory: DataPlaneMemory) -> list[int]:
+    """Return when a request last waited on a dead connection to each server, by server ID."""
+    times_ps = memory.view_table("servers", tables.ServerRow)["dead_connection_used_at_ps"].copy()
+    conns = memory.view_table("connections", tables.ConnectionRow)
+    is_busy = (conns["attempt_id"] != NULL_ROW_INDEX) | (conns["stream_count"] > 0)
+    is_open = (conns["reference_count"] > 0) & (conns["is_closed"] == 0) & (conns["server_id"] >= 0)
+    is_dead = (conns["server_socket_state"] == ServerSocketState.SILENT) | (
+        (conns["retransmit_at_ps"] >= memory.run.now_ps) & (conns["exceeded_mtu"] == 0)
+    )
+    times_ps[conns["server_id"][is_open & is_busy & is_dead]] = memory.run.now_ps
+    return list(times_ps.tolist())
 
 
 def _measure_max_connection_pool_utilization(

@@ -55,7 +55,7 @@ EVENTS_BETWEEN_PROGRESS_REPORTS = 500_000
 #: The tables whose rows are reused, and the offset of the field that links their free rows.
 FREE_LIST_LINK_OFFSET_BY_TABLE = {
     **dict.fromkeys(("skbs", "attempts", "requests", "transfers", "connections"), 0),
-    **dict.fromkeys(("pool_slots", "threads", "workers"), 0),
+    **dict.fromkeys(("pool_slots", "subchannels", "threads", "workers"), 0),
     "queue_entries": tables.QueueEntry.PLACES["next_id"],
     "events": tables.QueuedEvent.PLACES["next_id"],
 }
@@ -128,7 +128,7 @@ class DataPlaneMemory:
         self.topology = topology
         self.interpreter = interpreter
         self.builder = builder = TableBuilder(topology, streams)
-        self.reserve_rows = 256 + 4 * builder.max_calls_per_request
+        self.reserve_rows = builder.count_max_rows_per_event()
         first = max(1024, 4 * self.reserve_rows)
         self.pool_capacities = dict.fromkeys(FREE_LIST_LINK_OFFSET_BY_TABLE, 2 * first)
         self.max_finished = FINISHED_REQUEST_BUFFER_ROWS + self.reserve_rows
@@ -251,7 +251,7 @@ class DataPlaneMemory:
         run.simulates_fin_packets = any(
             node.profile.cost("tcp.socket").has_cost for node in topology.model.nodes.values()
         )
-        run.dns_ttl_ps, run.dns_retry_ps, run.max_dns_attempts = dns.ttl_ps, dns.retry_ps, dns.tries
+        run.dns_retry_ps, run.max_dns_attempts = dns.retry_ps, dns.tries
         run.max_call_depth = compute_call_depth_limit(topology.scenario)
         for field, unit in lazy_units.select_lazy_handlers_needed_at_start(
             topology.scenario
@@ -274,6 +274,7 @@ class DataPlaneMemory:
             "rings": builder.rings.rows,
             "clients": builder.clients.rows,
             "backend_policies": builder.backend_policies.rows,
+            "connection_managers": builder.connection_managers.rows,
             "servers": builder.servers.rows,
             "task_limits": builder.task_limits.rows,
             "health_checks": builder.health_checks.rows,
@@ -446,7 +447,7 @@ class DataPlaneMemory:
     def copy_builder_changes_to_tables(self) -> None:
         """Copy the rows that `TableBuilder` has added or changed into the simulation's tables."""
         builder = self.builder
-        self.reserve_rows = max(self.reserve_rows, 256 + 4 * builder.max_calls_per_request)
+        self.reserve_rows = max(self.reserve_rows, builder.count_max_rows_per_event())
         self.max_finished = max(self.max_finished, FINISHED_REQUEST_BUFFER_ROWS + self.reserve_rows)
         if len(builder.floats) > len(self.floats):
             self.floats = np.concatenate([self.floats, builder.floats[len(self.floats) :]])

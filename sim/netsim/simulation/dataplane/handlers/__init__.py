@@ -9,6 +9,9 @@ Python calls the functions marked `@entry_point` through `DataPlaneMemory.call`:
 to apply `changes` of the swarm, and to read `meters`. Code that few scenarios need is compiled
 separately and on demand; see `lazy_units`.
 
+A pool lends each connection to one request (`connection_pool`). A channel shares its connections
+among requests; start with `connection_manager`.
+
 A handler that needs a route which is not cached yet returns False without changing anything. The
 loop then returns to Python, which builds the route and runs the same operation again.
 """

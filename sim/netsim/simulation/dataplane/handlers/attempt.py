@@ -11,7 +11,14 @@ from netsim.simulation.dataplane.random_streams import (
     sample_distribution,
     uniform,
 )
-from netsim.simulation.dataplane.tables import NEVER, UNSET, AttemptKind, ClientRow, RunState
+from netsim.simulation.dataplane.tables import (
+    NEVER,
+    UNSET,
+    AttemptKind,
+    ClientRow,
+    ConnectionManager,
+    RunState,
+)
 
 
 def draw_uniform(run: RunState, key: int, purpose_key: int, index: int = 0) -> float:
@@ -74,6 +81,18 @@ def create_attempt(run: RunState, request_id: int, client_id: int, key: int) -> 
     if not attempt.skips_breakdown:
         clear_latency_breakdown(run.attempt_breakdowns[attempt_id])
     return attempt_id
+
+
+def create_internal_attempt(run: RunState, client_id: int, key: int, kind: int) -> int:
+    """Create an attempt without a request, such as a keepalive probe, and return its ID."""
+    attempt_id = create_attempt(run, NULL_ROW_INDEX, client_id, key)
+    run.attempts[attempt_id].kind, run.attempts[attempt_id].is_finished = kind, 1
+    return attempt_id
+
+
+def get_connection_manager(run: RunState, client_id: int) -> ConnectionManager:
+    """Return the rules and channel of a client that manages its connections."""
+    return run.connection_managers[run.clients[client_id].connection_manager_id]
 
 
 def get_sending_client(run: RunState, attempt_id: int) -> ClientRow:

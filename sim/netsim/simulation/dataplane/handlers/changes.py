@@ -4,7 +4,7 @@
 requests returns False when memory runs short, and is then called again.
 """
 
-from netsim.core.jit.compiled import accesses_free_rows, entry_point
+from netsim.core.jit.compiled import accesses_free_rows, call_at, entry_point
 from netsim.core.jit.records import NULL_ROW_INDEX
 from netsim.network.linux.conntrack.boot import is_established_through_node
 from netsim.network.linux.conntrack.layout import conntrack_state_at
@@ -37,7 +37,7 @@ from netsim.simulation.dataplane.handlers.requests import (
     cancel_timeout,
     finish_request,
 )
-from netsim.simulation.dataplane.handlers.tcp_send import close_connection
+from netsim.simulation.dataplane.handlers.tcp_send import close_connection, leave_accept_queue
 from netsim.simulation.dataplane.tables import (
     EVENT_NOT_QUEUED,
     NEVER,
@@ -83,6 +83,8 @@ def stop_workers(run: RunState, server_id: int) -> None:
     while server.waiting_attempts.head != NULL_ROW_INDEX:
         _, row_id, op = primitives.pop_linked_queue_front(run, server.waiting_attempts)
         primitives.count_drop_at_resource(run, server.counters_id)
+        if op == Opcode.START_REQUEST_PROCESSING:
+            leave_accept_queue(run, run.connections[run.attempts[row_id].connection_id])
         primitives.release_operation_attempt_or_transfer(run, op, row_id)
 
 
@@ -113,6 +115,8 @@ def stop_client(run: RunState, client_id: int, reserve_rows: int, max_finished: 
     client = run.clients[client_id]
     if not has_exited(client.process_epoch):
         client.process_epoch += 1
+    if client.connection_manager_id != NULL_ROW_INDEX:
+        call_at(run.connection_manager_handler_address, run, Opcode.STOP_CHANNEL, client_id, 0)
     slot_id = client.first_idle_pool_slot_id
     while slot_id != NULL_ROW_INDEX:
         slot = run.pool_slots[slot_id]
@@ -148,6 +152,8 @@ def fail_attempt_without_retry(run: RunState, attempt_id: int) -> None:
     if attempt.slot_id != NULL_ROW_INDEX:
         client.connection_pool_size -= 1
         close_and_retire_pool_slot(run, attempt)
+        if attempt.kind == AttemptKind.REQUEST and attempt.connection_id != NULL_ROW_INDEX:
+            close_connection(run, attempt.connection_id)  # A stream's slot does not hold it.
     add_retry_time_to_latency(run, attempt.request_id)
     finish_request(run, attempt.request_id, RequestOutcome.RESET)
     primitives.release_attempt(run, attempt_id)
@@ -226,7 +232,9 @@ def break_server_connections(
             return False
         if server_socket_state == ServerSocketState.SILENT:
             conn.server_socket_state = ServerSocketState.SILENT
-        elif conn.server_request_phase == ServerRequestPhase.RESPONSE_WRITTEN:
+        elif (
+            conn.server_request_phase == ServerRequestPhase.RESPONSE_WRITTEN and not conn.is_shared
+        ):
             conn.server_socket_state = ServerSocketState.CLOSING
         elif conn.server_socket_state < ServerSocketState.RESET:
             conn.server_socket_state = ServerSocketState.RESET
@@ -254,7 +262,9 @@ def break_connections_on_network_disconnect(run: RunState) -> None:
             disconnect_flags & DisconnectFlag.PUBLISHED_PORT
             and conn.server_socket_state == ServerSocketState.ALIVE
         ):
-            if conn.server_request_phase == ServerRequestPhase.PROCESSING:
+            if conn.is_shared:
+                conn.server_socket_state = ServerSocketState.RESET
+            elif conn.server_request_phase == ServerRequestPhase.PROCESSING:
                 conn.server_socket_state = ServerSocketState.SILENT
             else:
                 conn.server_socket_state = (
@@ -277,7 +287,7 @@ def break_connections_through_node(run: RunState, conntrack_node_id: int) -> Non
         if (
             conn.reference_count <= 0
             or conn.is_closed
-            or conn.attempt_id == NULL_ROW_INDEX
+            or (conn.attempt_id == NULL_ROW_INDEX and conn.stream_count == 0)
             or conn.flow_id < 0
         ):
             continue
@@ -286,7 +296,7 @@ def break_connections_through_node(run: RunState, conntrack_node_id: int) -> Non
         ):
             conn.server_socket_state = (
                 ServerSocketState.RESET
-                if conn.server_request_phase == ServerRequestPhase.IDLE
+                if conn.server_request_phase == ServerRequestPhase.IDLE or conn.is_shared
                 else ServerSocketState.SILENT
             )
 

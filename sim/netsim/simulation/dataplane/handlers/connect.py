@@ -1,5 +1,6 @@
 """Reuses or opens the connection for an attempt, and chooses its ingress node and routes."""
 
+from netsim.core.jit.compiled import call_at
 from netsim.core.jit.records import NULL_ROW_INDEX
 from netsim.network.linux.conntrack import steps
 from netsim.network.linux.conntrack.layout import conntrack_state_at
@@ -131,6 +132,19 @@ def send_or_connect_on_pool_slot(run: RunState, attempt_id: int, slot_id: int) -
     client, slot = run.clients[attempt.client_id], run.pool_slots[slot_id]
     attempt.slot_id, slot.taken_at_ps = slot_id, now_ps
     add_elapsed_time_to_latency(run, attempt_id, LatencyComponent.QUEUE_CONNECTION)
+    if (
+        run.connection_manager_handler_address
+        and client.connection_manager_id != NULL_ROW_INDEX
+        and attempt.kind == AttemptKind.REQUEST
+        and call_at(
+            run.connection_manager_handler_address,
+            run,
+            Opcode.SEND_OR_CONNECT_ON_POOL_SLOT,
+            attempt_id,
+            0,
+        )
+    ):
+        return True
     conn_id = slot.connection_id
     if (
         conn_id != NULL_ROW_INDEX
@@ -145,34 +159,38 @@ def send_or_connect_on_pool_slot(run: RunState, attempt_id: int, slot_id: int) -
         conn = run.connections[conn_id]
         conn.attempt_id = attempt_id
         conn.reference_count += 1
-        if steps.send_request_on_connection(
-            conntrack_state_at(run.conntrack_tables_address), conn.flow_id, now_ps
-        ):
+        if send_on_open_connection(run, attempt_id):
             push_operation(run, Opcode.SEND_REQUEST, attempt_id)
-        else:
-            key = derive_key(attempt.entity_key, RandomKeyPurpose.RESET, 0)
-            schedule_event(
-                run,
-                now_ps + max(1, conn.handshake_rtt_ps),
-                SimultaneousEventPriority.TIMEOUT,
-                key,
-                Opcode.END_ATTEMPT,
-                attempt_id,
-                RequestOutcome.RESET,
-            )
         return True
     attempt.is_connecting = 1
     if attempt.kind != AttemptKind.REQUEST:
-        pick_dns_address(
-            run, attempt_id
-        )  # Bulk flows and datagrams resolve the name once, at no cost.
+        if attempt.kind != AttemptKind.CONNECT:  # A channel has already chosen its address.
+            pick_dns_address(run, attempt_id)  # Bulk flows and datagrams resolve at no cost.
         return open_connection(run, attempt_id)
-    if client.dns_mode == DNS_MODE_NONE or (
-        client.dns_cache_mode and now_ps < client.dns_valid_until_ps
-    ):
+    if client.dns_mode == DNS_MODE_NONE or now_ps < client.dns_valid_until_ps:
         return open_connection(run, attempt_id)
     start_dns_lookup(run, attempt_id)
     return True
+
+
+def send_on_open_connection(run: RunState, attempt_id: int) -> bool:
+    """Return whether IPVS still forwards an attempt's connection. If not, an RST is on its way."""
+    attempt = run.attempts[attempt_id]
+    conn = run.connections[attempt.connection_id]
+    if steps.send_request_on_connection(
+        conntrack_state_at(run.conntrack_tables_address), conn.flow_id, run.now_ps
+    ):
+        return True
+    schedule_event(
+        run,
+        run.now_ps + max(1, conn.handshake_rtt_ps),
+        SimultaneousEventPriority.TIMEOUT,
+        derive_key(attempt.entity_key, RandomKeyPurpose.RESET, 0),
+        Opcode.CONNECTION_FAILED,
+        attempt_id,
+        RequestOutcome.RESET,
+    )
+    return False
 
 
 def handle_dns_answer(run: RunState, attempt_id: int) -> bool:

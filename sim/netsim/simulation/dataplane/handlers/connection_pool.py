@@ -16,7 +16,11 @@ from netsim.simulation.dataplane.handlers.primitives import (
     release_attempt,
     release_connection,
 )
-from netsim.simulation.dataplane.handlers.tcp_send import close_connection, close_gracefully
+from netsim.simulation.dataplane.handlers.tcp_send import (
+    close_connection,
+    close_gracefully,
+    is_stalled,
+)
 from netsim.simulation.dataplane.keys import RandomKeyPurpose, derive_key
 from netsim.simulation.dataplane.tables import (
     POOL_ON_DEMAND,
@@ -38,7 +42,11 @@ def acquire_connection_pool_slot(run: RunState, client_id: int, attempt_id: int)
         client.connection_pool_size >= client.max_connections,
     )
     if client.first_idle_pool_slot_id != NULL_ROW_INDEX and (
-        is_pool_full or connection_pool_mode != POOL_ROUND_ROBIN
+        is_pool_full
+        or (
+            connection_pool_mode != POOL_ROUND_ROBIN
+            and client.connection_pool_size >= client.min_connections
+        )
     ):
         slot_id = client.first_idle_pool_slot_id
         client.first_idle_pool_slot_id = run.pool_slots[slot_id].next_free_id
@@ -114,15 +122,36 @@ def return_attempt_slot_to_pool(run: RunState, attempt_id: int, *, has_response:
             0, min(run.now_ps, run.duration_ps) - max(slot.taken_at_ps, 0)
         )
     conn_id = slot.connection_id
+    is_stream = conn_id == NULL_ROW_INDEX and attempt.connection_id != NULL_ROW_INDEX
     keep_alive = (
         has_response and conn_id != NULL_ROW_INDEX and not run.connections[conn_id].is_closed
     )
     if keep_alive:
         run.connections[conn_id].attempt_id = NULL_ROW_INDEX
-    elif conn_id != NULL_ROW_INDEX or attempt.is_resolving:
+    elif conn_id != NULL_ROW_INDEX or attempt.is_resolving or (is_stream and not has_response):
+        record_connection_error(run, attempt)
         close_and_retire_pool_slot(run, attempt)
         slot_id = create_connection_pool_slot(run, attempt.client_id, slot.number)
     push_operation(run, Opcode.RELEASE_POOL_SLOT, attempt.client_id, slot_id, keep_alive)
+    if is_stream:
+        push_operation(run, Opcode.END_STREAM, attempt_id, has_response)
+
+
+def record_connection_error(run: RunState, attempt: RequestAttempt) -> None:
+    """Record that an attempt got no response, for the pool's `on_error` and for the report."""
+    manager_id = run.clients[attempt.client_id].connection_manager_id
+    if manager_id != NULL_ROW_INDEX and not attempt.is_connecting:
+        pool = run.connection_managers[manager_id]
+        if pool.discards_all_on_error:
+            pool.discarded_at_ps = run.now_ps
+    if attempt.connection_id == NULL_ROW_INDEX:
+        return
+    conn = run.connections[attempt.connection_id]
+    if conn.server_id != NULL_ROW_INDEX and (
+        conn.server_socket_state == ServerSocketState.SILENT
+        or (is_stalled(run, conn) and not conn.exceeded_mtu)
+    ):
+        run.servers[conn.server_id].dead_connection_used_at_ps = run.now_ps
 
 
 def close_and_retire_pool_slot(run: RunState, attempt: RequestAttempt) -> None:
@@ -201,6 +230,12 @@ def free_pool_slot(run: RunState, client_id: int, slot_id: int) -> None:
             slot.next_free_id, client.first_empty_slot_id = client.first_empty_slot_id, slot_id
             return
         client.idle_connection_count += 1
+        if client.is_lifo_pool:
+            slot.next_free_id, client.first_idle_pool_slot_id = (
+                client.first_idle_pool_slot_id,
+                slot_id,
+            )
+            return
     slot.next_free_id = NULL_ROW_INDEX
     if client.first_idle_pool_slot_id == NULL_ROW_INDEX:
         client.first_idle_pool_slot_id = slot_id

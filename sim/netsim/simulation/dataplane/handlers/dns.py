@@ -28,7 +28,6 @@ from netsim.simulation.dataplane.keys import (
     hash_name,
 )
 from netsim.simulation.dataplane.tables import (
-    DNS_CACHE_FOREVER,
     DNS_MODE_ROUND_ROBIN,
     DNS_MODE_VIP,
     NEVER,
@@ -225,9 +224,5 @@ def pick_dns_address(run: RunState, attempt_id: int) -> bool:
                 index,
             )
         client.resolved_backend_index = index
-    client.dns_valid_until_ps = -NEVER
-    if count:
-        client.dns_valid_until_ps = (
-            NEVER if client.dns_cache_mode == DNS_CACHE_FOREVER else run.now_ps + run.dns_ttl_ps
-        )
+    client.dns_valid_until_ps = run.now_ps + client.dns_cache_ps if count else -NEVER
     return count > 0

@@ -8,9 +8,15 @@ from __future__ import annotations
 from netsim.core.jit.compiled import LazilyCompiledFunction
 from netsim.core.jit.records import MemoryBlockReference
 from netsim.network.linux.ipvs import dispatch
-from netsim.scenario.call_graph import has_conditional_calls
+from netsim.scenario.call_graph import has_conditional_calls, iter_callers
 from netsim.scenario.schema.root import Scenario
-from netsim.simulation.dataplane.handlers import health_checks, message_queues, route_choice, udp
+from netsim.simulation.dataplane.handlers import (
+    connection_manager,
+    health_checks,
+    message_queues,
+    route_choice,
+    udp,
+)
 from netsim.simulation.dataplane.handlers.bulk import (
     finish_bulk_flow,
     finish_skb_read,
@@ -154,6 +160,15 @@ def run_health_check_op(
 
 
 @LazilyCompiledFunction
+def dispatch_connection_manager_operation(
+    memory: MemoryBlockReference, op: int, operated_on_row_id: int, operand: int
+) -> int:
+    """Call the handler for the opcode `op` of a channel, a keepalive probe or a pool's check."""
+    run = view_memory_as_run_state(memory)
+    return connection_manager.dispatch_operation(run, op, operated_on_row_id, operand)
+
+
+@LazilyCompiledFunction
 def run_prefetch(
     memory: MemoryBlockReference, _unused_1: int, _unused_2: int, _unused_3: int
 ) -> None:
@@ -178,6 +193,7 @@ ALL_LAZILY_COMPILED_HANDLERS = (
     run_transmit_with_link_faults,
     dispatch_per_request_decision,
     run_health_check_op,
+    dispatch_connection_manager_operation,
     run_prefetch,
     *LAZILY_COMPILED_IPVS_SCHEDULERS,
 )
@@ -206,6 +222,11 @@ def select_lazy_handlers_needed_at_start(scenario: Scenario) -> dict[str, Lazily
             has_conditional_calls(scenario),
         ),
         ("message_queue_handler_address", dispatch_message_queue_operation, bool(scenario.queues)),
+        (
+            "connection_manager_handler_address",
+            dispatch_connection_manager_operation,
+            any(caller.connection.needs_manager for _, caller in iter_callers(scenario)),
+        ),
         (
             "prefetch_handler_address",
             run_prefetch,

@@ -104,7 +104,7 @@ def reset_or_drop_misdirected_skb(run: RunState, skb_id: int) -> int:
         time_ps,
         SimultaneousEventPriority.TIMEOUT,
         key,
-        Opcode.END_ATTEMPT,
+        Opcode.CONNECTION_FAILED,
         transfer.attempt_id,
         RequestOutcome.RESET,
     )
@@ -189,7 +189,7 @@ def maybe_reset_on_late_duplicate_packet(run: RunState, skb_id: int, node_id: in
                 time_ps,
                 SimultaneousEventPriority.TIMEOUT,
                 reset_key,
-                Opcode.END_ATTEMPT,
+                Opcode.CONNECTION_FAILED,
                 transfer.attempt_id,
                 RequestOutcome.RESET,
             )

@@ -80,7 +80,7 @@ from netsim.simulation.dataplane.handlers.tcp_send import (
     start_transfer,
 )
 from netsim.simulation.dataplane.keys import RandomKeyPurpose, derive_key
-from netsim.simulation.dataplane.tables import NEVER, UNSET, RunState
+from netsim.simulation.dataplane.tables import NEVER, UNSET, AttemptKind, RunState
 
 #: How long a closed-loop user waits before trying again while its client is not running.
 CLIENT_DOWN_RETRY_PS = 10**12
@@ -173,8 +173,16 @@ def dispatch_request_step(
     """
     if op == Opcode.SEND_OR_CONNECT_ON_POOL_SLOT:
         return send_or_connect_on_pool_slot(run, attempt_id, slot_id=first_operand)
-    if op in (Opcode.SEND_REQUEST, Opcode.END_ATTEMPT) and is_bulk_flow(run, attempt_id):
-        call_at(run.bulk_flow_handler_address, run, op, attempt_id, first_operand)
+    if (
+        op in (Opcode.SEND_REQUEST, Opcode.END_ATTEMPT)
+        and run.attempts[attempt_id].kind >= AttemptKind.BULK
+    ):
+        address = (
+            run.bulk_flow_handler_address
+            if is_bulk_flow(run, attempt_id)
+            else run.connection_manager_handler_address
+        )
+        call_at(address, run, op, attempt_id, first_operand)
     elif op == Opcode.SEND_REQUEST:
         messages.send_request(run, attempt_id)
     elif op == Opcode.ACQUIRE_WORKER:
@@ -275,6 +283,12 @@ def dispatch_connection_setup_step(
         add_cpu_wait_to_latency(run, attempt_id)
         if is_connection_open(run, attempt_id):
             push_operation(run, Opcode.SEND_REQUEST, attempt_id)
+    elif op == Opcode.CONNECTION_FAILED and (
+        get_sending_client(run, attempt_id).connection_manager_id == NULL_ROW_INDEX
+    ):
+        push_operation(run, Opcode.END_ATTEMPT, attempt_id, first_operand)
+    elif op >= Opcode.CONNECTION_FAILED:
+        call_at(run.connection_manager_handler_address, run, op, attempt_id, first_operand)
     else:
         return call_at(run.udp_handler_address, run, op, attempt_id, first_operand) != 0
     return True
@@ -340,6 +354,8 @@ def dispatch_infrequent_event(
         )
     elif op == Opcode.START_AWAITED_REQUEST:
         start_awaited_request(run, workload_id=operated_on_row_id, index=first_operand)
+    elif op in (Opcode.CHANNEL_LOOKUP, Opcode.SERVE_CHANNEL_QUEUE):
+        call_at(run.connection_manager_handler_address, run, op, operated_on_row_id, 0)
     elif op >= Opcode.HEALTH_CHECK_TIMER and op <= Opcode.HEALTH_CHECK_REQUEST_DONE:
         call_at(run.health_check_code_address, run, op, operated_on_row_id, first_operand)
 
@@ -554,6 +570,7 @@ def count_free_rows_in_fullest_table(run: RunState) -> int:
         request_rows,
         run.threads.left,
         run.workers.left,
+        run.subchannels.left,
         conntrack_state_at(run.conntrack_tables_address).free_record_count,
     )
 

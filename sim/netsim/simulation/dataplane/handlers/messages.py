@@ -220,6 +220,8 @@ def handle_complete_message(run: RunState, transfer_id: int, skb_id: int) -> Non
                 run, attempt_id, client.node_id, client.request_bytes + size_bytes
             )
         start_cpu_work(run, thread_id, cost_ps, Opcode.RESPONSE_READ_DONE, attempt_id)
+    elif kind >= MessageKind.PING:
+        push_operation(run, Opcode.PING_ARRIVED, attempt_id, kind)
     elif kind == MessageKind.CLIENT_HELLO:
         server_id = conn.server_id
         if server_id == NULL_ROW_INDEX:
@@ -282,6 +284,11 @@ def handle_reset(run: RunState, conn_id: int) -> None:
     """Close a connection whose client has received an RST, and fail the attempt that uses it."""
     conn = run.connections[conn_id]
     if conn.is_closed:
+        return
+    if conn.is_shared:
+        call_at(
+            run.connection_manager_handler_address, run, Opcode.RESET_SHARED_CONNECTION, conn_id, 0
+        )
         return
     close_connection(run, conn_id)
     if conn.attempt_id != NULL_ROW_INDEX:

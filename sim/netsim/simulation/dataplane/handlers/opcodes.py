@@ -32,6 +32,10 @@ class Opcode:
         NO_OP,
         BACKGROUND_WORK_DONE,  # thread
         DOCKERD_WORK_DONE,  # thread
+        CHANNEL_LOOKUP,  # client
+        SERVE_CHANNEL_QUEUE,  # client
+        STOP_CHANNEL,  # client
+        RESET_SHARED_CONNECTION,  # connection
         # The subject is a health check.
         HEALTH_CHECK_TIMER,
         HEALTH_CHECK_EXEC_DONE,
@@ -75,7 +79,19 @@ class Opcode:
         DNS_RESOLVED,
         SEND_DATAGRAM,
         DATAGRAM_SEND_DONE,  # route ID
-    ) = range(60)
+        CONNECTION_FAILED,  # outcome
+        # The subject is an attempt of a client with a `ConnectionManager`.
+        CONNECTION_OPENED,
+        CONNECT_SUBCHANNEL,
+        RECONNECT_SUBCHANNEL,
+        WRITE_STREAM,
+        END_STREAM,  # whether a response has arrived
+        FAIL_STREAM,  # outcome
+        SEND_PING,
+        WRITE_PING,
+        PING_ARRIVED,  # message kind
+        PING_TIMEOUT,
+    ) = range(75)
 
 
 #: The loop handles the opcodes up to this one directly, because they are the most frequent.
@@ -115,7 +131,7 @@ class DropCause:
 class MessageKind:
     """The application message that a TCP transfer carries."""
 
-    CLIENT_HELLO, SERVER_HELLO, REQUEST, RESPONSE, BULK = range(5)
+    CLIENT_HELLO, SERVER_HELLO, REQUEST, RESPONSE, BULK, PING, PONG = range(7)
 
 
 class ServerSocketState:

@@ -47,6 +47,7 @@ from netsim.simulation.dataplane.tables import (
     DNS_MODE_API_DISCOVERY,
     UNSET,
     AttemptKind,
+    ClientRow,
     RunState,
     WorkloadRow,
     has_exited,
@@ -183,16 +184,21 @@ def start_attempt(run: RunState, request_id: int) -> None:
         )
     attempt_id = create_attempt(run, request_id, max(client_id, 0), key)
     if client.timeout_ps >= 0:
-        attempt = run.attempts[attempt_id]
-        attempt.has_deadline = 1
-        attempt.deadline_ps = run.now_ps + client.timeout_ps
-        attempt.timeout_tiebreak_key = derive_key(key, RandomKeyPurpose.TIMEOUT, 0)
-        add_attempt_to_timeout_queue(run, client.timeout_queue_id, attempt_id)
+        start_timeout(run, client, attempt_id)
     if client_id != NULL_ROW_INDEX:
         acquire_connection_pool_slot(run, client_id, attempt_id)
     else:  # The list of discovered backends is empty.
         run.attempts[attempt_id].client_id = request.client_id
         fail_attempt_that_cannot_connect(run, attempt_id, RequestOutcome.NO_BACKEND)
+
+
+def start_timeout(run: RunState, client: ClientRow, attempt_id: int) -> None:
+    """Set the deadline of an attempt whose client has a timeout."""
+    attempt = run.attempts[attempt_id]
+    attempt.has_deadline = 1
+    attempt.deadline_ps = run.now_ps + client.timeout_ps
+    attempt.timeout_tiebreak_key = derive_key(attempt.entity_key, RandomKeyPurpose.TIMEOUT, 0)
+    add_attempt_to_timeout_queue(run, client.timeout_queue_id, attempt_id)
 
 
 def retry_request(run: RunState, request_id: int) -> None:
@@ -385,7 +391,7 @@ def finish_or_retry_request(run: RunState, attempt_id: int, outcome: int) -> Non
         )
     primitives.schedule_after(
         run,
-        wait_ps,
+        min(wait_ps, client.max_backoff_ps),
         SimultaneousEventPriority.TIMEOUT,
         derive_key(request.entity_key, RandomKeyPurpose.RETRY, request.attempt_count),
         Opcode.RETRY_REQUEST,

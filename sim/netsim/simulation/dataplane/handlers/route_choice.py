@@ -21,6 +21,7 @@ from netsim.simulation.dataplane.random_streams import PROBABILITY_FIXED_POINT_S
 from netsim.simulation.dataplane.tables import (
     DNS_MODE_API_DISCOVERY,
     NEVER,
+    RETRY_ON_CONNECTION_ERROR,
     RETRY_ON_NO_CONNECTION,
     RETRY_ON_NO_RESPONSE,
     BackendPolicy,
@@ -137,6 +138,9 @@ def update_health_and_get_retry_limit(run: RunState, attempt_id: int, outcome: i
     if (policy.retry_condition == RETRY_ON_NO_RESPONSE and has_response) or (
         policy.retry_condition == RETRY_ON_NO_CONNECTION and not never_connected
     ):
+        return 0
+    is_past_deadline = client.timeout_ps >= 0 and run.now_ps >= attempt.deadline_ps
+    if policy.retry_condition == RETRY_ON_CONNECTION_ERROR and (has_response or is_past_deadline):
         return 0
     if not policy.tries_all_backends:
         return client.max_retries

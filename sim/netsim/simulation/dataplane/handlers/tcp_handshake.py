@@ -324,6 +324,7 @@ def handle_syn(run: RunState, attempt_id: int, retry_count: int, skb_id: int) ->
             schedule_syn_retry(run, attempt_id, retry_count)
             return
         server.accept_queue_length += 1
+        conn.is_in_accept_queue = 1
         if server.connection_and_dns_limits_id != NULL_ROW_INDEX:
             run.task_limits[server.connection_and_dns_limits_id].open_connections += 1
         conn.server_process_epoch = server.process_epoch
@@ -358,6 +359,8 @@ def handle_syn_ack(run: RunState, attempt_id: int, skb_id: int) -> None:
     record_handshake_rtt(conn, run.now_ps - attempt.syn_sent_at_ps)
     conn.last_used_ps = run.now_ps
     attempt.is_connecting = 0
+    if get_sending_client(run, attempt_id).connection_manager_id != NULL_ROW_INDEX:
+        push_operation(run, Opcode.CONNECTION_OPENED, attempt_id)
     if not get_sending_client(run, attempt_id).uses_tls:
         push_operation(run, Opcode.SEND_REQUEST, attempt_id)
         return

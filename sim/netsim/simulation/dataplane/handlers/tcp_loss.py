@@ -125,22 +125,9 @@ def handle_lost_ack(
 def record_lost_segment(
     run: RunState, transfer_id: int, size_bytes: int, transmission_id: int, sent_at_ps: int
 ) -> None:
-    """Record that a TCP segment was dropped, so that the sender later detects and retransmits it.
-
-    If the sender has already timed out `tcp_retries2` times in a row, the request attempt fails
-    instead.
-    """
+    """Record that a TCP segment was dropped, so that the sender later retransmits it."""
     transfer = run.transfers[transfer_id]
-    conn = run.connections[transfer.connection_id]
-    if conn.is_closed:
-        return
-    if transfer.consecutive_rto_count >= run.tcp_retries2:
-        push_operation(
-            run,
-            Opcode.END_ATTEMPT,
-            transfer.attempt_id,
-            RequestOutcome.MTU if conn.exceeded_mtu else RequestOutcome.TIMEOUT,
-        )
+    if run.connections[transfer.connection_id].is_closed:
         return
     if get_loss_count_from_transmission_id(transmission_id) == MAX_LOSS_COUNT_IN_TRANSMISSION_ID:
         transfer.skb_count += 1
@@ -205,6 +192,10 @@ def arm_retransmit_timer(run: RunState, transfer_id: int) -> None:
             compute_tail_loss_probe_time_ps(run, transfer_id),
         ),
     )
+    if transfer.consecutive_rto_count > 0 and not transfer.is_server_to_client:
+        conn = run.connections[transfer.connection_id]
+        conn.retransmit_at_ps = max(conn.retransmit_at_ps, time_ps)
+        time_ps = max(run.now_ps + 1, min(time_ps, transfer.give_up_at_ps))
     if time_ps >= transfer.timer_at_ps:
         return
     transfer.timer_at_ps = time_ps
@@ -260,7 +251,7 @@ def reset_if_backend_removed(run: RunState, transfer_id: int) -> bool:
         run.now_ps + max(1, conn.handshake_rtt_ps),
         SimultaneousEventPriority.TIMEOUT,
         key,
-        Opcode.END_ATTEMPT,
+        Opcode.CONNECTION_FAILED,
         transfer.attempt_id,
         RequestOutcome.RESET,
     )
@@ -273,16 +264,21 @@ def handle_retransmit_timer(
     """Send a TCP tail loss probe or handle a retransmission timeout, whichever is due.
 
     `retransmit_timer_sequence_number` numbers the timers of a transfer. All but the latest are
-    ignored.
+    ignored. The connection fails if `tcp_retries2` retransmissions in a row went unanswered, or if
+    its `TCP_USER_TIMEOUT` has expired.
     """
     transfer = run.transfers[transfer_id]
     if retransmit_timer_sequence_number != transfer.retransmit_timer_sequence_number:
         return
     transfer.timer_at_ps = NEVER
-    if (
-        run.connections[transfer.connection_id].is_closed
-        or transfer.undetected_losses.head == NULL_ROW_INDEX
+    conn = run.connections[transfer.connection_id]
+    if conn.is_closed or transfer.undetected_losses.head == NULL_ROW_INDEX:
+        return
+    if transfer.consecutive_rto_count >= run.tcp_retries2 or (
+        transfer.consecutive_rto_count > 0 and run.now_ps >= transfer.give_up_at_ps
     ):
+        outcome = RequestOutcome.MTU if conn.exceeded_mtu else RequestOutcome.TIMEOUT
+        push_operation(run, Opcode.CONNECTION_FAILED, transfer.attempt_id, outcome)
         return
     time_ps = compute_tail_loss_probe_time_ps(run, transfer_id)
     if min(compute_rto_deadline_ps(run, transfer_id), time_ps) > run.now_ps:
@@ -291,6 +287,11 @@ def handle_retransmit_timer(
     if time_ps < NEVER:
         send_loss_probe(run, transfer_id)
         return
+    if transfer.consecutive_rto_count == 0:
+        # Linux counts `TCP_USER_TIMEOUT` from the first retransmission (`retrans_stamp`).
+        limit_ps = run.clients[conn.client_id].user_timeout_ps
+        has_limit = limit_ps >= 0 and not transfer.is_server_to_client
+        transfer.give_up_at_ps = run.now_ps + limit_ps if has_limit else NEVER
     transfer.consecutive_rto_count += 1
     if not transfer.is_server_to_client and reset_if_backend_removed(run, transfer_id):
         return

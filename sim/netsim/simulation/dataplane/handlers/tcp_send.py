@@ -24,6 +24,7 @@ from netsim.simulation.dataplane.handlers.opcodes import (
     MessageKind,
     Opcode,
     PacketKind,
+    ServerRequestPhase,
     ServerSocketState,
 )
 from netsim.simulation.dataplane.handlers.primitives import (
@@ -79,7 +80,11 @@ def create_transfer(run: RunState, attempt_id: int, size_bytes: int, key: int, k
     transfer = run.transfers[transfer_id]
     clear_row(transfer)
     transfer.connection_id = run.attempts[attempt_id].connection_id
-    transfer.is_server_to_client = kind in (MessageKind.SERVER_HELLO, MessageKind.RESPONSE)
+    transfer.is_server_to_client = kind in (
+        MessageKind.SERVER_HELLO,
+        MessageKind.RESPONSE,
+        MessageKind.PONG,
+    )
     transfer.size_bytes = max(1, size_bytes)
     transfer.entity_key = key
     transfer.kind = kind
@@ -114,6 +119,7 @@ def create_connection(
     conn.server_id = conn.flow_id = conn.blocked_response_transfer_id = NULL_ROW_INDEX
     conn.attempt_id = attempt_id
     conn.reference_count = 1
+    conn.retransmit_at_ps = -NEVER
     run.attempts[attempt_id].connection_id = conn_id
     for direction in range(2):
         steps.init_congestion_state(
@@ -123,6 +129,14 @@ def create_connection(
             conn.flow_hash + direction,
         )
     return conn_id
+
+
+def is_stalled(run: RunState, conn: ConnectionRow) -> bool:
+    """Return whether a connection's client has timed out and waits to retransmit.
+
+    Its window is then one packet, so nothing else that it writes leaves the host.
+    """
+    return conn.retransmit_at_ps + conn.handshake_rtt_ps >= run.now_ps
 
 
 def record_handshake_rtt(conn: ConnectionRow, rtt_ps: int) -> None:
@@ -572,14 +586,25 @@ def accept_connection(run: RunState, conn: ConnectionRow) -> bool:
     if conn.is_accepted:
         return False
     conn.is_accepted = 1
-    run.servers[conn.server_id].accept_queue_length -= 1
+    leave_accept_queue(run, conn)
     return True
 
 
-def remove_connection_from_server_counts(run: RunState, conn: ConnectionRow) -> None:
-    """Remove a connection from its server's accept queue and count of open connections."""
-    if conn.server_id != NULL_ROW_INDEX and not conn.is_accepted:
+def leave_accept_queue(run: RunState, conn: ConnectionRow) -> None:
+    """Free a connection's place in its server's accept queue, if it still has one."""
+    if conn.is_in_accept_queue:
+        conn.is_in_accept_queue = 0
         run.servers[conn.server_id].accept_queue_length -= 1
+
+
+def remove_connection_from_server_counts(run: RunState, conn: ConnectionRow) -> None:
+    """Remove a connection from its server's accept queue and count of open connections.
+
+    If its request is waiting for a worker, it stays in the queue: Linux keeps a closed connection
+    there until the server accepts it.
+    """
+    if conn.server_request_phase == ServerRequestPhase.IDLE:
+        leave_accept_queue(run, conn)
     if run.task_limits.rows > 0 and conn.server_id != NULL_ROW_INDEX:
         server = run.servers[conn.server_id]
         if (

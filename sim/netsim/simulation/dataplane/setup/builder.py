@@ -32,7 +32,7 @@ from netsim.scenario.call_graph import (
     resolve_target_to_endpoint,
 )
 from netsim.scenario.schema.distributions import Distribution
-from netsim.scenario.schema.work import DISCOVERY_ONLY_AT_STARTUP
+from netsim.scenario.schema.work import DISCOVERY_ONLY_AT_STARTUP, RETRY_CONDITIONS
 from netsim.simulation.dataplane import tables
 from netsim.simulation.dataplane.commands import ReusedIpAddressOwner
 from netsim.simulation.dataplane.handlers.opcodes import DisconnectFlag
@@ -44,6 +44,10 @@ from netsim.simulation.dataplane.random_streams import (
 )
 from netsim.simulation.dataplane.setup.backend_sets import BackendSet
 from netsim.simulation.dataplane.setup.client import RequestSettings, SimulatedClient
+from netsim.simulation.dataplane.setup.connection_managers import (
+    add_connection_manager,
+    compute_dns_cache_time_ps,
+)
 from netsim.simulation.dataplane.setup.health_checks import add_health_check
 from netsim.simulation.dataplane.setup.machine_rows import add_links, add_nodes
 from netsim.simulation.dataplane.setup.packet_stream import PacketStream
@@ -85,6 +89,9 @@ class TableBuilder:
         self.connection_routes_table = RowBuffer(tables.ConnectionRoutesRow)
         self.clients = RowBuffer(tables.ClientRow)
         self.backend_policies = RowBuffer(tables.BackendPolicy)
+        self.connection_managers = RowBuffer(tables.ConnectionManager)
+        #: The backends whose addresses a channel looks up, with the largest `pool` of any.
+        self.largest_pool_by_channel_backends: dict[BackendSet, int] = {}
         self.int_lists = IntLists()
         #: By network and old task, then by node: what answers at the task's reused address.
         self.address_holders: dict[
@@ -148,6 +155,12 @@ class TableBuilder:
             )
         self.workload_sources = WorkloadSenders(proxy(self))
         self._add_shared_name_rows()
+
+    def count_max_rows_per_event(self) -> int:
+        """Return the most rows of any table that one event can allocate."""
+        pools = self.largest_pool_by_channel_backends.items()
+        subchannels = max((len(backends.names) + pool for backends, pool in pools), default=0)
+        return 256 + 4 * (self.max_calls_per_request + subchannels)
 
     def add_runtime_server(self, server: SimulatedServer, grown_sets: Sequence[BackendSet]) -> None:
         """Add the table rows for a task that was created during the run, and for its calls.
@@ -477,7 +490,9 @@ class TableBuilder:
         topology = self.topology
         dns_lookup = client.dns_lookup
         source, outside = topology.servers.get(client.source), client.source == OUTSIDE_ENDPOINT
+        jitter_offset = len(self.floats)
         self.floats.append(settings.retries.jitter)
+        connect_timeouts_ps = filter(None, (settings.connect_timeout_ps, spec.user_timeout))
         if (
             source is not None
             and dns_lookup is not None
@@ -493,7 +508,7 @@ class TableBuilder:
             server_id=NULL_ROW_INDEX if source is None else self.server_ids[source.name],
             request_bytes=settings.request_bytes,
             response_bytes=settings.response_bytes,
-            connection_pool_mode=(spec.kind == "pool")
+            connection_pool_mode=(spec.kind == "pool" and not spec.is_channel)
             * (tables.POOL_ON_DEMAND if client.opens_on_demand else tables.POOL_ROUND_ROBIN),
             max_connections=client.max_connections,
             # The tasks that send a workload divide its idle connections like its pool.
@@ -501,6 +516,10 @@ class TableBuilder:
             if spec.max_idle is None
             else -(-spec.max_idle * client.max_connections // spec.pool),
             first_empty_slot_id=NULL_ROW_INDEX,
+            min_connections=spec.min_size,
+            is_lifo_pool=spec.order == "lifo",
+            user_timeout_ps=encode_none_as_unset(spec.user_timeout),
+            connection_manager_id=add_connection_manager(self, client, row),
             max_requests_per_connection=encode_none_as_unset(spec.requests),
             idle_timeout_ps=encode_none_as_unset(spec.idle),
             uses_tls=spec.tls,
@@ -509,7 +528,8 @@ class TableBuilder:
             backoff_ps=settings.retries.backoff
             if settings.retries.exponential
             else -settings.retries.backoff,
-            retry_jitter_parameter_offset=len(self.floats) - 1,
+            retry_jitter_parameter_offset=jitter_offset,
+            max_backoff_ps=settings.retries.max_backoff or tables.NEVER,
             calls_per_request=client.calls_per_request,
             is_cpu_time_modeled=not outside,
             external_client_host_count=topology.model.outside.clients if outside else 1,
@@ -520,7 +540,7 @@ class TableBuilder:
             ),
             port_allocator_key=NULL_ROW_INDEX if outside else hash_name(client.source),
             dns_cost_id=NULL_ROW_INDEX if dns_lookup is None else self._add_dns_cost(dns_lookup),
-            dns_cache_mode=tables.DNS_CACHE_FOREVER if settings.dns.once else settings.dns.cache,
+            dns_cache_ps=compute_dns_cache_time_ps(settings.dns),
             dns_valid_until_ps=-tables.NEVER,
             congestion_algorithm=CONGESTION_NAMES.index(spec.congestion),
             first_idle_pool_slot_id=NULL_ROW_INDEX,
@@ -528,7 +548,7 @@ class TableBuilder:
             flow_hash_random_seed=client.flow_hash_random_seed,
             client_row_id_for_current_network=row,
             client_row_id_after_next_dns_lookup=row,
-            connect_timeout_ps=encode_none_as_unset(settings.connect_timeout_ps),
+            connect_timeout_ps=min(connect_timeouts_ps, default=tables.UNSET),
             backend_policy_id=self._add_backend_policy(settings),
             **topology.flow_tables.build_client_kernel_fields(client.source, client.node),
             **self._build_outgoing_call_fields(client),
@@ -545,7 +565,7 @@ class TableBuilder:
         retries, passive = settings.retries, settings.passive_check
         return self.backend_policies.add(
             prefers_nearest_address=settings.dns.address_selection == "nearest",
-            retry_condition=("any", "no-response", "no-connection").index(retries.retry_on),
+            retry_condition=RETRY_CONDITIONS.index(retries.retry_on),
             retries_same_backend=retries.same_backend,
             tries_all_backends=retries.try_all_backends,
             max_fails=0 if passive is None else passive.max_fails,

@@ -81,7 +81,11 @@ class SimulatedClient:
         self.max_connections, self.call, self.conditions = pool, call, conditions
         self.calls_per_request = 1 if call is None else call.count
         #: A workload stands for many machines, so it uses all its connections in turn.
-        self.opens_on_demand = call is not None or settings.connection.max_idle is not None
+        self.opens_on_demand = (
+            call is not None
+            or settings.connection.max_idle is not None
+            or settings.connection.order == "lifo"
+        )
         self.delivered_queue: str | None = None  # The queue whose messages it delivers.
         self.flow_hash_random_seed = topology.make_stream_key(name, "flow")
         #: The networks that it has used so far. It starts on the first one.

@@ -88,7 +88,8 @@ class WorkloadSenders:
         load = self.topology.scenario.load[workload]
         tasks = self.topology.model.services.get(load.from_)
         names = [load.from_] if tasks is None else [task.name for task in tasks]
-        self._pool_sizes[workload] = max(1, -(-load.connection.pool // max(1, len(names))))
+        sharing_count = 1 if load.client else max(1, len(names))
+        self._pool_sizes[workload] = -(-load.connection.pool // sharing_count)
         self.clients[workload] = [self._create_client(workload, name) for name in names]
 
     def create_task_clients(self, task: Task) -> None:
@@ -120,6 +121,7 @@ class WorkloadSenders:
         client = SimulatedClient(
             self.topology, name, source, settings, pool=self._pool_sizes[workload]
         )
+        client.opens_on_demand |= load.client is not None
         if source in self.topology.servers:
             self.topology.servers[source].other_clients.append(client)
         else:

@@ -29,7 +29,6 @@ from netsim.results.records.latency_components import COMPONENT_COUNT
 from netsim.simulation.dataplane.request_stats import REQUEST_ROW_COLUMN_COUNT
 from netsim.simulation.dataplane.tables.applications import (
     CLOSED_LOOP,
-    DNS_CACHE_FOREVER,
     DNS_MODE_API_DISCOVERY,
     DNS_MODE_NONE,
     DNS_MODE_ROUND_ROBIN,
@@ -41,6 +40,7 @@ from netsim.simulation.dataplane.tables.applications import (
     POOL_ON_DEMAND,
     POOL_ROUND_ROBIN,
     RETRY_ON_ANY_FAILURE,
+    RETRY_ON_CONNECTION_ERROR,
     RETRY_ON_NO_CONNECTION,
     RETRY_ON_NO_RESPONSE,
     BackendPolicy,
@@ -60,6 +60,7 @@ from netsim.simulation.dataplane.tables.applications import (
     WorkloadRow,
     has_exited,
 )
+from netsim.simulation.dataplane.tables.connection_managers import ConnectionManager, Subchannel
 from netsim.simulation.dataplane.tables.hosts import (
     HAS_BURST_CREDIT,
     HAS_FAIR_QUEUEING,
@@ -226,7 +227,6 @@ class RunState(Row):
     napi_budget_packets: int
     nic_ring_skbs: int  # Skbs that the NIC holds, which no other flow can overtake.
     simulates_fin_packets: int  # False if closing a connection costs no CPU time on any node.
-    dns_ttl_ps: int
     dns_retry_ps: int
     max_dns_attempts: int
     max_call_depth: int  # Cuts off endless cycles of asynchronous calls. 0: no limit.
@@ -248,6 +248,7 @@ class RunState(Row):
     message_queue_handler_address: int
     prefetch_handler_address: int
     health_check_code_address: int
+    connection_manager_handler_address: int
 
     # The event queue; see the `events` package.
     wheel_bucket_width_ps_log2: int
@@ -278,6 +279,7 @@ class RunState(Row):
     route_cache: Table[RouteCacheEntry]
     clients: Table[ClientRow]
     backend_policies: Table[BackendPolicy]
+    connection_managers: Table[ConnectionManager]
     int_lists: Table[int]  # Variable-length lists. Fields named `*_offset` point into it.
     dns_costs: Table[DnsCostRow]
     servers: Table[ServerRow]
@@ -306,6 +308,7 @@ class RunState(Row):
     transfers: Table[TcpTransfer]
     connections: Table[ConnectionRow]
     pool_slots: Table[ConnectionPoolSlot]
+    subchannels: Table[Subchannel]
     threads: Table[CpuThread]
     queue_entries: Table[QueueEntry]
     events: Table[QueuedEvent]

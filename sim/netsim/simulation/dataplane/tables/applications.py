@@ -7,8 +7,6 @@ from netsim.core.jit.records import LinkedQueueHeadAndTail, Row
 # The values of `ClientRow.dns_mode`: no lookup, a VIP, one of the tasks' addresses (DNS round
 # robin), or a task list that the client polls from the Swarm API.
 DNS_MODE_NONE, DNS_MODE_VIP, DNS_MODE_ROUND_ROBIN, DNS_MODE_API_DISCOVERY = range(4)
-# The value of `ClientRow.dns_cache_mode` for a client that resolves a name only once.
-DNS_CACHE_FOREVER = 2
 # The value of `ClientRow.ipvs_mode` for a port of the routing mesh. Its NAT rules exist only while
 # the service has tasks.
 IPVS_MODE_ROUTING_MESH = 2
@@ -16,7 +14,9 @@ IPVS_MODE_ROUTING_MESH = 2
 # like many separate machines, or opens one only if none is idle, like a single process.
 POOL_ROUND_ROBIN, POOL_ON_DEMAND = 1, 2
 # The values of `BackendPolicy.retry_condition`.
-RETRY_ON_ANY_FAILURE, RETRY_ON_NO_RESPONSE, RETRY_ON_NO_CONNECTION = range(3)
+RETRY_ON_ANY_FAILURE, RETRY_ON_NO_RESPONSE, RETRY_ON_NO_CONNECTION, RETRY_ON_CONNECTION_ERROR = (
+    range(4)
+)
 # The values of `MessageQueue.overflow_policy`.
 OVERFLOW_REJECT, OVERFLOW_BLOCK, OVERFLOW_DROP_OLDEST = range(3)
 #: The value of `WorkloadRow.interarrival_distribution_kind` for a workload of users or bulk flows.
@@ -83,7 +83,7 @@ class ClientRow(Row):
     uses_host_port: int  # Whether the target publishes its port in host mode.
     ingress_node_list_offset: int  # The ingress nodes, or else the nodes of the candidates.
     dns_cost_id: int
-    dns_cache_mode: int  # 0 for no cache, 1 to respect the TTL, or `DNS_CACHE_FOREVER`.
+    dns_cache_ps: int  # How long it keeps a DNS answer: 0 to `NEVER`.
     resolved_backend_index: int
     dns_valid_until_ps: int
     port_allocator_key: int  # Names its ephemeral port range. Negative: one for each machine.
@@ -120,6 +120,11 @@ class ClientRow(Row):
     idle_connection_count: int
     max_idle_connections: int
     first_empty_slot_id: int  # The top of the stack of free slots without a connection.
+    min_connections: int
+    is_lifo_pool: int
+    max_backoff_ps: int  # Of its retries.
+    user_timeout_ps: int  # `TCP_USER_TIMEOUT`, or `UNSET`.
+    connection_manager_id: int
     # For the delivery of queue messages, like `free_consumer_workers`.
     free_prefetch_slots: int
     prefetched_messages: LinkedQueueHeadAndTail  # Entries: publish time, number, delivery time.
@@ -218,6 +223,8 @@ class ServerRow(Row):
     waiting_threads: LinkedQueueHeadAndTail  # Linked by `CpuThread.next_waiting_thread_id`.
     thread_released_at_ps: int
     thread_counters_id: int
+    # The last time at which a request waited on a dead connection to it, or 0.
+    dead_connection_used_at_ps: int
 
 
 class HealthCheckStep:

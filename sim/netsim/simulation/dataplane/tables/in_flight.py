@@ -15,9 +15,13 @@ UNREAD_SKB_SIZE_BIT_WIDTH = 32
 
 
 class AttemptKind:
-    """Whether a `RequestAttempt` is a normal request, a UDP datagram or a bulk TCP transfer."""
+    """Whether a `RequestAttempt` is a normal request, a UDP datagram or a bulk TCP transfer.
 
-    REQUEST, DATAGRAM, BULK = range(3)
+    `CONNECT` opens a connection of a channel, and `PING` is a keepalive probe. Neither has
+    a request.
+    """
+
+    REQUEST, DATAGRAM, BULK, CONNECT, PING = range(5)
 
 
 class Skb(Row):
@@ -91,6 +95,8 @@ class RequestAttempt(Row):
     truesize_bytes: int
     # The server's `process_epoch` when it took the datagram, or `UNSET`.
     receiver_process_epoch: int
+    subchannel_id: int  # For an attempt to connect, until it has ended or is no longer wanted.
+    is_ping_answered: int
 
 
 class RequestRow(Row):
@@ -154,6 +160,14 @@ class ConnectionRow(Row):
     bypasses_nat_until_ps: int  # For UDP: how long a conntrack entry without NAT diverts the flow.
     client_congestion_state: CongestionState
     server_congestion_state: CongestionState
+    is_in_accept_queue: int
+    retransmit_at_ps: int  # The client's next retransmission after a timeout.
+    opened_at_ps: int  # For a client with a `ConnectionManager`, like the next field.
+    expires_at_ps: int
+    is_shared: int  # Whether it belongs to a channel. Otherwise the next fields are not used.
+    subchannel_id: int  # `NULL_ROW_INDEX` once it takes no new streams.
+    stream_count: int
+    streams: LinkedQueueHeadAndTail  # Entries: attempt ID. Some of the attempts may have ended.
 
 
 class TcpTransfer(Row):
@@ -188,6 +202,7 @@ class TcpTransfer(Row):
     last_ack_at_ps: int
     last_probe_at_ps: int
     consecutive_rto_count: int  # Timeouts since the last ACK.
+    give_up_at_ps: int  # When `TCP_USER_TIMEOUT` expires. Valid after the first of those timeouts.
     tsq_limit_bytes: int  # 0: TCP small queues does not apply.
     tsq_queued_bytes: int  # In the queues of the sender's own host.
     tsq_pending_skb_departures: LinkedQueueHeadAndTail  # Entries: departure time, bytes.

@@ -1,0 +1,150 @@
+"""Checks long-lived connections: keepalive probes, maximum age, and a pool's test before reuse."""
+
+from netsim.core.jit.records import NULL_ROW_INDEX
+from netsim.results.records.run_record import RequestOutcome
+from netsim.simulation.dataplane.handlers import primitives
+from netsim.simulation.dataplane.handlers.attempt import (
+    create_internal_attempt,
+    draw_uniform,
+    get_connection_manager,
+    get_sending_client,
+)
+from netsim.simulation.dataplane.handlers.connect import send_on_open_connection
+from netsim.simulation.dataplane.handlers.messages import create_and_start_message_transfer
+from netsim.simulation.dataplane.handlers.opcodes import MessageKind, Opcode
+from netsim.simulation.dataplane.handlers.requests import cancel_timeout, start_timeout
+from netsim.simulation.dataplane.handlers.subchannels import (
+    CHANNEL_RANDOM_KEY,
+    make_channel_key,
+    schedule_channel_event,
+)
+from netsim.simulation.dataplane.handlers.tcp_send import close_gracefully, is_stalled
+from netsim.simulation.dataplane.keys import RandomKeyPurpose
+from netsim.simulation.dataplane.tables import NEVER, AttemptKind, ConnectionManager, RunState
+
+PING_BYTES = 17  # An HTTP/2 PING frame (RFC 9113, 6.7).
+#: A gRPC server varies each connection's maximum age by this fraction (gRFC A9).
+MAX_AGE_JITTER = 0.1
+#: No probe is scheduled later than this after the measured period, when the run has ended.
+LAST_PROBE_AFTER_END_PS = 60 * 10**12
+
+
+def start_connection_timers(run: RunState, conn_id: int) -> None:
+    """Set the maximum age and the first keepalive probe of a connection that has just opened."""
+    conn = run.connections[conn_id]
+    manager = get_connection_manager(run, conn.client_id)
+    sample = draw_uniform(run, make_channel_key(run, manager), CHANNEL_RANDOM_KEY)
+    conn.opened_at_ps, conn.expires_at_ps = run.now_ps, NEVER
+    if manager.max_age_ps != NEVER:
+        jitter = MAX_AGE_JITTER * (2 * sample - 1) * manager.is_channel
+        conn.expires_at_ps = run.now_ps + int(manager.max_age_ps * (1 + jitter))
+    if manager.keepalive_interval_ps != NEVER:
+        # A connection from the warm-up stands for an old one, whose pings have a random phase.
+        is_old = run.now_ps < 0 and not manager.is_tcp_keepalive
+        wait_ps = int(manager.keepalive_interval_ps * (sample if is_old else 1.0))
+        schedule_ping(run, manager, conn_id, wait_ps)
+
+
+def schedule_ping(run: RunState, manager: ConnectionManager, conn_id: int, wait_ps: int) -> None:
+    """Schedule a connection's next keepalive probe, which is an attempt of the kind `PING`."""
+    if run.now_ps + wait_ps > run.duration_ps + LAST_PROBE_AFTER_END_PS:
+        return
+    key = make_channel_key(run, manager)
+    attempt_id = create_internal_attempt(run, manager.client_id, key, AttemptKind.PING)
+    run.attempts[attempt_id].connection_id = conn_id
+    run.connections[conn_id].reference_count += 1
+    schedule_channel_event(run, manager, wait_ps, Opcode.SEND_PING, attempt_id)
+    primitives.release_attempt(run, attempt_id)
+
+
+def send_ping(run: RunState, attempt_id: int) -> None:
+    """Send a keepalive probe and start its timeout. TCP keepalive first waits for an idle time."""
+    attempt = run.attempts[attempt_id]
+    manager = get_connection_manager(run, attempt.client_id)
+    conn = run.connections[attempt.connection_id]
+    if conn.is_closed:
+        return
+    busy_until_ps = max(conn.last_used_ps, conn.retransmit_at_ps)
+    wait_ps = busy_until_ps + manager.keepalive_interval_ps - run.now_ps
+    if manager.is_tcp_keepalive and wait_ps > 0:
+        schedule_ping(run, manager, attempt.connection_id, wait_ps)
+        return
+    timeout_ps = manager.keepalive_timeout_ps
+    schedule_channel_event(run, manager, timeout_ps, Opcode.PING_TIMEOUT, attempt_id)
+    write_ping(run, attempt_id)
+
+
+def write_ping(run: RunState, attempt_id: int) -> None:
+    """Put a keepalive probe on the wire, or hold it while TCP waits to retransmit earlier data."""
+    attempt = run.attempts[attempt_id]
+    conn = run.connections[attempt.connection_id]
+    if conn.is_closed:
+        return
+    if is_stalled(run, conn):
+        manager = get_connection_manager(run, attempt.client_id)
+        wait_ps = conn.retransmit_at_ps + 2 * conn.handshake_rtt_ps - run.now_ps
+        schedule_channel_event(run, manager, wait_ps, Opcode.WRITE_PING, attempt_id)
+    elif send_on_open_connection(run, attempt_id):
+        create_and_start_message_transfer(
+            run, attempt_id, PING_BYTES, RandomKeyPurpose.REQUEST, MessageKind.PING
+        )
+
+
+def handle_arrived_ping(run: RunState, attempt_id: int, kind: int) -> None:
+    """Answer a probe at the server, or schedule the next one at the client.
+
+    `kind` is the `MessageKind` that has arrived. The server's transport answers without a worker.
+    """
+    attempt = run.attempts[attempt_id]
+    if kind == MessageKind.PING:
+        create_and_start_message_transfer(
+            run, attempt_id, PING_BYTES, RandomKeyPurpose.RESPONSE, MessageKind.PONG
+        )
+        return
+    attempt.is_ping_answered = 1
+    manager = get_connection_manager(run, attempt.client_id)
+    schedule_ping(run, manager, attempt.connection_id, manager.keepalive_interval_ps)
+
+
+def suspend_timeout(run: RunState, attempt_id: int) -> None:
+    """Stop the timeout of an attempt that has no connection, if it should not count that time."""
+    attempt = run.attempts[attempt_id]
+    if (
+        attempt.has_deadline
+        and get_connection_manager(run, attempt.client_id).times_only_after_send
+    ):
+        attempt.has_deadline, attempt.deadline_ps = 0, NEVER
+        cancel_timeout(run, get_sending_client(run, attempt_id).timeout_queue_id, attempt_id)
+
+
+def restart_suspended_timeout(run: RunState, attempt_id: int) -> None:
+    """Start an attempt's timeout again if `suspend_timeout` has stopped it."""
+    if run.attempts[attempt_id].deadline_ps == NEVER:
+        start_timeout(run, get_sending_client(run, attempt_id), attempt_id)
+
+
+def check_pooled_connection(run: RunState, attempt_id: int) -> bool:
+    """Close the connection that a pool is about to lend if it is too old or has been discarded.
+
+    Return False if the attempt fails, because the pool lends it a connection that is closed.
+    """
+    attempt = run.attempts[attempt_id]
+    pool = get_connection_manager(run, attempt.client_id)
+    conn_id = run.pool_slots[attempt.slot_id].connection_id
+    if conn_id != NULL_ROW_INDEX:
+        conn, idle_ps = (
+            run.connections[conn_id],
+            get_sending_client(run, attempt_id).idle_timeout_ps,
+        )
+        if (
+            conn.opened_at_ps <= pool.discarded_at_ps
+            or run.now_ps >= conn.expires_at_ps
+            or 0 <= idle_ps < run.now_ps - conn.last_used_ps
+        ):
+            close_gracefully(run, conn_id)
+        elif conn.is_closed and pool.detects_close_on_use:
+            primitives.push_operation(run, Opcode.END_ATTEMPT, attempt_id, RequestOutcome.RESET)
+            return False
+    if conn_id == NULL_ROW_INDEX or run.connections[conn_id].is_closed:
+        suspend_timeout(run, attempt_id)
+    return True

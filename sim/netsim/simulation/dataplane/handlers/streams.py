@@ -1,0 +1,190 @@
+"""Sends a channel's requests as streams, of which one connection carries many at a time.
+
+Each stream is a TCP transfer of its own. The streams of a connection share its congestion state,
+but each may fill the whole window, and a lost segment delays the others only after a timeout.
+"""
+
+from netsim.core.jit.records import NULL_ROW_INDEX
+from netsim.results.records.latency_components import LatencyComponent
+from netsim.results.records.run_record import RequestOutcome
+from netsim.simulation.dataplane.handlers import connection_checks, primitives, subchannels
+from netsim.simulation.dataplane.handlers.attempt import get_connection_manager
+from netsim.simulation.dataplane.handlers.connect import send_on_open_connection
+from netsim.simulation.dataplane.handlers.latency_breakdown import add_elapsed_time_to_latency
+from netsim.simulation.dataplane.handlers.opcodes import Opcode, ServerSocketState
+from netsim.simulation.dataplane.handlers.requests import fail_attempt_that_cannot_connect
+from netsim.simulation.dataplane.handlers.tcp_send import close_connection, is_stalled
+from netsim.simulation.dataplane.tables import ConnectionManager, ConnectionRow, RunState
+
+#: The results of `pick_connection` other than a connection.
+MUST_WAIT, MUST_FAIL = -1, -2
+
+
+def enqueue_request(run: RunState, channel: ConnectionManager, attempt_id: int) -> None:
+    """Add a request attempt to a channel's queue. The first one makes the channel connect."""
+    connection_checks.suspend_timeout(run, attempt_id)
+    run.attempts[attempt_id].reference_count += 1
+    primitives.append_queue_entry(run, channel.waiting_attempts, attempt_id)
+    if channel.subchannel_count == 0:
+        subchannels.request_lookup(run, channel)
+    serve_queue(run, channel)
+
+
+def serve_queue(run: RunState, channel: ConnectionManager) -> None:
+    """Send or fail the first request in a channel's queue if possible, and then the next ones."""
+    queue = channel.waiting_attempts
+    while queue.head != NULL_ROW_INDEX:
+        attempt_id = run.queue_entries[queue.head].first
+        if not run.attempts[attempt_id].is_finished:
+            break
+        primitives.pop_linked_queue_front(run, queue)
+        primitives.release_attempt(run, attempt_id)
+    conn_id = MUST_WAIT if queue.head == NULL_ROW_INDEX else pick_connection(run, channel)
+    if conn_id == MUST_WAIT:
+        return
+    attempt_id, _, _ = primitives.pop_linked_queue_front(run, queue)
+    if conn_id == MUST_FAIL:
+        run.attempts[attempt_id].is_connecting = 1
+        fail_attempt_that_cannot_connect(run, attempt_id, channel.last_failure_outcome)
+        primitives.release_attempt(run, attempt_id)
+    else:
+        conn = run.connections[conn_id]
+        run.attempts[attempt_id].connection_id = conn_id
+        conn.reference_count += 1
+        conn.stream_count += 1
+        conn.request_count += 1
+        primitives.append_queue_entry(run, conn.streams, attempt_id)  # It takes over the reference.
+        connection_checks.restart_suspended_timeout(run, attempt_id)
+        write_request(run, attempt_id)
+    if queue.head != NULL_ROW_INDEX:
+        subchannels.schedule_channel_event(
+            run, channel, 0, Opcode.SERVE_CHANNEL_QUEUE, channel.client_id
+        )
+
+
+def pick_connection(run: RunState, channel: ConnectionManager) -> int:
+    """Return the ID of a channel's next ready connection with a free stream, in round-robin order.
+
+    Returns:
+        The ID, or `MUST_FAIL` if the channel has failed to connect and has no offline queue.
+        Otherwise `MUST_WAIT`.
+    """
+    has_failed = channel.subchannel_count > 0 or channel.failed_lookup_count > 0
+    for _ in range(channel.subchannel_count):
+        subchannel_id = channel.next_subchannel_id
+        if subchannel_id == NULL_ROW_INDEX:
+            subchannel_id = channel.first_subchannel_id
+        subchannel = run.subchannels[subchannel_id]
+        channel.next_subchannel_id = subchannel.next_id
+        has_failed = has_failed and subchannels.count_failed_rounds(channel, subchannel) > 0
+        if subchannel.connection_id != NULL_ROW_INDEX:
+            conn = run.connections[subchannel.connection_id]
+            if is_going_away(run, channel, conn):
+                subchannels.replace_connection(run, channel, subchannel_id, has_failed=False)
+                subchannels.schedule_channel_event(
+                    run, channel, 0, Opcode.SERVE_CHANNEL_QUEUE, channel.client_id
+                )
+                return MUST_WAIT
+            if conn.stream_count < channel.max_streams:
+                return subchannel.connection_id
+    return MUST_FAIL if has_failed and not channel.has_offline_queue else MUST_WAIT
+
+
+def is_going_away(run: RunState, channel: ConnectionManager, conn: ConnectionRow) -> bool:
+    """Return whether a channel must replace a connection instead of starting a stream on it.
+
+    An HTTP/2 server asks for that with GOAWAY when the connection is old or the server is shutting
+    down. A dead server does not.
+    """
+    client = run.clients[channel.client_id]
+    if conn.request_count == 0:  # Otherwise a very short limit would allow no request at all.
+        return False
+    if conn.stream_count == 0 and 0 <= client.idle_timeout_ps < run.now_ps - conn.last_used_ps:
+        return not is_stalled(run, conn)
+    if conn.server_socket_state != ServerSocketState.ALIVE or is_stalled(run, conn):
+        return False
+    is_stopping = conn.server_id != NULL_ROW_INDEX and not run.servers[conn.server_id].is_listening
+    return (
+        run.now_ps >= conn.expires_at_ps
+        or 0 <= client.max_requests_per_connection <= conn.request_count
+        or (is_stopping and channel.max_streams > 1)
+    )
+
+
+def write_request(run: RunState, attempt_id: int) -> None:
+    """Send a stream's request, or hold it while TCP waits to retransmit earlier data."""
+    attempt = run.attempts[attempt_id]
+    conn = run.connections[attempt.connection_id]
+    if attempt.is_finished or conn.is_closed:
+        return
+    if is_stalled(run, conn):
+        wait_ps = conn.retransmit_at_ps + 2 * conn.handshake_rtt_ps - run.now_ps
+        channel = get_connection_manager(run, attempt.client_id)
+        subchannels.schedule_channel_event(run, channel, wait_ps, Opcode.WRITE_STREAM, attempt_id)
+        return
+    add_elapsed_time_to_latency(run, attempt_id, LatencyComponent.QUEUE_CONNECTION)
+    if send_on_open_connection(run, attempt_id):
+        primitives.push_operation(run, Opcode.SEND_REQUEST, attempt_id)
+
+
+def end_stream(run: RunState, attempt_id: int, *, has_response: bool) -> None:
+    """Free the stream of a request attempt that has ended, for the next waiting request."""
+    attempt = run.attempts[attempt_id]
+    channel = get_connection_manager(run, attempt.client_id)
+    conn = run.connections[attempt.connection_id]
+    conn.stream_count -= 1
+    if conn.is_closed:
+        return
+    if not has_response and channel.closes_on_timeout:
+        fail_connection(run, attempt.connection_id, RequestOutcome.RESET)
+        return
+    # Checking two entries for each stream that ends keeps the list about as short as the count.
+    for _ in range(2):
+        if conn.streams.head != NULL_ROW_INDEX:
+            other_id, _, _ = primitives.pop_linked_queue_front(run, conn.streams)
+            if run.attempts[other_id].is_finished:
+                primitives.release_attempt(run, other_id)
+            else:
+                primitives.append_queue_entry(run, conn.streams, other_id)
+    subchannels.close_if_drained(run, attempt.connection_id)
+    serve_queue(run, channel)
+
+
+def fail_connection(run: RunState, conn_id: int, outcome: int) -> None:
+    """Close a connection of a pool or channel, and fail its requests with a `RequestOutcome`."""
+    conn = run.connections[conn_id]
+    if conn.is_closed:
+        return
+    close_connection(run, conn_id)
+    if conn.attempt_id != NULL_ROW_INDEX:
+        primitives.push_operation(run, Opcode.END_ATTEMPT, conn.attempt_id, outcome)
+    if conn.is_shared:
+        conn.reference_count += 1  # Its last stream or its subchannel may hold the only other one.
+        fail_next_stream(run, conn, outcome)
+        if conn.subchannel_id != NULL_ROW_INDEX:
+            channel = get_connection_manager(run, conn.client_id)
+            subchannels.replace_connection(run, channel, conn.subchannel_id, has_failed=True)
+        primitives.release_connection(run, conn_id)
+
+
+def fail_next_stream(run: RunState, conn: ConnectionRow, outcome: int) -> None:
+    """Schedule the failure of the next stream of a closed connection. Each one fails the next."""
+    if conn.streams.head != NULL_ROW_INDEX:
+        attempt_id, _, _ = primitives.pop_linked_queue_front(run, conn.streams)
+        channel = get_connection_manager(run, conn.client_id)
+        subchannels.schedule_channel_event(run, channel, 0, Opcode.FAIL_STREAM, attempt_id, outcome)
+        primitives.release_attempt(run, attempt_id)
+
+
+def stop_channel(run: RunState, channel: ConnectionManager) -> None:
+    """Close the connections of a client whose process has exited, and forget its addresses."""
+    while channel.first_subchannel_id != NULL_ROW_INDEX:
+        subchannel_id = channel.first_subchannel_id
+        subchannel = run.subchannels[subchannel_id]
+        channel.first_subchannel_id = subchannel.next_id
+        if subchannel.connection_id != NULL_ROW_INDEX:
+            close_connection(run, subchannel.connection_id)
+            run.connections[subchannel.connection_id].stream_count = 0
+        subchannels.free_subchannel(run, channel, subchannel_id)
+    channel.discarded_at_ps = channel.next_lookup_allowed_ps = run.now_ps
+    channel.failed_lookup_count = 0

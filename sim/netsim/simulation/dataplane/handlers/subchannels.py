@@ -1,0 +1,338 @@
+"""Keeps a channel connected: looks its target up, connects, and reconnects with backoff.
+
+A channel opens its connections independently of any request, as gRPC's does
+(https://github.com/grpc/grpc/blob/master/doc/connectivity-semantics-and-api.md). Each one is opened
+by an attempt of the kind `CONNECT`. Lookups are rare, so they take no time. `streams` sends the
+requests.
+"""
+
+from netsim.core.jit.records import NULL_ROW_INDEX, clear_row, float64_view_at
+from netsim.network.linux.conntrack.layout import conntrack_state_at
+from netsim.network.linux.conntrack.names import find_nth_dns_record
+from netsim.results.records.run_record import RequestOutcome
+from netsim.simulation.dataplane.handlers import primitives
+from netsim.simulation.dataplane.handlers.attempt import (
+    create_internal_attempt,
+    draw_duration_ps,
+    draw_uniform,
+    get_connection_manager,
+)
+from netsim.simulation.dataplane.handlers.connection_pool import create_connection_pool_slot
+from netsim.simulation.dataplane.handlers.dns import count_dns_answer_addresses
+from netsim.simulation.dataplane.handlers.opcodes import DisconnectFlag, Opcode
+from netsim.simulation.dataplane.handlers.tcp_send import close_connection, close_gracefully
+from netsim.simulation.dataplane.keys import (
+    RandomKeyPurpose,
+    SimultaneousEventPriority,
+    derive_key,
+    hash_name,
+)
+from netsim.simulation.dataplane.tables import (
+    DNS_MODE_NONE,
+    DNS_MODE_ROUND_ROBIN,
+    NEVER,
+    AttemptKind,
+    ConnectionManager,
+    RunState,
+    Subchannel,
+)
+
+CHANNEL_RANDOM_KEY = hash_name("channel")
+
+
+def make_channel_key(run: RunState, channel: ConnectionManager) -> int:
+    """Return a new key for one of a channel's random draws or events."""
+    channel.draw_count += 1
+    seed = run.clients[channel.client_id].flow_hash_random_seed
+    return derive_key(seed, RandomKeyPurpose.FLOW, channel.draw_count)
+
+
+def schedule_channel_event(
+    run: RunState, channel: ConnectionManager, wait_ps: int, op: int, row_id: int, operand: int = 0
+) -> None:
+    """Schedule the `Opcode` `op` as a separate event, which has its own reserve of table rows."""
+    time_ps, key = run.now_ps + max(1, wait_ps), make_channel_key(run, channel)
+    primitives.schedule_event(
+        run, time_ps, SimultaneousEventPriority.TIMEOUT, key, op, row_id, operand
+    )
+
+
+def draw_backoff_ps(run: RunState, channel: ConnectionManager, failure_count: int) -> int:
+    """Draw how long a channel waits after `failure_count` failures in a row."""
+    floats, offset = (
+        float64_view_at(run.float_parameters_array_address),
+        channel.backoff_parameters_offset,
+    )
+    wait_ps = float(channel.backoff_ps)
+    for _ in range(failure_count - 1):
+        wait_ps *= floats[offset]
+        if wait_ps > NEVER or floats[offset] == 1.0:
+            break
+    sample = draw_uniform(run, make_channel_key(run, channel), CHANNEL_RANDOM_KEY)
+    wait_ps *= 1 + floats[offset + 1] * (2 * sample - 1)
+    return channel.max_backoff_ps if wait_ps > channel.max_backoff_ps else int(wait_ps)
+
+
+def look_up_addresses(run: RunState, channel: ConnectionManager) -> bool:
+    """Replace a channel's addresses with the current DNS answer, in a random rotation.
+
+    Return False if the name does not resolve. The channel then keeps its old addresses.
+    """
+    client = run.clients[channel.client_id]
+    network_row = run.clients[client.client_row_id_after_next_dns_lookup]
+    count = 1 if client.dns_mode == DNS_MODE_NONE else count_dns_answer_addresses(run, client)
+    if count == 0 or network_row.disconnect_flags & DisconnectFlag.DNS_BLOCKING_MASK:
+        channel.last_failure_outcome = RequestOutcome.DNS
+        return False
+    client.client_row_id_for_current_network = client.client_row_id_after_next_dns_lookup
+    primitives.clear_queue(run, channel.addresses)
+    first = int(count * draw_uniform(run, make_channel_key(run, channel), CHANNEL_RANDOM_KEY))
+    list_id = network_row.dns_address_list_id
+    for position in range(first, first + count):
+        index = position % count
+        if network_row.dns_mode == DNS_MODE_ROUND_ROBIN and list_id != NULL_ROW_INDEX:
+            tables = conntrack_state_at(run.conntrack_tables_address)
+            index = find_nth_dns_record(tables, list_id, index)
+        primitives.append_queue_entry(run, channel.addresses, index)
+    channel.address_count, channel.failed_lookup_count = count, 0
+    channel.next_lookup_allowed_ps = run.now_ps + client.dns_cache_ps
+    return True
+
+
+def request_lookup(run: RunState, channel: ConnectionManager) -> None:
+    """Schedule a channel's next lookup, for when its minimum interval or backoff has passed."""
+    wait_ps = max(run.now_ps, channel.next_lookup_allowed_ps) - run.now_ps
+    if not channel.is_lookup_scheduled and wait_ps < NEVER // 2:
+        channel.is_lookup_scheduled = 1
+        schedule_channel_event(run, channel, wait_ps, Opcode.CHANNEL_LOOKUP, channel.client_id)
+
+
+def handle_scheduled_lookup(run: RunState, channel: ConnectionManager) -> None:
+    """Look a channel's target up and connect to its new addresses, or try again after a backoff."""
+    if look_up_addresses(run, channel):
+        match_subchannels_to_addresses(run, channel)
+        return
+    channel.failed_lookup_count += 1
+    channel.next_lookup_allowed_ps = run.now_ps + draw_backoff_ps(
+        run, channel, channel.failed_lookup_count
+    )
+    request_lookup(run, channel)
+
+
+def is_address_listed(run: RunState, channel: ConnectionManager, backend_index: int) -> bool:
+    """Return whether a backend's address was in a channel's last DNS answer."""
+    entry_id = channel.addresses.head
+    while entry_id != NULL_ROW_INDEX and run.queue_entries[entry_id].first != backend_index:
+        entry_id = run.queue_entries[entry_id].next_id
+    return entry_id != NULL_ROW_INDEX
+
+
+def take_next_address(run: RunState, channel: ConnectionManager) -> int:
+    """Return the backend index of a channel's first address, and move that address to the end."""
+    backend_index, _, _ = primitives.pop_linked_queue_front(run, channel.addresses)
+    primitives.append_queue_entry(run, channel.addresses, backend_index)
+    return backend_index
+
+
+def match_subchannels_to_addresses(run: RunState, channel: ConnectionManager) -> None:
+    """Remove the subchannels whose address has left the DNS answer, and add the missing ones."""
+    remove_unlisted_subchannels(run, channel)
+    if not channel.connects_to_each_address:
+        add_subchannel_if_pool_has_room(run, channel)
+        return
+    for _ in range(channel.address_count):
+        backend_index, other_id = take_next_address(run, channel), channel.first_subchannel_id
+        while (
+            other_id != NULL_ROW_INDEX and run.subchannels[other_id].backend_index != backend_index
+        ):
+            other_id = run.subchannels[other_id].next_id
+        if other_id == NULL_ROW_INDEX:
+            add_subchannel(run, channel, backend_index)
+
+
+def remove_unlisted_subchannels(run: RunState, channel: ConnectionManager) -> None:
+    """Remove the subchannels whose address is not among a channel's addresses.
+
+    A channel that uses only one of the addresses keeps its ready connections.
+    """
+    previous_id, subchannel_id = NULL_ROW_INDEX, channel.first_subchannel_id
+    while subchannel_id != NULL_ROW_INDEX:
+        subchannel = run.subchannels[subchannel_id]
+        next_id = subchannel.next_id
+        if is_address_listed(run, channel, subchannel.backend_index) or (
+            subchannel.connection_id != NULL_ROW_INDEX and not channel.connects_to_each_address
+        ):
+            previous_id = subchannel_id
+        else:
+            if previous_id == NULL_ROW_INDEX:
+                channel.first_subchannel_id = next_id
+            else:
+                run.subchannels[previous_id].next_id = next_id
+            free_subchannel(run, channel, subchannel_id)
+        subchannel_id = next_id
+
+
+def free_subchannel(run: RunState, channel: ConnectionManager, subchannel_id: int) -> None:
+    """Free a subchannel that has been unlinked. Requests on its connection can still finish."""
+    subchannel = run.subchannels[subchannel_id]
+    if subchannel.connection_id != NULL_ROW_INDEX:
+        detach_connection(run, subchannel)
+    else:
+        abandon_connect_attempt(run, subchannel.connect_attempt_id)
+    channel.subchannel_count -= 1
+    channel.next_subchannel_id = NULL_ROW_INDEX
+    primitives.free_row(run, run.subchannels, subchannel_id)
+
+
+def add_subchannel_if_pool_has_room(run: RunState, channel: ConnectionManager) -> None:
+    """Add one subchannel to a channel that has fewer than its `pool`. Each one adds the next."""
+    if channel.subchannel_count < run.clients[channel.client_id].max_connections:
+        add_subchannel(run, channel, take_next_address(run, channel))
+
+
+def add_subchannel(run: RunState, channel: ConnectionManager, backend_index: int) -> None:
+    """Add a subchannel that connects to a backend at once."""
+    subchannel_id = primitives.allocate_row(run, run.subchannels)
+    subchannel = run.subchannels[subchannel_id]
+    clear_row(subchannel)
+    channel.subchannel_count += 1
+    subchannel.number, subchannel.backend_index = channel.subchannel_count, backend_index
+    subchannel.connection_id = NULL_ROW_INDEX
+    subchannel.next_id, channel.first_subchannel_id = channel.first_subchannel_id, subchannel_id
+    schedule_connect(run, channel, subchannel_id, 0, Opcode.CONNECT_SUBCHANNEL)
+
+
+def schedule_connect(
+    run: RunState, channel: ConnectionManager, subchannel_id: int, wait_ps: int, op: int
+) -> None:
+    """Create a subchannel's next attempt to connect, which the `Opcode` `op` starts later."""
+    key = make_channel_key(run, channel)
+    attempt_id = create_internal_attempt(run, channel.client_id, key, AttemptKind.CONNECT)
+    run.attempts[attempt_id].subchannel_id = subchannel_id
+    run.subchannels[subchannel_id].connect_attempt_id = attempt_id
+    schedule_channel_event(run, channel, wait_ps, op, attempt_id)
+
+
+def schedule_reconnect(
+    run: RunState, channel: ConnectionManager, subchannel_id: int, wait_ps: int
+) -> None:
+    """Let a subchannel connect again after `wait_ps`, because its connection has ended or failed.
+
+    A channel that keeps its DNS answer asks for a new one at this point, and at no other.
+    """
+    if run.clients[channel.client_id].dns_cache_ps > 0:
+        request_lookup(run, channel)
+    schedule_connect(run, channel, subchannel_id, wait_ps, Opcode.RECONNECT_SUBCHANNEL)
+
+
+def start_connect(run: RunState, attempt_id: int, *, is_first: bool) -> None:
+    """Start a subchannel's attempt to connect. `is_first` is True for a new subchannel."""
+    attempt, client = run.attempts[attempt_id], run.clients[run.attempts[attempt_id].client_id]
+    channel = get_connection_manager(run, attempt.client_id)
+    if attempt.subchannel_id == NULL_ROW_INDEX:
+        return
+    subchannel = run.subchannels[attempt.subchannel_id]
+    needs_lookup = not is_first and client.dns_cache_ps == 0
+    if needs_lookup and not look_up_addresses(run, channel):
+        handle_connect_failure(run, attempt_id, RequestOutcome.DNS)
+        return
+    if not channel.connects_to_each_address:
+        if needs_lookup or subchannel.failure_count > 0:
+            subchannel.backend_index = take_next_address(run, channel)
+        add_subchannel_if_pool_has_room(run, channel)
+    elif needs_lookup:
+        match_subchannels_to_addresses(run, channel)
+        if attempt.subchannel_id == NULL_ROW_INDEX:
+            return
+    client.resolved_backend_index = subchannel.backend_index
+    slot_id = create_connection_pool_slot(run, attempt.client_id, subchannel.number)
+    attempt.abandoned_pool_slot_id = slot_id  # It only provides a thread for the handshake.
+    primitives.push_operation(run, Opcode.SEND_OR_CONNECT_ON_POOL_SLOT, attempt_id, slot_id)
+
+
+def abandon_connect_attempt(run: RunState, attempt_id: int) -> None:
+    """Take an attempt to connect away from its subchannel, and close its connection."""
+    attempt = run.attempts[attempt_id]
+    attempt.subchannel_id = NULL_ROW_INDEX
+    if attempt.connection_id != NULL_ROW_INDEX:
+        close_connection(run, attempt.connection_id)
+    primitives.release_attempt(run, attempt_id)
+
+
+def count_failed_rounds(channel: ConnectionManager, subchannel: Subchannel) -> int:
+    """Return how often a subchannel has tried all the addresses that it may use, in vain."""
+    addresses = 1 if channel.connects_to_each_address else channel.address_count
+    return subchannel.failure_count // addresses
+
+
+def handle_connect_failure(run: RunState, attempt_id: int, outcome: int) -> None:
+    """Try a subchannel's next address, or back off if all have failed."""
+    attempt = run.attempts[attempt_id]
+    channel, subchannel_id = get_connection_manager(run, attempt.client_id), attempt.subchannel_id
+    if subchannel_id == NULL_ROW_INDEX:
+        return
+    subchannel = run.subchannels[subchannel_id]
+    abandon_connect_attempt(run, attempt_id)
+    rounds = count_failed_rounds(channel, subchannel)
+    subchannel.failure_count += 1
+    channel.last_failure_outcome, wait_ps = outcome, 0
+    if count_failed_rounds(channel, subchannel) > rounds:
+        wait_ps = draw_backoff_ps(run, channel, rounds + 1)
+    schedule_reconnect(run, channel, subchannel_id, wait_ps)
+
+
+def handle_connect_success(run: RunState, attempt_id: int) -> None:
+    """Give a subchannel the connection that its attempt has opened."""
+    attempt = run.attempts[attempt_id]
+    if attempt.subchannel_id == NULL_ROW_INDEX:
+        return
+    subchannel, conn = (
+        run.subchannels[attempt.subchannel_id],
+        run.connections[attempt.connection_id],
+    )
+    subchannel.connection_id, subchannel.failure_count = attempt.connection_id, 0
+    conn.is_shared, conn.subchannel_id = 1, attempt.subchannel_id
+    conn.attempt_id = conn.streams.head = attempt.subchannel_id = NULL_ROW_INDEX
+    conn.reference_count += 1
+    primitives.release_attempt(run, attempt_id)
+
+
+def detach_connection(run: RunState, subchannel: Subchannel) -> None:
+    """Take a subchannel's connection out of use. It closes when its requests have ended."""
+    conn_id, subchannel.connection_id = subchannel.connection_id, NULL_ROW_INDEX
+    run.connections[conn_id].subchannel_id = NULL_ROW_INDEX
+    close_if_drained(run, conn_id)
+    primitives.release_connection(run, conn_id)
+
+
+def close_if_drained(run: RunState, conn_id: int) -> None:
+    """Close a connection that its channel no longer uses, if no request is left on it."""
+    conn = run.connections[conn_id]
+    if conn.subchannel_id == NULL_ROW_INDEX and conn.stream_count == 0:
+        close_gracefully(run, conn_id)
+        while conn.streams.head != NULL_ROW_INDEX:
+            attempt_id, _, _ = primitives.pop_linked_queue_front(run, conn.streams)
+            primitives.release_attempt(run, attempt_id)
+
+
+def replace_connection(
+    run: RunState, channel: ConnectionManager, subchannel_id: int, *, has_failed: bool
+) -> None:
+    """Let a subchannel replace its connection, which has failed or is being closed in order."""
+    subchannel, wait_ps = run.subchannels[subchannel_id], 0
+    detach_connection(run, subchannel)
+    if has_failed:
+        wait_ps = draw_duration_ps(
+            run,
+            channel.reconnect_delay_distribution_kind,
+            channel.reconnect_delay_distribution_offset,
+            make_channel_key(run, channel),
+            CHANNEL_RANDOM_KEY,
+        )
+    if not channel.connects_to_each_address:
+        # After a failure, this stands for Happy Eyeballs, which gives a dead address only 250 ms.
+        backend_index = take_next_address(run, channel)
+        if has_failed and backend_index == subchannel.backend_index:
+            backend_index = take_next_address(run, channel)
+        subchannel.backend_index = backend_index
+    schedule_reconnect(run, channel, subchannel_id, wait_ps)

@@ -1,0 +1,65 @@
+"""Builds the rows of clients that manage long-lived connections."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from netsim.core.jit.records import NULL_ROW_INDEX
+from netsim.network.path.dns import load_dns_constants
+from netsim.scenario.schema.connection import ReconnectSpec
+from netsim.scenario.schema.work import DnsSpec
+from netsim.simulation.dataplane.tables import NEVER
+
+if TYPE_CHECKING:
+    from netsim.simulation.dataplane.setup.builder import TableBuilder
+    from netsim.simulation.dataplane.setup.client import SimulatedClient
+
+
+def compute_dns_cache_time_ps(dns: DnsSpec) -> int:
+    """Return how long a client keeps a DNS answer. 0 means a lookup for each new connection."""
+    if dns.once:
+        return NEVER
+    return max(dns.min_interval, load_dns_constants().ttl_ps if dns.cache else 0)
+
+
+def add_connection_manager(builder: TableBuilder, client: SimulatedClient, client_id: int) -> int:
+    """Add a client's `ConnectionManager` row and return its ID, or `NULL_ROW_INDEX` if unneeded."""
+    policy = client.settings.connection
+    if not policy.needs_manager or client.settings.is_udp:
+        return NULL_ROW_INDEX
+    keepalive, reconnect = policy.keepalive, policy.reconnect or ReconnectSpec.defaults()
+    delay_kind, delay_offset = builder.add_distribution(reconnect.delay)
+    builder.floats += [reconnect.multiplier, reconnect.jitter]
+    network = client.networks[0]
+    sees_tasks = client.dns_lookup is not None and client.get_reachability(network).balancer is None
+    if policy.is_channel and sees_tasks:
+        builder.largest_pool_by_channel_backends[client.get_backends(network)] = max(
+            client.max_connections,
+            builder.largest_pool_by_channel_backends.get(client.get_backends(network), 0),
+        )
+    return builder.connection_managers.add(
+        client_id=client_id,
+        max_age_ps=policy.max_age or NEVER,
+        keepalive_interval_ps=keepalive.interval if keepalive else NEVER,
+        keepalive_timeout_ps=keepalive.timeout if keepalive else NEVER,
+        is_tcp_keepalive=keepalive is not None and keepalive.tcp,
+        times_only_after_send=policy.timeout_from == "send",
+        discards_all_on_error=policy.on_error == "discard_all",
+        detects_close_on_use=policy.detect_close == "on_use",
+        discarded_at_ps=-NEVER,
+        is_channel=policy.is_channel,
+        max_streams=policy.streams,
+        connects_to_each_address=policy.balance == "round_robin" and sees_tasks,
+        closes_on_timeout=policy.on_timeout == "close",
+        has_offline_queue=reconnect.offline_queue,
+        reconnect_delay_distribution_kind=delay_kind,
+        reconnect_delay_distribution_offset=delay_offset,
+        backoff_ps=reconnect.backoff,
+        max_backoff_ps=reconnect.max_backoff,
+        backoff_parameters_offset=len(builder.floats) - 2,
+        waiting_attempts=NULL_ROW_INDEX,
+        first_subchannel_id=NULL_ROW_INDEX,
+        next_subchannel_id=NULL_ROW_INDEX,
+        addresses=NULL_ROW_INDEX,
+        next_lookup_allowed_ps=-NEVER,
+    )

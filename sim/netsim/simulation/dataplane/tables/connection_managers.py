@@ -1,0 +1,58 @@
+"""The rows with which clients manage long-lived connections."""
+
+from __future__ import annotations
+
+from netsim.core.jit.records import LinkedQueueHeadAndTail, Row
+
+
+class ConnectionManager(Row):
+    """A client's rules for checking and replacing its connections, and the state of its channel.
+
+    Only clients that have such rules get a row. A duration of `NEVER` turns its rule off.
+    """
+
+    client_id: int
+    max_age_ps: int
+    keepalive_interval_ps: int
+    keepalive_timeout_ps: int
+    is_tcp_keepalive: int  # Whether only idle connections are probed.
+    times_only_after_send: int  # Whether a request's timeout leaves out the time to connect.
+
+    # For a pool.
+    discards_all_on_error: int
+    detects_close_on_use: int
+    discarded_at_ps: int  # Connections that were opened before this time are not reused.
+
+    # For a channel.
+    is_channel: int
+    max_streams: int  # For each connection.
+    connects_to_each_address: int
+    closes_on_timeout: int
+    has_offline_queue: int
+    reconnect_delay_distribution_kind: int
+    reconnect_delay_distribution_offset: int
+    backoff_ps: int
+    max_backoff_ps: int
+    backoff_parameters_offset: int  # Locates two floats: the multiplier and the jitter.
+    draw_count: int  # Numbers its random draws and events.
+    waiting_attempts: LinkedQueueHeadAndTail  # Entries: attempt ID.
+    last_failure_outcome: int  # Why the last lookup or attempt to connect failed.
+    subchannel_count: int
+    first_subchannel_id: int
+    next_subchannel_id: int  # The next one in round-robin order.
+    addresses: LinkedQueueHeadAndTail  # The last DNS answer. Entries: backend index.
+    address_count: int
+    next_lookup_allowed_ps: int
+    is_lookup_scheduled: int
+    failed_lookup_count: int  # Since the last answer.
+
+
+class Subchannel(Row, line=False):
+    """A channel's link to one address. It has a ready connection, or an attempt to open one."""
+
+    next_id: int  # The next subchannel of the channel.
+    number: int  # Counted from 1 within the channel.
+    backend_index: int
+    connection_id: int  # `NULL_ROW_INDEX` unless the connection is ready.
+    connect_attempt_id: int  # In progress, or waiting for its backoff to end.
+    failure_count: int  # Failed attempts to connect since the last ready connection.
