@@ -2,7 +2,8 @@
 
     python -m tools.measure_ipvs_outages OUT.json
 
-It boots user-mode Linux, with Docker's IPVS sysctls, and takes about five minutes. It needs the
+It boots user-mode Linux, with Docker's IPVS sysctls, and takes about ten minutes on an idle
+machine. It needs the
 packages of `tests/network/linux/conformance/uml.py`, PostgreSQL, and `pip install grpcio sqlalchemy
 "psycopg[binary]"`. The results are in `tests/data/client_outages/ipvs.yaml`.
 
@@ -12,7 +13,6 @@ after a delay IPVS gets a new address instead. One server of each kind listens o
 
 from __future__ import annotations
 
-import itertools
 import json
 import os
 import subprocess
@@ -22,12 +22,11 @@ from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from functools import partial
 from pathlib import Path
-from threading import Timer
 
 TRIALS = 3
 REPLACEMENT_DELAYS_S = (5, 15, 30)
 GRPC_PORT, POSTGRES_PORT = 5000, 5432
-CALLS_BEFORE_FAULT, MAX_OUTAGE_S = 12, 120
+CALLS_BEFORE_FAULT, MAX_OUTAGE_S = 20, 90
 #: The client is in the root namespace, IPVS in `lb`, and the servers in `backend`.
 NETWORK_SETUP = """
 mkdir -p /dev/shm; mount -t tmpfs none /dev/shm
@@ -93,8 +92,7 @@ def connect_sqlalchemy(vip: str, *, is_tuned: bool) -> Callable[[], object]:
 
 
 def try_call(call: Callable[[], object]) -> bool:
-    """Wait 250 ms, make one call, and return whether it succeeded."""
-    time.sleep(0.25)
+    """Make one call, and return whether it succeeded."""
     try:
         call()
     except Exception:  # Each library has its own errors.
@@ -102,30 +100,47 @@ def try_call(call: Callable[[], object]) -> bool:
     return True
 
 
-def measure_outage_s(number: int, case: tuple[str, bool, int]) -> float | None:
-    """Run one trial on the addresses that `number` selects. None means that it never recovered."""
-    client, is_tuned, delay_s = case
-    port, connect = (
-        (GRPC_PORT, connect_grpc) if client == "grpcio" else (POSTGRES_PORT, connect_sqlalchemy)
-    )
-    time.sleep((-number % 12) * 4)  # The guest has one CPU, so the trials start in turn.
-    vip, old = f"10.1.1.{number}", f"10.2.1.{number}"
-    ipvsadm, service = "ip netns exec lb ipvsadm", f"-t {vip}:{port}"
-    # The static neighbor entry keeps ICMP errors away, as on an overlay network.
-    shell(f"""ip -n lb addr add {vip}/32 dev front; ip -n backend addr add {old}/32 dev eth0
-        ip -n lb neigh add {old} lladdr 02:00:00:00:00:02 dev back
-        {ipvsadm} -A {service} -s rr; {ipvsadm} -a {service} -r {old} -m""")
-    call = connect(vip, is_tuned=is_tuned)
-    while sum(try_call(call) for _ in range(CALLS_BEFORE_FAULT)) < CALLS_BEFORE_FAULT:
-        pass
-    shell(f"ip -n backend addr del {old}/32 dev eth0")
-    fault_s = time.monotonic()
-    replace = f"{ipvsadm} -a {service} -r 10.2.0.2 -m; {ipvsadm} -d {service} -r {old}"
-    Timer(delay_s, shell, [replace]).start()
+def measure_outage_s(call: Callable[[], object], fault_s: float) -> float | None:
+    """Call every 250 ms, and return the time until the first success, or None if there is none."""
     while time.monotonic() < fault_s + MAX_OUTAGE_S:
+        time.sleep(0.25)
         if try_call(call):
             return round(time.monotonic() - fault_s, 1)
     return None
+
+
+def run_trial(trial: int, delay_s: int) -> dict[str, float | None]:
+    """Silence the backends of all four clients at once, and return each client's outage."""
+    calls, setup, faults, replacements = {}, [], [], []
+    for number, (name, port, connect, is_tuned) in enumerate(CLIENTS, 4 * trial + 1):
+        vip, old = f"10.1.1.{number}", f"10.2.1.{number}"
+        service = f"-t {vip}:{port}"
+        # The static neighbor entry keeps ICMP errors away, as on an overlay network.
+        setup += [
+            f"ip -n lb addr add {vip}/32 dev front; ip -n backend addr add {old}/32 dev eth0",
+            f"ip -n lb neigh add {old} lladdr 02:00:00:00:00:02 dev back",
+            f"echo '-A {service} -s rr\n-a {service} -r {old} -m' | ip netns exec lb ipvsadm -R",
+        ]
+        faults.append(f"addr del {old}/32 dev eth0\n")
+        replacements.append(f"-a {service} -r 10.2.0.2 -m\n-d {service} -r {old}\n")
+        calls[name] = partial(connect, vip, is_tuned=is_tuned)
+    shell("\n".join(setup))
+    connected = {name: connect() for name, connect in calls.items()}
+    # Starting a process can take seconds in the guest, so these two start early.
+    ip, ipvsadm = (
+        subprocess.Popen(command.split(), stdin=subprocess.PIPE, text=True)
+        for command in ("ip -n backend -batch -", "ip netns exec lb ipvsadm -R")
+    )
+    for call in connected.values():
+        while sum(try_call(call) for _ in range(CALLS_BEFORE_FAULT)) < CALLS_BEFORE_FAULT:
+            pass
+    ip.communicate("".join(faults))
+    fault_s = time.monotonic()
+    with ThreadPoolExecutor(len(calls)) as pool:
+        outages = {name: pool.submit(measure_outage_s, c, fault_s) for name, c in connected.items()}
+        time.sleep(max(0, fault_s + delay_s - time.monotonic()))
+        ipvsadm.communicate("".join(replacements))
+    return {name: outage.result() for name, outage in outages.items()}
 
 
 def run_in_guest(out: Path) -> None:
@@ -133,21 +148,19 @@ def run_in_guest(out: Path) -> None:
     shell(NETWORK_SETUP + POSTGRES_SETUP)
     command = [sys.executable, __file__, "--serve", os.pathsep.join(sys.path)]
     subprocess.Popen(["ip", "netns", "exec", "backend", *command])
-    import grpc  # noqa: F401  Importing takes seconds here, which must not count as an outage.
-    import psycopg  # noqa: F401
-    import sqlalchemy.dialects.postgresql.psycopg  # noqa: F401
-
-    time.sleep(10)
-    cases = list(itertools.product(("grpcio", "sqlalchemy"), (False, True), REPLACEMENT_DELAYS_S))
-    numbers, results = itertools.count(1), dict[str, list[float | None]]()
-    for _ in range(TRIALS):
-        with ThreadPoolExecutor(len(cases)) as pool:
-            trials = {case: pool.submit(measure_outage_s, next(numbers), case) for case in cases}
-        for (client, is_tuned, delay_s), trial in trials.items():
-            name = f"{client}/{'tuned' if is_tuned else 'default'}/{delay_s}s"
-            results.setdefault(name, []).append(trial.result())
+    results: dict[str, list[float | None]] = {}
+    for trial, delay_s in enumerate(REPLACEMENT_DELAYS_S * TRIALS):
+        for name, outage_s in run_trial(trial, delay_s).items():
+            results.setdefault(f"{name}/{delay_s}s", []).append(outage_s)
         out.write_text(json.dumps(results, indent=1))
 
+
+CLIENTS = (
+    ("grpcio/default", GRPC_PORT, connect_grpc, False),
+    ("grpcio/tuned", GRPC_PORT, connect_grpc, True),
+    ("sqlalchemy/default", POSTGRES_PORT, connect_sqlalchemy, False),
+    ("sqlalchemy/tuned", POSTGRES_PORT, connect_sqlalchemy, True),
+)
 
 if __name__ == "__main__":
     if sys.argv[1] in ("--guest", "--serve"):
@@ -161,4 +174,4 @@ if __name__ == "__main__":
             os.pathsep.join(filter(None, sys.path)),
             str(Path(sys.argv[1]).resolve()),
         )
-        print(run_script(Path(__file__), *arguments, timeout_s=900))
+        print(run_script(Path(__file__), *arguments, timeout_s=1800))
