@@ -61,15 +61,23 @@ def block(traffic: str, *nodes: str, **options: object) -> dict[str, Any]:
     ("settings", "failed_thirds"),
     [
         (block("esp", "manager-1") | ENCRYPTED, 2),
-        (block("esp", "worker-1") | ENCRYPTED, 1),
-        (block("vxlan", "worker-1") | ENCRYPTED, 1),
+        pytest.param(block("esp", "worker-1") | ENCRYPTED, 1, marks=pytest.mark.slow),
+        pytest.param(block("vxlan", "worker-1") | ENCRYPTED, 1, marks=pytest.mark.slow),
         (block("vxlan", "worker-1", "worker-2"), 2),
-        (block("vxlan", "worker-1") | {"underlay": {"vpn": "wireguard"}}, 1),
+        pytest.param(
+            block("vxlan", "worker-1") | {"underlay": {"vpn": "wireguard"}},
+            1,
+            marks=pytest.mark.slow,
+        ),
         (block("esp", "manager-1"), 0),
-        (block("icmp", "manager-1"), 0),
+        pytest.param(block("icmp", "manager-1"), 0, marks=pytest.mark.slow),
         (CHECKSUM_BUG, 2),
-        (CHECKSUM_BUG | ENCRYPTED, 0),
-        ({"nodes.worker.nic": {"vxlan_checksum_bug": True, "offloads": ["gro"]}}, 0),
+        pytest.param(CHECKSUM_BUG | ENCRYPTED, 0, marks=pytest.mark.slow),
+        pytest.param(
+            {"nodes.worker.nic": {"vxlan_checksum_bug": True, "offloads": ["gro"]}},
+            0,
+            marks=pytest.mark.slow,
+        ),
         ({"nodes.worker.ipvs": False}, 0),  # Only the caller's node needs IPVS.
     ],
 )
@@ -83,6 +91,7 @@ def test_calls_fail_only_on_the_blocked_paths(settings: dict[str, Any], failed_t
         assert event["node_down_s"]["value"] is None
 
 
+@pytest.mark.slow
 def test_calls_succeed_again_when_the_rule_is_removed() -> None:
     users = run(PROXY, block("vxlan", "manager-1", **{"for": "1s"})).workload_metrics["users"]
 
@@ -139,13 +148,15 @@ def test_control_plane_notices_only_its_own_traffic(
     [
         ({"load.users.request_size": "1000B"}, 2),
         ({"load.users.request_size": "2000B"}, 3),
-        ({"load.users.request_size": "8000B"}, 3),
+        pytest.param({"load.users.request_size": "8000B"}, 3, marks=pytest.mark.slow),
         ({"load.users.request_size": "2000B", "outside.clients": 1}, 2),
         (
             {"load.users.request_size": "2000B", "networks": {"d": {"ingress": True, "mtu": 1370}}},
             2,
         ),
-        ({"load.users.request_size": "2000B", "underlay": {}}, 2),
+        pytest.param(
+            {"load.users.request_size": "2000B", "underlay": {}}, 2, marks=pytest.mark.slow
+        ),
     ],
 )
 def test_new_client_pays_a_round_trip_for_the_path_mtu(
@@ -247,6 +258,7 @@ def test_bridges_without_nat_fail_as_on_docker_28() -> None:
     assert (workloads["port"].completed, list(workloads["port"].errors)) == (0, ["refused"])
 
 
+@pytest.mark.slow
 def test_run_reports_that_ipv6_to_localhost_is_not_modeled() -> None:
     result = run(MESH, {"load.users.from": "manager-1", "load.users.to": "localhost:80"})
 
