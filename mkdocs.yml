@@ -42,6 +42,7 @@ nav:
   - How-to guides:
       - howto/stack-file.md
       - howto/live-swarm.md
+      - howto/traces.md
       - howto/capacity.md
       - howto/what-if.md
       - howto/runtimes.md

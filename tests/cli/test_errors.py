@@ -54,6 +54,7 @@ COMMAND_BY_EXTRA = {
     "parquet": "sweep sweep.yaml --parquet -o out",
     "sensitivity": "sweep sweep.yaml --sensitivity morris",
     "ssh": "import --live --host ssh://manager-1",
+    "traces": f"import --traces {REPO_ROOT}/tests/data/traces/queue.otlp.pb.gz",
 }
 
 

@@ -4,13 +4,14 @@ from __future__ import annotations
 
 import json
 import os
+from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated
 
 import typer
 
 from netsim.cli import live, options
-from netsim.cli.errors import UsageError
+from netsim.cli.errors import UsageError, print_stderr
 from netsim.cli.options import SCENARIO_HELP_HEADING, OutputFormat, declare_option
 from netsim.cli.output import print_result, write_output
 
@@ -24,8 +25,9 @@ def import_scenario(
         typer.Argument(
             metavar="[SOURCE]...",
             help="Stack files, in the order you pass them to docker stack deploy -c, and "
-            "directories written by netsim record at different loads. Optional with --live. For "
-            "several stacks on one swarm, write each file as NAME=FILE.",
+            "directories written by netsim record at different loads, or the saved output of "
+            "docker inspect. Optional with --live or --traces. For several stacks on one swarm, "
+            "write each file as NAME=FILE.",
         ),
     ] = None,
     *,
@@ -59,12 +61,21 @@ def import_scenario(
     prometheus_url: live.PrometheusOption = None,
     requests: live.RequestsOption = None,
     log_format: live.LogFormatOption = None,
+    traces: Annotated[
+        list[Path] | None,
+        declare_option(
+            "--traces FILE",
+            "Read routes, calls and service times from traces: OTLP (JSON or protobuf), Jaeger "
+            "JSON or Zipkin v2. Takes several files, or a directory.",
+            live.TRAFFIC_HELP_HEADING,
+        ),
+    ] = None,
     out: options.OutFileOption = None,
     output_format: options.FormatOption = OutputFormat.TEXT,
     verbose: options.VerboseOption = False,
     quiet: options.QuietOption = False,
 ) -> None:
-    """Generate a scenario from stack files, a recording or a running swarm.
+    """Generate a scenario from stack files, traces, a recording or a running swarm.
 
     Values that the sources do not provide, such as the CPU time per request, are assumed and
     marked with a comment. Importing into the same file again keeps your edits.
@@ -73,19 +84,28 @@ def import_scenario(
         netsim import docker-stack.yml --nodes 3x4 --load 200/s -o scenario.yaml
         netsim import shop=shop.yml blog=blog.yml -o swarm.yaml
         netsim import --live --host ssh://manager-1 --requests access.log -o swarm.yaml
+        netsim import docker-stack.yml --traces traces.jsonl -o scenario.yaml
     """
     from netsim.importers.live.importer import import_swarm
+    from netsim.importers.live.inspect_files import import_inspect_files, is_inspect_file
     from netsim.importers.live.load import apply_traffic_to_workloads
     from netsim.importers.live.recording import read_recording
     from netsim.importers.stack.importer import import_stack
+    from netsim.importers.traces.files import is_trace_file
+    from netsim.importers.traces.importer import import_traces
     from netsim.report.messages import render
     from netsim.report.text.imports import render_import
 
     recordings = [path for path in sources or () if path.is_dir()]
-    files = [path for path in sources or () if path not in recordings]
+    # An option takes one value, so the further files after --traces arrive as sources.
+    traces = [*(traces or ()), *filter(is_trace_file, sources or ())]
+    inspected = list(filter(is_inspect_file, sources or ()))
+    files = [path for path in sources or () if path not in (*recordings, *traces, *inspected)]
     swarm_count = len(recordings) + is_daemon_active_in_swarm
-    if not files and not swarm_count:
-        raise UsageError("nothing to import: pass stack files, a recording or --live")
+    if not (files or swarm_count or traces or inspected):
+        raise UsageError("nothing to import: pass stack files, a recording, --traces or --live")
+    if swarm_count and inspected:
+        raise UsageError("the output of docker inspect cannot be used with --live or a recording")
     if not is_daemon_active_in_swarm and (hosts or prometheus_url):
         raise UsageError("--host and --prometheus require --live")
     if recordings and is_daemon_active_in_swarm:
@@ -101,7 +121,7 @@ def import_scenario(
     if swarm_count:
         from netsim.analysis.calibration import simulate_draft
 
-        imported: ImportedStack = import_swarm(
+        imported: ImportedStack | None = import_swarm(
             [live.measure_swarm(hosts, duration, source, quiet=quiet)]
             if is_daemon_active_in_swarm
             else [source.replace_traffic(read_recording(path), quiet=quiet) for path in recordings],
@@ -115,9 +135,18 @@ def import_scenario(
         peak_rps = (
             load_rps if traffic is None else load_rps or traffic.find_peak_request_rate()[0] or None
         )
-        imported = import_stack(*files, nodes=nodes, load=peak_rps, env_files=env_files or ())
-        if traffic is not None:
-            apply_traffic_to_workloads(imported.draft, traffic, load_rps)
+        import_files = partial(import_inspect_files, inspected) if inspected else import_stack
+        imported = None
+        if files or inspected:
+            imported = import_files(*files, nodes=nodes, load=peak_rps, env_files=env_files or ())
+            if traffic is not None:
+                apply_traffic_to_workloads(imported.draft, traffic, load_rps)
+        load_rps = peak_rps
+    if traces:
+        imported = import_traces(traces, imported, nodes=nodes, load_rps=load_rps, render=render)
+        for note in () if quiet else imported.traces["notes"]:
+            print_stderr(f"note: {note}")
+    assert imported is not None
 
     if load_factor != 1:
         imported.draft.scale_load(load_factor)

@@ -55,9 +55,29 @@ class ImportedSwarm(ImportedStack):
         return {**ImportedStack.to_dict(self, render), "measured": measured}
 
 
+def _apply_recorded_nodes(plain: ImportedStack, swarm: RecordedSwarm) -> None:
+    """Replace the assumed nodes of an imported stack with those of a swarm."""
+    draft = plain.draft
+    draft.nodes, remarks = build_node_groups(swarm)
+    draft.assumptions = [
+        assumption for assumption in draft.assumptions if assumption.path[0] != "nodes"
+    ]
+    # The labels of the nodes are known.
+    plain.findings = [finding for finding in plain.findings if finding.code != "missing-node-label"]
+    draft.header_comment_sentences[:0] = remarks
+    engine = find_most_common_engine_release(swarm)
+    if is_known_engine_release(engine):
+        draft.swarm = {"engine": engine}
+    else:
+        draft.header_comment_sentences.append(
+            f"The swarm runs Docker Engine {engine}, which netsim has no data for"
+        )
+
+
 def import_swarm(
     recordings: Sequence[SwarmRecording],
     *sources: str | os.PathLike[str],
+    size: tuple[int, int] | None = None,
     load: float | None = None,
     env_files: Sequence[str | os.PathLike[str]] = (),
     simulate: Callable[[str, float], SimulatedLoad | None] = lambda text, rps: None,
@@ -69,6 +89,7 @@ def import_swarm(
             nodes, the services and the load, and all of them give the CPU times.
         *sources: The stack files that the swarm was deployed from. The scenario then refers to
             them.
+        size: The number of nodes and their CPUs, if the swarm's nodes are not known.
         load: The total load during the recording, in req/s.
         env_files: Files with values for the variables in the stack files.
         simulate: Simulates the text of a scenario at a rate in req/s, to correct the fit for
@@ -87,22 +108,11 @@ def import_swarm(
         if sources
         else convert_swarm_to_stack(swarm)
     )
-    plain = import_parsed_stack(stack, load=known, env_files=files)
+    plain = import_parsed_stack(stack, size, known, files)
     draft = plain.draft
-    draft.nodes, remarks = build_node_groups(swarm)
-    draft.assumptions = [
-        assumption for assumption in draft.assumptions if assumption.path[0] != "nodes"
-    ]
-    # The labels of the nodes are known.
-    plain.findings = [finding for finding in plain.findings if finding.code != "missing-node-label"]
-    draft.header_comment_sentences = [*swarm.missing, *remarks, *draft.header_comment_sentences]
-    engine = find_most_common_engine_release(swarm)
-    if is_known_engine_release(engine):
-        draft.swarm = {"engine": engine}
-    else:
-        draft.header_comment_sentences.append(
-            f"The swarm runs Docker Engine {engine}, which netsim has no data for"
-        )
+    if swarm.nodes:
+        _apply_recorded_nodes(plain, swarm)
+    draft.header_comment_sentences[:0] = swarm.missing
     names = {
         full: plain.names.get(full if stack.parts else short, short)
         for full, short in strip_stack_prefixes(swarm, list(swarm.services)).items()

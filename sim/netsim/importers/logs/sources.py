@@ -25,6 +25,7 @@ from netsim.importers.logs.load_test_summaries import (
 )
 from netsim.importers.logs.reader import AccessLog, open_log, read_log
 from netsim.importers.logs.traffic import Traffic, summarize_log
+from netsim.scenario.validation.file_kind import K6_SCRIPT_HELP, K6_SCRIPT_PATTERN
 
 #: The number of bytes at the start of a file from which its kind is detected.
 FILE_KIND_DETECTION_BYTES = 4096
@@ -61,6 +62,8 @@ def read_traffic(
     try:
         with open_log(place) as file:
             first = file.read(FILE_KIND_DETECTION_BYTES).removeprefix(b"\xef\xbb\xbf")
+        if re.search(K6_SCRIPT_PATTERN.encode(), first):
+            raise LogReadError(f"{path} is a k6 script. {K6_SCRIPT_HELP}")
         for source in TRAFFIC_FILE_KINDS if log_format is None else ():
             if source.header_pattern.match(first):
                 return _read_traffic_file_of_kind(source, place)

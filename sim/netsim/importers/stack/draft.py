@@ -60,6 +60,7 @@ class ScenarioDraft:
         replica_sets: The settings of each replica set.
         swarm: The swarm's settings. Empty if the scenario refers to a stack file.
         measurement_comment_by_path: A comment for each measured value, by its dotted path.
+        origin: What a scenario without stack files was imported from.
         capacities: The CPUs and workers that each service of the stack has in total.
         duration_s: The duration of a run.
     """
@@ -75,6 +76,7 @@ class ScenarioDraft:
     replica_sets: dict[str, dict[str, Any]] = field(default_factory=dict)
     swarm: dict[str, object] = field(default_factory=dict)
     measurement_comment_by_path: dict[str, str] = field(default_factory=dict)
+    origin: str = "a running swarm"
     capacities: dict[str, ServiceCapacity] = field(default_factory=dict)
     duration_s: int = 20
 
@@ -100,6 +102,14 @@ class ScenarioDraft:
         """Return the name by which clients call a service: its replica set's, or else its own."""
         sets = self.replica_sets.items()
         return next((name for name, each in sets if service == each["members"][0]), service)
+
+    def remove_comments(self, path: str) -> None:
+        """Remove the assumptions and measurement comments of all values below a dotted key path."""
+        keys, comments = tuple(path.split(".")), self.measurement_comment_by_path
+        self.assumptions = [each for each in self.assumptions if each.path[: len(keys)] != keys]
+        self.measurement_comment_by_path = {
+            key: text for key, text in comments.items() if not key.startswith(f"{path}.")
+        }
 
     def scale_load(self, factor: float) -> None:
         """Multiply the rate of every workload, whether it is assumed or measured."""
@@ -239,8 +249,8 @@ def _add_job_queues(
             draft.queues[queue] = {"at": translator.names[call.to]}
             draft.services[translator.names[name]]["consume"] = queue
             draft.header_comment_sentences.append(
-                f"{name} is assumed to be fully busy when it dies. To simulate its jobs, add "
-                f"{{publish: {queue}}} to the calls of another service"
+                f"{name} is assumed to be fully busy when it dies. Its jobs are simulated if "
+                f"another service has {{publish: {queue}}} in its calls"
             )
 
 

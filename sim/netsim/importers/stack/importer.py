@@ -41,6 +41,8 @@ class ImportedStack:
         services: The scenario settings of each service.
         networks: The scenario settings of each network.
         is_standalone: Whether the scenario is complete, with no stack file to refer to.
+        traces: What was read from trace files, as plain data. Empty without traces.
+        routes_by_service: The routes and calls that the traces show, as plain data.
     """
 
     stack: Stack
@@ -52,6 +54,8 @@ class ImportedStack:
     services: Mapping[str, Any] = field(default_factory=dict)
     networks: Mapping[str, Any] = field(default_factory=dict)
     is_standalone: bool = False
+    traces: Mapping[str, Any] = field(default_factory=dict, kw_only=True)
+    routes_by_service: Mapping[str, Any] = field(default_factory=dict, kw_only=True)
 
     @property
     def assumptions(self) -> list[Assumption]:
@@ -109,9 +113,15 @@ class ImportedStack:
                 "replicas": service.replicas,
                 "calls": calls,
             }
+        if self.traces:
+            for name in self.draft.services:
+                own = next((key for key, value in self.names.items() if value == name), name)
+                entry = services.setdefault(own, {"image": None, "replicas": 1, "calls": []})
+                entry["routes"] = self.routes_by_service.get(name, {})
         return {
             "services": services,
             "replica_sets": self.draft.replica_sets,
+            **({"traces": self.traces} if self.traces else {}),
             **{
                 key: [finding.model_dump(mode="json", context=render) for finding in findings]
                 for key, findings in zip(

@@ -8,6 +8,7 @@ becomes a finding, and reading continues.
 from __future__ import annotations
 
 import os
+import re
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field, replace
 
@@ -27,9 +28,11 @@ from netsim.importers.stack.service import StackService
 from netsim.scenario.findings import Finding
 from netsim.scenario.ignore_rules import IgnoreRule, read_ignore_rules
 from netsim.scenario.problems import PathTuple, Problem, ScenarioError
+from netsim.scenario.validation.file_kind import reject_non_scenario_file
 from netsim.scenario.yaml_tree import YamlEntry, YamlNode, decode_text, parse_yaml, read_text
 
 TOP_LEVEL_RESOURCE_SECTIONS = ("networks", "volumes", "configs", "secrets")
+_SERVICES_KEY_PATTERN = re.compile(r"""\bservices["']?\s*:""")
 
 
 @dataclass(slots=True)
@@ -186,6 +189,8 @@ def parse_stack(
 
 
 def _parse_yaml(file: str, text: str, findings: FindingLog) -> YamlNode:
+    if not _SERVICES_KEY_PATTERN.search(text):
+        reject_non_scenario_file(text, file)
     problems: list[Problem] = []
     tree = parse_yaml(
         decode_text(text.encode("utf-8", "surrogatepass"), file),

@@ -24,6 +24,7 @@ _CHECKSUM_COMMENT_PREFIX = "# import: "
 _CHECKSUM_HEADING = "# Checksums. A later import uses them to keep the blocks that you have edited."
 #: The column at which trailing comments start.
 _COMMENT_COLUMN = 56
+_MAX_LINE_LENGTH = 100
 
 
 @dataclass(frozen=True, slots=True)
@@ -84,10 +85,10 @@ def format_draft_as_yaml_blocks(
     }
     files = [file for paths in stacks.values() for file in paths]
     included = {name: paths[0] if len(paths) == 1 else paths for name, paths in stacks.items()}
-    name = _derive_scenario_name(files[0]) if "" in stacks else "swarm"
+    name = _derive_scenario_name(files[0]) if "" in stacks else draft.origin.split()[-1]
     origin = f"# Adds nodes, CPU times and load to the services in {' and '.join(files)}."
     head = [
-        origin if files else "# Imported from a running swarm.",
+        origin if files else f"# Imported from {draft.origin}.",
         '# Values marked "assumed" are estimates. Replace those that matter with measurements.',
         *(f"# {remark}." for remark in draft.header_comment_sentences),
         "netsim: 1",
@@ -164,7 +165,11 @@ def _format_service(
             ),
             None,
         )
-        yield _append_comment(f"    {key}: {format_single_line_yaml(value)}", assumption)
+        line = f"    {key}: {format_single_line_yaml(value)}"
+        if key == "routes" and assumption is None and len(line) > _MAX_LINE_LENGTH:
+            yield from _format_block(key, value, "    ")
+        else:
+            yield _append_comment(line, assumption)
     if calls:
         yield "    calls:"
         for index, call in enumerate(calls):
@@ -177,6 +182,21 @@ def _format_service(
                 yield f"      # {assumptions[format_key_path(path)]}"
             entry = f"      - {{to: {format_single_line_yaml(call.to)}{count}{client}}}"
             yield f"{entry:<{_COMMENT_COLUMN}} # {text}"
+
+
+def _format_block(key: str, value: object, indent: str) -> Iterator[str]:
+    """Format a key with its value, in block style wherever one line would be too long."""
+    start = f"{indent}{format_single_line_yaml(key)}:"
+    line = f"{start} {format_single_line_yaml(value)}"
+    if len(line) <= _MAX_LINE_LENGTH or not isinstance(value, (dict, list)):
+        yield line
+        return
+    yield start
+    for item in value:
+        if isinstance(value, dict):
+            yield from _format_block(item, value[item], f"{indent}  ")
+        else:
+            yield f"{indent}  - {format_single_line_yaml(item)}"
 
 
 def _append_comment(text: str, assumption: str | None) -> str:

@@ -7,6 +7,11 @@ import re
 from netsim.scenario.problems import Problem, ScenarioError
 
 _HELP_FOR_CI_CONFIG_FILE = "see docs/howto/ci.md for how to run netsim in a pipeline"
+K6_SCRIPT_PATTERN = r"""(\bfrom\s+|\brequire\()["']k6[/"']"""
+K6_SCRIPT_HELP = (
+    'netsim reads the results of a test: run "k6 run --out json=k6.json SCRIPT", then '
+    '"netsim import STACK_FILE --requests k6.json"'
+)
 #: The patterns that must all occur in the file, its description, and the help line.
 _NON_SCENARIO_FILE_SIGNATURES: tuple[tuple[tuple[str, ...], str, str], ...] = (
     (
@@ -23,7 +28,18 @@ _NON_SCENARIO_FILE_SIGNATURES: tuple[tuple[tuple[str, ...], str, str], ...] = (
     (
         (r"^\s*[\[{]", r'"(Spec|Endpoint|ServiceStatus)": '),
         "the output of docker inspect",
-        "pass the stack file that was deployed",
+        'pass the JSON from "docker service inspect" and "docker node inspect" to "netsim import"',
+    ),
+    (
+        (r"\A\s*ID:\s+\w+$", r"^(Service Mode|Hostname):\s"),
+        "the output of docker inspect --pretty",
+        'save it without --pretty and pass it to "netsim import"',
+    ),
+    ((K6_SCRIPT_PATTERN,), "a k6 script", K6_SCRIPT_HELP),
+    (
+        (r"\A\s*[\[{]", r'"(resourceSpans|traceI[dD])"\s*:'),
+        "a file with traces",
+        'pass it to "netsim import --traces"',
     ),
     (
         (r"^FROM\s+\S+", r"^(RUN|CMD|COPY|ENTRYPOINT)\s"),

@@ -1,0 +1,129 @@
+"""Reads the saved output of `docker service inspect`, `node inspect` and `network inspect`."""
+
+from __future__ import annotations
+
+import json
+import re
+from collections.abc import Iterator, Sequence
+from pathlib import Path
+from typing import Any
+
+from netsim.importers.live.api_models import (
+    RecordedSwarm,
+    parse_networks_response,
+    parse_nodes_response,
+    parse_services_response,
+    parse_stack_names,
+)
+from netsim.importers.live.errors import SwarmReadError
+from netsim.importers.live.importer import import_swarm
+from netsim.importers.live.recording import SwarmRecording
+from netsim.importers.stack.importer import ImportedStack
+from netsim.importers.stack.nodes import parse_cluster_size
+from netsim.scenario.sanitize import sanitize_strings
+from netsim.scenario.yaml_tree import read_text
+
+_INSPECT_OUTPUT_PATTERN = re.compile(
+    rb'\s*(?:\[\s*)?\{\s*(?:"ID": ?"\w+",\s*"Version"|"Name": ?"[^"]*",\s*"Id")'
+)
+
+
+def is_inspect_file(path: Path) -> bool:
+    """Return whether a file starts like Docker's description of a service, node or network."""
+    try:
+        if not path.is_file():
+            return False
+        with path.open("rb") as stream:
+            return _INSPECT_OUTPUT_PATTERN.match(stream.read(1024)) is not None
+    except OSError:
+        return False
+
+
+def read_inspect_files(paths: Sequence[Path]) -> RecordedSwarm:
+    """Build the state of a swarm, without measurements, from the output of `docker inspect`.
+
+    A service names its networks only by ID. A network that the files do not describe becomes a
+    plain overlay network.
+
+    Raises:
+        SwarmReadError: A file is damaged, or the files describe neither services nor nodes.
+    """
+    try:
+        items = [item for path in paths for item in _iter_objects(path)]
+        services = [item for item in items if "TaskTemplate" in item.get("Spec", ())]
+        networks = parse_networks_response(item for item in items if "Scope" in item)
+        attached = dict.fromkeys(
+            attachment["Target"]
+            for service in services
+            for spec in (service["Spec"]["TaskTemplate"], service["Spec"])
+            for attachment in spec.get("Networks") or ()
+        )
+        unknown = {
+            key: (f"network-{key[:6]}", dict[str, Any]()) for key in attached.keys() - networks
+        }
+        networks |= unknown
+        swarm = RecordedSwarm(
+            nodes=parse_nodes_response(item for item in items if "Description" in item),
+            services=parse_services_response(services, networks),
+            networks=dict(networks[key] for key in attached),
+            namespaces=parse_stack_names(services),
+        )
+    except (ValueError, LookupError, TypeError, AttributeError, StopIteration, RecursionError):
+        raise SwarmReadError(
+            f"the output of docker inspect in {', '.join(map(str, paths))} is damaged or "
+            "incomplete: save it again"
+        ) from None
+    if not swarm.services and not swarm.nodes:
+        raise SwarmReadError(
+            f"{paths[0]} describes no service or node: save them with `docker service inspect "
+            "$(docker service ls -q)` and `docker node inspect $(docker node ls -q)`"
+        )
+    if unknown:
+        swarm.missing.append(
+            "The networks are assumed to be unencrypted overlay networks. To read their names and "
+            "options, also pass the output of docker network inspect"
+        )
+    return swarm
+
+
+def import_inspect_files(
+    paths: Sequence[Path],
+    *stack_files: Path,
+    nodes: str | None = None,
+    load: float | None = None,
+    env_files: Sequence[Path] = (),
+) -> ImportedStack:
+    """Build a scenario from the output of `docker inspect`. CPU times are assumed.
+
+    Args:
+        paths: The files with the output.
+        *stack_files: Stack files that describe the services instead.
+        nodes: The cluster size, such as "3x4", if `paths` describe no nodes.
+        load: The total load in req/s. Defaults to an assumption.
+        env_files: Files with values for the variables in the stack files.
+
+    Raises:
+        SwarmReadError: A file is damaged, the services are missing, or the nodes are given twice.
+        ScenarioError: One of `stack_files` is not a stack file.
+    """
+    swarm = read_inspect_files(paths)
+    if not swarm.services and not stack_files:
+        raise SwarmReadError(
+            f"{paths[0]} describes only nodes: also pass a stack file, or the output of "
+            "`docker service inspect $(docker service ls -q)`"
+        )
+    if swarm.nodes and nodes:
+        raise SwarmReadError("--nodes cannot be used with the output of docker node inspect")
+    size = parse_cluster_size(nodes or "")
+    return import_swarm(
+        [SwarmRecording(swarm)], *stack_files, size=size, load=load, env_files=env_files
+    )
+
+
+def _iter_objects(path: Path) -> Iterator[Any]:
+    """Yield the objects of one or more JSON lists, or of `--format '{{json .}}'`."""
+    text = read_text(str(path)).strip()
+    while text:
+        value, end = json.JSONDecoder().raw_decode(text)
+        yield from sanitize_strings(value if isinstance(value, list) else [value])
+        text = text[end:].lstrip()

@@ -1,0 +1,127 @@
+"""Derives the request rate of every route from traces, and writes the workloads."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Mapping
+from itertools import count
+from typing import Any
+
+from netsim.importers.stack.draft import (
+    DEFAULT_CLIENT_TIMEOUT,
+    EXTERNAL_CLIENT_POOL_SIZE,
+    ScenarioDraft,
+)
+from netsim.importers.stack.entry_points import pick_public_port
+from netsim.importers.stack.importer import ImportedStack
+from netsim.importers.traces.application import TracedApplication
+from netsim.importers.traces.requests import Endpoint
+
+#: A service that gets external requests but publishes no port gets the next free one from here.
+FIRST_ASSUMED_PORT = 8080
+#: Request rates are propagated through this many levels of calls.
+MAX_CALL_LEVELS = 100
+
+
+def find_known_rate(draft: ScenarioDraft) -> float | None:
+    """Return the total external load of a draft in req/s, or None if it is only assumed."""
+    if any(each.path[0] == "load" for each in draft.assumptions):
+        return None
+    return draft.external_rps or None
+
+
+def compute_external_rates(app: TracedApplication, total: float | None) -> dict[Endpoint, float]:
+    """Return the req/s that enter at each route. `total` replaces the rate in the traces."""
+    weights = {key: route.external_weight for key, route in app.routes.items()}
+    if not any(weights.values()):  # Every root span is lost.
+        weights = {key: route.orphan_weight for key, route in app.routes.items()}
+    factor = total / sum(weights.values()) if total else 1 / app.duration_s
+    return {key: weight * factor for key, weight in weights.items() if weight}
+
+
+def propagate_rates(
+    app: TracedApplication, external: Mapping[Endpoint, float]
+) -> Counter[Endpoint]:
+    """Return the req/s of every route, from the external rates and the calls per request."""
+    routes = app.routes
+    rates: Any = Counter()
+    level: Any = external
+    for _ in range(MAX_CALL_LEVELS):
+        rates.update(level)
+        callers, level = level, Counter()
+        for key in callers.keys() & routes.keys():
+            for (callee, _), totals in routes[key].steps.items():
+                calls_per_request = totals.call_count / routes[key].request_count
+                level[callee.endpoint] += callers[key] * calls_per_request
+    return Counter(rates)
+
+
+def replace_workloads(
+    imported: ImportedStack, rates: Mapping[tuple[str, str], float], traced: set[str]
+) -> None:
+    """Replace the workloads of a draft with those in the traces.
+
+    If the stack has a proxy without spans in front of a service, requests still pass through it.
+
+    Args:
+        imported: The import, whose draft is modified in place.
+        rates: The req/s by service and route. With an empty route, the routes' shares apply.
+        traced: The services that have spans.
+    """
+    draft = imported.draft
+    old = {
+        str(each["to"]).partition(":")[0]: each
+        for each in draft.load.values()
+        if each["from"] == "outside"
+    }
+    proxy_by_backend = {
+        backend: proxy
+        for proxy in old.keys() - traced
+        for backend in _list_backends(draft, proxy)
+        if backend not in old
+    }
+    for proxy in {proxy_by_backend.get(service, "") for service, _ in rates} - {""}:
+        draft.services[proxy]["routes"] = {}
+        draft.calls.pop(proxy, None)
+    draft.load = {}
+    for (service, route), rate in rates.items():
+        entry, name = proxy_by_backend.get(service, service), f"users-of-{service}"[:58]
+        if entry != service:
+            routes: Any = draft.services[entry]["routes"]
+            routes[f"/{service}{route}"] = {"calls": [{"to": f"{service}{route}"}]}
+            route = f"/{service}{route}"
+        if entry not in old:
+            old[entry] = {
+                "from": "outside",
+                "to": f"{entry}:{_publish_port(imported, entry)}",
+                "rate": "",
+                "connection": {"pool": EXTERNAL_CLIENT_POOL_SIZE},
+                "timeout": DEFAULT_CLIENT_TIMEOUT,
+            }
+        name = f"{name}-{len(draft.load) + 1}" if name in draft.load else name
+        draft.load["users" if len(rates) == 1 else name] = old[entry] | {
+            "to": f"{str(old[entry]['to']).partition('/')[0]}{route}",
+            "rate": f"{max(rate, 0.0001):.4g}/s",
+        }
+
+
+def _list_backends(draft: ScenarioDraft, proxy: str) -> list[str]:
+    routes: Any = draft.services[proxy].get("routes", {})
+    targets = [call["to"] for route in routes.values() for call in route.get("calls", ())]
+    targets += [call.to for call in draft.calls.get(proxy, ())]
+    return [target.partition("/")[0] for target in targets]
+
+
+def _publish_port(imported: ImportedStack, name: str) -> int:
+    """Return a published port of a service, after adding one to the draft if it has none."""
+    services = {imported.names[key]: each for key, each in imported.stack.services.items()}
+    if name in services and (port := pick_public_port(services[name])) and port.published:
+        return port.published
+    used = {port.published for service in services.values() for port in service.ports}
+    used |= {
+        int(str(each["to"]).partition(":")[2].partition("/")[0])
+        for each in imported.draft.load.values()
+    }
+    free = next(number for number in count(FIRST_ASSUMED_PORT) if number not in used)
+    imported.draft.services[name]["ports"] = [f"{free}:{free}"]
+    return free

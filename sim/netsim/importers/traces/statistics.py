@@ -1,0 +1,301 @@
+"""Adds up the requests of each route: which calls they make, how often, and in which order."""
+
+from __future__ import annotations
+
+from bisect import insort
+from collections import Counter, defaultdict
+from collections.abc import Sequence
+from dataclasses import dataclass, field
+
+from netsim.importers.traces.callees import Callee, CalleeDirectory
+from netsim.importers.traces.requests import Call, Endpoint, Request, get_clock_resolution_ns
+from netsim.importers.traces.spans import SpanKind
+from netsim.importers.traces.timing import NS_PER_S, ServiceTimer, Visit
+
+#: Calls are parallel if they overlap in this fraction of the requests. On a busy machine, threads
+#: start so late that parallel calls often miss each other, while a sequence never overlaps.
+MIN_OVERLAP_FRACTION = 0.25
+#: Connection reuse is judged from the source ports of this many calls: at least, and at most.
+MIN_PORT_SAMPLES, MAX_PORT_SAMPLES = 10, 200
+#: A caller opens a connection for each call if this fraction of its calls has a port of its own.
+MIN_DISTINCT_PORT_FRACTION = 0.95
+#: A call that more than this fraction of the requests lack is optional, even if spans were dropped.
+MAX_RESTORED_FRACTION = 0.2
+#: Failures are timeouts if no successful call took more than this multiple of their duration.
+TIMEOUT_TOLERANCE = 1.1
+
+#: A kind of call that a route makes: its target, and an operation that separates, say, the reads of
+#: a cache from its writes.
+Step = tuple[Callee, str]
+
+
+@dataclass(slots=True, eq=False)
+class StepStatistics:
+    """The calls of one `Step`, over all requests of a route.
+
+    Attributes:
+        request_count: The requests that made at least one.
+        request_checksum: Equal for two steps if the same requests made them.
+        call_count: The calls.
+        retry_count: The attempts after the first one.
+        request_counts: The number of requests by how many of these calls they made.
+        position_sum: The sum of its first call's position in each request, from 0 to 1.
+        concurrency_counts: The number of requests by how many of these calls they had open at once,
+            for those in which calls overlapped.
+        unawaited_count: The calls that lay mostly after the end of their request.
+        tolerated_count: The calls that failed while their request succeeded.
+        fatal_count: The calls that failed together with their request.
+        unanswered_count: The calls that failed without a response.
+        shortest_unanswered_ns: The duration of the shortest of those.
+        longest_success_ns: The duration of the longest call that succeeded at its first attempt.
+        session_count: The requests in which a driver set up a new connection to the callee.
+    """
+
+    request_count: int = 0
+    request_checksum: int = 0
+    call_count: int = 0
+    retry_count: int = 0
+    request_counts: Counter[int] = field(default_factory=Counter)
+    position_sum: float = 0.0
+    concurrency_counts: Counter[int] = field(default_factory=Counter)
+    unawaited_count: int = 0
+    tolerated_count: int = 0
+    fatal_count: int = 0
+    unanswered_count: int = 0
+    shortest_unanswered_ns: int = 1 << 63
+    longest_success_ns: int = 0
+    session_count: int = 0
+
+    @property
+    def is_awaited(self) -> bool:
+        """Whether the request waits for these calls."""
+        return 2 * self.unawaited_count <= self.call_count
+
+    @property
+    def concurrency(self) -> int:
+        """How many of these calls a request has open at once."""
+        levels = sorted(self.concurrency_counts, reverse=True)
+        remaining = MIN_OVERLAP_FRACTION * self.request_count
+        for level in levels:
+            if (remaining := remaining - self.concurrency_counts[level]) <= 0:
+                return level
+        return 1
+
+    @property
+    def timeout_s(self) -> float | None:
+        """The time after which the caller gives up, or None if the failures do not show one."""
+        is_limit = self.longest_success_ns <= TIMEOUT_TOLERANCE * self.shortest_unanswered_ns
+        has_timeout = self.unanswered_count > 1 and self.shortest_unanswered_ns and is_limit
+        return self.shortest_unanswered_ns / NS_PER_S if has_timeout else None
+
+
+@dataclass(slots=True)
+class RouteStatistics:
+    """The requests of one route.
+
+    Attributes:
+        request_count: The requests in the traces.
+        called_count: The calls to it from traced requests, including those whose callee is lost.
+        root_weight: The requests that no traced request caused, corrected for known sampling.
+        orphan_weight: The same for requests whose caller's span is missing.
+        orphan_count: The number of those in the traces.
+        is_consumer: Whether traced requests publish messages for it.
+        steps: The calls that the requests make.
+        overlap_counts: For two steps, the requests in which their calls overlapped.
+    """
+
+    request_count: int = 0
+    called_count: int = 0
+    root_weight: float = 0.0
+    orphan_weight: float = 0.0
+    orphan_count: int = 0
+    is_consumer: bool = False
+    steps: dict[Step, StepStatistics] = field(default_factory=lambda: defaultdict(StepStatistics))
+    overlap_counts: Counter[frozenset[StepStatistics]] = field(default_factory=Counter)
+
+    @property
+    def has_untraced_caller(self) -> bool:
+        """Whether so many requests lack their caller's span that it was never exported."""
+        return self.orphan_count > self.called_count
+
+    @property
+    def external_weight(self) -> float:
+        """The requests from outside the traced services, corrected for known sampling."""
+        return self.root_weight + self.orphan_weight * self.has_untraced_caller
+
+    def are_parallel(self, first: Step, second: Step) -> bool:
+        """Return whether requests make the calls of two steps at the same time."""
+        pair = frozenset((self.steps[first], self.steps[second]))
+        rarer_count = min(totals.request_count for totals in pair)
+        return self.overlap_counts[pair] >= MIN_OVERLAP_FRACTION * rarer_count
+
+
+class TraceStatistics:
+    """The totals of all traces that have been added.
+
+    Attributes:
+        routes: The requests of each route of the services with spans.
+        timer: Receives the times of all requests.
+        lost_request_counts: The calls to each traced service that lack its server span.
+        queue_names: The queue or topic that each consumer reads.
+        sampling_probabilities: The number of traces by their probability, which is 0 if not stated.
+        first_start_ns: When the first trace with a request started.
+        last_start_ns: When the last one started.
+    """
+
+    def __init__(self, directory: CalleeDirectory, timer: ServiceTimer) -> None:
+        self.routes: dict[Endpoint, RouteStatistics] = defaultdict(RouteStatistics)
+        self.timer = timer
+        self.lost_request_counts: Counter[str] = Counter()
+        self.queue_names: dict[str, str] = {}
+        self.sampling_probabilities: Counter[float] = Counter()
+        self.first_start_ns, self.last_start_ns = 1 << 63, 0
+        self._directory = directory
+        self._source_ports: dict[tuple[str, str], list[str]] = defaultdict(list)
+
+    def add_trace(self, requests: Sequence[Request], sampling_probability: float) -> None:
+        """Add the named requests of one trace. The probability is 0 if the trace states none."""
+        self.sampling_probabilities[round(sampling_probability, 9)] += 1
+        self.first_start_ns = min(self.first_start_ns, requests[0].span.start_ns)
+        self.last_start_ns = max(self.last_start_ns, requests[0].span.start_ns)
+        weight = 1 / (sampling_probability or 1)
+        for request in requests:
+            if request.span.kind == SpanKind.LINK:
+                continue
+            route = self.routes[request.endpoint]
+            route.request_count += 1
+            if request.span.kind == SpanKind.CONSUMER:
+                self.queue_names.setdefault(request.span.service, request.span.destination)
+            if request.caller is None and request.is_orphan:
+                route.orphan_count += 1
+                route.orphan_weight += weight
+            elif request.caller is None:
+                route.root_weight += weight
+            self._add_request(request, route)
+
+    def restore_dropped_calls(self) -> None:
+        """Count a call for all requests of a route if dropped spans explain the exceptions.
+
+        An exporter that overflows drops a run of spans, which cuts through a request at either
+        end. So at most twice as many requests are incomplete as are missing altogether.
+        """
+        called_counts: Counter[str] = Counter()
+        for key, route in self.routes.items():
+            called_counts[key.service] += route.called_count
+        for key, route in self.routes.items():
+            loss = self.lost_request_counts[key.service] / max(1, called_counts[key.service])
+            for totals in route.steps.values():
+                most = max(totals.request_counts)
+                exceptions = route.request_count - totals.request_counts[most]
+                if exceptions <= min(2 * loss, MAX_RESTORED_FRACTION) * route.request_count:
+                    totals.position_sum *= route.request_count / totals.request_count
+                    totals.request_count = route.request_count
+                    totals.call_count = most * route.request_count
+
+    def opens_connection_per_call(self, caller: str, callee: str) -> bool:
+        """Return whether nearly all requests between two services came from different ports."""
+        ports = self._source_ports[caller, callee]
+        return len(set(ports)) >= max(MIN_PORT_SAMPLES, MIN_DISTINCT_PORT_FRACTION * len(ports))
+
+    def _add_request(self, request: Request, route: RouteStatistics) -> None:
+        span, caller = request.span, request.caller
+        is_cut = caller is not None and caller.span.has_failed and not caller.span.status
+        end_ns = span.end_ns
+        if is_cut:  # Node.js ends a span when its client disconnects, but the handler continues.
+            end_ns = max([end_ns, *(call.end_ns for call in request.calls)])
+        awaited: list[tuple[StepStatistics, Call]] = []
+        counts: dict[StepStatistics, int] = {}
+        for position, call in enumerate(request.calls):
+            is_awaited = (
+                call.start_ns + call.end_ns <= 2 * end_ns + get_clock_resolution_ns(span)
+                or call.span.service != span.service  # It may be timed by another clock.
+            )
+            for callee in self._directory.find_callees(request.endpoint, call):
+                totals = route.steps[callee, "" if callee.is_traced else call.span.operation]
+                if totals not in counts:
+                    totals.position_sum += (position + 0.5) / len(request.calls)
+                    for each in request.connection_spans:
+                        is_session = each.kind == SpanKind.SESSION
+                        totals.session_count += is_session and each.host == call.span.host
+                counts[totals] = counts.get(totals, 0) + 1
+                self._add_call(request, call, callee, totals)
+                if is_awaited:
+                    awaited.append((totals, call))
+                else:
+                    totals.unawaited_count += 1
+        for totals, count in counts.items():
+            totals.request_count += 1
+            totals.request_counts[count] += 1
+            totals.request_checksum ^= hash((span.trace_id, span.id))
+        if len(awaited) > 1:
+            _count_overlaps(awaited, route)
+        self.timer.add(request.endpoint, _time_request(request, awaited, end_ns, is_cut=is_cut))
+
+    def _add_call(
+        self, request: Request, call: Call, callee: Callee, totals: StepStatistics
+    ) -> None:
+        span, duration_ns = call.span, call.end_ns - call.start_ns
+        reached = call.callees
+        if len(reached) > 1:
+            reached = [each for each in reached if each.endpoint == callee.endpoint]
+        retry_count = max(call.attempt_count, 1 if callee.broker else len(reached)) - 1
+        totals.call_count += 1
+        totals.retry_count += retry_count
+        if span.has_failed:
+            totals.fatal_count += request.span.has_failed
+            totals.tolerated_count += not request.span.has_failed
+            if not span.status and (reached or not callee.is_traced):
+                totals.unanswered_count += 1
+                last_attempt_ns = span.end_ns - span.start_ns
+                totals.shortest_unanswered_ns = min(totals.shortest_unanswered_ns, last_attempt_ns)
+        elif duration_ns > totals.longest_success_ns and not retry_count:
+            totals.longest_success_ns = duration_ns
+        if not callee.is_traced:
+            self.timer.add(callee.endpoint, Visit(call.start_ns, call.end_ns, duration_ns))
+            return
+        route = self.routes[callee.endpoint]
+        route.called_count += 1
+        route.is_consumer |= bool(callee.broker)
+        ports = self._source_ports[request.span.service, callee.endpoint.service]
+        if not reached:
+            self.lost_request_counts[callee.endpoint.service] += not span.has_failed
+        elif len(ports) < MAX_PORT_SAMPLES and reached[0].span.peer_port:
+            ports.append(reached[0].span.peer_port)
+
+
+def _count_overlaps(calls: Sequence[tuple[StepStatistics, Call]], route: RouteStatistics) -> None:
+    """Record which of a request's calls, sorted by their start, were open at the same time."""
+    open_calls: list[tuple[StepStatistics, Call]] = []
+    peaks: dict[StepStatistics, int] = {}
+    pairs: set[frozenset[StepStatistics]] = set()
+    for totals, call in calls:
+        now_ns = call.start_ns + get_clock_resolution_ns(call.span)
+        open_calls = [each for each in open_calls if each[1].end_ns > now_ns]
+        if open_calls:
+            others = [each for each, _ in open_calls]
+            peaks[totals] = max(peaks.get(totals, 1), others.count(totals) + 1)
+            pairs.update(frozenset((totals, other)) for other in set(others))
+        open_calls.append((totals, call))
+    for pair in pairs:
+        route.overlap_counts[pair] += 1
+    for totals, peak in peaks.items():
+        totals.concurrency_counts[peak] += 1
+
+
+def _time_request(
+    request: Request, awaited: Sequence[tuple[StepStatistics, Call]], end_ns: int, *, is_cut: bool
+) -> Visit:
+    """Measure a request's own time: its duration without calls and waits for connections."""
+    span, caller = request.span, request.caller
+    waits = [(call.start_ns, call.end_ns) for _, call in awaited]
+    for each in request.connection_spans:
+        insort(waits, (each.start_ns, each.end_ns))
+    own_ns, covered_until_ns = end_ns - span.start_ns, 0
+    for wait_start_ns, wait_end_ns in waits:
+        if wait_end_ns > covered_until_ns:
+            own_ns -= wait_end_ns - max(wait_start_ns, covered_until_ns)
+            covered_until_ns = wait_end_ns
+    origin: tuple[str, int] = "", 0
+    if caller is not None and caller.span.kind == SpanKind.CLIENT and len(caller.callees) == 1:
+        origin = caller.span.service, span.start_ns - caller.start_ns
+    return Visit(span.start_ns, span.end_ns, max(0, own_ns), is_cut, *origin)

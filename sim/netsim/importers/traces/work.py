@@ -1,0 +1,113 @@
+"""Splits the time that traces show for each route into CPU time and waiting."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from math import isclose
+from typing import Any
+
+from netsim.core.time_units import PS_PER_S
+from netsim.core.units import parse_duration
+from netsim.importers.stack.draft import ScenarioDraft
+from netsim.importers.traces.timing import OwnTime
+
+#: Bounds of a coefficient of variation, which a few outliers could otherwise dominate.
+MIN_CV, MAX_CV = 0.05, 3.0
+#: A wait below this fraction of a route's own time is left out.
+MIN_WAIT_FRACTION = 0.01
+
+
+def format_seconds(seconds: float) -> str:
+    """Format a duration for a scenario file with three significant digits, such as `87.7ms`."""
+    unit, factor = ("s", 1) if seconds >= 1 else ("ms", 1e3) if seconds >= 1e-3 else ("us", 1e6)
+    return f"{max(float(f'{seconds * factor:.3g}'), 0.001):g}{unit}"
+
+
+def average_own_time(times: Mapping[str, OwnTime], rates: Mapping[str, float]) -> OwnTime:
+    """Average the own times of a service's routes, weighted by their request rates."""
+    weights = rates if any(rates.values()) else dict.fromkeys(times, 1.0)
+    mean_s, cv = (
+        sum(weights[route] * time[column] for route, time in times.items()) / sum(weights.values())
+        for column in range(2)
+    )
+    return OwnTime(mean_s, cv)
+
+
+def assume_cpu_time(
+    draft: ScenarioDraft, name: str, typical: tuple[str, str, str], own: OwnTime
+) -> float:
+    """Assume a service's CPU time per request, and return it in seconds.
+
+    `typical` holds the low, usual and high CPU time of its program. Spans do not show CPU time, but
+    it cannot exceed the service's own time.
+    """
+    low_s, cpu_s = (min(_parse_seconds(text), own.mean_s) for text in typical[:2])
+    path = f"services.{name}.work.cpu"
+    draft.remove_comments(path)
+    work: Any = draft.services[name].setdefault("work", {})
+    work["cpu"] = _format_lognormal(cpu_s, own.cv)
+    high = format_seconds(own.mean_s)
+    draft.record_assumption(
+        f"{path}.lognormal.mean",
+        format_seconds(cpu_s),
+        f"CPU time within the {high} per request in the traces; the rest is io_wait",
+        (format_seconds(low_s / (2 if low_s == cpu_s else 1)), high),
+    )
+    return cpu_s
+
+
+def rescale_measured_cpu_time(draft: ScenarioDraft, name: str, factor: float) -> float:
+    """Multiply a service's measured CPU time and its range, and return the new time in seconds.
+
+    A recording measures CPU usage. Its time per request changes if the traces show that the service
+    gets another number of requests than the stack file suggested.
+    """
+
+    def scale(text: str) -> str:
+        return format_seconds(_parse_seconds(text) * factor)
+
+    work: Any = draft.services[name]["work"]
+    keys = [key for key in work if key.endswith("cpu") and key != "connect_cpu"]
+    for key in keys:
+        if isinstance(work[key], str):
+            work[key] = scale(work[key])
+        else:
+            (parameters,) = work[key].values()
+            parameters["mean"] = scale(parameters["mean"])
+    draft.assumptions = [
+        each._replace(value=scale(each.value), low=scale(each.low), high=scale(each.high))
+        if each.path[:4] in [("services", name, "work", key) for key in keys]
+        else each
+        for each in draft.assumptions
+    ]
+    for path, comment in draft.measurement_comment_by_path.items():
+        if path.startswith(f"services.{name}.work.cpu"):
+            draft.measurement_comment_by_path[path] = (
+                f"{comment}, times {factor:.3g} for the number of calls in the traces"
+            )
+    return _parse_seconds(next(iter(work["cpu"].values()))["mean"])
+
+
+def set_measured_cpu_time(draft: ScenarioDraft, name: str, cpus: float, rate: float) -> float:
+    """Set a service's CPU time from its usage at `rate` req/s, and return it in seconds."""
+    path, value = f"services.{name}.work.cpu.exponential.mean", format_seconds(cpus / rate)
+    draft.services[name]["work"] = {"cpu": {"exponential": {"mean": value}}}
+    draft.record_assumption(path, value, f"{cpus:.3g} CPUs used, divided by {rate:.4g} req/s")
+    return cpus / rate
+
+
+def describe_route_work(own: OwnTime, cpu_s: float, service_cpu_s: float) -> dict[str, Any]:
+    """Return the `work` of a route that uses `cpu_s` of its own time on the CPU."""
+    work = {} if isclose(cpu_s, service_cpu_s) else {"cpu": _format_lognormal(cpu_s, own.cv)}
+    if own.mean_s - cpu_s > MIN_WAIT_FRACTION * own.mean_s:
+        work["io_wait"] = _format_lognormal(own.mean_s - cpu_s, own.cv)
+    return work
+
+
+def _format_lognormal(mean_s: float, cv: float) -> dict[str, Any]:
+    cv = float(f"{min(max(cv, MIN_CV), MAX_CV):.2g}")
+    return {"lognormal": {"mean": format_seconds(mean_s), "cv": cv}}
+
+
+def _parse_seconds(text: str) -> float:
+    return parse_duration(text) / PS_PER_S

@@ -1,0 +1,69 @@
+"""Imports the saved output of `docker service inspect` and `docker node inspect`."""
+
+from __future__ import annotations
+
+import json
+from pathlib import Path
+
+import pytest
+
+import netsim
+from tests.cli.helpers import invoke
+from tests.importers.live.fake_daemons import SECRET, load_api_recording, plant_secrets
+
+
+@pytest.fixture(autouse=True)
+def inspect_files(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.chdir(tmp_path)
+    data = load_api_recording("28.5.2")
+    plant_secrets(data)
+    for kind in ("services", "nodes", "networks"):
+        objects = data["nodes"]["manager-1"][f"/{kind}"][0]
+        Path(f"{kind}.json").write_text(json.dumps(objects, indent=4))
+        Path(f"{kind}.jsonl").write_text("\n".join(map(json.dumps, objects)))
+    Path("stack.yml").write_text('services: {web: {image: nginx, ports: ["80:80"]}}')
+
+
+def import_scenario(arguments: str) -> netsim.Scenario:
+    assert invoke(f"import {arguments} -o out.yaml").exit_code == 0
+    assert SECRET not in Path("out.yaml").read_text()
+    return netsim.load("out.yaml")
+
+
+def test_services_nodes_and_networks_are_read() -> None:
+    scenario = import_scenario("services.json nodes.jsonl networks.json")
+
+    assert scenario.services["web"].replicas == 3
+    assert len(scenario.node_names()) == 3
+    assert not any(name.startswith("network-") for name in scenario.networks)
+
+
+def test_services_alone_get_the_given_nodes_and_unnamed_networks() -> None:
+    scenario = import_scenario("services.json --nodes 5x2")
+
+    assert len(scenario.node_names()) == 5
+    assert set(scenario.services["web"].networks) & set(scenario.services["api"].networks)
+
+
+def test_nodes_combine_with_a_stack_file() -> None:
+    scenario = import_scenario("stack.yml nodes.json")
+
+    hostnames = [name for group in scenario.nodes.values() for name in group.hostnames]
+    assert hostnames == ["manager-1", "worker-1", "worker-2"]
+
+
+@pytest.mark.parametrize("arguments", ["nodes.json", "networks.json", "cut.json"])
+def test_incomplete_output_is_an_error(arguments: str) -> None:
+    Path("cut.json").write_text(Path("services.json").read_text()[:2000])
+
+    assert invoke(f"import {arguments}").exit_code == 2
+
+
+@pytest.mark.parametrize("command", ["import", "run", "import stack.yml --requests"])
+def test_k6_script_gets_a_hint_about_its_results(command: str) -> None:
+    Path("test.js").write_text("import http from 'k6/http';\nexport default function () {}\n")
+
+    result = invoke(f"{command} test.js")
+
+    assert result.exit_code in (2, 3)
+    assert "k6 run --out json=" in result.stderr

@@ -1,0 +1,168 @@
+"""Imports hand-made traces with patterns that the recordings lack."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+import pytest
+
+from netsim.analysis.loading import loads
+from netsim.importers.stack.importer import ImportedStack
+from netsim.importers.traces.routes import normalize_route_template
+from tests.importers.traces.helpers import (
+    CLIENT,
+    CONSUMER,
+    INTERNAL,
+    PRODUCER,
+    SERVER,
+    Node,
+    count_calls,
+    get_route,
+    import_files,
+    server,
+    span,
+    write_traces,
+)
+
+
+def import_roots(tmp_path: Path, roots: list[Node]) -> ImportedStack:
+    imported = import_files(write_traces(tmp_path / "traces.jsonl", roots))
+    loads(imported.to_yaml()[0])
+    return imported
+
+
+def get(target: str, times_ms: tuple[float, float], **keys: object) -> Node:
+    service, _, route = target.partition("/")
+    callee = server(service, f"/{route}", times_ms)
+    return span(CLIENT, "GET", times_ms, callee, http_url=f"http://{target}", **keys)
+
+
+def query(times_ms: tuple[float, float], *children: Node, **keys: object) -> Node:
+    return span(CLIENT, "SELECT", times_ms, *children, **{"db_system": "mysql", **keys})
+
+
+@pytest.mark.parametrize(
+    ("children", "expected"),
+    [
+        pytest.param(
+            [get("api/a", (1, 2), http_status__code=503), get("api/a", (3, 4))],
+            {"api/a": 1},
+            id="retry loop",
+        ),
+        pytest.param([get("api/a", (1, 2)), get("api/a", (3, 4))], {"api/a": 2}, id="repetition"),
+        pytest.param(
+            [span(CLIENT, "GET", (1, 6), server("api", "/a", (2, 3)), server("api", "/b", (4, 5)))],
+            {"api/a": 1, "api/b": 1},
+            id="redirect",
+        ),
+        pytest.param(
+            [query((1, 9), query((2, 3)), query((4, 5)))], {"mysql": 2}, id="ORM around driver"
+        ),
+        pytest.param([query((1, 2), query((3, 4)))], {"mysql": 2}, id="callback as child"),
+        pytest.param([query((1, 9)), query((2, 3))], {"mysql": 2}, id="parallel queries"),
+        pytest.param([query((1, 2), db_system="sqlite")], {}, id="in-process database"),
+        pytest.param([server("api", "/a", (1, 2))], {"api/a": 1}, id="proxy without client span"),
+        pytest.param([server("web", "/", (1, 9), query((2, 3)))], {"mysql": 1}, id="nested server"),
+        pytest.param(
+            [span(INTERNAL, "call", (1, 4), span(INTERNAL, "find", (2, 3), service="api"))],
+            {"api/find": 1},
+            id="no kinds",
+        ),
+        pytest.param(
+            [span(CLIENT, "POST", (1, 2), http_url="https://key:secret@api.pay.example/v1?id=7")],
+            {"api-pay-example": 1},
+            id="third party",
+        ),
+        pytest.param(
+            [query((1, 2), server_address="10.0.0.1"), query((3, 4), server_address="10.0.0.2")],
+            {"mysql": 1, "mysql-2": 1},
+            id="two databases",
+        ),
+    ],
+)
+def test_spans_are_counted_as_calls(tmp_path: Path, children: list[Node], expected: object) -> None:
+    imported = import_roots(tmp_path, [server("web", "/", (0, 10), *children)])
+
+    assert count_calls(imported)["web/"] == expected
+
+
+def test_repeated_spans_count_once(tmp_path: Path) -> None:
+    path = write_traces(tmp_path / "traces.jsonl", [server("web", "/", (0, 10), query((1, 2)))])
+
+    assert count_calls(import_files(path, path)) == {"web/": {"mysql": 1}}
+
+
+def test_topic_with_two_consumers_gets_a_queue_for_each(tmp_path: Path) -> None:
+    consumers = [span(CONSUMER, "orders process", (20, 30), service=name) for name in "ab"]
+    publish = span(PRODUCER, "orders publish", (1, 2), *consumers, messaging_system="kafka")
+
+    imported = import_roots(tmp_path, [server("web", "/", (0, 10), publish)])
+
+    assert count_calls(imported)["web/"] == {"a/orders-process": 1, "b/orders-process": 1}
+    assert imported.draft.queues == {"a-queue": {"at": "kafka"}, "b-queue": {"at": "kafka"}}
+
+
+def test_consecutive_parallel_batches_stay_apart(tmp_path: Path) -> None:
+    calls = [get("api/a", (1, 3)), get("api/b", (1, 3)), get("api/c", (4, 6)), get("api/c", (4, 6))]
+
+    imported = import_roots(tmp_path, [server("web", "/", (0, 10), *calls)])
+
+    entries = get_route(imported, "web", "/")["calls"]
+    assert [entry.get("parallel", False) for entry in entries] == [True, True, False, True]
+    assert entries[2]["share"] == "0%"
+
+
+def test_methods_of_one_path_are_separate_routes(tmp_path: Path) -> None:
+    keys = {"service": "web", "http_method": "POST", "http_route": "/cart"}
+    roots = [server("web", "/cart", (0, 1)), span(SERVER, "POST", (0, 9), query((1, 2)), **keys)]
+
+    calls = count_calls(import_roots(tmp_path, roots))
+
+    assert calls == {"web/cart": {}, "web/cart:POST": {"mysql": 1}}
+
+
+def test_names_and_tokens_in_paths_do_not_become_routes(tmp_path: Path) -> None:
+    paths = [f"/users/{name}/posts" for name in ("ann", "bob", "eve", "joe", "kim")]
+    paths += [
+        "/reset/9f8e7d?token=secret",
+        "/mail/ann@example.org",
+        *["/api/v2/a", "/api/v2/b"] * 2,
+    ]
+    keys = {"service": "web", "http_method": "GET"}
+
+    imported = import_roots(
+        tmp_path, [span(SERVER, "GET", (0, 1), http_target=path, **keys) for path in paths]
+    )
+
+    assert set(imported.routes_by_service["web"]) == {
+        "/users/{id}/posts",
+        "/reset/{id}",
+        "/mail/{id}",
+        "/api/v2/a",
+        "/api/v2/b",
+    }
+
+
+@pytest.mark.parametrize(
+    "template",
+    [
+        "/a/:id",
+        "a/<int:id>",
+        "/a/{id:[0-9]+}",
+        r"^a/(?P<id>\d+)$",
+        "/a/:id(.:format)",
+        "GET /a/{id}",
+    ],
+)
+def test_route_templates_of_frameworks_are_normalized(template: str) -> None:
+    assert normalize_route_template(template) == "/a/{id}"
+
+
+def test_stated_sampling_probability_scales_the_load(tmp_path: Path) -> None:
+    root = span(SERVER, "GET /", (0, 1), service="web", state="ot=th:e6666666666666")  # 10%.
+
+    imported = import_roots(tmp_path, [root] * 5)
+
+    assert imported.draft.load["users"]["rate"] == "10/s"
+    assert imported.traces["notes"] == []
+    assert not any(each.path[0] == "load" for each in imported.assumptions)
