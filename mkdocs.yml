@@ -55,6 +55,7 @@ nav:
       - howto/compare.md
       - howto/sweep.md
       - howto/hardware.md
+      - howto/export.md
       - howto/ci.md
       - howto/python.md
       - howto/simpy.md

@@ -10,6 +10,7 @@ import typer
 from netsim.cli import options
 from netsim.cli.ci import write_ci_reports
 from netsim.cli.errors import ExitCode, UsageError, print_stderr, print_warning
+from netsim.cli.export import ExportFormat, write_exports
 from netsim.cli.options import OUTPUT_HELP_HEADING, OutputFormat, declare_option
 from netsim.cli.output import (
     create_output_directory,
@@ -133,6 +134,15 @@ def run_scenario(
             OUTPUT_HELP_HEADING,
         ),
     ] = None,
+    exports: Annotated[
+        list[ExportFormat] | None,
+        declare_option(
+            "--export FORMAT",
+            "Also write to --out: otlp, a sample of the requests as traces (traces.jsonl), or "
+            "openmetrics, the time series (metrics.txt). Repeatable.",
+            OUTPUT_HELP_HEADING,
+        ),
+    ] = None,
     output_format: options.FormatOption = OutputFormat.TEXT,
     verbose: options.VerboseOption = False,
     quiet: options.QuietOption = False,
@@ -155,6 +165,8 @@ def run_scenario(
     from netsim.api.run import run
     from netsim.report.text.terminal import render_run
 
+    if exports and out is None:
+        raise UsageError("--export requires --out, the directory for the exported files")
     scenario = load(
         str(file), options.parse_overrides(set_values, add_values, load_text, nodes, cpu_times)
     )
@@ -177,6 +189,8 @@ def run_scenario(
             progress=progress,
         )
     report_path = save_report(result, out)
+    if exports and out is not None and not result.interrupted:
+        write_exports(exports, model, result, out)
     write_ci_reports(result, summary_file, sarif_file)
     if stack is not None and override_file is not None:
         _write_stack_override(stack, result, override_file)

@@ -43,7 +43,7 @@ def count_shop_calls(name: str) -> dict[str, dict[str, float]]:
 
 @pytest.mark.parametrize(
     "name",
-    [CALM, "calm.otlp.pb", "calm.jaeger.json", slow("calm.zipkin.json"), slow("skewed.otlp.pb")],
+    [CALM, *map(slow, ["calm.otlp.pb", "calm.jaeger.json", "calm.zipkin.json", "skewed.otlp.pb"])],
 )
 def test_calls_per_request_are_exact(name: str) -> None:
     assert count_shop_calls(name) == SHOP_CALLS
@@ -76,7 +76,7 @@ def test_dropped_spans_are_reported_and_add_no_external_load() -> None:
     ]
 
 
-@pytest.mark.parametrize("name", [CALM, "calm.jaeger.json"])
+@pytest.mark.parametrize("name", [CALM, slow("calm.jaeger.json")])
 def test_complete_traces_report_only_sampling_and_retries(name: str) -> None:
     imported = import_recording(name)
 

@@ -8,6 +8,7 @@ from dataclasses import dataclass, replace
 from typing import Any
 
 from netsim.core.messages import MessageRenderer
+from netsim.importers.live.api_models import RecordedSwarm
 from netsim.importers.live.as_stack import convert_swarm_to_stack, strip_stack_prefixes
 from netsim.importers.live.calibration import Calibration, SimulatedLoad
 from netsim.importers.live.connections import assume_connection_reuse

@@ -171,6 +171,8 @@ def dispatch_request_step(
         True normally, or False if the packets' route to the backend has not been computed yet.
         The event loop then pauses until the route is built, and handles the same event again.
     """
+    if run.request_observer_address:
+        call_at(run.request_observer_address, run, op, attempt_id, first_operand)
     if op == Opcode.SEND_OR_CONNECT_ON_POOL_SLOT:
         return send_or_connect_on_pool_slot(run, attempt_id, slot_id=first_operand)
     if (

@@ -138,6 +138,8 @@ def start_downstream_call(
         attempt.entity_key, RandomKeyPurpose.CALL, call_index * 1024 + call_repetition_index
     )
     request_id = start_request(run, client_id, key, -1, 0)
+    if run.request_observer_address:
+        call_at(run.request_observer_address, run, Opcode.START_ATTEMPT, attempt_id, request_id)
     request = run.requests[request_id]
     if request.skips_breakdown and not attempt.skips_breakdown:
         request.skips_breakdown = 0

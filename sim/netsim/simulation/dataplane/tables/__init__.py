@@ -249,6 +249,8 @@ class RunState(Row):
     prefetch_handler_address: int
     health_check_code_address: int
     connection_manager_handler_address: int
+    # A function that is called before each step of an attempt, or 0. See `request_tracer`.
+    request_observer_address: int
 
     # The event queue; see the `events` package.
     wheel_bucket_width_ps_log2: int

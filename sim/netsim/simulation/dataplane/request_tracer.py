@@ -1,0 +1,165 @@
+"""Follows a sample of requests through a run, and records when each of their steps happened."""
+
+from __future__ import annotations
+
+import ctypes
+from typing import Any
+
+from netsim.core.jit.records import NULL_ROW_INDEX
+from netsim.results.records.attempt_trace import (
+    SAMPLING_BITS,
+    AttemptTrace,
+    RequestTrace,
+    TraceLocation,
+)
+from netsim.results.records.latency_components import LATENCY_COMPONENTS, LatencyComponent
+from netsim.results.records.run_record import REQUEST_OUTCOMES, RequestOutcome
+from netsim.scenario.call_graph import (
+    get_endpoint_spec,
+    list_route_handlers,
+    resolve_target_to_endpoint,
+)
+from netsim.simulation.dataplane.handlers.attempt import get_server_id
+from netsim.simulation.dataplane.handlers.opcodes import Opcode
+from netsim.simulation.dataplane.memory import DataPlaneMemory
+from netsim.simulation.dataplane.tables import AttemptKind
+
+_OBSERVER_TYPE = ctypes.CFUNCTYPE(ctypes.c_int64, ctypes.c_void_p, *[ctypes.c_int64] * 3)
+
+
+class RequestTracer:
+    """Records the requests of a run that a random sample selects, without changing the run.
+
+    The event loop calls the tracer before each step of every attempt, which makes a run several
+    times slower. Keep a reference to the tracer until the run has ended.
+
+    Args:
+        memory: The state of a run that has not started yet.
+        probability: The fraction of the measured requests to record.
+
+    Attributes:
+        traces: The sampled requests, in the order of their first step.
+        error: An exception in the tracer, which cannot pass through compiled code.
+    """
+
+    def __init__(self, memory: DataPlaneMemory, probability: float) -> None:
+        self.traces: list[RequestTrace] = []
+        self.error: BaseException | None = None
+        self._memory = memory
+        self._threshold = int((1 - probability) * (1 << SAMPLING_BITS))
+        self._attempts: dict[int, AttemptTrace] = {}  # By entity key, like the next two.
+        self._breakdowns_ps: dict[int, list[int]] = {}  # At the start of the current phase.
+        self._lists_by_request: dict[int, list[AttemptTrace]] = {}
+        self._publishers: dict[tuple[str, int], AttemptTrace] = {}  # By queue and time.
+        self._task_names: dict[int, str] = {}
+        self._handlers = {
+            Opcode.SEND_OR_CONNECT_ON_POOL_SLOT: lambda *_: None,
+            Opcode.START_REQUEST_PROCESSING: self._on_worker_start,
+            Opcode.START_NEXT_DOWNSTREAM_CALLS: self._on_work_end,
+            Opcode.DOWNSTREAM_CALLS_FINISHED: self._on_server_end,
+            Opcode.RETRY_OR_FINISH_REQUEST: self._on_client_end,
+            Opcode.START_ATTEMPT: self._on_call,
+        }
+        memory.run.breakdown_sample_mask = 0  # Any request may need its latency breakdown.
+        self._callback = _OBSERVER_TYPE(self._observe)
+        memory.run.request_observer_address = (
+            ctypes.cast(self._callback, ctypes.c_void_p).value or 0
+        )
+
+    def _observe(self, _memory: int, op: int, attempt_id: int, operand: int) -> int:
+        try:
+            if (handler := self._handlers.get(op)) is not None:
+                attempt = self._memory.run.attempts[attempt_id]
+                trace = self._attempts.get(attempt.entity_key)
+                # These steps run while the attempt's request row is certain to be valid.
+                if trace is None and (
+                    op == Opcode.RETRY_OR_FINISH_REQUEST
+                    or (op == Opcode.SEND_OR_CONNECT_ON_POOL_SLOT and not attempt.is_finished)
+                ):
+                    trace = self._start_trace_if_sampled(attempt)
+                if trace is not None:
+                    handler(trace, attempt_id, operand)
+        except BaseException as error:
+            self.error = self.error or error
+        return 0
+
+    def _start_trace_if_sampled(self, attempt: Any) -> AttemptTrace | None:
+        memory, topology = self._memory, self._memory.topology
+        if attempt.kind != AttemptKind.REQUEST or attempt.request_id == NULL_ROW_INDEX:
+            return None
+        request = memory.run.requests[attempt.request_id]
+        client, _ = memory.builder.client_and_network_by_row[request.client_id]
+        siblings = self._lists_by_request.get(request.entity_key)
+        workload = ""
+        if client.delivered_queue is not None:
+            publisher = self._publishers.get((client.delivered_queue, request.published_at_ps))
+            siblings = None if publisher is None else publisher.children
+        elif request.workload_id != NULL_ROW_INDEX and request.is_measured:
+            workload = topology.request_stats.names[request.workload_id]
+            randomness = request.entity_key % (1 << SAMPLING_BITS)
+            if siblings is None and randomness >= self._threshold:
+                siblings = self._lists_by_request[request.entity_key] = []
+                self.traces.append(RequestTrace(workload, randomness, self._threshold, siblings))
+        if siblings is None:
+            return None
+        target = resolve_target_to_endpoint(
+            topology.scenario, client.settings.target, client.source
+        )
+        spec = get_endpoint_spec(topology.scenario, target)
+        routes = [handler.route for handler in list_route_handlers(spec)] if spec else []
+        trace = self._attempts[attempt.entity_key] = AttemptTrace(
+            self._locate(client.source) or TraceLocation(workload or client.source),
+            TraceLocation(target),
+            "".join(routes[attempt.url_route_index : attempt.url_route_index + 1]),
+            client.delivered_queue or client.settings.publish_queue_name or "",
+            client.delivered_queue is not None,
+            request.attempt_count - 1,
+            request.latency_recorded_until_ps,
+        )
+        siblings.append(trace)
+        return trace
+
+    def _locate(self, task: str) -> TraceLocation | None:
+        server = self._memory.topology.servers.get(task)
+        return server and TraceLocation(server.task.endpoint, task, server.node)
+
+    def _end_phase(self, attempt_id: int, worker_wait_ps: int = 0) -> dict[str, int]:
+        """Return what the attempt's latency breakdown has gained since the previous call."""
+        run = self._memory.run
+        row, key = run.attempt_breakdowns[attempt_id], run.attempts[attempt_id].entity_key
+        current = [int(row[column]) for column in range(len(LATENCY_COMPONENTS))]
+        current[LatencyComponent.QUEUE_WORKERS] += worker_wait_ps
+        previous = self._breakdowns_ps.get(key) or [0] * len(current)
+        self._breakdowns_ps[key] = current
+        columns = zip(LATENCY_COMPONENTS, current, previous, strict=True)
+        return {name: now - before for name, now, before in columns if now > before}
+
+    def _on_worker_start(self, trace: AttemptTrace, attempt_id: int, _worker_id: int) -> None:
+        run, server_ids = self._memory.run, self._memory.builder.server_ids
+        if len(self._task_names) != len(server_ids):
+            self._task_names = {index: name for name, index in server_ids.items()}
+        task = self._task_names.get(get_server_id(run, attempt_id), "")
+        trace.server, trace.server_start_ps = self._locate(task) or trace.server, run.now_ps
+        wait_ps = run.now_ps - run.attempts[attempt_id].latency_recorded_until_ps
+        trace.request_breakdown_ps = self._end_phase(attempt_id, wait_ps)
+
+    def _on_work_end(self, trace: AttemptTrace, attempt_id: int, _operand: int) -> None:
+        if trace.work_breakdown_ps is None:
+            trace.work_breakdown_ps = self._end_phase(attempt_id)
+
+    def _on_call(self, trace: AttemptTrace, _attempt_id: int, request_id: int) -> None:
+        self._lists_by_request[self._memory.run.requests[request_id].entity_key] = trace.children
+
+    def _on_server_end(self, trace: AttemptTrace, attempt_id: int, _operand: int) -> None:
+        run = self._memory.run
+        self._end_phase(attempt_id)  # This phase belongs to the calls, which have their own traces.
+        trace.server_end_ps = run.now_ps
+        outcome = run.attempts[attempt_id].downstream_calls_outcome
+        trace.has_server_failed = outcome != RequestOutcome.COMPLETED
+        if trace.queue and not trace.is_delivery:
+            self._publishers[trace.queue, run.now_ps] = trace
+
+    def _on_client_end(self, trace: AttemptTrace, attempt_id: int, outcome: int) -> None:
+        trace.end_ps, trace.outcome = self._memory.run.now_ps, REQUEST_OUTCOMES[outcome]
+        if trace.server_end_ps is not None:
+            trace.response_breakdown_ps = self._end_phase(attempt_id)

@@ -1,0 +1,204 @@
+"""Exports a run as traces and metrics, and reads them with independent parsers."""
+
+from __future__ import annotations
+
+import json
+import shutil
+import subprocess
+from base64 import b64encode
+from collections import Counter
+from pathlib import Path
+from typing import Any
+
+import pytest
+from google.protobuf.json_format import ParseDict
+from opentelemetry.proto.trace.v1.trace_pb2 import TracesData
+from prometheus_client.openmetrics.parser import text_string_to_metric_families
+
+import netsim
+from netsim.analysis.loading import loads
+from netsim.cli.export import ExportFormat, write_exports
+from netsim.network.build import build_model
+from netsim.report.export.otlp import format_otlp_lines
+from netsim.simulation.dataplane.request_tracer import RequestTracer
+from netsim.simulation.run import SimulationRun
+from netsim.simulation.runner import sample_traces
+from tests.cli.helpers import invoke
+from tests.importers.traces.helpers import count_calls, import_files
+
+SCENARIO = """
+netsim: 1
+name: shop
+duration: 1s
+runs: 1
+nodes: {node: {count: 3, role: manager, cores: 2}}
+networks: {back: {}}
+queues: {mail: {at: broker}}
+services:
+  web:
+    networks: [back]
+    ports: ["80:80"]
+    work: {cpu: 1ms}
+    routes:
+      /buy:
+        calls:
+          - {to: api/stock, count: 2, parallel: true}
+          - {to: slow, timeout: 5ms, retries: 1, optional: true}
+          - {publish: mail}
+      /view: {calls: [{to: api/price, wait: false}]}
+  api:
+    networks: [back]
+    replicas: 2
+    work: {cpu: 1ms, io_wait: 3ms, workers: 1}
+    routes: {/stock: {}, /price: {}}
+  slow: {networks: [back], work: {io_wait: 20ms}}
+  broker: {networks: [back]}
+  mailer: {networks: [back], consume: mail, work: {cpu: 1ms}, calls: [{to: api/price}]}
+load:
+  users: {from: outside, to: "web:80", rate: 30/s, connection: new}
+"""
+
+
+@pytest.fixture(scope="module")
+def result() -> netsim.Result:
+    return netsim.run(loads(SCENARIO), advice="none", engine="fast")
+
+
+@pytest.fixture(scope="module")
+def out(tmp_path_factory: pytest.TempPathFactory, result: netsim.Result) -> Path:
+    folder = tmp_path_factory.mktemp("export")
+    model = build_model(loads(SCENARIO))
+    write_exports(list(ExportFormat), model, result, folder)
+    return folder
+
+
+def read_spans(out: Path) -> list[dict[str, Any]]:
+    return [
+        span
+        for line in (out / "traces.jsonl").read_text().splitlines()
+        for resource in json.loads(line)["resourceSpans"]
+        for span in resource["scopeSpans"][0]["spans"]
+    ]
+
+
+def get_duration_ns(span: dict[str, Any]) -> int:
+    return int(span["endTimeUnixNano"]) - int(span["startTimeUnixNano"])
+
+
+def test_traces_import_back_to_the_same_call_graph(out: Path) -> None:
+    imported = import_files(out / "traces.jsonl")
+
+    assert count_calls(imported) == {
+        "web/buy": {"api/stock": 2, "slow/": 1, "mailer/": 1},
+        "web/view": {"api/price": 1},
+        "api/stock": {},
+        "api/price": {},
+        "slow/": {},
+        "mailer/": {"api/price": 1},
+    }
+    web = loads(imported.to_yaml()[0]).services["web"]
+    stock, slow, mail = web.routes["/buy"].calls or ()
+    assert (stock.parallel, slow.optional, slow.timeout, mail.publish) == (True, True, 5e9, "mail")
+    assert [call.wait for call in web.routes["/view"].calls or ()] == [False]
+    assert imported.draft.queues == {"mail": {"at": "broker"}}
+
+
+def test_traces_have_the_latencies_of_the_reported_run(out: Path, result: netsim.Result) -> None:
+    users = result.workload_metrics["users"]
+
+    roots_ns = [get_duration_ns(span) for span in read_spans(out) if "parentSpanId" not in span]
+
+    assert len(roots_ns) == users.sent
+    assert sum(roots_ns) / len(roots_ns) / 1e9 == pytest.approx(users.latency_s["mean"].value, 1e-4)
+
+
+def test_layer_and_server_spans_add_up_to_each_successful_call(out: Path) -> None:
+    spans = read_spans(out)
+    children_ns: Counter[tuple[str, str]] = Counter()
+    for span in spans:
+        children_ns[span["traceId"], span.get("parentSpanId", "")] += get_duration_ns(span)
+
+    calls = [span for span in spans if span["kind"] == 3 and "status" not in span]
+
+    assert {span["name"] for span in spans} >= {
+        "NIC",
+        "VXLAN",
+        "NAT",
+        "IPVS",
+        "Waiting for a worker",
+    }
+    assert [children_ns[span["traceId"], span["spanId"]] for span in calls] == pytest.approx(
+        list(map(get_duration_ns, calls)), abs=2
+    )
+
+
+def test_traces_follow_the_protobuf_schema_of_otlp(out: Path) -> None:
+    document = json.loads((out / "traces.jsonl").read_text().splitlines()[0])
+    for resource in document["resourceSpans"]:
+        for span in resource["scopeSpans"][0]["spans"]:
+            for key in span.keys() & {"traceId", "spanId", "parentSpanId"}:
+                span[key] = b64encode(bytes.fromhex(span[key])).decode()  # OTLP JSON uses hex.
+
+    span = ParseDict(document, TracesData()).resource_spans[0].scope_spans[0].spans[0]
+
+    assert (len(span.trace_id), len(span.span_id)) == (16, 8)
+
+
+def test_metrics_have_the_values_of_the_time_series(out: Path, result: netsim.Result) -> None:
+    families = text_string_to_metric_families((out / "metrics.txt").read_text())
+    rows = [row for row in result.series if row.workload == "users"]
+
+    (samples,) = [each.samples for each in families if "started" in each.name]
+
+    assert [sample.value for sample in samples] == pytest.approx([r.started_per_s for r in rows])
+    assert [
+        float(each.timestamp) - float(samples[0].timestamp) for each in samples
+    ] == pytest.approx([row.t_s for row in rows], abs=1e-3)
+
+
+@pytest.mark.skipif(shutil.which("promtool") is None, reason="needs promtool")
+def test_promtool_stores_every_sample(out: Path) -> None:
+    lines = (out / "metrics.txt").read_text().splitlines()
+    create = ["promtool", "tsdb", "create-blocks-from", "openmetrics", "metrics.txt", "blocks"]
+
+    table = subprocess.check_output(create, cwd=out, text=True).splitlines()
+
+    stored = sum(int(row.split()[4]) for row in table[1:])
+    assert stored == sum(not line.startswith("#") for line in lines)
+
+
+def test_export_requires_an_output_directory(tmp_path: Path) -> None:
+    (tmp_path / "shop.yaml").write_text(SCENARIO)
+
+    assert invoke(f"run {tmp_path}/shop.yaml --export otlp").exit_code == 2
+
+
+@pytest.mark.slow
+def test_sampled_traces_import_back_to_the_full_rate(tmp_path: Path) -> None:
+    scenario = loads(SCENARIO.replace("duration: 1s", "duration: 100s"))
+    model = build_model(scenario)
+    traces = sample_traces.sample_request_traces(model, netsim.run(model, advice="none"))
+    (tmp_path / "traces.jsonl").write_text(format_otlp_lines(traces, "shop", 10**9))
+
+    rate = import_files(tmp_path / "traces.jsonl").draft.external_rps
+
+    assert len(traces) == pytest.approx(500, rel=0.15)  # Three standard deviations.
+    assert rate == pytest.approx(30, rel=0.15)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("engine", ["fast", "reference"])
+def test_tracing_through_a_crash_changes_no_request(engine: str) -> None:
+    faults = "faults: [{at: 500ms, crash: node-2}]\n"
+    model = build_model(loads(SCENARIO.replace("new}", "new, timeout: 200ms}") + faults))
+    plain = SimulationRun(model, 1, 0, keep_requests=True).run().workloads["users"].log
+    run = SimulationRun(model, 1, 0, engine=engine)
+    assert run.data_plane is not None
+    tracer = RequestTracer(run.data_plane.memory, 1.0)
+
+    run.run()
+
+    assert tracer.error is None
+    ends_ps = sorted(trace.attempts[-1].end_ps or 0 for trace in tracer.traces)
+    assert ends_ps == sorted(plain.finish_ps.tolist())
+    assert '"code":2' in format_otlp_lines(tracer.traces, "shop", 10**9)
