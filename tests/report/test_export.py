@@ -53,7 +53,7 @@ services:
     routes: {/stock: {}, /price: {}}
   slow: {networks: [back], work: {io_wait: 20ms}}
   broker: {networks: [back]}
-  mailer: {networks: [back], consume: mail, work: {cpu: 1ms}, calls: [{to: api/price}]}
+  mailer: {networks: [back], consume: mail, calls: [{to: api/price, client: grpc}]}
 load:
   users: {from: outside, to: "web:80", rate: 30/s, connection: new}
 """

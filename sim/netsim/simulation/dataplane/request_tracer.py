@@ -38,7 +38,7 @@ class RequestTracer:
         probability: The fraction of the measured requests to record.
 
     Attributes:
-        traces: The sampled requests, in the order of their first step.
+        traces: The sampled requests, in the order in which they were sent.
         error: An exception in the tracer, which cannot pass through compiled code.
     """
 
@@ -53,7 +53,7 @@ class RequestTracer:
         self._publishers: dict[tuple[str, int], AttemptTrace] = {}  # By queue and time.
         self._task_names: dict[int, str] = {}
         self._handlers = {
-            Opcode.SEND_OR_CONNECT_ON_POOL_SLOT: lambda *_: None,
+            Opcode.SEND_REQUEST: lambda *_: None,
             Opcode.START_REQUEST_PROCESSING: self._on_worker_start,
             Opcode.START_NEXT_DOWNSTREAM_CALLS: self._on_work_end,
             Opcode.DOWNSTREAM_CALLS_FINISHED: self._on_server_end,
@@ -74,7 +74,7 @@ class RequestTracer:
                 # These steps run while the attempt's request row is certain to be valid.
                 if trace is None and (
                     op == Opcode.RETRY_OR_FINISH_REQUEST
-                    or (op == Opcode.SEND_OR_CONNECT_ON_POOL_SLOT and not attempt.is_finished)
+                    or (op == Opcode.SEND_REQUEST and not attempt.is_finished)
                 ):
                     trace = self._start_trace_if_sampled(attempt)
                 if trace is not None:
