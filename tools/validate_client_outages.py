@@ -26,7 +26,7 @@ from netsim.analysis.loading import loads
 from netsim.core.time_units import PS_PER_S
 from netsim.core.units import parse_duration
 from netsim.network.build import build_model
-from netsim.results.records.run_record import RequestOutcome
+from netsim.results.records.run_record import RequestOutcome, RunRecord
 from netsim.simulation.dataplane.commands import CommandKind, DataPlaneCommand
 from netsim.simulation.environment import SimpyProcessGenerator
 from netsim.simulation.run import SimulationRun
@@ -108,10 +108,29 @@ def measure_first_calls_s(run: SimulationRun, fault_ps: int) -> float:
     return float(ends_ps[ends_ps >= 0][(run.scenario.load[name].users or 1) - 1]) / PS_PER_S
 
 
+def _find_event_ps(record: RunRecord, what: str) -> int:
+    return next(
+        round(float(str(e["t_s"])) * PS_PER_S) for e in record.timeline if e["what"] == what
+    )
+
+
+def measure_promotion_s(run: SimulationRun, _fault_ps: int) -> float:
+    """Return the time from the loss of a replica set's primary until the next promotion."""
+    record = run.run()
+    return (_find_event_ps(record, "promoted") - _find_event_ps(record, "primary lost")) / PS_PER_S
+
+
+def measure_outage_after_stop_s(run: SimulationRun, _fault_ps: int) -> float:
+    """Return the outage from the moment at which Swarm sends SIGTERM to a primary."""
+    return measure_outage_s(run, _find_event_ps(run.run(), "primary lost"))
+
+
 #: By name: a function that completes a run and returns a time in seconds after the fault.
 METRICS: dict[str, Callable[[SimulationRun, int], float]] = {
     "outage": measure_outage_s,
     "first_call_at_new_task": measure_first_call_at_idle_task_s,
+    "promotion": measure_promotion_s,
+    "outage_after_stop": measure_outage_after_stop_s,
     "first_calls": measure_first_calls_s,
 }
 

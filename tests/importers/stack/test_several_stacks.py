@@ -139,3 +139,10 @@ def test_shared_name_is_reported_with_its_owners() -> None:
     (finding,) = (each for each in loads(SAME_NAME).findings if each.code == "shared-name")
 
     assert (finding.line, finding.detail.params["owners"]) == (11, ("one-postgres", "two-postgres"))
+
+
+@pytest.mark.slow
+def test_each_reconnection_of_a_channel_picks_a_service_again() -> None:
+    settings = {"load.queries.connection": {"streams": 10, "requests": 1}}
+
+    assert measure_share_of_second_database(settings) == pytest.approx(1 / 2, abs=0.075)

@@ -144,6 +144,35 @@ def test_client_that_starts_after_a_promotion_uses_the_new_primary() -> None:
     assert (len(late), np.count_nonzero(late)) == (pytest.approx(50, abs=1), 0)
 
 
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("connection", "served_from_s", "unanswered_count"),
+    [
+        ({"pool": 20, "on_promotion": "close"}, 8 + 2, 0),
+        ({"pool": 20, "on_promotion": "keep"}, None, 20),
+        ({"pool": 100, "on_promotion": "drain", "max_idle": 100}, 8, 1),
+        ({"streams": 1000, "on_promotion": "drain"}, 8, 0),
+    ],
+)
+def test_on_promotion_decides_when_a_client_without_timeouts_leaves_a_silent_primary(
+    connection: dict[str, Any], served_from_s: int | None, unanswered_count: int
+) -> None:
+    load = {"from": "app", "to": "db", "rate": {"constant": "10/s"}, "connection": connection}
+    settings = {"replica_sets.db.announcement": "2s", "faults": [{"at": "2s", "crash": "data-1"}]}
+
+    log = run({"load.writes": load, **settings}).workloads["writes"].log
+
+    served_s = log.finish_ps[(log.outcome == 0) & (log.start_ps > 2 * SECOND_PS)] / SECOND_PS
+    assert min(served_s, default=None) == pytest.approx(served_from_s, abs=0.3)
+    assert min(np.count_nonzero(log.finish_ps < 0), 20) == unanswered_count
+
+
+def test_members_that_cannot_exchange_overlay_traffic_elect_another_primary() -> None:
+    record = run({"faults": [{"at": "2s", "block": "data-1", "traffic": "vxlan"}]})
+
+    assert list_promotions(record) == [("db2.1", 8)]
+
+
 def test_tasks_of_one_service_can_be_the_members() -> None:
     settings = {
         "services.db1": {"replicas": 3, "placement": {"constraints": ["node.role == worker"]}},
@@ -212,7 +241,7 @@ def test_set_that_depends_on_one_node_is_reported(
 
 @pytest.mark.slow
 def test_sentinels_promote_the_replica_and_a_shorter_detection_is_recommended() -> None:
-    result = netsim.run(loads(SENTINEL_TEXT), failure_matrix=False)
+    result = netsim.run(loads(SENTINEL_TEXT), advice="quick", failure_matrix=False)
 
     (event,) = result.failovers
     assert 30.4 <= event.promoted_s.value <= 33.2  # Measured with Valkey 9.1.0.
@@ -224,9 +253,19 @@ def test_sentinels_promote_the_replica_and_a_shorter_detection_is_recommended() 
 
 @pytest.mark.slow
 def test_failure_matrix_of_an_imported_mongodb_set_survives_every_member() -> None:
-    result = netsim.run(REPO_ROOT / "tests/data/replica_sets/mongo-replica-set.yml")
+    result = netsim.run(REPO_ROOT / "tests/data/replica_sets/mongo-replica-set.yml", advice="quick")
 
     rows = {(row.kind, row.target): row for row in result.summary.failure_matrix}
     assert not any(row.is_ongoing or row.outcome == "not_recovered" for row in rows.values())
     assert rows["update", "mongo3"].outcome == "unaffected"
     assert {row.outcome for row in rows.values() if "mongo3" in row.services} == {"degraded"}
+    assert {row.cause.code for row in rows.values() if "mongo1" in row.services} == {"failover"}
+
+
+@pytest.mark.slow
+def test_client_that_ignores_the_promotion_does_not_recover() -> None:
+    load = {"from": "app", "to": "redis", "rate": "20/s", "client": "ioredis"}
+
+    result = netsim.run(loads(SENTINEL_TEXT, overrides={"load.writes": load, "duration": "90s"}))
+
+    assert (result.failovers[0].outcome, result.status) == ("not_recovered", "fail")

@@ -62,8 +62,8 @@ def find_harmful_faults_and_operations(
     events: dict[Cause, int] = {}
     for index, event in enumerate(compute_failover_metrics(records)):
         cause = event.cause if event.outcome in ("not_recovered", "degraded") else None
-        if cause and cause.code == "member_lost":
-            cause = explain_promotion(scenario, event, records) or cause
+        if cause and cause.code == "member_lost" and event.failed_requests:
+            cause = explain_failed_requests(scenario, event, records) or cause
         if cause and cause.code == "backlog":
             # Requests also pile up while a proxy still sends them to tasks that have stopped.
             cause = next(

@@ -11,7 +11,6 @@ import numpy as np
 
 from netsim.analysis.advice.fault_impact import explain_failed_requests
 from netsim.analysis.advice.outage_causes import explain_overload
-from netsim.analysis.advice.replica_sets import explain_promotion
 from netsim.analysis.advice.steady_state import count_requests
 from netsim.analysis.failure_matrix.cases import Case
 from netsim.analysis.failure_matrix.observation import FailureCaseRun
@@ -47,10 +46,11 @@ def build_failure_matrix_row(case: Case, runs: Sequence[FailureCaseRun]) -> Fail
         outcome = "recovered" if event.jobs else "unaffected"
     elif outcome == "recovered":
         cause = explain_failed_requests(runs[0].scenario, event, records) or event.cause
-    elif cause and cause.code == "member_lost":
-        if promotion := explain_promotion(runs[0].scenario, event, records):
-            both = message("cause.several", causes=[promotion.message, cause.message])
-            cause = promotion.model_copy(update={"message": both})
+    elif cause and cause.code == "member_lost" and fmean(failed) >= 0.5:
+        # The missing member explains the outcome, but not the failed requests.
+        if impact := explain_failed_requests(runs[0].scenario, event, records):
+            both = message("cause.several", causes=[impact.message, cause.message])
+            cause = impact.model_copy(update={"message": both})
     elif event.outcome is None and not is_health_check_cause(cause):
         # New tasks start very slowly on a node without spare CPU time.
         cause = explain_overload(runs[0].scenario, event, records) or cause

@@ -5,6 +5,7 @@ options:
   command_timeout: {type: duration}
   timeout: {type: duration, default: 60s}
 settings:
+  connection.on_promotion: {value: keep, source: "it looks for the primary only when it connects"}
   connection:
     formula: "{'pool': max_size, 'order': 'lifo', 'idle': 300.0}"
     source: >-

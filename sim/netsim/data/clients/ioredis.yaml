@@ -5,7 +5,11 @@ options:
   socketTimeout: {type: duration}
   connectTimeout: {type: duration, default: 10s}
   enableOfflineQueue: {type: flag, default: true}
+  failoverDetector: {type: flag, default: false}
 settings:
+  connection.on_promotion:
+    formula: "'close' if failoverDetector else 'keep'"
+    source: "measured: only failoverDetector listens to the Sentinels"
   connection.streams: {value: 1000000, source: "documented: commands are pipelined"}
   connection.reconnect:
     formula: >-

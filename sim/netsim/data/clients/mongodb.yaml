@@ -5,6 +5,7 @@ options:
   serverSelectionTimeoutMS: {type: count, default: 30000}
   socketTimeoutMS: {type: count}
   maxPoolSize: {type: count, default: 100}
+  retryWrites: {type: flag, default: true}
 settings:
   connection:
     formula: "{'pool': maxPoolSize, 'order': 'lifo', 'on_error': 'discard_all'}"
@@ -19,7 +20,7 @@ settings:
   retries:
     formula: >-
       {'max': [serverSelectionTimeoutMS // 500, 100] | min, 'backoff': 0.5, 'exponential': false,
-      'retry_on': 'connection-error'}
+      'retry_on': 'connection-error' if retryWrites else 'no-connection'}
     source: >-
       stands for server selection, which looks for a primary every 500 ms until its timeout, and for
       the one retry of a write

@@ -8,6 +8,7 @@ options:
   keepAlive: {type: flag, default: false}
   keepAliveInitialDelayMillis: {type: duration, default: 7200s}
 settings:
+  connection.on_promotion: {value: keep, source: "it knows nothing of a promotion"}
   connection:
     formula: "{'pool': max, 'order': 'lifo', 'idle': idleTimeoutMillis}"
     source: https://node-postgres.com/apis/pool

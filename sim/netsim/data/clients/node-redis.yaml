@@ -4,6 +4,7 @@ options:
   connectTimeout: {type: duration, default: 5s}
   disableOfflineQueue: {type: flag, default: false}
 settings:
+  connection.on_promotion: {value: close, source: "measured: createSentinel() follows the Sentinels"}
   connection.streams: {value: 1000000, source: "documented: commands are pipelined"}
   connection.reconnect:
     formula: >-

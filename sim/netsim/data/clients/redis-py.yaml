@@ -6,6 +6,7 @@ options:
   retries: {type: count, default: 10}
   max_connections: {type: count, default: 100}
 settings:
+  connection.on_promotion: {value: keep, source: "measured: it looks for the primary only when it connects"}
   connection:
     formula: "{'pool': max_connections, 'order': 'lifo'}"
     source: redis/connection.py

@@ -31,6 +31,7 @@ options:
     source: settings.electionTimeoutMillis in rs.initiate() or rs.reconfig()
 replica_set_uri: 'replicaSet='
 setup_command: electionTimeoutMillis
+driver: mongodb
 replica_set.failover:
   formula: >-
     {'uniform': {'low': election_timeout_ms ~ 'ms',

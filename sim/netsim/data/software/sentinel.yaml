@@ -40,6 +40,11 @@ replica_set.failover:
     {'uniform': {'low': (down_after_ms + 400) ~ 'ms', 'high': (down_after_ms + 1600) ~ 'ms'}}
   source: >-
     measured: down-after-milliseconds plus about 1 s, whether the primary is killed or silent
+replica_set.announcement:
+  value: {uniform: {low: 3s, high: 4500ms}}
+  source: >-
+    inferred from measurements: clients that wait for +switch-master resume about 4 s after the new
+    primary accepts writes
 replica_set.voters:
   value: []
   source: the Sentinels vote, not the members. List their services under voters

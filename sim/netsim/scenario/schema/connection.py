@@ -146,6 +146,12 @@ class PoolForm(InputForm):
         description="When a request's `timeout` begins: at its `start`, like a gRPC deadline, or "
         "only when it has a connection to `send` on, like a socket's read timeout.",
     )
+    on_promotion: Annotated[str, choice("drain", "close", "keep")] = Field(
+        default="drain",
+        description="What a client does with its connections when a replica set promotes another "
+        "member. `drain` closes the idle ones and those that requests share. `close` closes all "
+        "of them when the set announces the promotion. `keep` uses each one until it fails.",
+    )
     keepalive: KeepaliveSpec | None = Field(
         default=None, description="Probe open connections. Default: no probes."
     )
@@ -227,6 +233,7 @@ class ConnectionPolicy:
     max_age: int | None = None
     on_timeout: str = "close"
     timeout_from: str = "start"
+    on_promotion: str = "drain"
     keepalive: KeepaliveSpec | None = None
     user_timeout: int | None = None
     reconnect: ReconnectSpec | None = None

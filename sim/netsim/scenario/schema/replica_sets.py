@@ -4,7 +4,7 @@ from typing import Annotated
 
 from pydantic import Field
 
-from netsim.scenario.schema.distributions import RandomDuration
+from netsim.scenario.schema.distributions import ZERO_DURATION, RandomDuration
 from netsim.scenario.schema.software import OptionValue, PresetName
 from netsim.scenario.schema.types import (
     NonEmptyText,
@@ -46,6 +46,11 @@ class ReplicaSetSpec(SchemaModel):
         default=None,
         description="Failover time if Swarm stops the primary, as in a rolling update. Default: "
         "`failover_after_exit`.",
+    )
+    announcement: RandomDuration = Field(
+        default=ZERO_DURATION,
+        description="Time from a promotion until the set tells the clients that subscribe to its "
+        "changes (`connection.on_promotion: close`).",
     )
     voters: tuple[ValidatedName, ...] | None = Field(
         default=None,

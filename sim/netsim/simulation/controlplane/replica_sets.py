@@ -6,12 +6,14 @@ import numpy as np
 
 from netsim.core.cause import Cause
 from netsim.core.messages import message
+from netsim.network.traffic import TrafficKind
 from netsim.simulation.controlplane.context import SwarmComponent, SwarmContext
 from netsim.simulation.controlplane.failover_timeline import FailoverRecord, FailoverTimeline
 from netsim.simulation.controlplane.managers.store import StoredTask, TaskState
 from netsim.simulation.dataplane.commands import CommandKind, DataPlaneCommand
 from netsim.simulation.environment import SimpyProcessGenerator
 
+_CONNECTIVITY_COMMANDS = (CommandKind.LINK_STATE, CommandKind.PARTITION, CommandKind.DROP_RULES)
 _TASK_END_COMMANDS = (
     CommandKind.TASK_STOPPING,
     CommandKind.TASK_EXITED,
@@ -47,10 +49,11 @@ class ReplicaSet(SwarmComponent):
         self.affected_by: FailoverRecord | None = None
         self._failover = self.spec.failover
         self._has_changed_primary = self._has_stepped_down = False
+        self._announced_at_ps = self.env.now_ps
         self._changed = self.env.event()
         self.channel.subscribe(self._on_task_end, *_TASK_END_COMMANDS)
         self.channel.subscribe(self._on_node_down, CommandKind.NODE_DOWN)
-        self.channel.subscribe(self._wake, CommandKind.LINK_STATE, CommandKind.PARTITION)
+        self.channel.subscribe(self._wake, *_CONNECTIVITY_COMMANDS)
         self.channel.on_task_start.append(self._on_task_start)
         self.env.process(self._replace_lost_primaries())
 
@@ -74,6 +77,9 @@ class ReplicaSet(SwarmComponent):
                 switchover = self.spec.switchover if is_planned else None
                 self._failover = switchover or self.spec.failover_after_exit or self.spec.failover
             self._wake()
+        is_primary = self.primary and command.subject == self.channel.task_names[self.primary]
+        if is_primary and command.kind == CommandKind.TASK_EXITED:
+            self._step_down()  # Its port is closed, and then its name no longer resolves.
 
     def _on_node_down(self, command: DataPlaneCommand) -> None:
         node = self.underlay.index[command.subject]
@@ -93,12 +99,14 @@ class ReplicaSet(SwarmComponent):
             largest = np.bincount(underlay.partition_side, underlay.powered).argmax()
             is_in_largest = bool(underlay.partition_side[node] == largest)
             return is_in_largest and underlay.has_bidirectional_link(node)
+        is_encrypted = any(self.model.networks[name].spec.encrypted for name in task.spec.networks)
+        traffic = TrafficKind.ESP if is_encrypted else TrafficKind.VXLAN
         votes = {
             (voter.service, voter.slot)
             for voter in self._list_listening(self.spec.voting_services)
             if voter.node is not None
-            and underlay.can_deliver(node, voter.node)
-            and underlay.can_deliver(voter.node, node)
+            and underlay.can_deliver(node, voter.node, traffic)
+            and underlay.can_deliver(voter.node, node, traffic)
         }
         return len(votes) >= self._required_votes
 
@@ -140,10 +148,14 @@ class ReplicaSet(SwarmComponent):
             return
         self.log("no primary", self.name, self._explain_missing_quorum().message)
         if self.spec.steps_down and self.primary is not None:
-            self._has_stepped_down = self._has_changed_primary = True
-            self._direct_clients()
+            self._step_down()
         while not (self.has_primary or self._list_electable()):
             yield self._changed
+
+    def _step_down(self) -> None:
+        """Make the clients' attempts to connect fail at once, until the next promotion."""
+        self._has_stepped_down = self._has_changed_primary = True
+        self._direct_clients()
 
     def _promote(self, task: StoredTask) -> None:
         self.primary, self._failover = task, self.spec.failover
@@ -151,6 +163,8 @@ class ReplicaSet(SwarmComponent):
         self.log("promoted", task.name, message("swarm.primary_of", replica_set=self.name))
         if self.affected_by is not None:
             self.affected_by.record_milestone("promoted_s", self.env.now_ps)
+        delay_ps = self.rng.draw_duration_ps(self.name, "announcement", self.spec.announcement)
+        self._announced_at_ps = self.env.now_ps + delay_ps
         self._direct_clients()
 
     def _direct_clients(self) -> None:
@@ -164,6 +178,8 @@ class ReplicaSet(SwarmComponent):
                 groups=((self.name,),),
             )
         )
+        at_ps = max(self.env.now_ps, self._announced_at_ps)
+        self.channel.send(DataPlaneCommand(CommandKind.PRIMARY_ANNOUNCED, self.name, at_ps))
 
     def _explain_missing_quorum(self) -> Cause:
         text = message(

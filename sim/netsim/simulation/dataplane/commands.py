@@ -91,6 +91,7 @@ class CommandKind(IntEnum):
     # The task `subject` is the primary of the replica set in `groups`. If `value` is 0, it has
     # stepped down and the set has no primary.
     PRIMARY_CHANGED = 90
+    PRIMARY_ANNOUNCED = 91  # The replica set `subject` tells its subscribers about its primary.
 
 
 class ReusedIpAddressOwner(IntEnum):

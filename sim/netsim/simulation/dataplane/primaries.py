@@ -32,19 +32,31 @@ def _change_primary(plane: DataPlane, command: DataPlaneCommand) -> None:
             ServerSocketState.RESET,
         )
     for client in topology.clients_by_replica_set.get(name, ()):
-        if client.primary != primary:
+        if primary is None or client.settings.connection.on_promotion != "close":
             _follow_primary(plane, client, primary)
 
 
+@register_handler(CommandKind.PRIMARY_ANNOUNCED)
+def _announce_primary(plane: DataPlane, command: DataPlaneCommand) -> None:
+    """Direct the clients that wait for a replica set's announcements to its current primary."""
+    for client in plane.topology.clients_by_replica_set.get(command.subject, ()):
+        _follow_primary(plane, client, plane.topology.primaries[command.subject])
+
+
 def _follow_primary(plane: DataPlane, client: SimulatedClient, primary: str | None) -> None:
+    if client.primary == primary:
+        return
     memory, client.primary = plane.memory, primary
     pool_id = memory.builder.client_ids[client]
-    old_id = memory.run.clients[pool_id].client_row_id_for_current_network
+    old_id = memory.run.clients[pool_id].client_row_id_after_next_dns_lookup
     if primary is None:
         memory.run.clients[old_id].backend_count = 0
         return
-    target = client.get_member_target(primary)
-    new_id = memory.builder.add_client(plane.topology.add_alternative_target(client, target))
+    new_id = memory.builder.add_alternative_target(client, client.get_member_target(primary))
     copy_new_clients_to_tables(plane)
     pool = memory.run.clients[pool_id]
     pool.client_row_id_for_current_network = pool.client_row_id_after_next_dns_lookup = new_id
+    if (policy := client.settings.connection.on_promotion) != "keep":
+        memory.call_handler_until_done(
+            changes.close_connections_to_old_primary, old_id, int(policy == "close")
+        )

@@ -38,6 +38,7 @@ from netsim.simulation.dataplane.handlers.requests import (
     finish_request,
 )
 from netsim.simulation.dataplane.handlers.tcp_send import close_connection, leave_accept_queue
+from netsim.simulation.dataplane.keys import RandomKeyPurpose, SimultaneousEventPriority, derive_key
 from netsim.simulation.dataplane.tables import (
     EVENT_NOT_QUEUED,
     NEVER,
@@ -241,6 +242,41 @@ def break_server_connections(
             if conn.server_request_phase != ServerRequestPhase.IDLE:
                 update_conntrack_on_server_reset(run, conn_id)
             send_reset(run, conn_id, conn.entity_key)
+    return True
+
+
+@entry_point
+@accesses_free_rows
+def close_connections_to_old_primary(
+    run: RunState, client_id: int, fails_requests: int, reserve_rows: int, max_finished: int
+) -> bool:
+    """Close the connections that a client has opened, or is opening, with the row `client_id`.
+
+    A connection that is lent to a request stays open unless `fails_requests` is set. Return False
+    if the caller must make room and call again, as for `break_server_connections`.
+    """
+    for conn_id in range(run.connections.rows):
+        conn = run.connections[conn_id]
+        if conn.reference_count <= 0 or conn.is_closed or conn.client_id != client_id:
+            continue
+        if are_tables_nearly_full(run, reserve_rows, max_finished):
+            return False
+        if conn.is_shared:
+            op = Opcode.RESET_SHARED_CONNECTION
+            call_at(run.connection_manager_handler_address, run, op, conn_id, 0)
+        elif conn.attempt_id == NULL_ROW_INDEX:
+            close_connection(run, conn_id)
+        elif fails_requests or run.attempts[conn.attempt_id].is_connecting:
+            close_connection(run, conn_id)
+            primitives.schedule_event(
+                run,
+                run.now_ps + 1,
+                SimultaneousEventPriority.TIMEOUT,
+                derive_key(conn.entity_key, RandomKeyPurpose.RESET, 0),
+                Opcode.END_ATTEMPT,
+                conn.attempt_id,
+                RequestOutcome.RESET,
+            )
     return True
 
 

@@ -177,13 +177,12 @@ def reserve_upstream_dns_query_slot(
     return add_cpu_time_to_latency(run, attempt_id, LatencyComponent.DNS_RETRY, wait_ps)
 
 
-def pick_service_with_shared_name(run: RunState, attempt_id: int) -> None:
+def pick_service_with_shared_name(run: RunState, client: ClientRow, key: int) -> None:
     """Choose which of the services that share a DNS name a client connects to next.
 
     Each record in the answer is equally likely to be first. A service has one for its VIP, or one
-    for each task.
+    for each task. `key` seeds the draws.
     """
-    client, key = get_sending_client(run, attempt_id), run.attempts[attempt_id].entity_key
     chosen_id, total = client.client_row_id_after_next_dns_lookup, 0
     for index in range(client.shared_name_row_count):
         row_id = run.int_lists[client.shared_name_rows_offset + index]
@@ -202,7 +201,7 @@ def pick_dns_address(run: RunState, attempt_id: int) -> bool:
     """
     attempt, client = run.attempts[attempt_id], get_sending_client(run, attempt_id)
     if client.shared_name_row_count:
-        pick_service_with_shared_name(run, attempt_id)
+        pick_service_with_shared_name(run, client, attempt.entity_key)
     client.client_row_id_for_current_network = client.client_row_id_after_next_dns_lookup
     network_row = run.clients[client.client_row_id_for_current_network]
     count = count_dns_answer_addresses(run, client)

@@ -18,7 +18,10 @@ from netsim.simulation.dataplane.handlers.attempt import (
     get_connection_manager,
 )
 from netsim.simulation.dataplane.handlers.connection_pool import create_connection_pool_slot
-from netsim.simulation.dataplane.handlers.dns import count_dns_answer_addresses
+from netsim.simulation.dataplane.handlers.dns import (
+    count_dns_answer_addresses,
+    pick_service_with_shared_name,
+)
 from netsim.simulation.dataplane.handlers.opcodes import DisconnectFlag, Opcode
 from netsim.simulation.dataplane.handlers.tcp_send import close_connection, close_gracefully
 from netsim.simulation.dataplane.keys import (
@@ -79,6 +82,8 @@ def look_up_addresses(run: RunState, channel: ConnectionManager) -> bool:
     Return False if the name does not resolve. The channel then keeps its old addresses.
     """
     client = run.clients[channel.client_id]
+    if client.shared_name_row_count:
+        pick_service_with_shared_name(run, client, make_channel_key(run, channel))
     network_row = run.clients[client.client_row_id_after_next_dns_lookup]
     count = 1 if client.dns_mode == DNS_MODE_NONE else count_dns_answer_addresses(run, client)
     if count == 0 or network_row.disconnect_flags & DisconnectFlag.DNS_BLOCKING_MASK:

@@ -181,8 +181,8 @@ class TableBuilder:
         """Give each new client a row for every further service that has its target's name."""
         while self._clients_with_new_shared_names:
             client = self._clients_with_new_shared_names.pop()
-            others = (self.topology.add_alternative_target(client, t) for t in client.targets[1:])
-            rows = [self.client_ids[client], *map(self.add_client, others)]
+            rows = [self.client_ids[client]]
+            rows += [self.add_alternative_target(client, target) for target in client.targets[1:]]
             self.enqueue_row_update(
                 "clients",
                 rows[0],
@@ -573,6 +573,16 @@ class TableBuilder:
             failed_at_ps=-tables.NEVER,
             last_health_check_at_ps=-tables.NEVER,
         )
+
+    def add_alternative_target(self, client: SimulatedClient, target: str) -> int:
+        """Add a table row that lets a caller reach another of its targets, and return its ID."""
+        other = self.topology.copy_client_for_target(client, target)
+        row = self.client_ids[other] = self._reserve_client_id(other, other.networks[0])
+        self.clients.add(
+            self.clients.rows[self.client_ids[client]],
+            **self._build_reachability_fields(other, other.networks[0]),
+        )
+        return row
 
     def add_client_network(self, client: SimulatedClient, network: str) -> None:
         """Add a table row that lets a caller reach its target over one more Docker network."""

@@ -129,11 +129,8 @@ class Topology:
         """Return the queue settings that apply to the consumer to which `client` delivers."""
         return self._delivery_by_consumer[self.servers[client.settings.target].task.endpoint]
 
-    def add_alternative_target(self, client: SimulatedClient, target: str) -> SimulatedClient:
-        """Create a client whose table row tells `client` how to reach another of its targets.
-
-        The new client sends no requests of its own.
-        """
+    def copy_client_for_target(self, client: SimulatedClient, target: str) -> SimulatedClient:
+        """Return a client that only describes how `client` reaches another of its targets."""
         settings = replace(client.settings, target=target)
         other = SimulatedClient(self, client.name, client.source, settings, pool=1)
         other.dns_lookup = client.dns_lookup and other.dns_lookup

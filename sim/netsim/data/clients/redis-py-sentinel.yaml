@@ -1,0 +1,2 @@
+description: redis-py's Sentinel.master_for(), which does not retry
+extends: redis-py-url
