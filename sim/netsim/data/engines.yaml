@@ -1,5 +1,6 @@
 # Behavior that differs between versions of Docker Engine. Commit hashes refer to moby/moby.
-# A version without a patch level means its latest patch. `next` is the development branch.
+# In `since`, a version without a patch level means its first patch. In a scenario, it means its latest
+# one. `next` is the development branch.
 releases: ["20.10", "23.0", "24.0", "25.0", "26.0", "26.1", "27.0", "27.1", "27.2", "27.3", "27.4", "27.5", "28.0", "28.1", "28.2", "28.3",
   "28.4", "28.5", "29.0", "29.1", "29.2", "29.3", "29.4", "29.5", "29.6", "29.7", next]
 # The release series that were measured, with the exact version of each.

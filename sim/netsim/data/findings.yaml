@@ -144,6 +144,11 @@ scenario:
     fix: "Write x-netsim: {ignore: [CODE, ...]} with the codes that netsim check prints."
 
 limit:
+  engine_defect:
+    title: Incompatible Docker Engine releases
+    severity: error
+    why: The nodes run two releases between which some traffic is lost, although all nodes are Ready. netsim simulates the loss. The finding `engine-mixed-ipsec` describes the releases.
+    fix: Run one release on all nodes.
   blocked:
     title: Traffic is blocked
     severity: error

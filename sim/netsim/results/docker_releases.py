@@ -1,6 +1,6 @@
 """Selects the differences between Docker Engine releases that are relevant to a scenario.
 
-The differences themselves are listed in `data/engines.yaml`.
+The differences are listed in `data/engines.yaml`, and the defects in `data/engine_defects.yaml`.
 """
 
 from __future__ import annotations
@@ -14,12 +14,18 @@ from netsim.network.drivers.bridge import has_gateway_options
 from netsim.network.limits.base import NEAR_LIMIT_USAGE_FRACTION
 from netsim.network.limits.open_files import open_connections_per_task, open_file_limit
 from netsim.network.model.entities import Model
+from netsim.network.model.required_ports import list_networks_with_traffic
+from netsim.network.traffic import TrafficKind
 from netsim.results.schema.setup import DockerSetup
+from netsim.scenario.engine_defects import load_engine_defects
 from netsim.scenario.engine_versions import (
+    get_release_sort_key,
     list_releases,
     load_benchmarked_engine_versions,
     load_engine_behaviors,
 )
+from netsim.scenario.findings import Finding, make_finding
+from netsim.scenario.schema.attachments import get_aliases
 from netsim.scenario.schema.root import Scenario
 
 MAX_LISTED_RELEASE_DIFFERENCES = 3
@@ -39,6 +45,8 @@ DOCKER_API_CLIENT_IMAGE_KEYWORDS = (
 )
 #: With this many VIPs on one overlay network, programming them one at a time is noticeably slow.
 MIN_VIPS_FOR_SLOW_LOAD_BALANCER_SETUP = 30
+#: From this number of tasks on, a swarm's state counts as large. The figure is an assumption.
+MIN_TASKS_FOR_LARGE_STATE = 1000
 
 
 def _has_docker_api_client(model: Model) -> bool:
@@ -49,10 +57,26 @@ def _has_docker_api_client(model: Model) -> bool:
     )
 
 
+def _has_routing_mesh_port(model: Model) -> bool:
+    return any(port.mode == "ingress" for port in model.ports)
+
+
 def _has_task_stops_behind_routing_mesh(model: Model) -> bool:
-    services, operations = model.scenario.services.values(), model.scenario.operations
-    has_mesh_port = any(port.mode == "ingress" for service in services for port in service.ports)
-    return has_mesh_port and any(op.verb in GRACEFUL_STOP_OPERATIONS for op in operations)
+    stops = (op.verb in GRACEFUL_STOP_OPERATIONS for op in model.scenario.operations)
+    return _has_routing_mesh_port(model) and any(stops)
+
+
+def _count_encrypted_overlays(model: Model) -> int:
+    return len(list_networks_with_traffic(model, TrafficKind.ESP)) if len(model.nodes) > 1 else 0
+
+
+def _has_user_defined_bridge(model: Model) -> bool:
+    return any(network.driver == "bridge" for network in model.scenario.networks.values())
+
+
+def _has_rollback_with_long_delay(model: Model) -> bool:
+    configs = (service.update_config for service in model.scenario.services.values())
+    return any(each.failure_action == "rollback" and each.delay >= each.monitor for each in configs)
 
 
 def _has_health_check_start_period(model: Model) -> bool:
@@ -93,7 +117,7 @@ def _is_near_open_file_limit(model: Model) -> bool:
     )
 
 
-#: For each value of `matters` in `data/engines.yaml`: whether a scenario has that feature.
+#: Whether a scenario has a feature that the data files name under `relevant_to` or `condition`.
 USAGE_CHECK_BY_DOCKER_FEATURE: dict[str, Callable[[Model], bool]] = {
     "unreachable nodes": lambda model: any(
         fault.kind.isolates_nodes for fault in model.scenario.faults
@@ -115,6 +139,26 @@ USAGE_CHECK_BY_DOCKER_FEATURE: dict[str, Callable[[Model], bool]] = {
     ),
     "bridge options": lambda model: any(map(has_gateway_options, model.scenario.networks.values())),
     "networks that share a parent": _has_shared_macvlan_parent,
+    "the routing mesh": _has_routing_mesh_port,
+    "encrypted overlays": lambda model: _count_encrypted_overlays(model) > 0,
+    "several encrypted overlays": lambda model: _count_encrypted_overlays(model) > 1,
+    "user-defined bridges": _has_user_defined_bridge,
+    "bridges on swarm nodes": lambda model: (
+        _has_user_defined_bridge(model) and bool(model.services)
+    ),
+    "rollbacks with a long delay": _has_rollback_with_long_delay,
+    "placement preferences": lambda model: any(
+        service.placement.preferences for service in model.scenario.services.values()
+    ),
+    "several managers": lambda model: (
+        sum(node.role == "manager" for node in model.nodes.values()) > 1
+    ),
+    "network aliases": lambda model: any(
+        get_aliases(network)
+        for service in model.scenario.services.values()
+        for network in service.networks
+    ),
+    "many tasks": lambda model: len(model.tasks) >= MIN_TASKS_FOR_LARGE_STATE,
 }
 
 
@@ -129,8 +173,56 @@ def describe_docker_setup(model: Model) -> DockerSetup:
             name
             for name, behavior in load_engine_behaviors().items()
             if USAGE_CHECK_BY_DOCKER_FEATURE[behavior.relevant_to](model)
+        ]
+        + [
+            defect.code
+            for defect in load_engine_defects()
+            if defect.drops and USAGE_CHECK_BY_DOCKER_FEATURE[defect.condition](model)
         ],
     )
+
+
+def list_engine_defect_findings(model: Model) -> Iterator[Finding]:
+    """Yield a finding for each known defect of the scenario's releases that can affect it.
+
+    Defects of pairs of releases are left out. They are simulated, and reported as blockages.
+    """
+    scenario = model.scenario
+    releases = {scenario.release(group): group for group in scenario.nodes}
+    for defect in load_engine_defects():
+        fixes = {each: fixed for each in releases if (fixed := defect.find_fixed_release(each))}
+        if fixes and not defect.drops and USAGE_CHECK_BY_DOCKER_FEATURE[defect.condition](model):
+            group = releases[next(iter(fixes))]
+            path = ("nodes", group) if scenario.nodes[group].engine else ("swarm",)
+            yield make_finding(
+                defect.code,
+                scenario.get_location((*path, "engine")),
+                message("docker_release.defect", releases=list(fixes), effect=defect.effect),
+                message("docker_release.fix", fixed=max(fixes.values(), key=get_release_sort_key)),
+            )
+
+
+def list_failures_during_upgrade(before: DockerSetup, after: DockerSetup) -> Iterator[Message]:
+    """Yield what fails while some nodes run the old release and others already run the new one.
+
+    A defect that either side already has on its own is left out, because its run shows it.
+    """
+    old, new = (sorted({*side.releases.values()}) for side in (before, after))
+    for defect in load_engine_defects():
+        if (
+            defect.code in before.relevant_differences
+            and defect.occurs_with([*old, *new])
+            and not (defect.occurs_with(old) or defect.occurs_with(new))
+        ):
+            is_target_affected = defect.find_fixed_release(new[0]) is not None
+            yield message(
+                "docker_release.fails_during_upgrade",
+                old=old,
+                new=new,
+                effect=defect.effect,
+                affected=new if is_target_affected else old,
+                fixed=defect.find_fixed_release(new[0]),
+            )
 
 
 def list_release_assumptions(scenario: Scenario) -> Iterator[Message]:

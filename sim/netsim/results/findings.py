@@ -7,6 +7,7 @@ from collections.abc import Iterable, Iterator
 from netsim.core.messages import Message
 from netsim.network.limits import Limit, check_limits
 from netsim.network.model.entities import Model
+from netsim.results.docker_releases import list_engine_defect_findings
 from netsim.scenario.findings import Finding, load_finding_kinds, make_finding
 from netsim.scenario.ignore_rules import drop_ignored_findings
 from netsim.scenario.schema.root import Scenario
@@ -39,6 +40,7 @@ def collect_findings(model: Model, warnings: Iterable[Message] = ()) -> list[Fin
         if limit.status != "ok" and not _is_limit_finding_redundant(limit, scenario):
             rules = () if limit.blocks_simulation else scenario.ignore_rules
             findings += drop_ignored_findings([convert_limit_to_finding(limit, scenario)], rules)
+    findings += drop_ignored_findings(list_engine_defect_findings(model), scenario.ignore_rules)
     findings += drop_ignored_findings(convert_warnings(warnings, scenario), scenario.ignore_rules)
     return sorted(findings, key=lambda finding: finding.rank)
 

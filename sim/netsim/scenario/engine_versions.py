@@ -57,7 +57,7 @@ class VersionDependentBehavior(NamedTuple):
         return next(
             step
             for step in reversed(self.steps)
-            if _get_release_sort_key(step.since) <= _get_release_sort_key(release)
+            if get_release_sort_key(step.since, default_patch=0) <= get_release_sort_key(release)
         )
 
     def get_next_change_after(self, release: str) -> EngineBehaviorSinceVersion | None:
@@ -69,7 +69,7 @@ class VersionDependentBehavior(NamedTuple):
             (
                 step
                 for step in self.steps
-                if _get_release_sort_key(step.since) > _get_release_sort_key(release)
+                if get_release_sort_key(step.since, default_patch=0) > get_release_sort_key(release)
             ),
             None,
         )
@@ -178,8 +178,11 @@ def _suggest_known_release(value: str) -> str | None:
     return f"the closest known version is {(before or list_releases())[-1 if before else 0]}"
 
 
-def _get_release_sort_key(release: str) -> tuple[int, ...]:
+def get_release_sort_key(
+    release: str, default_patch: int = _LATEST_PATCH_SENTINEL
+) -> tuple[int, ...]:
+    """Return a key that sorts releases by age. By default, `29.1` comes after every `29.1.N`."""
     if release == list_releases()[-1]:
         return (_LATEST_PATCH_SENTINEL,)
     parts = tuple(int(part) for part in release.split("."))
-    return parts if len(parts) == 3 else (*parts, _LATEST_PATCH_SENTINEL)
+    return parts if len(parts) == 3 else (*parts, default_patch)

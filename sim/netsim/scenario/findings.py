@@ -15,6 +15,7 @@ from pydantic import BaseModel, ConfigDict, Field, SerializationInfo, field_seri
 
 from netsim.core.data_files import load_data_table
 from netsim.core.messages import Message
+from netsim.scenario.engine_defects import EngineDefect, load_engine_defects
 from netsim.scenario.yaml_tree import YamlNode
 
 #: Ordered from worst to best.
@@ -49,12 +50,22 @@ class FindingKind(NamedTuple):
 
 @cache
 def load_finding_kinds() -> dict[str, FindingKind]:
-    """Load the description of every kind of warning from `data/findings.yaml`, by code."""
+    """Load the description of every kind of warning from `data/findings.yaml`, by code.
+
+    Each defect of a Docker Engine release is a kind too.
+    """
     return {
         code: FindingKind(group, **({"severity": "note"} if group == "not_modeled" else {}) | entry)
         for group in get_args(FindingGroup)
         for code, entry in load_data_table("findings.yaml")[group].items()
-    }
+    } | {defect.code: _describe_engine_defect(defect) for defect in load_engine_defects()}
+
+
+def _describe_engine_defect(defect: EngineDefect) -> FindingKind:
+    ranges = "; ".join(f"from {first}, fixed in {fixed}" for first, fixed in defect.affected)
+    why = f"In some Docker Engine releases ({ranges}), {defect.effect}."
+    fix = f"Use a release with the fix. Source in moby/moby: {defect.source}."
+    return FindingKind("known_issue", defect.title, why, fix, defect.severity)
 
 
 def get_finding_kind(code: str) -> FindingKind:

@@ -25,6 +25,7 @@ MAX_SIMULTANEOUS_BOTTLENECKS = 4
 # Causes before symptoms: a busy CPU ties up workers, and busy workers tie up connections.
 CAUSAL_ORDER = (
     "blocked",
+    "engine_defect",
     "cpu",
     "cpu_limit",
     "threads",

@@ -8,7 +8,7 @@ from collections.abc import Iterator, Sequence
 from statistics import fmean
 from typing import NamedTuple, get_args
 
-from netsim.analysis.compare.input_diff import list_docker_engine_changes, list_input_changes
+from netsim.analysis.compare.input_diff import list_input_changes
 from netsim.analysis.compare.result import (
     MAX_NEGLIGIBLE_RELATIVE_CHANGE,
     MIN_RELATIVE_CHANGE_TO_HIGHLIGHT,
@@ -28,8 +28,10 @@ from netsim.core.errors import ResultError
 from netsim.core.messages import Message, message
 from netsim.core.metrics import COMPARED_METRICS
 from netsim.core.stats.compare import PerRunValues, adjust_p_values_holm, compare_means
+from netsim.results.docker_releases import list_release_differences
 from netsim.results.result import ResultData
 from netsim.results.thresholds.verdict import CLEAR_FAILURE_FACTOR
+from netsim.scenario.engine_defects import load_engine_defects
 
 #: Metrics that are listed near the top even if they did not change.
 HEADLINE_METRIC_SUFFIXES = (
@@ -118,13 +120,22 @@ def compare_results(
         paired=paired,
         runs=(a.manifest.runs, b.manifest.runs),
         notes=tuple(_list_comparison_caveats(a, b)),
-        upgrade=list_docker_engine_changes(a, b),
+        upgrade=_list_docker_engine_changes(a, b),
         inputs=inputs,
         differences=tuple(sorted(differences, key=_get_change_sort_key)),
         new_failures=tuple(list_new_failures(a, b)),
         new_findings=tuple(list_new_findings(a, b)),
         results=(a, b),
     )
+
+
+def _list_docker_engine_changes(a: ResultData, b: ResultData) -> tuple[Message, ...]:
+    """List how different Docker Engine releases behave, and which known defects `b` is rid of."""
+    changes = list_release_differences(a.setup.docker, b.setup.docker)
+    gone = {each.code for each in a.findings} - {each.code for each in b.findings}
+    if changes and (fixed := [each.code for each in load_engine_defects() if each.code in gone]):
+        changes.append(message("docker_release.fixed_defects", codes=fixed))
+    return tuple(changes)
 
 
 def _pair_workload_metrics_across_results(

@@ -2,23 +2,19 @@
 
 from __future__ import annotations
 
-from collections import defaultdict
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator
 from typing import Any
 
 import yaml
 
 from netsim.analysis.compare.result import InputChange
-from netsim.core.messages import Message, message
 from netsim.results.result import ResultData
-from netsim.scenario.engine_versions import load_engine_behaviors
 from netsim.scenario.problems import PathTuple, format_key_path
 
 #: Keys that do not affect a simulation.
 _IGNORED_SCENARIO_KEYS = ("name", "description")
 #: The sections that are listed first.
 _SORT_RANK_BY_SCENARIO_SECTION = {"load": 0, "services": 1, "nodes": 2}
-MAX_DOCKER_CHANGES_LISTED = 3
 
 
 def list_input_changes(a: ResultData, b: ResultData) -> tuple[InputChange, ...]:
@@ -78,45 +74,3 @@ def _to_yaml_line(value: Any) -> str | None:
         value, default_flow_style=True, width=10**6, sort_keys=False, allow_unicode=True
     )
     return text.removesuffix("...\n").strip()
-
-
-def list_docker_engine_changes(a: ResultData, b: ResultData) -> tuple[Message, ...]:
-    """List the most important effects of a Docker Engine upgrade on these scenarios.
-
-    Returns:
-        Up to `MAX_DOCKER_CHANGES_LISTED` messages. Empty if both results use the same releases.
-    """
-    old, new = a.setup.docker, b.setup.docker
-    if old.releases == new.releases:
-        return ()
-    changes = []
-    for name, fact in load_engine_behaviors().items():
-        before, after = (
-            _describe_value_by_node_group(
-                {group: fact.get_behavior_in_release(v).text for group, v in side.releases.items()}
-            )
-            for side in (old, new)
-        )
-        if before != after and name in (*old.relevant_differences, *new.relevant_differences):
-            changes.append(
-                message(
-                    "analysis.engine_change",
-                    subject=fact.subject,
-                    before=before,
-                    after=after,
-                    old_releases=_describe_value_by_node_group(old.releases),
-                )
-            )
-    return tuple(changes[:MAX_DOCKER_CHANGES_LISTED]) or (message("analysis.no_engine_change"),)
-
-
-def _describe_value_by_node_group(value_by_group: Mapping[str, str]) -> Message:
-    """Build a message that states the value of a setting, such as the Docker Engine release.
-
-    If the value differs between node groups, the message names the groups that have each value.
-    """
-    groups = defaultdict(list)
-    for group, value in value_by_group.items():
-        groups[value].append(group)
-    pairs = [(value, tuple(names) if len(groups) > 1 else ()) for value, names in groups.items()]
-    return message("analysis.by_node_group", values=pairs)

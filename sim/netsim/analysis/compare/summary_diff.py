@@ -13,6 +13,7 @@ from collections.abc import Iterator, Sequence
 from netsim.analysis.compare.result import ChangeVerdict, MetricChange
 from netsim.core.messages import Message, message
 from netsim.core.stats.intervals import Estimate
+from netsim.results.docker_releases import list_failures_during_upgrade
 from netsim.results.result import ResultData
 from netsim.results.schema.failure_matrix import FailureImpact
 from netsim.results.schema.summary import Summary
@@ -155,9 +156,10 @@ def _build_change(
 def list_new_failures(a: ResultData, b: ResultData) -> Iterator[Message]:
     """Yield a message for each regression from `a` to `b` that is not a change in a metric.
 
-    These are thresholds that only `b` fails, and node failures or updates that do more lasting harm
-    in `b`.
+    These are thresholds that only `b` fails, node failures or updates that do more lasting harm in
+    `b`, and failures while the nodes are upgraded from the Docker Engine of `a` to that of `b`.
     """
+    yield from list_failures_during_upgrade(a.setup.docker, b.setup.docker)
     for case, rows_a, rows_b in _pair_failure_cases(a.summary, b.summary):
         before, after = (max(rows, key=_rank_lasting_harm) for rows in (rows_a, rows_b))
         if _rank_lasting_harm(after) > _rank_lasting_harm(before):

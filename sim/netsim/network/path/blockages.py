@@ -17,7 +17,9 @@ from netsim.network.model.entities import Model, cached_per_model
 from netsim.network.model.required_ports import list_networks_with_traffic
 from netsim.network.path.reachability import HOST_NETWORK_NAME, Reachability
 from netsim.network.path.reachability_checks import iter_reachabilities
-from netsim.network.traffic import DropRule, TrafficKind
+from netsim.network.traffic import TRAFFIC_BY_FIREWALL_RULE, DropRule, TrafficKind
+from netsim.scenario.engine_defects import load_engine_defects
+from netsim.scenario.engine_versions import get_release_sort_key
 from netsim.scenario.problems import PathTuple
 
 CHECKSUM_OFFLOAD = "tx-checksum"
@@ -61,6 +63,7 @@ def list_blockages(model: Model) -> list[Blockage]:
         *_find_nodes_without_ipvs(model),
         *_find_broken_checksum_offloads(model),
         *_find_closed_bridges(model),
+        *_find_incompatible_engine_releases(model),
     ]
 
 
@@ -132,6 +135,39 @@ def _find_broken_checksum_offloads(model: Model) -> Iterator[Blockage]:
         [DropRule(TrafficKind.VXLAN, senders, frozenset(range(len(model.nodes))))],
         is_in_use=bool(networks) and len(model.nodes) > 1,
     )
+
+
+def _find_incompatible_engine_releases(model: Model) -> Iterator[Blockage]:
+    """Yield a blockage for each known defect that drops traffic between two of the releases."""
+    releases = {group: model.scenario.release(group) for group in model.scenario.nodes}
+    for defect in load_engine_defects():
+        if defect.drops is None or not defect.occurs_with(releases.values()):
+            continue
+        fixes = {
+            group: fixed
+            for group, release in releases.items()
+            if (fixed := defect.find_fixed_release(release))
+        }
+        others = {release for group, release in releases.items() if group not in fixes}
+        affected = frozenset(node.index for node in model.nodes.values() if node.group in fixes)
+        traffic = TRAFFIC_BY_FIREWALL_RULE[defect.drops]
+        networks = list_networks_with_traffic(model, traffic)
+        text = message(
+            "docker_release.mixed",
+            affected=sorted({releases[group] for group in fixes}),
+            others=sorted(others),
+            networks=networks,
+        )
+        target = max((*fixes.values(), *others), key=get_release_sort_key)
+        values: dict[PathTuple, str] = {("nodes", group, "engine"): target for group in releases}
+        rule = DropRule(traffic, affected, frozenset(range(len(model.nodes))) - affected)
+        yield Blockage(
+            Cause(code="engine_defect", where=next(iter(fixes)), message=text),
+            ("nodes", next(iter(fixes)), "engine"),
+            [Repair(message("docker_release.same_release", release=target), values)],
+            rule.in_both_directions(),
+            is_in_use=bool(networks),
+        )
 
 
 def _find_closed_bridges(model: Model) -> Iterator[Blockage]:

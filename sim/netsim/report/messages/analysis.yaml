@@ -50,11 +50,6 @@ lasting_failure: >-
 threshold_fails: "This threshold is no longer met: {{ threshold }}."
 no_common_service: The two sides have no service in common, so they may be different applications.
 unmatched_workloads: "Not compared, because only one side has them: {{ workloads | listed }}."
-engine_change: "{{ subject }} {{ after }} (with {{ old_releases }}: {{ before }})"
-no_engine_change: No known difference between these releases affects this scenario.
-by_node_group: >-
-  {% for value, groups in values %}{{ value }}{% if groups %} ({{ groups | join(", ") }}){% endif
-  %}{% if not loop.last %}; {% endif %}{% endfor %}
 
 # Likely causes of a mismatch in a verification
 fitting_cpu_time: >-

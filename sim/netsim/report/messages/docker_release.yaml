@@ -3,7 +3,21 @@ on_all_groups: "{{ value }}"
 by_group: >-
   {% for value, groups in values %}{{ value }} ({{ groups | join(", ") }}){{ " and " if not loop.last }}{% endfor %}
 difference: "{{ subject }} {{ new }} (with {{ old_releases }}: {{ old }})"
-no_difference: none of the known differences between these releases affects this scenario
+no_difference: No known difference in behavior between these releases affects this scenario.
 fixed_later: >-
   With Docker {{ release }}, {{ subject }} {{ current }}.
   From {{ "Docker " ~ fixed_in if fixed_in else "the next release" }} on, they {{ fixed }}.
+
+# Known defects. The effects come from data/engine_defects.yaml.
+defect: "With Docker Engine {{ releases | listed }}, {{ effect }}."
+fix: "Upgrade to Docker Engine {{ fixed }}, which has the fix."
+mixed: >-
+  the nodes run both Docker Engine {{ affected | listed }} and {{ others | listed }}, which
+  use incompatible IPsec parameters, so no traffic passes between them on the encrypted
+  network{{ "s" if networks | length > 1 }} {{ networks | listed }}
+same_release: "run Docker Engine {{ release }} on all nodes"
+fails_during_upgrade: >-
+  During the upgrade from Docker Engine {{ old | listed }} to {{ new | listed }}, {{ effect }}
+  (affected: {{ affected | listed }}).
+  {% if fixed %}Upgrade to {{ fixed }} or later instead.{% else %}Upgrade all nodes at the same time.{% endif %}
+fixed_defects: "The change fixes these known defects: {{ codes | listed }}."

@@ -10,6 +10,7 @@ title: >-
     "arp": "ARP broadcast backlog",
     "uneven-balancing": "Uneven load balancing",
     "blocked": "Blocked traffic",
+    "engine_defect": "Incompatible Docker Engine releases",
     "bridge-ports": "Bridge ports",
     "nic.baseline": "NIC baseline (Mbit/s)",
     "nic.packets": "NIC packets per second",

@@ -12,6 +12,7 @@ from collections.abc import Iterator, Mapping
 from pydantic import BaseModel
 
 from netsim.network.linux.qdisc import FAIR_QDISCS
+from netsim.scenario.engine_defects import load_engine_defects
 from netsim.scenario.schema import connection, ingress, load, networks, nodes, services, work
 from netsim.scenario.schema.replica_sets import ReplicaSetSpec
 from netsim.scenario.schema.root import Scenario
@@ -89,6 +90,9 @@ def find_unsupported_scenario_setting(scenario: Scenario) -> str | None:
         for name, group in scenario.nodes.items()
         if group.nic.qdisc in FAIR_QDISCS
     ]
+    releases = [scenario.release(group) for group in scenario.nodes]
+    if any(defect.drops and defect.occurs_with(releases) for defect in load_engine_defects()):
+        keys.append("nodes.*.engine")
     if (
         scenario.has_task_changes
     ):  # With the listed keys, this means that tasks can run out of memory.

@@ -29,6 +29,7 @@ _CAUSES_DETECTED_BY_ERRORS = (
     "dns",
     "mtu",
     "blocked",
+    "engine_defect",
     "connections",
     "open_files",
     "health_check",

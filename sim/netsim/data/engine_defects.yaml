@@ -1,0 +1,160 @@
+# Defects of Docker Engine releases that affect swarm networking or failover. Each key is also the
+# code of a finding, and has a generated page in docs/findings.
+#
+#   affected   Ranges of [first affected release, first fixed release]. A range that starts at 20.10.0
+#              starts with the oldest release that netsim knows, because the first bad one is unknown.
+#              The ranges follow the release tags that contain the commits named in `source`.
+#   condition  What a scenario must use for the defect to matter. See results/docker_releases.py.
+#   effect     What goes wrong, as a clause without a final period.
+#   severity   warning if the defect occurs reliably, and note if it needs a race or a rare event.
+#   drops      Only for a defect of pairs: the traffic that is lost between a node with an affected
+#              release and a node with any other release. netsim simulates this loss.
+#   source     Commits and pull requests of moby/moby. None of the defects was reproduced for netsim.
+engine-mixed-ipsec:
+  title: Encrypted overlays fail between releases
+  affected: [[25.0.13, 25.0.15], [28.2.2, 28.3.0], [29.0.0, 29.2.1]]
+  condition: encrypted overlays
+  effect: encrypted overlay networks carry no traffic between nodes with an affected release and nodes with any other release
+  severity: error
+  drops: esp
+  source: "issue 51798; pull request 51951 (51664a25d7); release notes of 29.2.1"
+engine-cuts-connections:
+  title: Connections are cut when a task stops
+  affected: [[25.0.13, 25.0.15], [29.0.0, 29.1.5]]
+  condition: the routing mesh
+  effect: open connections to a task are cut as soon as it starts to stop, so updates and drains fail requests in spite of the grace period
+  severity: warning
+  source: "pull request 51843 (9ec65542a0); release notes of 29.1.5"
+engine-ingress-rule-order:
+  title: Published ports are unreachable
+  affected: [[28.0.0, 28.0.1]]
+  condition: the routing mesh
+  effect: the iptables rules of the routing mesh are in the wrong order, so published ports can be unreachable
+  severity: warning
+  source: "pull request 49538 (558da63444); release notes of 28.0.1"
+engine-needs-ipset:
+  title: Networking needs the ip_set modules
+  affected: [[28.0.0, 28.0.1]]
+  condition: starts
+  effect: container networking fails on kernels that lack the ip_set modules
+  severity: warning
+  source: "pull request 49530; release notes of 28.0.1"
+engine-drops-overlay-peers:
+  title: Tasks on other nodes become unreachable
+  affected: [[25.0.11, 25.0.12], [28.2.0, 28.3.0]]
+  condition: nodes that join
+  effect: a node can mistake an update of an overlay peer for its removal, so calls between nodes fail intermittently
+  severity: warning
+  source: "introduced by c68671d908; fixed by f2126bfc7f and by the revert in pull request 50169"
+engine-shared-ipsec-tunnels:
+  title: Removing one encrypted overlay breaks the others
+  affected: [[20.10.0, 25.0.13], [26.0.0, 29.0.0]]
+  condition: several encrypted overlays
+  effect: when a node leaves one encrypted overlay network, it also removes the IPsec tunnels that its other encrypted networks use
+  severity: warning
+  source: "057e35dd65, backported as e604d70e22"
+engine-bridge-dns:
+  title: Container names do not resolve on bridges
+  affected: [[29.0.0, 29.0.1]]
+  condition: bridges on swarm nodes
+  effect: the names of containers on local networks, such as bridges, do not resolve on a node that is part of a swarm
+  severity: warning
+  source: "pull request 51515; release notes of 29.0.1"
+engine-external-dns:
+  title: External names do not resolve on bridges
+  affected: [[29.1.0, 29.1.1]]
+  condition: user-defined bridges
+  effect: containers on user-defined bridge networks cannot resolve external names
+  severity: warning
+  source: "pull request 51615; release notes of 29.1.1"
+engine-duplicate-addresses:
+  title: Two endpoints get the same IP address
+  affected: [[20.10.0, 20.10.8]]
+  condition: nodes that join
+  effect: a node keeps its load balancer's address after its last task on a network has failed, so the address can be assigned twice
+  severity: warning
+  source: "89edb68e89"
+engine-missed-rollback:
+  title: A failed update is not rolled back
+  affected: [[20.10.0, 20.10.10]]
+  condition: rollbacks with a long delay
+  effect: an update whose delay is at least as long as its monitor period can miss failed tasks, and is then not rolled back
+  severity: warning
+  source: "5730c139f7"
+engine-pending-tasks:
+  title: New tasks stay pending
+  affected: [[20.10.0, 28.3.0]]
+  condition: placement preferences
+  effect: the scheduler can stop assigning tasks, so all new tasks stay pending
+  severity: note
+  source: "pull request 50202, backported as cf98237186; release notes of 29.0.0"
+engine-lost-gossip-entries:
+  title: Some nodes lose track of a task
+  affected: [[20.10.0, 25.0.13], [26.0.0, 29.0.0]]
+  condition: nodes that join
+  effect: a task can stay marked as deleted on some nodes, which then cannot reach it
+  severity: note
+  source: "pull request 50342 (21d9109750), backported as ec820662de; release notes of 29.0.0"
+engine-stale-backends:
+  title: Load balancers keep old backends
+  affected: [[20.10.0, 25.0.13], [26.0.0, 29.0.0]]
+  condition: nodes that join
+  effect: a node that misses a gossip message can keep an outdated backend in a service's load balancer
+  severity: note
+  source: "4538a1de0a, backported as f099e911bd"
+engine-gossip-deadlock:
+  title: Gossip stops on a node
+  affected: [[20.10.0, 25.0.13], [26.0.0, 29.0.0]]
+  condition: nodes that join
+  effect: a node's network database can deadlock, after which the node learns of no changes to tasks
+  severity: note
+  source: "08bde5edfa, backported as f3f1e091a8"
+engine-key-rotation:
+  title: IPsec keys get out of step
+  affected: [[20.10.0, 25.0.13], [26.0.0, 29.0.0]]
+  condition: encrypted overlays
+  effect: a key rotation can leave a node with the wrong IPsec parameters for a peer
+  severity: note
+  source: "843cd96725, backported as ad54b8f9ce"
+engine-firewalld-reload:
+  title: A firewalld reload closes published ports
+  affected: [[20.10.0, 25.0.13], [26.0.0, 29.0.0]]
+  condition: the routing mesh
+  effect: the published ports of services become unreachable on a node when firewalld is reloaded
+  severity: note
+  source: "pull request 50443 (a1f68bf5a6), backported as f93d90cee3; release notes of 29.0.0"
+engine-failed-promotion:
+  title: Promoting a node fails
+  affected: [[20.10.0, 23.0.13], [24.0.0, 25.0.6], [26.0.0, 26.1.4]]
+  condition: several managers
+  effect: a node that is promoted to replace a manager can fail to join the other managers
+  severity: note
+  source: "pull request 47854, backported as fda7b48363, f7ce828e9e and 25ee4b891c"
+engine-heartbeat-reset:
+  title: A new leader forgets the heartbeat period
+  affected: [[20.10.0, 20.10.4]]
+  condition: several managers
+  effect: a newly elected leader uses the default heartbeat period instead of the configured one
+  severity: note
+  source: "2a220f1f3d"
+engine-dns-deadlock:
+  title: Docker's DNS server stops answering
+  affected: [[20.10.0, 20.10.7]]
+  condition: starts
+  effect: dockerd can deadlock, after which it answers no DNS queries
+  severity: note
+  source: "issue 42032; d29a55c6c3"
+engine-stale-aliases:
+  title: Removed aliases still resolve
+  affected: [[20.10.0, 29.5.0]]
+  condition: network aliases
+  effect: a network alias that a rolling update removes from a service still resolves to that service's VIP
+  severity: note
+  source: "pull request 52236 (1143f413f6); release notes of 29.5.0"
+engine-corrupt-snapshots:
+  title: Large Raft snapshots are corrupted
+  affected: [[20.10.0, 29.5.0]]
+  condition: many tasks
+  effect: Raft snapshots can be corrupted if the swarm's state is large
+  severity: note
+  source: "pull request 52441; release notes of 29.5.0"

@@ -1,0 +1,125 @@
+"""Known defects of Docker Engine releases reach `check`, `run` and `compare`."""
+
+from __future__ import annotations
+
+import pytest
+
+import netsim
+from netsim.analysis.loading import loads
+from netsim.results.docker_releases import USAGE_CHECK_BY_DOCKER_FEATURE
+from netsim.scenario.engine_defects import load_engine_defects
+from netsim.scenario.engine_versions import (
+    get_engine_behavior_value,
+    get_release_sort_key,
+    parse_release,
+)
+
+TWO_NODES = """
+netsim: 1
+duration: 3s
+warmup: 0s
+runs: 2
+nodes:
+  first: {role: manager}
+  second: {}
+networks: {secret: {encrypted: true}}
+services:
+  a: {networks: [secret], placement: {constraints: [node.role == manager]}}
+  b: {networks: [secret], placement: {constraints: [node.role == worker]}, work: {cpu: 1ms}}
+load:
+  calls: {from: a, to: b, rate: 10/s, timeout: 2s}
+"""
+
+
+def load_with_releases(first: str, second: str = "", **values: object) -> netsim.Scenario:
+    releases = {"nodes.first.engine": f'"{first}"', "nodes.second.engine": f'"{second or first}"'}
+    return loads(TWO_NODES, overrides=releases | values)
+
+
+def list_defect_codes(scenario: netsim.Scenario) -> set[str]:
+    return {each.code for each in netsim.check(scenario).findings if each.code.startswith("engine")}
+
+
+def test_every_defect_has_a_known_condition_and_ordered_ranges() -> None:
+    for defect in load_engine_defects():
+        ends = [
+            get_release_sort_key(parse_release(end)) for each in defect.affected for end in each
+        ]
+
+        assert defect.condition in USAGE_CHECK_BY_DOCKER_FEATURE
+        assert ends == sorted(set(ends)), defect.code
+
+
+# The pairs follow the release notes of 29.2.1.
+@pytest.mark.parametrize(
+    ("first", "second", "error_rate"),
+    [
+        ("29.1.3", "28.5.2", 1),
+        ("29.2.0", "29.2.1", 1),
+        ("28.2.2", "28.1.1", 1),
+        ("29.1.3", "25.0.14", 0),
+        ("29.1.3", "29.1.3", 0),
+        ("29.2", "28.5.2", 0),
+    ],
+)
+def test_encrypted_overlay_fails_only_between_incompatible_releases(
+    first: str, second: str, error_rate: int
+) -> None:
+    result = netsim.run(load_with_releases(first, second))
+
+    assert result.workload_metrics["calls"].error_rate.value == error_rate
+    assert any(each.code == "engine_defect" for each in result.findings) == bool(error_rate)
+
+
+def test_unencrypted_overlay_works_between_incompatible_releases() -> None:
+    scenario = load_with_releases("29.1.3", "28.5.2", **{"networks.secret.encrypted": False})
+
+    assert netsim.run(scenario).workload_metrics["calls"].failed == 0
+    assert "engine_defect" not in list_defect_codes(scenario)
+
+
+@pytest.mark.slow
+def test_recommendation_for_incompatible_releases_is_the_first_fixed_one() -> None:
+    summary = netsim.run(load_with_releases("29.1.3", "28.5.2"), advice="quick").summary
+
+    assert summary.capacity.cause.code == "engine_defect"
+    assert set(summary.recommendations[0].set.values()) == {"29.2.1"}
+
+
+@pytest.mark.parametrize(
+    ("release", "ports", "is_reported"),
+    [
+        ("29.1.4", ["80:80"], True),
+        ("29.1.4", [], False),
+        ("29.1.5", ["80:80"], False),
+        ("29.1", ["80:80"], False),
+        ("29.0", ["80:80"], True),
+        ("28.5.2", ["80:80"], False),
+    ],
+)
+def test_defect_is_reported_for_its_releases_and_condition(
+    release: str, ports: list[str], *, is_reported: bool
+) -> None:
+    codes = list_defect_codes(load_with_releases(release, **{"services.b.ports": ports}))
+
+    assert ("engine-cuts-connections" in codes) is is_reported
+
+
+def test_default_release_has_no_known_defect() -> None:
+    assert list_defect_codes(loads(TWO_NODES)) == set()
+
+
+@pytest.mark.parametrize(
+    ("old", "new", "is_safe"),
+    [("28.5.2", "29.1.5", False), ("29.1.5", "29.7", False), ("28.5.2", "29.2.1", True)],
+)
+def test_upgrade_is_unsafe_if_its_mixed_state_fails(old: str, new: str, *, is_safe: bool) -> None:
+    comparison = netsim.compare(load_with_releases(old), load_with_releases(new))
+
+    assert comparison.regression is not is_safe
+    assert bool(comparison.new_failures) is not is_safe
+
+
+@pytest.mark.parametrize(("release", "open_files"), [("20.10.3", 2**20), ("29.0.0", 1024)])
+def test_first_patches_of_a_series_behave_like_the_series(release: str, open_files: int) -> None:
+    assert get_engine_behavior_value("open_files", release) == open_files
