@@ -4,7 +4,8 @@ from __future__ import annotations
 
 import os
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
+from contextlib import ExitStack
 from dataclasses import dataclass
 
 from netsim.analysis.advice.advise import (
@@ -14,10 +15,11 @@ from netsim.analysis.advice.advise import (
     build_capacity_and_advice_summary,
 )
 from netsim.analysis.early_stopping import plan_early_stops
-from netsim.analysis.failure_matrix.build import add_failure_matrix
+from netsim.analysis.failure_matrix.build import start_failure_matrix
 from netsim.analysis.loading import load
+from netsim.analysis.progress import ProgressTracker
 from netsim.core.errors import EngineError
-from netsim.core.messages import message
+from netsim.core.messages import Message, message
 from netsim.network.build import build_model
 from netsim.network.model.entities import Model
 from netsim.results.build import build_result
@@ -39,14 +41,7 @@ from netsim.simulation.runner.run import (
     select_and_compile_engine,
 )
 from netsim.simulation.runner.stopping import StoppingRule, build_stopping_rule
-
-#: The fraction of the total time that the runs take if advice trials follow them.
-PROGRESS_BAR_FRACTION_BEFORE_ADVICE = 0.5
-#: The fraction of the total time that the failure matrix takes.
-PROGRESS_BAR_FRACTION_OF_MATRIX = 0.5
-#: The number of advice trials is not known in advance, so each one shrinks the remaining part of
-#: the progress bar by this factor.
-_REMAINING_PROGRESS_DECAY_PER_TRIAL = 0.85
+from netsim.simulation.runner.threads import ThreadPool
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -96,11 +91,14 @@ class ProgressCallbacks:
         on_compile: Receives the fraction of the engine that is compiled and the estimated seconds
             left. The engine is compiled only on first use.
         on_forecast: Receives the estimated total time in seconds before the first run starts.
+        on_partial_result: Receives the result so far: once after the runs, and again with its
+            `summary.capacity` as soon as that is known. Later steps only add to the summary.
     """
 
     on_progress: Callable[[float], None] | None = None
     on_compile: Callable[[float, float], None] | None = None
     on_forecast: Callable[[float], None] | None = None
+    on_partial_result: Callable[[ResultData], None] | None = None
 
 
 def resolve_advice_level(name: str | None) -> AdviceLevel:
@@ -154,59 +152,27 @@ def run(
         model, engine, seed, rule.planned_runs, local_jobs, progress.on_compile
     )
 
-    matrix_start = 1 - PROGRESS_BAR_FRACTION_OF_MATRIX * (failure_matrix and level != "none")
-    run_fraction = 1.0 if level == "none" else PROGRESS_BAR_FRACTION_BEFORE_ADVICE * matrix_start
-    on_progress = progress.on_progress or (lambda fraction: None)
     is_fixed = runs or stopping.precision or baseline or not stopping.allow_early_stop
     early_stops = [] if is_fixed or work.engine == "flow" else plan_early_stops(model)
-    if progress.on_forecast is not None:
-        progress.on_forecast(cost.total_time_s(rule.planned_runs, work.threads) / run_fraction)
-    started_at_s = time.perf_counter()
     attempts: list[tuple[Model, StoppingRule]] = [(each.model, each) for each in early_stops]
-    for model, rule in attempts or [(model, rule)]:  # noqa: B020
+    attempts = attempts or [(model, rule)]
+    has_matrix = failure_matrix and level != "none"
+    tracker = ProgressTracker(
+        scenario, cost, progress.on_progress, advice=level != "none", matrix=has_matrix
+    )
+    started_at_s = time.perf_counter()
+    for model, rule in attempts:
+        tracker.expect_runs(model.scenario, rule.planned_runs)
+        if progress.on_forecast is not None and rule is attempts[0][1]:
+            progress.on_forecast(tracker.estimate_total_s(work.threads))
         records, interrupted = run_replications(
-            work._replace(model=model),
-            rule,
-            execution.dask_address,
-            progress.on_progress and (lambda fraction: on_progress(fraction * run_fraction)),
+            work._replace(model=model), rule, execution.dask_address, tracker.report_runs
         )
         if interrupted or rule.stop_reason:
             break
     scenario, wall_s = model.scenario, time.perf_counter() - started_at_s
     result = build_result(model, records, work.engine, wall_s, baseline=baseline)
-    completed = CompletedSimulation(scenario, model, records, work.engine, work.threads)
-    summary, is_summary_complete = _build_summary_unless_interrupted(
-        completed,
-        "none" if interrupted else level,
-        lambda trials: on_progress(
-            matrix_start
-            - (matrix_start - run_fraction) * _REMAINING_PROGRESS_DECAY_PER_TRIAL**trials
-        ),
-    )
-    if matrix_start < 1:
-        with catch_first_ctrl_c() as flag:
-            summary = add_failure_matrix(
-                summary,
-                completed,
-                level,
-                lambda: interrupted or not is_summary_complete or flag.is_set(),
-                lambda done: on_progress(matrix_start + (1 - matrix_start) * done),
-            )
 
-    warnings = []
-    if interrupted:
-        warnings.append(
-            message("run_warning.interrupted", completed=len(records), planned=rule.planned_runs)
-        )
-    else:
-        on_progress(1.0)
-    if not is_summary_complete:
-        warnings.append(message("run_warning.advice_interrupted"))
-    measured_model = add_response_time_to_think_time(model, result.workload_metrics)
-    result = result.model_copy(
-        update={"findings": collect_findings(measured_model, [*warnings, *result.warnings])}
-    )
-    summary = summary.model_copy(update={"not_modelled": scenario.not_modeled})
     overrides = scenario.overrides
     is_cut_short = early_stops and (interrupted or rule.stop_reason)
     command = RunCommand(
@@ -222,15 +188,88 @@ def run(
         failure_matrix=failure_matrix,
         ignore_limits=scenario.ignores_limits,
     )
-    manifest = result.manifest.model_copy(
-        update={
-            "interrupted": interrupted,
-            "command": command,
-            "precision": None if interrupted else rule.build_report(),
-        }
-    )
-    thresholds = reevaluate_matrix_thresholds(scenario, result.thresholds, summary)
-    update = {"summary": summary, "manifest": manifest, "thresholds": thresholds}
+    precision = None if interrupted else rule.build_report()
+    update = {"interrupted": interrupted, "command": command, "precision": precision}
+    result = result.model_copy(update={"manifest": result.manifest.model_copy(update=update)})
+
+    def show(summary: Summary) -> None:
+        if progress.on_partial_result is not None:
+            progress.on_partial_result(_complete_result(model, result, summary, []))
+
+    with ThreadPool(work.threads) as pool:
+        completed = CompletedSimulation(scenario, model, records, work.engine, pool)
+        if level != "none" and not interrupted and progress.on_partial_result:
+            show(build_capacity_and_advice_summary(completed, "none", lambda: False))
+        summary, is_summary_complete = _analyze(
+            completed, command, tracker, show, is_interrupted=interrupted
+        )
+    warnings = [] if is_summary_complete else [message("run_warning.advice_interrupted")]
+    if interrupted:
+        planned = rule.planned_runs
+        warnings = [message("run_warning.interrupted", completed=len(records), planned=planned)]
+    else:
+        tracker.finish()
+    return _complete_result(model, result, summary, warnings)
+
+
+def _analyze(
+    completed: CompletedSimulation,
+    command: RunCommand,
+    tracker: ProgressTracker,
+    on_capacity: Callable[[Summary], None],
+    *,
+    is_interrupted: bool,
+) -> tuple[Summary, bool]:
+    """Simulate the trials and the failure matrix, and return the summary of the result.
+
+    The second value is False if Ctrl-C interrupted the trials. The summary is then based only on
+    the original runs.
+    """
+    level = resolve_advice_level(command.advice)
+    finish_matrix: list[Callable[[Summary], Summary]] = []
+
+    def start_matrix(summary: Summary) -> None:
+        if command.failure_matrix and level != "none" and not finish_matrix:
+            matrix = start_failure_matrix(
+                completed, level, should_stop, tracker.report_matrix, summary.failing_workloads
+            )
+            finish_matrix.append(stack.enter_context(matrix))
+
+    def show_capacity_and_start_matrix(summary: Summary) -> None:
+        if not should_stop():
+            on_capacity(summary)
+            start_matrix(summary)
+
+    def should_stop() -> bool:
+        return is_interrupted or flag.is_set()
+
+    with catch_first_ctrl_c() as flag, ExitStack() as stack:
+        summary = build_capacity_and_advice_summary(
+            completed,
+            "none" if is_interrupted else level,
+            flag.is_set,
+            tracker.report_trials,
+            show_capacity_and_start_matrix,
+        )
+        is_complete = not flag.is_set()
+        if not is_complete:
+            summary = build_capacity_and_advice_summary(completed, "none", lambda: False)
+        tracker.finish_trials()
+        start_matrix(summary)
+        return finish_matrix[0](summary) if finish_matrix else summary, is_complete
+
+
+def _complete_result(
+    model: Model, result: ResultData, summary: Summary, warnings: Sequence[Message]
+) -> ResultData:
+    """Return the result of the runs with its summary, further warnings and final verdict."""
+    scenario = model.scenario
+    measured_model = add_response_time_to_think_time(model, result.workload_metrics)
+    update = {
+        "findings": collect_findings(measured_model, [*warnings, *result.warnings]),
+        "summary": summary.model_copy(update={"not_modelled": scenario.not_modeled}),
+        "thresholds": reevaluate_matrix_thresholds(scenario, result.thresholds, summary),
+    }
     return result.model_copy(update=update).with_verdict()
 
 
@@ -245,19 +284,3 @@ def summarize_single_run(model: Model, record: RunRecord, engine: str, wall_s: f
     summary = build_capacity_and_advice_summary(completed, "none", lambda: False)
     summary = summary.model_copy(update={"not_modelled": model.scenario.not_modeled})
     return result.model_copy(update={"summary": summary}).with_verdict()
-
-
-def _build_summary_unless_interrupted(
-    completed: CompletedSimulation, level: AdviceLevel, on_trial: Callable[[int], None]
-) -> tuple[Summary, bool]:
-    """Build the summary of a result, and return it with a flag that says whether it is complete.
-
-    The summary needs extra simulations. If the user interrupts them with Ctrl-C, the flag is False
-    and the summary is based only on the original runs.
-    """
-    with catch_first_ctrl_c() as flag:
-        summary = build_capacity_and_advice_summary(completed, level, flag.is_set, on_trial)
-        is_complete = not flag.is_set()
-    if not is_complete:
-        summary = build_capacity_and_advice_summary(completed, "none", lambda: False)
-    return summary, is_complete

@@ -8,6 +8,7 @@ import sys
 import time
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
+from dataclasses import replace
 from datetime import timedelta
 from typing import TYPE_CHECKING
 
@@ -19,6 +20,7 @@ from netsim.core.formatting import format_number
 if TYPE_CHECKING:
     from netsim.analysis.plan.result import PlanPoint
     from netsim.analysis.run import ProgressCallbacks
+    from netsim.results.result import ResultData
 
 #: In the estimate of the time left, the forecast weighs as much as this fraction of observed work.
 INITIAL_TIME_FORECAST_WEIGHT = 0.1
@@ -98,13 +100,30 @@ class TimeLeftEstimator:
 
 
 @contextmanager
-def show_progress(*, quiet: bool) -> Iterator[ProgressCallbacks]:
-    """Yield callbacks that show a progress bar while the block runs, if there is a terminal."""
+def show_progress(
+    *, quiet: bool, render_partial: Callable[[ResultData], str] | None = None
+) -> Iterator[ProgressCallbacks]:
+    """Yield callbacks that show a progress bar while the block runs, if there is a terminal.
+
+    `render_partial` returns the text to print for a partial result, with or without a terminal.
+    """
     from netsim.analysis.run import ProgressCallbacks
 
-    on_compile = None if quiet else CompileProgress()
+    def print_partial(result: ResultData) -> None:
+        if render_partial and (text := render_partial(result)):
+            if live is not None:
+                live.stop()  # Erases the bar, which is drawn again below the text.
+            typer.echo(text)
+            if live is not None:
+                live.start()
+
+    live = None
+    callbacks = ProgressCallbacks(
+        on_compile=None if quiet else CompileProgress(),
+        on_partial_result=render_partial and print_partial,
+    )
     if quiet or not is_interactive():
-        yield ProgressCallbacks(on_compile=on_compile)
+        yield callbacks
         return
     from rich.console import Console
     from rich.live import Live
@@ -121,10 +140,9 @@ def show_progress(*, quiet: bool) -> Iterator[ProgressCallbacks]:
         return line
 
     console = Console(stderr=True)
-    with Live(console=console, transient=True, get_renderable=build_line, refresh_per_second=10):
-        yield ProgressCallbacks(
-            on_progress=estimator.update, on_compile=on_compile, on_forecast=estimator.set_forecast
-        )
+    live = Live(console=console, transient=True, get_renderable=build_line, refresh_per_second=10)
+    with live:
+        yield replace(callbacks, on_progress=estimator.update, on_forecast=estimator.set_forecast)
 
 
 class SearchProgress:

@@ -163,7 +163,7 @@ def run_scenario(
     from netsim.analysis.loading import load
     from netsim.analysis.run import Execution
     from netsim.api.run import run
-    from netsim.report.text.terminal import render_run
+    from netsim.report.text.terminal import IncrementalRunText
 
     if exports and out is None:
         raise UsageError("--export requires --out, the directory for the exported files")
@@ -175,7 +175,10 @@ def run_scenario(
     stack = None if override_file is None else _read_stack(scenario)
     model = _build_model_within_limits(scenario, ignore_limits=ignore_limits)
     create_output_directory(out)
-    with show_progress(quiet=quiet) as progress:
+    text = IncrementalRunText(verbose=verbose)
+    shows_text = output_format is OutputFormat.TEXT and not quiet
+    render_partial = text.render_known_sections if shows_text else None
+    with show_progress(quiet=quiet, render_partial=render_partial) as progress:
         result = run(
             model,
             seed=seed,
@@ -197,7 +200,7 @@ def run_scenario(
     print_warnings(result.warnings)
     print_result(
         result.to_json,
-        lambda: render_run(result, report_path, verbose=verbose),
+        lambda: text.render_rest(result, report_path),
         output_format,
         quiet=quiet,
     )

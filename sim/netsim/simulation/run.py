@@ -230,9 +230,10 @@ class SimulationRun:
             if self._is_finished is not None:
                 step_ps = PS_PER_S - env.now_ps % PS_PER_S
             yield env.timeout_ps(min(step_ps, end_ps - env.now_ps), URGENT)
-            if plane and self._is_finished and 0 < env.now_ps < end_ps and self._is_finished(self):
+            if self._is_finished and 0 < env.now_ps < end_ps and self._is_finished(self):
                 end_ps = env.now_ps
-                plane.end_measured_period()
+                if plane is not None:
+                    plane.end_measured_period()
             if plane is None and self._progress(env.now_ps):
                 break
         swarm_results = self._collect_swarm_results()
@@ -324,6 +325,5 @@ def simulate(
     run = SimulationRun(model, seed, replication, progress=progress, **options)
     record = run.run()
     if run.data_plane is not None:
-        # SimPy processes form reference cycles, which would keep the large tables alive.
-        del run.data_plane.memory
+        run.data_plane.release_memory()
     return record

@@ -110,11 +110,26 @@ def test_cases_beyond_the_budget_are_listed_and_keep_thresholds_from_passing(
 
     summary = simulate_matrix()
 
-    assert [row.target for row in summary.failure_matrix] == ["worker-1"]
+    # The riskiest node failure and update are simulated beyond the budget.
+    assert {row.target for row in summary.failure_matrix} == {"worker-1", "db"}
     skipped = {case.target for case in summary.failure_matrix_skipped}
-    assert skipped == {"worker-2", "manager-1", "leader", "web", "db"}
+    assert skipped == {"worker-2", "manager-1", "leader", "web"}
     assert summary.failure_matrix_note.code == "matrix.over_budget"
     assert judge("failure_matrix.node.errors_for < 1h", summary) == "inconclusive"
+
+
+@pytest.mark.slow
+def test_long_update_is_scaled_up_from_its_busiest_tasks(monkeypatch: pytest.MonkeyPatch) -> None:
+    overrides = {"services.web.replicas": "12", "services.web.update_config.delay": "10s"}
+    whole = get_row(simulate_matrix(overrides), "web")
+    monkeypatch.setattr(build, "MIN_ALLOWANCE_IN_TYPICAL_CASES", 3)
+    monkeypatch.setattr(build, "MIN_WORK_FOR_FIRST_RUNS", 2_000_000)
+
+    sampled = get_row(simulate_matrix(overrides), "web")
+
+    assert whole.simulated_fraction == 1 > sampled.simulated_fraction
+    assert sampled.observed_s < whole.observed_s
+    assert sampled.failed_requests.low < whole.failed_requests.value < sampled.failed_requests.high
 
 
 def test_interrupted_matrix_says_so() -> None:
@@ -201,15 +216,15 @@ def test_users_who_wait_forever_have_not_recovered() -> None:
 
 
 @pytest.mark.slow
-def test_result_does_not_depend_on_the_number_of_processes() -> None:
+def test_result_does_not_depend_on_the_number_of_threads() -> None:
     scenario = loads(SHOP, overrides={"thresholds": "['failure_matrix.update.errors_for < 1h']"})
 
     one, two = (
         netsim.run(scenario, runs=2, advice="quick", execution=netsim.Execution(jobs=jobs))
-        for jobs in (1, 2)
+        for jobs in (1, 4)
     )
 
-    assert one.summary.failure_matrix == two.summary.failure_matrix
+    assert one.summary == two.summary
     assert (one.thresholds[0].status, one.summary.result) == ("pass", "pass")
 
 

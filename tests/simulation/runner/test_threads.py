@@ -42,9 +42,9 @@ def test_exception_stops_the_other_calls() -> None:
         if item == 0:
             raise KeyboardInterrupt
         deadline_s = time.monotonic() + TIMEOUT_S
-        while not pool.should_stop() and time.monotonic() < deadline_s:
+        while not pool.is_closed and time.monotonic() < deadline_s:
             time.sleep(0.001)
-        stopped.append(pool.should_stop())
+        stopped.append(pool.is_closed)
 
     barrier, stopped = threading.Barrier(2, timeout=TIMEOUT_S), list[bool]()
     with pytest.raises(KeyboardInterrupt), ThreadPool(2) as pool:

@@ -67,6 +67,7 @@ from netsim.results.schema.summary import (
     Summary,
 )
 from netsim.scenario.schema.root import Scenario
+from netsim.simulation.runner.threads import ThreadPool
 
 AdviceLevel = Literal["none", "quick", "full"]
 ADVICE_LEVELS: tuple[AdviceLevel, ...] = ("none", "quick", "full")
@@ -104,13 +105,13 @@ CLOSED_LOOP_SATURATED_UTILIZATION = 0.9
 
 
 class CompletedSimulation(NamedTuple):
-    """The complete runs of a scenario, and the engine and number of threads that simulated them."""
+    """The complete runs of a scenario, their engine, and the threads for further simulations."""
 
     scenario: Scenario
     model: Model
     records: Sequence[RunRecord]
     engine: str
-    threads: int = 1
+    threads: int | ThreadPool = 1
 
 
 def build_capacity_and_advice_summary(
@@ -118,6 +119,7 @@ def build_capacity_and_advice_summary(
     level: AdviceLevel,
     stop: Callable[[], bool],
     on_trial: Callable[[int], None] | None = None,
+    on_capacity: Callable[[Summary], None] = lambda summary: None,
 ) -> Summary:
     """Build the summary of a result: its maximum load, its bottleneck and recommended changes.
 
@@ -127,6 +129,8 @@ def build_capacity_and_advice_summary(
             With "none", there are no trials.
         stop: Returns True to interrupt the trials. The summary is then unreliable.
         on_trial: Called after each trial with the number of trials so far.
+        on_capacity: Receives a summary without recommendations as soon as the maximum load and the
+            bottleneck are final. It is not called if the search finds no maximum.
 
     Returns:
         The `summary` section of the result.
@@ -138,7 +142,7 @@ def build_capacity_and_advice_summary(
         runner.event_budget = _LIMITS_BY_ADVICE_LEVEL[level].trial_to_original_events_ratio * max(
             MIN_BASE_EVENT_COUNT_FOR_TRIAL_BUDGET, events
         )
-        return _SummaryBuilder(run, level, runner).build()
+        return _SummaryBuilder(run, level, runner, on_capacity).build()
 
 
 @dataclass
@@ -171,19 +175,21 @@ class _SteadyStateFindings:
     max_rps_range_by_assumption: MaxRpsRangeByAssumption = field(default_factory=dict)
 
 
+@dataclass
 class _SummaryBuilder:
     """Builds the summary of a result by simulating variants of the scenario.
 
     All analyses share one budget of simulated events, so the most important ones run first.
     """
 
-    def __init__(self, run: CompletedSimulation, level: AdviceLevel, runner: TrialRunner) -> None:
-        self.run, self.level, self.runner, self.effort = (
-            run,
-            level,
-            runner,
-            _LIMITS_BY_ADVICE_LEVEL[level],
-        )
+    run: CompletedSimulation
+    level: AdviceLevel
+    runner: TrialRunner
+    on_capacity: Callable[[Summary], None]
+
+    @property
+    def effort(self) -> _AdviceLimits:
+        return _LIMITS_BY_ADVICE_LEVEL[self.level]
 
     def build(self) -> Summary:
         run, runner = self.run, self.runner
@@ -214,7 +220,17 @@ class _SummaryBuilder:
             self._build_recommendation(*each, findings.main_workload)
             for each in findings.helpful_changes_with_load_rps
         ]
-        curve = tuple(self._build_load_curve(findings))
+        return self._summarize_steady_state(findings).model_copy(
+            update={
+                "causes": (*findings.causes, *remedies),
+                "recommendations": (*filter(None, remedies.values()), *changes),
+                "curve": tuple(self._build_load_curve(findings)),
+                "trials": runner.runs,
+            }
+        )
+
+    def _summarize_steady_state(self, findings: _SteadyStateFindings) -> Summary:
+        run = self.run
         return Summary(
             load_status=findings.load_status,
             overload_reason=findings.overload_reason,
@@ -225,9 +241,7 @@ class _SummaryBuilder:
             failing_workloads=findings.failing_workloads,
             capacity=findings.capacity,
             notes=findings.notes,
-            causes=(*findings.causes, *remedies),
-            recommendations=(*filter(None, remedies.values()), *changes),
-            curve=curve,
+            causes=findings.causes,
             range_per_s=findings.capacity_range_rps,
             assumptions=tuple(
                 list_assumed_inputs(run.scenario, findings.max_rps_range_by_assumption)
@@ -237,7 +251,6 @@ class _SummaryBuilder:
                 for name, node in run.model.nodes.items()
                 if node.hostname and node.hostname != name
             },
-            trials=runner.runs,
         )
 
     def _simulate_variant(self, scenario: Scenario, run_index: int) -> RunRecord | None:
@@ -320,6 +333,14 @@ class _SummaryBuilder:
             findings.overload_reason = explain_failure(search.outcome_by_load_factor[1.0])
         elif search.analytically_predicted_bottleneck and search.sustained_load_factor < 1:
             findings.overload_reason = message("overload.after_minutes")
+        events_before = self.runner.events
+        findings.capacity_range_rps, findings.max_rps_range_by_assumption = estimate_capacity_range(
+            LoadTester(self.runner, objectives, search.duration_policy), steady, search, load_rps
+        )
+        # The ranges are part of the answer, so they must not crowd out the recommendations.
+        self.runner.event_budget += self.runner.events - events_before
+        if search.max_load_factor.value and scenario is self.run.scenario:
+            self.on_capacity(self._summarize_steady_state(findings))
         if findings.load_status != "ok" or self.level == "full":
             experiment = CapacityExperiment(steady, search, objectives, user_tester, len(records))
             if current_cause and current_cause.bottleneck.is_on_load_generator:
@@ -339,13 +360,10 @@ class _SummaryBuilder:
                 failing = list_failing_workloads(outcome, user_objectives)
                 return self._analyze_without_failing_workloads(findings, failing)
             return findings
-        self._fill_load_curve_gaps(
-            scenario, search, LOAD_CURVE_CAPACITY_FRACTIONS, min(search.outcome_by_load_factor)
-        )
-        tester = LoadTester(self.runner, objectives, search.duration_policy)
-        findings.capacity_range_rps, findings.max_rps_range_by_assumption = estimate_capacity_range(
-            tester, steady, search, load_rps
-        )
+        if self._can_afford_load_curve(search):
+            self._fill_load_curve_gaps(
+                scenario, search, LOAD_CURVE_CAPACITY_FRACTIONS, min(search.outcome_by_load_factor)
+            )
         return findings
 
     def _analyze_without_failing_workloads(
@@ -459,6 +477,10 @@ class _SummaryBuilder:
             price_per_h=variant.price_per_h,
         )
 
+    def _can_afford_load_curve(self, search: CapacitySearchResult) -> bool:
+        """Return whether to simulate loads that only add points to the chart."""
+        return self.level == "full" or not search.duration_policy.is_expensive
+
     def _fill_load_curve_gaps(
         self,
         scenario: Scenario,
@@ -492,7 +514,8 @@ class _SummaryBuilder:
         workload = findings.main_workload
         if search is None or workload is None:
             return
-        if search.max_load_factor.value and not self.runner.is_over_event_budget:
+        has_budget = self._can_afford_load_curve(search) and not self.runner.is_over_event_budget
+        if search.max_load_factor.value and has_budget:
             # Points below the current load only serve the chart, so they get what budget is left.
             self._fill_load_curve_gaps(scenario, search, LOW_LOAD_CURVE_CAPACITY_FRACTIONS, 0.0)
         for factor, outcome in sorted(search.outcome_by_load_factor.items()):

@@ -13,7 +13,7 @@ checkpoint at `CONFIDENCE_LEVEL_PER_SEQUENTIAL_TEST` leaves 95% for the bracket.
 from __future__ import annotations
 
 import math
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from itertools import pairwise
 from typing import Literal, NamedTuple
 
@@ -255,7 +255,7 @@ class _BoundarySearch:
 def find_pass_fail_boundary(
     evaluate: Callable[[float], SearchPointVerdict],
     space: SearchSpace,
-    start: float,
+    start: float | Sequence[float],
     max_points: int = 40,
     stop: Callable[[], bool] = lambda: False,
     *,
@@ -266,7 +266,7 @@ def find_pass_fail_boundary(
     Args:
         evaluate: Evaluates one point. It is called at most once for each.
         space: The points to search.
-        start: The first point to evaluate.
+        start: The first point to evaluate, or several.
         max_points: The maximum number of points, not counting those of `check_monotonic`.
         stop: Returns True to end the search early.
         check_monotonic: Whether to evaluate one more value well on each side of the boundary, to
@@ -276,10 +276,12 @@ def find_pass_fail_boundary(
         The closest passing and failing values, and the estimated boundary between them.
     """
     search = _BoundarySearch(evaluate, space)
-    start = space.clamp(start)
-    search.evaluate_point_cached(start)
-    search.search_outward_until_status("fail", start, max_points)
-    search.search_outward_until_status("pass", start, max_points)
+    points = sorted(map(space.clamp, start if isinstance(start, Sequence) else [start]))
+    for x in points:
+        search.evaluate_point_cached(x)
+    easiest, hardest = (points[0], points[-1])[:: 1 if space.larger_values_tend_to_fail else -1]
+    search.search_outward_until_status("fail", hardest, max_points)
+    search.search_outward_until_status("pass", easiest, max_points)
     passing, failing = search.get_pass_fail_bracket()
     if passing is None or failing is None:
         ending: SearchEndReason = "stopped" if stop() else "wide"

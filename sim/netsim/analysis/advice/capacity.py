@@ -28,6 +28,8 @@ from netsim.scenario.schema.root import Scenario
 # The search covers loads from 1 / MAX_LOAD_FACTOR to MAX_LOAD_FACTOR times the current load.
 MAX_LOAD_FACTOR = 1024.0
 SEARCH_RELATIVE_TOLERANCE = 0.08
+# The noise of short trials widens the interval by more than this anyway.
+EXPENSIVE_SEARCH_RELATIVE_TOLERANCE = 0.15
 MAX_SEARCH_TRIALS = 9
 # A calculated limit counts as the bottleneck unless trials fail this much earlier. A long trial
 # can run into that limit itself.
@@ -188,10 +190,18 @@ def find_capacity(
         relative_tolerance=SEARCH_RELATIVE_TOLERANCE,
         step_factor=4.0,
     )
+    predicted = outcomes[1.0].predict_capacity(1.0, max_utilization)
+    first_loads = [1.0]
+    if length.is_expensive and predicted and outcomes[1.0].status == "pass":
+        # The busiest of many resources looks too busy in a short run, so the prediction tends to be
+        # low. It and one higher load usually end the search, and they run in parallel.
+        space = space._replace(relative_tolerance=EXPENSIVE_SEARCH_RELATIVE_TOLERANCE)
+        first_loads += map(space.clamp, (predicted, predicted * (1 + space.relative_tolerance)))
+        runner.pool.map(evaluate, dict.fromkeys(first_loads[1:]))
     bracket = find_pass_fail_boundary(
         evaluate,
         space,
-        1.0,
+        first_loads,
         MAX_SEARCH_TRIALS,
         lambda: runner.stop() or runner.is_over_event_budget,
         check_monotonic=False,
@@ -208,6 +218,7 @@ def find_capacity(
         noise = CI_HALF_WIDTH_IN_STANDARD_ERRORS * current.utilization_relative_standard_error
         noise *= math.sqrt(current.duration_s / (duration_s * low))
         low, high = min(low, value / (1 + noise)), max(high, value * (1 + noise))
+    outcomes = dict(sorted(outcomes.items()))  # Parallel trials finish in any order.
     search = CapacitySearchResult(Estimate(value, low, high), length, outcomes)
     return _cap_capacity_at_resource_exhaustion(search, limit) if limit and limit_usage else search
 

@@ -20,6 +20,7 @@ MIN_TRIAL_DURATION_PS = PS_PER_S // 4
 MAX_TRIAL_DURATION_PS = 3600 * PS_PER_S
 # A trial must outlast many requests, or it starts and ends with the same few.
 MIN_DURATION_TO_LATENCY_RATIO = 20
+MIN_EVENTS_OF_EXPENSIVE_TRIAL = 1e6
 WARMUP_FRACTION = 0.25
 # Users who start together are spread out after this many think times.
 MIN_WARMUP_TO_THINK_TIME_RATIO = 10
@@ -121,6 +122,7 @@ class TrialDurationPolicy:
         min_duration_ps: The shortest measured period.
         max_load_factor: The highest multiple of the current load that can be simulated in
             reasonable time.
+        is_expensive: Whether even the shortest trial takes about a second or more.
     """
 
     rps_by_workload: dict[str, float]
@@ -128,6 +130,7 @@ class TrialDurationPolicy:
     min_requests_per_workload: float = 0.0
     min_duration_ps: int = MIN_TRIAL_DURATION_PS
     max_load_factor: float = math.inf
+    is_expensive: bool = False
 
     @classmethod
     def from_rates(cls, scenario: Scenario, min_requests: float) -> TrialDurationPolicy:
@@ -169,7 +172,10 @@ class TrialDurationPolicy:
             if is_heavy
             else MIN_TRIAL_REQUESTS,
         )
-        return cls(rates, requests, MIN_REQUESTS_PER_WORKLOAD, min_duration_ps, max_factor)
+        is_expensive = min_events >= MIN_EVENTS_OF_EXPENSIVE_TRIAL and not is_heavy
+        return cls(
+            rates, requests, MIN_REQUESTS_PER_WORKLOAD, min_duration_ps, max_factor, is_expensive
+        )
 
     def scale_scenario_load_and_duration(self, scenario: Scenario, factor: float) -> Scenario:
         """Return the scenario with its load multiplied by `factor` and its duration adjusted.

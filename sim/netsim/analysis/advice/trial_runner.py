@@ -71,7 +71,7 @@ class TrialRunner:
         engine: str,
         seed: int,
         checkpoints: Sequence[int],
-        jobs: int,
+        jobs: int | ThreadPool,
         stop: Callable[[], bool],
         on_trial: Callable[[int], None] | None = None,
     ) -> None:
@@ -82,13 +82,14 @@ class TrialRunner:
             seed: The seed that all variants share.
             checkpoints: The increasing run counts after which a variant is judged. With `[1]`, it
                 is judged by the values of one run, otherwise by confidence intervals.
-            jobs: The number of threads.
+            jobs: The number of threads, or a pool to share with other work.
             stop: Returns True to interrupt the simulation.
             on_trial: Called after each batch of runs with the number of runs so far.
         """
         self.engine, self.seed, self.checkpoints = engine, seed, checkpoints
-        self.pool = ThreadPool(jobs, stop)
-        self.stop = self.pool.should_stop
+        self._owns_pool = isinstance(jobs, int)
+        self.pool = ThreadPool(jobs) if isinstance(jobs, int) else jobs
+        self.stop = lambda: stop() or self.pool.is_closed
         self.runs = self.events = 0
         self.event_budget = math.inf
         self._on_trial, self._count_lock = on_trial, threading.Lock()
@@ -98,8 +99,9 @@ class TrialRunner:
         return self
 
     def __exit__(self, *_: object) -> None:
-        """Stop the trials that are still running."""
-        self.pool.__exit__()
+        """Stop the trials that are still running, unless the pool is shared."""
+        if self._owns_pool:
+            self.pool.__exit__()
 
     @property
     def is_over_event_budget(self) -> bool:

@@ -67,6 +67,7 @@ def compare(
                 on_progress=on_progress
                 and (lambda done: on_progress((position + done) / len(scenarios))),
                 on_forecast=None,
+                on_partial_result=None,
             ),
         )
 

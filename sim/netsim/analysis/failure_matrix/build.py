@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
+import math
 from collections.abc import Callable, Iterator, Sequence
+from contextlib import contextmanager
 from dataclasses import dataclass, field, replace
 from functools import partial
-from itertools import chain, islice
+from itertools import chain, count, groupby, islice
 
 from netsim.analysis.advice.advise import AdviceLevel, CompletedSimulation
 from netsim.analysis.advice.fault_impact import HARM_BY_CAUSE, FaultRemedyExperiment
@@ -28,12 +30,20 @@ from netsim.scenario.problems import ScenarioError, format_key_path
 from netsim.scenario.schema.fault_spec import FaultSpec
 from netsim.scenario.schema.root import Scenario
 from netsim.scenario.validation.unsupported import iter_features_unsupported_with_task_changes
+from netsim.simulation.runner.threads import PendingCall, collect_results
 
 #: The work after which no further case is started, in events and as a multiple of the events of the
 #: original runs. The larger one applies.
 MIN_WORK_FOR_FIRST_RUNS, FIRST_RUNS_TO_ORIGINAL_EVENTS_RATIO = 25e6, 4
 #: The work after which no case gets a further run. Breadth matters more than narrow intervals.
 MIN_WORK_FOR_FURTHER_RUNS, FURTHER_RUNS_TO_ORIGINAL_EVENTS_RATIO = 5e6, 2
+#: A typical case simulates this long: detecting a dead node alone takes 15 to 20 s.
+TYPICAL_CASE_DURATION_S = 35
+#: The riskiest node failure and update are simulated whatever the budget, unless they need more
+#: work than this, which takes about two minutes.
+MIN_CASE_COUNT, MAX_WORK_FOR_REQUIRED_CASE = 2, 200e6
+#: Cases that run at the same time share the budget, but each may take this many typical lengths.
+MIN_ALLOWANCE_IN_TYPICAL_CASES = 8
 #: Both budgets grow by this factor with full advice, or if a threshold depends on the matrix.
 THOROUGH_BUDGET_FACTOR = 10
 #: Node failures get this many runs before an update gets a second one, because the time to detect
@@ -69,24 +79,50 @@ def add_failure_matrix(
         stop: Returns True to interrupt the simulation. The rows so far are kept.
         on_progress: Receives the fraction of the work that is done, from 0 to 1.
     """
+    with start_failure_matrix(run, level, stop, on_progress, summary.failing_workloads) as finish:
+        return finish(summary)
+
+
+@contextmanager
+def start_failure_matrix(
+    run: CompletedSimulation,
+    level: AdviceLevel,
+    stop: Callable[[], bool],
+    on_progress: Callable[[float], None],
+    failing_workloads: Sequence[str] = (),
+) -> Iterator[Callable[[Summary], Summary]]:
+    """Start to simulate the failure matrix in spare threads, and yield a function that finishes it.
+
+    That function and the arguments are as in `add_failure_matrix`. `failing_workloads` are left out
+    of the cases, because they fail at any load.
+    """
     is_thorough = level == "full" or any(
         parse_scenario_threshold(run.scenario, text).kind == "failure_matrix"
         for text in run.scenario.thresholds
     )
-    scenario = to_steady_state(remove_workloads(run.scenario, summary.failing_workloads))
+    scenario = to_steady_state(remove_workloads(run.scenario, failing_workloads))
     scenario = scenario.model_copy(update={"thresholds": ()})
-    with TrialRunner("fast", run.records[0].seed, [1], 1, stop) as runner:
+    with TrialRunner("fast", run.records[0].seed, [1], run.threads, stop) as runner:
         observer = _create_failure_case_simulator(scenario, run, runner)
         if isinstance(observer, Message):
-            return summary.model_copy(update={"failure_matrix_note": observer})
-        builder = _FailureMatrixBuilder(observer, run, THOROUGH_BUDGET_FACTOR if is_thorough else 1)
-        builder.simulate_failure_cases(on_progress)
-        rows = builder.list_rows_worst_first()
-        recommendations = list(summary.recommendations)
-        fixes = builder.find_fixes(rows, MAX_ROWS_WITH_FIXES[level])
-        for fix in chain(fixes, builder.find_fixes_for_jobs_and_sessions(rows)):
-            if not stop() and all(fix.set != other.set for other in recommendations):
-                recommendations.append(fix)
+            yield lambda summary: summary.model_copy(update={"failure_matrix_note": observer})
+        else:
+            factor = THOROUGH_BUDGET_FACTOR if is_thorough else 1
+            builder = _FailureMatrixBuilder(observer, run, factor, on_progress)
+            yield partial(_finish_failure_matrix, builder, level)
+
+
+def _finish_failure_matrix(
+    builder: _FailureMatrixBuilder, level: AdviceLevel, summary: Summary
+) -> Summary:
+    runner, stop = builder.observer.runner, builder.observer.runner.stop
+    builder.simulate_failure_cases()
+    rows = builder.list_rows_worst_first()
+    recommendations = list(summary.recommendations)
+    fixes = builder.find_fixes(rows, MAX_ROWS_WITH_FIXES[level])
+    for fix in chain(fixes, builder.find_fixes_for_jobs_and_sessions(rows)):
+        if not stop() and all(fix.set != other.set for other in recommendations):
+            recommendations.append(fix)
     done = {(row.kind, row.target) for row, _ in rows}
     skipped = {
         (case.kind, case.target): case
@@ -148,6 +184,7 @@ class _FailureCaseRuns:
     case: Case
     run_indexes: Iterator[int]
     runs: list[FailureCaseRun] = field(default_factory=list)
+    work: float = 0.0  # Of the last run, in events.
 
     @property
     def row(self) -> FailureImpact:
@@ -155,10 +192,18 @@ class _FailureCaseRuns:
 
 
 class _FailureMatrixBuilder:
-    """Builds the failure matrix by simulating node failures and updates, the riskiest first."""
+    """Builds the failure matrix by simulating node failures and updates, the riskiest first.
+
+    Runs are simulated in parallel batches, and the first batch starts at once. Each batch is chosen
+    from the work of the earlier ones, so the result does not depend on the number of threads.
+    """
 
     def __init__(
-        self, observer: FailureCaseSimulator, run: CompletedSimulation, budget_factor: float
+        self,
+        observer: FailureCaseSimulator,
+        run: CompletedSimulation,
+        budget_factor: float,
+        on_progress: Callable[[float], None],
     ) -> None:
         self.observer, self.seed = observer, observer.runner.seed
         self.max_runs = max(MIN_RUNS_PER_CASE, len(run.records))
@@ -174,33 +219,68 @@ class _FailureMatrixBuilder:
             _FailureCaseRuns(case, case.iter_run_indexes(observer.model, self.seed))
             for case in list_cases(observer.model, observer.baseline)
         ]
+        self.typical_work = observer.estimate_cost_in_events(TYPICAL_CASE_DURATION_S)
+        cases = min(len(self.series), max(MIN_CASE_COUNT, self._count_affordable_cases()))
+        runs = min(self.further_runs_budget / self.typical_work, cases * self.max_runs)
+        expected_s, seconds = max(cases, runs) * TYPICAL_CASE_DURATION_S, count(1)
+        observer.on_second = lambda: on_progress(min(next(seconds) / expected_s, 0.95))
+        self._waiting = self.series[cases:]
+        self._first_batch = self._start_first_runs(self.series[:cases], MIN_CASE_COUNT)
 
-    def simulate_failure_cases(self, on_progress: Callable[[float], None]) -> None:
-        """Simulate each node failure and update once, then repeat them while the budget lasts.
+    def _count_affordable_cases(self) -> int:
+        return max(0, int((self.first_runs_budget - self.observer.work) / self.typical_work))
 
-        The budget limits the number of simulated events. `on_progress` receives the fraction done.
-        """
-        for number, series in enumerate(self.series):
-            on_progress(number / len(self.series) / 2)
-            self._add_run(series, self.first_runs_budget)
+    def _start_first_runs(
+        self, batch: Sequence[_FailureCaseRuns], required_count: int = 0
+    ) -> list[PendingCall[float]]:
+        """Start a run of each case. The first `required_count` cases may exceed the budget."""
+        left = self.first_runs_budget - self.observer.work
+        share = max(left / (len(batch) or 1), MIN_ALLOWANCE_IN_TYPICAL_CASES * self.typical_work)
+        calls = []
+        for position, series in enumerate(batch):
+            allowance = min(left, share)
+            if position < required_count:
+                # An update can be cut down to a typical length, but a node failure cannot.
+                is_update = series.case.description.kind == "update"
+                needed = self.typical_work if is_update else math.inf
+                allowance = max(allowance, min(needed, MAX_WORK_FOR_REQUIRED_CASE))
+            calls.append(self.observer.runner.pool.start(partial(self._add_run, series, allowance)))
+        return calls
+
+    def simulate_failure_cases(self) -> None:
+        """Simulate each node failure and update once, then repeat them while the budget lasts."""
+        observer = self.observer
+        observer.work += sum(collect_results(self._first_batch))
+        while self._waiting and (cases := self._count_affordable_cases()):
+            batch, self._waiting = self._waiting[:cases], self._waiting[cases:]
+            observer.work += sum(collect_results(self._start_first_runs(batch)))
         simulated = [series for series in self.series if series.runs]
         simulated.sort(key=lambda series: series.row.severity, reverse=True)
         steps = [(runs, series) for runs in range(1, self.max_runs) for series in simulated]
         steps.sort(
             key=lambda step: (step[0] >= MIN_RUNS_PER_CASE, step[1].case.description.kind != "node")
         )
-        for number, (runs, series) in enumerate(steps):
-            on_progress((1 + number / len(steps)) / 2)
-            if len(series.runs) == runs:
-                self._add_run(series, self.further_runs_budget)
+        # A batch has at most one run of each case, and assumes that it costs as much as the last.
+        for _, group in groupby(steps, lambda step: (step[0], step[1].case.description.kind)):
+            batch, planned_work = [], observer.work
+            for runs, series in group:
+                if (
+                    len(series.runs) == runs
+                    and planned_work + series.work <= self.further_runs_budget
+                ):
+                    batch.append(series)
+                    planned_work += series.work
+            observer.work += sum(observer.runner.pool.map(self._add_run, batch))
 
-    def _add_run(self, series: _FailureCaseRuns, budget: float) -> None:
-        observer = self.observer
-        expected = series.runs[-1].record.events if series.runs else 0
-        if observer.work + expected <= budget and not observer.runner.stop():
+    def _add_run(self, series: _FailureCaseRuns, max_work: float = math.inf) -> float:
+        """Simulate one more run of a case in any thread, and return the work that it took."""
+        observer = replace(self.observer, work=0.0)
+        if not observer.runner.stop():
             index = next(series.run_indexes)
-            run = observer.observe(observer.model.scenario, series.case, index, budget)
-            series.runs += [run] if run else []
+            if run := observer.observe(observer.model.scenario, series.case, index, max_work):
+                series.runs.append(run)
+                series.case, series.work = run.case, observer.work
+        return observer.work
 
     def list_rows_worst_first(self) -> list[tuple[FailureImpact, _FailureCaseRuns]]:
         """Return the impact and the runs of each simulated node failure or update, worst first.
@@ -229,6 +309,8 @@ class _FailureMatrixBuilder:
                 or cause.code not in REMEDY_PROPOSERS_BY_CAUSE
                 or cause.code in HARM_BY_CAUSE
                 or (cause.code, cause.where) in tried
+                or row.simulated_fraction < 1
+                or (row.outcome == "recovered" and series.work > self.first_runs_budget / 2)
                 or (row.outcome == "recovered" and lost_s < MIN_LOST_SECONDS_FOR_FIX)
             ):
                 continue

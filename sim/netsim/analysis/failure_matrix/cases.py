@@ -30,11 +30,13 @@ class Case:
         subject: The node that crashes, or the service that is updated.
         services_only_on_this_node: The services that get requests and have all their tasks on that
             node.
+        sampled_tasks: For an update that is too long to simulate, the only tasks to replace.
     """
 
     description: FailureCase
     subject: str
     services_only_on_this_node: tuple[str, ...] = ()
+    sampled_tasks: tuple[str, ...] = ()
 
     @property
     def label(self) -> str:
@@ -50,6 +52,7 @@ class Case:
         image = scenario.services[self.subject].image
         change = {"image": image.model_copy(update={"name": f"{image.name}-next"})}
         update = OperationSpec.model_construct(at=at_ps, update={self.subject: change})
+        update.limit_update_to_tasks(self.sampled_tasks)
         return scenario.model_copy(update={"faults": (), "operations": (update,)})
 
     def iter_run_indexes(self, model: Model, seed: int) -> Iterator[int]:
@@ -101,13 +104,19 @@ def list_cases(model: Model, baseline: RunRecord) -> list[Case]:
         if [node] != managers:
             nodes.append((risk, Case(row, node, sole)))
     nodes.sort(key=lambda pair: pair[0], reverse=True)
+
+    def busy_workers_ps(service: str) -> int:
+        pools = (baseline.resources.get(f"{t.name}/workers") for t in model.services[service])
+        return sum(pool.busy_ps for pool in pools if pool)
+
     services = sorted(
         (
             name
             for name, tasks in model.services.items()
             if tasks and not model.scenario.services[name].is_job
         ),
-        key=lambda name: (name not in used, len(model.services[name])),
+        # Stopping a task fails its requests in progress, or all requests if it is the only one.
+        key=lambda name: (name not in used, len(model.services[name]) > 1, -busy_workers_ps(name)),
     )
     updates = [Case(FailureCase(kind="update", target=name), name) for name in services]
     pairs = zip_longest((case for _, case in nodes), updates)

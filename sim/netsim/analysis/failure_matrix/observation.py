@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import math
+from collections.abc import Callable
 from dataclasses import dataclass, field, replace
 from typing import NamedTuple
 
@@ -47,6 +48,8 @@ GOLDEN_RATIO = (math.sqrt(5) - 1) / 2
 #: What a run costs apart from its events, in events. An event takes about a microsecond.
 WORK_PER_RUN, WORK_PER_NODE, WORK_PER_TASK = 50_000, 2_000, 500
 
+EndOfRunTest = Callable[[SimulationRun], bool]
+
 
 class FailureCaseRun(NamedTuple):
     """One simulation run of a node failure or rolling update, with its impact on clients.
@@ -56,12 +59,16 @@ class FailureCaseRun(NamedTuple):
         record: The measurements of the run. Its `failovers` list has only this failure or update.
         impact: The failed requests, outages and recovery time that clients saw.
         observed_s: How long the run went on after the event.
+        case: The case. For a long update, it says which tasks were replaced.
+        simulated_fraction: The fraction of the service's requests that those tasks get.
     """
 
     scenario: Scenario
     record: RunRecord
     impact: ClientImpact
     observed_s: float
+    case: Case
+    simulated_fraction: float
 
 
 @dataclass
@@ -76,21 +83,26 @@ class FailureCaseSimulator:
         baseline: A run of that swarm. It gives the request rate and the number of events per
             simulated second.
         work: The computation spent so far, in simulated events.
+        on_second: Called after each simulated second of a run with load.
     """
 
     runner: TrialRunner
     model: Model
     baseline: RunRecord
     work: float = 0.0
+    on_second: Callable[[], object] = lambda: None
 
     @property
     def load_rps(self) -> float:
         """The requests per second of all workloads."""
         return max(1, count_requests(self.baseline)) * PS_PER_S / self.baseline.duration_ps
 
+    def _estimate_events_per_s(self) -> float:
+        return max(1, self.baseline.events) * PS_PER_S / self.baseline.simulated_ps
+
     def estimate_cost_in_events(self, simulated_s: float) -> float:
         """Estimate the cost of simulating this many seconds, as a number of simulated events."""
-        events = self.baseline.events * simulated_s * PS_PER_S / self.baseline.simulated_ps
+        events = self._estimate_events_per_s() * simulated_s
         nodes, tasks = len(self.model.nodes), len(self.model.tasks)
         return events + WORK_PER_RUN + WORK_PER_NODE * nodes + WORK_PER_TASK * tasks
 
@@ -104,7 +116,8 @@ class FailureCaseSimulator:
             case: The node failure or update.
             run_index: The run number, from 0. With the seed, it determines the random numbers.
             max_work: The budget for `self.work`, in simulated events. A run that is expected to
-                exceed it is not started. A run that has started is always finished.
+                exceed it is not started. A run that has started is always finished. An update is
+                instead cut down to as many tasks as the budget allows.
 
         Returns:
             The run, or None if it would exceed the budget or was interrupted.
@@ -117,7 +130,7 @@ class FailureCaseSimulator:
         variant = case.add_to(scenario, at_ps).model_copy(update={"warmup": warmup_ps})
 
         def simulate(
-            observed_s: float, watch: _ClientRecoveryDetector | None = None, **changes: object
+            observed_s: float, watch: EndOfRunTest | None = None, **changes: object
         ) -> FailureCaseRun | None:
             changes["duration"] = math.ceil(lead_s + observed_s) * PS_PER_S
             return self._simulate(variant.model_copy(update=changes), case, run_index, watch)
@@ -125,15 +138,27 @@ class FailureCaseSimulator:
         def is_affordable(observed_s: float) -> bool:
             return self.work + self.estimate_cost_in_events(2 * lead_s + observed_s) <= max_work
 
+        def has_swarm_recovered(run: SimulationRun) -> bool:
+            return run.env.now > lead_s + 1 and not run.swarm.failovers.has_unrecovered_failovers()
+
+        def sample_update(update_s: float) -> FailureCaseRun | None:
+            """Simulate fewer tasks of an update that takes at least `update_s` with all."""
+            affordable_s = (max_work - self.work) / self._estimate_events_per_s()
+            fraction = (affordable_s - 2 * lead_s - QUIET_PERIOD_S) / max(update_s, 1)
+            smaller = self._shorten_update(case, fraction)
+            return smaller and self.observe(scenario, smaller, run_index, max_work)
+
         # Without load, a run costs little and shows when the last task is replaced.
         swarm, busy_s = None, 0.0
         for horizon_s in CONTROL_PLANE_RUN_DURATIONS_S:
-            swarm = simulate(horizon_s, load={}) if is_affordable(busy_s) else None
+            swarm = (
+                simulate(horizon_s, has_swarm_recovered, load={}) if is_affordable(busy_s) else None
+            )
             if swarm is None or swarm.impact.outcome.state is not None:
                 break
             swarm, busy_s = None, horizon_s
         if swarm is None:
-            return None
+            return sample_update(busy_s) if busy_s and not self.runner.stop() else None
         if _is_service_permanently_down(case, swarm.impact.outcome):
             observed_s = PERMANENT_OUTAGE_OBSERVATION_S
             return simulate(observed_s) if is_affordable(observed_s) else None
@@ -143,18 +168,45 @@ class FailureCaseSimulator:
         horizon_s = min(max(horizon_s, MIN_CLIENT_HORIZON_S), MAX_CLIENT_HORIZON_S)
         quiet_s = min(max(QUIET_PERIOD_S, FINAL_PERIOD_REQUESTS / self.load_rps), horizon_s)
         if not is_affordable(settled_s + quiet_s):
-            return None
+            return sample_update(settled_s) if recovered_s else None
         watch = _ClientRecoveryDetector(
             self.baseline, lead_s + settled_s, math.ceil(quiet_s), recovered_s is not None
         )
-        run = simulate(settled_s + horizon_s, watch)
+
+        def have_clients_recovered(run: SimulationRun) -> bool:
+            self.on_second()
+            return watch(run)
+
+        run = simulate(settled_s + horizon_s, have_clients_recovered)
         is_unclear = run and (run.impact.problem or run.impact.outcome.state is None)
         if run and is_unclear and run.record.duration_ps < run.scenario.duration:
             return simulate(settled_s + horizon_s)
         return run
 
+    def _shorten_update(self, case: Case, fraction: float) -> Case | None:
+        """Return an update with at most this fraction of its tasks, in whole batches.
+
+        It keeps the busiest tasks, and at least one batch. It is None for a node failure, or if no
+        task can be left out.
+        """
+        if case.description.kind != "update":
+            return None
+        requests = self._count_requests_by_task(case.subject)
+        tasks = case.sampled_tasks or sorted(requests, key=requests.__getitem__, reverse=True)
+        batch = self.model.scenario.services[case.subject].update_config.parallelism or len(tasks)
+        count = max(1, int(min(fraction * len(tasks), len(tasks) - 1) / batch)) * batch
+        return replace(case, sampled_tasks=tuple(tasks[:count])) if count < len(tasks) else None
+
+    def _count_requests_by_task(self, service: str) -> dict[str, int]:
+        """Return how many requests each task of a service gets in the baseline, but at least 1."""
+        pools = {
+            task.name: self.baseline.resources.get(f"{task.name}/workers")
+            for task in self.model.services[service]
+        }
+        return {name: max(1, pool.waits if pool else 0) for name, pool in pools.items()}
+
     def _simulate(
-        self, scenario: Scenario, case: Case, run_index: int, watch: _ClientRecoveryDetector | None
+        self, scenario: Scenario, case: Case, run_index: int, watch: EndOfRunTest | None
     ) -> FailureCaseRun | None:
         record = self.runner.simulate(scenario, "fast", run_index, watch)
         if record is None:
@@ -170,7 +222,12 @@ class FailureCaseSimulator:
             removed_by_node_s=[],
         )
         observed_s = record.duration_ps / PS_PER_S - float(record.failovers[0]["at_s"] or 0)
-        return FailureCaseRun(scenario, record, measure_client_impact(record, 0), observed_s)
+        fraction = 1.0
+        if case.sampled_tasks:
+            requests = self._count_requests_by_task(case.subject)
+            fraction = sum(requests[name] for name in case.sampled_tasks) / sum(requests.values())
+        impact = measure_client_impact(record, 0)
+        return FailureCaseRun(scenario, record, impact, observed_s, case, fraction)
 
 
 def _is_service_permanently_down(case: Case, outcome: RecoveryOutcome) -> bool:

@@ -38,7 +38,7 @@ def build_failure_matrix_row(case: Case, runs: Sequence[FailureCaseRun]) -> Fail
     """Summarize the runs of one node failure or update as a row of the failure matrix."""
     records = [run.record for run in runs]
     event = compute_failover_metrics(records)[0]
-    failed = [run.impact.failed_requests for run in runs]
+    failed, fraction = [run.impact.failed_requests for run in runs], runs[0].simulated_fraction
     outcome: MatrixOutcome = event.outcome or "degraded"
     cause = event.cause if outcome != "recovered" else None
     if outcome == "recovered" and fmean(failed) < 0.5:
@@ -63,8 +63,9 @@ def build_failure_matrix_row(case: Case, runs: Sequence[FailureCaseRun]) -> Fail
     return FailureImpact(
         **dict(case.description),
         outcome=outcome,
-        errors_for_s=_estimate(outages_s, sum(failed), window_s),
-        failed_requests=_estimate(failed, sum(failed), 1),
+        errors_for_s=_estimate([x / fraction for x in outages_s], sum(failed), window_s / fraction),
+        failed_requests=_estimate([x / fraction for x in failed], sum(failed), 1 / fraction),
+        simulated_fraction=fraction,
         jobs=event.jobs,
         is_ongoing=any(problem and problem.code == "unserved" for problem in problems),
         observed_s=round(max(run.observed_s for run in runs), 1),

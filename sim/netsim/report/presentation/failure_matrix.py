@@ -4,7 +4,12 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from netsim.core.formatting import format_count, format_number, join_with_conjunction
+from netsim.core.formatting import (
+    format_count,
+    format_number,
+    format_percent,
+    join_with_conjunction,
+)
 from netsim.core.messages import Message
 from netsim.report.messages import render
 from netsim.report.presentation.events import describe_other_effects
@@ -175,6 +180,12 @@ def describe_failure_matrix(result: ResultData) -> FailureMatrixView:
     notes = list(_list_data_losses(result))
     if any(row.jobs and row.jobs.is_assumed for row in summary.failure_matrix):
         notes.append("The job rate is unknown, so the job counts assume fully busy workers.")
+    notes += (
+        f"The update of {row.target} is scaled up from its busiest tasks, which get "
+        f"{format_percent(row.simulated_fraction, 2)} of its requests."
+        for row in distinct
+        if row.simulated_fraction < 1
+    )
     reason = summary.failure_matrix_note and render(summary.failure_matrix_note)
     if not rows:
         is_off = result.manifest.command and result.manifest.command.advice == "none"

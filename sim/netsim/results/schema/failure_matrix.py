@@ -56,6 +56,9 @@ class FailureImpact(FailureCase):
     """Whether requests still failed at the end of a run. Both figures are then lower bounds."""
     observed_s: RoundedFloat
     """How long the longest run went on after the event."""
+    simulated_fraction: RoundedFloat = 1.0
+    """Below 1 if an update would have taken too long, so that only its busiest tasks were replaced.
+    It is then their share of the service's requests, and both figures have been divided by it."""
     cause: Cause | None = None
     """Why requests failed or the swarm did not recover. Null if the outcome is `unaffected`."""
     error_rates: tuple[RoundedFloat, ...] = ()

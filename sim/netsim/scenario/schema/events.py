@@ -2,7 +2,7 @@
 
 from typing import Annotated, Any, ClassVar
 
-from pydantic import Field
+from pydantic import Field, PrivateAttr
 
 from netsim.core.formatting import join_with_conjunction
 from netsim.scenario.problems import suggest_closest_name
@@ -102,6 +102,17 @@ class OperationSpec(ScheduledEvent):
     disconnect: dict[ValidatedName, ValidatedName] | None = Field(
         default=None, description="Network to disconnect from, by container."
     )
+
+    _sampled_tasks: tuple[str, ...] = PrivateAttr(default=())
+
+    @property
+    def sampled_tasks(self) -> tuple[str, ...]:
+        """The only tasks that an update replaces, or empty for all. A scenario cannot set this."""
+        return self._sampled_tasks
+
+    def limit_update_to_tasks(self, names: tuple[str, ...]) -> None:
+        """Make an update replace only these tasks, as a sample of one that takes very long."""
+        self._sampled_tasks = names
 
     def list_network_updates(self) -> list[tuple[str, tuple[str, ...]]]:
         """Return each service whose `networks` this operation updates, with its new networks."""

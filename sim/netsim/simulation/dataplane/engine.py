@@ -217,6 +217,15 @@ class DataPlane:
         row = self.memory.run.resources[self.topology.servers[task].worker_pool.row_id]
         return row.arrival_count, row.busy_ps
 
+    def release_memory(self) -> None:
+        """Free the tables at once. The data plane cannot be used afterward.
+
+        They are part of reference cycles, and Python's collector counts objects and not bytes, so
+        it would free them only several runs later.
+        """
+        for owner in (self.memory.builder, self.memory, self.topology.flow_tables, self.topology):
+            vars(owner).clear()
+
     def collect_run_statistics(self, *, complete: bool) -> RunRecord:
         """Return all statistics up to now. `complete` is False for a run that was stopped early."""
         record = collect_run_record(self.memory, complete=complete)

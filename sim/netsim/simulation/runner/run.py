@@ -259,7 +259,7 @@ def simulate_replication_batch(
         return [by_index[index] for index in sorted(by_index)]
 
     def should_stop() -> bool:
-        return stop() or pool.should_stop()
+        return stop() or pool.is_closed
 
     def simulate_unless_stopped(index: int) -> RunRecord | None:
         if should_stop():

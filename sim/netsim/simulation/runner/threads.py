@@ -57,12 +57,15 @@ class ThreadPool:
 
     Args:
         jobs: The number of calls that can run at the same time.
-        stop: Returns True if running simulations should end early, such as after Ctrl-C.
+
+    Attributes:
+        is_closed: Whether the block has been left, for example by an exception. Long calls must
+            poll this and end early.
     """
 
-    def __init__(self, jobs: int, stop: Callable[[], bool] = lambda: False) -> None:
+    def __init__(self, jobs: int) -> None:
         self._executor = ThreadPoolExecutor(jobs - 1, "netsim") if jobs > 1 else None
-        self._stop, self._is_closed = stop, False
+        self.is_closed = False
 
     def __enter__(self) -> Self:
         """Return the pool itself."""
@@ -70,13 +73,9 @@ class ThreadPool:
 
     def __exit__(self, *_: object) -> None:
         """Cancel the waiting calls, ask the running ones to stop, and wait until they have."""
-        self._is_closed = True
+        self.is_closed = True
         if self._executor is not None:
             self._executor.shutdown(cancel_futures=True)
-
-    def should_stop(self) -> bool:
-        """Return whether running simulations should end early. They must poll this."""
-        return self._is_closed or self._stop()
 
     def start(self, call: Callable[[], Value]) -> PendingCall[Value]:
         """Make a call in the background as soon as a thread is free."""

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from typing import Any
 
 from netsim.core.messages import message
@@ -47,7 +47,7 @@ class OperationRunner(SwarmComponent):
                     self._set_replicas(name, replicas)
             case "update":
                 for name, changes in argument.items():
-                    self._update_service(name, changes)
+                    self._update_service(name, changes, operation.sampled_tasks)
             case "connect" | "disconnect":
                 for container, network in argument.items():
                     yield from self._connect_or_disconnect_network(verb, container, network)
@@ -124,10 +124,11 @@ class OperationRunner(SwarmComponent):
         orchestrator = self.swarm.jobs if service.spec.is_job else self.swarm.orchestrator
         self.env.process(orchestrator.scale(name, replicas))
 
-    def _update_service(self, name: str, changes: Mapping[str, Any]) -> None:
+    def _update_service(self, name: str, changes: Mapping[str, Any], only: Sequence[str]) -> None:
         """Start a service update with the given changes, like `docker service update`.
 
         If only `replicas` changes, the service is scaled and its existing tasks are not replaced.
+        If `only` names any tasks, the others are not replaced either.
         """
         record = self._start_rollout_failover_record(f"update {name}", name)
         service = self.store.services[name]
@@ -138,8 +139,9 @@ class OperationRunner(SwarmComponent):
         if "replicas" in changes:
             self._set_replicas(name, spec.replicas)
         if changes.keys() - {"replicas"}:
-            record.ended_tasks = tuple(service.running_tasks)
-            self.env.process(self.swarm.updater.update(name, spec))
+            tasks = service.running_tasks
+            record.ended_tasks = tuple(task for task in tasks if not only or task.name in only)
+            self.env.process(self.swarm.updater.update(name, spec, only))
 
     def _roll_back_service(self, name: str) -> SimpyProcessGenerator:
         record = self._start_rollout_failover_record(f"rollback {name}", name)

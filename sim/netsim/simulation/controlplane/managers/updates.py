@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
+
 from netsim.core.messages import message
 from netsim.core.time_units import PS_PER_S
 from netsim.scenario.schema.services import ServiceSpec
@@ -37,10 +39,13 @@ class ServiceUpdater(SwarmComponent):
         self.blockers = blockers
         self.failovers = failovers
 
-    def update(self, name: str, spec: ServiceSpec) -> SimpyProcessGenerator:
+    def update(
+        self, name: str, spec: ServiceSpec, only: Sequence[str] = ()
+    ) -> SimpyProcessGenerator:
         """Perform a rolling update of the service `name` to a new spec.
 
-        If the service is a job, it is instead run again with the new spec.
+        If the service is a job, it is instead run again with the new spec. If `only` names any
+        tasks, the update leaves out the others.
         """
         yield from self.raft.commit()
         service = self.store.services[name]
@@ -48,7 +53,7 @@ class ServiceUpdater(SwarmComponent):
             self.jobs.rerun_job(service, spec)
         else:
             service.previous_spec, service.spec = service.spec, spec
-            yield from self._roll_out(service, is_rollback=False)
+            yield from self._roll_out(service, is_rollback=False, only=only)
 
     def rollback(self, name: str) -> SimpyProcessGenerator:
         """Restore the previous spec of a service, if it has one."""
@@ -62,7 +67,9 @@ class ServiceUpdater(SwarmComponent):
             service.spec, service.previous_spec = service.previous_spec, None
             yield from self._roll_out(service, is_rollback=True)
 
-    def _roll_out(self, service: StoredService, *, is_rollback: bool) -> SimpyProcessGenerator:
+    def _roll_out(
+        self, service: StoredService, *, is_rollback: bool, only: Sequence[str] = ()
+    ) -> SimpyProcessGenerator:
         """Replace a service's outdated tasks with tasks of its current spec, a few at a time.
 
         If too many new tasks fail, the configured `failure_action` decides whether to pause,
@@ -77,6 +84,7 @@ class ServiceUpdater(SwarmComponent):
             tasks
             for tasks in service.group_runnable_tasks_by_slot().values()
             if any(task.spec is not service.spec for task in tasks)
+            and (not only or tasks[0].name in only)
         ]
         total, has_failed = len(dirty_slots), False
         new_tasks: list[StoredTask] = []

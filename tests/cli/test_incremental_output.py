@@ -1,0 +1,82 @@
+"""`netsim run` prints each section as soon as it is final, and the text is the same as a whole."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+import pytest
+
+import netsim
+from netsim.analysis.loading import loads
+from netsim.report.text.terminal import IncrementalRunText, render_run
+from netsim.results.result import ResultData
+from netsim.scenario.schema.root import Scenario
+from tests.helpers import REPO_ROOT
+
+SMALL = """netsim: 1
+duration: 2s
+warmup: 200ms
+nodes: {node: {role: manager, cores: 1}}
+services: {web: {ports: ['80:80'], work: {cpu: 1ms}}}
+load: {users: {from: outside, to: 'web:80', rate: 300/s, connection: {pool: 200}}}
+thresholds: [users.latency.p99 < 1s]
+"""
+
+
+def render_pieces(scenario: Scenario, *, failure_matrix: bool = False) -> list[str]:
+    """Return what is printed after each step, and check that it adds up to the whole text."""
+    text, pieces = IncrementalRunText(verbose=False), []
+
+    def show(partial: ResultData) -> None:
+        pieces.append(text.render_known_sections(partial))
+
+    result = netsim.run(
+        scenario,
+        runs=2,
+        advice="quick",
+        failure_matrix=failure_matrix,
+        progress=netsim.ProgressCallbacks(on_partial_result=show),
+    )
+    pieces.append(text.render_rest(result, None))
+    assert "\n".join(filter(None, pieces)) == render_run(result)
+    return pieces
+
+
+def test_thresholds_come_before_capacity_and_capacity_before_the_verdict() -> None:
+    after_runs, after_search, rest = render_pieces(loads(SMALL))
+
+    assert "THRESHOLDS" in after_runs
+    assert after_search.split()[0] == "CAPACITY"
+    assert rest.splitlines()[-1].startswith("PASS")
+
+
+@pytest.mark.slow
+def test_nothing_is_printed_while_a_threshold_waits_for_the_failure_matrix() -> None:
+    scenario = loads(SMALL, overrides={"thresholds": "['failure_matrix.update.errors_for < 1h']"})
+
+    assert not any(render_pieces(scenario, failure_matrix=True)[:-1])
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    "overrides",
+    [
+        {"load.users.rate": "1500/s"},
+        {"load.users.timeout": "1ms"},
+        {"duration": "20s", "faults": "[{at: 1s, kill: web.1}]"},
+    ],
+    ids=["overloaded", "failing-at-any-load", "fault"],
+)
+def test_pieces_of_a_troubled_scenario_add_up(overrides: dict[str, str]) -> None:
+    render_pieces(loads(SMALL, overrides=overrides))
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    "file", ["benchmarks/scenarios/first-stack.yml", "scenarios/quickstart.yaml"]
+)
+def test_capacity_comes_before_the_failure_matrix(file: str) -> None:
+    *early, rest = render_pieces(netsim.load(Path(REPO_ROOT, file)), failure_matrix=True)
+
+    assert "CAPACITY" in early[-1]
+    assert "FAILURE MATRIX" in rest
