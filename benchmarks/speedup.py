@@ -25,6 +25,7 @@ REPOSITORY_ROOT = Path(__file__).parents[1]
 SCENARIOS = Path(__file__).parent / "scenarios"
 #: One run of each of these durations is timed. The difference leaves only the event loop.
 LOOP_DURATIONS = ("1s", "9s")
+EXIT_CODES_WITH_RESULT = (0, 98, 99)
 
 
 class Usage(NamedTuple):
@@ -51,7 +52,11 @@ class Checkout:
 
     def measure(self, command: str, file: str, *options: str) -> Usage:
         """Run a command once in a new process."""
-        environment = {key: value for key, value in os.environ.items() if "NETSIM_" not in key}
+        environment = {
+            key: value
+            for key, value in os.environ.items()
+            if key not in ("NETSIM_JOBS", "NETSIM_ADVICE")
+        }
         environment |= {"PYTHONPATH": str(self.root / "sim"), "PYTHONDONTWRITEBYTECODE": ""}
         with tempfile.TemporaryDirectory() as out:
             arguments = [command, str(SCENARIOS / file), *options, "--out", out]
@@ -69,7 +74,7 @@ class Checkout:
                         shown_s = time.perf_counter() - start_s
                 _, status, usage = os.wait4(process.pid, 0)
             wall_s = time.perf_counter() - start_s
-            if code := os.waitstatus_to_exitcode(status):
+            if (code := os.waitstatus_to_exitcode(status)) not in EXIT_CODES_WITH_RESULT:
                 sys.exit(f"netsim {' '.join(arguments)} in {self.root} exited with code {code}")
             name = "plan.json" if command == "plan" else "result.json"
             result = json.loads(Path(out, name).read_text(encoding="utf-8"))
@@ -98,7 +103,8 @@ class Checkout:
         """Fill the code cache and the bytecode cache."""
         self.measure("run", "small-shop.yaml")
         self.measure("run", "first-stack.yml")
-        self.measure("run", "busy-swarm.yaml", "--advice", "none", "--set", "duration=100ms", "--set", "warmup=500ms", "--set", "load.users-a.timeout=10s", "--replications", "2")
+        short = ("--set", "duration=200ms", "--set", "warmup=0s", "--replications", "1")
+        self.measure("run", "busy-swarm.yaml", "--advice", "none", *short)
 
 
 def format_row(label: str, unit: str, old: float, new: float, target: float) -> str:
@@ -107,13 +113,19 @@ def format_row(label: str, unit: str, old: float, new: float, target: float) -> 
     return f"| {label} | {old:.1f} {unit} | {new:.1f} {unit} | {new / old:.2f} | {target:g}, {verdict} |"
 
 
-def format_answer(label: str, old: dict[str, float], new: dict[str, float], scale: float = 1) -> str:
+def format_answer(
+    label: str, old: dict[str, float], new: dict[str, float], scale: float = 1
+) -> str:
     """Format two estimates, and whether the new value lies in the old confidence interval."""
     cells = [
         "{:.4g} ({:.4g} to {:.4g})".format(*(scale * each[key] for key in ("value", "low", "high")))
         for each in (old, new)
     ]
-    verdict = "intervals overlap" if new["low"] <= old["high"] >= old["low"] <= new["high"] else "differs"
+    verdict = (
+        "intervals overlap"
+        if max(old["low"], new["low"]) <= min(old["high"], new["high"])
+        else "differs"
+    )
     if old["low"] <= new["value"] <= old["high"]:
         verdict = "inside the interval"
     return f"| {label} | {cells[0]} | {cells[1]} | {new['value'] / old['value']:.2f} | {verdict} |"
@@ -123,7 +135,9 @@ def compare_answers(file: str, old: Usage, new: Usage) -> Iterator[str]:
     """Yield the rows with the maximum load and the first workload's p99."""
     factors = [usage.summary["capacity"]["factor"] for usage in (old, new)]
     yield format_answer(f"`{file}`: max load factor", factors[0], factors[1])
-    p99s = [next(iter(each.result["workloads"].values()))["latency_s"]["p99"] for each in (old, new)]
+    p99s = [
+        next(iter(each.result["workloads"].values()))["latency_s"]["p99"] for each in (old, new)
+    ]
     yield format_answer(f"`{file}`: p99 in ms", p99s[0], p99s[1], 1000)
 
 
@@ -132,11 +146,17 @@ def compare_busy_swarm(reference: Checkout, current: Checkout) -> Iterator[str]:
     file = "busy-swarm.yaml"
     old, new = reference.measure("run", file), current.measure("run", file)
     no_matrix = current.measure("run", file, "--no-failure-matrix")
-    yield format_row(f"`run {file} --no-failure-matrix`: CPU time", "s", old.cpu_s, no_matrix.cpu_s, 0.2)
+    yield format_row(
+        f"`run {file} --no-failure-matrix`: CPU time", "s", old.cpu_s, no_matrix.cpu_s, 0.2
+    )
     yield format_row(f"`run {file}`: wall time", "s", old.wall_s, new.wall_s, 0.5)
-    yield format_row(f"`run {file}`: capacity on screen", "s", old.wall_s, new.capacity_shown_s, 0.15)
+    yield format_row(
+        f"`run {file}`: capacity on screen", "s", old.wall_s, new.capacity_shown_s, 0.15
+    )
     one_job = current.measure("run", file, "--jobs", "1")
-    yield format_row(f"`run {file} --jobs 1`: peak memory", "MiB", old.peak_mib, one_job.peak_mib, 0.6)
+    yield format_row(
+        f"`run {file} --jobs 1`: peak memory", "MiB", old.peak_mib, one_job.peak_mib, 0.6
+    )
     yield from compare_answers(file, old, new)
 
 
@@ -151,7 +171,9 @@ def compare_small_swarms(reference: Checkout, current: Checkout) -> Iterator[str
     for file in ("first-stack.yml", "small-shop.yaml"):
         old, new = reference.measure_median("run", file), current.measure_median("run", file)
         yield format_row(f"`run {file}`: wall time", "s", old.wall_s, new.wall_s, 1)
-        yield format_row(f"`run {file}`: capacity on screen", "s", old.wall_s, new.capacity_shown_s, 0.75)
+        yield format_row(
+            f"`run {file}`: capacity on screen", "s", old.wall_s, new.capacity_shown_s, 0.75
+        )
         yield from compare_answers(file, old, new)
 
 
@@ -179,7 +201,9 @@ def main() -> None:
     parser.add_argument("--repeats", type=int, default=3)
     args = parser.parse_args()
     os.sched_setaffinity(0, sorted(os.sched_getaffinity(0))[:2])
-    checkouts = [Checkout(root.resolve(), args.repeats) for root in (args.reference, REPOSITORY_ROOT)]
+    checkouts = [
+        Checkout(root.resolve(), args.repeats) for root in (args.reference, REPOSITORY_ROOT)
+    ]
     for checkout in checkouts:
         checkout.warm_up()
     print("| Measurement | 497d681a | Now | Ratio | Target |\n|---|---|---|---|---|")

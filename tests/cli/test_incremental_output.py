@@ -63,7 +63,7 @@ def test_nothing_is_printed_while_a_threshold_waits_for_the_failure_matrix() -> 
     [
         {"load.users.rate": "1500/s"},
         {"load.users.timeout": "1ms"},
-        {"duration": "20s", "faults": "[{at: 1s, kill: web.1}]"},
+        {"duration": "20s", "faults": "[{at: 1s, kill_task: web.1}]"},
     ],
     ids=["overloaded", "failing-at-any-load", "fault"],
 )

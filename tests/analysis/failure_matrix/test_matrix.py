@@ -120,10 +120,13 @@ def test_cases_beyond_the_budget_are_listed_and_keep_thresholds_from_passing(
 
 @pytest.mark.slow
 def test_long_update_is_scaled_up_from_its_busiest_tasks(monkeypatch: pytest.MonkeyPatch) -> None:
-    overrides = {"services.web.replicas": "12", "services.web.update_config.delay": "10s"}
+    overrides = {
+        "services.web.replicas": "12",
+        "services.web.update_config.delay": "3s",
+        "services.db.replicas": "2",
+    }
     whole = get_row(simulate_matrix(overrides), "web")
-    monkeypatch.setattr(build, "MIN_ALLOWANCE_IN_TYPICAL_CASES", 3)
-    monkeypatch.setattr(build, "MIN_WORK_FOR_FIRST_RUNS", 2_000_000)
+    monkeypatch.setattr(build, "MIN_WORK_FOR_FIRST_RUNS", 0)
 
     sampled = get_row(simulate_matrix(overrides), "web")
 

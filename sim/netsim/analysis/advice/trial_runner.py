@@ -26,6 +26,10 @@ from netsim.simulation.runner.threads import ThreadPool
 
 # The number of runs at the first checkpoint of a plan.
 MIN_RUNS_BEFORE_FIRST_THRESHOLD_CHECK = 5
+# A search can screen a point with this many runs first. They decide it if the worst metric is
+# beyond these multiples of its limit and, for a pass, no resource is close to saturation.
+SCREENING_RUNS = 2
+CLEAR_PASS_RATIO, CLEAR_FAIL_RATIO, MAX_CLEAR_PASS_UTILIZATION = 0.7, 3.0, 0.9
 # All runs of a scenario are repeated for a recommendation only if that takes a few seconds.
 MAX_RUNS_FOR_CHEAP_RERUN = 10
 MAX_EVENTS_FOR_CHEAP_RERUN = 2.5e6
@@ -50,6 +54,16 @@ def is_cheap_to_repeat(records: Sequence[RunRecord]) -> bool:
     """Return whether repeating these runs with a modified scenario takes only a few seconds."""
     events = sum(record.events for record in records)
     return len(records) <= MAX_RUNS_FOR_CHEAP_RERUN and events <= MAX_EVENTS_FOR_CHEAP_RERUN
+
+
+def _is_clear(outcome: TrialOutcome) -> bool:
+    """Return whether a trial passed or failed by far more than runs differ from each other."""
+    if outcome.trial is None or outcome.log_ratio_to_limit is None:
+        return False
+    ratio = math.exp(outcome.log_ratio_to_limit)
+    if outcome.status == "fail":
+        return ratio >= CLEAR_FAIL_RATIO
+    return ratio <= CLEAR_PASS_RATIO and outcome.trial.max_utilization <= MAX_CLEAR_PASS_UTILIZATION
 
 
 class TrialRunner:
@@ -108,12 +122,15 @@ class TrialRunner:
         """Whether this runner has simulated more events in total than `event_budget` allows."""
         return self.events > self.event_budget
 
-    def evaluate(self, scenario: Scenario, objectives: ServiceLevelObjectives) -> TrialOutcome:
+    def evaluate(
+        self, scenario: Scenario, objectives: ServiceLevelObjectives, *, screen: bool = False
+    ) -> TrialOutcome:
         """Simulate a scenario without faults, adding runs until it clearly passes or fails.
 
         Args:
             scenario: The variant, with the thresholds of `objectives`.
             objectives: The thresholds to meet.
+            screen: Whether fewer runs than the first checkpoint suffice far from the thresholds.
 
         Returns:
             The outcome. An invalid variant fails, and an interrupted one is inconclusive.
@@ -127,7 +144,8 @@ class TrialRunner:
         use_intervals = self.checkpoints[-1] > 1
         records: list[RunRecord] = []
         outcome = TrialOutcome("inconclusive")
-        for total in self.checkpoints:
+        screening = [SCREENING_RUNS] if screen and self.checkpoints[0] > SCREENING_RUNS else []
+        for total in (*screening, *self.checkpoints):
             batch = simulate_replication_batch(
                 job, range(len(records), total), self.pool, self.stop
             )
@@ -138,6 +156,10 @@ class TrialRunner:
             trial = Trial(
                 scenario, model, records, skip_resource_confidence_intervals=not use_intervals
             )
+            if total in screening:
+                if _is_clear(rough := judge_whether_trial_sustained_load(trial, objectives)):
+                    return rough
+                continue
             outcome = judge_whether_trial_sustained_load(
                 trial, objectives, use_intervals=use_intervals
             )

@@ -190,10 +190,13 @@ class _CapacityPlanner:
     #: The notes about pending tasks, by load or node count and by service.
     pending_notes: dict[float | None, dict[str, Message]] = field(default_factory=dict)
 
+    #: Whether points far from the answer get fewer runs. Node counts are too coarse for that.
+    screens_points: bool = False
+
     def find_max_load(self, scenario: Scenario, name: str) -> PlanSummary:
         """Find the highest rate or user count of workload `name` that meets all thresholds."""
         workload, tolerance = scenario.load[name], self.options.tolerance
-        length = None
+        length, self.screens_points = None, workload.rate is not None
         if workload.rate is not None:
             current = max(rate for _, rate in workload.rate.points)
             low, high = current / MAX_LOAD_FACTOR, min(current * MAX_LOAD_FACTOR, 1e9)
@@ -423,7 +426,7 @@ class _CapacityPlanner:
             return TrialOutcome("inconclusive", reason=describe_invalid_scenario(error))
         if reason is not None:
             return TrialOutcome("fail", reason=reason)
-        return self.runner.evaluate(scenario, self.objectives)
+        return self.runner.evaluate(scenario, self.objectives, screen=self.screens_points)
 
 
 def _list_caveats(

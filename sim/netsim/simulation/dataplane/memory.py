@@ -2,14 +2,13 @@
 
 from __future__ import annotations
 
-import mmap
 from collections.abc import Callable, Sequence
 from typing import Any, cast
 
 import numpy as np
 import numpy.typing as npt
 
-from netsim.core.arrays import Int64Array
+from netsim.core.arrays import Int64Array, allocate_sparse_zeros
 from netsim.core.jit.checked.build import BoundsCheckedMemory, BoundsCheckingRunner
 from netsim.core.jit.compiled import LazilyCompiledFunction
 from netsim.core.jit.interpreted import Interpreter
@@ -94,14 +93,6 @@ def _allocate_cache_aligned_zeros(size: int) -> Int64Array:
     zeros = np.zeros(size + INT64_WORDS_PER_CACHE_LINE, np.int64)
     first = -(zeros.ctypes.data // zeros.itemsize) % INT64_WORDS_PER_CACHE_LINE
     return zeros[first : first + size]
-
-
-def _allocate_lazily_paged_zeros(size: int) -> npt.NDArray[np.int32]:
-    """Allocate an array of 32-bit zeros that uses physical memory only where it is written.
-
-    `np.zeros` asks for huge pages, so a few writes would make a large array resident as a whole.
-    """
-    return np.frombuffer(mmap.mmap(-1, 4 * size, access=mmap.ACCESS_COPY), np.int32)
 
 
 class DataPlaneMemory:
@@ -469,8 +460,8 @@ class DataPlaneMemory:
         Each resource, such as a core or a link, has one histogram. Existing counts are kept.
         """
         old = self.histograms.reshape(-1, BUCKET_COUNT)
-        self.histograms = _allocate_lazily_paged_zeros(
-            2 * len(self.builder.resources.rows) * BUCKET_COUNT
+        self.histograms = allocate_sparse_zeros(
+            (2 * len(self.builder.resources.rows) * BUCKET_COUNT,), np.int32
         )
         for row, counts in enumerate(old):
             buckets = np.flatnonzero(counts)

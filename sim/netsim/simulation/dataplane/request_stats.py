@@ -13,7 +13,7 @@ import numpy as np
 import numpy.typing as npt
 from numpy.typing import ArrayLike
 
-from netsim.core.arrays import Float64Array, Int64Array
+from netsim.core.arrays import Float64Array, Int64Array, allocate_sparse_zeros
 from netsim.core.jit.compiled import entry_point
 from netsim.core.time_units import PS_PER_S
 from netsim.results.records.histogram import BUCKET_COUNT, get_bucket_index
@@ -111,8 +111,10 @@ class RequestAggregator:
         self.outcomes = np.zeros((count, slices, len(REQUEST_OUTCOMES) + 1), np.int64)
         self.finished = np.zeros((count, slices, 3), np.int64)
         self.latency = np.zeros((count, slices, 3), np.int64)
-        self.histogram = np.zeros((count, slices, BUCKET_COUNT), np.int32)
-        self.breakdowns = np.zeros((count, BUCKET_COUNT, COMPONENT_COUNT + 1), np.float64)
+        self.histogram = allocate_sparse_zeros((count, slices, BUCKET_COUNT), np.int32)
+        self.breakdowns = allocate_sparse_zeros(
+            (count, BUCKET_COUNT, COMPONENT_COUNT + 1), np.float64
+        )
         self.outage = np.zeros((count, -(-duration_ps // self.outage_ps), 4), np.int64)
         self.kept_rows: list[Int64Array] | None = [] if keep else None
 
@@ -203,23 +205,24 @@ def _extend_sampled_breakdowns(sums_ps: Float64Array) -> Float64Array:
     """Split the latency of the requests without a breakdown like that of similar sampled ones.
 
     `sums_ps` has a row for each latency bucket and a column for each cause, followed by one for the
-    requests without a breakdown. The result lacks that column, but has the same row sums.
+    requests without a breakdown. It is changed in place, and returned without that column.
     """
     known_ps, unknown_ps = sums_ps[:, :-1], sums_ps[:, -1]
     buckets = np.flatnonzero(unknown_ps)
     if not len(buckets):
         return known_ps
-    sampled, totals_ps = np.flatnonzero(known_ps.any(axis=1)), np.zeros(known_ps.shape)
-    totals_ps[sampled] = known_ps[sampled]
+    sampled = np.flatnonzero(known_ps.any(axis=1))
     if not len(sampled):
-        totals_ps[buckets, LatencyComponent.QUEUE_OTHER] = unknown_ps[buckets]
-        return totals_ps
-    for bucket in buckets.tolist():
+        known_ps[buckets, LatencyComponent.QUEUE_OTHER] = unknown_ps[buckets]
+    samples_ps = known_ps[sampled]
+    for bucket in buckets.tolist() if len(sampled) else ():
         distances = np.abs(sampled - bucket)
-        near = sampled[distances <= max(BREAKDOWN_NEIGHBOR_BUCKETS, distances.min())]
-        split_ps = known_ps[near].sum(axis=0)
-        totals_ps[bucket] += split_ps * (unknown_ps[bucket] / split_ps.sum())
-    return totals_ps
+        split_ps = samples_ps[distances <= max(BREAKDOWN_NEIGHBOR_BUCKETS, distances.min())].sum(
+            axis=0
+        )
+        known_ps[bucket] += split_ps * (unknown_ps[bucket] / split_ps.sum())
+    unknown_ps[buckets] = 0
+    return known_ps
 
 
 @entry_point
