@@ -110,7 +110,8 @@ class Checkout:
 def format_row(label: str, unit: str, old: float, new: float, target: float) -> str:
     """Format a measurement of both versions, and whether their ratio meets the target."""
     verdict = "met" if new <= target * old else "missed"
-    return f"| {label} | {old:.1f} {unit} | {new:.1f} {unit} | {new / old:.2f} | {target:g}, {verdict} |"
+    values = f"{old:.1f} {unit} | {new:.1f} {unit} | {new / old:.2f}"
+    return f"| {label} | {values} | {target:g}, {verdict} |"
 
 
 def format_answer(

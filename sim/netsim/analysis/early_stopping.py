@@ -49,9 +49,9 @@ MIN_WARMUP_TO_P99_RATIO, MAX_SETTLED_UTILIZATION = 5, 0.88
 #: other key of these sections, including a key that is added later, is simulated in full.
 TIME_INVARIANT_KEYS = {
     "scenario": "netsim name description stack env_file seed duration warmup swarm nodes fabric "
-    "hypervisors outside networks services containers load thresholds extension",
+    "underlay hypervisors outside networks services containers load thresholds extension",
     "nodes": "count machine role cores memory sockets smt profile cpu_model kernel nic hostnames "
-    "labels engine_labels engine live_restore price",
+    "labels engine_labels engine live_restore price ipvs",
     "nic": "name rate mtu rx_queues ring offloads qdisc bond pps",
     "load": "from_ to route rate request_size response_size connection timeout connect_timeout "
     "retries",

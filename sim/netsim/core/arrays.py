@@ -1,4 +1,4 @@
-"""Type aliases for NumPy arrays."""
+"""Type aliases for NumPy arrays, and an allocator for large arrays that stay mostly zero."""
 
 import math
 import mmap

@@ -277,8 +277,8 @@ def find_pass_fail_boundary(
     """
     search = _BoundarySearch(evaluate, space)
     points = sorted(map(space.clamp, start if isinstance(start, Sequence) else [start]))
-    for x in points:
-        search.evaluate_point_cached(x)
+    for point in points:
+        search.evaluate_point_cached(point)
     easiest, hardest = (points[0], points[-1])[:: 1 if space.larger_values_tend_to_fail else -1]
     search.search_outward_until_status("fail", hardest, max_points)
     search.search_outward_until_status("pass", easiest, max_points)

@@ -103,7 +103,7 @@ class TrialRunner:
         self.engine, self.seed, self.checkpoints = engine, seed, checkpoints
         self._owns_pool = isinstance(jobs, int)
         self.pool = ThreadPool(jobs) if isinstance(jobs, int) else jobs
-        self.stop = lambda: stop() or self.pool.is_closed
+        self.stop: Callable[[], bool] = lambda: stop() or self.pool.is_closed
         self.runs = self.events = 0
         self.event_budget = math.inf
         self._on_trial, self._count_lock = on_trial, threading.Lock()

@@ -238,13 +238,15 @@ class _FailureMatrixBuilder:
         share = max(left / (len(batch) or 1), MIN_ALLOWANCE_IN_TYPICAL_CASES * self.typical_work)
         calls = []
         for position, series in enumerate(batch):
-            allowance = min(left, share)
+            allowance, last_resort = min(left, share), 0.0
             if position < required_count:
                 # An update can be cut down to a typical length, but a node failure cannot.
                 is_update = series.case.description.kind == "update"
                 needed = self.typical_work if is_update else math.inf
-                allowance = max(allowance, min(needed, MAX_WORK_FOR_REQUIRED_CASE))
-            calls.append(self.observer.runner.pool.start(partial(self._add_run, series, allowance)))
+                last_resort = MAX_WORK_FOR_REQUIRED_CASE
+                allowance = max(allowance, min(needed, last_resort))
+            add_run = partial(self._add_run, series, allowance, last_resort)
+            calls.append(self.observer.runner.pool.start(add_run))
         return calls
 
     def simulate_failure_cases(self) -> None:
@@ -272,12 +274,15 @@ class _FailureMatrixBuilder:
                     planned_work += series.work
             observer.work += sum(observer.runner.pool.map(self._add_run, batch))
 
-    def _add_run(self, series: _FailureCaseRuns, max_work: float = math.inf) -> float:
-        """Simulate one more run of a case in any thread, and return the work that it took."""
+    def _add_run(self, series: _FailureCaseRuns, *budgets: float) -> float:
+        """Simulate one more run of a case in any thread, and return the work that it took.
+
+        `budgets` are the last arguments of `FailureCaseSimulator.observe`.
+        """
         observer = replace(self.observer, work=0.0)
         if not observer.runner.stop():
             index = next(series.run_indexes)
-            if run := observer.observe(observer.model.scenario, series.case, index, max_work):
+            if run := observer.observe(observer.model.scenario, series.case, index, *budgets):
                 series.runs.append(run)
                 series.case, series.work = run.case, observer.work
         return observer.work

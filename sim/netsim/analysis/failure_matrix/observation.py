@@ -107,7 +107,12 @@ class FailureCaseSimulator:
         return events + WORK_PER_RUN + WORK_PER_NODE * nodes + WORK_PER_TASK * tasks
 
     def observe(
-        self, scenario: Scenario, case: Case, run_index: int, max_work: float = math.inf
+        self,
+        scenario: Scenario,
+        case: Case,
+        run_index: int,
+        max_work: float = math.inf,
+        last_resort_work: float = 0.0,
     ) -> FailureCaseRun | None:
         """Simulate a node failure or update until clients have recovered or clearly cannot.
 
@@ -118,6 +123,7 @@ class FailureCaseSimulator:
             max_work: The budget for `self.work`, in simulated events. A run that is expected to
                 exceed it is not started. A run that has started is always finished. An update is
                 instead cut down to as many tasks as the budget allows.
+            last_resort_work: A larger budget for an update that cannot be cut down enough.
 
         Returns:
             The run, or None if it would exceed the budget or was interrupted.
@@ -128,6 +134,8 @@ class FailureCaseSimulator:
         phase_ps = (run_index * GOLDEN_RATIO % 1) * (check.interval if check else PS_PER_S)
         warmup_ps = min(scenario.warmup_ps, at_ps) + round(phase_ps)
         variant = case.add_to(scenario, at_ps).model_copy(update={"warmup": warmup_ps})
+
+        work_before = self.work
 
         def simulate(
             observed_s: float, watch: EndOfRunTest | None = None, **changes: object
@@ -143,10 +151,14 @@ class FailureCaseSimulator:
 
         def sample_update(update_s: float) -> FailureCaseRun | None:
             """Simulate fewer tasks of an update that takes at least `update_s` with all."""
-            affordable_s = (max_work - self.work) / self._estimate_events_per_s()
-            fraction = (affordable_s - 2 * lead_s - QUIET_PERIOD_S) / max(update_s, 1)
-            smaller = self._shorten_update(case, fraction)
-            return smaller and self.observe(scenario, smaller, run_index, max_work)
+            left = max_work - self.work - self.estimate_cost_in_events(2 * lead_s + QUIET_PERIOD_S)
+            fraction = left / self._estimate_events_per_s() / max(update_s, 1)
+            if smaller := self._shorten_update(case, fraction):
+                budget = max_work + self.work - work_before  # This attempt does not count.
+                return self.observe(scenario, smaller, run_index, budget, last_resort_work)
+            if last_resort_work > max_work:
+                return self.observe(scenario, case, run_index, last_resort_work)
+            return None
 
         # Without load, a run costs little and shows when the last task is replaced.
         swarm, busy_s = None, 0.0
