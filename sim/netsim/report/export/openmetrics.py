@@ -27,7 +27,8 @@ def format_openmetrics(result: ResultData, start_unix_s: int) -> str:
 
     `start_unix_s` is the Unix time that stands for the start of the measured period.
     """
-    return generate_latest(_SeriesCollector(result, start_unix_s)).decode()
+    text: bytes = generate_latest(_SeriesCollector(result, start_unix_s))  # type: ignore[no-untyped-call]
+    return text.decode()
 
 
 @dataclass(frozen=True, slots=True)

@@ -121,7 +121,7 @@ class RequestTracer:
 
     def _locate(self, task: str) -> TraceLocation | None:
         server = self._memory.topology.servers.get(task)
-        return server and TraceLocation(server.task.endpoint, task, server.node)
+        return None if server is None else TraceLocation(server.task.endpoint, task, server.node)
 
     def _end_phase(self, attempt_id: int, worker_wait_ps: int = 0) -> dict[str, int]:
         """Return what the attempt's latency breakdown has gained since the previous call."""
