@@ -47,6 +47,7 @@ nav:
       - howto/what-if.md
       - howto/runtimes.md
       - howto/failures.md
+      - howto/long-lived-connections.md
       - howto/job-queues.md
       - howto/replica-sets.md
       - howto/several-stacks.md

@@ -32,7 +32,8 @@ from netsim.simulation.environment import SimpyProcessGenerator
 from netsim.simulation.run import SimulationRun
 
 DATA_DIR = Path(__file__).parents[1] / "tests" / "data" / "client_outages"
-RUNS_PER_ROW = 11
+#: A row gets the smaller number of runs if those agree within 1%.
+MIN_RUNS_PER_ROW, RUNS_PER_ROW = 4, 11
 #: A row is reproduced if the simulated median is this close to the measured range or median.
 RANGE_TOLERANCE_S, MEDIAN_TOLERANCE_FRACTION = 1.0, 0.15
 #: A call that takes longer counts as blocked.
@@ -175,6 +176,8 @@ def simulate_row(row: Row, runs: int = RUNS_PER_ROW, engine: str = "fast") -> fl
         if "script" in row.situation:
             run.env.process(run_script(run, row.situation, fault_ps))
         values_s.append(METRICS[row.fields.get("metric", "outage")](run, fault_ps))
+        if len(values_s) == MIN_RUNS_PER_ROW and max(values_s) <= 1.01 * min(values_s):
+            break
     return median(values_s)
 
 

@@ -53,7 +53,7 @@ def test_blocked_user_counts_with_the_requests_that_it_did_not_send() -> None:
     result = netsim.run(loads(POOL_TO_DEAD_NODE))
 
     (crash,) = result.failovers
-    assert (crash.outcome, crash.cause.code) == ("not_recovered", "unserved")
+    assert (crash.outcome, crash.cause.code) == ("not_recovered", "dead_connection")
     assert crash.recovered_s.value is None
     assert crash.outage_s.value == pytest.approx(1090, abs=1)
     # The rate before the crash is known from 40 requests that are counted in buckets of 100 ms.

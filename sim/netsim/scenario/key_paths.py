@@ -133,7 +133,7 @@ class _OverrideWriter:
                 return dotted_key, count
         valid_keys = list_valid_keys_at_path(parent)
         # The program's data file decides which options exist, and validation checks them.
-        if key in (valid_keys or ()) or parent[-1:] == ("software_options",):
+        if key in (valid_keys or ()) or parent[-1:] in (("software_options",), ("client_options",)):
             return key, 1
         if self.option == "--add":
             return (0 if _parse_list_index(key, 1) == 0 else key), 1

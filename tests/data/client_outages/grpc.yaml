@@ -161,7 +161,7 @@ rows:
      set: {load.calls.client: grpc-js}}
   - {id: grpc/scale/js_vip_age10, situation: scaled, metric: first_call_at_new_task, fault_at: 11900ms, measured: [32.7, 35.2, 37.2],
      set: {load.calls.client: grpc-js, load.calls.client_options: {max_connection_age: 10s}},
-     miss: "The lab's DNAT went through the three old backends first. IPVS does not."}
+     miss: "The lab's DNAT probably restarted its round robin at the old backends."}
   - {id: grpc/scale/js_vip_rr, situation: scaled, metric: first_call_at_new_task, fault_at: 11900ms, longer_than: 120,
      set: {load.calls.client: grpc-js, load.calls.client_options: {lb_policy: round_robin}}}
   - {id: grpc/scale/py_dns, situation: scaled, metric: first_call_at_new_task, longer_than: 120,
@@ -191,7 +191,7 @@ rows:
      set: {load.calls.client: grpcio}}
   - {id: grpc/scale/py_vip_age10, situation: scaled, metric: first_call_at_new_task, measured: [31.2, 33.4, 36.3],
      set: {load.calls.client: grpcio, load.calls.client_options: {max_connection_age: 10s}},
-     miss: "The lab's DNAT went through the three old backends first. IPVS does not."}
+     miss: "The lab's DNAT probably restarted its round robin at the old backends."}
   - {id: grpc/scale/py_vip_rr, situation: scaled, metric: first_call_at_new_task, longer_than: 120,
      set: {load.calls.client: grpcio, load.calls.client_options: {lb_policy: round_robin}}}
   - {id: grpc/silent/js_dns_rr, situation: silent, measured: [947.3, 947.5, 956.1],

@@ -7,7 +7,11 @@ from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, replace
 
 from netsim.analysis.advice.change import ScenarioChange
-from netsim.analysis.advice.outage_causes import explain_long_outage_after_crash, explain_overload
+from netsim.analysis.advice.outage_causes import (
+    explain_long_outage_after_crash,
+    explain_overload,
+    explain_slow_reconnection,
+)
 from netsim.analysis.advice.remedies import (
     REMEDY_PROPOSERS_BY_CAUSE,
     find_services_discovered_by_polling,
@@ -92,6 +96,8 @@ def explain_failed_requests(
         return event.cause
     cause = explain_promotion(scenario, event, records)
     cause = cause or explain_long_outage_after_crash(scenario, event)
+    if cause is None or cause.code == "single_replica":
+        cause = explain_slow_reconnection(event, records, waits_for_task=bool(cause)) or cause
     if cause := cause or explain_overload(scenario, event, records):
         return cause
     names = re.findall(r"[\w-]+", event.target)

@@ -9,7 +9,8 @@ from netsim.core.cause import Cause
 from netsim.core.messages import message
 from netsim.core.time_units import PS_PER_S
 from netsim.network.build import build_model
-from netsim.results.metrics.outage import list_mean_latencies_ps
+from netsim.results.metrics.dead_connections import find_dead_connection_used_after
+from netsim.results.metrics.outage import has_queueing
 from netsim.results.records.run_record import RunRecord
 from netsim.results.schema.failovers import FailoverMetrics
 from netsim.scenario.call_graph import (
@@ -23,8 +24,6 @@ from netsim.scenario.schema.root import Scenario
 
 #: Errors that end within this time of a recovery step are attributed to the wait for that step.
 MAX_ERROR_DELAY_S = 5
-#: Requests were queueing if even the successful ones took this many times as long as usual.
-MIN_SLOWDOWN_FOR_OVERLOAD = 3
 
 
 def explain_long_outage_after_crash(scenario: Scenario, event: FailoverMetrics) -> Cause | None:
@@ -58,6 +57,24 @@ def explain_long_outage_after_crash(scenario: Scenario, event: FailoverMetrics) 
     return Cause(code="single_replica", where=sole[0], message=text)
 
 
+def explain_slow_reconnection(
+    event: FailoverMetrics, records: Sequence[RunRecord], *, waits_for_task: bool
+) -> Cause | None:
+    """Return a `dead_connection` cause if clients used one well after they could have moved on.
+
+    They can move on when gossip has removed the lost tasks, or with `waits_for_task`, when those
+    have been replaced. Requests that hang in small numbers are no outage, and do not count.
+    """
+    if event.gossip_removed_s.value is None:
+        return None
+    replaced_s = (event.replaced_s.value or 0.0) if waits_for_task else 0.0
+    limit_s = max(event.gossip_removed_s.value, replaced_s) + MAX_ERROR_DELAY_S
+    if (event.outage_s.value or 0.0) <= limit_s or any(map(has_queueing, records)):
+        return None
+    since_ps = round((event.at_s + limit_s) * PS_PER_S)
+    return next(filter(None, (find_dead_connection_used_after(r, since_ps) for r in records)), None)
+
+
 def explain_overload(
     scenario: Scenario, event: FailoverMetrics, records: Sequence[RunRecord]
 ) -> Cause | None:
@@ -73,8 +90,7 @@ def explain_overload(
     is_alone = service is not None and service.replicas == 1 and not service.is_global
     if is_alone or lost_s <= explained_s + MAX_ERROR_DELAY_S:
         return None
-    latencies = (list_mean_latencies_ps(each) for run in records for each in run.workloads.values())
-    if any(each and max(each) >= MIN_SLOWDOWN_FOR_OVERLOAD * min(each) for each in latencies):
+    if any(map(has_queueing, records)):
         where = event.target if service else "nodes"
         return Cause(code="overload", where=where, message=message("impact.overload"))
     return None

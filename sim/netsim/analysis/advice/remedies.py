@@ -12,6 +12,7 @@ from ipaddress import IPv4Network
 from typing import Any
 
 from netsim.analysis.advice.change import ScenarioChange, round_up_to_odd
+from netsim.analysis.advice.client_settings import propose_dead_connection_detection
 from netsim.analysis.advice.health_checks import propose_fixes_for_check_timeouts
 from netsim.analysis.advice.jobs import propose_safer_job_delivery
 from netsim.analysis.advice.replica_sets import propose_faster_failover
@@ -376,6 +377,12 @@ def propose_second_replica(scenario: Scenario, where: str) -> Iterator[ScenarioC
         )
 
 
+def propose_fixes_for_dead_connections(scenario: Scenario, where: str) -> Iterator[ScenarioChange]:
+    """Propose keepalives, and then timeouts, for clients that wait on dead connections."""
+    yield from propose_dead_connection_detection(scenario, where)
+    yield from propose_timeouts_or_another_node(scenario, where)
+
+
 def propose_timeouts_or_another_node(scenario: Scenario, where: str) -> Iterator[ScenarioChange]:
     """Propose fixes for requests that keep failing after the swarm itself has recovered.
 
@@ -458,7 +465,7 @@ REMEDY_PROPOSERS_BY_CAUSE: dict[str, Callable[[Scenario, str], Iterator[Scenario
     "backlog": propose_timeouts_or_another_node,
     "low_throughput": propose_timeouts_or_another_node,
     "overload": propose_spare_capacity,
-    "dead_connection": propose_call_timeouts,
+    "dead_connection": propose_fixes_for_dead_connections,
     "failover": propose_faster_failover,
     "not_ready": propose_healthcheck,
     "single_replica": propose_overlapping_tasks,

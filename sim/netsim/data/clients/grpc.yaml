@@ -40,4 +40,3 @@ settings:
 fixes:
   dead_connection: {keepalive_time: 10s, keepalive_timeout: 5s}
   round_robin: {lb_policy: round_robin}
-  max_age: {max_connection_age: 10s}

@@ -24,11 +24,11 @@ from netsim.network.linux.sysctl import (
 from netsim.network.linux.tcp import load_tcp_constants
 from netsim.network.model.entities import OUTSIDE_ENDPOINT, Model
 from netsim.network.path.reachability import UnreachableError, determine_how_target_is_reached
-from netsim.scenario.call_graph import RequestFanOut, resolve_target_to_endpoint
+from netsim.scenario.call_graph import RequestFanOut, iter_callers, resolve_target_to_endpoint
 from netsim.scenario.problems import PathTuple
 from netsim.scenario.schema.connection import ConnectionPolicy
 from netsim.scenario.schema.load import WorkloadSpec
-from netsim.scenario.schema.work import TARGET_NODE_SEPARATOR, CallSpec
+from netsim.scenario.schema.work import TARGET_NODE_SEPARATOR, TASKS_DNS_PREFIX, CallSpec
 
 #: Ports that the kernel can choose when it translates a source port of 1024 or above
 #: (nf_nat_l4proto_unique_tuple in nf_nat_core.c).
@@ -408,6 +408,42 @@ def check_tasks_without_connections(model: Model) -> Iterator[Limit]:
                     entry_nodes=node_count,
                 ),
                 message("limit.fix_round_robin_coverage"),
+            )
+
+
+@limit_rule
+def check_tasks_without_channel_connections(model: Model) -> Iterator[Limit]:
+    """Find services that have more tasks than a caller has multiplexed connections to them."""
+    scenario = model.scenario
+    for path, caller in iter_callers(scenario):
+        policy, source = caller.connection, str(getattr(caller, "from_", path[1]))
+        if (
+            policy.streams == 1
+            or source not in scenario.endpoints
+            or getattr(caller, "discovery", None) is not None
+        ):
+            continue
+        service = resolve_target_to_endpoint(scenario, caller.to)
+        if service not in scenario.services or policy.max_age or policy.requests:
+            continue
+        sees_tasks = (
+            caller.to.startswith(TASKS_DNS_PREFIX)
+            or scenario.services[service].endpoint_mode == "dnsrr"
+        )
+        tasks, senders = len(model.services[service]), len(model.tasks_of(source))
+        is_total = path[0] == "load" and caller.client is None
+        reached = max(senders, policy.pool) if is_total else senders * policy.pool
+        if 0 < reached < tasks and not (sees_tasks and policy.balance == "round_robin"):
+            text = message(
+                "limit.channel_coverage",
+                caller=source,
+                service=service,
+                tasks=tasks,
+                reached=reached,
+            )
+            fix = message("limit.fix_channel_coverage", service=service)
+            yield make_limit(
+                "uneven-balancing", f"{source} -> {service}", tasks, reached, path, text, fix
             )
 
 

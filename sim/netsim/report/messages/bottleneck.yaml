@@ -15,6 +15,7 @@ health_check: health check of {{ service }} ({{ timeout_s | duration }} timeout)
 backlog: listen backlog of {{ service }}
 workload_pool: >-
   connection pool of load generator "{{ workload }}" ({{ size | plural("connection") }})
+streams: limit of {{ streams | plural("concurrent stream") }} on each connection of {{ client }}
 service_pool: connection pool from {{ service }} to {{ callee }}
 ports: "{{ 'SNAT' if is_snat else 'ephemeral' }} ports ({{ path }})"
 conntrack: conntrack table of {{ node }}

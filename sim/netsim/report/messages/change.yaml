@@ -23,6 +23,13 @@ memory_limit: >-
 pool: >-
   raise the connection pool {% if callee %}from {{ client }} to {{ callee }}{% else %}of load generator "{{ client }}"{% endif %}
   to {{ new | number }} connections instead of {{ old | number }}
+streams: allow {{ new | number }} concurrent streams per connection of {{ client }} instead of {{ old | number }}
+client_options: set {{ settings | listed }} in the {{ client }} client of {{ caller }}
+connection_keepalive: >-
+  let {{ caller }} ping its connections every {{ interval_s | duration }}, and close them after
+  {{ timeout_s | duration }} without a reply (keepalive and TCP_USER_TIMEOUT)
+call_tasks: let {{ caller }} call tasks.{{ service }} instead of the VIP
+round_robin: use round_robin load balancing in {{ caller }}
 keep_alive: >-
   enable keep-alive for {% if is_workload %}clients in the "{{ client }}" workload{% else %}the calls made by {{ client }}{% endif %}
   (a pool of {{ size | plural("connection") }})
@@ -63,6 +70,11 @@ poll_faster: let {{ caller }} refresh its task list every second
 processes_need_support: >-
   The program must support this, as gunicorn --workers and pm2 -i do. More cores alone do not help.
 connect_cpu: Accepting connections to {{ service }} takes {{ fraction | percent }} of the CPU time.
+timeout_keeps_connection: >-
+  A request's timeout leaves its connection open. The server must allow pings at this rate.
+imbalance: >-
+  One of the {{ tasks }} tasks of {{ service }} gets {{ share | percent }} of the requests, because
+  they share a connection. Also set a maximum connection age, so that clients find new tasks.
 callers_hang: Without a timeout, calls to a dead task never return.
 slower_detection: Swarm then also takes longer to replace a task that really hangs.
 healthcheck_test: The check must fail until the task can serve requests.

@@ -8,6 +8,9 @@ undetected_node: >-
   {%- elif is_behind_balancer %}; the external load balancer has no health check and never stopped{% endif %}
 hanging_calls: >-
   calls from {{ caller }} to the lost {{ service }} task hang, because they have no timeout
+dead_connection: >-
+  clients keep waiting on connections to the lost {{ service }} task, because nothing tells them that
+  it is gone
 single_replica: >-
   {{ services | listed }} had no running task for {{ replaced_s | duration }}
 not_ready: >-

@@ -119,6 +119,13 @@ round_robin_coverage: >-
   {{ "receives" if reached == 1 else "receive" }} traffic from {{ workload }}. It has
   {{ connections | plural("keep-alive connection") }} for {{ entry_nodes }} entry nodes, and round
   robin starts at the same task on every node.
+channel_coverage: >-
+  At most {{ reached | number }} of the {{ tasks | number }} tasks of {{ service }}
+  {{ "receives" if reached == 1 else "receive" }} requests from {{ caller }}. They share
+  {{ reached | plural("connection") }}, and a connection stays with one task.
+fix_channel_coverage: >-
+  Call tasks.{{ service }} with balance: round_robin. Also set max_age, so that the client finds new
+  tasks.
 fix_round_robin_coverage: >-
   Use more connections, reconnect regularly (requests: 100), or use fewer entry nodes.
 max_connections: >-

@@ -46,6 +46,7 @@ RECOVERY_MILESTONE_LABELS = {
     "takeover_s": "VRRP takeover",
     "promoted_s": "Primary promoted",
 }
+MIN_BUSIEST_TASK_SHARE_SHOWN = 0.9
 
 
 class TextTable(NamedTuple):
@@ -134,6 +135,7 @@ def build_sections(result: ResultData, view: RunView, *, verbose: bool) -> list[
             "Workloads", f"including {name_all_events(result)}" if has_events else "", workloads
         ),
         TextSection("Services", "", _list_service_load_table(result, verbose=verbose)),
+        TextSection("Requests by task", "in all runs", _list_unbalanced_services(result)),
         TextSection("Jobs, autoscaling and queues", "per run", list(list_service_tables(result))),
         *([_build_events_section(view.events, limit)] if view.events else []),
         TextSection(
@@ -272,6 +274,27 @@ def _list_service_load_table(result: ResultData, *, verbose: bool) -> list[Secti
     ]
     header = ("Service", "Requests", "p99", "CPUs used", "Throttled periods")
     return _truncate_table(header, rows, None if verbose else MAX_TABLE_ROWS_SHOWN, (1, 2, 3, 4))
+
+
+def _list_unbalanced_services(result: ResultData) -> list[SectionContentBlock]:
+    """Return a table of the services in which one task served nearly all requests.
+
+    A fault can do that too, so after one the table needs a finding about uneven balancing.
+    """
+    if result.failovers and all(each.code != "uneven-balancing" for each in result.findings):
+        return []
+    rows = [
+        (
+            name,
+            format_percent(service.busiest_task_share),
+            ", ".join(map(format_number, sorted(service.requests_by_task.values())[::-1][:8])),
+        )
+        for name, service in result.services.items()
+        if service.replicas > 1 and service.busiest_task_share >= MIN_BUSIEST_TASK_SHARE_SHOWN
+    ]
+    return _truncate_table(
+        ("Service", "Busiest task", "Requests"), rows, MAX_TABLE_ROWS_SHOWN, (1,)
+    )
 
 
 def list_service_tables(result: ResultData) -> Iterator[SectionContentBlock]:

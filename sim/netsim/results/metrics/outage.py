@@ -13,7 +13,12 @@ import numpy as np
 
 from netsim.core.arrays import Float64Array
 from netsim.core.time_units import PS_PER_S
-from netsim.results.records.run_record import STALLED_REQUEST_AGE_PS, RequestOutcome, WorkloadRecord
+from netsim.results.records.run_record import (
+    STALLED_REQUEST_AGE_PS,
+    RequestOutcome,
+    RunRecord,
+    WorkloadRecord,
+)
 
 #: An error rate is only computed for a window with at least this many requests.
 MIN_REQUESTS_PER_ERROR_RATE_WINDOW = 20
@@ -22,6 +27,8 @@ OUTAGE_ERROR_THRESHOLD_PERCENT = 1
 MIN_STALL_TO_LATENCY_RATIO = 10
 #: A count differs significantly from its expected value by this many standard deviations.
 MIN_SIGNIFICANT_Z_SCORE = 3.0
+#: Requests were queueing if even the successful ones took this many times as long as usual.
+MIN_SLOWDOWN_FOR_OVERLOAD = 3
 
 
 class ServedRequestHistory(NamedTuple):
@@ -120,3 +127,9 @@ def _list_window_edges(demand: list[float]) -> list[int]:
             ends.append(bucket + 1)
             requests = 0.0
     return [0, *ends[:-1], len(demand)]
+
+
+def has_queueing(record: RunRecord) -> bool:
+    """Return whether even the successful requests of a workload were slow during part of a run."""
+    latencies = map(list_mean_latencies_ps, record.workloads.values())
+    return any(each and max(each) >= MIN_SLOWDOWN_FOR_OVERLOAD * min(each) for each in latencies)

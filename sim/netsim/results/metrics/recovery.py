@@ -17,12 +17,14 @@ import numpy as np
 from netsim.core.cause import Cause
 from netsim.core.messages import message
 from netsim.core.time_units import PS_PER_S
+from netsim.results.metrics.dead_connections import find_dead_connection_used_after
 from netsim.results.metrics.health_checks import is_health_check_cause
 from netsim.results.metrics.outage import (
     MIN_SIGNIFICANT_Z_SCORE,
     MIN_STALL_TO_LATENCY_RATIO,
     OUTAGE_ERROR_THRESHOLD_PERCENT,
     ServedRequestHistory,
+    has_queueing,
 )
 from netsim.results.metrics.queues import explain_job_interruptions
 from netsim.results.records.run_record import (
@@ -141,13 +143,18 @@ def measure_client_impact(record: RunRecord, index: int) -> ClientImpact:
     )
     if problem and (serves_clients or is_blocked):
         is_lasting = until_ps - swarm_ps >= MIN_TIME_TO_DECLARE_NOT_RECOVERED_PS
+        is_unserved = problem.code == "unserved"
+        dead = None
+        if is_unserved and not has_queueing(record):
+            dead = find_dead_connection_used_after(record, final_ps)
         is_severe = _get_success_rate(problem) < 0.5 or (
-            problem.code == "unserved" and any(each.has_stuck_users(swarm_ps) for each in clients)
+            is_unserved and (dead or any(each.has_stuck_users(swarm_ps) for each in clients))
         )
         state: RecoveryState = "not_recovered" if is_lasting and is_severe else "degraded"
         missed = outcome.missed_milestones | {"recovered_s"}
         # A firewall or killed tasks explain the clients' problem, which is only the symptom.
-        cause = outcome.cause if is_blocked or is_health_check_cause(outcome.cause) else problem
+        is_explained = is_blocked or is_health_check_cause(outcome.cause)
+        cause = outcome.cause if is_explained else dead or problem
         outcome = replace(outcome, state=state, cause=cause, missed_milestones=missed)
         recovered_s = None
     jobs = [each for each in record.job_interruptions if start_ps <= each.at_ps < until_ps]

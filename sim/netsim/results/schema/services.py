@@ -39,6 +39,12 @@ class ServiceMetrics(ResultModel):
     requests_by_task: dict[str, int] = {}
     """The requests that each task began to serve, summed over all runs."""
 
+    @property
+    def busiest_task_share(self) -> float:
+        """The fraction of the requests that the busiest task began to serve."""
+        counts = self.requests_by_task.values()
+        return max(counts, default=0) / max(1, sum(counts))
+
 
 class JobMetrics(ServiceMetrics):
     """The progress of a service that runs as a job."""

@@ -104,7 +104,10 @@ def _parse_option(kind: str | list[str], value: Any) -> Any:
         return parse_duration(value, positive=True) / PS_PER_S
     if kind == "flag":
         return choice("true", "false").parse(str(value).lower()) == "true"
-    return (make_integer_range_parser(0, 10**6) if kind == "count" else choice(*kind)).parse(value)
+    if kind == "count":  # A loaded scenario holds all options as text.
+        number = int(value) if isinstance(value, str) and value.isdecimal() else value
+        return make_integer_range_parser(0, 10**6).parse(number)
+    return choice(*kind).parse(value)
 
 
 def _format_seconds(value: Any) -> Any:

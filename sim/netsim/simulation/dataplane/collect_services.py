@@ -59,15 +59,26 @@ def collect_endpoint_records(
 
 
 def _find_last_uses_of_dead_connections_ps(memory: DataPlaneMemory) -> list[int]:
-    """Return when a request last waited on a dead connection to each server, by server ID."""
+    """Return when a request last waited on a dead connection to each server, by server ID.
+
+    A request that is still waiting counts only if it holds others up: on a channel, or as the
+    request of a closed-loop user.
+    """
     times_ps = memory.view_table("servers", tables.ServerRow)["dead_connection_used_at_ps"].copy()
     conns = memory.view_table("connections", tables.ConnectionRow)
-    is_busy = (conns["attempt_id"] != NULL_ROW_INDEX) | (conns["stream_count"] > 0)
     is_open = (conns["reference_count"] > 0) & (conns["is_closed"] == 0) & (conns["server_id"] >= 0)
     is_dead = (conns["server_socket_state"] == ServerSocketState.SILENT) | (
         (conns["retransmit_at_ps"] >= memory.run.now_ps) & (conns["exceeded_mtu"] == 0)
     )
-    times_ps[conns["server_id"][is_open & is_busy & is_dead]] = memory.run.now_ps
+    run = memory.run
+    for conn in (run.connections[row] for row in np.flatnonzero(is_open & is_dead).tolist()):
+        attempt = None if conn.attempt_id == NULL_ROW_INDEX else run.attempts[conn.attempt_id]
+        if conn.stream_count or (
+            attempt is not None
+            and not attempt.is_finished
+            and run.requests[attempt.request_id].user_index >= 0
+        ):
+            times_ps[conn.server_id] = run.now_ps
     return list(times_ps.tolist())
 
 

@@ -11,6 +11,7 @@ from netsim.analysis.advice.bottlenecks import (
     connections,
     cpu,
     health_checks,
+    imbalance,
     links,
     memory,
     timeouts,
@@ -44,6 +45,7 @@ FINDERS = (
 def find_bottleneck_candidates(trial: TrialMeasurements) -> list[BottleneckCandidate]:
     """Return the resources and settings that could limit a simulated load, the busiest first."""
     candidates = [candidate for find in FINDERS for candidate in find(trial)]
+    candidates = imbalance.add_balancing_proposals(trial, candidates)
     return sorted(
         candidates, key=lambda each: (-each.utilization, each.cause_code, each.owner_name)
     )

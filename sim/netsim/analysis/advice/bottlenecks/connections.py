@@ -20,9 +20,9 @@ from netsim.analysis.advice.bottlenecks.timeouts import (
     has_errors,
 )
 from netsim.analysis.advice.change import ScenarioChange
+from netsim.analysis.advice.client_settings import format_connection_as_yaml
 from netsim.core.messages import Message, message
 from netsim.core.time_units import PS_PER_S
-from netsim.core.units import format_exact_duration
 from netsim.network.limits.connections import (
     check_conntrack_table_capacity,
     check_ephemeral_port_exhaustion,
@@ -77,6 +77,7 @@ def find_client_pool_bottlenecks(trial: TrialMeasurements) -> Iterator[Bottlenec
             )
         pool = load.connection
         demand = in_use_ps / len(trial.records) / trial.records[0].duration_ps / pool.pool
+        demand /= pool.streams
         description = message("bottleneck.workload_pool", workload=name, size=pool.pool)
         candidate = _build_pool_bottleneck_candidate(
             ("load", name, "connection"), pool, description, demand, None
@@ -108,7 +109,7 @@ def find_service_pool_bottlenecks(trial: TrialMeasurements) -> Iterator[Bottlene
                 ("services", name, *call_path, "connection"),
                 call.connection,
                 message("bottleneck.service_pool", service=name, callee=callee),
-                min(1.0, call_rps * response_s / call.connection.pool),
+                min(1.0, call_rps * response_s / call.connection.pool / call.connection.streams),
                 callee,
             )
 
@@ -122,6 +123,17 @@ def _build_pool_bottleneck_candidate(
     divided by the size of the pool. `callee` names the service that is called, if any.
     """
     client = str(path[1])
+    if pool.streams > 1:  # More connections would also change which tasks get the requests.
+        streams = math.ceil(pool.streams * max(demand / TARGET_UTILIZATION, 2.0))
+        step = message("change.streams", client=client, old=pool.streams, new=streams)
+        return BottleneckCandidate(
+            "client_pool",
+            client,
+            message("bottleneck.streams", client=client, streams=pool.streams),
+            min(1.0, demand),
+            {(*path, "streams"): max(1000, pool.streams * SCALE_UP_FACTOR_TO_CONFIRM_BOTTLENECK)},
+            [ScenarioChange.from_keys_and_value([(*path, "streams")], streams, step)],
+        )
     relief_size = min(MAX_POOL_SIZE, max(1000, pool.pool * SCALE_UP_FACTOR_TO_CONFIRM_BOTTLENECK))
     size = math.ceil(pool.pool * max(demand / TARGET_UTILIZATION, 2.0))
     larger = dataclasses.replace(pool, pool=size)
@@ -132,7 +144,11 @@ def _build_pool_bottleneck_candidate(
         description,
         min(1.0, demand),
         {path: dataclasses.replace(pool, pool=relief_size)},
-        [ScenarioChange.from_keys_and_value([path], larger, step, _format_pool_as_yaml(larger))],
+        [
+            ScenarioChange.from_keys_and_value(
+                [path], larger, step, format_connection_as_yaml(larger)
+            )
+        ],
     )
 
 
@@ -179,23 +195,8 @@ def _propose_keeping_connections(path: PathTuple, call: CallSpec) -> ScenarioCha
         new = dataclasses.replace(old, max_idle=idle)
         step = message("change.max_idle", client=client, callee=call.to, old=old.max_idle, new=idle)
     return ScenarioChange.from_keys_and_value(
-        [(*path, "connection")], new, step, _format_pool_as_yaml(new)
+        [(*path, "connection")], new, step, format_connection_as_yaml(new)
     )
-
-
-def _format_pool_as_yaml(pool: ConnectionPolicy) -> str:
-    entries = [f"pool: {pool.pool}"]
-    if pool.max_idle is not None:
-        entries.append(f"max_idle: {pool.max_idle}")
-    if pool.requests is not None:
-        entries.append(f"requests: {pool.requests}")
-    if pool.idle is not None:
-        entries.append(f"idle: {format_exact_duration(pool.idle)}")
-    if pool.tls:
-        entries.append("tls: true")
-    if pool.congestion != "cubic":
-        entries.append(f"congestion: {pool.congestion}")
-    return "{" + ", ".join(entries) + "}"
 
 
 def _measure_mean_response_time_s(trial: TrialMeasurements, task: Task) -> float:
@@ -240,7 +241,7 @@ def find_port_and_conntrack_limits(trial: TrialMeasurements) -> Iterator[Bottlen
                 {path: pool},
                 [
                     ScenarioChange.from_keys_and_value(
-                        [path], pool, step, _format_pool_as_yaml(pool)
+                        [path], pool, step, format_connection_as_yaml(pool)
                     )
                 ],
                 is_utilization_analytical_estimate=True,

@@ -1,0 +1,41 @@
+"""Adds a proposal to balance requests to bottlenecks that are due to one overloaded task."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+from netsim.analysis.advice.bottlenecks.base import BottleneckCandidate, TrialMeasurements
+from netsim.analysis.advice.client_settings import propose_round_robin
+from netsim.core.messages import message
+from netsim.scenario.call_graph import iter_callers
+
+#: A service is unbalanced if its busiest task gets this many times its fair share.
+MIN_IMBALANCE_FACTOR = 1.3
+
+
+def add_balancing_proposals(
+    trial: TrialMeasurements, candidates: list[BottleneckCandidate]
+) -> list[BottleneckCandidate]:
+    """Put client-side round robin first among the fixes for the resources of an unbalanced service.
+
+    Those resources are the service's own and the CPUs of its busiest task's node group.
+    """
+    if not any(caller.connection.is_channel for _, caller in iter_callers(trial.scenario)):
+        return candidates
+    for service, tasks in trial.model.services.items():
+        endpoint = trial.records[0].endpoints.get(service)
+        if not tasks or endpoint is None or not (total := endpoint.sum_over_tasks("requests")):
+            continue
+        busiest = max(tasks, key=lambda task: endpoint.tasks[task.name].requests)  # noqa: B023
+        share = endpoint.tasks[busiest.name].requests / total
+        if share * len(tasks) < MIN_IMBALANCE_FACTOR:
+            continue
+        note = message("change.imbalance", service=service, tasks=len(tasks), share=share)
+        fixes = [c._replace(notes=(note,)) for c in propose_round_robin(trial.scenario, service)]
+        candidates = [
+            replace(each, proposed_changes=[*fixes, *each.proposed_changes])
+            if each.owner_name in (service, busiest.node.group)
+            else each
+            for each in candidates
+        ]
+    return candidates

@@ -1,0 +1,165 @@
+"""Proposes changes to how clients manage their connections, in their libraries' own settings."""
+
+from __future__ import annotations
+
+import dataclasses
+from collections.abc import Iterator
+from functools import reduce
+from typing import Any
+
+from netsim.analysis.advice.change import ScenarioChange
+from netsim.core.messages import message
+from netsim.core.time_units import PS_PER_S
+from netsim.core.units import format_exact_duration
+from netsim.scenario.call_graph import iter_callers, resolve_target_to_endpoint
+from netsim.scenario.problems import PathTuple, format_key_path
+from netsim.scenario.schema.client_presets import load_client_preset
+from netsim.scenario.schema.connection import ConnectionPolicy, KeepaliveSpec, ReconnectSpec
+from netsim.scenario.schema.distributions import Distribution
+from netsim.scenario.schema.load import WorkloadSpec
+from netsim.scenario.schema.root import Scenario
+from netsim.scenario.schema.work import TASKS_DNS_PREFIX, CallSpec
+
+#: gRPC does not allow a shorter interval.
+PROPOSED_KEEPALIVE_INTERVAL_S = 10
+PROPOSED_KEEPALIVE_TIMEOUT_S = 5
+_DURATION_KEYS = (
+    "idle",
+    "max_age",
+    "user_timeout",
+    "interval",
+    "timeout",
+    "backoff",
+    "max_backoff",
+)
+
+Caller = CallSpec | WorkloadSpec
+
+
+def format_connection_as_yaml(policy: ConnectionPolicy) -> str:
+    """Format the settings of a pool or channel as `--set` takes them, without the defaults."""
+    defaults = ConnectionPolicy(
+        "pool", 0, None, on_timeout="keep" if policy.streams > 1 else "close"
+    )
+    keys = dict.fromkeys(("pool", "max_idle", *(each.name for each in dataclasses.fields(policy))))
+    return _format_value(
+        {
+            key: getattr(policy, key)
+            for key in keys
+            if getattr(policy, key) != getattr(defaults, key)
+        }
+    )
+
+
+def _format_value(value: Any, key: str = "") -> str:
+    if isinstance(value, KeepaliveSpec | ReconnectSpec):
+        value = {name: item for name, item in value if name in value.model_fields_set}
+    elif isinstance(value, Distribution):
+        low, high, mean = map(format_exact_duration, (value.low, value.high, value.mean))
+        value = {
+            "constant": mean,
+            "uniform": {"uniform": {"low": low, "high": high}},
+            "exponential": {"exponential": {"mean": mean}},
+            "lognormal": {"lognormal": {"mean": mean, "cv": value.cv}},
+        }[value.kind]
+    if isinstance(value, dict):
+        return "{" + ", ".join(f"{k}: {_format_value(item, k)}" for k, item in value.items()) + "}"
+    if key == "jitter":
+        return f"{100 * value:g}%"
+    return format_exact_duration(value) if key in _DURATION_KEYS else str(value).lower()
+
+
+def list_callers_of(scenario: Scenario, service: str) -> list[tuple[PathTuple, Caller]]:
+    """Return the workloads and calls that send requests to a service, with their key paths."""
+    return [
+        (path, caller)
+        for path, caller in iter_callers(scenario)
+        if resolve_target_to_endpoint(scenario, caller.to) == service
+    ]
+
+
+def _propose_preset_fix(path: PathTuple, caller: Caller, fix: str) -> ScenarioChange | None:
+    """Return the change that a caller's `client` preset lists under `fixes`, unless it has it."""
+    preset = load_client_preset(caller.client) if caller.client else {}
+    options = preset.get("fixes", {}).get(fix, {})
+    old, new = (
+        CallSpec.model_validate({"to": "target", "client": caller.client, "client_options": each})
+        for each in (caller.client_options, caller.client_options | options)
+    )
+    values: dict[PathTuple, Any] = {}
+    policy_keys = [("connection", each.name) for each in dataclasses.fields(ConnectionPolicy)]
+    for keys in (("timeout",), ("connect_timeout",), ("retries",), ("dns",), *policy_keys):
+        own, before, after = (reduce(getattr, keys, each) for each in (caller, old, new))
+        # A value that differs from the preset's is explicit, and wins over the options.
+        if own == before != after:
+            values[*path, *keys] = after
+    if not values:
+        return None
+    values[*path, "client_options"] = new.client_options
+    changed = {k: new.client_options[k] for k in options}
+    overrides = {format_key_path((*path, "client_options", k)): v for k, v in changed.items()}
+    settings = [f"{key}={value}" for key, value in changed.items()]
+    step = message(
+        "change.client_options", caller=str(path[1]), client=caller.client, settings=settings
+    )
+    return ScenarioChange(values, overrides, (step,))
+
+
+def _propose_keepalive(path: PathTuple, caller: Caller) -> ScenarioChange | None:
+    """Return a change that adds a keepalive and `user_timeout`, unless the caller has both."""
+    old, timeout_s = caller.connection, PROPOSED_KEEPALIVE_TIMEOUT_S
+    if old.kind == "new" or (old.keepalive and old.user_timeout):
+        return None
+    probes = {"interval": f"{PROPOSED_KEEPALIVE_INTERVAL_S}s", "timeout": f"{timeout_s}s"}
+    new = dataclasses.replace(
+        old, keepalive=KeepaliveSpec.model_validate(probes), user_timeout=timeout_s * PS_PER_S
+    )
+    step = message(
+        "change.connection_keepalive",
+        caller=str(path[1]),
+        interval_s=PROPOSED_KEEPALIVE_INTERVAL_S,
+        timeout_s=timeout_s,
+    )
+    return ScenarioChange.from_keys_and_value(
+        [(*path, "connection")], new, step, format_connection_as_yaml(new)
+    )
+
+
+def propose_dead_connection_detection(scenario: Scenario, where: str) -> Iterator[ScenarioChange]:
+    """Propose settings with which the callers of the service `where` give up a dead connection.
+
+    A library gets the fix from its preset. Any other channel gets a keepalive. Any other pool is
+    left out, because a timeout fixes it. If nothing calls `where`, all callers are changed.
+    """
+    changes, notes = [], []
+    for path, caller in list_callers_of(scenario, where) or iter_callers(scenario):
+        if caller.client:
+            changes.append(_propose_preset_fix(path, caller, "dead_connection"))
+        elif caller.connection.is_channel:
+            changes.append(_propose_keepalive(path, caller))
+        if caller.connection.is_channel and caller.connection.on_timeout == "keep":
+            notes = [message("change.timeout_keeps_connection")]
+    if any(changes):
+        yield reduce(ScenarioChange.combine, filter(None, changes))._replace(notes=tuple(notes))
+
+
+def propose_round_robin(scenario: Scenario, service: str) -> Iterator[ScenarioChange]:
+    """Propose that the channels to a service connect to each of its tasks instead of to one."""
+    changes: list[ScenarioChange | None] = []
+    for path, caller in list_callers_of(scenario, service):
+        source = caller.from_ if isinstance(caller, WorkloadSpec) else path[1]
+        if not caller.connection.is_channel or source not in scenario.endpoints:
+            continue
+        name = str(path[1])
+        if scenario.services[service].endpoint_mode == "vip" and caller.to.startswith(service):
+            step = message("change.call_tasks", caller=name, service=service)
+            target = TASKS_DNS_PREFIX + caller.to
+            changes.append(ScenarioChange.from_keys_and_value([(*path, "to")], target, step))
+        if caller.client:
+            changes.append(_propose_preset_fix(path, caller, "round_robin"))
+        elif caller.connection.balance != "round_robin":
+            step = message("change.round_robin", caller=name)
+            key = (*path, "connection", "balance")
+            changes.append(ScenarioChange.from_keys_and_value([key], "round_robin", step))
+    if any(changes):
+        yield reduce(ScenarioChange.combine, filter(None, changes))
