@@ -4,7 +4,13 @@ from __future__ import annotations
 
 import pytest
 
-from benchmarks.published import PublishedComparison, compare_with_published
+from benchmarks.published import (
+    PublishedComparison,
+    compare_with_published,
+    cross_validate_ranges,
+    derive_cost_factors,
+)
+from netsim.results.metrics.cost_range import load_cost_spread
 
 pytestmark = pytest.mark.slow
 
@@ -17,6 +23,18 @@ def comparisons() -> list[PublishedComparison]:
 def test_28_of_40_predictions_are_within_tolerance(comparisons: list[PublishedComparison]) -> None:
     assert len(comparisons) == 40
     assert sum(row.is_within_tolerance for row in comparisons) >= 28
+
+
+def test_range_factors_are_those_that_the_figures_imply(
+    comparisons: list[PublishedComparison],
+) -> None:
+    assert load_cost_spread()[:2] == pytest.approx(derive_cost_factors(comparisons), abs=0.05)
+
+
+def test_ranges_contain_80_percent_of_a_left_out_publication(
+    comparisons: list[PublishedComparison],
+) -> None:
+    assert sum(is_inside for is_inside, _ in cross_validate_ranges(comparisons)) >= 32
 
 
 def test_no_prediction_reverses_the_published_order(comparisons: list[PublishedComparison]) -> None:

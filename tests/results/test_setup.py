@@ -76,7 +76,7 @@ def test_validity_lists_only_the_models_in_use(
 ) -> None:
     model = build_model(netsim.load(REPO_ROOT / "scenarios" / f"{name}.yaml"))
 
-    codes = [item.code for item in describe_setup(model, engine, {}).validity]
+    codes = [item.code for item in describe_setup(model, engine).validity]
 
     assert (code in codes) is is_listed
 
@@ -95,7 +95,7 @@ def test_validity_lists_only_the_models_in_use(
 )
 def test_setup_messages_render_as_single_lines(name: str) -> None:
     model = build_model(netsim.load(REPO_ROOT / "scenarios" / f"{name}.yaml"))
-    setup = describe_setup(model, "fast", {})
+    setup = describe_setup(model, "fast")
     calls = [call for service in setup.services for call in service.calls]
     messages = [setup.fabric, *setup.assumptions, *calls, *(w.description for w in setup.loads)]
 

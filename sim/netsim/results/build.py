@@ -17,6 +17,7 @@ from netsim.results.metrics.connection_limits import (
     add_response_time_to_think_time,
     find_tighter_connection_limit,
 )
+from netsim.results.metrics.cost_range import add_network_ranges, load_cost_spread
 from netsim.results.metrics.failovers import compute_failover_metrics
 from netsim.results.metrics.failure_domains import compute_failure_domain_metrics
 from netsim.results.metrics.queues import compute_queue_metrics
@@ -88,6 +89,7 @@ def build_result(
         warnings = [*find_warmup_warnings(scenario, records), *warnings]
     failovers = compute_failover_metrics(records)
     findings = collect_findings(measured_model, warnings)
+    busiest = dict(islice(metrics.resources.items(), MAX_RESOURCES_IN_JSON))
     result = ResultData(
         scenario=ScenarioIdentity(name=scenario.name, sha256=scenario.sha256),
         summary=Summary(is_load_assumed=scenario.is_load_assumed),
@@ -96,10 +98,10 @@ def build_result(
             *evaluate_implicit_thresholds(metrics, failovers, findings),
         ],
         findings=findings,
-        workloads=metrics.workloads,
+        workloads=add_network_ranges(model, metrics.workloads, busiest, load_cost_spread()),
         bottleneck=metrics.bottleneck,
         nodes=metrics.nodes,
-        resources=dict(islice(metrics.resources.items(), MAX_RESOURCES_IN_JSON)),
+        resources=busiest,
         failure_domains=compute_failure_domain_metrics(model, metrics.resources, records),
         burst_credit=burst_credit,
         services={
@@ -109,7 +111,7 @@ def build_result(
         failovers=failovers,
         timeline=[TimelineEvent.model_validate(event) for event in first.timeline],
         limits=list(check_limits(measured_model)),
-        setup=describe_setup(model, engine, metrics.workloads),
+        setup=describe_setup(model, engine),
         manifest=Manifest(
             seed=first.seed,
             runs=len(records),

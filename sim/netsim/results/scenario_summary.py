@@ -2,14 +2,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator
 
 from netsim.core.messages import Message, message
 from netsim.core.time_units import PS_PER_S
 from netsim.network.model.entities import Model
 from netsim.results.assumptions import describe_fabric, list_assumptions
 from netsim.results.docker_releases import describe_docker_setup
-from netsim.results.metrics.cost_range import describe_latency_uncertainty
 from netsim.results.schema.setup import (
     NetworkSetup,
     NodeGroupSetup,
@@ -17,7 +16,6 @@ from netsim.results.schema.setup import (
     Setup,
     WorkloadSetup,
 )
-from netsim.results.schema.workloads import WorkloadMetrics
 from netsim.scenario.call_graph import (
     format_target_for_display,
     iter_calls,
@@ -31,13 +29,12 @@ from netsim.scenario.schema.load import WorkloadSpec
 from netsim.scenario.schema.root import Scenario
 
 
-def describe_setup(model: Model, engine: str, workloads: Mapping[str, WorkloadMetrics]) -> Setup:
+def describe_setup(model: Model, engine: str) -> Setup:
     """Describe the simulated system and the assumptions behind its numbers.
 
     Args:
         model: The simulated system.
         engine: The name of the engine that simulated it.
-        workloads: The measured workloads, which show how much the network's stage costs matter.
     """
     scenario = model.scenario
     return Setup(
@@ -71,10 +68,7 @@ def describe_setup(model: Model, engine: str, workloads: Mapping[str, WorkloadMe
         fabric=describe_fabric(model),
         docker=describe_docker_setup(model),
         assumptions=list(list_assumptions(model, engine)),
-        validity=[
-            *_list_model_validation_notes(scenario, engine),
-            *describe_latency_uncertainty(model, workloads),
-        ],
+        validity=list(_list_model_validation_notes(scenario, engine)),
     )
 
 

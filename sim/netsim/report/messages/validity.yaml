@@ -29,8 +29,3 @@ bulk: >-
   Bulk transfers use CUBIC with segments of up to 64 KiB. They were validated against link rates, not against a
   packet-level simulator. The application is assumed to read on a different CPU than the one that receives the
   packets; if both share a CPU (as with RFS), a single stream can be up to 1.9 times as fast.
-cost_range: >-
-  The network stack accounts for {{ fraction | percent(2) }} of the median latency of {{ workload }}
-  ({{ median_s | duration }}); the largest stage is {{ stage }}. Given the uncertainty of the stage costs, the
-  median may be {{ low_s | duration }} to {{ high_s | duration }}. Measure your own machines with
-  benchmarks/lab/stages.py if this matters.

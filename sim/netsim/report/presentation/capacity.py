@@ -6,16 +6,27 @@ import math
 import re
 from collections.abc import Iterator, Sequence
 
-from netsim.core.formatting import format_number, format_percent, format_rps, join_with_conjunction
+from netsim.core.formatting import (
+    format_bit_rate,
+    format_duration,
+    format_number,
+    format_percent,
+    format_rps,
+    join_with_conjunction,
+)
 from netsim.network.model.resource_labels import resource_label
 from netsim.report.messages import render
 from netsim.report.presentation.phrases import format_max_load, format_rps_range, to_sentence
 from netsim.report.presentation.view import AssumptionRow, KeyFigure
 from netsim.results.result import ResultData
 from netsim.results.schema.summary import AssumedInput, Capacity, Summary
+from netsim.results.schema.workloads import WorkloadMetrics
 
 # Throttling is reported if it occurs in at least this fraction of the quota periods.
 MIN_THROTTLED_FRACTION_SHOWN = 0.01
+# A range from uncertain network costs is shown if its ends differ by more than this factor.
+MIN_RANGE_WIDTH_SHOWN = 1.25
+MAX_NETWORK_RANGES_SHOWN = 8
 MEASURED_OVERLOAD_MESSAGE_CODES = ("overload.threshold", "overload.errors")
 # The effect of exceeding a limit that is calculated, because trials are too short to reach it.
 _EXHAUSTION_TEXT_BY_BOTTLENECK_CODE = {
@@ -109,6 +120,35 @@ def describe_bottleneck(result: ResultData) -> KeyFigure | None:
         return None
     detail = f"{format_percent(busiest.utilization.value, 2)} utilized"
     return KeyFigure("Busiest resource", render(resource_label(busiest.resource)), detail)
+
+
+def list_network_range_notes(result: ResultData) -> Iterator[str]:
+    """Yield a sentence with the ranges of each workload whose results depend on the network stack.
+
+    At most `MAX_NETWORK_RANGES_SHOWN` workloads are listed.
+    """
+    clauses = {
+        name: list(_list_wide_ranges(workload))
+        for name, workload in result.workload_metrics.items()
+    }
+    for name in [name for name in clauses if clauses[name]][:MAX_NETWORK_RANGES_SHOWN]:
+        yield f'Depending on the kernel and machine, "{name}" may have {", ".join(clauses[name])}.'
+
+
+def _list_wide_ranges(workload: WorkloadMetrics) -> Iterator[str]:
+    """Yield those latency and throughput ranges of a workload that are wide enough to show."""
+    latencies = workload.latency_range_s
+    if "p50" in latencies and latencies["p50"].high > MIN_RANGE_WIDTH_SHOWN * latencies["p50"].low:
+        for name, each in latencies.items():
+            yield f"{name} {format_duration(each.low)} to {format_duration(each.high)}"
+    rate, goodput = workload.throughput_range_per_s, workload.goodput_range_bps
+    if rate and goodput and goodput.high > MIN_RANGE_WIDTH_SHOWN * goodput.low:
+        if workload.speed_bps is None:
+            yield f"throughput {format_rps_range(rate.low, rate.high, 2)}"
+        elif workload.speed_bps.value and workload.goodput_bps.value:
+            scale = workload.speed_bps.value / workload.goodput_bps.value
+            low, high = (format_bit_rate(scale * end) for end in (goodput.low, goodput.high))
+            yield f"speed {low} to {high}"
 
 
 def list_capacity_notes(result: ResultData) -> Iterator[str]:

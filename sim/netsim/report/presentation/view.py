@@ -207,6 +207,7 @@ class RunView(NamedTuple):
         max_load: The maximum load with its headroom. None if there are no requests.
         bottleneck: The resource that limits the load, with its utilization. None if it is unknown.
         capacity_notes: Sentences that qualify the maximum load or explain an overload.
+        network_range_notes: Sentences with the ranges of results that the network dominates.
         events: Faults and operations. None if the scenario has none.
         matrix: The failure matrix.
         recommendations: The simulated changes, those against failures first.
@@ -226,6 +227,7 @@ class RunView(NamedTuple):
     max_load: KeyFigure | None
     bottleneck: KeyFigure | None
     capacity_notes: list[str]
+    network_range_notes: list[str]
     events: EventsView | None
     matrix: FailureMatrixView
     recommendations: list[RecommendationView]

@@ -134,6 +134,7 @@ def build_sections(result: ResultData, view: RunView, *, verbose: bool) -> list[
         TextSection(
             "Workloads", f"including {name_all_events(result)}" if has_events else "", workloads
         ),
+        TextSection("Network uncertainty", "", list(view.network_range_notes)),
         TextSection("Services", "", _list_service_load_table(result, verbose=verbose)),
         TextSection("Requests by task", "in all runs", _list_unbalanced_services(result)),
         TextSection("Jobs, autoscaling and queues", "per run", list(list_service_tables(result))),

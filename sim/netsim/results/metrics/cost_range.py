@@ -1,62 +1,192 @@
-"""Translates the uncertainty of the network stages' CPU costs into a range for the latency."""
+"""Translates the uncertainty of the network stages' costs into ranges of latency and throughput.
+
+The ends of a range assume that all stages are cheaper, or all more expensive, than the host profile
+says. They are derived from the latency breakdown and the utilization, without further simulation.
+"""
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Mapping
+from functools import cache
+from typing import NamedTuple
 
 from netsim.core.data_files import extract_data_table_values, load_data_table
-from netsim.core.messages import Message, message
-from netsim.network.linux.host_profile import CONFIDENCE_LEVELS, STAGE_DESCRIPTIONS
-from netsim.network.model.entities import Model
-from netsim.results.schema.workloads import WorkloadMetrics
+from netsim.core.time_units import PS_PER_S
+from netsim.network.linux.cpu_speed import STAGES_WITHOUT_CPU_TIME
+from netsim.network.linux.host_profile import STAGE_DESCRIPTIONS
+from netsim.network.model.entities import OUTSIDE_ENDPOINT, Model
+from netsim.results.schema.resources import ResourceMetrics
+from netsim.results.schema.workloads import ValueRange, WorkloadMetrics
+from netsim.scenario.call_graph import count_requests_by_endpoint
+from netsim.scenario.schema.load import WorkloadSpec
 
-#: The range is only reported if the stages account for at least this fraction of the median.
-MIN_NETWORK_LATENCY_FRACTION_TO_REPORT = 0.1
+_CPU_COMPONENTS = frozenset({*STAGE_DESCRIPTIONS, "app.work"}).difference(STAGES_WITHOUT_CPU_TIME)
+_CPU_QUEUES = ("queue:cpu", "queue:threads", "queue:nic_rx")
+_LINK_QUEUES = ("queue:nic_tx", "queue:switch")
+#: Flows share CPUs unevenly, so a CPU that is this busy on average can limit the throughput.
+MIN_UTILIZATION_OF_LIMITING_CPU = 0.5
+#: Above this utilization, a link or the offered load is what limits the throughput.
+SATURATED_UTILIZATION = 0.95
 
 
-def describe_latency_uncertainty(
-    model: Model, workloads: Mapping[str, WorkloadMetrics]
-) -> Iterator[Message]:
-    """Yield how far each workload's median latency may be off due to uncertain network costs.
+class CostSpread(NamedTuple):
+    """The factors by which real network stacks differ from a host profile.
 
-    The ends of the range assume that all stages are cheaper, or all more expensive, than the host
-    profile says.
+    Attributes:
+        faster: The cheapest plausible stack divides the stage costs by this.
+        slower: The most expensive plausible stack multiplies them by this.
+        measured: Replaces both for stages whose cost has high confidence.
+        tail: The stack's real p99 relative to its median. Simulated stage costs do not vary.
     """
-    factors = _get_stage_cost_uncertainty_factors(model)
-    for name, workload in workloads.items():
-        median_s = workload.latency_s["p50"].value
-        stages_s = {
-            stage: time_s.value or 0.0
-            for stage, time_s in workload.attribution["p50"].items()
-            if stage in factors
-        }
-        network_s = sum(stages_s.values())
-        if median_s and network_s >= MIN_NETWORK_LATENCY_FRACTION_TO_REPORT * median_s:
-            other_s = median_s - network_s
-            yield message(
-                "validity.cost_range",
-                workload=name,
-                fraction=network_s / median_s,
-                median_s=median_s,
-                stage=max(stages_s, key=stages_s.__getitem__),
-                low_s=other_s + sum(stages_s[stage] / factors[stage] for stage in stages_s),
-                high_s=other_s + sum(stages_s[stage] * factors[stage] for stage in stages_s),
-            )
+
+    faster: float
+    slower: float
+    measured: float
+    tail: float
 
 
-def _get_stage_cost_uncertainty_factors(model: Model) -> dict[str, float]:
-    """Return the factor by which the CPU cost of each network stack stage may be wrong.
+@cache
+def load_cost_spread() -> CostSpread:
+    """Return the built-in factors from `data/cost_spread.yaml`."""
+    return CostSpread(**extract_data_table_values(load_data_table("cost_spread.yaml")))
 
-    If the nodes have different host profiles, the least certain profile counts.
+
+def add_network_ranges(
+    model: Model,
+    workloads: Mapping[str, WorkloadMetrics],
+    resources: Mapping[str, ResourceMetrics],
+    spread: CostSpread,
+) -> dict[str, WorkloadMetrics]:
+    """Return copies of the workloads' metrics with their latency and throughput ranges.
+
+    Args:
+        model: The simulated system.
+        workloads: The metrics by workload name, including the latency breakdown.
+        resources: The metrics of the busiest resources by name.
+        spread: How far the stage costs may be off.
     """
-    factor_by_confidence = extract_data_table_values(load_data_table("confidence.yaml"))
     profiles = {node.profile.name: node.profile for node in model.nodes.values()}.values()
-    return {
-        stage: factor_by_confidence[
-            max(
-                (profile.cost(stage).confidence for profile in profiles),
-                key=CONFIDENCE_LEVELS.index,
-            )
-        ]
-        for stage in STAGE_DESCRIPTIONS
+    cheap, expensive = {}, {}
+    for stage in STAGE_DESCRIPTIONS:
+        is_measured = all(profile.cost(stage).confidence == "high" for profile in profiles)
+        cheap[stage] = 1 / (spread.measured if is_measured else spread.faster)
+        expensive[stage] = spread.measured if is_measured else spread.slower
+    updated = {}
+    for name, workload in workloads.items():
+        load = model.scenario.load[name]
+        cpu, link = _find_highest_utilization(model, load, resources)
+        low, high = (
+            _compute_throughput_ratio(load, workload, factors, cpu, link)
+            for factors in (expensive, cheap)
+        )
+        rate, goodput = workload.throughput_per_s.value or 0.0, workload.goodput_bps.value or 0.0
+        ranges = {
+            "latency_range_s": _compute_latency_ranges(workload, cheap, expensive, spread.tail),
+            "throughput_range_per_s": ValueRange(low=low * rate, high=high * rate),
+            "goodput_range_bps": ValueRange(low=low * goodput, high=high * goodput),
+        }
+        updated[name] = workload.model_copy(update=ranges)
+    return updated
+
+
+def _get_breakdown_s(workload: WorkloadMetrics, percentile: str) -> dict[str, float]:
+    return {name: each.value or 0.0 for name, each in workload.attribution[percentile].items()}
+
+
+def _average_factor(times_s: Mapping[str, float], factors: Mapping[str, float]) -> float:
+    """Return the factor by which a sum of latency components grows if the stages' costs change."""
+    total_s = sum(times_s.values())
+    scaled_s = sum(time_s * factors.get(name, 1) for name, time_s in times_s.items())
+    return scaled_s / total_s if total_s else 1.0
+
+
+def _compute_cpu_ratio(times_s: Mapping[str, float], factors: Mapping[str, float]) -> float:
+    """Return the factor by which a request's CPU time grows if the stages' costs change."""
+    return _average_factor({n: s for n, s in times_s.items() if n in _CPU_COMPONENTS}, factors)
+
+
+def _compute_latency_ratio(times_s: Mapping[str, float], factors: Mapping[str, float]) -> float:
+    """Return the factor by which a latency grows if the stages' costs change.
+
+    Waiting for a CPU grows with the CPU time per request, and waiting for a worker, a connection or
+    the TCP window with the rest of the latency. Waiting for a link does not change.
+    """
+    factors = {**factors, **dict.fromkeys(_CPU_QUEUES, _compute_cpu_ratio(times_s, factors))}
+    direct_s = {
+        name: time_s
+        for name, time_s in times_s.items()
+        if not name.startswith("queue:") or name in (*_CPU_QUEUES, *_LINK_QUEUES)
     }
+    return _average_factor(direct_s, factors)
+
+
+def _compute_latency_ranges(
+    workload: WorkloadMetrics,
+    cheap: Mapping[str, float],
+    expensive: Mapping[str, float],
+    tail_factor: float,
+) -> dict[str, ValueRange]:
+    """Return the range of each latency percentile that has a breakdown."""
+
+    def scale_s(percentile: str, factors: Mapping[str, float]) -> float:
+        ratio = _compute_latency_ratio(_get_breakdown_s(workload, percentile), factors)
+        return ratio * (workload.latency_s[percentile].value or 0.0)
+
+    # A typical request that meets a slow moment of the stack can outlast the simulated tail.
+    tail = {stage: factor * tail_factor for stage, factor in expensive.items()}
+    return {
+        percentile: ValueRange(
+            low=scale_s(percentile, cheap),
+            high=max(
+                scale_s(percentile, expensive), scale_s("p50", tail) if percentile == "p99" else 0
+            ),
+        )
+        for percentile, breakdown in workload.attribution.items()
+        if breakdown
+    }
+
+
+def _find_highest_utilization(
+    model: Model, load: WorkloadSpec, resources: Mapping[str, ResourceMetrics]
+) -> tuple[float, float]:
+    """Return the utilization of the busiest CPU and link on the machines that a workload uses."""
+    endpoints = count_requests_by_endpoint(model.scenario, load.to, load.from_, load.route)
+    nodes = {task.node.name for name in (load.from_, *endpoints) for task in model.tasks_of(name)}
+    nodes.update(model.entry_nodes() if load.from_ == OUTSIDE_ENDPOINT else (load.from_, load.to))
+    nodes |= {model.nodes[name].machine for name in nodes if name in model.nodes}
+
+    def find_highest(*kinds: str) -> float:
+        used = (each for each in resources.values() if each.kind in kinds and each.node in nodes)
+        return max((each.utilization.value or 0.0 for each in used), default=0.0)
+
+    return find_highest("cpu"), find_highest("nic_tx", "switch")
+
+
+def _compute_throughput_ratio(
+    load: WorkloadSpec,
+    workload: WorkloadMetrics,
+    factors: Mapping[str, float],
+    cpu: float,
+    link: float,
+) -> float:
+    """Return the factor by which a workload's throughput changes with the stages' costs.
+
+    `cpu` and `link` are the utilization of the busiest CPU and link that the workload uses.
+    """
+    times_s = _get_breakdown_s(workload, "p50")
+    if load.bulk is not None:
+        cpu_ratio, other_limit = factors["tcp.send"], link
+    elif not times_s:
+        return 1.0
+    elif load.users:
+        # Each user's cycle is a response time and a think time.
+        response_s = workload.latency_s["mean"].value or 0.0
+        cycle_s = {"response": response_s, "think": load.think_time.mean / PS_PER_S}
+        slowdown = _average_factor(cycle_s, {"response": _compute_latency_ratio(times_s, factors)})
+        return 1 / max(slowdown, link)
+    else:
+        served = (workload.throughput_per_s.value or 0.0) / (workload.offered_per_s.value or 1.0)
+        cpu_ratio, other_limit = _compute_cpu_ratio(times_s, factors), max(link, min(served, 1.0))
+    if cpu >= MIN_UTILIZATION_OF_LIMITING_CPU and other_limit < SATURATED_UTILIZATION:
+        return 1 / max(cpu_ratio, other_limit)
+    return 1 / max(cpu * cpu_ratio, 1.0)

@@ -43,6 +43,15 @@ class ErrorsOverTime(ResultModel):
         return self
 
 
+class ValueRange(ResultModel):
+    """The values that a metric takes across the uncertainty of the network stages' costs."""
+
+    low: RoundedFloat
+    """The lower end."""
+    high: RoundedFloat
+    """The upper end."""
+
+
 def _list_latency_statistics(schema: dict[str, Any]) -> None:
     """Add the latency statistics, such as `p99`, to a JSON Schema as optional properties.
 
@@ -84,6 +93,12 @@ class WorkloadMetrics(ResultModel):
     """Bulk transfers only: the goodput while the transfer was in progress."""
     attribution: dict[str, dict[str, Estimate]] = {}
     """For p50 and p99: the seconds spent in each stage. `queue:KIND` is time spent waiting."""
+    latency_range_s: dict[str, ValueRange] = {}
+    """For p50 and p99: the latency with a faster or slower network stack."""
+    throughput_range_per_s: ValueRange | None = None
+    """The throughput with a slower or faster network stack. Null for routes."""
+    goodput_range_bps: ValueRange | None = None
+    """The goodput with a slower or faster network stack. Null for routes."""
     latency_histogram: LatencyHistogram = Field(default_factory=LatencyHistogram)
     """The latency distribution."""
     errors_over_time: ErrorsOverTime = Field(default_factory=ErrorsOverTime)
