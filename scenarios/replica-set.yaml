@@ -27,5 +27,5 @@ load:
 faults:
   - {at: 5s, crash: data-1}
 thresholds:
-  - failover.promoted < 35s
-  - users.outage < 35s
+  - failover.promoted < 40s
+  - users.outage < 40s

@@ -106,6 +106,21 @@ def test_update_of_the_primary_takes_the_switchover_time() -> None:
     assert len(list_failure_times_s(record)) == pytest.approx(10, abs=1)
 
 
+def test_primary_behind_a_vip_can_resume_after_an_update() -> None:
+    settings = {
+        "operations": [{"at": "1s", "update": {"db1": {"image": "db:2"}}}],
+        "services.db1.image.shutdown_time": "0s",
+        "replica_sets.db.switchover": "15s",
+        "replica_sets.db.resumes_after_update": True,
+    }
+
+    record = run(settings)
+
+    (running_s,) = (each["t_s"] for each in record.timeline if each["what"] == "running")
+    assert list_promotions(record) == []
+    assert max(list_failure_times_s(record)) == pytest.approx(running_s, abs=1)
+
+
 def test_primary_that_is_unreachable_for_less_than_the_failover_time_stays() -> None:
     record = run({"faults": [{"at": "2s", "link_down": "data-1", "for": "3s"}]})
 

@@ -53,6 +53,11 @@ replica_set.quorum:
   source: >-
     documented: a failover needs the quorum and a majority of the Sentinels;
     https://redis.io/docs/latest/operate/oss_and_stack/management/sentinel/
+replica_set.resumes_after_update:
+  value: true
+  source: >-
+    inferred, not measured: a Sentinel that monitors a service name sees its VIP answer again before
+    down-after-milliseconds has passed
 replica_set.steps_down:
   value: false
   source: "documented: a primary serves without Sentinels, unless min-replicas-to-write is set"

@@ -61,6 +61,11 @@ class ReplicaSetSpec(SchemaModel):
         default=1,
         description="Number of votes that a promotion needs, if that is more than a majority.",
     )
+    resumes_after_update: StrictBoolean = Field(
+        default=False,
+        description="Whether the first member stays the primary if Swarm stops its task and the "
+        "new one listens behind the same VIP before the promotion.",
+    )
     steps_down: StrictBoolean = Field(
         default=True,
         description="Whether a primary that cannot reach a quorum stops serving after `failover`.",

@@ -48,7 +48,8 @@ class ReplicaSet(SwarmComponent):
         self.primary = next(iter(self._list_listening(self.spec.members)), None)
         self.affected_by: FailoverRecord | None = None
         self._failover = self.spec.failover
-        self._has_changed_primary = self._has_stepped_down = False
+        self._has_changed_primary = self._has_stepped_down = self._was_stopped = False
+        self._promotion_count = 0
         self._announced_at_ps = self.env.now_ps
         self._changed = self.env.event()
         self.channel.subscribe(self._on_task_end, *_TASK_END_COMMANDS)
@@ -73,8 +74,8 @@ class ReplicaSet(SwarmComponent):
         if command.subject in self._running:
             task, _ = self._running.pop(command.subject)
             if task is self.primary:
-                is_planned = task.desired_state > TaskState.RUNNING
-                switchover = self.spec.switchover if is_planned else None
+                self._was_stopped = task.desired_state > TaskState.RUNNING
+                switchover = self.spec.switchover if self._was_stopped else None
                 self._failover = switchover or self.spec.failover_after_exit or self.spec.failover
             self._wake()
         is_primary = self.primary and command.subject == self.channel.task_names[self.primary]
@@ -141,6 +142,10 @@ class ReplicaSet(SwarmComponent):
             if self.has_primary:  # An unreachable primary has come back in time.
                 self.log("primary back", self.name)
                 return
+            if successor := self._find_successor_behind_vip():
+                self._set_primary(successor)
+                self.log("primary back", self.name)
+                return
         if electable := self._list_electable():
             # A task that has just started is still catching up.
             ready_ps = dict(self._running.values())
@@ -157,15 +162,31 @@ class ReplicaSet(SwarmComponent):
         self._has_stepped_down = self._has_changed_primary = True
         self._direct_clients()
 
-    def _promote(self, task: StoredTask) -> None:
+    def _find_successor_behind_vip(self) -> StoredTask | None:
+        """Return the task that continues as the primary after an update, if it listens already.
+
+        The voters know the first member by its service's name, and so see the same server again.
+        """
+        old = self.primary
+        if not (self.spec.resumes_after_update and self._was_stopped and old):
+            return None
+        tasks = self._list_listening(self.spec.members[:1])
+        has_vip = old.spec.endpoint_mode == "vip" and self._promotion_count == 0
+        return next((task for task in tasks if has_vip and task.name == old.name), None)
+
+    def _set_primary(self, task: StoredTask) -> None:
         self.primary, self._failover = task, self.spec.failover
-        self._has_stepped_down, self._has_changed_primary = False, True
+        self._has_stepped_down, self._has_changed_primary, self._was_stopped = False, True, False
+        self._direct_clients()
+
+    def _promote(self, task: StoredTask) -> None:
+        self._promotion_count += 1
         self.log("promoted", task.name, message("swarm.primary_of", replica_set=self.name))
         if self.affected_by is not None:
             self.affected_by.record_milestone("promoted_s", self.env.now_ps)
         delay_ps = self.rng.draw_duration_ps(self.name, "announcement", self.spec.announcement)
         self._announced_at_ps = self.env.now_ps + delay_ps
-        self._direct_clients()
+        self._set_primary(task)
 
     def _direct_clients(self) -> None:
         assert self.primary is not None
