@@ -49,6 +49,7 @@ nav:
       - howto/failures.md
       - howto/long-lived-connections.md
       - howto/job-queues.md
+      - howto/sessions.md
       - howto/replica-sets.md
       - howto/several-stacks.md
       - howto/firewall.md

@@ -22,14 +22,14 @@ services:
     calls: [{publish: jobs, timeout: 1s}]
   celery:
     software: celery
-    software_options: {concurrency: 4}
+    software_options: {concurrency: 8}
     replicas: 2
     consume: jobs
     placement: {constraints: [node.role == worker]}
-    work: {io_wait: {exponential: {mean: 800ms}}}
+    work: {io_wait: {exponential: {mean: 250ms}}}
 outside:
   load_balancer: {nodes: [manager-1, manager-2, manager-3]}
 load:
-  users: {from: outside, to: "web:80", rate: 6/s, timeout: 5s}
+  users: {from: outside, to: "web:80", rate: 40/s, timeout: 5s}
 faults:
   - {at: 20s, crash: worker-1}

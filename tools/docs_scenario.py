@@ -186,6 +186,7 @@ load:
             "WorkloadSpec": "Workload",
             "ArrivalsForm": "Rate",
             "LognormalGaps": "Lognormal arrivals",
+            "SessionSpec": "Session",
             "MeasuredLoad": "Measured load",
         },
     ),

@@ -15,6 +15,7 @@ import json
 import math
 import sys
 from collections.abc import Callable, Iterator
+from functools import partial
 from pathlib import Path
 from statistics import median
 from typing import Any, NamedTuple
@@ -26,6 +27,7 @@ from netsim.analysis.loading import loads
 from netsim.core.time_units import PS_PER_S
 from netsim.core.units import parse_duration
 from netsim.network.build import build_model
+from netsim.results.metrics.queues import find_longest_redelivery_s
 from netsim.results.records.run_record import RequestOutcome, RunRecord
 from netsim.simulation.dataplane.commands import CommandKind, DataPlaneCommand
 from netsim.simulation.environment import SimpyProcessGenerator
@@ -126,8 +128,48 @@ def measure_outage_after_stop_s(run: SimulationRun, _fault_ps: int) -> float:
     return measure_outage_s(run, _find_event_ps(run.run(), "primary lost"))
 
 
+def measure_redelivery_s(run: SimulationRun, fault_ps: int) -> float:
+    """Return the time until the last job of a dead worker returns to its queue."""
+    interruptions = run.run().job_interruptions
+    is_redelivered = any(each.redelivered for each in interruptions)
+    return find_longest_redelivery_s(interruptions) if is_redelivered else math.inf
+
+
+def measure_first_job_s(run: SimulationRun, fault_ps: int) -> float:
+    """Return the time until the task `worker.1` takes its first job after the fault."""
+    plane, elapsed_s = run.data_plane, 0.25
+    assert plane is not None
+    run.env.run(until=fault_ps / PS_PER_S + elapsed_s)
+    before, _ = plane.get_worker_counters("worker.1")
+    while plane.get_worker_counters("worker.1")[0] == before:
+        elapsed_s += max(0.25, elapsed_s / 200)
+        if fault_ps + elapsed_s * PS_PER_S >= run.scenario.duration:
+            return math.inf
+        run.env.run(until=fault_ps / PS_PER_S + elapsed_s)
+    return elapsed_s
+
+
+def measure_session_step_s(column: int, run: SimulationRun, fault_ps: int) -> float:
+    """Return the median time until a column of `SessionRecord.outages_ps`."""
+    (sessions,) = run.run().sessions.values()
+    times_ps = sessions.outages_ps[:, column]
+    has_happened = (times_ps >= 0) & (times_ps <= run.scenario.duration)
+    return float(np.median(np.where(has_happened, (times_ps - fault_ps) / PS_PER_S, math.inf)))
+
+
+def count_most_sessions_at_a_task(run: SimulationRun, fault_ps: int) -> float:
+    """Return the highest number of sessions that one task has at the end."""
+    (sessions,) = run.run().sessions.values()
+    return max(sessions.connections_by_task.values())
+
+
 #: By name: a function that completes a run and returns a time in seconds after the fault.
 METRICS: dict[str, Callable[[SimulationRun, int], float]] = {
+    "redelivery": measure_redelivery_s,
+    "first_job": measure_first_job_s,
+    "session_loss_noticed": partial(measure_session_step_s, 1),
+    "session_restored": partial(measure_session_step_s, 2),
+    "most_sessions_at_a_task": count_most_sessions_at_a_task,
     "outage": measure_outage_s,
     "first_call_at_new_task": measure_first_call_at_idle_task_s,
     "promotion": measure_promotion_s,

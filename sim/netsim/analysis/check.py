@@ -101,7 +101,7 @@ def check(
         networks=len(scenario.networks),
         services=len(model.services),
         tasks=len(model.tasks),
-        workloads=len(scenario.load),
+        workloads=len(scenario.workloads),
         thresholds=len(scenario.thresholds),
         limits=tuple(check_limits(model)),
         required_ports=tuple(list_required_ports(model)),

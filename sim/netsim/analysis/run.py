@@ -153,6 +153,7 @@ def run(
     )
 
     is_fixed = runs or stopping.precision or baseline or not stopping.allow_early_stop
+    is_fixed = is_fixed or bool(scenario.sessions)  # They need the whole warm-up to connect.
     early_stops = [] if is_fixed or work.engine == "flow" else plan_early_stops(model)
     attempts: list[tuple[Model, StoppingRule]] = [(each.model, each) for each in early_stops]
     attempts = attempts or [(model, rule)]
@@ -183,7 +184,7 @@ def run(
         nodes=overrides.nodes,
         seed=seed,
         runs=None if is_cut_short else rule.planned_runs if interrupted else len(records),
-        engine=work.engine if engine == "auto" and scenario.load else engine,
+        engine=work.engine if engine == "auto" and scenario.workloads else engine,
         advice=level,
         failure_matrix=failure_matrix,
         ignore_limits=scenario.ignores_limits,

@@ -448,6 +448,10 @@ not_modeled:
     title: Compose extends, include or profile
     why: "`docker stack deploy` does not support these keys, and netsim does not read the services and settings that they bring in."
     fix: Resolve the file with `docker compose config`, and pass the output to netsim.
+  session-client:
+    title: Client library of sessions
+    why: How soon a client notices a dead server, and when it reconnects, depends on its library. Without that information, netsim assumes socket.io.
+    fix: Set `client` on the workload, such as `websockets` or `eventsource`, or `connection.keepalive` and `connection.reconnect`.
   job-delivery:
     title: Job acknowledgment and redelivery
     why: What happens to the jobs of a dead worker depends on its library. Without that information, netsim assumes that jobs return as soon as the worker's connection is reset, which is optimistic.

@@ -26,6 +26,7 @@ from netsim.results.metrics.resource_columns import ColumnarResourceMetrics
 from netsim.results.metrics.run_metrics import RunMetrics, compute_run_metrics
 from netsim.results.metrics.samples import collect_per_run_values_by_metric, explain_missing_values
 from netsim.results.metrics.services import compute_service_metrics
+from netsim.results.metrics.sessions import compute_session_metrics
 from netsim.results.metrics.timeseries import compute_timeseries
 from netsim.results.metrics.warmup_warnings import find_warmup_warnings
 from netsim.results.records.run_record import RunRecord
@@ -108,6 +109,7 @@ def build_result(
             name: compute_service_metrics(model, name, records) for name in scenario.services
         },
         queues={name: compute_queue_metrics(name, records) for name in first.queues},
+        sessions={name: compute_session_metrics(name, records) for name in first.sessions},
         failovers=failovers,
         timeline=[TimelineEvent.model_validate(event) for event in first.timeline],
         limits=list(check_limits(measured_model)),

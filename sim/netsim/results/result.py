@@ -32,6 +32,7 @@ from netsim.results.schema.services import (
     QueueMetrics,
     ServiceMetrics,
 )
+from netsim.results.schema.sessions import SessionMetrics
 from netsim.results.schema.setup import RequestPath, Setup
 from netsim.results.schema.summary import Summary
 from netsim.results.schema.thresholds import OverallResult, ThresholdResult
@@ -76,6 +77,8 @@ class ResultData(ResultModel):
     """The metrics of each service, by name. Jobs and autoscaled services have additional ones."""
     queues: dict[str, QueueMetrics] = {}
     """The metrics of each message queue, by name."""
+    sessions: dict[str, SessionMetrics] = {}
+    """The metrics of each workload that has sessions, by name. They are not in `workloads`."""
     failovers: list[FailoverMetrics] = []
     """The recovery from each fault and operation, in time order."""
     timeline: list[TimelineEvent] = []

@@ -63,7 +63,7 @@ def describe_setup(model: Model, engine: str) -> Setup:
                 service=resolve_target_to_endpoint(scenario, load.to, load.from_),
                 description=_describe_workload(load),
             )
-            for name, load in scenario.load.items()
+            for name, load in scenario.workloads.items()
         ],
         fabric=describe_fabric(model),
         docker=describe_docker_setup(model),
@@ -148,6 +148,8 @@ def _list_callees(scenario: Scenario, service: str) -> Iterator[str]:
 
 def _describe_workload(load: WorkloadSpec) -> Message:
     source, target = load.from_, format_target_for_display(load.to)
+    if load.sessions:
+        return message("sessions.workload", count=load.sessions, target=target)
     if load.bulk is not None:
         return message(
             "setup.bulk_workload",

@@ -12,6 +12,7 @@ from typing import Any, NamedTuple, TypeVar
 from zlib import crc32
 
 from netsim.scenario.problems import PathTuple
+from netsim.scenario.programs import identify_endpoint
 from netsim.scenario.schema.distributions import Distribution
 from netsim.scenario.schema.load import WorkloadSpec
 from netsim.scenario.schema.root import Scenario
@@ -255,7 +256,7 @@ def iter_clients(scenario: Scenario) -> Iterator[tuple[PathTuple, str, CallSpec 
     for name, spec in scenario.endpoints.items():
         for path, call in iter_calls(spec):
             yield (*scenario.get_endpoint_path(name), *path), name, call
-    yield from ((("load", name), spec.from_, spec) for name, spec in scenario.load.items())
+    yield from ((("load", name), spec.from_, spec) for name, spec in scenario.workloads.items())
 
 
 def transform_clients(
@@ -377,7 +378,7 @@ def compute_call_depth_limit(scenario: Scenario) -> int:
         return 0
     fan_outs = (
         RequestFanOut(scenario, workload.to, workload.from_, workload.route)
-        for workload in scenario.load.values()
+        for workload in scenario.workloads.values()
     )
     return len(specs) if any(fan_out.is_endless for fan_out in fan_outs) else 0
 
@@ -563,11 +564,17 @@ def count_requests_by_endpoint(
     return RequestFanOut(scenario, target, source, route).count_requests_by_endpoint()
 
 
+def list_session_calls(scenario: Scenario, workload: WorkloadSpec) -> list[ReachableCall]:
+    """Return the calls with which proxies pass on the sessions of a workload."""
+    calls = RequestFanOut(scenario, workload.to, workload.from_, workload.route).list_calls()
+    return [each for each in calls if identify_endpoint(scenario, each.caller).role == "proxy"]
+
+
 def list_used_endpoints(scenario: Scenario) -> list[str]:
     """Return the services and containers that the workloads reach, callers before callees."""
     reached = (
         count_requests_by_endpoint(scenario, target, load.from_, load.route)
-        for load in scenario.load.values()
+        for load in scenario.workloads.values()
         for target in list_targets(load.to)
     )
     return list(dict.fromkeys(name for names in reached for name in names))
@@ -579,7 +586,9 @@ def find_required_endpoints(scenario: Scenario) -> set[str]:
     These are the workloads' targets and everything that they call, directly or indirectly. Calls
     that are optional, or whose caller does not wait for the response, are not followed.
     """
-    pending = [resolve_target_to_endpoint(scenario, w.to, w.from_) for w in scenario.load.values()]
+    pending = [
+        resolve_target_to_endpoint(scenario, w.to, w.from_) for w in scenario.workloads.values()
+    ]
     required: set[str] = set()
     while pending:
         if (name := pending.pop()) not in required and (spec := get_endpoint_spec(scenario, name)):

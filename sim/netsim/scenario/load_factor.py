@@ -35,9 +35,9 @@ def scale_scenario_load(
         raise ValueError(f"the load factor must be positive, got {factor:g}")
     load = {
         name: _scale_workload(workload, factor) if only is None or name in only else workload
-        for name, workload in scenario.load.items()
+        for name, workload in scenario.workloads.items()
     }
-    scaled = scenario.model_copy(update={"load": load})
+    scaled = scenario.with_workloads(load)
     if problems := list(_iter_excessive_scaled_load_problems(scaled, factor)):
         raise ScenarioError(problems)
     if only is None:
@@ -70,16 +70,18 @@ def _scale_workload(workload: WorkloadSpec, factor: float) -> WorkloadSpec:
         points = tuple((time_ps, rate * factor) for time_ps, rate in workload.rate.points)
         return workload.model_copy(update={"rate": replace(workload.rate, points=points)})
     keys = ("users",) if workload.users is not None else ("bulk", "flows")
+    keys = ("sessions",) if workload.sessions else keys
     update = {key: max(1, round(getattr(workload, key) * factor)) for key in keys}
     return workload.model_copy(update=update)
 
 
 def _iter_excessive_scaled_load_problems(scenario: Scenario, factor: float) -> Iterator[Problem]:
-    for name, workload in scenario.load.items():
+    for name, workload in scenario.workloads.items():
         peak_per_s = max(rate for _, rate in workload.rate.points) if workload.rate else 0.0
         for key, maximum, amount, unit in (
             ("rate", MAX_EVENT_RATE_PER_S, peak_per_s, "/s"),
             ("users", MAX_USERS_PER_WORKLOAD, workload.users or 0, " users"),
+            ("sessions", MAX_USERS_PER_WORKLOAD, workload.sessions or 0, " sessions"),
             ("bulk", MAX_SIZE_BYTES, workload.bulk or 0, "B"),
             ("flows", MAX_FLOWS_PER_WORKLOAD, workload.flows, " flows"),
         ):

@@ -127,6 +127,7 @@ def parse_scenario(
     if scenario is None or problems:
         raise ScenarioError(_sort_problems(problems, file))
     scenario = apply_presets(resolve_node_port_targets(scenario))
+    scenario = scenario.with_workloads(scenario.load)
     for index, threshold in enumerate(scenario.thresholds):
         origin, line, _ = tree.get_position(("thresholds", index))
         for old, new in parse_threshold(threshold, scenario.load, scenario.node_names()).renamed:

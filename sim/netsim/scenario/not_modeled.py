@@ -10,6 +10,7 @@ from collections.abc import Iterator
 
 from netsim.core.messages import message
 from netsim.scenario.findings import Finding, make_finding
+from netsim.scenario.schema.load import assumes_session_client
 from netsim.scenario.schema.root import Scenario
 from netsim.scenario.schema.work import LOCALHOST
 
@@ -42,3 +43,9 @@ def find_unmodeled_features(scenario: Scenario) -> Iterator[Finding]:
         if workload.to.partition("/")[0] in mesh_addresses:
             detail = message("not_modeled.localhost", workload=name, address=workload.to)
             yield make_finding("ipv6", scenario.get_location(("load", name, "to")), detail)
+    for name, written in (
+        (scenario.to_input_data() or {})["load"] if scenario.sessions else {}
+    ).items():
+        if assumes_session_client(written):
+            detail = message("sessions.assumed_client", workload=name)
+            yield make_finding("session-client", scenario.get_location(("load", name)), detail)

@@ -23,7 +23,11 @@ def replace_values(scenario: Scenario, values: Mapping[PathTuple, Any]) -> Scena
         KeyError: A path does not exist.
     """
     for path, value in values.items():
-        scenario = _replace_value_at_path(scenario, path, value)
+        if path[0] == "load" and path[1:] and path[1] in scenario.sessions:
+            workloads = _replace_value_at_path(scenario.workloads, path[1:], value)
+            scenario = scenario.with_workloads(workloads)
+        else:
+            scenario = _replace_value_at_path(scenario, path, value)
     return scenario
 
 

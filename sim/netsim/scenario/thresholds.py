@@ -47,11 +47,27 @@ _METRICS_BY_SECTION = {
     "nodes": ("cpu", "nic_tx", "nic_rx"),
     "bottleneck": ("utilization", "headroom"),
     "failover": FAILOVER_METRICS,
-    "failure_matrix": ("errors_for", "failed_requests", "jobs_lost", "redelivery"),
+    "failure_matrix": (
+        "errors_for",
+        "failed_requests",
+        "jobs_lost",
+        "redelivery",
+        "disconnected",
+        "reconnect_rate",
+    ),
     "queues": ("lost", "redelivery"),
+    "sessions": ("disconnected", "disconnections", "reconnect_rate", "per_task"),
 }
 #: The metrics whose limit is a duration, apart from those of `failover`.
-DURATION_METRICS = ("latency", "jitter", "outage", "wait", "errors_for", "redelivery")
+DURATION_METRICS = (
+    "latency",
+    "jitter",
+    "outage",
+    "wait",
+    "errors_for",
+    "redelivery",
+    "disconnected",
+)
 #: Quantiles over the runs, for metrics that have one value per run.
 _QUANTILES_ACROSS_RUNS = ("p50", "p95", "max")
 _COMPARISON_PATTERN = re.compile(
@@ -68,7 +84,7 @@ class Threshold:
 
     Attributes:
         text: The threshold as it was written.
-        kind: "workload", "resource", "node", "queue", "bottleneck", "failover",
+        kind: "workload", "resource", "node", "queue", "session", "bottleneck", "failover",
             "failure_matrix", or "baseline" for a limit on the regression of every metric.
         name: The workload, resource or node, or cases of the failure matrix as `KIND[.TARGET]`.
             With the wildcards `*` and `?`, all matches must pass.
@@ -106,9 +122,13 @@ class Threshold:
 
         Deprecated spellings are replaced by the current ones.
         """
-        section = {"resource": "resources", "node": "nodes", "queue": "queues", "workload": ""}.get(
-            self.kind, self.kind
-        )
+        section = {
+            "resource": "resources",
+            "node": "nodes",
+            "queue": "queues",
+            "session": "sessions",
+            "workload": "",
+        }.get(self.kind, self.kind)
         return ".".join(part for part in (section, self.name, self.metric, self.detail) if part)
 
 
@@ -175,7 +195,10 @@ def _parse_unquoted_threshold(text: str, workloads: list[str], nodes: list[str])
         except units.UnitError as error:
             reason = format_expected_vs_found_message(error.expected, limit)
             raise ThresholdSyntaxError(error.code, reason, error.help, column) from None
-    elif kind in ("bottleneck", "failover", "failure_matrix", "queue") or metric == "drops":
+    elif (
+        kind in ("bottleneck", "failover", "failure_matrix", "queue", "session")
+        or metric == "drops"
+    ):
         reason = f"{match['metric']} cannot be compared with a baseline"
         raise ThresholdSyntaxError("BAD_THRESHOLD", reason, "use an absolute limit", column)
     else:
@@ -289,7 +312,7 @@ def _parse_threshold_limit_value(kind: str, metric: str, text: str) -> float:
     """
     if kind == "failover" or metric in DURATION_METRICS:
         return units.parse_duration(text) / PS_PER_S
-    if metric == "throughput":
+    if metric in ("throughput", "reconnect_rate"):
         return units.parse_events_per_second(text)
     if metric in ("goodput", "speed"):
         return float(units.parse_bit_rate(text))

@@ -105,7 +105,7 @@ class SimulationRun:
         self._cpus: CpuMonitor | None = None
         self._warnings: list[Message] = []
         self._is_catching_up = False
-        if scenario.load or not scenario.has_task_changes:
+        if scenario.workloads or not scenario.has_task_changes:
             topology = Topology(scenario, model, seed, replication, keep_requests=keep_requests)
             interpreter = create_interpreter(engine)
             self.data_plane = DataPlane(topology, self._progress, interpreter)
@@ -147,7 +147,9 @@ class SimulationRun:
     def _start_monitors(self, plane: DataPlane) -> None:
         self._cpus = CpuMonitor(self.env, plane)
         # Even without faults, a full link can delay heartbeats until a healthy node is marked Down.
-        is_cluster = len(self.model.nodes) > 1 and self.scenario.services and self.scenario.load
+        is_cluster = (
+            len(self.model.nodes) > 1 and self.scenario.services and self.scenario.workloads
+        )
         if is_cluster or self.scenario.has_task_changes:
             transmitters = ParallelLinkGroups(self.model)
             self._links = LinkMonitor(self.env, plane, transmitters, self._on_congestion)

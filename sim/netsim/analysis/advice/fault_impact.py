@@ -40,6 +40,8 @@ MIN_FAILED_REQUEST_FRACTION_FOR_REMEDY = 0.01
 MAX_FAILURES_LEFT_BY_REMEDY_FRACTION = 0.5
 # Timeouts on top of a remedy can save less, because nothing is served until the tasks are back.
 MAX_FAILURES_LEFT_BY_TIMEOUTS_FRACTION = 0.75
+# The same applies to a remedy for jobs or sessions.
+MAX_HARM_LEFT_BY_REMEDY_FRACTION = 0.75
 # The time to detect a failure is random, so figures are averaged over at least this many runs.
 MIN_RUNS_TO_AVERAGE = 3
 # Runs are extended by this much if recovery is still in progress at their end.
@@ -49,6 +51,9 @@ RECOVERY_OUTCOMES_WORST_FIRST = ("not_recovered", "degraded", None, "recovered")
 HARM_BY_CAUSE: dict[str, Callable[[Performance], float]] = {
     "jobs_lost": lambda each: each.jobs.lost if each.jobs else 0,
     "slow_redelivery": lambda each: each.jobs.longest_redelivery_s if each.jobs else 0,
+    "sessions_closed": lambda each: each.sessions.still_disconnected if each.sessions else 0,
+    "dead_sessions": lambda each: each.sessions.mean_disconnected_s if each.sessions else 0,
+    "reconnect_storm": lambda each: each.sessions.peak_reconnects_per_s if each.sessions else 0,
 }
 
 
@@ -161,7 +166,7 @@ def _explain_undetected_node(scenario: Scenario, event: FailoverMetrics) -> Caus
         balancer.vrrp is None
         and (balancer.nodes == "all" or node in balancer.nodes)
         and (node == "leader" or node.rpartition("-")[0] in scenario.nodes)
-        and any(load.from_ == OUTSIDE_ENDPOINT for load in scenario.load.values())
+        and any(load.from_ == OUTSIDE_ENDPOINT for load in scenario.workloads.values())
     )
     undetected = message(
         "impact.undetected_node",
@@ -240,7 +245,7 @@ class FaultRemedyExperiment:
         runs = min(MIN_RUNS_TO_AVERAGE, len(self.records))
         if measure_harm := HARM_BY_CAUSE.get(cause.code):
             fix = self.recommend(change, after, event_index, before)
-            limit = MAX_FAILURES_LEFT_BY_REMEDY_FRACTION * measure_harm(fix.before)
+            limit = MAX_HARM_LEFT_BY_REMEDY_FRACTION * measure_harm(fix.before)
             return fix if measure_harm(fix.after) < limit else None
         # The age of a polled task list at the time of the event is random, so one run is too few.
         deciding_runs = runs if cause.code == "old_list" else 1
@@ -352,6 +357,7 @@ class FaultRemedyExperiment:
                 "recovered_s": event.recovered_s.value,
                 "failed_requests": event.failed_requests,
                 "jobs": event.jobs,
+                "sessions": event.sessions,
             }
             return performance.model_copy(update=impact)
         # The change has prevented the event itself, such as an OOM kill.

@@ -16,6 +16,11 @@ from netsim.analysis.advice.client_settings import propose_dead_connection_detec
 from netsim.analysis.advice.health_checks import propose_fixes_for_check_timeouts
 from netsim.analysis.advice.jobs import propose_safer_job_delivery
 from netsim.analysis.advice.replica_sets import propose_faster_failover
+from netsim.analysis.advice.sessions import (
+    propose_faster_pings,
+    propose_reconnecting,
+    propose_spread_reconnections,
+)
 from netsim.core.messages import message
 from netsim.core.time_units import PS_PER_S
 from netsim.scenario.call_graph import iter_calls, list_used_endpoints, resolve_target_to_endpoint
@@ -472,5 +477,8 @@ REMEDY_PROPOSERS_BY_CAUSE: dict[str, Callable[[Scenario, str], Iterator[Scenario
     "task_stopped": propose_graceful_shutdown,
     "jobs_lost": propose_safer_job_delivery,
     "slow_redelivery": propose_safer_job_delivery,
+    "sessions_closed": propose_reconnecting,
+    "dead_sessions": propose_faster_pings,
+    "reconnect_storm": propose_spread_reconnections,
     "old_list": propose_fixes_for_stale_proxy_backends,
 }

@@ -44,7 +44,7 @@ def to_steady_state(scenario: Scenario) -> Scenario:
     there are no faults or operations.
     """
     load = {}
-    for name, workload in scenario.load.items():
+    for name, workload in scenario.workloads.items():
         update: dict[str, object] = {"start": 0}
         if workload.rate is not None and len(workload.rate.points) > 1:
             peak = max(rate for _, rate in workload.rate.points)
@@ -55,8 +55,8 @@ def to_steady_state(scenario: Scenario) -> Scenario:
         if service.autoscale is not None:
             update = {"replicas": service.autoscale.max, "autoscale": None}
             services[name] = service.model_copy(update=update)
-    return scenario.model_copy(
-        update={"load": load, "services": services, "faults": (), "operations": ()}
+    return scenario.with_workloads(load).model_copy(
+        update={"services": services, "faults": (), "operations": ()}
     )
 
 
@@ -207,8 +207,9 @@ class TrialDurationPolicy:
             name: _adapt_closed_loop_to_short_run(each, warmup_ps)
             for name, each in scenario.load.items()
         }
-        update = {"duration": duration_ps, "warmup": warmup_ps, "load": load}
-        return scenario.model_copy(update=update)
+        # Sessions are left out. They use no CPU time, but could not connect in so short a warm-up.
+        update = {"duration": duration_ps, "warmup": warmup_ps}
+        return scenario.with_workloads(load).model_copy(update=update)
 
 
 def _adapt_closed_loop_to_short_run(workload: WorkloadSpec, warmup_ps: int) -> WorkloadSpec:

@@ -58,7 +58,9 @@ def compare(
             runs=(template.command or template).runs if template and runs is None else runs,
             # Small differences need all runs, unless the other side stopped early.
             stopping=Stopping(allow_early_stop=template is not None),
-            engine=template.engine if template and engine == "auto" and scenario.load else engine,
+            engine=template.engine
+            if template and engine == "auto" and scenario.workloads
+            else engine,
             advice=command.advice if command and advice is None else advice,
             failure_matrix=command.failure_matrix if command else True,
             execution=execution,

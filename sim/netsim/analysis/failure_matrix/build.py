@@ -23,6 +23,7 @@ from netsim.core.messages import Message, message
 from netsim.core.time_units import PS_PER_S
 from netsim.network.build import build_model
 from netsim.results.metrics.recovery import find_message_backlogs
+from netsim.results.metrics.sessions import measure_session_losses
 from netsim.results.records.run_record import RunRecord
 from netsim.results.schema.failure_matrix import LEADER_TARGET, FailureImpact
 from netsim.results.schema.summary import Recommendation, Summary
@@ -151,7 +152,7 @@ def _create_failure_case_simulator(
     Returns a message with the reason instead if that is impossible or meaningless, for example
     because the scenario already fails without any fault.
     """
-    if all(load.bulk is not None for load in scenario.load.values()):
+    if all(load.bulk is not None for load in scenario.workloads.values()):
         return message("matrix.no_requests")
     crash = FaultSpec(crash=scenario.node_names()[0])
     with_fault = scenario.model_copy(update={"faults": (crash,)})
@@ -159,7 +160,7 @@ def _create_failure_case_simulator(
         return message("matrix.unsupported", key=format_key_path(feature.path))
     model = run.model
     baseline: RunRecord | None = run.records[0]
-    if run.scenario.has_planned_events or scenario.load != run.scenario.load:
+    if run.scenario.has_planned_events or scenario.workloads != run.scenario.workloads:
         duration_ps = min(scenario.duration, MAX_BASELINE_DURATION_PS)
         short = scenario.model_copy(update={"duration": duration_ps})
         try:
@@ -173,6 +174,8 @@ def _create_failure_case_simulator(
     if served < MIN_BASELINE_SUCCESS_RATE * sent - sent**0.5 or any(
         find_message_backlogs(baseline)
     ):
+        return message("matrix.already_failing")
+    if any(measure_session_losses(baseline, name).is_unresolved for name in baseline.sessions):
         return message("matrix.already_failing")
     return FailureCaseSimulator(runner, replace(model, scenario=scenario), baseline)
 
@@ -330,7 +333,9 @@ class _FailureMatrixBuilder:
         """Simulate a fix for each cause that does not show as failed requests, on its worst row."""
         tried = set[tuple[str, str]]()
         for index, (row, series) in enumerate(rows):
-            for cause in (each.cause for each in (row.jobs,) if each):
+            for cause in (each.cause for each in (row.jobs, row.sessions) if each):
+                if cause and row.outcome == "not_recovered" and cause != row.cause:
+                    continue  # No client setting helps while the service itself is down.
                 if cause and cause.code in HARM_BY_CAUSE and (cause.code, cause.where) not in tried:
                     tried.add((cause.code, cause.where))
                     yield from self._find_fix(series, cause, index)

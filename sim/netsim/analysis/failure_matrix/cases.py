@@ -147,7 +147,7 @@ def _group_equivalent_nodes(model: Model) -> list[tuple[list[str], Counter[str]]
     is_failover = model.outside.load_balancer.effective_algorithm == "first"
     special = {
         model.tasks[name].node.name if name in model.tasks else name
-        for load in scenario.load.values()
+        for load in scenario.workloads.values()
         for name in (
             load.from_,
             load.to.partition(":")[0],

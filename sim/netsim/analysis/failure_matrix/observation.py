@@ -25,6 +25,7 @@ from netsim.results.metrics.recovery import (
 )
 from netsim.results.records.run_record import RecoveryOutcome, RunRecord
 from netsim.scenario.schema.root import Scenario
+from netsim.simulation.dataplane.session_control import has_recovering_sessions
 from netsim.simulation.run import SimulationRun
 
 #: The control plane is simulated alone for each of these times, until it has nothing left to do.
@@ -132,16 +133,19 @@ class FailureCaseSimulator:
         at_ps = round(lead_s * PS_PER_S)
         check = scenario.outside.load_balancer.healthcheck
         phase_ps = (run_index * GOLDEN_RATIO % 1) * (check.interval if check else PS_PER_S)
-        warmup_ps = min(scenario.warmup_ps, at_ps) + round(phase_ps)
+        # Sessions need the whole warm-up to connect.
+        warmup_ps = scenario.warmup_ps if scenario.sessions else min(scenario.warmup_ps, at_ps)
+        warmup_ps += round(phase_ps)
         variant = case.add_to(scenario, at_ps).model_copy(update={"warmup": warmup_ps})
 
         work_before = self.work
 
         def simulate(
-            observed_s: float, watch: EndOfRunTest | None = None, **changes: object
+            observed_s: float, watch: EndOfRunTest | None = None, *, load: bool = True
         ) -> FailureCaseRun | None:
-            changes["duration"] = math.ceil(lead_s + observed_s) * PS_PER_S
-            return self._simulate(variant.model_copy(update=changes), case, run_index, watch)
+            changes = {"duration": math.ceil(lead_s + observed_s) * PS_PER_S}
+            base = variant if load else variant.with_workloads({})
+            return self._simulate(base.model_copy(update=changes), case, run_index, watch)
 
         def is_affordable(observed_s: float) -> bool:
             return self.work + self.estimate_cost_in_events(2 * lead_s + observed_s) <= max_work
@@ -164,7 +168,9 @@ class FailureCaseSimulator:
         swarm, busy_s = None, 0.0
         for horizon_s in CONTROL_PLANE_RUN_DURATIONS_S:
             swarm = (
-                simulate(horizon_s, has_swarm_recovered, load={}) if is_affordable(busy_s) else None
+                simulate(horizon_s, has_swarm_recovered, load=False)
+                if is_affordable(busy_s)
+                else None
             )
             if swarm is None or swarm.impact.outcome.state is not None:
                 break
@@ -277,6 +283,8 @@ class _ClientRecoveryDetector:
         assert plane is not None
         self._samples.append((plane.count_finished_requests(), plane.count_open_requests()))
         if self.awaits_swarm and run.swarm.failovers.has_unrecovered_failovers():
+            self.settled_s = max(self.settled_s, run.env.now)
+        if run.scenario.sessions and has_recovering_sessions(plane.memory):
             self.settled_s = max(self.settled_s, run.env.now)
         if run.env.now < max(self.settled_s + self.quiet_s / 2, self.quiet_s + 1):
             return False

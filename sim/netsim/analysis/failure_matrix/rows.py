@@ -43,7 +43,7 @@ def build_failure_matrix_row(case: Case, runs: Sequence[FailureCaseRun]) -> Fail
     cause = event.cause if outcome != "recovered" else None
     if outcome == "recovered" and fmean(failed) < 0.5:
         cause = next(iter(event.other_causes), None)
-        outcome = "recovered" if event.jobs else "unaffected"
+        outcome = "recovered" if event.jobs or event.sessions else "unaffected"
     elif outcome == "recovered":
         cause = explain_failed_requests(runs[0].scenario, event, records) or event.cause
     elif cause and cause.code == "member_lost" and fmean(failed) >= 0.5:
@@ -58,8 +58,10 @@ def build_failure_matrix_row(case: Case, runs: Sequence[FailureCaseRun]) -> Fail
     problems = [run.impact.problem for run in runs]
     # One failure makes a whole window an outage.
     gap_s = records[0].duration_ps / PS_PER_S / max(1, count_requests(records[0]))
-    bucket_s = next(iter(records[0].workloads.values())).outage_bucket_duration_ps / PS_PER_S
-    window_s = max(bucket_s, MIN_REQUESTS_PER_ERROR_RATE_WINDOW * gap_s)
+    buckets_s = [
+        each.outage_bucket_duration_ps / PS_PER_S for each in records[0].workloads.values()
+    ]
+    window_s = max(*buckets_s, MIN_REQUESTS_PER_ERROR_RATE_WINDOW * gap_s) if buckets_s else 0.0
     return FailureImpact(
         **dict(case.description),
         outcome=outcome,
@@ -67,6 +69,7 @@ def build_failure_matrix_row(case: Case, runs: Sequence[FailureCaseRun]) -> Fail
         failed_requests=_estimate([x / fraction for x in failed], sum(failed), 1 / fraction),
         simulated_fraction=fraction,
         jobs=event.jobs,
+        sessions=event.sessions,
         is_ongoing=any(problem and problem.code == "unserved" for problem in problems),
         observed_s=round(max(run.observed_s for run in runs), 1),
         cause=cause,

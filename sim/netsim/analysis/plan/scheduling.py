@@ -105,9 +105,9 @@ def _remove_pending_tasks(scenario: Scenario, pending: Iterable[PendingTasks]) -
 
 def _list_services_in_use(scenario: Scenario) -> set[str]:
     """Return the services that send or receive a workload's requests or consume its messages."""
-    used = {workload.from_ for workload in scenario.load.values()}
+    used = {workload.from_ for workload in scenario.workloads.values()}
     consumers = [name for name, service in scenario.services.items() if service.consume]
-    targets = [(workload.to, workload.from_) for workload in scenario.load.values()]
+    targets = [(workload.to, workload.from_) for workload in scenario.workloads.values()]
     targets += [
         (call.to, "") for name in consumers for _, call in iter_calls(scenario.services[name])
     ]

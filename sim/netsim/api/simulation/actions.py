@@ -235,6 +235,10 @@ class FaultAndOperationMethods(ABC):
         """Restore a service's previous specification, like `docker service rollback`."""
         self._start_event("operations", {"rollback": service})
 
+    def reload(self, service: str) -> None:
+        """Close all sessions that pass through a service, as a proxy does when it reloads."""
+        self._start_event("operations", {"reload": service})
+
     def connect(self, container: str, network: str) -> None:
         """Attach a standalone container to a network, like `docker network connect`."""
         self._start_event("operations", {"connect": {container: network}})

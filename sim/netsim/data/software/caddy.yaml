@@ -16,3 +16,5 @@ cost:
     measured at saturation on a 2.0 GHz Xeon (medium confidence): 0.52 ms per request on a new
     client connection, including the kernel's work, and twice that at light load. The range, a
     quarter to three times the first figure, allows for other CPUs and requests
+# Go's TCP keepalive: the dialer's 30 idle seconds, then 9 probes 15 s apart (documented, package net).
+dead_peer_timeout: 165s

@@ -75,3 +75,5 @@ calls.active_check:
     'timeout': route.check_timeout | default('5s')} if route.check_path else none
   source: >-
     documented: https://doc.traefik.io/traefik/reference/routing-configuration/http/load-balancing/service/
+# Go's TCP keepalive: the dialer's 30 idle seconds, then 9 probes 15 s apart (documented, package net).
+dead_peer_timeout: 165s

@@ -24,7 +24,12 @@ from netsim.network.linux.sysctl import (
 from netsim.network.linux.tcp import load_tcp_constants
 from netsim.network.model.entities import OUTSIDE_ENDPOINT, Model
 from netsim.network.path.reachability import UnreachableError, determine_how_target_is_reached
-from netsim.scenario.call_graph import RequestFanOut, iter_callers, resolve_target_to_endpoint
+from netsim.scenario.call_graph import (
+    RequestFanOut,
+    iter_callers,
+    list_session_calls,
+    resolve_target_to_endpoint,
+)
 from netsim.scenario.problems import PathTuple
 from netsim.scenario.schema.connection import ConnectionPolicy
 from netsim.scenario.schema.load import WorkloadSpec
@@ -102,7 +107,19 @@ def estimate_connection_demands(model: Model) -> list[ConnectionDemand]:
                 caller, call.to, new_connections_per_s, keep_alive, max(1, tasks), full_path
             )
         )
-    return demands
+    return [*demands, *estimate_session_demands(model)]
+
+
+def estimate_session_demands(model: Model) -> Iterator[ConnectionDemand]:
+    """Yield the connections that sessions keep open: to their target, and from each proxy on."""
+    scenario = model.scenario
+    for name, load in scenario.sessions.items():
+        count, key_path = load.sessions or 0, ("load", name)
+        yield ConnectionDemand(load.from_, load.to, 0.0, count, scenario.outside.clients, key_path)
+        for made in list_session_calls(scenario, load):
+            proxied = round(count * made.expected_calls_per_request)
+            tasks = max(1, len(_task_names(model, made.caller)))
+            yield ConnectionDemand(made.caller, made.call.to, 0.0, proxied, tasks, key_path)
 
 
 def peak_request_rate(load: WorkloadSpec) -> float:

@@ -7,6 +7,7 @@ from typing import Literal, NamedTuple
 
 from netsim.core.messages import message
 from netsim.network.limits.base import Limit, limit_rule, make_limit, scenario_key_path_of_endpoint
+from netsim.network.limits.connections import estimate_session_demands
 from netsim.network.limits.open_files import check_open_files, open_file_limit
 from netsim.network.model.entities import Model, Task, cached_per_model
 from netsim.scenario.call_graph import iter_calls, resolve_target_to_endpoint
@@ -73,7 +74,17 @@ def check_max_connections(model: Model) -> Iterator[Limit]:
                 assumed_pool = max(assumed_pool, default * (len(pools) < len(calls)))
                 calling_tasks += count
                 connections += count * max(pools, default=default)
-        if calling_tasks:
+        sessions = sum(
+            demand.keep_alive_connection_count
+            for demand in estimate_session_demands(model)
+            if resolve_target_to_endpoint(scenario, demand.destination) == server
+        )
+        if sessions:  # Idle pooled connections are negligible next to them.
+            used = round(sessions / tasks)
+            detail = message("sessions.limit", server=server, used=used, max=maximum)
+            path, fix = scenario_key_path_of_endpoint(model, server), message("sessions.fix_limit")
+            yield make_limit("connections", server, used, maximum, path, detail, fix)
+        elif calling_tasks:
             used = round(connections / tasks)
             yield make_limit(
                 "connections",
@@ -122,14 +133,22 @@ def find_connection_cap(model: Model, task: Task) -> ConnectionCap | None:
         task.spec.work.connections,
         _find_default_connection_limits(model).get(task.endpoint),
     )
-    engine = model.scenario.nodes[task.node.group].engine or model.scenario.swarm.engine
-    files = task.spec.ulimits.nofile or (
-        open_file_limit(model, task.endpoint, [engine]) if engine else 0
-    )
+    files = _find_open_file_limit(model, task)
     caps = [ConnectionCap(maximum, "connections") for maximum in [own or default] if maximum]
     if 0 < files < MAX_ENFORCED_OPEN_FILES:
-        caps.append(ConnectionCap(files - RESERVED_FILE_DESCRIPTORS, "open_files"))
+        scenario, available = model.scenario, files - RESERVED_FILE_DESCRIPTORS
+        if scenario.sessions and identify_endpoint(scenario, task.endpoint).role == "proxy":
+            available //= 2  # Each session also has a connection to its backend.
+        caps.append(ConnectionCap(available, "open_files"))
     return min(caps, default=None)
+
+
+def _find_open_file_limit(model: Model, task: Task) -> int:
+    """Return a task's limit on open files, or 0 if it depends on an unknown Docker version."""
+    engine = model.scenario.nodes[task.node.group].engine or model.scenario.swarm.engine
+    return task.spec.ulimits.nofile or (
+        open_file_limit(model, task.endpoint, [engine]) if engine else 0
+    )
 
 
 @cached_per_model
@@ -158,5 +177,8 @@ def _find_default_connection_limits(model: Model) -> dict[str, int]:
 def enforced_connection_limits(model: Model) -> Iterator[Limit]:
     """Yield the limits on connections and open files that the simulation enforces."""
     for limit in (*check_max_connections(model), *check_open_files(model)):
-        if find_connection_cap(model, model.tasks_of(limit.where)[0]):
+        task = model.tasks_of(limit.where)[0]
+        if find_connection_cap(model, task) and (
+            limit.id == "connections" or _find_open_file_limit(model, task)
+        ):
             yield limit

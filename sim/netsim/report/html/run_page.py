@@ -12,7 +12,7 @@ from netsim.report.html.page import encode_csv_uri, render_page
 from netsim.report.html.service_map import lay_out_service_map
 from netsim.report.html.tiles import list_run_tiles
 from netsim.report.presentation import build_run_view
-from netsim.report.text.run_sections import list_service_tables
+from netsim.report.text.run_sections import list_service_tables, list_session_tables
 from netsim.results.result import ResultData
 
 if TYPE_CHECKING:
@@ -43,7 +43,7 @@ def render_run(result: ResultData) -> str:
         charted_workloads=list(run_charts.select_workloads_to_chart(result)),
         services=utilization.build_service_table_rows(result),
         service_map=lay_out_service_map(result.setup),
-        service_tables=list(list_service_tables(result)),
+        service_tables=[*list_session_tables(result), *list_service_tables(result)],
         links=utilization.list_busy_links(result),
         nodes=utilization.build_node_table_rows(result),
         nodes_csv_uri=encode_csv_uri(node_rows, ("node", "cpu", "nic_tx", "nic_rx", "tasks")),

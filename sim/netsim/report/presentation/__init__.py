@@ -42,6 +42,8 @@ def build_run_view(result: ResultData) -> RunView:
     load = format_rps(summary.load_rps)
     if summary.load_rps is not None and not summary.is_load_assumed:
         size.append(load)
+    if sessions := sum(each.sessions for each in result.sessions.values()):
+        size.append(format_count(sessions, "session"))
     load_label = "Assumed load" if summary.is_load_assumed else "Current load"
     return RunView(
         name=result.name,

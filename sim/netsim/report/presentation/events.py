@@ -26,7 +26,7 @@ TEXT_AND_TONE_BY_RECOVERY_STATE: dict[RecoveryState | None, tuple[str, Tone]] = 
     "recovered": ("recovered", "good"),
 }
 # Operations that change a service on purpose, so that there is nothing to recover from.
-_PLANNED_SERVICE_CHANGE_KINDS = ("update", "rollback", "scale")
+_PLANNED_SERVICE_CHANGE_KINDS = ("update", "rollback", "scale", "reload")
 # A recovery that ends this soon after the last task started is attributed to the tasks.
 _MAX_CONVERGENCE_DELAY_S = 1.0
 _MAX_EVENTS_NAMED = 2
@@ -94,6 +94,13 @@ def describe_other_effects(impact: FailoverMetrics | FailureImpact) -> str:
             parts.append(f"{prefix}{count} redelivered {when}")
         if jobs.cause and jobs.cause.code == "stalled_consumer":
             parts.append(f"{jobs.cause.where} stops taking jobs")
+    if sessions := impact.sessions:
+        count = f"{sessions.disconnections:,.0f}"
+        longest = ("over " if sessions.still_disconnected else "up to ") + format_seconds(
+            sessions.max_disconnected_s
+        )
+        rate = format_number(sessions.peak_reconnects_per_s)
+        parts.append(f"{count} dropped for {longest}, peak {rate} reconnects/s")
     return "; ".join(parts)
 
 

@@ -47,6 +47,7 @@ _SHORT_TEXT_BY_CAUSE_CODE = {
     "old_list": "stale task list",
     "grace_period": "tasks killed",
     "unserved": "errors continue",
+    "dead_sessions": "slow detection",
     "memory": "out of memory",
 }
 

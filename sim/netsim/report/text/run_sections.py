@@ -135,6 +135,7 @@ def build_sections(result: ResultData, view: RunView, *, verbose: bool) -> list[
             "Workloads", f"including {name_all_events(result)}" if has_events else "", workloads
         ),
         TextSection("Network uncertainty", "", list(view.network_range_notes)),
+        TextSection("Sessions", "per run", list(list_session_tables(result))),
         TextSection("Services", "", _list_service_load_table(result, verbose=verbose)),
         TextSection("Requests by task", "in all runs", _list_unbalanced_services(result)),
         TextSection("Jobs, autoscaling and queues", "per run", list(list_service_tables(result))),
@@ -341,6 +342,40 @@ def list_service_tables(result: ResultData) -> Iterator[SectionContentBlock]:
     yield from _truncate_table(queue_header, queues, None, range(1, 7))
     redelivery_header = ("Queue", "Redelivered", "Longest redelivery")
     yield from _truncate_table(redelivery_header, redeliveries, None, (1, 2))
+
+
+def list_session_tables(result: ResultData) -> Iterator[SectionContentBlock]:
+    """Yield a table of the disconnections of sessions, and one of the connections per task."""
+    rows, tasks = [], []
+    for name, each in result.sessions.items():
+        lengths = (format_seconds(each.disconnected_s[key].value) for key in ("mean", "max"))
+        connected, lost = (
+            format_percent(each.connected.value),
+            format_number(each.disconnections.value),
+        )
+        peak = f"{format_number(each.peak_reconnects_per_s.value)}/s"
+        rows.append((name, f"{each.sessions:,}", connected, lost, *lengths, peak))
+        by_service: dict[str, list[int]] = {}
+        for task, count in each.connections_by_task.items():
+            by_service.setdefault(task.partition(".")[0], []).append(count)
+        for service, counts in by_service.items():
+            counts.sort(reverse=True)
+            text = " / ".join(f"{count:,}" for count in counts)
+            is_long = len(counts) > MAX_TABLE_ROWS_SHOWN
+            tasks.append((name, service, f"{counts[-1]:,} to {counts[0]:,}" if is_long else text))
+    header = (
+        "Workload",
+        "Sessions",
+        "Connected",
+        "Disconnections",
+        "Mean time",
+        "Longest",
+        "Peak reconnects",
+    )
+    yield from _truncate_table(header, rows, None, range(1, len(header)))
+    yield from _truncate_table(
+        ("Workload", "Service", "Connections per task at the end (first run)"), tasks
+    )
 
 
 def _build_events_section(events: EventsView, limit: int | None) -> TextSection:

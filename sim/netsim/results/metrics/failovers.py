@@ -18,6 +18,7 @@ from netsim.results.metrics.recovery import (
     measure_client_impact,
     merge_recovery_outcomes,
 )
+from netsim.results.metrics.sessions import summarize_session_impact
 from netsim.results.records.run_record import FAILOVER_MILESTONES, RunRecord
 from netsim.results.schema.base import SampledEstimate
 from netsim.results.schema.failovers import FailoverMetrics
@@ -76,6 +77,7 @@ def _compute_metrics_of_one_failover(records: Sequence[RunRecord], index: int) -
         cause=None if outcome == "recovered" and not failed_requests else cause,
         failed_requests=failed_requests,
         jobs=summarize_job_impact([impact.job_interruptions for impact in impacts]),
+        sessions=summarize_session_impact([impact.session_losses for impact in impacts]),
         total_failures=sum(failures),
         error_budget_min=SampledEstimate.from_samples(budgets_min),
         removed_by_node_s=_downsample_per_node_removal_times(views[index])

@@ -27,6 +27,12 @@ from netsim.results.metrics.outage import (
     has_queueing,
 )
 from netsim.results.metrics.queues import explain_job_interruptions
+from netsim.results.metrics.sessions import (
+    MAX_DISCONNECTED_FRACTION,
+    SessionLosses,
+    explain_session_losses,
+    measure_session_losses,
+)
 from netsim.results.records.run_record import (
     JobInterruption,
     RecoveryOutcome,
@@ -64,6 +70,7 @@ class ClientImpact(NamedTuple):
         problem: Why clients were still badly served at the end, such as errors or a backlog. None
             if they were served normally.
         job_interruptions: The exits of consumers and brokers that affected jobs.
+        session_losses: The disconnections of each workload that has sessions.
     """
 
     outcome: RecoveryOutcome
@@ -72,6 +79,7 @@ class ClientImpact(NamedTuple):
     outages_s: list[float] | None
     problem: Cause | None
     job_interruptions: Sequence[JobInterruption] = ()
+    session_losses: Sequence[SessionLosses] = ()
 
 
 def get_fault_and_next_fault_times_ps(record: RunRecord, index: int) -> tuple[int, int | None]:
@@ -157,6 +165,19 @@ def measure_client_impact(record: RunRecord, index: int) -> ClientImpact:
         cause = outcome.cause if is_explained else dead or problem
         outcome = replace(outcome, state=state, cause=cause, missed_milestones=missed)
         recovered_s = None
+    losses = [measure_session_losses(record, name, start_ps, next_ps) for name in record.sessions]
+    for each in losses if outcome.state == "recovered" else ():
+        if each.is_unresolved:
+            is_permanent = each.permanent > MAX_DISCONNECTED_FRACTION * each.session_count
+            outcome = replace(
+                outcome,
+                state="not_recovered" if is_permanent else "degraded",
+                cause=explain_session_losses(each),
+                missed_milestones=outcome.missed_milestones | {"recovered_s"},
+            )
+            recovered_s = None
+        elif recovered_s is not None:
+            recovered_s = max(recovered_s, (each.last_end_ps - start_ps) / PS_PER_S)
     jobs = [each for each in record.job_interruptions if start_ps <= each.at_ps < until_ps]
     if outcome.state == "recovered" and (cause_of_jobs := _find_lasting_job_problem(record, jobs)):
         missed = outcome.missed_milestones | {"recovered_s"}
@@ -165,7 +186,7 @@ def measure_client_impact(record: RunRecord, index: int) -> ClientImpact:
     lengths_s = [[(end - begin) / PS_PER_S for begin, end in each] for each in outages]
     failed = sum(each.count_failed_requests(start_ps, next_ps) for each in clients)
     return ClientImpact(
-        outcome, recovered_s, failed, max(lengths_s, key=sum, default=None), problem, jobs
+        outcome, recovered_s, failed, max(lengths_s, key=sum, default=None), problem, jobs, losses
     )
 
 

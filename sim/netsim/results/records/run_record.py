@@ -47,6 +47,11 @@ RequestOutcome = SimpleNamespace(
 )
 #: A request that takes this long is counted in `WorkloadRecord.stalls_by_outage_bucket`.
 STALLED_REQUEST_AGE_PS = 10 * PS_PER_S
+#: The resolution of `SessionRecord.attempts_by_bucket`.
+RECONNECT_BUCKET_PS = PS_PER_S // 10
+#: The end of a session's outage if its client is still trying, or will never be served again.
+OUTAGE_CONTINUES = 1 << 61
+OUTAGE_IS_PERMANENT = OUTAGE_CONTINUES + 1
 #: The steps of the recovery from a fault or operation. `FailoverMetrics` describes each one.
 FAILOVER_MILESTONES = (
     "exit_detected_s",
@@ -253,6 +258,27 @@ class JobInterruption:
     delay_ps: int | None = 0
 
 
+@dataclass(slots=True)
+class SessionRecord:
+    """What the sessions of one workload did in a run.
+
+    Attributes:
+        count: The number of sessions.
+        outages_ps: A row for each time that a session was not served. The columns are the time of
+            the loss, the time at which the client noticed it (negative if it did not), and the time
+            at which it was served again, or else `OUTAGE_CONTINUES` or `OUTAGE_IS_PERMANENT`.
+        attempts_by_bucket: The attempts to reconnect, by their time in `RECONNECT_BUCKET_PS`.
+        stopped_count: The clients that had stopped reconnecting by the end.
+        connections_by_task: The open sessions at each task at the end, including proxies.
+    """
+
+    count: int
+    outages_ps: Int64Array
+    attempts_by_bucket: dict[int, int]
+    stopped_count: int
+    connections_by_task: dict[str, int]
+
+
 class TaskRecord(NamedTuple):
     """The counters of one task or standalone container in the measured period.
 
@@ -354,6 +380,7 @@ class RunRecord:
         removed_by_node_s: For each entry of `failovers`, the seconds until each node had removed
             the lost tasks from load balancing, earliest first.
         queues: The record of each message queue, by name.
+        sessions: The record of each workload that has sessions, by name.
         job_interruptions: The exits of consumers and brokers that affected jobs, in time order.
         services: The counters of each job and autoscaled service. An unknown value is None.
         warnings: Problems that the engine noticed.
@@ -375,6 +402,7 @@ class RunRecord:
     outcomes: list[RecoveryOutcome] = field(default_factory=list)
     removed_by_node_s: list[dict[str, float]] = field(default_factory=list)
     queues: dict[str, QueueRecord] = field(default_factory=dict)
+    sessions: dict[str, SessionRecord] = field(default_factory=dict)
     job_interruptions: list[JobInterruption] = field(default_factory=list)
     services: dict[str, dict[str, float | None]] = field(default_factory=dict)
     warnings: list[Message] = field(default_factory=list)

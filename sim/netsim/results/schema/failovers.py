@@ -8,6 +8,7 @@ from netsim.core.cause import Cause
 from netsim.core.messages import Message
 from netsim.core.stats.intervals import RoundedFloat
 from netsim.results.schema.base import ResultModel, SampledEstimate
+from netsim.results.schema.sessions import SessionImpact
 
 RecoveryState = Literal["recovered", "degraded", "not_recovered"]
 
@@ -66,6 +67,8 @@ class FailoverMetrics(ResultModel):
     response and those that blocked users of a closed loop did not send."""
     jobs: JobImpact | None = None
     """The effect on the jobs of message queues. Null if there was none."""
+    sessions: SessionImpact | None = None
+    """The effect on connections that stay open. Null if there was none."""
     total_failures: int
     """All failed requests that started between this event and the next, summed over all runs."""
     outage_s: SampledEstimate
@@ -79,7 +82,7 @@ class FailoverMetrics(ResultModel):
     @property
     def other_causes(self) -> list[Cause]:
         """The causes of harm other than failed requests, such as lost jobs."""
-        return [each.cause for each in (self.jobs,) if each and each.cause]
+        return [each.cause for each in (self.jobs, self.sessions) if each and each.cause]
 
     @property
     def kind(self) -> str:

@@ -8,6 +8,7 @@ from netsim.core.cause import Cause
 from netsim.core.stats.intervals import RoundedFloat
 from netsim.results.schema.base import ResultModel, SampledEstimate
 from netsim.results.schema.failovers import JobImpact
+from netsim.results.schema.sessions import SessionImpact
 
 MatrixOutcome = Literal["unaffected", "recovered", "degraded", "not_recovered"]
 MATRIX_OUTCOMES_WORST_FIRST: tuple[MatrixOutcome, ...] = (
@@ -52,6 +53,8 @@ class FailureImpact(FailureCase):
     """The requests that failed, never got a response, or were not sent by blocked users."""
     jobs: JobImpact | None = None
     """The effect on the jobs of message queues. Null if there was none."""
+    sessions: SessionImpact | None = None
+    """The effect on connections that stay open. Null if there was none."""
     is_ongoing: bool = False
     """Whether requests still failed at the end of a run. Both figures are then lower bounds."""
     observed_s: RoundedFloat
@@ -65,7 +68,7 @@ class FailureImpact(FailureCase):
     """The error rate of all workloads and runs in equal steps, from the event to `observed_s`."""
 
     @property
-    def severity(self) -> tuple[int, bool, float, float]:
+    def severity(self) -> tuple[int, bool, float, float, float]:
         """A sort key that is larger the more harm this node failure or update does to clients."""
         # Errors that never end grow with the length of the run, so their rate is compared.
         period_s = self.observed_s if self.is_ongoing else 1
@@ -74,4 +77,7 @@ class FailureImpact(FailureCase):
             self.is_ongoing,
             (self.failed_requests.value or 0.0) / period_s,
             self.errors_for_s.value or 0.0,
+            self.sessions.disconnections * self.sessions.mean_disconnected_s
+            if self.sessions
+            else 0,
         )

@@ -10,6 +10,7 @@ from netsim.core.stats.intervals import Estimate, RoundedFloat
 from netsim.results.schema.base import ResultModel
 from netsim.results.schema.failovers import JobImpact, RecoveryState
 from netsim.results.schema.failure_matrix import FailureCase, FailureImpact
+from netsim.results.schema.sessions import SessionImpact
 from netsim.results.schema.thresholds import OverallResult
 from netsim.scenario.findings import Finding
 
@@ -70,6 +71,8 @@ class Performance(ResultModel):
     """Requests per run that failed because of the fault."""
     jobs: JobImpact | None = None
     """The effect of the fault on the jobs of message queues. Null if there was none."""
+    sessions: SessionImpact | None = None
+    """The effect on connections that stay open. Null if there was none."""
 
 
 class Recommendation(ResultModel):

@@ -16,6 +16,7 @@ from netsim.results.metrics.failovers import collect_longest_recovery_step_times
 from netsim.results.metrics.queues import compute_queue_metrics
 from netsim.results.metrics.resources import list_resource_names
 from netsim.results.metrics.run_metrics import RunMetrics
+from netsim.results.metrics.sessions import compute_session_metrics
 from netsim.results.schema.failure_matrix import LEADER_TARGET
 from netsim.results.schema.summary import Summary
 from netsim.results.schema.thresholds import ThresholdResult
@@ -87,8 +88,12 @@ def check_threshold_resources(model: Model) -> None:
         if threshold.kind == "resource":
             noun, name, names = "resource", threshold.name, list(list_resource_names(model))
             is_known = not set(names).isdisjoint(threshold.filter_matching_names(names))
-        elif threshold.kind == "queue":
-            noun, name, names = "queue", threshold.name, list(scenario.queues)
+        elif threshold.kind in ("queue", "session"):
+            noun = "queue" if threshold.kind == "queue" else "session workload"
+            name, names = (
+                threshold.name,
+                [*(scenario.queues if noun == "queue" else scenario.sessions)],
+            )
             is_known = not set(names).isdisjoint(threshold.filter_matching_names(names))
         elif threshold.kind == "failure_matrix":
             kind, _, name = threshold.name.partition(".")
@@ -131,6 +136,7 @@ def _evaluate_threshold(
         "resource": metrics.resources,
         "node": metrics.model.nodes,
         "queue": metrics.model.scenario.queues,
+        "session": metrics.model.scenario.sessions,
     }
     names = threshold.filter_matching_names(candidates.get(threshold.kind, ())) or [threshold.name]
     if not threshold.relative:
@@ -171,6 +177,15 @@ def _get_estimate(threshold: Threshold, name: str, metrics: RunMetrics) -> Estim
             return Estimate(reason=REASON_NO_DATA)
         queue = compute_queue_metrics(name, metrics.records)
         return queue.lost if threshold.metric == "lost" else queue.longest_redelivery_s
+    if threshold.kind == "session":
+        sessions = compute_session_metrics(name, metrics.records)
+        counts = (run.sessions[name].connections_by_task.values() for run in metrics.records)
+        return {
+            "disconnected": sessions.disconnected_s["max"],
+            "disconnections": sessions.disconnections,
+            "reconnect_rate": sessions.peak_reconnects_per_s,
+            "per_task": estimate_mean(max(each, default=0) for each in counts).clip(0),
+        }[threshold.metric]
     if threshold.kind != "resource":
         section = metrics.nodes[name] if threshold.kind == "node" else metrics.bottleneck
         estimate: Estimate = getattr(section, threshold.metric)

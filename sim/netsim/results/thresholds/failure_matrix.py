@@ -18,7 +18,12 @@ from netsim.results.thresholds.verdict import (
 from netsim.scenario.thresholds import Threshold
 
 #: The metrics that have no confidence interval, with the section of a row and the field in it.
-_FIELD_BY_METRIC = {"jobs_lost": ("jobs", "lost"), "redelivery": ("jobs", "longest_redelivery_s")}
+_FIELD_BY_METRIC = {
+    "jobs_lost": ("jobs", "lost"),
+    "redelivery": ("jobs", "longest_redelivery_s"),
+    "disconnected": ("sessions", "max_disconnected_s"),
+    "reconnect_rate": ("sessions", "peak_reconnects_per_s"),
+}
 
 
 def evaluate_matrix_threshold(threshold: Threshold, summary: Summary) -> ThresholdResult:
@@ -60,6 +65,9 @@ def _judge_failure_matrix_row(threshold: Threshold, row: FailureImpact) -> Thres
     if threshold.metric in _FIELD_BY_METRIC:
         section, field = _FIELD_BY_METRIC[threshold.metric]
         value = getattr(getattr(row, section), field, 0.0)
+        if threshold.metric == "disconnected" and row.sessions and row.sessions.still_disconnected:
+            reason = message("matrix.errors_continue", target=row.target, observed_s=row.observed_s)
+            return build_verdict(threshold, "fail", reason, match=row.target)
         mean = Estimate(value, value, value)
         return judge_estimate_against_threshold(
             threshold, mean, len(row.errors_for_s.samples), row.target

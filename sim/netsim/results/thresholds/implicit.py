@@ -10,6 +10,8 @@ import math
 from collections.abc import Iterator, Sequence
 from statistics import fmean
 
+import numpy as np
+
 from netsim.core.messages import Message, message
 from netsim.core.stats.intervals import Estimate, estimate_mean
 from netsim.core.time_units import PS_PER_S
@@ -18,6 +20,7 @@ from netsim.network.model.entities import Model
 from netsim.results.measured_load import explain_possible_overload
 from netsim.results.metrics.backlog import MAX_BACKLOG_GROWTH_FRACTION, measure_overload_fraction
 from netsim.results.metrics.run_metrics import RunMetrics
+from netsim.results.metrics.sessions import MAX_DISCONNECTED_FRACTION
 from netsim.results.records.run_record import RecoveryOutcome, RunRecord, WorkloadRecord
 from netsim.results.schema.failovers import FailoverMetrics
 from netsim.results.schema.thresholds import Status, ThresholdResult
@@ -62,6 +65,7 @@ def evaluate_implicit_thresholds(
     if not scenario.is_load_assumed:
         for name in scenario.load:
             verdicts += _judge_workload(name, metrics, events)
+        verdicts += (_judge_sessions(name, metrics, events) for name in scenario.sessions)
         if (risk := explain_possible_overload(metrics)) and all(
             each.status != "fail" for each in verdicts
         ):
@@ -249,6 +253,31 @@ def _judge_backlog(name: str, metrics: RunMetrics) -> ThresholdResult:
         message("implicit.sustained", workload=name),
         violation if growth > MAX_BACKLOG_GROWTH_FRACTION else None,
     )
+
+
+def _judge_sessions(
+    name: str, metrics: RunMetrics, events: Sequence[FailoverMetrics]
+) -> ThresholdResult:
+    """Fail if sessions are disconnected before the first fault or operation, or at the end.
+
+    The result is inconclusive if the run ends while they may still recover from an event.
+    """
+    scenario, violation, is_final = metrics.model.scenario, None, True
+    runs = [record.sessions[name] for record in metrics.records]
+    for at_ps in (scenario.duration, _get_first_event_ps(scenario)):
+        fraction = fmean(
+            np.sum((run.outages_ps[:, 0] < at_ps) & (run.outages_ps[:, 2] >= at_ps)) / run.count
+            for run in runs
+        )
+        if fraction > MAX_DISCONNECTED_FRACTION:
+            is_before = at_ps < scenario.duration
+            is_final = is_before or not events or any(e.outcome == "not_recovered" for e in events)
+            violation = message(
+                "sessions.not_connected", fraction=fraction, is_before=is_before, is_final=is_final
+            )
+    condition = message("sessions.connected", workload=name)
+    status: Status = "fail" if is_final else "inconclusive"
+    return _build_condition_verdict(f"sessions.{name}.connected", condition, violation, status)
 
 
 def _judge_queues(scenario: Scenario, records: Sequence[RunRecord]) -> Iterator[ThresholdResult]:

@@ -44,6 +44,8 @@ def get_threshold_unit(threshold: Threshold) -> str:
         return "share"
     if threshold.kind == "workload":
         return get_workload_metric(threshold).unit
+    if threshold.metric == "reconnect_rate":
+        return "/s"
     return "s" if threshold.kind == "failover" or threshold.metric in DURATION_METRICS else ""
 
 

@@ -65,7 +65,15 @@ class ScheduledEvent(SchemaModel):
 class OperationSpec(ScheduledEvent):
     """An action that an operator takes during the run. Each entry has `at` and one other key."""
 
-    verbs = (*OPERATIONS_TARGETING_NODES, "scale", "update", "rollback", "connect", "disconnect")
+    verbs = (
+        *OPERATIONS_TARGETING_NODES,
+        "scale",
+        "update",
+        "rollback",
+        "reload",
+        "connect",
+        "disconnect",
+    )
     example = "{at: 20s, scale: {web: 60}}"
 
     drain: NonEmptyText | None = Field(
@@ -93,6 +101,11 @@ class OperationSpec(ScheduledEvent):
     )
     rollback: NonEmptyText | None = Field(
         default=None, description="Service to roll back to its previous specification."
+    )
+    reload: NonEmptyText | None = Field(
+        default=None,
+        description="Service that reloads its configuration and closes all `sessions` that pass "
+        "through it, as Caddy does. Its tasks keep running, and requests are not affected.",
     )
     connect: dict[ValidatedName, SingleNetworkAttachment] | None = Field(
         default=None,

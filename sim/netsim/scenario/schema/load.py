@@ -29,6 +29,7 @@ from netsim.scenario.schema.types import (
     ValueParser,
     build_any_of_json_schema,
     build_string_json_schema,
+    choice,
     make_integer_range_parser,
     make_number_range_parser,
     make_schema_error,
@@ -45,6 +46,7 @@ from netsim.scenario.schema.work import (
 LoadProfilePoint = tuple[int, float]
 MAX_USERS_PER_WORKLOAD = 1_000_000
 MAX_FLOWS_PER_WORKLOAD = 100_000
+DEFAULT_SESSION_CLIENT = "socket-io"
 
 
 @dataclass(frozen=True, slots=True)
@@ -177,10 +179,37 @@ class MeasuredLoad(SchemaModel):
     expected_description = "a measurement such as {rate: 40/s, p50: 12ms}"
 
 
-class WorkloadSpec(SchemaModel):
-    """A source of traffic: requests, a bulk transfer or a stream of UDP datagrams.
+class SessionSpec(SchemaModel):
+    """How the clients of `sessions` behave, in addition to their `connection` settings."""
 
-    Exactly one of `rate`, `users` and `bulk` must be given.
+    pings_from: Annotated[str, choice("client", "server")] = Field(
+        default="client",
+        description="Who sends the pings of `connection.keepalive`. A client that only waits for "
+        "the server's pings sends nothing that IPVS could answer with a reset.",
+    )
+    first_backoff: RandomDuration | None = Field(
+        default=None,
+        description="Wait after the first failed attempt, before those of `connection.reconnect`.",
+    )
+    stop_on: Annotated[str, choice("never", "error_status", "disconnect")] = Field(
+        default="never",
+        description="When a client stops reconnecting: after an `error_status` such as a proxy's "
+        "502, as EventSource does, or after any `disconnect`.",
+    )
+
+
+def assumes_session_client(workload: Any) -> bool:
+    """Return whether a workload, as written in YAML, has sessions but no settings for them."""
+    if not isinstance(workload, dict) or not workload.get("sessions") or "client" in workload:
+        return False
+    connection = workload.get("connection")
+    return not (isinstance(connection, dict) and connection.keys() & {"keepalive", "reconnect"})
+
+
+class WorkloadSpec(SchemaModel):
+    """A source of traffic: requests, sessions, a bulk transfer or a stream of UDP datagrams.
+
+    Exactly one of `rate`, `users`, `sessions` and `bulk` must be given.
     """
 
     expected_description = "a workload such as {from: outside, to: web:8080, rate: 100/s}"
@@ -209,6 +238,15 @@ class WorkloadSpec(SchemaModel):
         default=None,
         description="Number of virtual users of a closed-loop workload. Each user waits for a "
         "response before sending the next request.",
+    )
+    sessions: Annotated[int, make_integer_range_parser(1, MAX_USERS_PER_WORKLOAD)] | None = Field(
+        default=None,
+        description="Number of external clients that each keep a connection open, as with "
+        "WebSocket or server-sent events. They connect during the warm-up, with one request. "
+        "The default `client` is `socket-io`, unless `connection` has `keepalive` or `reconnect`.",
+    )
+    session: SessionSpec = Field(
+        default=SessionSpec.defaults(), description="Further settings of `sessions`."
     )
     think_time: RandomDuration = Field(
         default=ZERO_DURATION,
@@ -275,6 +313,8 @@ class WorkloadSpec(SchemaModel):
     @classmethod
     def expand_short_form(cls, value: Any) -> Any:
         """Expand `to: web:8080/search` to `to` and `route`, and apply the `client` preset."""
+        if assumes_session_client(value):
+            value = {**value, "client": DEFAULT_SESSION_CLIENT}
         return split_url_route_from_target(expand_client_preset(value))
 
     @property

@@ -3,7 +3,7 @@
 import fnmatch
 import math
 import os
-from typing import Annotated, Any
+from typing import Annotated, Any, Self
 
 from pydantic import BeforeValidator, Field, PrivateAttr, WithJsonSchema, model_validator
 
@@ -212,6 +212,7 @@ class Scenario(SchemaModel):
     _ignores_limits: bool = PrivateAttr(default=False)
     _findings: tuple[Finding, ...] = PrivateAttr(default=())
     _assumptions: tuple[Assumption, ...] = PrivateAttr(default=())
+    _sessions: dict[str, WorkloadSpec] = PrivateAttr(default={})
     _presets: tuple[AppliedPreset, ...] = PrivateAttr(default=())
 
     @model_validator(mode="before")
@@ -228,6 +229,23 @@ class Scenario(SchemaModel):
     def source(self) -> str | None:
         """The path of the scenario file, or None if the scenario was not read from a file."""
         return self._source
+
+    @property
+    def sessions(self) -> dict[str, WorkloadSpec]:
+        """The workloads with `sessions`. The loader takes them out of `load`."""
+        return self._sessions
+
+    @property
+    def workloads(self) -> dict[str, WorkloadSpec]:
+        """All workloads by name: those in `load`, followed by the `sessions`."""
+        return self.load | self._sessions
+
+    def with_workloads(self, workloads: dict[str, WorkloadSpec]) -> Self:
+        """Return a copy with these workloads, divided between `load` and `sessions`."""
+        load = {name: each for name, each in workloads.items() if not each.sessions}
+        scenario = self.model_copy(update={"load": load})
+        scenario._sessions = {name: each for name, each in workloads.items() if each.sessions}
+        return scenario
 
     @property
     def warnings(self) -> tuple[Message, ...]:

@@ -45,6 +45,8 @@ def _check_operation(
         check_single_node_target(collector, path, getattr(operation, operation.verb))
     if operation.rollback is not None:
         collector.check_reference(path, operation.rollback, services, "service")
+    if operation.reload is not None:
+        collector.check_reference(path, operation.reload, services, "service")
     for name in operation.scale or {}:
         exists = collector.check_reference((*path, name), name, services, "service")
         if exists and services[name].is_global:

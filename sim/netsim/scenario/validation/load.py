@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 from netsim.core.formatting import format_count, join_with_conjunction
-from netsim.scenario.call_graph import find_endpoint_publishing_port
+from netsim.scenario.call_graph import find_endpoint_publishing_port, iter_calls
 from netsim.scenario.problems import PathTuple, suggest_valid_names
+from netsim.scenario.programs import identify_endpoint
 from netsim.scenario.schema.load import WorkloadSpec
 from netsim.scenario.schema.work import LOCALHOST, TASKS_DNS_PREFIX
 from netsim.scenario.validation.calls import check_port_number, check_url_route_exists
@@ -15,6 +16,7 @@ from netsim.scenario.validation.targets import TASK_NAME_PATTERN
 #: Keys that are valid only together with at least one of some other keys.
 _PREREQUISITE_KEYS_BY_KEY = {
     "think_time": ("users",),
+    "session": ("sessions",),
     "flows": ("bulk", "datagram"),
     "write_size": ("bulk",),
     "datagram": ("rate",),
@@ -22,6 +24,7 @@ _PREREQUISITE_KEYS_BY_KEY = {
 #: Keys that rule out other keys.
 _INCOMPATIBLE_KEYS_BY_KEY = {
     "bulk": ("route",),
+    "sessions": ("retries",),
     "datagram": (
         "route",
         "request_size",
@@ -45,20 +48,34 @@ def check_workloads(collector: ProblemCollector) -> None:
             check_url_route_exists(collector, path, target, workload.route)
         if source and target:
             _check_target_is_reachable(collector, (*path, "to"), workload, source, target)
+    if any(workload.sessions for workload in collector.scenario.load.values()):
+        _check_proxies_can_pass_sessions(collector)
+
+
+def _check_proxies_can_pass_sessions(collector: ProblemCollector) -> None:
+    scenario = collector.scenario
+    for name, spec in scenario.endpoints.items():
+        for path, call in iter_calls(spec):
+            if call.connection.needs_manager and identify_endpoint(scenario, name).role == "proxy":
+                text = "a proxy cannot pass sessions on with these connection settings"
+                help = "use connection: new, or a pool without streams, keepalive and reconnect"
+                collector.report(
+                    (*scenario.get_endpoint_path(name), *path), "UNSUPPORTED", text, help
+                )
 
 
 def _check_key_combination(
     collector: ProblemCollector, path: PathTuple, workload: WorkloadSpec
 ) -> None:
     given = {key for key in workload.model_fields_set if getattr(workload, key) is not None}
-    kinds = [f'"{key}"' for key in ("rate", "users", "bulk") if key in given]
+    kinds = [f'"{key}"' for key in ("rate", "users", "sessions", "bulk") if key in given]
     if len(kinds) != 1:
         text = (
             f"{join_with_conjunction(kinds)} cannot be combined"
             if kinds
             else "the workload sends no traffic"
         )
-        help = 'set exactly one of "rate" (such as 100/s), "users" and "bulk"'
+        help = 'set exactly one of "rate" (such as 100/s), "users", "sessions" and "bulk"'
         collector.report(path, "BAD_LOAD", text, help)
     for key, companions in _PREREQUISITE_KEYS_BY_KEY.items():
         if key in given and given.isdisjoint(companions):
@@ -70,6 +87,9 @@ def _check_key_combination(
             if kind in given and key in given:
                 text = f'"{key}" applies only to requests, not to a "{kind}" workload'
                 collector.report((*path, key), "BAD_LOAD", text, f'remove "{key}"')
+    if workload.sessions and workload.from_ != "outside":
+        text, help = "sessions can only come from outside the swarm", "write from: outside"
+        collector.report((*path, "from"), "BAD_LOAD", text, help)
     if workload.from_ == "outside" and "dns" in given:
         text = "external clients do not use Docker's DNS"
         help = 'remove "dns"; outside.load_balancer decides which node they connect to'

@@ -85,6 +85,7 @@ def find_unsupported_scenario_setting(scenario: Scenario) -> str | None:
         The dotted path of the first such key, or None if the engine can run the scenario.
     """
     keys = list(_find_unsupported_setting_paths(scenario, ""))
+    keys += [f"load.{name}.sessions" for name in scenario.sessions]
     keys += [
         f"nodes.{name}.nic.qdisc"
         for name, group in scenario.nodes.items()

@@ -39,7 +39,7 @@ def _list_client_and_target_pairs(
     for source in sources:
         task = model.tasks.get(source)
         senders = (source, task.endpoint) if task else (source,)
-        yield from ((source, w.to) for w in model.scenario.load.values() if w.from_ in senders)
+        yield from ((source, w.to) for w in model.scenario.workloads.values() if w.from_ in senders)
         yield from ((source, call.to) for _, call in (iter_calls(task.spec) if task else ()))
 
 
@@ -102,7 +102,7 @@ class ClientNetworkSelector(SwarmComponent):
 
     def _find_all_network_choices(self) -> None:
         self._is_active, self._tasks_by_name = True, {}
-        senders = [load.from_ for load in self.scenario.load.values()]
+        senders = [load.from_ for load in self.scenario.workloads.values()]
         self._add_network_choices(self.channel.task_names, [*self.model.containers, *senders])
 
     def _add_network_choices(

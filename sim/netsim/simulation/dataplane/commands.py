@@ -60,6 +60,7 @@ class CommandKind(IntEnum):
 
     # The data plane's own timer, at which the messages of dead consumers may be due.
     REDELIVERY_TIMER = 70
+    CLOSE_SESSIONS = 71  # The tasks of the service `subject` close all sessions through them.
 
     # Nodes and links. `subject` is the node.
     NODE_DOWN = 20

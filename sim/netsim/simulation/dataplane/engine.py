@@ -23,6 +23,7 @@ from netsim.simulation.dataplane import (  # noqa: F401
     endpoints,
     primaries,
     runtime_tasks,
+    session_control,
 )
 from netsim.simulation.dataplane.collect import collect_run_record
 from netsim.simulation.dataplane.command_registry import COMMAND_HANDLERS
@@ -90,6 +91,7 @@ class DataPlane:
         self.missing_endpoint_state: dict[tuple[str, str, str], int] = {}
         self._pending_commands: list[tuple[int, int, DataPlaneCommand]] = []
         self._command_count = 0
+        self._has_sessions = bool(topology.scenario.sessions)
         core_counts = list(map(len, topology.resources.cores_by_machine.values()))
         self._first_core_by_machine = np.cumsum([0, *core_counts[:-1]])
         self.memory = DataPlaneMemory(topology, interpreter=interpreter)
@@ -98,6 +100,8 @@ class DataPlane:
         if has_filters or topology.scenario.outside.has_packet_faults:
             apply_commands.sync_link_conditions_to_tables(self)
         self.memory.start_workloads()
+        if self._has_sessions:
+            session_control.start_sessions(self.memory)
         for task in self.memory.builder.health_check_ids:
             start_health_checks(self.memory, task, has_random_phase=True)
 
@@ -116,7 +120,7 @@ class DataPlane:
             now_ps = memory.run.now_ps
             while pending and pending[0][0] <= now_ps:
                 command = heappop(pending)[2]
-                COMMAND_HANDLERS[command.kind](self, command)
+                self._run_command(command)
             if now_ps >= until_ps or self.has_notifications:
                 break
         return int(now_ps)
@@ -146,10 +150,15 @@ class DataPlane:
         """
         for command in commands:
             if command.at_ps <= self.now_ps:
-                COMMAND_HANDLERS[command.kind](self, command)
+                self._run_command(command)
             else:
                 self._command_count += 1
                 heappush(self._pending_commands, (command.at_ps, self._command_count, command))
+
+    def _run_command(self, command: DataPlaneCommand) -> None:
+        COMMAND_HANDLERS[command.kind](self, command)
+        if self._has_sessions and command.kind in session_control.COMMANDS_THAT_AFFECT_SESSIONS:
+            session_control.check_sessions(self)
 
     def get_command_target_nodes(self, command: DataPlaneCommand) -> set[str]:
         """Return the names of the nodes to which a command applies."""
@@ -230,6 +239,7 @@ class DataPlane:
         """Return all statistics up to now. `complete` is False for a run that was stopped early."""
         record = collect_run_record(self.memory, complete=complete)
         record.job_interruptions = self.redelivery.list_interruptions()
+        record.sessions = session_control.collect_session_records(self.memory)
         return record
 
 

@@ -276,6 +276,8 @@ class DataPlaneMemory:
             "workloads": builder.workloads.rows,
             "packet_streams": builder.packet_streams.rows,
             "udp_sockets": builder.udp_sockets.rows,
+            "session_groups": builder.session_groups.rows,
+            "sessions": builder.sessions.rows,
             "switch_buffers": builder.switch_buffers.rows,
             "flow_departures_ps": builder.flow_departures_ps,
             "fq_codel_departure_times_ps": builder.fq_codel_departure_times_ps,
@@ -577,6 +579,13 @@ class DataPlaneMemory:
             self.route_cache_size *= 4
         self._resize_tables(move=True)
         return True
+
+    def reserve_events_and_queue_entries(self, count: int) -> None:
+        """Make sure that a handler can add `count` events and as many linked queue entries."""
+        for name in ("events", "queue_entries"):
+            while getattr(self.run, name).left < count + self.reserve_rows:
+                self.pool_capacities[name] *= 2
+                self._resize_tables()
 
     def grow_tables(self) -> None:
         """Double every table that has few free rows left."""

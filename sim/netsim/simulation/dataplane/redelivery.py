@@ -245,8 +245,7 @@ class Redelivery:
         queue_id = memory.run.clients[self._get_id(client)].message_queue_id
         for published_at_ps, number, _ in sorted(messages, key=lambda each: -each[0]):
             if number is not None:
-                while memory.run.queue_entries.left < memory.reserve_rows:
-                    memory.grow_tables()
+                memory.reserve_events_and_queue_entries(1)
                 memory.call(message_queues.return_message, queue_id, published_at_ps, number)
 
     def _count_redelivery(self, dead: _DeadConsumer, messages: Sized, at_ps: int) -> None:
@@ -277,9 +276,9 @@ class Redelivery:
         if not rule.sweep and not rule.sweep_chance:
             return expiry_ps
         if rule.from_ == "disconnect":
-            return self._find_periodic_sweep_ps(
-                dead.client.settings.target, rule.sweep, expiry_ps, None
-            )
+            task = dead.client.settings.target  # The broker's checks start with its connection.
+            started_ps = self._started_at_ps.get(task)
+            return self._find_periodic_sweep_ps(task, rule.sweep, expiry_ps, started_ps)
         clients = self._topology.deliveries[dead.interruption.queue, broker]
         tasks = [*filter(self._is_listening, (client.settings.target for client in clients))]
         tasks.sort(key=lambda task: self._started_at_ps.get(task, -NEVER))

@@ -32,6 +32,7 @@ from netsim.simulation.dataplane.handlers import (
     rate_changes,
     requests,
     route_cache,
+    sessions,
     skb,
 )
 from netsim.simulation.dataplane.request_stats import aggregate_requests
@@ -86,6 +87,7 @@ ENTRY_POINT_MODULES = (
     rate_changes,
     requests,
     route_cache,
+    sessions,
     skb,
     table,
 )
@@ -133,6 +135,7 @@ def precompile_engine(
     elif scenario is not None:
         functions += USUALLY_PRECOMPILED_FUNCTIONS
         functions += _list_entry_points(message_queues) if scenario.queues else []
+        functions += _list_entry_points(sessions) if scenario.sessions else []
         units = lazy_units.list_lazy_handlers_to_precompile(scenario)
     jobs = [*map(_create_compile_job, dict.fromkeys(functions)), *(unit.job for unit in units)]
     precompile_uncached_functions(jobs, on_progress)

@@ -102,7 +102,7 @@ def check_engine(engine: str, scenario: Scenario) -> str:
     Raises:
         EngineError: The flow engine was requested and does not support the scenario.
     """
-    if not scenario.load and scenario.has_task_changes:
+    if not scenario.workloads and scenario.has_task_changes:
         return "swarm"
     if engine == "flow" and (key := find_unsupported_scenario_setting(scenario)) is not None:
         raise EngineError(

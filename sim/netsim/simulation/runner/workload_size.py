@@ -65,7 +65,7 @@ def estimate_workload_size(model: Model) -> CountsByCostItem:
         _estimate_control_plane_work_counts(model, sum(started.values())),
         task=len(model.tasks),
     )
-    if scenario.load:
+    if scenario.workloads:
         counts["dataplane"], counts["simulated_second"] = 1, _compute_simulated_time_s(scenario)
         counts["resource"] = len(model.tasks) + sum(
             node.cores + node.rx_queues + 2 for node in model.nodes.values()

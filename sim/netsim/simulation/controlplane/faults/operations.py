@@ -13,6 +13,7 @@ from netsim.simulation.controlplane.failover_timeline import FailoverRecord
 from netsim.simulation.controlplane.faults.power import NodePower
 from netsim.simulation.controlplane.faults.targets import resolve_node
 from netsim.simulation.controlplane.swarm import SwarmCluster
+from netsim.simulation.dataplane.commands import CommandKind
 from netsim.simulation.environment import SimpyProcessGenerator
 
 
@@ -48,6 +49,9 @@ class OperationRunner(SwarmComponent):
             case "update":
                 for name, changes in argument.items():
                     self._update_service(name, changes, operation.sampled_tasks)
+            case "reload":
+                self._start_rollout_failover_record(f"reload {argument}", argument)
+                self.channel.record_container_event(CommandKind.CLOSE_SESSIONS, argument)
             case "connect" | "disconnect":
                 for container, network in argument.items():
                     yield from self._connect_or_disconnect_network(verb, container, network)

@@ -122,7 +122,11 @@ def return_attempt_slot_to_pool(run: RunState, attempt_id: int, *, has_response:
             0, min(run.now_ps, run.duration_ps) - max(slot.taken_at_ps, 0)
         )
     conn_id = slot.connection_id
-    is_stream = conn_id == NULL_ROW_INDEX and attempt.connection_id != NULL_ROW_INDEX
+    is_stream = (
+        conn_id == NULL_ROW_INDEX
+        and attempt.connection_id != NULL_ROW_INDEX
+        and not client.carries_sessions  # Its connection has moved to a session.
+    )
     keep_alive = (
         has_response and conn_id != NULL_ROW_INDEX and not run.connections[conn_id].is_closed
     )

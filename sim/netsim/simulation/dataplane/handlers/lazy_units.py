@@ -15,6 +15,7 @@ from netsim.simulation.dataplane.handlers import (
     health_checks,
     message_queues,
     route_choice,
+    sessions,
     udp,
 )
 from netsim.simulation.dataplane.handlers.bulk import (
@@ -147,6 +148,21 @@ def dispatch_message_queue_operation(
 
 
 @LazilyCompiledFunction
+def dispatch_session_operation(
+    memory: MemoryBlockReference, op: int, operated_on_row_id: int, outcome: int
+) -> int:
+    """Handle a session's timer, a response or the end of its request, as `op` says. Return 0."""
+    run = view_memory_as_run_state(memory)
+    if op == Opcode.SESSION_TIMER:
+        sessions.handle_timer(run, session_id=operated_on_row_id)
+    elif op == Opcode.END_ATTEMPT:
+        sessions.keep_connection(run, attempt_id=operated_on_row_id, outcome=outcome)
+    else:
+        sessions.finish_connecting(run, request_id=operated_on_row_id, outcome=outcome)
+    return 0
+
+
+@LazilyCompiledFunction
 def run_health_check_op(
     memory: MemoryBlockReference, op: int, check_id: int, worker_id: int
 ) -> int:
@@ -188,6 +204,7 @@ LAZILY_COMPILED_IPVS_SCHEDULERS = tuple(
 )
 ALL_LAZILY_COMPILED_HANDLERS = (
     dispatch_message_queue_operation,
+    dispatch_session_operation,
     dispatch_bulk_flow_operation,
     dispatch_udp_operation,
     run_transmit_with_link_faults,
@@ -222,6 +239,7 @@ def select_lazy_handlers_needed_at_start(scenario: Scenario) -> dict[str, Lazily
             has_conditional_calls(scenario),
         ),
         ("message_queue_handler_address", dispatch_message_queue_operation, bool(scenario.queues)),
+        ("session_handler_address", dispatch_session_operation, bool(scenario.sessions)),
         (
             "connection_manager_handler_address",
             dispatch_connection_manager_operation,
@@ -247,7 +265,7 @@ def list_lazy_handlers_to_precompile(scenario: Scenario) -> list[LazilyCompiledF
         scenario.has_task_changes
         or scenario.outside.has_packet_faults
         or len(scenario.node_names()) > 1
-    ) and scenario.load:
+    ) and scenario.workloads:
         units.append(run_transmit_with_link_faults)
     if any(service.enabled_healthcheck for service in scenario.services.values()):
         units.append(run_health_check_op)

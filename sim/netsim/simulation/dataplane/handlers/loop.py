@@ -358,6 +358,8 @@ def dispatch_infrequent_event(
         start_awaited_request(run, workload_id=operated_on_row_id, index=first_operand)
     elif op in (Opcode.CHANNEL_LOOKUP, Opcode.SERVE_CHANNEL_QUEUE):
         call_at(run.connection_manager_handler_address, run, op, operated_on_row_id, 0)
+    elif op == Opcode.SESSION_TIMER:
+        call_at(run.session_handler_address, run, op, operated_on_row_id, 0)
     elif op >= Opcode.HEALTH_CHECK_TIMER and op <= Opcode.HEALTH_CHECK_REQUEST_DONE:
         call_at(run.health_check_code_address, run, op, operated_on_row_id, first_operand)
 

@@ -36,6 +36,7 @@ class Opcode:
         SERVE_CHANNEL_QUEUE,  # client
         STOP_CHANNEL,  # client
         RESET_SHARED_CONNECTION,  # connection
+        SESSION_TIMER,  # session
         # The subject is a health check.
         HEALTH_CHECK_TIMER,
         HEALTH_CHECK_EXEC_DONE,
@@ -91,7 +92,7 @@ class Opcode:
         WRITE_PING,
         PING_ARRIVED,  # message kind
         PING_TIMEOUT,
-    ) = range(75)
+    ) = range(76)
 
 
 #: The loop handles the opcodes up to this one directly, because they are the most frequent.

@@ -319,6 +319,8 @@ def end_attempt(
             outcome  # The thread notices only after its current work.
         )
         return
+    if run.session_handler_address and has_response:
+        call_at(run.session_handler_address, run, Opcode.END_ATTEMPT, attempt_id, outcome)
     attempt.is_finished = 1
     primitives.push_operation(run, Opcode.RETRY_OR_FINISH_REQUEST, attempt_id, outcome)
     if attempt.slot_id != NULL_ROW_INDEX:
@@ -432,6 +434,10 @@ def finish_request(run: RunState, request_id: int, outcome: int) -> None:
             Opcode.RETRY_OR_FINISH_REQUEST,
             request_id,
             outcome,
+        )
+    elif run.session_handler_address and run.clients[request.client_id].server_id == NULL_ROW_INDEX:
+        call_at(
+            run.session_handler_address, run, Opcode.RETRY_OR_FINISH_REQUEST, request_id, outcome
         )
     primitives.free_row(run, run.requests, request_id)
 

@@ -60,8 +60,10 @@ from netsim.simulation.dataplane.setup.row_buffer import (
     encode_none_as_unset,
 )
 from netsim.simulation.dataplane.setup.server import SimulatedServer
+from netsim.simulation.dataplane.setup.sessions import add_sessions, build_session_fields
 from netsim.simulation.dataplane.setup.topology import Topology
 from netsim.simulation.dataplane.setup.workloads import WorkloadSenders
+from netsim.simulation.dataplane.tables.sessions import SessionGroup, SessionRow
 
 #: With more pairs of an external client and an entry node, some forget the path MTU early.
 MAX_PATH_MTU_CACHE_ENTRIES = 2**18
@@ -114,6 +116,8 @@ class TableBuilder:
         self.workloads = RowBuffer(tables.WorkloadRow)
         self.packet_streams = RowBuffer(tables.PacketStreamRow)
         self.udp_sockets = RowBuffer(tables.UdpSocket)
+        self.session_groups = RowBuffer(SessionGroup)
+        self.sessions = RowBuffer(SessionRow)
         self.switch_buffers = RowBuffer(tables.SwitchBufferRow)
         self.flow_departures_ps: list[Int64RowValues] = []
         self.fq_codel_departure_times_ps: list[int] = []
@@ -154,6 +158,7 @@ class TableBuilder:
                 end_ps=stream.until_ps,
             )
         self.workload_sources = WorkloadSenders(proxy(self))
+        add_sessions(self)
         self._add_shared_name_rows()
 
     def count_max_rows_per_event(self) -> int:
@@ -552,6 +557,7 @@ class TableBuilder:
             backend_policy_id=self._add_backend_policy(settings),
             **topology.flow_tables.build_client_kernel_fields(client.source, client.node),
             **self._build_outgoing_call_fields(client),
+            **build_session_fields(topology, client),
             **self._build_reachability_fields(client, client.networks[0]),
         )
 

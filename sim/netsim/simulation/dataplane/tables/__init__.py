@@ -101,6 +101,7 @@ from netsim.simulation.dataplane.tables.routes import (
     RouteTemplate,
     StageRow,
 )
+from netsim.simulation.dataplane.tables.sessions import SessionGroup, SessionRow
 
 #: A time that is never reached. Its negative stands for "long ago".
 NEVER = 1 << 62
@@ -246,6 +247,7 @@ class RunState(Row):
     udp_handler_address: int
     request_decision_handler_address: int
     message_queue_handler_address: int
+    session_handler_address: int
     prefetch_handler_address: int
     health_check_code_address: int
     connection_manager_handler_address: int
@@ -295,6 +297,8 @@ class RunState(Row):
     timeout_queues: Table[TimeoutQueue]
     packet_streams: Table[PacketStreamRow]
     udp_sockets: Table[UdpSocket]
+    session_groups: Table[SessionGroup]
+    sessions: Table[SessionRow]
     switch_buffers: Table[SwitchBufferRow]
     # For each link and flow slot, when the flow's last packet leaves.
     flow_departures_ps: Table[Annotated[IntView, FLOW_COUNTING_BUCKETS]]

@@ -130,6 +130,9 @@ class ClientRow(Row):
     prefetched_messages: LinkedQueueHeadAndTail  # Entries: publish time, number, delivery time.
     is_consumer_presumed_alive: int  # The consumer has died, but the broker has not noticed yet.
     consumer_connects_at_ps: int
+    # Whether it is the client of sessions or a call of a proxy, whose connections a session keeps.
+    carries_sessions: int
+    dead_peer_timeout_ps: int  # When a proxy's TCP keepalive closes a dead connection, or `NEVER`.
 
 
 class BackendPolicy(Row, line=False):

@@ -155,6 +155,7 @@ class NodeRow(Row):
     marks_late_duplicates_invalid: int  # Whether conntrack marks late duplicates as invalid.
     drop_rules_as_sender: int  # Bit masks from `network.traffic.encode_drop_rules`.
     drop_rules_as_receiver: int
+    is_cut_off: int  # Whether its link is down. Only kept up to date for sessions.
 
 
 class ReceiveRing(Row):

@@ -1,0 +1,149 @@
+"""The metrics of sessions: how many were lost, for how long, and how fast they came back."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Mapping, Sequence
+from statistics import fmean
+from typing import NamedTuple
+
+import numpy as np
+
+from netsim.core.cause import Cause
+from netsim.core.messages import message
+from netsim.core.stats.intervals import estimate_mean
+from netsim.core.time_units import PS_PER_S
+from netsim.results.records.run_record import (
+    OUTAGE_IS_PERMANENT,
+    RECONNECT_BUCKET_PS,
+    RunRecord,
+)
+from netsim.results.schema.sessions import SessionImpact, SessionMetrics
+
+#: Sessions are not served as they should be if more than this fraction is disconnected.
+MAX_DISCONNECTED_FRACTION = 0.01
+#: Clients are slow to notice a dead server if they need this long on average. Swarm has replaced
+#: the task by then.
+SLOW_DETECTION_S = 20
+#: Reconnections are a storm from this rate on, at which TLS handshakes alone keep a CPU busy.
+MIN_RECONNECT_STORM_PER_S = 1000
+
+
+class SessionLosses(NamedTuple):
+    """The disconnections of one workload's sessions that began in one period of one run.
+
+    Attributes:
+        workload: The name of the workload.
+        lengths_s: The length of each disconnection, up to the end of the run.
+        unnoticed_s: The part of each that passed before the client noticed.
+        attempts_by_bucket: The attempts to reconnect, by their time in `RECONNECT_BUCKET_PS`.
+        last_end_ps: When the last disconnection ended, or the run.
+        ongoing: The sessions that are still disconnected at the end of the run.
+        permanent: Those of them that will never be served again.
+        has_stopped: Whether the reason is that clients have stopped reconnecting.
+        session_count: The number of sessions of the workload.
+    """
+
+    workload: str
+    lengths_s: list[float]
+    unnoticed_s: list[float]
+    attempts_by_bucket: dict[int, int]
+    last_end_ps: int
+    ongoing: int
+    permanent: int
+    has_stopped: bool
+    session_count: int
+
+    @property
+    def is_unresolved(self) -> bool:
+        """Whether a significant part of the sessions is still disconnected at the end."""
+        return self.ongoing > MAX_DISCONNECTED_FRACTION * self.session_count
+
+
+def measure_session_losses(
+    record: RunRecord, name: str, since_ps: int | None = None, until_ps: int | None = None
+) -> SessionLosses:
+    """Collect the disconnections of a workload that began in a period; by default, all of them."""
+    sessions, end_ps = record.sessions[name], record.duration_ps
+    until_ps = end_ps if until_ps is None else until_ps
+    lost_ps = sessions.outages_ps[:, 0]
+    is_in_period = (lost_ps < until_ps) & (since_ps is None or lost_ps >= since_ps)
+    lost_ps, noticed_ps, served_ps = sessions.outages_ps[is_in_period].T
+    lost_ps, over_ps = np.maximum(lost_ps, 0), np.minimum(served_ps, end_ps)
+    noticed_ps = np.clip(
+        np.where(noticed_ps < 0, over_ps * (lost_ps > 0), noticed_ps), lost_ps, end_ps
+    )
+    buckets = range((since_ps or 0) // RECONNECT_BUCKET_PS, -(-until_ps // RECONNECT_BUCKET_PS))
+    return SessionLosses(
+        name,
+        ((over_ps - lost_ps) / PS_PER_S).tolist(),
+        ((noticed_ps - lost_ps) / PS_PER_S).tolist(),
+        {at: count for at, count in sessions.attempts_by_bucket.items() if at in buckets},
+        int(over_ps.max(initial=0)),
+        int(np.sum(served_ps > end_ps)),
+        int(np.sum(served_ps == OUTAGE_IS_PERMANENT)),
+        sessions.stopped_count > 0,
+        sessions.count,
+    )
+
+
+def find_peak_rate_per_s(counts_by_bucket: Mapping[int, int]) -> int:
+    """Return the highest sum of the counts in any window of one second."""
+    window = range(PS_PER_S // RECONNECT_BUCKET_PS)
+    sums = (sum(counts_by_bucket.get(at + step, 0) for step in window) for at in counts_by_bucket)
+    return max(sums, default=0)
+
+
+def compute_session_metrics(name: str, records: Sequence[RunRecord]) -> SessionMetrics:
+    """Compute the metrics of a workload's sessions over all runs."""
+    runs = [measure_session_losses(record, name) for record in records]
+    return SessionMetrics(
+        sessions=runs[0].session_count,
+        connected=estimate_mean(1 - run.ongoing / run.session_count for run in runs).clip(0, 1),
+        disconnections=estimate_mean(len(run.lengths_s) for run in runs).clip(0),
+        disconnected_s={
+            "mean": estimate_mean(fmean(run.lengths_s or [0]) for run in runs).clip(0),
+            "max": estimate_mean(max(run.lengths_s, default=0) for run in runs).clip(0),
+        },
+        peak_reconnects_per_s=estimate_mean(
+            find_peak_rate_per_s(run.attempts_by_bucket) for run in runs
+        ).clip(0),
+        connections_by_task=records[0].sessions[name].connections_by_task,
+    )
+
+
+def summarize_session_impact(runs: Sequence[Sequence[SessionLosses]]) -> SessionImpact | None:
+    """Average what a fault did to sessions, given each workload's losses in each run."""
+    lengths_s = [[length for each in run for length in each.lengths_s] for run in runs]
+    if not any(lengths_s):
+        return None
+    attempts = (
+        sum((Counter(each.attempts_by_bucket) for each in run), Counter[int]()) for run in runs
+    )
+    losses = sorted((each for run in runs for each in run), key=lambda each: -sum(each.lengths_s))
+    return SessionImpact(
+        disconnections=fmean(map(len, lengths_s)),
+        mean_disconnected_s=fmean(length for run in lengths_s for length in run),
+        max_disconnected_s=fmean(max(run, default=0) for run in lengths_s),
+        peak_reconnects_per_s=fmean(map(find_peak_rate_per_s, attempts)),
+        still_disconnected=fmean(sum(each.ongoing for each in run) for run in runs),
+        cause=next(filter(None, map(explain_session_losses, losses)), None),
+    )
+
+
+def explain_session_losses(losses: SessionLosses) -> Cause | None:
+    """Return why sessions stayed disconnected or reconnected in a storm, if they did."""
+    name, unnoticed_s = losses.workload, fmean(losses.unnoticed_s or [0])
+    if losses.permanent and losses.has_stopped:
+        code, text = "sessions_closed", message("sessions.stopped", workload=name)
+    elif losses.permanent or unnoticed_s >= SLOW_DETECTION_S:
+        # Rounded, so that runs which differ only by noise share one cause.
+        delay_s = None if losses.permanent else float(f"{unnoticed_s:.2g}")
+        code, text = "dead_sessions", message("sessions.unnoticed", workload=name, delay_s=delay_s)
+    elif losses.is_unresolved:
+        code, text = "sessions_down", message("sessions.disconnected", workload=name)
+    elif find_peak_rate_per_s(losses.attempts_by_bucket) >= MIN_RECONNECT_STORM_PER_S:
+        code, text = "reconnect_storm", message("sessions.storm", workload=name)
+    else:
+        return None
+    return Cause(code=code, where=name, message=text)

@@ -1,0 +1,45 @@
+"""The `sessions` section: connections that stay open, such as WebSockets."""
+
+from __future__ import annotations
+
+from netsim.core.cause import Cause
+from netsim.core.stats.intervals import Estimate, RoundedFloat
+from netsim.results.schema.base import ResultModel
+
+
+class SessionMetrics(ResultModel):
+    """The sessions of one workload during the measured period. Counts are per run.
+
+    A disconnection lasts from the moment that a session stops working, whether or not its client
+    notices, until it works again or the run ends.
+    """
+
+    sessions: int
+    """The number of clients."""
+    connected: Estimate
+    """The fraction of the clients that are served at the end."""
+    disconnections: Estimate
+    """The number of times that a session was lost."""
+    disconnected_s: dict[str, Estimate]
+    """The `mean` and the `max` length of a disconnection."""
+    peak_reconnects_per_s: Estimate
+    """The most attempts to reconnect within one second."""
+    connections_by_task: dict[str, int]
+    """First run only: the open sessions at each task at the end, including those of proxies."""
+
+
+class SessionImpact(ResultModel):
+    """What a fault or operation did to the sessions of all workloads, as a mean over the runs."""
+
+    disconnections: RoundedFloat
+    """The number of times that a session was lost."""
+    mean_disconnected_s: RoundedFloat
+    """The mean length of a disconnection."""
+    max_disconnected_s: RoundedFloat
+    """The longest disconnection. It is a lower bound if `still_disconnected` is not 0."""
+    peak_reconnects_per_s: RoundedFloat
+    """The most attempts to reconnect within one second."""
+    still_disconnected: RoundedFloat
+    """The sessions that were not served again by the end of the run."""
+    cause: Cause | None = None
+    """Why clients stayed disconnected or reconnected in a storm, if they did."""

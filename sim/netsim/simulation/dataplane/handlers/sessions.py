@@ -1,0 +1,371 @@
+"""Sessions: connections that stay open, such as WebSockets, and clients that restore them.
+
+A session starts with an ordinary request. When it succeeds, the session takes the request's
+connection out of its pool, and likewise that of each proxy on the way. These hops then stay in
+conntrack, IPVS and the tasks' connection counts. An open session causes no events: its pings are
+only accounted for after `check_sessions` has found it broken.
+"""
+
+from netsim.core.jit.compiled import entry_point
+from netsim.core.jit.records import NULL_ROW_INDEX, float64_view_at
+from netsim.network.linux.conntrack.layout import conntrack_state_at
+from netsim.network.linux.conntrack.steps import send_request_on_connection
+from netsim.network.traffic import TrafficKind
+from netsim.results.records.run_record import RECONNECT_BUCKET_PS, RequestOutcome
+from netsim.simulation.dataplane.handlers import primitives
+from netsim.simulation.dataplane.handlers.attempt import draw_duration_ps, draw_uniform
+from netsim.simulation.dataplane.handlers.opcodes import (
+    Opcode,
+    ServerRequestPhase,
+    ServerSocketState,
+)
+from netsim.simulation.dataplane.handlers.requests import start_request
+from netsim.simulation.dataplane.handlers.tcp_send import close_connection, compute_rto_ps
+from netsim.simulation.dataplane.keys import (
+    RandomKeyPurpose,
+    SimultaneousEventPriority,
+    derive_key,
+    hash_name,
+)
+from netsim.simulation.dataplane.tables import NEVER, UNSET, ConnectionRow, RunState
+from netsim.simulation.dataplane.tables.sessions import (
+    STOP_NEVER,
+    STOP_ON_DISCONNECT,
+    SessionRow,
+    SessionState,
+)
+
+PING_RANDOM_KEY = hash_name("ping")
+RECONNECT_RANDOM_KEY = hash_name("reconnect")
+
+
+@entry_point
+def start_sessions(run: RunState) -> None:
+    """Schedule the first attempt of every session. Each needs one free event."""
+    for session_id in range(run.sessions.rows):
+        set_timer(run, session_id, run.sessions[session_id].timer_at_ps)
+
+
+def set_timer(run: RunState, session_id: int, at_ps: int) -> None:
+    """Replace a session's timer. `NEVER` cancels it."""
+    session = run.sessions[session_id]
+    session.timer_at_ps = at_ps
+    if at_ps < NEVER:
+        key = derive_key(session.entity_key, RandomKeyPurpose.TIMEOUT, 0)
+        priority = SimultaneousEventPriority.TIMEOUT
+        primitives.schedule_event(run, at_ps, priority, key, Opcode.SESSION_TIMER, session_id)
+
+
+def handle_timer(run: RunState, session_id: int) -> None:
+    """Connect, probe a broken session, or give up on it, depending on the session's state."""
+    session = run.sessions[session_id]
+    if session.timer_at_ps != run.now_ps:
+        return
+    session.timer_at_ps = NEVER
+    if session.state == SessionState.CONNECTING:
+        connect(run, session_id)
+    elif (
+        session.state == SessionState.OPEN  # Its only timer is a proxy's idle timeout.
+        or run.now_ps >= session.deadline_ps
+        or is_probe_reset(run, session)
+    ):
+        disconnect(run, session_id)
+    else:
+        session.probe_at_ps += session.probe_gap_ps
+        session.probe_gap_ps *= 2
+        set_timer(run, session_id, min(session.probe_at_ps, session.deadline_ps))
+
+
+def connect(run: RunState, session_id: int) -> None:
+    """Send the request that opens a session, and log it unless it is the first one."""
+    session = run.sessions[session_id]
+    group = run.session_groups[session.group_id]
+    if session.attempt_count and primitives.is_in_measured_period(run):
+        bucket = run.now_ps // RECONNECT_BUCKET_PS
+        if (
+            group.attempts.head == NULL_ROW_INDEX
+            or run.queue_entries[group.attempts.tail].first != bucket
+        ):
+            primitives.append_queue_entry(run, group.attempts, bucket)
+        run.queue_entries[group.attempts.tail].second += 1
+    session.attempt_count += 1
+    session.got_error_status = 0
+    key = derive_key(session.entity_key, RandomKeyPurpose.ARRIVAL, session.attempt_count)
+    start_request(run, group.client_id, key, NULL_ROW_INDEX, session_id)
+
+
+def find_session_of_request(run: RunState, request_id: int) -> int:
+    """Return the session that a request opens, directly or as a proxy's call, if there is one."""
+    request = run.requests[request_id]
+    while run.clients[request.client_id].carries_sessions:
+        if run.clients[request.client_id].server_id == NULL_ROW_INDEX:
+            return request.sequence_number
+        parent_id = request.parent_attempt_id
+        if parent_id == NULL_ROW_INDEX or run.attempts[parent_id].is_finished:
+            break
+        request = run.requests[run.attempts[parent_id].request_id]
+    return NULL_ROW_INDEX
+
+
+def keep_connection(run: RunState, attempt_id: int, outcome: int) -> None:
+    """Move the connection of an attempt that got a response to its session, if it has one."""
+    attempt = run.attempts[attempt_id]
+    session_id = find_session_of_request(run, attempt.request_id)
+    if session_id == NULL_ROW_INDEX:
+        return
+    session, slot = run.sessions[session_id], run.pool_slots[attempt.slot_id]
+    is_from_client = run.clients[attempt.client_id].server_id == NULL_ROW_INDEX
+    if outcome != RequestOutcome.COMPLETED:
+        session.got_error_status = is_from_client
+        return
+    conn = run.connections[slot.connection_id]
+    conn.attempt_id, conn.server_request_phase = NULL_ROW_INDEX, ServerRequestPhase.IDLE
+    primitives.append_queue_entry(run, session.hops, slot.connection_id)
+    slot.connection_id = NULL_ROW_INDEX  # The session takes over the slot's reference.
+    slot.number += is_from_client  # The number selects the external machine that connects next.
+
+
+def finish_connecting(run: RunState, request_id: int, outcome: int) -> None:
+    """Mark a session as open after its request has succeeded, or schedule the next attempt."""
+    session_id = run.requests[request_id].sequence_number
+    session = run.sessions[session_id]
+    group = run.session_groups[session.group_id]
+    if outcome == RequestOutcome.COMPLETED:
+        session.failure_count = 0
+        mark_open(run, session_id)
+        check_session(run, session_id)
+        return
+    close_hops(run, session)
+    if session.lost_at_ps == NEVER:
+        session.lost_at_ps = session.detected_at_ps = run.now_ps
+    session.failure_count += 1
+    if group.stop_condition == STOP_ON_DISCONNECT or (
+        group.stop_condition != STOP_NEVER and session.got_error_status
+    ):
+        session.state, session.timer_at_ps = SessionState.STOPPED, NEVER
+        session.detected_at_ps = run.now_ps
+    else:
+        set_timer(run, session_id, run.now_ps + draw_backoff_ps(run, session))
+
+
+def draw_backoff_ps(run: RunState, session: SessionRow) -> int:
+    """Draw the wait after a failed attempt. The jitter applies before the maximum."""
+    group, key = run.session_groups[session.group_id], session.entity_key
+    exponent = session.failure_count - 1
+    if group.first_backoff_distribution != UNSET:
+        if exponent == 0:
+            kind, offset = group.first_backoff_distribution, group.first_backoff_parameters_offset
+            return draw_duration_ps(
+                run, kind, offset, key, RECONNECT_RANDOM_KEY, session.attempt_count
+            )
+        exponent -= 1
+    floats, offset = (
+        float64_view_at(run.float_parameters_array_address),
+        group.backoff_parameters_offset,
+    )
+    draw = draw_uniform(run, key, RECONNECT_RANDOM_KEY, session.attempt_count)
+    wait_ps = floats[offset] * (1 + floats[offset + 2] * (2 * draw - 1))
+    while exponent > 0 and wait_ps < floats[offset + 3]:
+        wait_ps *= floats[offset + 1]
+        exponent -= 1
+    return int(min(wait_ps, floats[offset + 3]))
+
+
+def mark_open(run: RunState, session_id: int) -> None:
+    """End a session's outage. A proxy will close it again if the pings are too far apart."""
+    session = run.sessions[session_id]
+    group = run.session_groups[session.group_id]
+    if session.lost_at_ps != NEVER:
+        primitives.append_queue_entry(
+            run, group.outages, session.lost_at_ps, session.detected_at_ps, run.now_ps
+        )
+    session.state, session.lost_at_ps = SessionState.OPEN, NEVER
+    timeout_ps = find_proxy_read_timeout_ps(run, session)
+    is_idle = not group.uses_tcp_keepalive and group.ping_interval_ps > timeout_ps
+    set_timer(run, session_id, run.now_ps + timeout_ps if is_idle else NEVER)
+
+
+def find_proxy_read_timeout_ps(run: RunState, session: SessionRow) -> int:
+    """Return the shortest time for which a proxy waits for data from its backend, or `NEVER`."""
+    timeout_ps, entry_id = NEVER, session.hops.head
+    while entry_id != NULL_ROW_INDEX:
+        entry = run.queue_entries[entry_id]
+        client = run.clients[run.connections[entry.first].client_id]
+        if client.server_id != NULL_ROW_INDEX and client.timeout_ps >= 0:
+            timeout_ps = min(timeout_ps, client.timeout_ps)
+        entry_id = entry.next_id
+    return timeout_ps
+
+
+def close_hops(run: RunState, session: SessionRow) -> None:
+    """Close all connections of a session."""
+    while session.hops.head != NULL_ROW_INDEX:
+        conn_id, _, _ = primitives.pop_linked_queue_front(run, session.hops)
+        close_connection(run, conn_id)
+        primitives.release_connection(run, conn_id)
+
+
+def disconnect(run: RunState, session_id: int) -> None:
+    """Let a client notice that its session has ended, and schedule its first attempt."""
+    session = run.sessions[session_id]
+    group = run.session_groups[session.group_id]
+    close_hops(run, session)
+    session.lost_at_ps, session.detected_at_ps = min(session.lost_at_ps, run.now_ps), run.now_ps
+    if group.stop_condition == STOP_ON_DISCONNECT:
+        session.state, session.timer_at_ps = SessionState.STOPPED, NEVER
+        return
+    session.state = SessionState.CONNECTING
+    delay_ps = draw_duration_ps(
+        run,
+        group.delay_distribution,
+        group.delay_parameters_offset,
+        session.entity_key,
+        RECONNECT_RANDOM_KEY,
+        session.attempt_count,
+    )
+    set_timer(run, session_id, min(NEVER, run.now_ps + delay_ps))
+
+
+def get_entry_node_id(run: RunState, conn: ConnectionRow) -> int:
+    """Return the node at which a connection enters the swarm or starts, if there is one."""
+    client = run.clients[conn.client_id]
+    if client.ingress_node_count > 0:
+        return run.int_lists[client.ingress_node_list_offset + conn.ingress_node_index]
+    return client.node_id
+
+
+def has_floating_vip_moved(run: RunState, conn: ConnectionRow) -> bool:
+    """Return whether another node now has the VRRP address through which a connection came."""
+    return (
+        run.clients[conn.client_id].ingress_node_count > 0
+        and run.floating_vip_node_id >= 0
+        and run.floating_vip_node_id != get_entry_node_id(run, conn)
+    )
+
+
+def are_nodes_separated(run: RunState, conn: ConnectionRow, first_id: int, second_id: int) -> bool:
+    """Return whether a partition or a firewall drops a connection's packets between two nodes."""
+    if first_id in (NULL_ROW_INDEX, second_id):
+        return False
+    side, other_side = run.nodes[first_id].partition_index, run.nodes[second_id].partition_index
+    is_encrypted = run.connection_routes_table[conn.connection_routes_id].esp_flow_hash != 0
+    kind = TrafficKind.ESP if is_encrypted else TrafficKind.VXLAN
+    return (
+        (side >= 0 and other_side >= 0 and side != other_side)
+        or primitives.is_traffic_blocked(run, first_id, second_id, kind)
+        or primitives.is_traffic_blocked(run, second_id, first_id, kind)
+    )
+
+
+def get_hop_state(run: RunState, conn: ConnectionRow) -> int:
+    """Return the `ServerSocketState` of a connection as its client finds it."""
+    entry_node_id = get_entry_node_id(run, conn)
+    if entry_node_id != NULL_ROW_INDEX:
+        if run.nodes[entry_node_id].is_down or has_floating_vip_moved(run, conn):
+            conn.server_socket_state = ServerSocketState.SILENT  # Its IPVS entry is gone for good.
+        if run.nodes[entry_node_id].is_cut_off:
+            return ServerSocketState.SILENT
+    if conn.server_id != NULL_ROW_INDEX:
+        node_id = run.servers[conn.server_id].node_id
+        if run.nodes[node_id].is_cut_off or are_nodes_separated(run, conn, entry_node_id, node_id):
+            return ServerSocketState.SILENT
+    if conn.is_closed and conn.server_socket_state != ServerSocketState.SILENT:
+        return ServerSocketState.RESET
+    return conn.server_socket_state
+
+
+def find_failed_hop(run: RunState, session: SessionRow) -> int:
+    """Return the failed connection of a session that is nearest to its client, if there is one."""
+    conn_id, entry_id = NULL_ROW_INDEX, session.hops.head
+    while entry_id != NULL_ROW_INDEX:
+        entry = run.queue_entries[entry_id]
+        if get_hop_state(run, run.connections[entry.first]) != ServerSocketState.ALIVE:
+            conn_id = entry.first
+        entry_id = entry.next_id
+    return conn_id
+
+
+def is_probe_reset(run: RunState, session: SessionRow) -> bool:
+    """Return whether a packet from the client is answered with an RST where its session is broken.
+
+    IPVS does so once it has removed the backend, and so does a node that never knew the connection.
+    """
+    conn_id = find_failed_hop(run, session)
+    if conn_id == NULL_ROW_INDEX:
+        return False
+    conn = run.connections[conn_id]
+    if has_floating_vip_moved(run, conn):
+        return True
+    if not run.clients[conn.client_id].ipvs_mode or conn.is_closed:
+        return False
+    node = run.nodes[get_entry_node_id(run, conn)]
+    tables = conntrack_state_at(run.conntrack_tables_address)
+    return not (
+        node.is_down
+        or node.is_cut_off
+        or send_request_on_connection(tables, conn.flow_id, run.now_ps)
+    )
+
+
+def check_session(run: RunState, session_id: int) -> None:
+    """Update an open or broken session after tasks, nodes or links have changed."""
+    session = run.sessions[session_id]
+    conn_id = find_failed_hop(run, session)
+    if conn_id == NULL_ROW_INDEX:
+        if session.state == SessionState.BROKEN:  # The link is back, and nobody has noticed.
+            session.detected_at_ps = UNSET
+            mark_open(run, session_id)
+    elif get_hop_state(run, run.connections[conn_id]) != ServerSocketState.SILENT:
+        disconnect(run, session_id)
+    elif session.state == SessionState.OPEN:
+        mark_broken(run, session_id, conn_id)
+
+
+def mark_broken(run: RunState, session_id: int, conn_id: int) -> None:
+    """Start the wait until someone notices that the connection `conn_id` of a session is silent.
+
+    Without pings, the server is assumed to have sent messages until now.
+    """
+    session, client = run.sessions[session_id], run.clients[run.connections[conn_id].client_id]
+    group = run.session_groups[session.group_id]
+    is_behind_proxy = client.server_id != NULL_ROW_INDEX
+    session.state, session.lost_at_ps = SessionState.BROKEN, run.now_ps
+    session.deadline_ps = session.probe_at_ps = NEVER
+    last_data_ps = run.now_ps
+    if not group.uses_tcp_keepalive:
+        phase = draw_uniform(run, session.entity_key, PING_RANDOM_KEY, session.attempt_count)
+        last_data_ps -= int(phase * group.ping_interval_ps)
+    # A proxy answers TCP keepalives itself.
+    if group.ping_interval_ps and not (group.uses_tcp_keepalive and is_behind_proxy):
+        session.deadline_ps = last_data_ps + group.ping_interval_ps + group.ping_timeout_ps
+        if group.client_sends_pings:
+            session.probe_at_ps = last_data_ps + group.ping_interval_ps
+            session.probe_gap_ps = compute_rto_ps(run, run.connections[conn_id].handshake_rtt_ps, 0)
+    if is_behind_proxy:
+        timeout_ps = min(client.dead_peer_timeout_ps, find_proxy_read_timeout_ps(run, session))
+        if timeout_ps < NEVER:
+            session.deadline_ps = min(
+                session.deadline_ps, max(run.now_ps, last_data_ps + timeout_ps)
+            )
+    set_timer(run, session_id, min(session.probe_at_ps, session.deadline_ps))
+
+
+@entry_point
+def check_sessions(run: RunState) -> None:
+    """Update all open and broken sessions. Each needs one free event and one free queue entry."""
+    for session_id in range(run.sessions.rows):
+        state = run.sessions[session_id].state
+        if state in (SessionState.OPEN, SessionState.BROKEN):
+            check_session(run, session_id)
+
+
+@entry_point
+def reset_sessions_at_server(run: RunState, server_id: int) -> None:
+    """Let a task close its end of all sessions. `check_sessions` must be called afterward."""
+    for session_id in range(run.sessions.rows):
+        entry_id = run.sessions[session_id].hops.head
+        while entry_id != NULL_ROW_INDEX:
+            conn = run.connections[run.queue_entries[entry_id].first]
+            if conn.server_id == server_id and conn.server_socket_state == ServerSocketState.ALIVE:
+                conn.server_socket_state = ServerSocketState.RESET
+            entry_id = run.queue_entries[entry_id].next_id

@@ -1,0 +1,87 @@
+"""Builds the rows of the workloads that keep connections open."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from netsim.core.jit.records import NULL_ROW_INDEX
+from netsim.core.units import parse_duration
+from netsim.scenario.programs import identify_endpoint
+from netsim.scenario.schema.connection import ConnectionPolicy, ReconnectSpec
+from netsim.scenario.schema.load import WorkloadSpec
+from netsim.simulation.dataplane.setup.client import RequestSettings, SimulatedClient
+from netsim.simulation.dataplane.tables import NEVER, UNSET
+
+if TYPE_CHECKING:
+    from netsim.simulation.dataplane.setup.builder import TableBuilder
+    from netsim.simulation.dataplane.setup.topology import Topology
+
+#: Sessions connect at an even rate, in this fraction of the length of the warm-up.
+CONNECT_PERIOD_FRACTION = 0.8
+
+
+def add_sessions(builder: TableBuilder) -> None:
+    """Add a group for each workload with sessions, in name order, and a row for each session."""
+    topology = builder.topology
+    warmup_ps = topology.scenario.warmup_ps
+    for name, load in sorted(topology.scenario.sessions.items()):
+        group_id, count = _add_group(builder, name, load), load.sessions or 0
+        template = builder.sessions.make_template(
+            group_id=group_id, hops=NULL_ROW_INDEX, lost_at_ps=NEVER
+        )
+        first_key = topology.make_stream_key(name, "sessions") // 2
+        start_ps, gap_ps = load.start or -warmup_ps, CONNECT_PERIOD_FRACTION * warmup_ps / count
+        builder.sessions.extend(
+            [template] * count,
+            entity_key=range(first_key, first_key + count),
+            timer_at_ps=[start_ps + round(index * gap_ps) for index in range(count)],
+        )
+
+
+def _add_group(builder: TableBuilder, name: str, load: WorkloadSpec) -> int:
+    settings = RequestSettings(
+        load.to,
+        *load.request_and_response_bytes,
+        ConnectionPolicy(tls=load.connection.tls, congestion=load.connection.congestion),
+        load.timeout,
+        load.retries,
+        route=load.route,
+        connect_timeout_ps=load.connect_timeout,
+    )
+    client_id = builder.add_client(
+        SimulatedClient(builder.topology, name, load.from_, settings, pool=1)
+    )
+    builder.clients.set(client_id, carries_sessions=1)
+    keepalive, reconnect = load.connection.keepalive, load.connection.reconnect or ReconnectSpec()
+    delay = builder.add_distribution(reconnect.delay)
+    first = load.session.first_backoff
+    first_backoff = (UNSET, 0) if first is None else builder.add_distribution(first)
+    backoff = (reconnect.backoff, reconnect.multiplier, reconnect.jitter, reconnect.max_backoff)
+    builder.floats += map(float, backoff)
+    return builder.session_groups.add(
+        client_id=client_id,
+        ping_interval_ps=keepalive.interval if keepalive else 0,
+        ping_timeout_ps=keepalive.timeout if keepalive else 0,
+        uses_tcp_keepalive=bool(keepalive and keepalive.tcp),
+        client_sends_pings=load.session.pings_from == "client",
+        stop_condition=("never", "error_status", "disconnect").index(load.session.stop_on),
+        delay_distribution=delay[0],
+        delay_parameters_offset=delay[1],
+        first_backoff_distribution=first_backoff[0],
+        first_backoff_parameters_offset=first_backoff[1],
+        backoff_parameters_offset=len(builder.floats) - len(backoff),
+        outages=NULL_ROW_INDEX,
+        attempts=NULL_ROW_INDEX,
+    )
+
+
+def build_session_fields(topology: Topology, client: SimulatedClient) -> dict[str, int]:
+    """Return the `ClientRow` values with which a proxy passes sessions on to its backends."""
+    if not topology.scenario.sessions or client.source not in topology.servers:
+        return {}
+    program = identify_endpoint(topology.scenario, topology.servers[client.source].task.endpoint)
+    timeout = program.facts.get("dead_peer_timeout")
+    return {
+        "carries_sessions": program.role == "proxy",
+        "dead_peer_timeout_ps": parse_duration(timeout) if timeout else NEVER,
+    }

@@ -1,0 +1,50 @@
+"""The rows of sessions: connections such as WebSockets that stay open."""
+
+from __future__ import annotations
+
+from netsim.core.jit.records import LinkedQueueHeadAndTail, Row
+
+# The values of `SessionGroup.stop_condition`.
+STOP_NEVER, STOP_ON_ERROR_STATUS, STOP_ON_DISCONNECT = range(3)
+
+
+class SessionState:
+    """What a session's client is doing. A `BROKEN` session looks open, but its packets are lost."""
+
+    CONNECTING, OPEN, BROKEN, STOPPED = range(4)
+
+
+class SessionGroup(Row, line=False):
+    """The settings that the sessions of one workload share, and the log of what they did."""
+
+    client_id: int
+    ping_interval_ps: int  # 0: no pings.
+    ping_timeout_ps: int
+    uses_tcp_keepalive: int
+    client_sends_pings: int
+    stop_condition: int
+    delay_distribution: int
+    delay_parameters_offset: int
+    first_backoff_distribution: int  # Or `UNSET`.
+    first_backoff_parameters_offset: int
+    backoff_parameters_offset: int  # Floats: the backoff (ps), multiplier, jitter and maximum (ps).
+    outages: LinkedQueueHeadAndTail  # Entries: the times of the loss, its detection and the end.
+    attempts: LinkedQueueHeadAndTail  # Entries: time bucket, number of attempts to reconnect.
+
+
+class SessionRow(Row, line=False):
+    """The state of one client that keeps a connection open."""
+
+    group_id: int
+    entity_key: int
+    state: int  # A `SessionState`.
+    hops: LinkedQueueHeadAndTail  # Entries: connection ID, from the backend to the client.
+    attempt_count: int
+    failure_count: int  # Since it was last connected.
+    got_error_status: int
+    lost_at_ps: int  # `NEVER` while it is served.
+    detected_at_ps: int
+    timer_at_ps: int  # A timer event for another time is stale.
+    deadline_ps: int  # When the client or a proxy gives up on a broken session.
+    probe_at_ps: int  # When the client next sends a packet on a broken session.
+    probe_gap_ps: int
