@@ -207,7 +207,8 @@ class FailureCaseSimulator:
         It keeps the busiest tasks, and at least one batch. It is None for a node failure, or if no
         task can be left out.
         """
-        if case.description.kind != "update":
+        # Sessions move several times during an update, so a part of it cannot be scaled up.
+        if case.description.kind != "update" or self.model.scenario.sessions:
             return None
         requests = self._count_requests_by_task(case.subject)
         tasks = case.sampled_tasks or sorted(requests, key=requests.__getitem__, reverse=True)
