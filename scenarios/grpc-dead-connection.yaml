@@ -20,7 +20,7 @@ load:
   calls:
     from: client
     to: "api:5000"
-    rate: 10/s
+    rate: 40/s
     timeout: 1s
     client: grpcio
     client_options: {lb_policy: round_robin}
