@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import signal
 from pathlib import Path
 
 import pytest
@@ -48,6 +49,19 @@ def test_thresholds_come_before_capacity_and_capacity_before_the_verdict() -> No
     assert "THRESHOLDS" in after_runs
     assert after_search.split()[0] == "CAPACITY"
     assert rest.splitlines()[-1].startswith("PASS")
+
+
+def test_ctrl_c_keeps_the_capacity_that_was_already_shown() -> None:
+    def interrupt_after_search(partial: ResultData) -> None:
+        if partial.summary.capacity:
+            signal.raise_signal(signal.SIGINT)
+
+    progress = netsim.ProgressCallbacks(on_partial_result=interrupt_after_search)
+    result = netsim.run(loads(SMALL), runs=2, advice="quick", progress=progress)
+
+    assert result.summary.capacity is not None
+    assert {"has_capacity": True} in [warning.params for warning in result.warnings]
+    assert result.summary.failure_matrix == ()
 
 
 @pytest.mark.slow

@@ -204,7 +204,8 @@ def run(
         summary, is_summary_complete = _analyze(
             completed, command, tracker, show, is_interrupted=interrupted
         )
-    warnings = [] if is_summary_complete else [message("run_warning.advice_interrupted")]
+    skipped = message("run_warning.advice_interrupted", has_capacity=summary.capacity is not None)
+    warnings = [] if is_summary_complete else [skipped]
     if interrupted:
         planned = rule.planned_runs
         warnings = [message("run_warning.interrupted", completed=len(records), planned=planned)]
@@ -223,11 +224,12 @@ def _analyze(
 ) -> tuple[Summary, bool]:
     """Simulate the trials and the failure matrix, and return the summary of the result.
 
-    The second value is False if Ctrl-C interrupted the trials. The summary is then based only on
-    the original runs.
+    The second value is False if Ctrl-C interrupted the trials. The summary then has no
+    recommendations, and a maximum load only if the search had finished.
     """
     level = resolve_advice_level(command.advice)
     finish_matrix: list[Callable[[Summary], Summary]] = []
+    with_capacity: list[Summary] = []
 
     def start_matrix(summary: Summary) -> None:
         if command.failure_matrix and level != "none" and not finish_matrix:
@@ -238,6 +240,7 @@ def _analyze(
 
     def show_capacity_and_start_matrix(summary: Summary) -> None:
         if not should_stop():
+            with_capacity.append(summary)
             on_capacity(summary)
             start_matrix(summary)
 
@@ -253,7 +256,9 @@ def _analyze(
             show_capacity_and_start_matrix,
         )
         is_complete = not flag.is_set()
-        if not is_complete:
+        if not is_complete and with_capacity:
+            summary = with_capacity[0]
+        elif not is_complete:
             summary = build_capacity_and_advice_summary(completed, "none", lambda: False)
         tracker.finish_trials()
         start_matrix(summary)

@@ -1,6 +1,8 @@
 # Warnings about a simulation as a whole.
 interrupted: Interrupted. The result covers the {{ completed }} of {{ planned }} runs that finished.
-advice_interrupted: Interrupted. All runs finished, but the capacity search was skipped.
+advice_interrupted: >-
+  Interrupted. All runs finished, but
+  {{ "the recommendations were" if has_capacity else "the capacity search was" }} skipped.
 short_warmup: >-
   The warm-up of {{ warmup_s | duration }} is too short for {{ workload }}: its latency takes another
   {{ transient_s | duration }} to settle. Set `warmup: {{ "%g" | format(suggested_s) }}s`.
