@@ -105,7 +105,7 @@ def main(argv: list[str] | None = None) -> int:
     if argv is None:
         gc.set_threshold(*GC_THRESHOLDS)
         # A thread that returns from the event loop needs the GIL only briefly before it goes on.
-        sys.setswitchinterval(0.0002)
+        sys.setswitchinterval(0.001)
         # OpenBLAS threads otherwise spin for a long time after NumPy is imported.
         os.environ.setdefault("OPENBLAS_THREAD_TIMEOUT", "16")
         for stream in (sys.stdout, sys.stderr):
