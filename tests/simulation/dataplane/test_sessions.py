@@ -169,3 +169,15 @@ def test_matrix_of_sessions_alone_has_rows_and_a_fix_that_reproduces() -> None:
     keepalive = loads(SCENARIO, overrides=fix.set).sessions["clients"].connection.keepalive
     assert keepalive is not None
     assert keepalive.interval + keepalive.timeout == 15 * 10**12
+
+
+@pytest.mark.slow
+def test_eventsource_stays_closed_after_a_502_unless_it_is_reopened() -> None:
+    overrides = {"load.clients.client": "eventsource", "services.chat.replicas": 1}
+
+    result = run(PROXIED | UPDATE | overrides, advice="quick")
+
+    (event,) = result.failovers
+    assert (event.outcome, event.cause and event.cause.code) == ("not_recovered", "sessions_closed")
+    fix = result.summary.recommendations[0]
+    assert (fix.set, fix.after.outcome) == ({"load.clients.session.stop_on": "never"}, "recovered")

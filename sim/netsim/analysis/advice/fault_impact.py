@@ -246,7 +246,8 @@ class FaultRemedyExperiment:
         if measure_harm := HARM_BY_CAUSE.get(cause.code):
             fix = self.recommend(change, after, event_index, before)
             limit = MAX_HARM_LEFT_BY_REMEDY_FRACTION * measure_harm(fix.before)
-            return fix if measure_harm(fix.after) < limit else None
+            is_worse = fix.after.outcome == "not_recovered" != fix.before.outcome
+            return fix if measure_harm(fix.after) < limit and not is_worse else None
         # The age of a polled task list at the time of the event is random, so one run is too few.
         deciding_runs = runs if cause.code == "old_list" else 1
         before = before._copy_with_more_simulated_runs(deciding_runs)

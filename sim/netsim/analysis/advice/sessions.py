@@ -25,7 +25,7 @@ def propose_faster_pings(scenario: Scenario, where: str) -> Iterator[ScenarioCha
         message("sessions.add_pings", workload=where, interval_s=interval_s, timeout_s=timeout_s),
         f"{{interval: {interval_s}s, timeout: {timeout_s}s, tcp: false}}",
     )
-    if scenario.sessions[where].session.stop_on == "disconnect":
+    if scenario.sessions[where].session.stop_on != "never":
         change = change.combine(next(propose_reconnecting(scenario, where)))
     yield _keep_assumed_client(scenario, where, change)
 

@@ -81,6 +81,9 @@ def find_worst_node_failure(result: ResultData) -> FailureImpact | None:
 def describe_worst_case(result: ResultData) -> str | None:
     """Return a sentence on the node failure or update that harms clients most, if any does."""
     row = max(_list_distinct_rows(result), key=_rank_by_client_impact, default=None)
+    for each in _list_distinct_rows(result) if row and not row.is_ongoing else ():
+        if each.outcome == "not_recovered" and each.sessions and each.sessions.still_disconnected:
+            return f"After {format_failure_case_name(each)}, sessions stay disconnected."
     if row is None or not round(row.failed_requests.value or 0):
         row = next(
             (

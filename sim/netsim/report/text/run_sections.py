@@ -322,6 +322,8 @@ def list_service_tables(result: ResultData) -> Iterator[SectionContentBlock]:
     yield from _truncate_table(header, scaled, None, (1, 2, 3))
     queues, redeliveries = [], []
     for name, queue in result.queues.items():
+        if not (queue.published.value or queue.rejected.value or queue.depth["max"].value):
+            continue  # An imported queue has no publisher.
         lost = sum(each.value or 0.0 for each in (queue.rejected, queue.dropped, queue.lost))
         figures_of_queue = (queue.published, queue.failed, queue.depth["mean"], queue.depth["max"])
         published, failed, *depths = (format_number(each.value) for each in figures_of_queue)
