@@ -21,7 +21,7 @@ from tests.helpers import REPO_ROOT
 HEAVY_MODULES = {"pandas", "plotly", "scipy.stats", "matplotlib"}
 MAX_CYCLE_FILES = 10
 #: The extras that add features, as opposed to development tools.
-FEATURE_EXTRAS = ("dask", "parquet", "sensitivity", "ssh", "traces")
+FEATURE_EXTRAS = ("dask", "parquet", "sensitivity", "serve", "ssh", "traces")
 
 
 def list_loaded_modules(code: str) -> set[str]:

@@ -142,11 +142,9 @@ class WhatIfSession:
 
         def show(result: ResultData, stage: Stage, *parts: str) -> None:
             if cancel.is_set():  # The result may be incomplete.
-                raise Interrupted
+                return
             summary = _Summary.from_result(result, stage)
-            if overrides == Overrides() and not (
-                self._baseline and self._baseline.stage == "final"
-            ):
+            if overrides == Overrides() and not self._has_final_baseline():
                 self._baseline = summary
             html = _render("summary", "details", summary=summary)
             if parts:
@@ -171,10 +169,14 @@ class WhatIfSession:
         if question.size_group is not None:
             publish(self._find_minimum_size(question, question.size_group))
         parts = () if question.action else ("map",)
-        show(run(scenario), "final", *parts)
-        if not (self._baseline and self._baseline.stage == "final"):
+        progress = ProgressCallbacks(on_partial_result=lambda each: show(each, "partial", *parts))
+        show(run(scenario, progress=progress), "final", *parts)
+        if not self._has_final_baseline() and not cancel.is_set():
             self._set_baseline(run(original), "final", cancel)
             publish(self._render_baseline(overrides))
+
+    def _has_final_baseline(self) -> bool:
+        return self._baseline is not None and self._baseline.stage == "final"
 
     def _set_baseline(self, result: ResultData, stage: Stage, cancel: threading.Event) -> None:
         if not cancel.is_set():  # The result is complete.
