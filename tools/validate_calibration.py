@@ -34,7 +34,7 @@ DATA = ROOT / "tests" / "data" / "lab"
 CLIENT_RTT = "{rtt: 50us}"
 REQUESTS_PER_RUN, RUNS = 2000, 3
 TOLERANCE_BY_PERCENTILE = {"p50": 0.25, "p99": 0.5}
-CAPACITY_TOLERANCE, MAX_JUDGED_UTILIZATION = 0.15, 0.8
+CAPACITY_TOLERANCE = 0.15
 
 
 @dataclass(frozen=True)
@@ -144,7 +144,7 @@ def _format(number: float) -> str:
 
 def _format_error(predicted: float, measured: float, tolerance: float) -> str:
     error = predicted / measured - 1
-    text = f"{error:+.0%}" if error < 2 else f"{error + 1:.1f}x"
+    text = f"{error:+.0%}" if error < 2 else f"{_format(error + 1)}x"
     return f"**{text}**" if abs(error) > tolerance else text
 
 
@@ -199,6 +199,9 @@ def _list_latency_rows(cases: Sequence[Case]) -> Iterator[Sequence[str]]:
             cells = []
             for key, tolerance in TOLERANCE_BY_PERCENTILE.items():
                 predicted_s, measured_s = latency_s[key], test["latency_s"][key]
+                if not predicted_s:
+                    cells += [f"timeouts / {_format(measured_s * 1e3)}", "**false overload**"]
+                    continue
                 cells += [
                     f"{_format(predicted_s * 1e3)} / {_format(measured_s * 1e3)}",
                     _format_error(predicted_s, measured_s, tolerance),

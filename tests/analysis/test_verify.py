@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import re
 from functools import partial
 
 import pytest
@@ -51,8 +50,9 @@ def test_mismatches_are_traced_to_a_wrong_assumption(
     imported_yaml: str, recording: SwarmRecording
 ) -> None:
     """The CPU time of `posts` is tripled. Its true value is within the assumption's range."""
-    text = re.sub(
-        r"6190us(.*?# assumed )6190us \(\S+ to \S+\)", r"18ms\g<1>18ms (6ms to 20ms)", imported_yaml
+    assumed = next(each for each in loads(imported_yaml).assumptions if each.path[1] == "posts")
+    text = imported_yaml.replace(f"mean: {assumed.value}", "mean: 18ms").replace(
+        f"assumed {assumed.value} ({assumed.low} to {assumed.high})", "assumed 18ms (6ms to 20ms)"
     )
 
     rows = index_rows(verify_yaml(text, recording, 0.2))

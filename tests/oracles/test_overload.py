@@ -98,4 +98,4 @@ def test_throttled_latency_matches_the_real_kernel() -> None:
 
     p50_error, p99_error = np.median(np.abs(errors), axis=0)
     assert p50_error <= 0.05
-    assert p99_error <= 0.10
+    assert p99_error <= 0.10  # Four seeds gave 4.7% to 10.0%.

@@ -7,11 +7,27 @@ from netsim.analysis.run import run
 from netsim.core.errors import NetsimError
 from netsim.core.time_units import PS_PER_S
 from netsim.importers.live.calibration import SimulatedLoad
-from netsim.results.measured_load import get_client_network_time_s
 from netsim.scenario.load_factor import compute_load_factor_for_rate, scale_scenario_load
+from netsim.scenario.replace import replace_values
+from netsim.scenario.schema.root import Scenario
 
 #: Enough for 30 requests above the p99. Low rates get fewer, to bound the simulated time.
 REQUESTS_PER_SIMULATION, MAX_DURATION_S = 3000, 3600.0
+LOCAL_CLIENT_RTT_PS = 50_000_000
+
+
+def remove_client_latency(scenario: Scenario) -> Scenario:
+    """Return a scenario whose external clients are next to the swarm.
+
+    Its latencies compare with those in a server's log, which include neither the handshake nor the
+    round trips that TCP needs to deliver a large response.
+    """
+    return replace_values(scenario, {("outside", "rtt"): LOCAL_CLIENT_RTT_PS})
+
+
+def choose_duration_ps(rps: float) -> int:
+    """Return how long to simulate a request rate for its latency percentiles to be precise."""
+    return round(min(MAX_DURATION_S, max(1, round(REQUESTS_PER_SIMULATION / rps))) * PS_PER_S)
 
 
 def simulate_draft(text: str, rps: float) -> SimulatedLoad | None:
@@ -20,10 +36,9 @@ def simulate_draft(text: str, rps: float) -> SimulatedLoad | None:
     Returns None if the scenario cannot be simulated. `netsim run` then reports the reason.
     """
     try:
-        scenario = loads(text)
+        scenario = remove_client_latency(loads(text))
         scenario = scale_scenario_load(scenario, compute_load_factor_for_rate(scenario, rps))
-        duration_s = min(MAX_DURATION_S, max(1, round(REQUESTS_PER_SIMULATION / rps)))
-        scenario = scenario.model_copy(update={"duration": round(duration_s * PS_PER_S)})
+        scenario = scenario.model_copy(update={"duration": choose_duration_ps(rps)})
         result = run(scenario, runs=1, advice="none")
     except NetsimError:
         return None
@@ -33,9 +48,9 @@ def simulate_draft(text: str, rps: float) -> SimulatedLoad | None:
         if service.rps.value
     }
     name = next(name for name, load in scenario.load.items() if load.from_ == "outside")
-    workload, network_s = result.workload_metrics[name], get_client_network_time_s(scenario, name)
+    workload = result.workload_metrics[name]
     latency_s = {
-        route: {key: (each.value or 0.0) - network_s for key, each in metrics.latency_s.items()}
+        route: {key: each.value or 0.0 for key, each in metrics.latency_s.items()}
         for route, metrics in {"": workload, **workload.routes}.items()
     }
     return SimulatedLoad(cpu_s, latency_s)

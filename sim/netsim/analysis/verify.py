@@ -12,6 +12,7 @@ from typing import Literal
 
 from pydantic import computed_field
 
+from netsim.analysis.calibration import choose_duration_ps, remove_client_latency
 from netsim.analysis.result_base import AnalysisModel
 from netsim.core.errors import ResultError
 from netsim.core.messages import Message, message
@@ -23,7 +24,6 @@ from netsim.importers.live.recording import SwarmRecording
 from netsim.importers.live.service_times import FITTED_QUANTILES
 from netsim.importers.live.usage import measure_container_usage, measure_service_usage
 from netsim.importers.stack.assumption_comments import replace_assumed_values
-from netsim.results.measured_load import get_client_network_time_s
 from netsim.results.result import ResultData
 from netsim.scenario.call_graph import count_requests_by_endpoint
 from netsim.scenario.load_factor import scale_scenario_load
@@ -34,6 +34,8 @@ from netsim.scenario.schema.root import Scenario
 MIN_CPU_CORES_TO_REPORT_MISMATCH = 0.02
 #: The resolution of the response times in most access logs.
 LOG_RESOLUTION_S = 0.001
+#: Each time is off by up to one tick, and a percentile of whole ticks by half a tick more.
+MAX_ROUNDING_ERROR_S = 1.5 * LOG_RESOLUTION_S
 #: The number of assumptions that are simulated at both ends of their range to explain a mismatch.
 MAX_ASSUMPTIONS_TO_TEST_FOR_MISMATCH = 6
 #: An assumption explains a mismatch if changing it leaves at most this fraction of the error.
@@ -139,7 +141,13 @@ def verify(
     )
     load_factor = recorded_rps / scenario_rps if recorded_rps and scenario_rps else None
     if load_factor is not None:
-        scenario = scale_scenario_load(scenario, load_factor)
+        # There are several runs, so each can be shorter than a single simulation.
+        duration_ps = max(scenario.duration, choose_duration_ps(scenario_rps * load_factor) // 2)
+        scenario = scale_scenario_load(scenario, load_factor).model_copy(
+            update={"duration": duration_ps}
+        )
+    if recording.traffic and not recording.traffic.is_client_side:
+        scenario = remove_client_latency(scenario)
     result = simulate(scenario)
     rows = _compare_metrics(scenario, result, recording)
     if not rows:
@@ -272,30 +280,30 @@ def _compare_throughput_and_latency(
         )
     if len(names) > 1 or traffic.latency_s is None:
         return
-    network_s = 0.0 if traffic.is_client_side else get_client_network_time_s(scenario, names[0])
     # A time in whole milliseconds is the difference of two rounded clock readings.
     is_rounded = round(traffic.latency_s.get("p50", 0) / LOG_RESOLUTION_S, 6) % 0.5 == 0
     for name in FITTED_QUANTILES:
         latency = workloads[0].latency_s[name]
         if latency.value is not None and name in traffic.latency_s:
-            predicted_s = max(0.0, latency.value - network_s)
-            is_resolved = abs(predicted_s - traffic.latency_s[name]) > LOG_RESOLUTION_S * is_rounded
+            measured_s = traffic.latency_s[name]
+            is_coarse = is_rounded and measured_s < 10 * LOG_RESOLUTION_S
+            is_resolved = not is_coarse or abs(latency.value - measured_s) > MAX_ROUNDING_ERROR_S
             yield VerifiedMetric(
                 metric=f"latency {name}",
                 unit="s",
                 judged=is_resolved and name in recording.list_reliable_percentiles(),
-                model=predicted_s,
-                model_95=_get_scaled_confidence_bounds(latency, offset=-network_s),
-                measured=traffic.latency_s[name],
+                model=latency.value,
+                model_95=_get_scaled_confidence_bounds(latency),
+                measured=measured_s,
             )
 
 
 def _get_scaled_confidence_bounds(
-    estimate: Estimate, scale: float = 1.0, offset: float = 0.0
+    estimate: Estimate, scale: float = 1.0
 ) -> tuple[float, float] | None:
     if estimate.low is None or estimate.high is None:
         return None
-    return max(0.0, scale * estimate.low + offset), max(0.0, scale * estimate.high + offset)
+    return max(0.0, scale * estimate.low), max(0.0, scale * estimate.high)
 
 
 def _explain_mismatch_by_cpu_time(scenario: Scenario, row: VerifiedMetric) -> Message | None:

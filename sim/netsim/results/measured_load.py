@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 from collections.abc import Iterator
 
 from netsim.core.messages import Message, message
@@ -16,16 +17,20 @@ SAME_LOAD_FACTOR = 1.1
 MAX_LATENCY_ERROR_FACTOR = 2.0
 #: Above this utilization, a service may not sustain its load.
 MAX_SAFE_UTILIZATION = 0.9
+#: TCP's initial congestion window: ten segments (RFC 6928).
+INITIAL_WINDOW_BYTES = 10 * 1448
 
 
 def get_client_network_time_s(scenario: Scenario, workload: str) -> float:
     """Return the part of a workload's latency that a server-side access log does not include.
 
-    That is one round trip to the client, plus the TCP and TLS handshakes if every request opens a
-    connection.
+    That is one round trip to the client. If every request opens a connection, the TCP and TLS
+    handshakes and the round trips of slow start are added.
     """
-    connection = scenario.load[workload].connection
-    round_trips = 1 if connection.requests != 1 else 3 if connection.tls else 2
+    load, round_trips = scenario.load[workload], 1
+    if load.connection.requests == 1:
+        windows = max(1, load.response_size) / INITIAL_WINDOW_BYTES
+        round_trips = 1 + load.connection.tls + math.ceil(math.log2(windows + 1))
     return round_trips * scenario.outside.rtt / PS_PER_S
 
 

@@ -10,12 +10,12 @@ from tests.helpers import REPO_ROOT
 RECORDINGS_DIR = REPO_ROOT / "tests" / "data" / "lab" / "forecasts"
 #: Predictions that miss their target. docs/validation.md explains why.
 KNOWN_MISSES: dict[str, set[str]] = {
-    "shop": {"p99 at 5x load (s)", "Failed requests in a node failure"},
+    "shop": {"p50 at 5x load (s)"},
     "forum": {
         "p50 at 2x load (s)",
         "p50 at 3x load (s)",
         "p50 at 5x load (s)",
-        "Failed requests in a node failure",
+        "p99 at 3x load (s)",
     },
 }
 

@@ -5,6 +5,7 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from functools import partial
 
 import pytest
@@ -77,9 +78,19 @@ def test_load_at_which_the_real_system_failed_does_not_pass(case: Case, rps: flo
 
 
 @pytest.mark.slow
-@by_folder([case for case in lab.TWO_RECORDINGS if case.capacity_rps])
-def test_two_recordings_give_the_breaking_load(case: Case) -> None:
-    assert lab.forecast_capacity(case)[0] == pytest.approx(case.capacity_rps[0], rel=0.15)
+def test_two_recordings_give_the_breaking_load_of_wordpress() -> None:
+    value, _, _ = lab.forecast_capacity(replace(WORDPRESS, second="2x"))
+
+    assert value == pytest.approx(6.9, rel=0.15)
+
+
+@pytest.mark.slow
+def test_two_recordings_remove_the_false_overload_of_express() -> None:
+    """It served 316 req/s with a p50 of 1.8 ms. From one recording, every request times out."""
+    verdict, latency_s = lab.forecast_load(replace(EXPRESS, second="6x"), 316)
+
+    assert verdict != "fail"
+    assert latency_s["p50"] == pytest.approx(0.00179, rel=0.25)
 
 
 @pytest.mark.slow

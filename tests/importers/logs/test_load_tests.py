@@ -65,7 +65,7 @@ def test_rate_of_a_saturated_test_is_the_capacity(tmp_path: Path) -> None:
     result = netsim.run(import_test(tmp_path, SATURATED), advice="quick", failure_matrix=False)
 
     assert result.summary.capacity.rps.value == pytest.approx(6.59, rel=0.15)
-    assert 3 < result.summary.range_per_s.low <= result.summary.range_per_s.high < 20
+    assert 3 < result.summary.range_per_s.low < 6.59 < result.summary.range_per_s.high < 20
     assert result.status != "pass"
 
 

@@ -18,13 +18,21 @@ from netsim.analysis.advice.steady_state import get_peak_rates
 from netsim.analysis.advice.trial import Trial
 from netsim.core.time_units import PS_PER_S
 from netsim.importers.stack.assumption_comments import replace_assumed_values
+from netsim.importers.stack.draft import EXTERNAL_CLIENT_POOL_SIZE
 from netsim.results.schema.summary import AssumedInput, CapacityRange
 from netsim.scenario.assumptions import Assumption
-from netsim.scenario.call_graph import count_requests_by_endpoint
-from netsim.scenario.problems import ScenarioError, format_key_path
+from netsim.scenario.call_graph import (
+    count_requests_by_endpoint,
+    iter_calls,
+    transform_calls,
+    transform_endpoints,
+)
+from netsim.scenario.problems import PathTuple, ScenarioError, format_key_path
+from netsim.scenario.schema.connection import ConnectionPolicy
 from netsim.scenario.schema.root import Scenario
+from netsim.scenario.schema.work import CallSpec
 
-# An input matters if its worst value cuts the maximum load to less than this fraction.
+# An input matters if the maximum load at its worst value is below this part of that at its best.
 CAPACITY_FRACTION_TO_FLAG_ASSUMPTION = 0.8
 MAX_INFLUENTIAL_ASSUMPTIONS = 3
 # A prediction is tested at this fraction of its load. If that fails, the load is halved.
@@ -78,7 +86,8 @@ def estimate_capacity_range(
     def vary(assumptions: Iterable[Assumption], end: int) -> Scenario:
         """Return the scenario with these inputs at their worst (`end` 0) or best (1) values."""
         values = {each: _get_worst_and_best_values(each)[end] for each in assumptions}
-        return replace_assumed_values(scenario, values) or scenario
+        variant = replace_assumed_values(scenario, values) or scenario
+        return _lift_port_limits(variant) if end else variant
 
     def predict(variant: Scenario) -> float:
         before, after = (_predict_max_utilization(reference, each) for each in (scenario, variant))
@@ -92,12 +101,14 @@ def estimate_capacity_range(
         return _test_prediction(tester, variant, capacity)  # The law does not cover this input.
 
     worst = dict(zip(variable, tester.runner.pool.map(screen, variable), strict=True))
-    max_factor = CAPACITY_FRACTION_TO_FLAG_ASSUMPTION * capacity
+    ratios = {each: worst[each] / max(capacity, predict(vary([each], 1))) for each in variable}
     influential = sorted(
-        (each for each in variable if worst[each] < max_factor),
-        key=lambda each: worst[each] / predict(vary([each], 1)),
+        (each for each in variable if ratios[each] < CAPACITY_FRACTION_TO_FLAG_ASSUMPTION),
+        key=ratios.__getitem__,
     )[:MAX_INFLUENTIAL_ASSUMPTIONS]
-    groups = [[each] for each in influential] + ([influential] if influential[1:] else [])
+    groups = [[each] for each in influential]
+    if len(influential) != 1:  # Even inputs that matter little leave some uncertainty.
+        groups.append(influential or variable)
     ends = tester.runner.pool.map(
         lambda variant: _test_prediction(tester, variant, predict(variant)) * load_rps,
         [vary(group, end) for group in groups for end in (0, 1)],
@@ -153,10 +164,17 @@ def _predict_max_utilization(trial: Trial, variant: Scenario) -> float:
         for name, spec in variant.endpoints.items()
     }
     get_utilization = trial.metrics.resources.get_utilization
+    has_port_limit = any(
+        not call.connection.max_kept_connections
+        for spec in variant.endpoints.values()
+        for _, call in iter_calls(spec)
+    )
     utilizations = [
         each.utilization
         for each in trial.bottleneck_candidates
-        if each.cause_code not in _CAUSES_THAT_DEPEND_ON_CPU_TIME and not each.is_detected_by_errors
+        if each.cause_code not in _CAUSES_THAT_DEPEND_ON_CPU_TIME
+        and not each.is_detected_by_errors
+        and (has_port_limit or each.description.code != "bottleneck.ports")
     ]
     added_cpus = defaultdict[str, float](float)
     for name, spec in variant.endpoints.items():
@@ -180,6 +198,22 @@ def _predict_max_utilization(trial: Trial, variant: Scenario) -> float:
         cpus = get_utilization(node.cpu_resource_name) * node.cores + added_cpus[node.name]
         utilizations.append(cpus / variant.nodes[node.group].cores)
     return max(utilizations)
+
+
+def _lift_port_limits(scenario: Scenario) -> Scenario:
+    """Return the scenario with pools for the calls that open a connection each, for the best case.
+
+    A caller runs out of ports only if it closes its connections before the callee does, which
+    depends on the programs: nginx did so for over 95% of its calls to Node.js, but for less than
+    25% of those to gunicorn.
+    """
+    pool = ConnectionPolicy("pool", EXTERNAL_CLIENT_POOL_SIZE, None)
+
+    def keep(_: PathTuple, call: CallSpec) -> CallSpec:
+        is_kept = call.connection.max_kept_connections
+        return call if is_kept else call.model_copy(update={"connection": pool})
+
+    return transform_endpoints(scenario, lambda _, spec: transform_calls(spec, keep))
 
 
 def _shrink_idle_client_pools(scenario: Scenario, factor: float) -> Scenario:

@@ -22,8 +22,8 @@ from netsim.importers.live.service_times import (
 )
 from netsim.importers.stack.draft import ScenarioDraft
 
-#: How often the fit to the response times is corrected by a simulation, and by how much at most.
-LATENCY_CORRECTION_ROUNDS, MAX_LATENCY_CORRECTION = 2, 2.0
+#: How many fits to the response times are simulated, and by how much each corrects the next one.
+LATENCY_SIMULATIONS, MAX_LATENCY_CORRECTION = 3, 2.0
 #: Above this utilization, response times are mostly queueing and say little about service times.
 MAX_UTILIZATION_TO_CORRECT_LATENCY = 0.6
 
@@ -146,7 +146,8 @@ class Calibration:
         """Fit the variability of CPU times and an I/O wait to the lightest recording's latencies.
 
         The fit ignores queueing and the network. Its targets are therefore corrected by the ratio
-        of the measured to the simulated response times. Returns the mean I/O wait in seconds.
+        of the measured to the simulated response times, and the best simulated fit is kept. Returns
+        the mean I/O wait in seconds.
         """
         recording = self.recordings[0]
         traffic, rps = recording.traffic, recording.compute_rps()
@@ -177,20 +178,29 @@ class Calibration:
             for each in self.measured.values()
         )
         can_correct = is_light and recording.compute_peak_rps() == rps
-        wait_s = self._fit_and_write(dict(zip(keys, target_s, strict=True)))
-        for _ in range(LATENCY_CORRECTION_ROUNDS * can_correct):
+        fit = self._fit_without_queueing(dict(zip(keys, target_s, strict=True)))
+        error_by_fit = {}
+        for _ in range(LATENCY_SIMULATIONS * can_correct):
+            self._write_work(*fit)
             simulated = simulate(rps) if rps else None
             if simulated is None or not dynamic.keys() <= simulated.latency_s.keys():
                 break
             ratio = measured_s / average(simulated.latency_s)
+            error_by_fit[fit] = float((np.log(ratio) ** 2).sum())
+            cv, wait_s, wait_cv = fit
+            if not wait_s and ratio.max() < 1:  # Only less variation can still shorten the queues.
+                fit = max(MIN_COEFFICIENT_OF_VARIATION, round(cv / 2, 2)), 0.0, wait_cv
+                continue
             target_s = target_s * np.clip(ratio, 1 / MAX_LATENCY_CORRECTION, MAX_LATENCY_CORRECTION)
-            wait_s = self._fit_and_write(
+            fit = self._fit_without_queueing(
                 dict(zip(keys, np.maximum.accumulate(target_s), strict=True))
             )
-        return wait_s
+        fit = min(error_by_fit, key=error_by_fit.__getitem__, default=fit)
+        self._write_work(*fit)
+        return fit[1]
 
-    def _fit_and_write(self, latency_s: Mapping[str, float]) -> float:
-        """Write the work that gives these response times to a request that does not queue."""
+    def _fit_without_queueing(self, latency_s: Mapping[str, float]) -> tuple[float, float, float]:
+        """Return the arguments of `_write_work` that give a lone request these response times."""
         is_proxied = self.application != self.entry_point
         cpu_times_s = [
             each.compute_cpu_s_per_call(each.lightest)
@@ -199,6 +209,4 @@ class Calibration:
             for name, each in self.measured.items()
         ]
         limits = [each.cpu_limit or 1.0 for each in self.measured.values()]
-        cv, wait_s, wait_cv = fit_cpu_and_io_wait_to_latencies(cpu_times_s, latency_s, limits)
-        self._write_work(cv, wait_s, wait_cv)
-        return wait_s
+        return fit_cpu_and_io_wait_to_latencies(cpu_times_s, latency_s, limits)

@@ -9,7 +9,7 @@ short_warmup: >-
 measured_latency: >-
   The simulation contradicts a measurement: at {{ rps | rps }}, the p50 of "{{ workload }}" was
   {{ measured_s | duration }} in the real system and is {{ simulated_s | duration }} here. Unless you have
-  changed the system since, a CPU time, I/O wait or limit in the scenario is wrong, and so is the max load.
+  changed the system since, a CPU time, I/O wait or limit in the scenario differs from the real one.
 ipvs_backend_removed: >-
   {{ packets | plural("packet") }} on open connections got a TCP reset because the backend had been removed
   from IPVS. Clients that keep connections open must reconnect and retry (`retries: 1`).

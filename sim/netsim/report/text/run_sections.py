@@ -451,6 +451,9 @@ def _list_recommendations(
         yield (
             "No simulated change helped."
             if is_needed
+            else "The estimated capacity is sufficient, but the result is inconclusive."
+            if any(note.code == "summary.extrapolated" for note in summary.notes)
+            and summary.result == "inconclusive"
             else "Capacity is sufficient for the current load."
         )
     yield from _truncate_table((), [], hidden=len(view.recommendations) - len(shown))

@@ -71,13 +71,14 @@ def build_table(verification: VerificationData, *, verbose: bool = False) -> For
     for row in verification.rows:
         result = "FAIL" if row.is_mismatch(verification.tolerance) else "PASS"
         interval = " to ".join(_format_value(end, row.unit) for end in row.model_95 or ())
+        unjudged = "too small" if row.unit == "cores" else "imprecise"
         rows.append(
             (
                 result if row.judged else "",
                 label_metric(row),
                 _format_value(row.model, row.unit),
                 _format_value(row.measured, row.unit),
-                format_signed_percent(round(row.error, 2)) if row.judged else "too small",
+                format_signed_percent(round(row.error, 2)) if row.judged else unjudged,
                 *([interval or MISSING_VALUE_TEXT] if verbose else []),
             )
         )
