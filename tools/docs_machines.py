@@ -21,16 +21,28 @@ while there is credit, and credit refills at the baseline rate. Values that are 
 their confidence in parentheses.
 
 None of these clouds publishes a packet rate limit, so set `nic.pps` from your own measurement.
-Prices are in US dollars and change over time; set `price` to what you pay.
+
+A burstable type sustains only its CPU baseline. Above it, the instance runs out of CPU credits and
+is throttled or, in the unlimited mode that T3 instances start in, surcharged. Netsim fails such a
+load with the cause `cpu_credits`. If you accept the surcharge, set `cpu_baseline: 100%` and your
+own `price`. The catalog has no baseline for shared vCPUs, so netsim treats them as dedicated.
+
+Prices exclude tax, disks and traffic, and they change: the sources below give the date of each.
+Set `price` to what you pay, such as `7.5 EUR/month` or `0.34 USD/h`. A month has 730 hours. If a
+group changes the `cores` or `memory` of its type, its price is unknown. Netsim does not convert
+currencies: nodes that are priced in two currencies have no total cost. A price without a currency
+counts as being in the currency of the others.
 """
 COLUMNS = {
     "cores": "Cores",
+    "cpu_baseline": "CPU baseline",
     "cpu_model": "CPU model",
     "memory": "Memory",
     "rate": "Line rate",
     "baseline": "Baseline",
     "credit": "Credit",
     "price": "Price",
+    "superseded_by": "Superseded by",
     "offloads": "Offloads",
 }
 

@@ -260,7 +260,7 @@ _TYPE_BY_PATTERN_FRAGMENT = {
     "kKmMgGtT": "memory",
     "bit(/s)": "bit rate",
     "*/ *(s|m|h)": "rate",
-    "*/ *h": "price per hour",
+    "(h|month)": "price",
     "%$": "fraction",
     "{3}/[0-9]": "subnet",
     "{0,61}": "name",

@@ -12,7 +12,7 @@ from importlib import import_module  # noqa: TID251 (the public names are import
 from typing import TYPE_CHECKING, Any
 
 if TYPE_CHECKING:
-    from netsim.analysis.plan.search import SearchOptions as SearchOptions
+    from netsim.analysis.plan.planner import SearchOptions as SearchOptions
     from netsim.analysis.run import Execution as Execution
     from netsim.analysis.run import ProgressCallbacks as ProgressCallbacks
     from netsim.analysis.run import Stopping as Stopping
@@ -63,7 +63,7 @@ _MODULE_BY_NAME = {
     "ResultError": "netsim.core.errors",
     "Scenario": "netsim.scenario.schema.root",
     "ScenarioError": "netsim.scenario.problems",
-    "SearchOptions": "netsim.analysis.plan.search",
+    "SearchOptions": "netsim.analysis.plan.planner",
     "Sensitivity": "netsim.analysis.sweep.sensitivity",
     "Simulation": "netsim.api.simulation.simulation",
     "Stopping": "netsim.analysis.run",

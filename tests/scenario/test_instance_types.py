@@ -30,7 +30,7 @@ def test_explicit_keys_override_instance_type() -> None:
 
     group = loads(TEXT % f"machine: aws/c5.xlarge, cores: 3, price: 1/h, {nic}").nodes["m"]
 
-    assert (group.cores, group.price, group.nic.mtu) == (3, 1.0, 9000)
+    assert (group.cores, group.price, group.nic.mtu) == (3, (1.0, None), 9000)
     assert group.nic.rate == 10 * 10**9
     assert group.nic.burst is not None
     assert (group.nic.burst.baseline, group.nic.burst.credit) == (2 * 10**9, 10**9)

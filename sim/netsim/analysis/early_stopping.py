@@ -51,7 +51,7 @@ TIME_INVARIANT_KEYS = {
     "scenario": "netsim name description stack env_file seed duration warmup swarm nodes fabric "
     "underlay hypervisors outside networks services containers load thresholds extension",
     "nodes": "count machine role cores memory sockets smt profile cpu_model kernel nic hostnames "
-    "labels engine_labels engine live_restore price ipvs",
+    "labels engine_labels engine live_restore price cpu_baseline ipvs",
     "nic": "name rate mtu rx_queues ring offloads qdisc bond pps",
     "load": "from_ to route rate request_size response_size connection timeout connect_timeout "
     "retries",

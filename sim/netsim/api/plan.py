@@ -7,8 +7,8 @@ from collections.abc import Mapping, Sequence
 from html import escape
 
 from netsim.analysis.plan import search as analysis
+from netsim.analysis.plan.planner import SearchOptions
 from netsim.analysis.plan.result import PlanData, PlanQuestion
-from netsim.analysis.plan.search import SearchOptions
 from netsim.analysis.run import Execution, ProgressCallbacks
 from netsim.api.json_document import JsonDocument
 from netsim.report.html.plan_page import render_plan
@@ -35,6 +35,8 @@ def plan(
     *,
     max_load: str | None = None,
     min_nodes: str | None = None,
+    cheapest: str | None = None,
+    catalog: str | os.PathLike[str] | None = None,
     n_plus: int = 0,
     thresholds: Sequence[str] = (),
     growth: tuple[float, str] | None = None,
@@ -43,17 +45,22 @@ def plan(
     execution: Execution | None = None,
     progress: ProgressCallbacks | None = None,
 ) -> Plan:
-    """Find the maximum load or the minimum node count, or check N+n redundancy.
+    """Find the maximum load, the minimum node count or the cheapest machines, or check redundancy.
 
     Args:
         file: The path of a scenario file or stack file.
         max_load: The workload whose maximum request rate or user count is searched for.
         min_nodes: The node group whose minimum size is searched for.
-        n_plus: The number of nodes that may be down. Without `max_load` and `min_nodes`, the
-            scenario is checked as it is.
+        cheapest: The node group whose cheapest machine type and count are searched for. The answer
+            is in `machine`, `count`, `monthly_cost`, `currency` and `candidates`.
+        catalog: With `cheapest`, a provider such as "hetzner" or the path of a catalog file. The
+            default is the provider of the group's machine, or else all types in its currency.
+        n_plus: The number of nodes that may be down. Without a search, the scenario is checked as
+            it is.
         thresholds: The conditions to meet, such as "p99 < 50ms". They default to the scenario's
             thresholds. Unless one of them limits errors, "errors < 1%" is added.
-        growth: With `max_load`, a growth rate and its period, such as `(0.03, "month")`.
+        growth: With `max_load` or `cheapest`, a growth rate and its period, such as
+            `(0.03, "month")`.
         overrides: Values to change in the file, as for `netsim.load`.
         search: The precision, seed and engine of the search.
         execution: The number of threads. By default, all cores are used. This does not affect the
@@ -76,7 +83,8 @@ def plan(
     return Plan.wrap(
         analysis.plan(
             file,
-            PlanQuestion(max_load=max_load, min_nodes=min_nodes, n_plus=n_plus),
+            PlanQuestion(max_load=max_load, min_nodes=min_nodes, n_plus=n_plus, cheapest=cheapest),
+            catalog=catalog,
             thresholds=thresholds,
             growth=growth,
             overrides=overrides,

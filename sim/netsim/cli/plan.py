@@ -44,12 +44,29 @@ def plan_capacity(
             PLANNING_HELP_HEADING,
         ),
     ] = None,
+    cheapest: Annotated[
+        str | None,
+        declare_option(
+            "--cheapest GROUP",
+            "Find the cheapest machine type and node count for this group.",
+            PLANNING_HELP_HEADING,
+        ),
+    ] = None,
+    catalog: Annotated[
+        str | None,
+        declare_option(
+            "--catalog NAME|FILE",
+            "The machine types for --cheapest: aws, azure, digitalocean, gcp, hetzner, ovh or a "
+            "YAML file. Default: the provider of the group's machine, or all in its currency.",
+            PLANNING_HELP_HEADING,
+        ),
+    ] = None,
     n_plus: Annotated[
         int,
         declare_option(
             "--n-plus N",
-            "Require the thresholds to be met with any N nodes down. Without --max-load or "
-            "--min-nodes, this checks the current load and node count.",
+            "Require the thresholds to be met with any N nodes down. Without a search, this "
+            "checks the current load and node count.",
             PLANNING_HELP_HEADING,
             min=0,
             max=10,
@@ -68,8 +85,8 @@ def plan_capacity(
         str | None,
         declare_option(
             "--growth RATE",
-            "With --max-load, estimate when a load that grows at this rate, such as 3%/month, "
-            "reaches the maximum.",
+            "With --max-load or --cheapest, estimate when a load that grows at this rate, such as "
+            "3%/month, reaches the maximum.",
             PLANNING_HELP_HEADING,
         ),
     ] = None,
@@ -106,7 +123,7 @@ def plan_capacity(
     verbose: options.VerboseOption = False,
     quiet: options.QuietOption = False,
 ) -> None:
-    """Find the maximum load or the minimum node count, or check N+1 redundancy.
+    """Find the maximum load, the minimum node count or the cheapest machines.
 
     Simulates the scenario at different loads or sizes until it finds the point at which the
     thresholds fail. Exits with code 0 if it finds an answer or the check passes, 98 if the result
@@ -115,8 +132,9 @@ def plan_capacity(
     Examples:
         netsim plan scenario.yaml --max-load users --threshold "p99 < 200ms" --growth 5%/month
         netsim plan scenario.yaml --min-nodes worker --n-plus 1
+        netsim plan scenario.yaml --cheapest worker --catalog hetzner --n-plus 1
     """
-    from netsim.analysis.plan.search import SearchOptions
+    from netsim.analysis.plan.planner import SearchOptions
     from netsim.analysis.run import Execution, ProgressCallbacks
     from netsim.api.plan import plan
     from netsim.core.units import parse_relative_precision
@@ -129,6 +147,8 @@ def plan_capacity(
             file,
             max_load=max_load,
             min_nodes=min_nodes,
+            cheapest=cheapest,
+            catalog=catalog,
             n_plus=n_plus,
             thresholds=thresholds or (),
             growth=None if growth is None else _parse_growth_rate(growth),

@@ -160,6 +160,8 @@ class SearchProgress:
 
     def add_point(self, point: PlanPoint) -> str:
         """Record the result for one load or node count, and return the new status line."""
+        if machine := getattr(point, "machine", None):
+            return f"Searching: {point.status} with {point.at:.0f} x {machine}"
         if point.at is None:
             return "Simulating node failures"
         self._status_by_value[point.at] = point.status

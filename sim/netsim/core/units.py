@@ -190,7 +190,6 @@ _MEMORY_SIZE_NOTATION = _UnitNotation(
 _EVENT_RATE_NOTATION = _UnitNotation(
     "a rate such as 1000/s or 30/m", {"/s": 1, "/m": 60, "/h": 3_600}, ("/s",)
 )
-_PRICE_NOTATION = _UnitNotation("a price per hour, such as 0.34/h", {"/h": 1}, ("/h",))
 
 
 def parse_duration(value: object, *, positive: bool = False) -> int:
@@ -260,15 +259,6 @@ def parse_events_per_second(value: object) -> float:
     if rate_per_s > MAX_EVENT_RATE_PER_S:
         raise UnitError("OUT_OF_RANGE", f"a rate of at most {MAX_EVENT_RATE_PER_S:.0f}/s")
     return rate_per_s
-
-
-def parse_price(value: object) -> float:
-    """Convert an hourly price such as `0.34/h` to a number. The currency is not specified."""
-    text = _PRICE_NOTATION.require_string(value)
-    match = _EVENT_RATE_PATTERN.fullmatch(text)
-    if match is None or match[2] != "h":
-        raise _PRICE_NOTATION.build_parse_error(text)
-    return float(match[1])
 
 
 def parse_fraction(

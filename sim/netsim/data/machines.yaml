@@ -7,7 +7,9 @@
 #   rate              The line rate of the NIC in each direction.
 #   baseline, credit  The sustained bandwidth, and the data that can be sent at line rate first.
 #   offloads          The NIC's offloads, if they differ from the default.
-#   price             The on-demand Linux price in US dollars, in the region that the source names.
+#   cpu_baseline      The share of its vCPUs that a burstable type can use without CPU credits.
+#   price             The Linux price without tax or commitment. Its source names region and date.
+#   superseded_by     The type that replaced this one. `plan --cheapest` skips superseded types.
 #
 # None of these clouds publishes a packet rate limit. Set nic.pps from your own measurement.
 sources:
@@ -22,32 +24,71 @@ sources:
   gcp-price: "Google Compute Engine, on-demand prices, us-central1, as of 2024"
   azure: "Azure, sizes of virtual machines: vCPUs, memory and expected network bandwidth"
   azure-price: "Azure, pay as you go, East US, Linux, as of 2024"
+  aws-credits: "Amazon EC2 User Guide, Key concepts for burstable performance instances: baseline utilization per vCPU"
+  hetzner: "Hetzner Cloud, server plans: vCPUs and memory. Only CCX types have dedicated vCPUs"
+  hetzner-2024: "Hetzner, press release on the CX plans (hetzner.com/pressroom/new-cx-plans), as quoted by third parties, Germany and Finland, as of June 2024"
+  hetzner-price: "Hetzner Docs, Price adjustment (docs.hetzner.com/general/infrastructure-and-availability/price-adjustment), as quoted by third parties, Germany and Finland, without IPv4, as of 15 June 2026"
+  hetzner-nic: "Assumed to be 1 Gbit/s; no published figure was found, and it was not measured"
+  do: "DigitalOcean, Droplet sizes and Droplet limits: vCPUs, memory and network throughput. Basic Droplets (s-) have shared vCPUs"
+  do-price: "DigitalOcean, Droplet prices, from published output of `doctl compute size list` and from skypilot-org/skypilot-catalog (hourly price times 672), as of 2025"
+  ovh: "OVHcloud Public Cloud catalog, as copied in feoche/public-cost-indicator: vCPUs, memory and bandwidth"
+  ovh-price: "OVHcloud Public Cloud catalog, as copied in feoche/public-cost-indicator, France, hourly prices rounded to whole cents, as of January 2026"
   board: "Raspberry Pi 4 and 5, product briefs: four cores, Gigabit Ethernet"
   usual: "Typical configuration of such servers"
 machines:
-  aws/t3.micro: {cores: [2, aws, high], memory: [1GiB, aws, high], rate: [5Gbit, aws, high], offloads: [[tso, gso, gro, rx-checksum, tx-checksum], ena, high], baseline: [64Mbit, aws, high], credit: [185GB, assumed, low], price: [0.0104/h, aws-price, medium]}
-  aws/t3.small: {cores: [2, aws, high], memory: [2GiB, aws, high], rate: [5Gbit, aws, high], offloads: [[tso, gso, gro, rx-checksum, tx-checksum], ena, high], baseline: [128Mbit, aws, high], credit: [183GB, assumed, low], price: [0.0208/h, aws-price, medium]}
-  aws/t3.medium: {cores: [2, aws, high], memory: [4GiB, aws, high], rate: [5Gbit, aws, high], offloads: [[tso, gso, gro, rx-checksum, tx-checksum], ena, high], baseline: [256Mbit, aws, high], credit: [178GB, assumed, low], price: [0.0416/h, aws-price, medium]}
-  aws/t3.large: {cores: [2, aws, high], memory: [8GiB, aws, high], rate: [5Gbit, aws, high], offloads: [[tso, gso, gro, rx-checksum, tx-checksum], ena, high], baseline: [512Mbit, aws, high], credit: [168GB, assumed, low], price: [0.0832/h, aws-price, medium]}
-  aws/t3.xlarge: {cores: [4, aws, high], memory: [16GiB, aws, high], rate: [5Gbit, aws, high], offloads: [[tso, gso, gro, rx-checksum, tx-checksum], ena, high], baseline: [1024Mbit, aws, high], credit: [149GB, assumed, low], price: [0.1664/h, aws-price, medium]}
-  aws/t3.2xlarge: {cores: [8, aws, high], memory: [32GiB, aws, high], rate: [5Gbit, aws, high], offloads: [[tso, gso, gro, rx-checksum, tx-checksum], ena, high], baseline: [2048Mbit, aws, high], credit: [111GB, assumed, low], price: [0.3328/h, aws-price, medium]}
-  aws/c5.large: {cores: [2, aws, high], memory: [4GiB, aws, high], rate: [10Gbit, aws, high], offloads: [[tso, gso, gro, rx-checksum, tx-checksum], ena, high], baseline: [750Mbit, aws, high], credit: [394GB, uta, low], price: [0.085/h, aws-price, medium]}
-  aws/c5.xlarge: {cores: [4, aws, high], memory: [8GiB, aws, high], rate: [10Gbit, aws, high], offloads: [[tso, gso, gro, rx-checksum, tx-checksum], ena, high], baseline: [1250Mbit, aws, high], credit: [656GB, uta, medium], price: [0.17/h, aws-price, medium]}
-  aws/c5.2xlarge: {cores: [8, aws, high], memory: [16GiB, aws, high], rate: [10Gbit, aws, high], offloads: [[tso, gso, gro, rx-checksum, tx-checksum], ena, high], baseline: [2500Mbit, aws, high], credit: [1310GB, uta, low], price: [0.34/h, aws-price, medium]}
-  aws/c5.4xlarge: {cores: [16, aws, high], memory: [32GiB, aws, high], rate: [10Gbit, aws, high], offloads: [[tso, gso, gro, rx-checksum, tx-checksum], ena, high], baseline: [5Gbit, aws, high], credit: [2620GB, uta, low], price: [0.68/h, aws-price, medium]}
-  aws/m5.large: {cores: [2, aws, high], memory: [8GiB, aws, high], rate: [10Gbit, aws, high], offloads: [[tso, gso, gro, rx-checksum, tx-checksum], ena, high], baseline: [750Mbit, aws, high], credit: [394GB, uta, low], price: [0.096/h, aws-price, medium]}
-  aws/m5.xlarge: {cores: [4, aws, high], memory: [16GiB, aws, high], rate: [10Gbit, aws, high], offloads: [[tso, gso, gro, rx-checksum, tx-checksum], ena, high], baseline: [1250Mbit, aws, high], credit: [656GB, uta, low], price: [0.192/h, aws-price, medium]}
-  aws/m5.2xlarge: {cores: [8, aws, high], memory: [32GiB, aws, high], rate: [10Gbit, aws, high], offloads: [[tso, gso, gro, rx-checksum, tx-checksum], ena, high], baseline: [2500Mbit, aws, high], credit: [1310GB, uta, low], price: [0.384/h, aws-price, medium]}
-  aws/m5.4xlarge: {cores: [16, aws, high], memory: [64GiB, aws, high], rate: [10Gbit, aws, high], offloads: [[tso, gso, gro, rx-checksum, tx-checksum], ena, high], baseline: [5Gbit, aws, high], credit: [2620GB, uta, low], price: [0.768/h, aws-price, medium]}
-  gcp/e2-standard-2: {cores: [2, gcp, high], memory: [8GiB, gcp, high], rate: [4Gbit, gcp, high], offloads: [[tso, gso, gro, rx-checksum, tx-checksum], gve, high], price: [0.067/h, gcp-price, medium]}
-  gcp/e2-standard-4: {cores: [4, gcp, high], memory: [16GiB, gcp, high], rate: [8Gbit, gcp, high], offloads: [[tso, gso, gro, rx-checksum, tx-checksum], gve, high], price: [0.134/h, gcp-price, medium]}
-  gcp/e2-standard-8: {cores: [8, gcp, high], memory: [32GiB, gcp, high], rate: [16Gbit, gcp, high], offloads: [[tso, gso, gro, rx-checksum, tx-checksum], gve, high], price: [0.268/h, gcp-price, medium]}
-  gcp/n2-standard-2: {cores: [2, gcp, high], memory: [8GiB, gcp, high], rate: [10Gbit, gcp, high], offloads: [[tso, gso, gro, rx-checksum, tx-checksum], gve, high], price: [0.0971/h, gcp-price, medium]}
-  gcp/n2-standard-4: {cores: [4, gcp, high], memory: [16GiB, gcp, high], rate: [10Gbit, gcp, high], offloads: [[tso, gso, gro, rx-checksum, tx-checksum], gve, high], price: [0.1942/h, gcp-price, medium]}
-  gcp/n2-standard-8: {cores: [8, gcp, high], memory: [32GiB, gcp, high], rate: [16Gbit, gcp, high], offloads: [[tso, gso, gro, rx-checksum, tx-checksum], gve, high], price: [0.3885/h, gcp-price, medium]}
-  azure/D2s_v5: {cores: [2, azure, high], memory: [8GiB, azure, high], rate: [12500Mbit, azure, high], offloads: [[tso, gso, gro, rx-checksum, tx-checksum], netvsc, high], price: [0.096/h, azure-price, medium]}
-  azure/D4s_v5: {cores: [4, azure, high], memory: [16GiB, azure, high], rate: [12500Mbit, azure, high], offloads: [[tso, gso, gro, rx-checksum, tx-checksum], netvsc, high], price: [0.192/h, azure-price, medium]}
-  azure/D8s_v5: {cores: [8, azure, high], memory: [32GiB, azure, high], rate: [12500Mbit, azure, high], offloads: [[tso, gso, gro, rx-checksum, tx-checksum], netvsc, high], price: [0.384/h, azure-price, medium]}
+  aws/t3.micro: {cores: [2, aws, high], cpu_baseline: [10%, aws-credits, high], memory: [1GiB, aws, high], rate: [5Gbit, aws, high], offloads: [[tso, gso, gro, rx-checksum, tx-checksum], ena, high], baseline: [64Mbit, aws, high], credit: [185GB, assumed, low], price: [0.0104 USD/h, aws-price, medium]}
+  aws/t3.small: {cores: [2, aws, high], cpu_baseline: [20%, aws-credits, high], memory: [2GiB, aws, high], rate: [5Gbit, aws, high], offloads: [[tso, gso, gro, rx-checksum, tx-checksum], ena, high], baseline: [128Mbit, aws, high], credit: [183GB, assumed, low], price: [0.0208 USD/h, aws-price, medium]}
+  aws/t3.medium: {cores: [2, aws, high], cpu_baseline: [20%, aws-credits, high], memory: [4GiB, aws, high], rate: [5Gbit, aws, high], offloads: [[tso, gso, gro, rx-checksum, tx-checksum], ena, high], baseline: [256Mbit, aws, high], credit: [178GB, assumed, low], price: [0.0416 USD/h, aws-price, medium]}
+  aws/t3.large: {cores: [2, aws, high], cpu_baseline: [30%, aws-credits, high], memory: [8GiB, aws, high], rate: [5Gbit, aws, high], offloads: [[tso, gso, gro, rx-checksum, tx-checksum], ena, high], baseline: [512Mbit, aws, high], credit: [168GB, assumed, low], price: [0.0832 USD/h, aws-price, medium]}
+  aws/t3.xlarge: {cores: [4, aws, high], cpu_baseline: [40%, aws-credits, high], memory: [16GiB, aws, high], rate: [5Gbit, aws, high], offloads: [[tso, gso, gro, rx-checksum, tx-checksum], ena, high], baseline: [1024Mbit, aws, high], credit: [149GB, assumed, low], price: [0.1664 USD/h, aws-price, medium]}
+  aws/t3.2xlarge: {cores: [8, aws, high], cpu_baseline: [40%, aws-credits, high], memory: [32GiB, aws, high], rate: [5Gbit, aws, high], offloads: [[tso, gso, gro, rx-checksum, tx-checksum], ena, high], baseline: [2048Mbit, aws, high], credit: [111GB, assumed, low], price: [0.3328 USD/h, aws-price, medium]}
+  aws/c5.large: {cores: [2, aws, high], memory: [4GiB, aws, high], rate: [10Gbit, aws, high], offloads: [[tso, gso, gro, rx-checksum, tx-checksum], ena, high], baseline: [750Mbit, aws, high], credit: [394GB, uta, low], price: [0.085 USD/h, aws-price, medium]}
+  aws/c5.xlarge: {cores: [4, aws, high], memory: [8GiB, aws, high], rate: [10Gbit, aws, high], offloads: [[tso, gso, gro, rx-checksum, tx-checksum], ena, high], baseline: [1250Mbit, aws, high], credit: [656GB, uta, medium], price: [0.17 USD/h, aws-price, medium]}
+  aws/c5.2xlarge: {cores: [8, aws, high], memory: [16GiB, aws, high], rate: [10Gbit, aws, high], offloads: [[tso, gso, gro, rx-checksum, tx-checksum], ena, high], baseline: [2500Mbit, aws, high], credit: [1310GB, uta, low], price: [0.34 USD/h, aws-price, medium]}
+  aws/c5.4xlarge: {cores: [16, aws, high], memory: [32GiB, aws, high], rate: [10Gbit, aws, high], offloads: [[tso, gso, gro, rx-checksum, tx-checksum], ena, high], baseline: [5Gbit, aws, high], credit: [2620GB, uta, low], price: [0.68 USD/h, aws-price, medium]}
+  aws/m5.large: {cores: [2, aws, high], memory: [8GiB, aws, high], rate: [10Gbit, aws, high], offloads: [[tso, gso, gro, rx-checksum, tx-checksum], ena, high], baseline: [750Mbit, aws, high], credit: [394GB, uta, low], price: [0.096 USD/h, aws-price, medium]}
+  aws/m5.xlarge: {cores: [4, aws, high], memory: [16GiB, aws, high], rate: [10Gbit, aws, high], offloads: [[tso, gso, gro, rx-checksum, tx-checksum], ena, high], baseline: [1250Mbit, aws, high], credit: [656GB, uta, low], price: [0.192 USD/h, aws-price, medium]}
+  aws/m5.2xlarge: {cores: [8, aws, high], memory: [32GiB, aws, high], rate: [10Gbit, aws, high], offloads: [[tso, gso, gro, rx-checksum, tx-checksum], ena, high], baseline: [2500Mbit, aws, high], credit: [1310GB, uta, low], price: [0.384 USD/h, aws-price, medium]}
+  aws/m5.4xlarge: {cores: [16, aws, high], memory: [64GiB, aws, high], rate: [10Gbit, aws, high], offloads: [[tso, gso, gro, rx-checksum, tx-checksum], ena, high], baseline: [5Gbit, aws, high], credit: [2620GB, uta, low], price: [0.768 USD/h, aws-price, medium]}
+  gcp/e2-standard-2: {cores: [2, gcp, high], memory: [8GiB, gcp, high], rate: [4Gbit, gcp, high], offloads: [[tso, gso, gro, rx-checksum, tx-checksum], gve, high], price: [0.067 USD/h, gcp-price, medium]}
+  gcp/e2-standard-4: {cores: [4, gcp, high], memory: [16GiB, gcp, high], rate: [8Gbit, gcp, high], offloads: [[tso, gso, gro, rx-checksum, tx-checksum], gve, high], price: [0.134 USD/h, gcp-price, medium]}
+  gcp/e2-standard-8: {cores: [8, gcp, high], memory: [32GiB, gcp, high], rate: [16Gbit, gcp, high], offloads: [[tso, gso, gro, rx-checksum, tx-checksum], gve, high], price: [0.268 USD/h, gcp-price, medium]}
+  gcp/n2-standard-2: {cores: [2, gcp, high], memory: [8GiB, gcp, high], rate: [10Gbit, gcp, high], offloads: [[tso, gso, gro, rx-checksum, tx-checksum], gve, high], price: [0.0971 USD/h, gcp-price, medium]}
+  gcp/n2-standard-4: {cores: [4, gcp, high], memory: [16GiB, gcp, high], rate: [10Gbit, gcp, high], offloads: [[tso, gso, gro, rx-checksum, tx-checksum], gve, high], price: [0.1942 USD/h, gcp-price, medium]}
+  gcp/n2-standard-8: {cores: [8, gcp, high], memory: [32GiB, gcp, high], rate: [16Gbit, gcp, high], offloads: [[tso, gso, gro, rx-checksum, tx-checksum], gve, high], price: [0.3885 USD/h, gcp-price, medium]}
+  azure/D2s_v5: {cores: [2, azure, high], memory: [8GiB, azure, high], rate: [12500Mbit, azure, high], offloads: [[tso, gso, gro, rx-checksum, tx-checksum], netvsc, high], price: [0.096 USD/h, azure-price, medium]}
+  azure/D4s_v5: {cores: [4, azure, high], memory: [16GiB, azure, high], rate: [12500Mbit, azure, high], offloads: [[tso, gso, gro, rx-checksum, tx-checksum], netvsc, high], price: [0.192 USD/h, azure-price, medium]}
+  azure/D8s_v5: {cores: [8, azure, high], memory: [32GiB, azure, high], rate: [12500Mbit, azure, high], offloads: [[tso, gso, gro, rx-checksum, tx-checksum], netvsc, high], price: [0.384 USD/h, azure-price, medium]}
+  hetzner/cx22: {cores: [2, hetzner, high], memory: [4GiB, hetzner, high], rate: [1Gbit, hetzner-nic, low], price: [3.79 EUR/month, hetzner-2024, medium], superseded_by: [hetzner/cx23, hetzner, high]}
+  hetzner/cx32: {cores: [4, hetzner, high], memory: [8GiB, hetzner, high], rate: [1Gbit, hetzner-nic, low], price: [6.80 EUR/month, hetzner-2024, medium], superseded_by: [hetzner/cx33, hetzner, high]}
+  hetzner/cx42: {cores: [8, hetzner, high], memory: [16GiB, hetzner, high], rate: [1Gbit, hetzner-nic, low], price: [16.40 EUR/month, hetzner-2024, medium], superseded_by: [hetzner/cx43, hetzner, high]}
+  hetzner/cx52: {cores: [16, hetzner, high], memory: [32GiB, hetzner, high], rate: [1Gbit, hetzner-nic, low], price: [32.40 EUR/month, hetzner-2024, medium], superseded_by: [hetzner/cx53, hetzner, high]}
+  hetzner/cx23: {cores: [2, hetzner, high], memory: [4GiB, hetzner, high], rate: [1Gbit, hetzner-nic, low], price: [5.49 EUR/month, hetzner-price, medium]}
+  hetzner/cx33: {cores: [4, hetzner, high], memory: [8GiB, hetzner, high], rate: [1Gbit, hetzner-nic, low], price: [8.49 EUR/month, hetzner-price, medium]}
+  hetzner/cx43: {cores: [8, hetzner, high], memory: [16GiB, hetzner, high], rate: [1Gbit, hetzner-nic, low], price: [15.99 EUR/month, hetzner-price, medium]}
+  hetzner/cx53: {cores: [16, hetzner, high], memory: [32GiB, hetzner, high], rate: [1Gbit, hetzner-nic, low], price: [29.49 EUR/month, hetzner-price, medium]}
+  hetzner/cpx32: {cores: [4, hetzner, high], memory: [8GiB, hetzner, high], rate: [1Gbit, hetzner-nic, low], price: [35.49 EUR/month, hetzner-price, medium]}
+  hetzner/cpx42: {cores: [8, hetzner, high], memory: [16GiB, hetzner, high], rate: [1Gbit, hetzner-nic, low], price: [69.49 EUR/month, hetzner-price, medium]}
+  hetzner/ccx13: {cores: [2, hetzner, high], memory: [8GiB, hetzner, high], rate: [1Gbit, hetzner-nic, low], price: [42.99 EUR/month, hetzner-price, medium]}
+  hetzner/ccx23: {cores: [4, hetzner, high], memory: [16GiB, hetzner, high], rate: [1Gbit, hetzner-nic, low], price: [85.99 EUR/month, hetzner-price, medium]}
+  digitalocean/s-1vcpu-1gb: {cores: [1, do, high], memory: [1GiB, do, high], rate: [2Gbit, do, high], price: [6 USD/month, do-price, medium]}
+  digitalocean/s-1vcpu-2gb: {cores: [1, do, high], memory: [2GiB, do, high], rate: [2Gbit, do, high], price: [12 USD/month, do-price, medium]}
+  digitalocean/s-2vcpu-2gb: {cores: [2, do, high], memory: [2GiB, do, high], rate: [2Gbit, do, high], price: [18 USD/month, do-price, medium]}
+  digitalocean/s-2vcpu-4gb: {cores: [2, do, high], memory: [4GiB, do, high], rate: [2Gbit, do, high], price: [24 USD/month, do-price, medium]}
+  digitalocean/s-4vcpu-8gb: {cores: [4, do, high], memory: [8GiB, do, high], rate: [2Gbit, do, high], price: [48 USD/month, do-price, medium]}
+  digitalocean/g-2vcpu-8gb: {cores: [2, do, high], memory: [8GiB, do, high], rate: [2Gbit, do, high], price: [63 USD/month, do-price, medium]}
+  digitalocean/g-8vcpu-32gb: {cores: [8, do, high], memory: [32GiB, do, high], rate: [2Gbit, do, high], price: [252 USD/month, do-price, medium]}
+  digitalocean/g-16vcpu-64gb: {cores: [16, do, high], memory: [64GiB, do, high], rate: [2Gbit, do, high], price: [504 USD/month, do-price, medium]}
+  ovh/d2-2: {cores: [1, ovh, high], memory: [2GiB, ovh, high], rate: [100Mbit, ovh, medium], price: [5.49 EUR/month, ovh-price, medium]}
+  ovh/d2-4: {cores: [2, ovh, high], memory: [4GiB, ovh, high], rate: [250Mbit, ovh, medium], price: [11.00 EUR/month, ovh-price, medium]}
+  ovh/d2-8: {cores: [4, ovh, high], memory: [8GiB, ovh, high], rate: [500Mbit, ovh, medium], price: [19.80 EUR/month, ovh-price, medium]}
+  ovh/c3-4: {cores: [2, ovh, high], memory: [4GiB, ovh, high], rate: [250Mbit, ovh, medium], price: [0.04 EUR/h, ovh-price, low]}
+  ovh/c3-8: {cores: [4, ovh, high], memory: [8GiB, ovh, high], rate: [500Mbit, ovh, medium], price: [0.08 EUR/h, ovh-price, low]}
+  ovh/c3-16: {cores: [8, ovh, high], memory: [16GiB, ovh, high], rate: [1000Mbit, ovh, medium], price: [0.17 EUR/h, ovh-price, low]}
+  ovh/c3-32: {cores: [16, ovh, high], memory: [32GiB, ovh, high], rate: [2000Mbit, ovh, medium], price: [0.33 EUR/h, ovh-price, low]}
+  ovh/b3-8: {cores: [2, ovh, high], memory: [8GiB, ovh, high], rate: [500Mbit, ovh, medium]}
+  ovh/b3-16: {cores: [4, ovh, high], memory: [16GiB, ovh, high], rate: [1000Mbit, ovh, medium]}
+  ovh/b3-32: {cores: [8, ovh, high], memory: [32GiB, ovh, high], rate: [2000Mbit, ovh, medium]}
   server/1g: {cores: [8, usual, low], rate: [1Gbit, usual, low]}
   server/10g: {cores: [16, usual, low], rate: [10Gbit, usual, low]}
   server/25g: {cores: [32, usual, low], rate: [25Gbit, usual, low]}

@@ -102,7 +102,12 @@ def _list_fabric_assumptions(model: Model) -> Iterator[Message]:
 
 
 def _list_hardware_assumptions(scenario: Scenario) -> Iterator[Message]:
+    currencies = {group.price.currency or "" for group in scenario.nodes.values() if group.price}
+    if len(currencies) > 1:
+        yield message("modeling.currencies", currencies=sorted(currencies - {""}))
     for name, group in scenario.nodes.items():
+        if group.cpu_baseline < 1:
+            yield message("modeling.cpu_credits", group=name, baseline=group.cpu_baseline)
         if group.machine is not None:
             facts = load_machine_catalog()[group.machine].values()
             uncertain = sorted({fact.source for fact in facts if fact.confidence == "low"})

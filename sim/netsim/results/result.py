@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Any, Final, Literal, Self
 from pydantic import Field, PrivateAttr
 
 from netsim.core.messages import Message
+from netsim.core.prices import Price, sum_prices
 from netsim.core.stats.intervals import COLUMN_SUFFIX_BY_ESTIMATE_FIELD
 from netsim.network.limits.base import Limit
 from netsim.results.metrics.resource_columns import (
@@ -176,10 +177,12 @@ class ResultData(ResultModel):
         return [each.detail for each in self.findings if each.kind.group == "simulation"]
 
     @property
-    def price_per_h(self) -> float | None:
-        """The total hourly price of the nodes that have a price, or None if none has."""
-        priced = [group for group in self.setup.nodes if group.price_per_h is not None]
-        return sum(group.count * (group.price_per_h or 0) for group in priced) if priced else None
+    def price(self) -> Price | None:
+        """The price of all nodes, or None if a node group has none or the currencies differ."""
+        return sum_prices(
+            (g.count, None if g.price_per_h is None else Price(g.price_per_h, g.currency))
+            for g in self.setup.nodes
+        )
 
     @property
     def workloads(self) -> pd.DataFrame:

@@ -50,7 +50,8 @@ def describe_setup(model: Model, engine: str) -> Setup:
                 profile=group.profile,
                 nic_bps=group.nic.rate,
                 mtu=group.nic.mtu,
-                price_per_h=group.price,
+                price_per_h=group.price.per_h if group.price else None,
+                currency=group.price.currency if group.price else None,
                 smt=group.smt,
             )
             for name, group in scenario.nodes.items()

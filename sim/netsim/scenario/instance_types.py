@@ -6,6 +6,7 @@ from functools import cache
 from typing import Any, NamedTuple
 
 from netsim.core.data_files import load_data_table
+from netsim.core.units import UnitError, parse_memory
 
 
 class InstanceTypeProperty(NamedTuple):
@@ -27,7 +28,7 @@ def load_machine_catalog() -> dict[str, dict[str, InstanceTypeProperty]]:
     """Return the properties of each instance type, by its name.
 
     Every type has `cores` and `rate`. Where they are known, it also has `cpu_model`, `memory`,
-    `baseline`, `credit`, `offloads` and `price`.
+    `baseline`, `credit`, `offloads`, `cpu_baseline`, `price` and `superseded_by`.
     """
     data = load_data_table("machines.yaml")
     return {
@@ -42,7 +43,8 @@ def load_machine_catalog() -> dict[str, dict[str, InstanceTypeProperty]]:
 def apply_machine_defaults(group: dict[str, Any]) -> dict[str, Any]:
     """Fill in a node group's omitted settings from the instance type that `machine` names.
 
-    Nothing is added if the instance type is unknown.
+    Nothing is added if the instance type is unknown. Its price applies only if the group keeps its
+    cores and memory.
     """
     name = group.get("machine")
     if not isinstance(name, str) or name not in load_machine_catalog():
@@ -52,10 +54,21 @@ def apply_machine_defaults(group: dict[str, Any]) -> dict[str, Any]:
         properties = load_machine_catalog()[name]
         return {key: properties[key].value for key in keys if key in properties}
 
-    merged = select("cores", "cpu_model", "memory", "price") | group
+    merged = select("cores", "cpu_baseline", "cpu_model", "memory") | group
+    if _has_catalog_size(merged, select("cores", "memory")):
+        merged = select("price") | merged
     if isinstance(nic := group.get("nic"), dict | None):
         burst = select("baseline", "credit")
         merged["nic"] = (
             select("rate", "offloads") | ({"burst": burst} if burst else {}) | (nic or {})
         )
     return merged
+
+
+def _has_catalog_size(group: dict[str, Any], size: dict[str, Any]) -> bool:
+    try:
+        return group["cores"] == size["cores"] and (
+            "memory" not in size or parse_memory(group["memory"]) == parse_memory(size["memory"])
+        )
+    except UnitError:  # The schema reports it.
+        return False

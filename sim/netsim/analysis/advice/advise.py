@@ -474,7 +474,7 @@ class _SummaryBuilder:
             set=dict(change.cli_overrides),
             before=before,
             after=after,
-            price_per_h=variant.price_per_h,
+            price_per_h=variant.price.per_h if variant.price else None,
         )
 
     def _can_afford_load_curve(self, search: CapacitySearchResult) -> bool:

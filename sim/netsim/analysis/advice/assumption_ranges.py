@@ -45,7 +45,14 @@ MAX_CLIENT_CONNECTION_IDLE_S = 60
 # A passing trial is trusted to predict a maximum load of up to this many times the load it had.
 MAX_LOAD_EXTRAPOLATION_FACTOR = 5.0
 
-_CAUSES_THAT_DEPEND_ON_CPU_TIME = ("cpu", "cpu_limit", "threads", "workers", "client_pool")
+_CAUSES_THAT_DEPEND_ON_CPU_TIME = (
+    "cpu",
+    "cpu_credits",
+    "cpu_limit",
+    "threads",
+    "workers",
+    "client_pool",
+)
 _INPUT_KIND_BY_SCENARIO_SECTION: dict[object, Literal["cpu_time", "cores", "load"]] = {
     "nodes": "cores",
     "load": "load",

@@ -11,6 +11,8 @@ from netsim.scenario.programs import identify_endpoint
 from netsim.scenario.replace import replace_values
 from netsim.scenario.schema.root import Scenario
 
+_KEYS_THAT_CHANGE_THE_PRICE = (("cores",), ("memory",), ("nic", "rate"), ("nic", "burst"))
+
 
 class ScenarioChange(NamedTuple):
     """New values for one or more scenario keys.
@@ -58,8 +60,13 @@ class ScenarioChange(NamedTuple):
         )
 
     def apply_to(self, scenario: Scenario) -> Scenario:
-        """Return a copy of the scenario with the new values."""
-        return replace_values(scenario, self.values_by_key_path)
+        """Return a copy of the scenario with the new values. Larger machines have no price."""
+        unknown_prices = {
+            (*path[:2], "price"): None
+            for path in self.values_by_key_path
+            if path[0] == "nodes" and path[2:4] in _KEYS_THAT_CHANGE_THE_PRICE
+        }
+        return replace_values(scenario, {**self.values_by_key_path, **unknown_prices})
 
     def is_allowed(self, scenario: Scenario) -> bool:
         """Return False if the change would add copies of a program that must run only once.

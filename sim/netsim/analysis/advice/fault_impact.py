@@ -314,7 +314,7 @@ class FaultRemedyExperiment:
             set=dict(change.cli_overrides),
             before=before._measure_event_impact(event_index, len(before.records)),
             after=after._measure_event_impact(event_index, runs),
-            price_per_h=after.scenario.price_per_h,
+            price_per_h=after.scenario.price.per_h if after.scenario.price else None,
             failover_index=event_index,
             runs=runs if runs < len(self.records) else None,
             duration_s=after.scenario.duration / PS_PER_S if is_extended else None,

@@ -27,6 +27,7 @@ CAUSAL_ORDER = (
     "blocked",
     "engine_defect",
     "cpu",
+    "cpu_credits",
     "cpu_limit",
     "threads",
     "memory",

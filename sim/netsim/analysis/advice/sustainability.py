@@ -24,6 +24,7 @@ from netsim.results.metrics.backlog import (
     MAX_BACKLOG_GROWTH_FRACTION,
     measure_workload_backlog_growth,
 )
+from netsim.results.metrics.cpu_credits import compute_cpu_to_baseline_ratios
 from netsim.results.metrics.health_checks import list_unhealthy_services
 from netsim.results.schema.thresholds import Status, ThresholdResult
 from netsim.results.thresholds.evaluate import evaluate_thresholds
@@ -179,7 +180,11 @@ def judge_whether_trial_sustained_load(
         outcome.threshold_estimates
     )
     for workload in trial.metrics.workloads:
-        if overload := _detect_overload(trial, workload, margin) or _detect_unhealthy_tasks(trial):
+        if overload := (
+            _detect_overload(trial, workload, margin)
+            or _detect_unhealthy_tasks(trial)
+            or _detect_credit_exhaustion(trial, margin)
+        ):
             if outcome.status != "fail":
                 outcome.status, outcome.reason = "fail", overload.reason
             if (
@@ -287,6 +292,15 @@ def _detect_unhealthy_tasks(trial: Trial) -> _OverloadEvidence | None:
         return None
     reason = message("overload.unhealthy", services=services)
     return _OverloadEvidence(reason, LOG_RATIO_FOR_UNHEALTHY_TASKS)
+
+
+def _detect_credit_exhaustion(trial: Trial, margin: float) -> _OverloadEvidence | None:
+    """Return evidence of overload if a burstable instance exceeds its CPU baseline, or None."""
+    for node, ratio in compute_cpu_to_baseline_ratios(trial.metrics):
+        if ratio * (1 + margin) > 1:
+            reason = message("overload.cpu_credits", node=node.name, ratio=ratio)
+            return _OverloadEvidence(reason, math.log(ratio * (1 + margin)))
+    return None
 
 
 def _detect_hardware_overload(trial: Trial, margin: float) -> _OverloadEvidence | None:

@@ -20,13 +20,15 @@ class PlanQuestion(AnalysisModel):
     Attributes:
         max_load: Name of the workload whose maximum load was searched for.
         min_nodes: Name of the node group whose minimum size was searched for.
-        n_plus: Number of nodes that may be down. Without the other two fields, the question is
+        n_plus: Number of nodes that may be down. Without the other fields, the question is
             whether the scenario as it is meets its thresholds with that many nodes down.
+        cheapest: Name of the node group whose cheapest machine type and count were searched for.
     """
 
     max_load: str | None
     min_nodes: str | None
     n_plus: int
+    cheapest: str | None = None
 
 
 class PlanSummary(AnalysisModel):
@@ -76,6 +78,29 @@ class PlanPoint(AnalysisModel):
     utilization: float | None = None
     errors: dict[str, int] = {}
     hostnames: dict[str, str] = Field(default_factory=dict, exclude=True)
+
+
+class PlanCandidate(PlanPoint):
+    """A machine type and node count that the search for the cheapest one considered.
+
+    Attributes:
+        status: As for a point, or "skipped" if the candidate costs more than the answer and was
+            not simulated.
+        machine: The name of the machine type.
+        count: The number of nodes in the group.
+        monthly_cost: The cost of these nodes for 730 hours, without other node groups.
+        headroom: The estimated growth of all workloads that it sustains: 0.5 is 50%. It is
+            measured only for candidates that pass.
+        max_headroom: An upper bound on the headroom, from the CPU time of the services. It is at
+            most 0 for a candidate that fails.
+    """
+
+    status: Status | Literal["skipped"]  # type: ignore[assignment]
+    machine: str
+    count: int
+    monthly_cost: float
+    headroom: float | None = None
+    max_headroom: float | None = None
 
 
 class GrowthForecast(AnalysisModel):
@@ -133,9 +158,15 @@ class PlanData(AnalysisModel):
         implicit_thresholds: Number of thresholds at the end of the list that netsim added.
         status: For a search, "found", "impossible" (no value passes) or "inconclusive". For a
             redundancy check, "pass", "fail" or "inconclusive".
+        machine: The cheapest machine type that passes, if that was the question.
+        count: The number of those machines.
+        monthly_cost: Their cost per month, without other node groups.
+        candidates: The answer, why each type fails at a lower cost, and some more expensive
+            alternatives, ordered by cost.
         limited_by: The failing point next to the answer, which shows what sets the limit.
         growth: The forecast, if a growth rate was given.
         price: The cost, if every node group has a price.
+        currency: The currency of all costs, such as "EUR". None if the prices name none.
         contradictions: Pairs of a passing and a failing point that are in the wrong order. The
             search assumes that there are none.
         points: All evaluated points in ascending order.
@@ -151,9 +182,14 @@ class PlanData(AnalysisModel):
     implicit_thresholds: int
     status: PlanStatus
     summary: PlanSummary
+    machine: str | None = None
+    count: int | None = None
+    monthly_cost: float | None = None
+    candidates: tuple[PlanCandidate, ...] = ()
     limited_by: PlanPoint | None = None
     growth: GrowthForecast | None = None
     price: PlanPrice | None = None
+    currency: str | None = None
     contradictions: tuple[tuple[float, float], ...] = ()
     points: tuple[PlanPoint, ...] = ()
     notes: tuple[Message, ...] = ()

@@ -63,27 +63,36 @@ def build_runnable_variant(
     return _remove_pending_tasks(variant, find_pending_tasks(variant)), notes
 
 
-def find_pending_tasks(scenario: Scenario, nodes_down: Collection[str] = ()) -> list[PendingTasks]:
-    """Return the services with tasks that fit on no node after `nodes_down` have failed.
-
-    As in Swarm, the tasks on the other nodes stay where they are, and only the displaced ones
-    compete for the room that is left. A global service is listed only if it has no node at all.
-    """
+def place_initial_tasks(scenario: Scenario) -> tuple[TaskPlacementRanker, dict[str, Counter[str]]]:
+    """Place all tasks that fit, and return the scheduler and each service's task count by node."""
     nodes = build_nodes(scenario, ModelProblems(scenario))
     ranker = TaskPlacementRanker(nodes.values())
     placement = {name: Counter[str]() for name in scenario.services}
     for name, service in scenario.services.items():
         if service.is_global:
-            for node in ranker.eligible_nodes(service):
+            eligible = ranker.eligible_nodes(service)
+            for node in ranker.nodes_with_capacity(eligible, service, placement[name]):
                 ranker.add_tasks(node, service, placement[name])
         else:
             ranker.place_tasks(service, placement[name], service.initial_task_count)
+    return ranker, placement
+
+
+def find_pending_tasks(scenario: Scenario, nodes_down: Collection[str] = ()) -> list[PendingTasks]:
+    """Return the services with tasks that fit on no node after `nodes_down` have failed.
+
+    As in Swarm, the tasks on the other nodes stay where they are, and only the displaced ones
+    compete for the room that is left. A global service needs room on each node that it selects.
+    """
+    ranker, placement = place_initial_tasks(scenario)
     ranker.nodes = [node for node in ranker.nodes if node.name not in nodes_down]
     pending = []
     for name, service in scenario.services.items():
         tasks = Counter({node.name: placement[name][node.name] for node in ranker.nodes})
-        wanted = 1 if service.is_global else service.initial_task_count
-        if not service.is_global:
+        if service.is_global:
+            wanted = max(1, len(ranker.eligible_nodes(service)))
+        else:
+            wanted = service.initial_task_count
             ranker.place_tasks(service, tasks, wanted - tasks.total())
         if tasks.total() < wanted:
             error = ranker.explain_no_suitable_node(service, tasks)

@@ -1,98 +1,53 @@
-"""The search for the maximum load or the minimum node count, and the redundancy check."""
+"""Runs the search that answers a `netsim plan` question, and builds its result."""
 
 from __future__ import annotations
 
 import math
 import os
 import time
-from collections import Counter
-from collections.abc import Callable, Collection, Mapping, Sequence
-from dataclasses import dataclass, field
+from collections.abc import Collection, Mapping, Sequence
 
-from netsim.analysis.advice.bisection import (
-    SearchPointVerdict,
-    SearchResult,
-    SearchSpace,
-    find_pass_fail_boundary,
-)
+from netsim.analysis.advice.capacity import find_capacity
 from netsim.analysis.advice.objectives import (
-    ServiceLevelObjectives,
     parse_objectives,
-    parse_scenario_threshold,
 )
-from netsim.analysis.advice.steady_state import TrialDurationPolicy, to_steady_state
-from netsim.analysis.advice.sustainability import TrialOutcome
+from netsim.analysis.advice.steady_state import to_steady_state
 from netsim.analysis.advice.trial_runner import (
     MIN_RUNS_BEFORE_FIRST_THRESHOLD_CHECK,
     TrialRunner,
     plan_run_counts_for_threshold_checks,
 )
 from netsim.analysis.loading import load
+from netsim.analysis.plan.catalog import MachineType, load_machine_types
+from netsim.analysis.plan.cheapest import CheapestSearch, compute_cpu_demand
+from netsim.analysis.plan.planner import CapacityPlanner, SearchOptions
 from netsim.analysis.plan.result import (
     GrowthForecast,
+    PlanCandidate,
     PlanData,
     PlanManifest,
     PlanPoint,
     PlanPrice,
     PlanQuestion,
-    PlanStatus,
     PlanSummary,
 )
 from netsim.analysis.plan.scheduling import (
-    build_runnable_variant,
     find_pending_tasks,
 )
-from netsim.analysis.plan.variants import (
-    add_nodes,
-    choose_nodes_to_remove,
-    explain_dependency_on_nodes,
-    list_failed_node_combinations,
-    map_surviving_nodes_to_new_names,
-    remove_nodes,
-)
-from netsim.analysis.rejections import describe_first_exceeded_hard_limit, describe_invalid_scenario
 from netsim.analysis.result_base import get_hostnames
 from netsim.analysis.run import Execution, ProgressCallbacks
 from netsim.core.errors import EngineError
 from netsim.core.messages import Message, message
+from netsim.core.prices import parse_price
 from netsim.network.build import build_model
 from netsim.results.schema.manifest import ScenarioIdentity
-from netsim.scenario.load_factor import scale_scenario_load
+from netsim.scenario.instance_types import load_machine_catalog
 from netsim.scenario.overrides import Overrides
-from netsim.scenario.problems import ScenarioError, suggest_valid_names
+from netsim.scenario.problems import suggest_valid_names
 from netsim.scenario.schema.root import Scenario
-from netsim.scenario.thresholds import ThresholdSyntaxError
 from netsim.simulation.runner.precompile import precompile_engine
 from netsim.simulation.runner.run import catch_first_ctrl_c, resolve_engine
 from netsim.simulation.runner.threads import resolve_job_count
-
-# The search stays within these factors of the scenario's load and node count.
-MAX_LOAD_FACTOR = 1024
-MAX_NODE_COUNT_FACTOR = 64
-MAX_BISECTION_EVALUATIONS = 40
-#: At every load, a run has as many requests as the scenario itself, but at least this many.
-MIN_REQUESTS_PER_RUN = 5000.0
-#: Ordered from best to worst.
-_STATUSES_BEST_FIRST = ("pass", "inconclusive", "fail")
-
-
-@dataclass(frozen=True, kw_only=True)
-class SearchOptions:
-    """Settings of the search in `netsim.plan`.
-
-    Attributes:
-        tolerance: The search ends when the maximum load is known within this fraction.
-        max_runs: The maximum number of runs for each load or node count.
-        seed: The random seed, which all points share. Defaults to the scenario's seed.
-        engine: The simulation engine, as for `netsim.run`.
-        on_point: Receives each point as soon as it is evaluated.
-    """
-
-    tolerance: float = 0.02
-    max_runs: int = 40
-    seed: int | None = None
-    engine: str = "auto"
-    on_point: Callable[[PlanPoint], None] | None = None
 
 
 def plan(
@@ -105,27 +60,27 @@ def plan(
     search: SearchOptions,
     execution: Execution,
     progress: ProgressCallbacks,
+    catalog: str | os.PathLike[str] | None = None,
 ) -> PlanData:
     """Answer a capacity question. `netsim.plan` documents the arguments."""
-    if question.max_load is not None and question.min_nodes is not None:
-        raise EngineError("--max-load and --min-nodes cannot be used together")
-    if question.max_load is None and question.min_nodes is None and not question.n_plus:
-        raise EngineError(
-            "nothing to plan: pass --max-load WORKLOAD, --min-nodes GROUP or --n-plus 1"
-        )
-    if growth is not None and question.max_load is None:
-        raise EngineError("--growth requires --max-load WORKLOAD")
+    _check_question(question, has_growth=growth is not None, has_catalog=catalog is not None)
+    group = question.min_nodes if question.cheapest is None else question.cheapest
     engine, original = resolve_engine(search.engine), load(file, overrides)
     _require_known_name("workload", question.max_load, original.load)
-    _require_known_name("node group", question.min_nodes, original.nodes)
+    _require_known_name("node group", group, original.nodes)
     objectives = parse_objectives(original, thresholds, question.max_load)
     scenario = to_steady_state(objectives.apply_to(original))
-    if question.min_nodes is None or not find_pending_tasks(original):
+    if group is None or not find_pending_tasks(original):
         build_model(original, audit=True)  # An invalid scenario is an error, not an answer.
-    if question.min_nodes is None and question.n_plus >= (size := len(scenario.node_names())):
+    if group is None and question.n_plus >= (size := len(scenario.node_names())):
         raise EngineError(
             f"--n-plus {question.n_plus} must be less than the number of nodes ({size})"
         )
+    types, catalog_notes = (
+        load_machine_types(catalog, scenario.nodes[question.cheapest])
+        if question.cheapest
+        else ([], [])
+    )
     if engine == "fast":
         precompile_engine(progress.on_compile, scenario)
     seed = scenario.seed if search.seed is None else search.seed
@@ -137,8 +92,12 @@ def plan(
         catch_first_ctrl_c() as interrupt,
         TrialRunner(engine, seed, run_counts, threads, interrupt.is_set) as runner,
     ):
-        planner = _CapacityPlanner(runner, objectives, question.n_plus, search)
-        if question.max_load is not None:
+        planner = CapacityPlanner(runner, objectives, question.n_plus, search)
+        candidates: list[PlanCandidate] = []
+        if question.cheapest is not None:
+            candidates = _find_cheapest(planner, scenario, question.cheapest, types)
+            summary = PlanSummary(unit="nodes", current=scenario.nodes[question.cheapest].count)
+        elif question.max_load is not None:
             summary = planner.find_max_load(scenario, question.max_load)
         elif question.min_nodes is not None:
             summary = planner.find_min_nodes(scenario, question.min_nodes)
@@ -147,7 +106,7 @@ def plan(
         is_interrupted = interrupt.is_set()
     if planner.status not in ("fail", "impossible"):
         planner.notes += _list_caveats(scenario, question, summary)
-    return PlanData(
+    result = PlanData(
         scenario=ScenarioIdentity(name=scenario.name, sha256=scenario.sha256),
         question=question,
         thresholds=tuple(objectives.threshold_texts),
@@ -157,9 +116,10 @@ def plan(
         limited_by=planner.limiting_point,
         growth=growth and forecast_time_until_capacity_reached(summary, *growth),
         price=_estimate_price(scenario, question, summary),
+        currency=scenario.price.currency if scenario.price else None,
         contradictions=tuple(planner.non_monotonic_pairs),
         points=tuple(sorted(planner.evaluated_points, key=lambda point: point.at or 0.0)),
-        notes=tuple(planner.notes),
+        notes=(*planner.notes, *catalog_notes),
         warnings=original.warnings,
         hostnames=get_hostnames(scenario),
         manifest=PlanManifest(
@@ -172,261 +132,82 @@ def plan(
             interrupted=is_interrupted,
         ),
     )
+    return _add_cheapest_answer(result, candidates, types, growth) if types else result
 
 
-@dataclass
-class _CapacityPlanner:
-    """Runs a `netsim plan` search and collects the evaluated loads or node counts."""
-
-    runner: TrialRunner
-    objectives: ServiceLevelObjectives
-    tolerated_node_failures: int
-    options: SearchOptions
-    status: PlanStatus = "inconclusive"
-    limiting_point: PlanPoint | None = None
-    evaluated_points: list[PlanPoint] = field(default_factory=list)
-    non_monotonic_pairs: list[tuple[float, float]] = field(default_factory=list)
-    notes: list[Message] = field(default_factory=list)
-    #: The notes about pending tasks, by load or node count and by service.
-    pending_notes: dict[float | None, dict[str, Message]] = field(default_factory=dict)
-
-    #: Whether points far from the answer get fewer runs. Node counts are too coarse for that.
-    screens_points: bool = False
-
-    def find_max_load(self, scenario: Scenario, name: str) -> PlanSummary:
-        """Find the highest rate or user count of workload `name` that meets all thresholds."""
-        workload, tolerance = scenario.load[name], self.options.tolerance
-        length, self.screens_points = None, workload.rate is not None
-        if workload.rate is not None:
-            current = max(rate for _, rate in workload.rate.points)
-            low, high = current / MAX_LOAD_FACTOR, min(current * MAX_LOAD_FACTOR, 1e9)
-            length = TrialDurationPolicy.from_rates(scenario, MIN_REQUESTS_PER_RUN)
-        elif workload.users is not None:
-            current, low, high = workload.users, 1.0, 1e6
-        else:
-            raise EngineError(
-                f'--max-load needs a workload with "rate" or "users", but {name} is a bulk transfer'
-            )
-
-        def evaluate(value: float) -> SearchPointVerdict:
-            variant = scale_scenario_load(scenario, value / current, {name})
-            variant = (
-                variant
-                if length is None
-                else length.copy_scenario_with_trial_duration(variant, value / current)
-            )
-            outcome = self._evaluate_load_or_node_count(value, variant)
-            return outcome.to_search_point_verdict(outcome.predict_capacity(value))
-
-        is_closed_loop = workload.rate is None
-        edge = self._bisect(
-            evaluate,
-            SearchSpace(
-                low,
-                high,
-                larger_values_tend_to_fail=True,
-                is_integer=is_closed_loop,
-                relative_tolerance=tolerance,
-            ),
-            current,
+def _check_question(question: PlanQuestion, *, has_growth: bool, has_catalog: bool) -> None:
+    goals = 3 - (question.max_load, question.min_nodes, question.cheapest).count(None)
+    if goals > 1:
+        raise EngineError("--max-load, --min-nodes and --cheapest cannot be used together")
+    if not goals and not question.n_plus:
+        raise EngineError(
+            "nothing to plan: pass --max-load WORKLOAD, --min-nodes GROUP, --cheapest GROUP or "
+            "--n-plus 1"
         )
-        if edge.end_reason == "all_pass":
-            self.notes.append(message("analysis.search_range_exhausted"))
-        return PlanSummary(
-            unit="users" if is_closed_loop else "/s",
-            current=current,
-            # An interpolated load was never simulated and might fail in a longer run.
-            value=None if edge.boundary_estimate is None else edge.passing_bound,
-            low=edge.passing_bound,
-            high=edge.failing_bound,
-        )
+    if has_growth and question.max_load is None and question.cheapest is None:
+        raise EngineError("--growth requires --max-load WORKLOAD or --cheapest GROUP")
+    if has_catalog and question.cheapest is None:
+        raise EngineError("--catalog requires --cheapest GROUP")
 
-    def find_min_nodes(self, scenario: Scenario, group: str) -> PlanSummary:
-        """Find the smallest number of nodes in a node group that meets all thresholds."""
-        current = scenario.nodes[group].count
 
-        def evaluate(at: float) -> SearchPointVerdict:
-            removed = choose_nodes_to_remove(scenario, group, round(at))
-            if reason := explain_dependency_on_nodes(scenario, removed):
-                outcome = TrialOutcome("fail", reason=reason)
-                self._record_evaluated_plan_point(at, outcome, (), {})
-            elif removed:
-                new_names = map_surviving_nodes_to_new_names(scenario, removed)
-                outcome = self._evaluate_load_or_node_count(
-                    at,
-                    remove_nodes(scenario, removed),
-                    {new: old for old, new in new_names.items()},
-                )
-            else:
-                outcome = self._evaluate_load_or_node_count(
-                    at, add_nodes(scenario, group, round(at))
-                )
-            return outcome.to_search_point_verdict()
+def _find_cheapest(
+    planner: CapacityPlanner, scenario: Scenario, group: str, types: Sequence[MachineType]
+) -> list[PlanCandidate]:
+    """Search for the cheapest machines, and update the status and notes of `planner`."""
+    runner, objectives, n_plus = planner.runner, planner.objectives, planner.tolerated_node_failures
+    worst_cases, pending_notes = [], []
 
-        space = SearchSpace(
-            1,
-            min(current * MAX_NODE_COUNT_FACTOR, 10_000),
-            larger_values_tend_to_fail=False,
-            is_integer=True,
-            relative_tolerance=0.0,
-        )
-        edge = self._bisect(evaluate, space, current)
-        if edge.end_reason == "all_pass" and not edge.non_monotonic_pairs:
-            self.status = "found"
-        if edge.end_reason == "all_fail":
-            # The largest sizes exceed limits such as the subnet size. The largest one that could
-            # be simulated, or else the current size, shows what more nodes do not solve.
-            simulated = [point for point in self.evaluated_points if point.runs]
-            self.limiting_point = max(
-                simulated, key=lambda p: p.at or 0.0, default=self.evaluated_points[0]
-            )
-        low = None if edge.passing_bound is None else (edge.failing_bound or 0) + 1
-        return PlanSummary(
-            unit="nodes",
-            current=current,
-            value=edge.passing_bound,
-            low=low,
-            high=edge.passing_bound,
-        )
+    def simulate(variant: Scenario, count: int) -> PlanPoint:
+        own = CapacityPlanner(runner, objectives, n_plus, SearchOptions())
+        own.evaluate_node_count(variant, group, count)
+        trial = max(own.latest_trials, key=lambda each: each.max_utilization, default=None)
+        worst_cases.append(trial.scenario if trial else variant)
+        pending_notes.append(own.pending_notes.get(count, {}))
+        return own.evaluated_points[0]
 
-    def check_node_failure_tolerance(self, scenario: Scenario) -> PlanSummary:
-        """Check whether the scenario still meets its thresholds when some of its nodes are down.
-
-        The number of failed nodes is `tolerated_node_failures`. The verdict is stored in `status`.
-        """
-        self._evaluate_load_or_node_count(None, scenario)
-        self.limiting_point = self.evaluated_points[0]
-        self.status = self.limiting_point.status
-        self._add_notes_about_points(None)
-        return PlanSummary(unit="nodes")
-
-    def _bisect(
-        self, evaluate: Callable[[float], SearchPointVerdict], space: SearchSpace, start: float
-    ) -> SearchResult:
-        """Search for the load or node count at which the scenario starts to fail its thresholds.
-
-        This also updates the planner's `status`, `limiting_point` and `notes`.
-        """
-        edge = find_pass_fail_boundary(
-            evaluate, space, start, MAX_BISECTION_EVALUATIONS, self.runner.stop
-        )
-        self.non_monotonic_pairs = edge.non_monotonic_pairs
-        self.limiting_point = next(
-            (point for point in self.evaluated_points if point.at == edge.failing_bound), None
-        )
-        if edge.end_reason == "all_fail":
-            self.status = "impossible"
-        elif edge.non_monotonic_pairs:
-            passes_at, fails_at = edge.non_monotonic_pairs[0]
-            self.notes.append(message("analysis.not_monotone", passes=passes_at, fails=fails_at))
-        elif edge.end_reason == "found":
-            self.status = "found"
-        if (
-            edge.end_reason == "wide"
-            and edge.failing_bound is not None
-            and edge.passing_bound is not None
+    demand, on_point = compute_cpu_demand(scenario, objectives), planner.options.on_point
+    search = CheapestSearch(scenario, group, n_plus, demand, simulate, runner.stop, on_point)
+    candidates, order = search.run(types), list(search.simulated.values())
+    runner.checkpoints = [1]  # The headroom is a quick estimate, as in `netsim run`.
+    for row, each in enumerate(candidates):
+        if each.status == "pass" and (
+            found := find_capacity(runner, objectives, worst_cases[order.index(each)], 1)
         ):
-            self.notes.append(message("analysis.too_few_runs", runs=self.options.max_runs))
-        self._add_notes_about_points(edge.passing_bound)
-        return edge
+            headroom = max(0.0, found.sustained_load_factor - 1)
+            candidates[row] = each.model_copy(update={"headroom": headroom})
+    undecided = [f"{c.count} x {c.machine}" for c in candidates if c.status == "inconclusive"]
+    if undecided:
+        planner.notes.append(message("analysis.undecided_machines", candidates=undecided))
+    planner.status = "found" if search.best else "inconclusive" if undecided else "impossible"
+    if search.best:
+        planner.notes += pending_notes[order.index(search.best)].values()
+        unsized = [n for n, s in scenario.services.items() if not s.resources.reservations.memory]
+        planner.notes.append(message("analysis.machine_assumptions", services=unsized))
+    return candidates
 
-    def _add_notes_about_points(self, answer: float | None) -> None:
-        """Add notes to the plan about unschedulable tasks and inconclusive simulations.
 
-        `answer` is the load or node count that the search found, if it found one.
-        """
-        self.notes += self.pending_notes.get(answer, {}).values()
-        for point in self.evaluated_points:
-            reason, threshold = point.reason, point.worst_threshold
-            if reason is None and threshold is not None:
-                reason = message("analysis.undecided_threshold", threshold=threshold.text)
-            if point.status == "inconclusive" and reason is not None:
-                self.notes.append(message("analysis.undecided_point", reason=reason))
-                break
-
-    def _evaluate_load_or_node_count(
-        self, at: float | None, scenario: Scenario, original_names: Mapping[str, str] | None = None
-    ) -> TrialOutcome:
-        """Simulate the scenario at one load or node count, `at`, and record the outcome.
-
-        If the plan must tolerate node failures, each combination of failed nodes is simulated too,
-        and the worst outcome counts. Nothing is simulated if one of them is certain to fail.
-        `original_names` gives the user's name for each node if the scenario has been shrunk.
-        """
-        failures = self.tolerated_node_failures
-        cases = [(), *(list_failed_node_combinations(scenario, failures) if failures else ())]
-        variants: dict[tuple[str, ...], Scenario] = {}
-        outcomes = {}
-        for nodes_down in cases:
-            variant, notes = build_runnable_variant(scenario, nodes_down)
-            self.pending_notes[at] = notes | self.pending_notes.get(at, {})
-            if isinstance(variant, Message):
-                variants, outcomes = {}, {nodes_down: TrialOutcome("fail", reason=variant)}
-                break
-            variants[nodes_down] = variant
-        for nodes_down, variant in variants.items():
-            outcomes[nodes_down] = self._simulate(variant)
-            if outcomes[nodes_down].status == "fail" or self.runner.stop():
-                break
-        nodes_down = max(outcomes, key=lambda nodes: _get_severity_sort_key(outcomes[nodes]))
-        original_names = original_names or {}
-        names = {**original_names, **get_hostnames(scenario)}
-        renumbered = {
-            new: names.get(old, old)
-            for old, new in map_surviving_nodes_to_new_names(scenario, nodes_down).items()
-            if original_names.get(old, old) != new
-        }
-        reported = tuple(original_names.get(name, name) for name in nodes_down)
-        self._record_evaluated_plan_point(at, outcomes[nodes_down], reported, renumbered)
-        return outcomes[nodes_down]
-
-    def _record_evaluated_plan_point(
-        self,
-        at: float | None,
-        outcome: TrialOutcome,
-        nodes_down: tuple[str, ...],
-        hostnames: dict[str, str],
-    ) -> None:
-        metrics = outcome.trial.metrics if outcome.trial else None
-        worst = outcome.worst_threshold_index
-        workloads = metrics.workloads.values() if metrics else ()
-        point = PlanPoint(
-            at=at,
-            status=outcome.status,
-            nodes_down=nodes_down,
-            runs=outcome.runs,
-            reason=outcome.reason,
-            thresholds=tuple(outcome.thresholds),
-            worst_threshold=None if worst is None else outcome.thresholds[worst],
-            bottleneck=metrics.bottleneck.resource if metrics else None,
-            utilization=metrics.bottleneck.utilization.value if metrics else None,
-            errors=sum((Counter(workload.errors) for workload in workloads), Counter[str]()),
-            hostnames=hostnames,
-        )
-        self.evaluated_points.append(point)
-        if self.options.on_point is not None:
-            self.options.on_point(point)
-
-    def _simulate(self, scenario: Scenario) -> TrialOutcome:
-        """Simulate a modified scenario and return whether it meets the plan's thresholds.
-
-        An invalid scenario is inconclusive, because it says nothing about the swarm. One that
-        exceeds a hard limit fails without being simulated.
-        """
-        try:
-            for text in scenario.thresholds:
-                parse_scenario_threshold(scenario, text)
-            reason = describe_first_exceeded_hard_limit(scenario)
-        except ThresholdSyntaxError:
-            raise EngineError(
-                f"threshold '{text}' names a node that the plan removes: use a wildcard, as in "
-                "worker-*"
-            ) from None
-        except ScenarioError as error:
-            return TrialOutcome("inconclusive", reason=describe_invalid_scenario(error))
-        if reason is not None:
-            return TrialOutcome("fail", reason=reason)
-        return self.runner.evaluate(scenario, self.objectives, screen=self.screens_points)
+def _add_cheapest_answer(
+    result: PlanData,
+    candidates: Sequence[PlanCandidate],
+    types: Sequence[MachineType],
+    growth: tuple[float, str] | None,
+) -> PlanData:
+    values: dict[str, object] = {"candidates": tuple(candidates)}
+    values["currency"] = types[0].price.currency
+    if best := next((each for each in candidates if each.status == "pass"), None):
+        values |= best.model_dump(include={"machine", "count", "monthly_cost"})
+        values["summary"] = result.summary.model_copy(update={"value": best.count})
+        if growth and best.headroom is not None:
+            load = PlanSummary(unit="/s", current=1, value=1 + best.headroom)
+            values["growth"] = forecast_time_until_capacity_reached(load, *growth)
+        machine = next(each for each in types if each.name == best.machine)
+        listed = load_machine_catalog().get(machine.spec.machine or "", {}).get("price")
+        if listed and parse_price(listed.value) == machine.price:
+            values["notes"] = (
+                *result.notes,
+                message("analysis.price_source", source=listed.source),
+            )
+    return result.model_copy(update=values)
 
 
 def _list_caveats(
@@ -443,14 +224,10 @@ def _list_caveats(
         ]
         data_loss = [message("analysis.data_stays_behind", services=stateful)] if stateful else []
         return [*data_loss, message("analysis.steady_state_only")]
-    if question.min_nodes and summary.value and summary.value < (summary.current or 0):
+    is_smaller = question.min_nodes and summary.value and summary.value < (summary.current or 0)
+    if is_smaller or question.cheapest:
         return [message("analysis.no_redundancy")]
     return []
-
-
-def _get_severity_sort_key(outcome: TrialOutcome) -> tuple[int, float]:
-    distance = -math.inf if outcome.log_ratio_to_limit is None else outcome.log_ratio_to_limit
-    return _STATUSES_BEST_FIRST.index(outcome.status), distance
 
 
 def _require_known_name(kind: str, name: str | None, valid_names: Collection[str]) -> None:
@@ -462,9 +239,9 @@ def _require_known_name(kind: str, name: str | None, valid_names: Collection[str
 def _estimate_price(
     scenario: Scenario, question: PlanQuestion, summary: PlanSummary
 ) -> PlanPrice | None:
-    current_per_h = scenario.price_per_h
-    if current_per_h is None or not summary.value:
+    if scenario.price is None or not summary.value:
         return None
+    current_per_h = scenario.price.per_h
     if summary.unit == "/s":
         per_million = current_per_h / (summary.value * 3600) * 1e6
         return PlanPrice(
@@ -473,7 +250,7 @@ def _estimate_price(
     group = scenario.nodes.get(question.min_nodes or "")
     if group is None or group.price is None:
         return None
-    per_h = current_per_h + group.price * (summary.value - group.count)
+    per_h = current_per_h + group.price.per_h * (summary.value - group.count)
     return PlanPrice(per_h=per_h, current_per_h=current_per_h)
 
 

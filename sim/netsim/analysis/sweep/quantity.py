@@ -6,6 +6,7 @@ import re
 from contextlib import suppress
 
 from netsim.core import units
+from netsim.core.prices import parse_price
 from netsim.core.time_units import PS_PER_S
 
 _NUMBER_AND_UNIT_PATTERN = re.compile(r"\s*([-+]?(?:\d+\.?\d*|\.\d+)(?:[eE][-+]?\d+)?)\s*(.*?)\s*")
@@ -16,7 +17,7 @@ _UNIT_PARSERS_AND_DIVISORS = (
     (units.parse_size, 1),
     (units.parse_events_per_second, 1),
     (units.parse_fraction, 1),
-    (units.parse_price, 1),
+    (lambda text: parse_price(text).per_h, 1),
 )
 
 

@@ -51,6 +51,11 @@ class SweepPoint(AnalysisModel):
             results.add("pass" if self.sustained else "fail")
         return next((name for name in ("fail", "inconclusive", "pass") if name in results), None)
 
+    @property
+    def currency(self) -> str | None:
+        """The currency of the point's price, if it has one."""
+        return str(self.metrics.get("currency", "")) or None
+
     def get_number(self, metric: str) -> float | None:
         """Return the value of a metric, or None if it is missing or not a number."""
         value = self.metrics.get(metric)
@@ -117,6 +122,13 @@ class SweepData(AnalysisModel):
     sensitivity: SensitivityRanking | None = None
     points: tuple[SweepPoint, ...]
     warnings: tuple[Message, ...] = ()
+
+    @property
+    def has_comparable_prices(self) -> bool:
+        """Whether every simulated point has a price, and all are in the same currency."""
+        points = self.simulated_points
+        is_priced = all(PRICE_METRIC in point.metrics for point in points)
+        return is_priced and len({point.currency for point in points} - {None}) <= 1
 
     @property
     def simulated_points(self) -> list[SweepPoint]:

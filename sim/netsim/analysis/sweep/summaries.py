@@ -246,7 +246,8 @@ def build_pareto_front(sweep: SweepData) -> ParetoFront | None:
             if (x := point.get_number(x_metric)) is not None
             and (y := point.get_number(latency)) is not None
         ]
-        if len({x for _, x, _ in known}) > 1:
+        is_comparable = x_metric != PRICE_METRIC or sweep.has_comparable_prices
+        if is_comparable and len({x for _, x, _ in known}) > 1:
             costs = [(sign * x, y) for _, x, y in known]
             candidates = [
                 ParetoCandidate(point, x, y, not _is_pareto_dominated((sign * x, y), costs))

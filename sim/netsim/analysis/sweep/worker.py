@@ -106,8 +106,10 @@ def _collect_metrics(result: ResultData) -> MetricValues:
     for name, service in result.services.items():
         # Without its unit, the throttled time would have the name of the throttled fraction.
         metrics |= flatten_estimates(f"services.{name}", {**dict(service), "throttled_s": None})
-    if all(group.price_per_h is not None for group in result.setup.nodes):
-        metrics[PRICE_METRIC] = result.price_per_h
+    if result.price:
+        metrics[PRICE_METRIC] = result.price.per_h
+    if result.price and result.price.currency:
+        metrics["currency"] = result.price.currency
     return metrics
 
 

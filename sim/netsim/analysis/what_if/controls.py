@@ -31,7 +31,7 @@ MAX_COUNT_FACTOR, MIN_UPPER_COUNT = 4, 50
 MAX_CORES, MAX_CPU_TIME_MS = 256, 10_000
 _INTEGER_KINDS = ("count", "cores", "replicas", "workers")
 #: These node group keys take precedence over a machine type, so choosing a type removes them.
-_KEYS_SET_BY_MACHINE = ("cores", "cpu_model", "memory", "nic", "price")
+_KEYS_SET_BY_MACHINE = ("cores", "cpu_baseline", "cpu_model", "memory", "nic", "price")
 
 
 class InvalidChangeError(NetsimError):

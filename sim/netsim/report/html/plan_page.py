@@ -22,7 +22,41 @@ def render_plan(plan: PlanData) -> str:
         text: build_metric_vs_load_or_nodes_chart(plan, index)
         for index, text in enumerate(plan.thresholds)
     }
+    if plan.candidates:
+        figures = {"Cost against maximum load": build_cost_vs_max_load_chart(plan)}
     return render_page("plan.html.j2", figures, plan=plan, wording=wording)
+
+
+def build_cost_vs_max_load_chart(plan: PlanData) -> Figure:
+    """Plot the monthly cost of each machine type and count against the load that it sustains.
+
+    Only passing candidates have a measured maximum load. The others are drawn at its upper bound.
+    """
+    points = [
+        (each, 1 + headroom)
+        for each in plan.candidates
+        if (headroom := each.max_headroom if each.headroom is None else each.headroom) is not None
+    ]
+    figure = charts.create_figure(
+        360,
+        xaxis=charts.build_axis("", "Maximum load (multiple of the current load)"),
+        yaxis=charts.build_axis("", f"{plan.currency or 'Cost'} per month"),
+        showlegend=True,
+    )
+    for status, color in (charts.STATUS_COLORS | {"skipped": charts.GRAY}).items():
+        if matching := [(each, factor) for each, factor in points if each.status == status]:
+            labels = [charts.escape_label(f"{c.count} x {c.machine}") for c, _ in matching]
+            figure.add_scatter(
+                name=status.capitalize() + ("" if status == "pass" else " (upper bound)"),
+                x=[factor for _, factor in matching],
+                y=[each.monthly_cost for each, _ in matching],
+                text=labels,
+                textposition="top center",
+                mode="markers+text" if status == "pass" else "markers",
+                marker={"color": color, "symbol": charts.STATUS_SYMBOLS.get(status), "size": 10},
+            )
+    charts.add_labeled_vertical_line(figure, 1, "Current load", charts.BLUE)
+    return figure.update_layout(hovermode="closest")
 
 
 def build_metric_vs_load_or_nodes_chart(plan: PlanData, threshold_index: int) -> Figure:

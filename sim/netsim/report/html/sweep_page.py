@@ -6,10 +6,10 @@ from typing import TYPE_CHECKING
 
 from netsim.analysis.sweep import summaries
 from netsim.analysis.sweep.result import PRICE_METRIC, SensitivityRanking, SweepData
+from netsim.core.prices import HOURS_PER_MONTH
 from netsim.report.html import charts
 from netsim.report.html.charts import escape_label
 from netsim.report.html.page import render_page
-from netsim.report.presentation.recommendations import HOURS_PER_MONTH
 from netsim.report.text import sweep as wording
 
 if TYPE_CHECKING:

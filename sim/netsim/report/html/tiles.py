@@ -10,11 +10,11 @@ from netsim.core.formatting import (
     format_bit_rate,
     format_count,
     format_duration,
-    format_number,
     format_percent,
     format_quantity,
     format_rps,
 )
+from netsim.core.prices import format_monthly_cost
 from netsim.report.messages import render
 from netsim.report.presentation.events import name_all_events
 from netsim.report.presentation.failure_matrix import (
@@ -24,7 +24,6 @@ from netsim.report.presentation.failure_matrix import (
     format_failure_case_name,
     name_fatal_nodes,
 )
-from netsim.report.presentation.recommendations import HOURS_PER_MONTH
 from netsim.report.presentation.verdict import MIN_ERROR_RATE_IN_VERDICT
 from netsim.report.presentation.view import EventsView, RunView
 from netsim.results.result import ResultData
@@ -97,8 +96,8 @@ def list_run_tiles(
         yield StatTile("If a node fails", "…", "simulating")
     elif result.workload_metrics or not view.events:
         yield _build_node_failure_tile(result)
-    if result.price_per_h is not None:
-        cost = format_number(result.price_per_h * HOURS_PER_MONTH)
+    if result.price:
+        cost = format_monthly_cost(*result.price)
         yield StatTile("Cost per month", cost, format_count(len(result.node_metrics), "node"))
 
 
@@ -126,7 +125,7 @@ def _list_workload_tiles(result: ResultData, name: str) -> Iterator[StatTile]:
     if p99_s is not None:
         median = f"p50 {format_duration(p50_s)}"
         yield build_tile("p99 latency", "latency.p99", format_duration(p99_s), median)
-    if workload.failed or result.price_per_h is None:
+    if workload.failed or result.price is None:
         detail = f"including {name_all_events(result)}" if result.failovers else "with all nodes up"
         error_rate = workload.error_rate.value
         tone = "warning" if error_rate and error_rate >= MIN_ERROR_RATE_IN_VERDICT else ""

@@ -14,7 +14,24 @@ pending_tasks: >-
   {% if running %}only {{ running }} of the {{ wanted }} replicas of {{ service }} can run
   {%- else %}{{ service }} cannot run{% endif %}: {{ error }}
 
+too_few_cpus: >-
+  {{ services | listed(limit=3) }} {{ "need" if services[1:] else "needs" }} {{ needed | number }} CPUs, but
+  {{ "can sustain only" if is_burstable else "can use only" }} {{ available | number }}{{ " without CPU credits" if is_burstable }}
+not_simulated: costs more, so it was not simulated
+runs_out: "the load exceeds the {{ resource }} in the long run"
+
 # Notes on a plan
+one_currency: >-
+  Only machine types priced in {{ currency }} were compared. Choose a provider with --catalog
+  ({{ providers | join(", ") }}).
+unpriced_machines: "Not compared, because they have no price: {{ machines | listed(limit=5) }}."
+undecided_machines: >-
+  The runs could not decide whether {{ candidates | listed(limit=3) }} would be enough. Increase
+  --max-runs or the scenario's duration.
+machine_assumptions: >-
+  The services are assumed to need the same CPU time on every machine type.
+  {%- if services %} Check that the memory is enough: it is not reserved for {{ services | listed(limit=3) }}.{% endif %}
+price_source: "Check the price before you order. Source: {{ source }}."
 pending_note: >-
   With {{ nodes | listed }} down, {{ effect }}.
   {%- if is_down %} No workload uses this service, so the thresholds do not show its outage.{% endif %}

@@ -19,6 +19,7 @@ streams: limit of {{ streams | plural("concurrent stream") }} on each connection
 service_pool: connection pool from {{ service }} to {{ callee }}
 ports: "{{ 'SNAT' if is_snat else 'ephemeral' }} ports ({{ path }})"
 conntrack: conntrack table of {{ node }}
+cpu_baseline: CPU baseline of {{ node }} ({{ baseline | percent }} without CPU credits)
 burst_baseline: baseline network bandwidth of {{ node }} (without burst credit)
 receive_queues: NIC receive queues of {{ node }}
 timeout: >-

@@ -2,6 +2,7 @@
 errors: "{{ threshold }}{{ ' outside faults and operations' if has_events }}"
 sustained: no growing backlog in workload "{{ workload }}"
 queue: no growing backlog in queue "{{ queue }}"
+cpu_credits: node group "{{ group }}" keeps its CPU credits
 recovers: workload "{{ workload }}" recovers
 # A limit is listed only if it is exceeded.
 limit: "{{ limit | finding_title }}"

@@ -87,3 +87,9 @@ warmup: The first {{ warmup_s | duration }} of each run are a warm-up and are no
 latency: >-
   Latency is measured from the start of the first attempt to the last byte of the response, for successful
   requests only.
+currencies: >-
+  {% if currencies[1:] %}The nodes are priced in {{ currencies | listed }}, so there is no total cost.
+  {%- else %}Prices without a currency count as {{ currencies[0] }}.{% endif %}
+cpu_credits: >-
+  The nodes in group {{ group }} run at full speed, as they do while they have CPU credits. A load
+  counts as sustained only up to their baseline of {{ baseline | percent }} CPU utilization.

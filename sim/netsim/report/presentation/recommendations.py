@@ -6,6 +6,7 @@ import shlex
 from collections.abc import Callable, Iterator
 
 from netsim.core.formatting import format_count, format_duration, format_number, format_percent
+from netsim.core.prices import format_monthly_cost
 from netsim.report.messages import render
 from netsim.report.presentation.capacity import choose_max_load_significant_digits
 from netsim.report.presentation.events import format_event, format_recovery_outcome
@@ -18,7 +19,6 @@ from netsim.report.presentation.view import RecommendationEffect, Recommendation
 from netsim.results.result import ResultData
 from netsim.results.schema.summary import Recommendation
 
-HOURS_PER_MONTH = 730
 # A figure that gets worse by less than this factor is probably noise, not a trade-off.
 MIN_WORSENING_FACTOR_FOR_TRADE_OFF = 1.05
 # A remedy for a fault mentions latency only if it multiplies the p99 by this much.
@@ -133,7 +133,6 @@ def _iter_recommendation_effects(
                 format_duration(after.p99_s),
                 _is_clearly_higher(after.p99_s, before.p99_s),
             )
-    if result.price_per_h is not None and recommendation.price_per_h is not None:
-        prices = (result.price_per_h, recommendation.price_per_h)
-        old, new = (format_number(each * HOURS_PER_MONTH) for each in prices)
-        yield RecommendationEffect("Cost per month", old, new)
+    if result.price and recommendation.price_per_h is not None:
+        new = format_monthly_cost(recommendation.price_per_h, result.price.currency)
+        yield RecommendationEffect("Cost per month", format_monthly_cost(*result.price), new)

@@ -13,8 +13,9 @@ from typing import Any, Literal, NamedTuple
 from pydantic import BaseModel, ConfigDict
 
 from netsim.analysis.loading import load
+from netsim.analysis.plan.planner import SearchOptions
 from netsim.analysis.plan.result import PlanQuestion
-from netsim.analysis.plan.search import SearchOptions, plan
+from netsim.analysis.plan.search import plan
 from netsim.analysis.run import Execution, ProgressCallbacks, run
 from netsim.analysis.what_if.controls import build_overrides, list_controls
 from netsim.analysis.what_if.stages import Action, add_action, simulate_preview

@@ -6,10 +6,8 @@ import re
 from collections.abc import Collection, Iterable, Mapping
 from typing import NamedTuple
 
-from netsim.core.formatting import format_number
 from netsim.report.text.layout import format_section, format_table, join_sections, wrap
 
-HOURS_PER_MONTH = 730
 _NODE_NAME_PATTERN = re.compile(r"(?<![\w-])[\w-]+-\d+(?![\w-])")
 
 
@@ -45,11 +43,6 @@ def format_command_output(
 def format_notes(notes: Iterable[str], title: str = "NOTES") -> str:
     """Format sentences as a section with a bulleted list."""
     return format_section(title, *(wrap(note, "  - ") for note in notes))
-
-
-def format_monthly_cost(price_per_h: float | None) -> str:
-    """Format an hourly price as the cost of a month, without a currency."""
-    return format_number(price_per_h and price_per_h * HOURS_PER_MONTH)
 
 
 def replace_node_names(text: str, hostnames: Mapping[str, str]) -> str:

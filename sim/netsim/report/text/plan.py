@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from netsim.analysis.plan.result import PlanData, PlanPoint
+from netsim.analysis.plan.result import PlanCandidate, PlanData, PlanPoint
 from netsim.core.formatting import (
     MISSING_VALUE_TEXT,
     format_count,
@@ -15,19 +15,21 @@ from netsim.core.formatting import (
     format_rps,
     join_with_conjunction,
 )
+from netsim.core.prices import HOURS_PER_MONTH, format_monthly_cost
 from netsim.network.model.resource_labels import resource_label
 from netsim.report.messages import render
 from netsim.report.text.layout import format_section, format_table
 from netsim.report.text.page import (
     FormattedTable,
     format_command_output,
-    format_monthly_cost,
     format_notes,
     replace_node_names,
 )
 
 #: A resource with a lower utilization is unlikely to be what makes a point fail.
 MIN_BOTTLENECK_UTILIZATION = 0.7
+#: Without --verbose, the table of machine types ends this many rows after the answer.
+MAX_MORE_EXPENSIVE_CANDIDATES = 3
 
 
 def render_plan_text(
@@ -55,7 +57,15 @@ def render_plan_text(
         describe_header(plan),
         format_section("THRESHOLDS", *thresholds),
         format_section("RESULT", format_table(facts)),
-        format_section(search, build_table(plan).format(right=(0, 2))) if verbose else "",
+        format_section(search, build_table(plan).format(right=(0, 2)))
+        if verbose and plan.points
+        else "",
+        format_section(
+            search.replace("POINTS", "CANDIDATES"),
+            build_candidate_table(plan, verbose=verbose).format(right=(1, 2, 3)),
+        )
+        if plan.candidates
+        else "",
         format_notes(map(render, plan.notes)),
         verdict=describe_verdict(plan),
         report_path=report_path,
@@ -77,6 +87,8 @@ def describe_header(plan: PlanData) -> str:
         subject = f"maximum load of workload {question.max_load}"
     elif question.min_nodes is not None:
         subject = f"minimum size of node group {question.min_nodes}"
+    elif question.cheapest is not None:
+        subject = f"cheapest machines for node group {question.cheapest}"
     else:
         subject = "redundancy check"
     return f"{plan.scenario.name}: {subject}{_describe_tolerated_node_failures(plan)}"
@@ -94,6 +106,12 @@ def describe_verdict(plan: PlanData) -> tuple[str, str]:
     """
     summary, is_load = plan.summary, plan.question.max_load is not None
     subject = ("Max load" if is_load else "Minimum") + _describe_tolerated_node_failures(plan)
+    if plan.question.cheapest is not None and plan.status != "inconclusive":
+        failures = _describe_tolerated_node_failures(plan)
+        if plan.machine is None:
+            return "FAIL", f"No machine type in the catalog passes{failures}."
+        cost = _format_cost(plan, plan.monthly_cost)
+        return "PASS", f"Cheapest{failures}: {plan.count} x {plan.machine} for {cost} per month."
     if plan.status == "found":
         return (
             "PASS",
@@ -144,7 +162,11 @@ def list_facts(plan: PlanData) -> Iterator[tuple[str, str, str]]:
             format_load_or_node_count(plan, summary.current),
             "",
         )
-    if summary.value is not None:
+    if best := next((each for each in plan.candidates if each.status == "pass"), None):
+        yield "Cheapest", f"{best.count} x {best.machine}", ""
+        yield "Cost", f"{_format_cost(plan, best.monthly_cost)} per month", "this node group only"
+        yield "Headroom", _format_headroom(best), "estimated"
+    elif summary.value is not None:
         detail = _compare_to_current_scenario(plan)
         if summary.high is not None and summary.low != summary.high:
             detail += (
@@ -173,10 +195,10 @@ def list_facts(plan: PlanData) -> Iterator[tuple[str, str, str]]:
         yield "Time left", time_left, f"at {format_percent(growth.rate)} growth per {growth.per}"
     if (price := plan.price) is not None:
         if price.per_million_requests is None:
-            detail = f"currently {format_monthly_cost(price.current_per_h)}"
+            detail = f"currently {format_monthly_cost(price.current_per_h, plan.currency)}"
         else:
             detail = f"{format_number(price.per_million_requests)} per million requests at max load"
-        yield "Cost", f"{format_monthly_cost(price.per_h)} per month", detail
+        yield "Cost", f"{format_monthly_cost(price.per_h, plan.currency)} per month", detail
 
 
 def build_table(plan: PlanData) -> FormattedTable:
@@ -193,6 +215,36 @@ def build_table(plan: PlanData) -> FormattedTable:
     ]
     axis = "Size" if plan.question.max_load is None else "Load"
     return FormattedTable((axis, "Result", "Runs", "Closest to failing"), rows)
+
+
+def build_candidate_table(plan: PlanData, *, verbose: bool = True) -> FormattedTable:
+    """Build a table of machine types and counts, with the reason why each cheaper one fails."""
+    rows: list[tuple[str, ...]] = [
+        (
+            each.machine,
+            str(each.count),
+            _format_cost(plan, each.monthly_cost),
+            _format_headroom(each),
+            f"{each.status.upper()}: "
+            + ", ".join(filter(None, _explain_plan_point_pass_or_fail(plan, each)))
+            + _describe_nodes_down(plan, each),
+        )
+        for each in plan.candidates
+    ]
+    statuses = [each.status for each in plan.candidates]
+    if not verbose and "pass" in statuses:
+        rows = rows[: statuses.index("pass") + 1 + MAX_MORE_EXPENSIVE_CANDIDATES]
+    return FormattedTable(("Machine", "Nodes", "Cost/month", "Headroom", "Result"), rows)
+
+
+def _format_cost(plan: PlanData, monthly_cost: float | None) -> str:
+    return format_monthly_cost(monthly_cost and monthly_cost / HOURS_PER_MONTH, plan.currency)
+
+
+def _format_headroom(candidate: PlanCandidate) -> str:
+    if candidate.headroom is not None or candidate.max_headroom is None:
+        return format_percent(candidate.headroom, 2)
+    return f"< {format_percent(candidate.max_headroom, 2)}"
 
 
 def _explain_plan_point_pass_or_fail(plan: PlanData, point: PlanPoint) -> tuple[str, str]:

@@ -15,12 +15,12 @@ from netsim.analysis.sweep.result import (
 from netsim.analysis.sweep.sizing import find_cheapest_passing_point_per_load
 from netsim.analysis.sweep.summaries import P99_METRIC_SUFFIX, get_metric_unit
 from netsim.core.formatting import format_count, format_percent, format_quantity
+from netsim.core.prices import format_monthly_cost
 from netsim.report.messages import render
 from netsim.report.text.layout import format_section
 from netsim.report.text.page import (
     FormattedTable,
     format_command_output,
-    format_monthly_cost,
     shorten_value,
 )
 
@@ -104,7 +104,9 @@ def describe_verdict(sweep: SweepData) -> tuple[str, str]:
         sentence += f" Cheapest: {_format_parameter_assignments(cheapest[0].values)}."
     elif results["pass"] and cheapest:
         sentence += " The cheapest point for each load is marked."
-    elif results["pass"] > 1 and not cheapest:
+    elif results["pass"] and any(PRICE_METRIC in point.metrics for point in sweep.points):
+        sentence += " The cheapest is unknown: prices are missing or in different currencies."
+    elif results["pass"] > 1:
         sentence += " Add prices to the node groups to see the cheapest."
     return "DONE", sentence
 
@@ -124,7 +126,7 @@ def build_table(sweep: SweepData, *, verbose: bool = False) -> FormattedTable:
         (
             *map(shorten_value, point.values.values()),
             *(
-                format_monthly_cost(point.get_number(metric))
+                format_monthly_cost(point.get_number(metric), point.currency)
                 if metric == PRICE_METRIC
                 else format_metric(metric, point.get_number(metric))
                 for metric in titles

@@ -30,6 +30,8 @@ class NodeGroupSetup(ResultModel):
     """The MTU of the NIC, in bytes."""
     price_per_h: float | None = None
     """The hourly price of one node, if the scenario gives one."""
+    currency: str | None = None
+    """The currency of that price, such as `EUR`, if the scenario gives one."""
     smt: float | None = None
     """The speed of a hardware thread while its sibling is busy, from 0.5 to 1. Null without SMT."""
 

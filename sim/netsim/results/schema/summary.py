@@ -92,7 +92,7 @@ class Recommendation(ResultModel):
     after: Performance
     """The figures with the change and the same seeds."""
     price_per_h: RoundedFloat | None = None
-    """Price of all nodes after the change."""
+    """Hourly price of all nodes after the change, in the currency of `setup.nodes`."""
     failover_index: int | None = None
     """For the goal fault: the index of the event in failovers."""
     failure_matrix_index: int | None = None

@@ -19,6 +19,7 @@ from netsim.network.limits.max_connections import enforced_connection_limits
 from netsim.network.model.entities import Model
 from netsim.results.measured_load import explain_possible_overload
 from netsim.results.metrics.backlog import MAX_BACKLOG_GROWTH_FRACTION, measure_overload_fraction
+from netsim.results.metrics.cpu_credits import compute_cpu_to_baseline_ratios
 from netsim.results.metrics.run_metrics import RunMetrics
 from netsim.results.metrics.sessions import MAX_DISCONNECTED_FRACTION
 from netsim.results.records.run_record import RecoveryOutcome, RunRecord, WorkloadRecord
@@ -72,6 +73,7 @@ def evaluate_implicit_thresholds(
             condition = message("implicit.headroom")
             verdicts.append(_build_condition_verdict("headroom", condition, risk, "inconclusive"))
         verdicts += _judge_queues(scenario, metrics.records)
+        verdicts += _judge_cpu_credits(metrics)
         verdicts += _list_exceeded_limits(metrics.model, findings)
     verdicts += _judge_updates(scenario, metrics.records)
     return [each for each in verdicts if each.status != "pass" or not scenario.thresholds]
@@ -293,6 +295,15 @@ def _judge_queues(scenario: Scenario, records: Sequence[RunRecord]) -> Iterator[
             violation = message("overload.queue", queue=name, growth=min(1.0, gained / published))
         condition = message("implicit.queue", queue=name)
         yield _build_condition_verdict(f"queues.{name}.sustained", condition, violation)
+
+
+def _judge_cpu_credits(metrics: RunMetrics) -> Iterator[ThresholdResult]:
+    """Fail for each group of burstable instances in which a node exceeds its CPU baseline."""
+    for node, ratio in compute_cpu_to_baseline_ratios(metrics):
+        violation = message("overload.cpu_credits", node=node.name, ratio=ratio)
+        condition = message("implicit.cpu_credits", group=node.group)
+        name = f"nodes.{node.group}.cpu_credits"
+        yield _build_condition_verdict(name, condition, violation if ratio > 1 else None)
 
 
 def _list_exceeded_limits(model: Model, findings: Sequence[Finding]) -> Iterator[ThresholdResult]:

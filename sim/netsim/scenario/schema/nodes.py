@@ -7,7 +7,7 @@ from pydantic import BeforeValidator, Field
 
 from netsim.core.data_files import load_data_table
 from netsim.core.time_units import PS_PER_S
-from netsim.core.units import UnitError, parse_duration, parse_size
+from netsim.core.units import UnitError, parse_duration, parse_fraction, parse_size
 from netsim.scenario.engine_versions import get_default_release, list_releases, parse_release
 from netsim.scenario.instance_types import apply_machine_defaults, load_machine_catalog
 from netsim.scenario.problems import suggest_valid_names
@@ -18,9 +18,9 @@ from netsim.scenario.schema.types import (
     SIZE_PATTERN,
     BitsPerSecond,
     DurationPs,
-    HourlyPrice,
     LabelName,
     LabelValue,
+    MachinePrice,
     Mtu,
     NonEmptyText,
     PositiveDurationPs,
@@ -71,6 +71,12 @@ def _parse_machine_name(value: Any) -> str:
         help = suggest_valid_names(value, catalog) or "see docs/machines.md for the list"
         raise UnitError("BAD_VALUE", "a known instance type, such as aws/c5.xlarge", help)
     return value
+
+
+def _parse_cpu_baseline(value: Any) -> float:
+    if not (share := parse_fraction(value)):
+        raise UnitError("OUT_OF_RANGE", "a share above 0%, such as 20%")
+    return share
 
 
 def _parse_burst_credit_bytes(value: Any) -> int:
@@ -217,6 +223,13 @@ class NodeGroup(SchemaModel):
     cores: Annotated[int, make_integer_range_parser(1, 1024)] = Field(
         default=4, description="Number of CPU cores (vCPUs) per node."
     )
+    cpu_baseline: Annotated[
+        float, ValueParser(_parse_cpu_baseline, {"type": ["string", "number"]})
+    ] = Field(
+        default=1.0,
+        description="Share of its CPUs that a burstable instance can use without running out of "
+        "CPU credits, such as `20%`. A load that needs more is not sustained.",
+    )
     memory: PositiveMemoryBytes | None = Field(
         default=None,
         description="Memory per node, such as `8GiB` or `8G`. Default: unlimited.",
@@ -282,7 +295,11 @@ class NodeGroup(SchemaModel):
         description="Keep containers running while dockerd restarts. Swarm mode does not allow "
         "this, so it is hypothetical for services.",
     )
-    price: HourlyPrice | None = Field(default=None, description="Price per node, such as `0.34/h`.")
+    price: MachinePrice | None = Field(
+        default=None,
+        description="Price of one node per month or hour, such as `7.5 EUR/month` or `0.34/h`. "
+        "Default: that of `machine`, unless the group changes its `cores` or `memory`.",
+    )
 
     @classmethod
     def expand_short_form(cls, value: Any) -> Any:

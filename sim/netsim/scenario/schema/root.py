@@ -8,6 +8,7 @@ from typing import Annotated, Any, Self
 from pydantic import BeforeValidator, Field, PrivateAttr, WithJsonSchema, model_validator
 
 from netsim.core.messages import Message
+from netsim.core.prices import Price, sum_prices
 from netsim.core.time_units import PS_PER_S
 from netsim.core.units import UnitError
 from netsim.scenario.assumptions import Assumption
@@ -361,11 +362,9 @@ class Scenario(SchemaModel):
         )
 
     @property
-    def price_per_h(self) -> float | None:
-        """The hourly price of all nodes, or None if a node group has no price."""
-        groups = self.nodes.values()
-        prices = [group.price * group.count for group in groups if group.price is not None]
-        return sum(prices) if len(prices) == len(groups) else None
+    def price(self) -> Price | None:
+        """The price of all nodes, or None if a node group has none or the currencies differ."""
+        return sum_prices((group.count, group.price) for group in self.nodes.values())
 
     @property
     def endpoints(self) -> dict[str, EndpointSpec]:

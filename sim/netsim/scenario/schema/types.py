@@ -19,6 +19,7 @@ from pydantic_core import CoreSchema, PydanticCustomError, core_schema
 
 from netsim.core import units
 from netsim.core.formatting import join_with_conjunction
+from netsim.core.prices import PRICE_PATTERN, Price, parse_price
 from netsim.core.units import UnitError
 from netsim.scenario.problems import PathTuple, format_yaml_value, suggest_closest_name
 
@@ -280,9 +281,7 @@ PositiveMemoryBytes = Annotated[int, _make_quantity_parser(units.parse_memory, _
 RatePerSecond = Annotated[
     float, _make_quantity_parser(units.parse_events_per_second, PER_SECOND_PATTERN)
 ]
-HourlyPrice = Annotated[
-    float, _make_quantity_parser(units.parse_price, _NUMBER_PATTERN + r" */ *h$")
-]
+MachinePrice = Annotated[Price, _make_quantity_parser(parse_price, PRICE_PATTERN)]
 #: A fraction from 0 to 1.
 ZeroToOneFraction = Annotated[
     float,

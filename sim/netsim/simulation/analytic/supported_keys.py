@@ -30,7 +30,7 @@ SUPPORTED_FIELDS_BY_SECTION: dict[type, str] = {
     ),
     nodes.NodeGroup: (
         "count machine role cores memory sockets profile cpu_model kernel nic hostnames labels "
-        "engine_labels engine live_restore price"
+        "engine_labels engine live_restore price cpu_baseline"
     ),
     nodes.NicSpec: "name rate mtu rx_queues ring offloads qdisc bond pps",
     nodes.BondSpec: "links mode miimon",

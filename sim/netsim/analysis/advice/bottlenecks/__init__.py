@@ -26,6 +26,7 @@ FINDERS = (
     connections.find_connection_cap_bottlenecks,
     connections.find_port_and_conntrack_limits,
     cpu.find_node_cpu_bottlenecks,
+    cpu.find_cpu_credit_bottlenecks,
     cpu.find_cpu_limit_bottlenecks,
     health_checks.find_health_check_bottlenecks,
     links.find_node_link_bottlenecks,

@@ -19,6 +19,7 @@ from netsim.core.messages import message
 from netsim.core.time_units import PS_PER_S
 from netsim.network.linux.cpu_speed import compute_smt_throughput
 from netsim.network.model.entities import SwarmNode, Task
+from netsim.results.metrics.cpu_credits import compute_cpu_to_baseline_ratios
 from netsim.scenario.problems import PathTuple
 from netsim.scenario.schema.root import Scenario
 
@@ -53,6 +54,26 @@ def find_node_cpu_bottlenecks(trial: TrialMeasurements) -> Iterator[BottleneckCa
             else _build_node_cpu_bottleneck
         )
         yield describe(trial, node, utilization)
+
+
+def find_cpu_credit_bottlenecks(trial: TrialMeasurements) -> Iterator[BottleneckCandidate]:
+    """Yield a bottleneck candidate for the CPU baseline of each group of burstable instances.
+
+    CPU credits last for hours, so no simulation sees them run out.
+    """
+    for node, ratio in compute_cpu_to_baseline_ratios(trial.metrics):
+        top_service, _ = _find_top_cpu_consumers(trial, node)
+        baseline = trial.scenario.nodes[node.group].cpu_baseline
+        scale = ratio / TARGET_UTILIZATION  # The ratio can exceed 1, so it includes any overload.
+        yield BottleneckCandidate(
+            "cpu_credits",
+            node.group,
+            message("bottleneck.cpu_baseline", node=node.name, baseline=baseline),
+            ratio,
+            {("nodes", node.group, "cpu_baseline"): 1.0},
+            list(_propose_node_scaling(trial.scenario, node.group, top_service, scale)),
+            is_utilization_analytical_estimate=True,
+        )
 
 
 def _build_hypervisor_cpu_bottleneck(

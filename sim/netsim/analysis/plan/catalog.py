@@ -1,0 +1,111 @@
+"""The machine types that `netsim plan --cheapest` chooses from."""
+
+from __future__ import annotations
+
+import os
+from typing import NamedTuple
+
+from pydantic import TypeAdapter, ValidationError
+
+from netsim.core.errors import EngineError
+from netsim.core.messages import Message, message
+from netsim.core.prices import Price
+from netsim.scenario.instance_types import load_machine_catalog
+from netsim.scenario.problems import Problem, ScenarioError, suggest_valid_names
+from netsim.scenario.schema.nodes import NodeGroup
+from netsim.scenario.schema.root import Scenario
+from netsim.scenario.validation.schema_errors import translate_schema_errors
+from netsim.scenario.yaml_tree import parse_yaml, read_text
+
+#: The node group keys that a machine type replaces, apart from `nic`.
+MACHINE_KEYS = ("machine", "cores", "cpu_baseline", "cpu_model", "memory", "price")
+DEFAULT_CURRENCY = "USD"
+
+
+class MachineType(NamedTuple):
+    """A machine that can be rented. `spec` is a node group with only its hardware set."""
+
+    name: str
+    spec: NodeGroup
+    price: Price
+
+    def apply_to(self, scenario: Scenario, group: str) -> Scenario:
+        """Return a copy of the scenario in which a node group runs on this machine type.
+
+        The group keeps the NIC settings that the type does not give, such as the MTU.
+        """
+        old, nic = scenario.nodes[group], self.spec.nic
+        nic_values = {key: getattr(nic, key) for key in ("burst", *nic.model_fields_set)}
+        values = {key: getattr(self.spec, key) for key in MACHINE_KEYS}
+        new = old.model_copy(update=values | {"nic": old.nic.model_copy(update=nic_values)})
+        return scenario.model_copy(update={"nodes": {**scenario.nodes, group: new}})
+
+
+def load_machine_types(
+    catalog: str | os.PathLike[str] | None, group: NodeGroup
+) -> tuple[list[MachineType], list[Message]]:
+    """Return the machine types that have a price, and notes on which types were left out.
+
+    Args:
+        catalog: A provider in the built-in catalog, such as "hetzner", or the path of a file. None
+            selects the provider of the group's machine or, without one, all types that are priced
+            in the group's currency.
+        group: The node group to find a machine type for.
+
+    Raises:
+        EngineError: The catalog does not exist, has no prices, or mixes currencies.
+        ScenarioError: The file is invalid.
+    """
+    current = {
+        name: NodeGroup.model_validate({"machine": name})
+        for name, properties in load_machine_catalog().items()
+        if "superseded_by" not in properties
+    }
+    providers = sorted({name.partition("/")[0] for name, spec in current.items() if spec.price})
+    if catalog is None and (provider := (group.machine or "").partition("/")[0]) in providers:
+        catalog = provider
+    notes = []
+    if catalog is None:
+        currency = (group.price and group.price.currency) or DEFAULT_CURRENCY
+        specs = {n: s for n, s in current.items() if s.price and s.price.currency == currency}
+        notes.append(message("analysis.one_currency", currency=currency, providers=providers))
+    elif catalog in providers:
+        specs = {name: spec for name, spec in current.items() if name.startswith(f"{catalog}/")}
+    elif os.path.exists(catalog):
+        specs = _read_catalog_file(os.fspath(catalog))
+    else:
+        raise EngineError(
+            f'--catalog "{catalog}" is neither a file nor one of {", ".join(providers)}'
+        )
+    types = [MachineType(name, spec, spec.price) for name, spec in specs.items() if spec.price]
+    if not types:
+        raise EngineError('no machine type has a price: pass a --catalog whose types have "price"')
+    if len(currencies := {each.price.currency or "none" for each in types}) > 1:
+        raise EngineError(
+            f"the catalog mixes currencies ({', '.join(sorted(currencies))}): convert its prices "
+            "to one currency"
+        )
+    if unpriced := [name for name, spec in specs.items() if not spec.price]:
+        notes.append(message("analysis.unpriced_machines", machines=unpriced))
+    return types, notes
+
+
+def _read_catalog_file(file: str) -> dict[str, NodeGroup]:
+    problems: list[Problem] = []
+    tree, keys = parse_yaml(read_text(file), file, problems), (*MACHINE_KEYS, "nic")
+    try:
+        specs = TypeAdapter(dict[str, NodeGroup]).validate_python(tree.to_python())
+    except ValidationError as error:
+        specs, problems = {}, problems + translate_schema_errors(tree, error)
+    for path, _ in tree.find_all("*", "*"):
+        if path[1] not in keys:
+            text, help = f'unknown key "{path[1]}"', suggest_valid_names(path[1], keys, "keys")
+            problem = tree.create_problem(path, "UNKNOWN_KEY", text, help, of_key=True)
+            problems = [each for each in problems if each.path != problem.path] + [problem]
+    for name, spec in specs.items():
+        if "cores" not in spec.model_fields_set:
+            text, help = 'the required key "cores" is missing', 'add "cores" or "machine"'
+            problems.append(tree.create_problem((name,), "MISSING", text, help))
+    if problems:
+        raise ScenarioError(sorted(problems, key=lambda each: (each.line, each.col)))
+    return specs

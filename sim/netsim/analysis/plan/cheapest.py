@@ -1,0 +1,234 @@
+"""The search for the cheapest machine type and node count, by branch and bound.
+
+Arithmetic gives the smallest count of each type that could work. Once some candidate has passed,
+one failure of the largest cheaper count is enough to rule out a whole type. Like `--min-nodes`,
+this assumes that adding a node never makes a passing cluster fail.
+"""
+
+from __future__ import annotations
+
+import math
+from bisect import bisect_left
+from collections import defaultdict
+from collections.abc import Callable, Iterator, Sequence
+from dataclasses import dataclass, field
+from functools import partial
+from typing import Any
+
+from netsim.analysis.advice.objectives import ServiceLevelObjectives
+from netsim.analysis.advice.steady_state import get_peak_rates
+from netsim.analysis.plan.catalog import MachineType
+from netsim.analysis.plan.result import PlanCandidate, PlanPoint
+from netsim.analysis.plan.scheduling import build_runnable_variant, place_initial_tasks
+from netsim.analysis.plan.variants import (
+    add_nodes,
+    choose_nodes_to_remove,
+    explain_dependency_on_nodes,
+    list_failed_node_combinations,
+    remove_nodes,
+)
+from netsim.core.messages import Message, message
+from netsim.core.prices import HOURS_PER_MONTH
+from netsim.core.time_units import PS_PER_S
+from netsim.scenario.call_graph import (
+    RequestFanOut,
+    find_required_endpoints,
+    list_route_handlers,
+)
+from netsim.scenario.schema.root import Scenario
+from netsim.scenario.schema.targets import list_targets
+
+#: With a global service, counts up to this many, or four times the current one, are considered.
+MAX_NODE_COUNT = 200
+#: A type is simulated with up to this factor times the count that arithmetic asks for, or up to
+#: `MIN_HIGHEST_SIMULATED_COUNT` nodes if that is more.
+MAX_COUNT_FACTOR, MIN_HIGHEST_SIMULATED_COUNT = 4, 16
+
+
+def compute_cpu_demand(scenario: Scenario, objectives: ServiceLevelObjectives) -> dict[str, float]:
+    """Return a lower bound on the CPUs that each service keeps busy if the thresholds are met.
+
+    It covers only the services' own work for workloads with a fixed rate, without the requests that
+    may fail. Networking, background work and optional calls are left to the simulation.
+    """
+    allowed_errors = [each.limit for each in objectives.thresholds if each.metric == "errors"]
+    served, required = 1 - max(allowed_errors, default=0.0), find_required_endpoints(scenario)
+    demand: dict[str, float] = defaultdict(float)
+    for name, rps in get_peak_rates(scenario).items():
+        load = scenario.load[name]
+        if len(list_targets(load.to)) == 1:
+            fan_out = RequestFanOut(scenario, load.to, load.from_, load.route)
+            for (service, index), requests in fan_out.requests_by_handler.items():
+                if service in required and service in scenario.services:
+                    cpu_ps = list_route_handlers(scenario.services[service])[index].cpu.mean
+                    demand[service] += served * rps * requests * cpu_ps / PS_PER_S
+    return demand
+
+
+def find_tightest_cpu_bound(scenario: Scenario, demand: dict[str, float]) -> tuple[float, Message]:
+    """Return the highest multiple of the load for which the CPUs could suffice, and the reason.
+
+    The services that run only on some set of nodes cannot use more than the CPUs of that set,
+    however the requests are balanced. The sets that are checked are the nodes of each service, and
+    those of all services together.
+    """
+    ranker, placement = place_initial_tasks(scenario)
+    cpus = {
+        node.name: node.cores * scenario.nodes[node.group].cpu_baseline for node in ranker.nodes
+    }
+    hosts = {name: set(+placement[name]) for name in demand if demand[name]}
+    bounds = [(math.inf, message("analysis.not_simulated"))]
+    for nodes in filter(None, (*hosts.values(), set().union(*hosts.values()))):
+        services = [name for name in hosts if hosts[name] <= nodes]
+        needed = math.fsum(demand[name] for name in services)
+        available = math.fsum(cpus[node] for node in nodes)
+        reason = message(
+            "analysis.too_few_cpus",
+            services=services,
+            needed=needed,
+            available=available,
+            is_burstable=any(cpus[n.name] < n.cores for n in ranker.nodes if n.name in nodes),
+        )
+        bounds.append((available / needed, reason))
+    return min(bounds, key=lambda bound: bound[0])
+
+
+@dataclass
+class CheapestSearch:
+    """Finds the cheapest machine type and count for one node group.
+
+    Attributes:
+        scenario: The scenario in its steady state.
+        group: The name of the node group.
+        n_plus: The number of nodes that may be down.
+        demand: The result of `compute_cpu_demand`.
+        simulate: Simulates a scenario with the given number of nodes in the group.
+        stop: Returns True to end the search early.
+        on_candidate: Receives each candidate that was simulated.
+        best: The cheapest candidate that has passed.
+        simulated: The candidates that were simulated, by machine type and count.
+    """
+
+    scenario: Scenario
+    group: str
+    n_plus: int
+    demand: dict[str, float]
+    simulate: Callable[[Scenario, int], PlanPoint]
+    stop: Callable[[], bool]
+    on_candidate: Callable[[PlanPoint], None] | None = None
+    best: PlanCandidate | None = None
+    simulated: dict[tuple[str, int], PlanCandidate] = field(default_factory=dict)
+
+    def run(self, types: Sequence[MachineType]) -> list[PlanCandidate]:
+        """Search, and return the candidates that explain the answer, the cheapest first."""
+        high = self._get_highest_useful_count()
+        lowest = {
+            each.name: _find_first(partial(self._could_pass, each), 1, high) for each in types
+        }
+        for machine in sorted(types, key=lambda each: _get_rank(each, lowest[each.name])):
+            low, passes = lowest[machine.name], partial(self._passes, machine)
+            top = min(high, max(MAX_COUNT_FACTOR * low, MIN_HIGHEST_SIMULATED_COUNT))
+            top = self._get_highest_cheaper_count(machine, top)
+            # The most promising type probably passes near `low`. The others probably fail.
+            if low <= top and not self.simulated:
+                _find_first(passes, low, top)
+            elif low <= top and (enough := next(filter(passes, (min(2 * low, top), top)), None)):
+                _find_first(passes, low, enough)
+        rows = (row for each in types for row in self._explain(each, lowest[each.name], high))
+        return sorted(rows, key=lambda row: (row.monthly_cost, row.count, row.machine))
+
+    def _get_highest_useful_count(self) -> int:
+        """Return the count beyond which further nodes would get no tasks and add no quorum."""
+        current, services = self.scenario.nodes[self.group].count, self.scenario.services.values()
+        if any(service.is_global for service in services):
+            return max(MAX_NODE_COUNT, MAX_COUNT_FACTOR * current)
+        return max(current, sum(each.initial_task_count for each in services) + 2 * self.n_plus)
+
+    def _get_highest_cheaper_count(self, machine: MachineType, high: int) -> int:
+        """Return the highest count up to `high` that would beat the best candidate, or 0."""
+        if (best := self.best) is None:
+            return high
+        rank = (best.monthly_cost, best.count, best.machine)
+        return bisect_left(range(1, high + 1), rank, key=partial(_get_rank, machine))
+
+    def _could_pass(self, machine: MachineType, count: int) -> bool:
+        return self._check_by_arithmetic(machine, count).status != "fail"
+
+    def _check_by_arithmetic(self, machine: MachineType, count: int) -> PlanCandidate:
+        """Check placement, quorum and CPU demand. The status is "fail" or "skipped"."""
+        scenario = machine.apply_to(self.scenario, self.group)
+        removed = choose_nodes_to_remove(scenario, self.group, count)
+        candidate = partial(PlanCandidate, at=count, **_describe(machine, count))
+        if reason := explain_dependency_on_nodes(scenario, removed):
+            return candidate(status="fail", reason=reason)
+        scenario = (
+            remove_nodes(scenario, removed) if removed else add_nodes(scenario, self.group, count)
+        )
+        bound = math.inf
+        failures = list_failed_node_combinations(scenario, self.n_plus) if self.n_plus else []
+        for down in [(), *failures]:
+            variant, _ = build_runnable_variant(scenario, down)
+            if isinstance(variant, Message):
+                return candidate(status="fail", reason=variant, nodes_down=down)
+            factor, reason = find_tightest_cpu_bound(variant, self.demand)
+            if factor < 1:
+                return candidate(
+                    status="fail", reason=reason, nodes_down=down, max_headroom=factor - 1
+                )
+            bound = min(bound, factor)
+        return candidate(
+            status="skipped",
+            reason=message("analysis.not_simulated"),
+            max_headroom=bound - 1 if bound < math.inf else None,
+        )
+
+    def _passes(self, machine: MachineType, count: int) -> bool:
+        key = (machine.name, count)
+        if key not in self.simulated and not self.stop():
+            point = self.simulate(machine.apply_to(self.scenario, self.group), count)
+            bound = self._check_by_arithmetic(machine, count).max_headroom
+            candidate = self.simulated[key] = PlanCandidate(
+                **dict(point),
+                **_describe(machine, count),
+                max_headroom=min(0.0, bound or 0.0) if point.status == "fail" else bound,
+            )
+            if point.status == "pass":  # Only counts that would beat the best one are simulated.
+                self.best = candidate
+            if self.on_candidate is not None:
+                self.on_candidate(candidate)
+        return key in self.simulated and self.simulated[key].status == "pass"
+
+    def _explain(self, machine: MachineType, low: int, high: int) -> Iterator[PlanCandidate]:
+        """Yield the count that rules out a type's cheaper counts, and its best remaining count."""
+        cheaper = self._get_highest_cheaper_count(machine, high)
+        tried = [each for (name, _), each in sorted(self.simulated.items()) if name == machine.name]
+        if 0 < cheaper < low:
+            yield self._check_by_arithmetic(machine, cheaper)
+        elif cheaper and (failed := [each for each in tried if each.status != "pass"]):
+            yield next((each for each in failed if each.count >= cheaper), failed[-1])
+        if passed := [each for each in tried if each.status == "pass"]:
+            yield passed[0]
+        elif cheaper < low <= high and not tried:
+            yield self._check_by_arithmetic(machine, low)
+
+
+def _get_rank(machine: MachineType, count: int) -> tuple[float, int, str]:
+    """Return the monthly cost, count and name. At equal cost, fewer nodes are better."""
+    return round(machine.price.per_h * HOURS_PER_MONTH * count, 6), count, machine.name
+
+
+def _describe(machine: MachineType, count: int) -> dict[str, Any]:
+    return dict(zip(("monthly_cost", "count", "machine"), _get_rank(machine, count), strict=True))
+
+
+def _find_first(is_enough: Callable[[int], bool], low: int, high: int) -> int:
+    """Return the lowest count from `low` to `high` that is enough, or `high + 1` if none is.
+
+    The steps double from `low` on, because the answer is usually close to it.
+    """
+    probe, step = low, 1
+    while not is_enough(probe):
+        if probe == high:
+            return high + 1
+        low, probe, step = probe + 1, min(probe + step, high), 2 * step
+    return low + bisect_left(range(low, probe), 1, key=is_enough)

@@ -1,0 +1,59 @@
+"""Prices of machines. Netsim knows no exchange rates, so it never converts between currencies."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterable
+from typing import NamedTuple
+
+from netsim.core.formatting import MISSING_VALUE_TEXT
+from netsim.core.units import UnitError
+
+#: A twelfth of a year, as in the price calculators of AWS, Azure and Google Cloud.
+HOURS_PER_MONTH = 730
+PRICE_PATTERN = r"^([0-9]{1,24}(?:\.[0-9]{1,24})?) *([A-Z]{3})? */ *(h|month)$"
+
+
+class Price(NamedTuple):
+    """A price per hour. `currency` is a code such as "EUR", or None if it was not given."""
+
+    per_h: float
+    currency: str | None = None
+
+
+def parse_price(value: object) -> Price:
+    """Parse a price such as `7.5 EUR/month` or `0.34/h`."""
+    if not (match := re.match(PRICE_PATTERN, str(value).strip())):
+        raise UnitError("UNIT", "a price per month or hour, such as 7.5 EUR/month or 0.34/h")
+    return Price(float(match[1]) / (1 if match[3] == "h" else HOURS_PER_MONTH), match[2])
+
+
+def sum_prices(items: Iterable[tuple[int, Price | None]]) -> Price | None:
+    """Add up pairs of a count and a price.
+
+    A price without a currency counts as being in the currency of the others.
+
+    Returns:
+        The total, or None if a price is unknown or the currencies differ.
+    """
+    total, currencies = 0.0, set()
+    for count, price in items:
+        if price is None:
+            return None
+        total += count * price.per_h
+        currencies.add(price.currency)
+    currencies.discard(None)
+    return None if len(currencies) > 1 else Price(total, next(iter(currencies), None))
+
+
+def format_monthly_cost(price_per_h: float | None, currency: str | None = None) -> str:
+    """Format an hourly price as the cost of a month.
+
+    Example:
+        >>> format_monthly_cost(0.01, "EUR"), format_monthly_cost(2)
+        ('7.30 EUR', '1,460')
+    """
+    if price_per_h is None:
+        return MISSING_VALUE_TEXT
+    cost = price_per_h * HOURS_PER_MONTH
+    return f"{cost:,.{2 if cost < 100 else 0}f} {currency or ''}".strip()

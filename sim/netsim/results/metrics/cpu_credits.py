@@ -1,0 +1,28 @@
+"""Compares the CPU utilization of burstable instances with the baseline that they can sustain."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from netsim.network.model.entities import SwarmNode
+from netsim.results.metrics.run_metrics import RunMetrics
+
+
+def compute_cpu_to_baseline_ratios(metrics: RunMetrics) -> Iterator[tuple[SwarmNode, float]]:
+    """Yield the busiest node of each burstable node group, with its utilization over its baseline.
+
+    Above 1, the node spends CPU credits faster than it earns them (Amazon EC2 User Guide, Key
+    concepts for burstable performance instances).
+    """
+    get_utilization = metrics.resources.get_utilization
+    for name, group in metrics.model.scenario.nodes.items():
+        if group.cpu_baseline < 1:
+            ratios = [
+                (
+                    node,
+                    get_utilization(node.cpu_resource_name) / group.cpu_baseline,
+                )
+                for node in metrics.model.nodes.values()
+                if node.group == name
+            ]
+            yield max(ratios, key=lambda pair: pair[1])

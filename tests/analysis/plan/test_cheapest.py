@@ -1,0 +1,196 @@
+"""Prices, CPU credits and `netsim plan --cheapest`."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+import pytest
+
+import netsim
+from netsim.analysis.loading import loads
+from netsim.analysis.plan.catalog import load_machine_types
+from netsim.analysis.sweep.sizing import find_cheapest_passing_point_per_load
+from netsim.core.errors import EngineError
+from netsim.report.html.plan_page import build_cost_vs_max_load_chart
+from netsim.report.text.plan import render_plan_text
+from netsim.scenario.instance_types import load_machine_catalog
+from netsim.scenario.problems import ScenarioError
+from netsim.scenario.schema.nodes import NodeGroup
+from tools.validate_cheapest import compare_with_exhaustive_search
+
+ONE_NODE = """netsim: 1
+duration: 5s
+runs: 3
+nodes: {node: {role: manager, machine: %s}}
+services: {web: {ports: ["80:80"], work: {cpu: 20ms}}}
+load: {users: {from: outside, to: "web:80", rate: %d/s, timeout: 2s}}
+"""
+#: The load keeps 2.5 CPUs busy.
+GLOBAL_SERVICE = """netsim: 1
+duration: 3s
+warmup: 1s
+nodes: {manager: {role: manager, count: 3}, worker: {count: 2}}
+services:
+  web:
+    mode: global
+    ports: ["80:80"]
+    placement: {constraints: [node.role == worker]}
+    resources: {reservations: {memory: 1G}}
+    work: {cpu: 50ms, workers: 32}
+load: {users: {from: outside, to: "web:80", rate: {constant: 50/s}, connection: new}}
+"""
+CATALOG = """tiny: {cores: 4, memory: 512M, price: 1 EUR/month}
+burstable: {cores: 4, cpu_baseline: 10%, price: 4 EUR/month}
+small: {cores: 2, price: 7 EUR/month}
+large: {cores: 8, price: 18 EUR/month}
+unknown: {cores: 64}
+"""
+
+
+def write(directory: Path, name: str, text: str) -> Path:
+    (directory / name).write_text(text)
+    return directory / name
+
+
+@pytest.mark.parametrize(
+    ("first", "second", "total"),
+    [
+        ("price: 7.3 EUR/month", "price: 0.02 EUR/h", (0.05, "EUR")),
+        ("price: 0.1/h", "price: 73/month", (0.3, None)),
+        ("price: 0.1/h", "machine: aws/c5.large", (0.27, "USD")),
+        ("price: 0.1/h", "machine: aws/c5.large, cores: 2, memory: 4G", (0.27, "USD")),
+        ("price: 0.1/h", "machine: aws/c5.large, cores: 8", None),
+        ("price: 0.1/h", "machine: aws/c5.large, memory: 64G", None),
+        ("machine: hetzner/cx32", "machine: aws/c5.large", None),
+    ],
+)
+def test_total_price_needs_known_prices_in_one_currency(
+    first: str, second: str, total: tuple[float, str | None] | None
+) -> None:
+    text = f"netsim: 1\nnodes: {{a: {{role: manager, {first}}}, b: {{count: 2, {second}}}}}"
+
+    assert loads(text).price == (total and (pytest.approx(total[0]), total[1]))
+
+
+def test_every_catalog_price_has_currency_and_date() -> None:
+    prices = [each["price"] for each in load_machine_catalog().values() if "price" in each]
+
+    assert {price.value.split()[1][:3] for price in prices} == {"EUR", "USD"}
+    assert all(", as of " in price.source for price in prices)
+
+
+def test_default_catalog_follows_the_group_and_skips_superseded_types() -> None:
+    hetzner, _ = load_machine_types(None, NodeGroup.model_validate({"machine": "hetzner/cx32"}))
+    euros, _ = load_machine_types(None, NodeGroup.model_validate({"price": "5 EUR/month"}))
+
+    assert {each.name.partition("/")[0] for each in hetzner} == {"hetzner"}
+    assert "hetzner/cx32" not in {each.name for each in hetzner}
+    assert {each.name.partition("/")[0] for each in euros} == {"hetzner", "ovh"}
+
+
+def test_catalog_file_reports_all_problems_with_lines(tmp_path: Path) -> None:
+    file = write(tmp_path, "c.yaml", "a: {cores: 2, price: cheap}\nb: {core: 2}\nc: {count: 2}\n")
+
+    with pytest.raises(ScenarioError) as error:
+        load_machine_types(file, NodeGroup.defaults())
+
+    found = [(each.line, each.path) for each in error.value.problems]
+    assert found == [(1, "a.price"), (2, "b.core"), (3, "c.count")]
+
+
+def test_catalog_file_must_not_mix_currencies(tmp_path: Path) -> None:
+    file = write(tmp_path, "c.yaml", CATALOG + "other: {machine: aws/c5.large}\n")
+
+    with pytest.raises(EngineError, match="EUR, USD"):
+        load_machine_types(file, NodeGroup.defaults())
+
+
+@pytest.mark.parametrize(
+    ("n_plus", "answer", "cpus"),
+    [(0, ("small", 2, 14), 4), pytest.param(1, ("small", 3, 21), 4, marks=pytest.mark.slow)],
+)
+def test_cheapest_matches_cpu_arithmetic(
+    tmp_path: Path, n_plus: int, answer: tuple[str, int, int], cpus: int
+) -> None:
+    plan = netsim.plan(
+        write(tmp_path, "s.yaml", GLOBAL_SERVICE),
+        cheapest="worker",
+        catalog=write(tmp_path, "c.yaml", CATALOG),
+        n_plus=n_plus,
+        growth=(0.1, "month"),
+    )
+
+    document = plan.to_dict()
+    keys = ("machine", "count", "monthly_cost", "currency")
+    assert tuple(document[key] for key in keys) == (*answer, "EUR")
+    reasons = {c.machine: c.reason.code for c in plan.candidates if c.status == "fail" and c.reason}
+    assert reasons["tiny"] == "analysis.pending_tasks"
+    assert reasons["burstable"] == reasons["small"] == "analysis.too_few_cpus"
+    (best,) = (each for each in plan.candidates if each.status == "pass")
+    # The quick search for the maximum load has a tolerance of 8%.
+    assert 1 + (best.headroom or 0) == pytest.approx(cpus / 2.5, rel=0.08)
+    assert plan.growth is not None
+    assert 1.1 ** (plan.growth.value or 0) == pytest.approx(1 + (best.headroom or 0))
+    assert "analysis.unpriced_machines" in {note.code for note in plan.notes}
+    assert f"{answer[2]}.00 EUR" in render_plan_text(plan)
+    assert build_cost_vs_max_load_chart(plan).data[0].y == (answer[2],)
+
+
+@pytest.mark.slow
+def test_cheapest_is_impossible_if_no_hardware_meets_the_threshold(tmp_path: Path) -> None:
+    plan = netsim.plan(
+        write(tmp_path, "s.yaml", GLOBAL_SERVICE),
+        cheapest="worker",
+        catalog=write(tmp_path, "c.yaml", CATALOG),
+        thresholds=["p50 < 40ms"],  # Each request needs 50 ms of CPU time.
+    )
+
+    assert (plan.status, plan.machine) == ("impossible", None)
+    assert [each.status for each in plan.candidates] == ["fail"] * 4
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("seed", [0, 1])
+def test_cheapest_equals_exhaustive_search_with_a_fifth_of_the_runs(
+    tmp_path: Path, seed: int
+) -> None:
+    comparison = compare_with_exhaustive_search(seed, tmp_path)
+
+    assert comparison.answer == comparison.exhaustive_answer != (None, None)
+    assert comparison.runs <= comparison.exhaustive_runs / 5
+
+
+@pytest.mark.slow
+def test_sweep_does_not_price_extra_cores_of_a_named_machine(tmp_path: Path) -> None:
+    write(tmp_path, "s.yaml", ONE_NODE % ("aws/c5.large", 130))
+    text = "sweep: {scenario: s.yaml, vary: {nodes.node.cores: [2, 8]}, runs: 3}"
+
+    sweep = netsim.sweep(write(tmp_path, "sweep.yaml", text))
+
+    assert [point.get_number("price_per_h") for point in sweep.points] == [0.085, None]
+    assert [point.result for point in sweep.points] == ["fail", "pass"]
+    assert find_cheapest_passing_point_per_load(sweep) == []
+
+
+@pytest.mark.parametrize(("rate", "status"), [(60, "fail"), (6, "pass")])
+def test_burstable_instance_must_stay_within_its_baseline(rate: int, status: str) -> None:
+    result = netsim.run(loads(ONE_NODE % ("aws/t3.micro", rate)), advice="none")
+
+    (credits,) = (each for each in result.thresholds if each.metric == "nodes.node.cpu_credits")
+    assert credits.status == status
+
+
+@pytest.mark.slow
+def test_capacity_of_burstable_instance_is_its_baseline() -> None:
+    result = netsim.run(loads(ONE_NODE % ("aws/t3.micro", 60)))
+
+    capacity = result.summary.capacity
+    assert result.status == "fail"
+    assert capacity is not None
+    assert capacity.cause is not None
+    assert capacity.cause.code == "cpu_credits"
+    # 10% of 2 vCPUs serve 10 req/s. The 300 requests of a run vary by 6%.
+    assert capacity.factor.value == pytest.approx(10 / 60, rel=0.15)
+    more_nodes = result.summary.recommendations[0]
+    count = int(more_nodes.set["nodes.node.count"])
+    assert more_nodes.price_per_h == pytest.approx(count * 0.0104)
