@@ -2,6 +2,9 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
+
+from netsim.core.time_units import PS_PER_S
 from netsim.network.model.entities import Model
 from netsim.results.records.attempt_trace import RequestTrace
 from netsim.results.result import ResultData
@@ -31,6 +34,10 @@ def sample_request_traces(model: Model, result: ResultData) -> list[RequestTrace
     sent = sum(result.workload_metrics[name].sent for name in names) / manifest.runs
     if not sent:
         return []
+    if manifest.precision and manifest.precision.stopped_by == "decided":  # Maybe shorter runs.
+        times_s = {"duration": result.setup.duration_s, "warmup": result.setup.warmup_s}
+        times_ps = {key: round(time_s * PS_PER_S) for key, time_s in times_s.items()}
+        model = replace(model, scenario=model.scenario.model_copy(update=times_ps))
     engine = "reference" if manifest.engine == "reference" else "fast"
     with catch_first_ctrl_c() as interrupt:
         run = SimulationRun(
