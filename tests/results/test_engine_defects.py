@@ -7,7 +7,7 @@ import pytest
 import netsim
 from netsim.analysis.loading import loads
 from netsim.results.docker_releases import USAGE_CHECK_BY_DOCKER_FEATURE
-from netsim.scenario.engine_defects import load_engine_defects
+from netsim.scenario.engine_defects import find_safe_upgrade, load_engine_defects
 from netsim.scenario.engine_versions import (
     get_engine_behavior_value,
     get_release_sort_key,
@@ -123,3 +123,13 @@ def test_upgrade_is_unsafe_if_its_mixed_state_fails(old: str, new: str, *, is_sa
 @pytest.mark.parametrize(("release", "open_files"), [("20.10.3", 2**20), ("29.0.0", 1024)])
 def test_first_patches_of_a_series_behave_like_the_series(release: str, open_files: int) -> None:
     assert get_engine_behavior_value("open_files", release) == open_files
+
+
+@pytest.mark.parametrize(
+    ("current", "minimum", "expected"),
+    [("28.5.2", "29.0.0", "29.2.1"), ("24.0", "25.0.13", "25.0.15"), ("26.0", "26.1.4", "26.1.4")],
+)
+def test_recommended_upgrade_skips_releases_with_new_defects(
+    current: str, minimum: str, expected: str
+) -> None:
+    assert find_safe_upgrade(current, minimum) == expected

@@ -8,8 +8,10 @@ from typing import Any
 import pytest
 
 import netsim
+from netsim.analysis.advice.remedies import propose_unblocking_traffic
 from netsim.analysis.loading import loads
 from netsim.network.build import build_model
+from netsim.network.path.unreachable_tasks import list_unreachable_tasks
 from netsim.simulation.controlplane.simulate import build_swarm, collect_failovers
 
 #: A proxy on the manager calls three tasks, one on each node (docker/for-linux#91).
@@ -91,6 +93,81 @@ def test_calls_fail_only_on_the_blocked_paths(settings: dict[str, Any], failed_t
         assert event["node_down_s"]["value"] is None
 
 
+@pytest.mark.parametrize(
+    "settings",
+    [
+        block("esp", "manager-1") | ENCRYPTED,
+        pytest.param(CHECKSUM_BUG, marks=pytest.mark.slow),
+        pytest.param({"nodes.worker.engine": "29.1.3"} | ENCRYPTED, marks=pytest.mark.slow),
+    ],
+)
+def test_default_pool_does_not_hide_broken_paths(settings: dict[str, Any]) -> None:
+    result = run(PROXY.replace("connection: new, ", ""), settings)
+
+    users = result.workload_metrics["users"]
+    assert users.failed == pytest.approx(users.sent * 2 / 3, abs=1)
+    assert result.status == "fail"
+
+
+def test_unreachable_tasks_fail_a_run_whose_pool_avoids_them() -> None:
+    result = run(PROXY.replace("connection: new", "connection: {pool: 8}"), CHECKSUM_BUG)
+
+    assert result.workload_metrics["users"].failed == 0
+    assert [each.text for each in result.thresholds if each.status == "fail"] == ["reachable"]
+
+
+@pytest.mark.parametrize(
+    ("text", "settings", "expected"),
+    [
+        (PROXY, block("vxlan", "worker-1"), [("proxy", 1, 3)]),
+        (PROXY, block("vxlan", "worker-1", one_way=True), [("proxy", 1, 3)]),
+        (PROXY, block("vxlan", "worker-1", **{"for": "1s"}), []),
+        (PROXY, block("esp", "worker-1"), []),
+        (PROXY, block("gossip", "worker-1"), []),
+        (
+            PROXY,
+            CHECKSUM_BUG | {"services.web.placement.constraints": ["node.role==manager"]},
+            [],
+        ),
+        (MESH, block("vxlan", "worker-1"), [("outside", 1, 1)]),
+    ],
+)
+def test_only_lasting_rules_on_used_paths_make_tasks_unreachable(
+    text: str, settings: dict[str, Any], expected: list[tuple[str, int, int]]
+) -> None:
+    found = list_unreachable_tasks(build_model(load(text, settings)))
+
+    assert [(each.source, each.broken_paths, each.paths) for each in found] == expected
+
+
+def test_recommended_override_removes_only_the_firewall_rules() -> None:
+    rule = {"at": "0s", "block": "worker-1"}
+    crash = {"at": "1s", "crash": "worker-2"}
+    faults = {"faults": [rule | {"traffic": "esp"}, crash, rule | {"traffic": "gossip"}]}
+
+    (change,) = propose_unblocking_traffic(load(PROXY, faults), "worker-1")
+
+    fixed = load(PROXY, faults | dict(change.cli_overrides))
+    assert [fault.verb for fault in fixed.faults] == ["crash"]
+
+
+@pytest.mark.parametrize(("limit", "status"), [("> 290ms", "pass"), ("< 290ms", "fail")])
+def test_short_single_run_decides_if_all_its_parts_agree(limit: str, status: str) -> None:
+    settings = {"load.users.request_size": "2000B", "duration": "5s"}
+
+    result = run(MESH, settings | {"thresholds": [f"users.latency.p50 {limit}"]})
+
+    assert result.status == status
+
+
+def test_short_single_run_is_inconclusive_if_its_parts_disagree() -> None:
+    faults = block("vxlan", "manager-1", **{"for": "1s"})
+
+    result = run(PROXY, faults | {"thresholds": ["users.errors < 30%"]})
+
+    assert result.status == "inconclusive"
+
+
 @pytest.mark.slow
 def test_calls_succeed_again_when_the_rule_is_removed() -> None:
     users = run(PROXY, block("vxlan", "manager-1", **{"for": "1s"})).workload_metrics["users"]
@@ -113,7 +190,7 @@ def test_node_without_ipvs_refuses_vips_and_mesh_ports(text: str) -> None:
     [
         ({"nodes.manager.ipvs": False}, "services.web.endpoint_mode"),
         (CHECKSUM_BUG, "nodes.worker.nic.offloads"),
-        (block("vxlan", "manager-1"), "faults[0].for"),
+        (block("vxlan", "manager-1"), "faults[0]"),
     ],
 )
 def test_advice_names_the_cause_and_a_fix_that_works(settings: dict[str, Any], key: str) -> None:
@@ -252,8 +329,10 @@ def test_bridges_without_nat_fail_as_on_docker_28() -> None:
       port: {{from: outside, to: "n-1:8080", rate: 10/s, connection: new, timeout: 2s}}
     """
 
-    workloads = run(text, {}).workload_metrics
+    result = run(text, {"duration": "5s", "thresholds": ["out.errors > 99%", "port.errors > 99%"]})
 
+    workloads = result.workload_metrics
+    assert result.status == "pass"
     assert (workloads["out"].completed, list(workloads["out"].errors)) == (0, ["timeout"])
     assert (workloads["port"].completed, list(workloads["port"].errors)) == (0, ["refused"])
 
@@ -263,3 +342,10 @@ def test_run_reports_that_ipv6_to_localhost_is_not_modeled() -> None:
     result = run(MESH, {"load.users.from": "manager-1", "load.users.to": "localhost:80"})
 
     assert [each["code"] for each in result.to_dict()["summary"]["not_modelled"]] == ["ipv6"]
+
+
+def test_ipv6_address_is_rejected_as_unsupported() -> None:
+    with pytest.raises(netsim.ScenarioError) as error:
+        load(MESH, {"load.users.from": "manager-1", "load.users.to": '"[::1]:80"'})
+
+    assert [problem.code for problem in error.value.problems] == ["UNSUPPORTED"]

@@ -156,6 +156,14 @@ limit:
       The swarm deploys and all nodes are Ready, but some connections always fail. The causes are a node without IPVS, a NIC that
       corrupts VXLAN checksums, and bridge options that close a path.
     fix: Change the setting that the message names.
+  unreachable-tasks:
+    title: Some tasks are unreachable
+    severity: error
+    why: >-
+      A firewall rule, a NIC or an engine defect drops the overlay traffic between a client and some tasks until the end of the run.
+      New connections to those tasks time out. A pool settles on the tasks that it can reach, so few requests fail, but the other
+      replicas add neither capacity nor redundancy.
+    fix: Allow the ports that `netsim check` lists, and fix any `blocked` or `engine_defect` finding.
   addresses:
     title: Subnet runs out of IP addresses
     why: Each task, each VIP and each node's load balancer takes an address. A /24 network has 254, and a task without one never starts.

@@ -65,6 +65,12 @@ class DropRule(NamedTuple):
         """Return this rule and the one that drops the same traffic in the opposite direction."""
         return self, DropRule(self.traffic, self.receivers, self.senders)
 
+    def separates(self, node: int, other: int, traffic: int) -> bool:
+        """Return whether the rule drops this traffic between two nodes in either direction."""
+        return bool(self.traffic & traffic) and any(
+            node in rule.senders and other in rule.receivers for rule in self.in_both_directions()
+        )
+
 
 def encode_drop_rules(rules: Iterable[DropRule], node_count: int) -> tuple[list[int], list[int]]:
     """Return the sender mask and the receiver mask of each node.

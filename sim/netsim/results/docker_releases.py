@@ -17,7 +17,7 @@ from netsim.network.model.entities import Model
 from netsim.network.model.required_ports import list_networks_with_traffic
 from netsim.network.traffic import TrafficKind
 from netsim.results.schema.setup import DockerSetup
-from netsim.scenario.engine_defects import load_engine_defects
+from netsim.scenario.engine_defects import find_safe_upgrade, load_engine_defects
 from netsim.scenario.engine_versions import (
     get_release_sort_key,
     list_releases,
@@ -194,11 +194,12 @@ def list_engine_defect_findings(model: Model) -> Iterator[Finding]:
         if fixes and not defect.drops and USAGE_CHECK_BY_DOCKER_FEATURE[defect.condition](model):
             group = releases[next(iter(fixes))]
             path = ("nodes", group) if scenario.nodes[group].engine else ("swarm",)
+            upgrades = (find_safe_upgrade(release, fixed) for release, fixed in fixes.items())
             yield make_finding(
                 defect.code,
                 scenario.get_location((*path, "engine")),
                 message("docker_release.defect", releases=list(fixes), effect=defect.effect),
-                message("docker_release.fix", fixed=max(fixes.values(), key=get_release_sort_key)),
+                message("docker_release.fix", fixed=max(upgrades, key=get_release_sort_key)),
             )
 
 

@@ -42,6 +42,15 @@ class EngineDefect(NamedTuple):
         return len(are_affected) == 2 if self.drops else True in are_affected
 
 
+def find_safe_upgrade(current: str, minimum: str) -> str:
+    """Return the first release from `minimum` on that adds no reliable defect to `current`."""
+    for defect in load_engine_defects():
+        is_new = defect.severity != "note" and defect.find_fixed_release(current) is None
+        if is_new and (fixed := defect.find_fixed_release(minimum)):
+            return find_safe_upgrade(current, fixed)
+    return minimum
+
+
 @cache
 def load_engine_defects() -> tuple[EngineDefect, ...]:
     """Load the known defects, those that occur most reliably first."""

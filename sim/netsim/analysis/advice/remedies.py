@@ -439,15 +439,17 @@ def propose_spare_capacity(scenario: Scenario, where: str) -> Iterator[ScenarioC
 def propose_unblocking_traffic(scenario: Scenario, where: str) -> Iterator[ScenarioChange]:
     """Propose fixes for the `block` and `restart_vpn` faults whose target is `where`.
 
-    To open a firewall, the faults are shortened to an instant instead of being removed, so that all
-    events keep their positions in the result.
+    To open a firewall, the user removes the faults. The simulation shortens them to an instant
+    instead, so that all events keep their positions in the result.
     """
     faults = {index: fault for index, fault in enumerate(scenario.faults) if fault.block == where}
     if faults:
         traffic = list(dict.fromkeys(fault.traffic for fault in faults.values()))
         step = message("change.open_firewall", node=where, traffic=traffic)
         paths: list[PathTuple] = [("faults", index, "for") for index in faults]
-        yield ScenarioChange.from_keys_and_value(paths, PS_PER_S // 10**9, step, "1ns")
+        change = ScenarioChange.from_keys_and_value(paths, PS_PER_S // 10**9, step)
+        # Removing an entry moves the later ones up, so the last one goes first.
+        yield change._replace(cli_overrides={f"faults[{i}]": "null" for i in reversed(faults)})
     groups = [name for name, spec in scenario.nodes.items() if spec.behind_nat]
     if groups and any(fault.restart_vpn == where for fault in scenario.faults):
         paths = [("nodes", group, "behind_nat") for group in groups]

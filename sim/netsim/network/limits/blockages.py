@@ -8,6 +8,8 @@ from netsim.core.messages import message
 from netsim.network.limits.base import Limit, limit_rule, make_limit
 from netsim.network.model.entities import Model
 from netsim.network.path.blockages import list_blockages
+from netsim.network.path.unreachable_tasks import FINDING_UNREACHABLE_TASKS, list_unreachable_tasks
+from netsim.scenario.call_graph import format_target_for_display
 
 
 @limit_rule
@@ -18,3 +20,18 @@ def check_blockages(model: Model) -> Iterator[Limit]:
             detail = message("limit.sentence", clause=cause.message)
             fix = message("limit.sentence", clause=repairs[0].instruction)
             yield make_limit(cause.code, cause.where, 1, None, key_path, detail, fix)
+
+
+@limit_rule
+def check_unreachable_tasks(model: Model) -> Iterator[Limit]:
+    """Report each call or workload whose traffic to some tasks is dropped for good."""
+    for each in list_unreachable_tasks(model):
+        detail = message(
+            "limit.unreachable_tasks",
+            source=each.source,
+            target=format_target_for_display(each.target),
+            broken_paths=each.broken_paths,
+            paths=each.paths,
+            assumes_new_connections=each.assumes_new_connections,
+        )
+        yield make_limit(FINDING_UNREACHABLE_TASKS, each.source, 1, None, each.key_path, detail)

@@ -7,6 +7,8 @@ recovers: workload "{{ workload }}" recovers
 # A limit is listed only if it is exceeded.
 limit: "{{ limit | finding_title }}"
 update: the update of {{ service }} completes
+# Listed only if it is not met.
+reachable: all tasks are reachable
 # Listed only if it is in doubt.
 headroom: enough CPU within the measurement's uncertainty
 

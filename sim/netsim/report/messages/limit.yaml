@@ -10,6 +10,7 @@ title: >-
     "arp": "ARP broadcast backlog",
     "uneven-balancing": "Uneven load balancing",
     "blocked": "Blocked traffic",
+    "unreachable-tasks": "Unreachable tasks",
     "engine_defect": "Incompatible Docker Engine releases",
     "bridge-ports": "Bridge ports",
     "nic.baseline": "NIC baseline (Mbit/s)",
@@ -316,6 +317,10 @@ fix_store_quorum: Run the store on 3 or 5 nodes.
 
 # Blocked traffic
 sentence: "{{ (clause | string)[:1] | upper }}{{ (clause | string)[1:] }}."
+unreachable_tasks: >-
+  Overlay traffic is dropped on {{ broken_paths }} of {{ paths }} paths from {{ source }} to the tasks of {{ target }}.
+  {%- if assumes_new_connections %} The call does not set `connection`, so netsim opens one for each call, as nginx
+  and curl do. A pool would hide most of the failures.{% endif %}
 path_mtu: >-
   Only packets of up to {{ mtu_bytes }} bytes fit the tunnels of network {{ network }}, but its tasks announce more.
   This works only through ICMP and needs a recent kernel. Each new client pays a round trip for its first large

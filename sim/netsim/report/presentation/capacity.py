@@ -140,7 +140,8 @@ def _list_wide_ranges(workload: WorkloadMetrics) -> Iterator[str]:
     latencies = workload.latency_range_s
     if "p50" in latencies and latencies["p50"].high > MIN_RANGE_WIDTH_SHOWN * latencies["p50"].low:
         for name, each in latencies.items():
-            yield f"{name} {format_duration(each.low)} to {format_duration(each.high)}"
+            if (low := format_duration(each.low)) != (high := format_duration(each.high)):
+                yield f"{name} {low} to {high}"
     rate, goodput = workload.throughput_range_per_s, workload.goodput_range_bps
     if rate and goodput and goodput.high > MIN_RANGE_WIDTH_SHOWN * goodput.low:
         if workload.speed_bps is None:

@@ -62,6 +62,6 @@ def _is_prominent(finding: Finding) -> bool:
     return (
         finding.severity == "error"
         or finding.is_exceeded_limit
-        or finding.code == "update-stuck"
+        or finding.code in ("update-stuck", "path-mtu")
         or finding.kind.group in ("stack", "scenario", "known_issue")
     )

@@ -19,6 +19,9 @@ from netsim.scenario.findings import (
     Finding,
 )
 
+#: The findings that say that some connections always fail.
+BLOCKED_TRAFFIC_CODES = ("blocked", "engine_defect", "unreachable-tasks")
+
 
 def render_check(report: CheckData, file: str, *, verbose: bool = False) -> str:
     """Render the findings and limits of a scenario that could be loaded.
@@ -136,6 +139,8 @@ def _describe_verdict(report: CheckData) -> tuple[str, str]:
     suffix = "".join(
         f" {format_count(counts[name], name)}." for name in ("error", "warning") if counts[name]
     )
+    if any(each.code in BLOCKED_TRAFFIC_CODES for each in report.findings):
+        return "PASS", f"The scenario is valid, but some of its traffic is blocked.{suffix}"
     if codes := dict.fromkeys(each.code for each in report.findings if each.is_exceeded_limit):
         exceeded = join_with_conjunction(codes)
         return "PASS", f"The scenario is valid, but its load exceeds a limit: {exceeded}.{suffix}"

@@ -251,7 +251,8 @@ def _iter_workload_tables(result: ResultData, limit: int | None) -> Iterator[Sec
             shares = (f"{error} ({format_percent(n / workload.failed, 2)})" for error, n in errors)
             yield f'Failures of "{name}" by error: {", ".join(shares)}.'
         reason = result.null_reasons.get(f"workloads.{name}.latency_s.p99")
-        if reason and workload.completed and workload.speed_bps is None:
+        is_missing = workload.latency_s["p99"].value is None
+        if reason and is_missing and workload.completed and workload.speed_bps is None:
             yield f'No p99 for "{name}": {render(reason).removeprefix("no value: ")}.'
         if note := explain_differing_throughput_figures(result, name):
             yield note

@@ -7,6 +7,7 @@ come from batch means, and for percentiles from order statistics.
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
+from itertools import pairwise
 
 import numpy as np
 
@@ -31,11 +32,13 @@ from netsim.results.metrics.latency import (
     compute_latency_quantile_ps,
     compute_mean_latency_ps,
     count_completed_requests,
+    find_quantile_bucket,
     ps_to_seconds,
 )
 from netsim.results.metrics.outage import compute_outage_s
 from netsim.results.metrics.over_time import build_latency_histogram, count_errors_over_time
 from netsim.results.metrics.transfers import compute_per_run_transfer_metrics
+from netsim.results.records.histogram import get_bucket_midpoint
 from netsim.results.records.run_record import REQUEST_OUTCOMES, RunRecord, WorkloadRecord
 from netsim.results.schema.base import SamplesByMetric
 from netsim.results.schema.workloads import ErrorsOverTime, LatencyHistogram, WorkloadMetrics
@@ -44,6 +47,9 @@ from netsim.scenario.schema.load import WorkloadSpec
 #: The percentiles whose latency is split into stages.
 LATENCY_BREAKDOWN_PERCENTILES = ("p50", "p99")
 MIN_REQUESTS_PER_BATCH = 10
+#: The range of this many independent values contains their median with a probability of 97%.
+SHORT_RUN_PARTS = 6
+MIN_REQUESTS_PER_PART = 3
 
 
 def compute_workload_metrics(
@@ -107,6 +113,46 @@ def compute_per_run_workload_metrics(
             for run in runs
         ]
     return samples
+
+
+def bound_by_parts_of_run(
+    estimate: Estimate, path: str, run: WorkloadRecord, duration_ps: int
+) -> Estimate:
+    """Give an interval to an error rate or latency whose only run is too short for batch means.
+
+    The interval is the range of the metric over `SHORT_RUN_PARTS` equal parts of the run. It is
+    wide, but it decides a threshold on which all parts agree.
+
+    Args:
+        estimate: The value for the whole run.
+        path: The metric, such as `error_rate` or `latency_s.p50`.
+        run: The workload's record.
+        duration_ps: The length of the measured period.
+
+    Returns:
+        `estimate` itself for other metrics, and if a part has too few requests.
+    """
+    slices = min(len(run.histogram), duration_ps // run.slice_ps)
+    edges = np.linspace(0, slices, SHORT_RUN_PARTS + 1).astype(int).tolist()
+    values = [_measure_part(path, run, slice(*each)) for each in pairwise(edges)]
+    known = [value for value in (estimate.value, *values) if value is not None]
+    is_complete = len(known) > SHORT_RUN_PARTS
+    return Estimate(estimate.value, min(known), max(known)) if is_complete else estimate
+
+
+def _measure_part(path: str, run: WorkloadRecord, part: slice) -> float | None:
+    """Return an error rate or latency for some time slices, or None without enough requests."""
+    outcomes = run.outcome_counts_by_start_slice[part]
+    if path == "error_rate":
+        is_enough = outcomes[:, :-1].sum() >= MIN_REQUESTS_PER_PART
+        return _compute_error_rate(outcomes) if is_enough else None
+    counts = run.histogram[part].sum(axis=0)
+    if path == "latency_s.mean" and counts.sum() >= MIN_REQUESTS_PER_PART:
+        return ps_to_seconds(compute_mean_latency_ps(run, part.start, part.stop))
+    quantile = LATENCY_QUANTILES.get(path.removeprefix("latency_s."), 1)
+    if quantile >= 1 or counts.sum() < MIN_REQUESTS_PER_PART * min_samples_for_quantile(quantile):
+        return None
+    return ps_to_seconds(get_bucket_midpoint(find_quantile_bucket(counts, quantile)))
 
 
 def _compute_metrics(

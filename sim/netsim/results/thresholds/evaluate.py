@@ -7,6 +7,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from netsim.core.messages import message
 from netsim.core.stats.intervals import (
     REASON_NO_DATA,
+    REASON_TOO_FEW_BATCHES,
     Estimate,
     estimate_mean,
     estimate_quantile_over_runs,
@@ -17,6 +18,7 @@ from netsim.results.metrics.queues import compute_queue_metrics
 from netsim.results.metrics.resources import list_resource_names
 from netsim.results.metrics.run_metrics import RunMetrics
 from netsim.results.metrics.sessions import compute_session_metrics
+from netsim.results.metrics.workloads import bound_by_parts_of_run
 from netsim.results.schema.failure_matrix import LEADER_TARGET
 from netsim.results.schema.summary import Summary
 from netsim.results.schema.thresholds import ThresholdResult
@@ -171,7 +173,11 @@ def _evaluate_failover_threshold(threshold: Threshold, metrics: RunMetrics) -> T
 def _get_estimate(threshold: Threshold, name: str, metrics: RunMetrics) -> Estimate:
     """Return the threshold's metric for the workload, node or resource `name`."""
     if threshold.kind == "workload":
-        return _get_workload_estimate(threshold, metrics.workloads[name])
+        estimate = _get_workload_estimate(threshold, metrics.workloads[name])
+        if estimate.reason != REASON_TOO_FEW_BATCHES:
+            return estimate
+        run, path = metrics.records[0], get_workload_metric(threshold).path
+        return bound_by_parts_of_run(estimate, path, run.workloads[name], run.duration_ps)
     if threshold.kind == "queue":
         if name not in metrics.records[0].queues:
             return Estimate(reason=REASON_NO_DATA)
@@ -188,8 +194,8 @@ def _get_estimate(threshold: Threshold, name: str, metrics: RunMetrics) -> Estim
         }[threshold.metric]
     if threshold.kind != "resource":
         section = metrics.nodes[name] if threshold.kind == "node" else metrics.bottleneck
-        estimate: Estimate = getattr(section, threshold.metric)
-        return estimate
+        measured: Estimate = getattr(section, threshold.metric)
+        return measured
     if name not in metrics.resources:
         return Estimate(reason=REASON_NO_DATA)
     if threshold.metric == "drops":

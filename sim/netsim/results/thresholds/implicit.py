@@ -17,6 +17,7 @@ from netsim.core.stats.intervals import Estimate, estimate_mean
 from netsim.core.time_units import PS_PER_S
 from netsim.network.limits.max_connections import enforced_connection_limits
 from netsim.network.model.entities import Model
+from netsim.network.path.unreachable_tasks import FINDING_UNREACHABLE_TASKS
 from netsim.results.measured_load import explain_possible_overload
 from netsim.results.metrics.backlog import MAX_BACKLOG_GROWTH_FRACTION, measure_overload_fraction
 from netsim.results.metrics.cpu_credits import compute_cpu_to_baseline_ratios
@@ -75,6 +76,8 @@ def evaluate_implicit_thresholds(
         verdicts += _judge_queues(scenario, metrics.records)
         verdicts += _judge_cpu_credits(metrics)
         verdicts += _list_exceeded_limits(metrics.model, findings)
+        if all(each.status != "fail" for each in verdicts):
+            verdicts += _judge_reachability(scenario, findings)
     verdicts += _judge_updates(scenario, metrics.records)
     return [each for each in verdicts if each.status != "pass" or not scenario.thresholds]
 
@@ -108,14 +111,7 @@ def _judge_workload(
     name: str, metrics: RunMetrics, events: Sequence[FailoverMetrics]
 ) -> Iterator[ThresholdResult]:
     scenario = metrics.model.scenario
-    thresholds = (
-        parse_threshold(text, scenario.load, scenario.node_names()) for text in scenario.thresholds
-    )
-    error_limits = [
-        each.limit if each.metric == "errors" else math.inf
-        for each in thresholds
-        if each.metric in ("errors", "failed") and name in each.filter_matching_names([name])
-    ]
+    error_limits = _list_error_rate_limits(scenario, name)
     if not error_limits:
         for verdict in _judge_error_rate(name, metrics, events):
             yield verdict
@@ -127,6 +123,27 @@ def _judge_workload(
     accepts_overload = min(error_limits, default=0) > MAX_IMPLICIT_ERROR_RATE
     if scenario.load[name].rate and not accepts_overload and _get_first_event_ps(scenario):
         yield _judge_backlog(name, metrics)
+
+
+def _list_error_rate_limits(scenario: Scenario, name: str) -> list[float]:
+    """Return the limits that a workload's thresholds set. One on `failed` counts as infinite."""
+    thresholds = (
+        parse_threshold(text, scenario.load, scenario.node_names()) for text in scenario.thresholds
+    )
+    return [
+        each.limit if each.metric == "errors" else math.inf
+        for each in thresholds
+        if each.metric in ("errors", "failed") and name in each.filter_matching_names([name])
+    ]
+
+
+def _judge_reachability(
+    scenario: Scenario, findings: Sequence[Finding]
+) -> Iterator[ThresholdResult]:
+    """Fail if tasks are unreachable, unless the scenario's thresholds judge all errors."""
+    finding = next((each for each in findings if each.code == FINDING_UNREACHABLE_TASKS), None)
+    if finding and not all(_list_error_rate_limits(scenario, name) for name in scenario.load):
+        yield _build_condition_verdict("reachable", message("implicit.reachable"), finding.detail)
 
 
 def _judge_error_rate(

@@ -94,6 +94,10 @@ def check_port_number(collector: ProblemCollector, path: PathTuple, port: str) -
     """
     if re.fullmatch("[0-9]{1,9}", port) and 0 < int(port) < 65536:
         return True
+    if "]" in port:
+        hint = "use a name such as localhost; netsim simulates the connection over IPv4"
+        collector.report(path, "UNSUPPORTED", "IPv6 addresses are not modeled", hint)
+        return False
     collector.report_mismatch(path, "BAD_VALUE", "a port from 1 to 65535 after the colon", port)
     return False
 

@@ -8,6 +8,7 @@ from dataclasses import replace
 from netsim.network.build import TaskAddedDuringRun, add_runtime_task, copy_model_with_runtime_tasks
 from netsim.network.linux.tcp import load_tcp_constants
 from netsim.network.model.entities import Model
+from netsim.network.path.unreachable_tasks import choose_connection_policy
 from netsim.scenario.call_graph import (
     CallCondition,
     iter_calls,
@@ -185,11 +186,12 @@ class Topology:
     def _create_downstream_call_client(
         self, server: SimulatedServer, call: CallSpec, conditions: list[CallCondition]
     ) -> SimulatedClient:
+        connection = choose_connection_policy(self.model, server.task.endpoint, call)
         settings = RequestSettings(
             call.to,
             call.request_size,
             call.response_size,
-            call.connection,
+            connection,
             call.timeout,
             call.retries,
             call.dns,
@@ -204,7 +206,7 @@ class Topology:
             f"{server.name}/{len(server.call_clients)}",
             server.name,
             settings,
-            pool=call.connection.pool,
+            pool=connection.pool,
             call=call,
             conditions=conditions,
         )
