@@ -53,6 +53,7 @@ COMMAND_BY_EXTRA = {
     "dask": "sweep sweep.yaml --no-cache --dask tcp://127.0.0.1:1",
     "parquet": "sweep sweep.yaml --parquet -o out",
     "sensitivity": "sweep sweep.yaml --sensitivity morris",
+    "serve": "serve tiny.yaml",
     "ssh": "import --live --host ssh://manager-1",
     "traces": f"import --traces {REPO_ROOT}/tests/data/traces/queue.otlp.pb.gz",
 }

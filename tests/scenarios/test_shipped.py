@@ -3,11 +3,13 @@
 from __future__ import annotations
 
 import json
+import math
 import re
 
 import pytest
 
 import netsim
+from netsim.core.time_units import PS_PER_S
 from netsim.network.build import build_model
 from netsim.network.limits import check_limits
 from tests.helpers import REPO_ROOT, SECOND_PS, simulate_data_plane
@@ -80,10 +82,11 @@ def test_every_packet_and_request_is_accounted_for(name: str) -> None:
     for resource in record.resources.values():
         assert resource.arrived == resource.served + resource.dropped + resource.in_progress
     for workload_name, workload in record.workloads.items():
-        assert (
-            workload.outcome_counts_by_start_slice.sum() > 100
-            or scenario.load[workload_name].bulk is not None
-        )
+        spec = scenario.load[workload_name]
+        # A workload with a low rate sends few requests in the shortened run.
+        peak_rps = max(rate for _, rate in spec.rate.points) if spec.rate else math.inf
+        min_requests = 0 if spec.bulk else min(100, peak_rps * scenario.duration / PS_PER_S / 2)
+        assert workload.outcome_counts_by_start_slice.sum() >= min_requests
         assert (
             workload.outcome_counts_by_start_slice[:, -1].sum() == 0
         )  # Every request ends once arrivals stop.

@@ -123,7 +123,7 @@ def test_timeout_frees_a_client_from_a_dead_connection_only_if_it_closes_it(
         ("{pool: 1, keepalive: {interval: 5s, timeout: 2s, tcp: true}}", "0s", 924.6),
         # The server has acknowledged the request, so only a probe can find the failure.
         ("{pool: 1, keepalive: {interval: 5s, timeout: 2s, tcp: true}}", "4s", 5),
-        ("new", "0s", 127),  # Seven SYNs, with waits from 1 to 64 s.
+        ("new", "0s", 131),  # Four linear SYN timeouts of 1 s, and then waits from 1 to 64 s.
     ],
 )
 def test_time_until_a_request_to_a_silent_server_fails(

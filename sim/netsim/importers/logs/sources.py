@@ -62,7 +62,8 @@ def read_traffic(
     try:
         with open_log(place) as file:
             first = file.read(FILE_KIND_DETECTION_BYTES).removeprefix(b"\xef\xbb\xbf")
-        if re.search(K6_SCRIPT_PATTERN.encode(), first):
+        # k6's machine-readable summary is JSON that quotes the script.
+        if not first.lstrip().startswith(b"{") and re.search(K6_SCRIPT_PATTERN.encode(), first):
             raise LogReadError(f"{path} is a k6 script. {K6_SCRIPT_HELP}")
         for source in TRAFFIC_FILE_KINDS if log_format is None else ():
             if source.header_pattern.match(first):
