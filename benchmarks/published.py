@@ -36,6 +36,8 @@ COVERED_FRACTION = 0.9
 #: How much stage costs differ between machines (docs/validation.md, Kernel stage costs). The
 #: published ratios cancel the machine's speed, so they do not contain this spread.
 MACHINE_SPREAD = 1.5
+#: A wider range is of little use. With few figures, one outlier would otherwise set the factors.
+MAX_RANGE_WIDTH = 2.5
 
 
 class Prediction(NamedTuple):
@@ -154,7 +156,8 @@ def derive_cost_factors(rows: Sequence[PublishedComparison]) -> tuple[float, flo
 
     A figure implies the smallest factor with which its range contains it. Figures that no factor
     reaches have other causes and are left out. The spread between machines is added to the slow
-    side as an independent error, because errors on new setups were mostly optimistic.
+    side as an independent error, because errors on new setups were mostly optimistic. If
+    the product of the factors exceeds `MAX_RANGE_WIDTH`, both shrink in proportion on a log scale.
     """
     faster = [next((f for f in COST_FACTORS if row.is_in_range(f, 1)), None) for row in rows]
     slower = [next((f for f in COST_FACTORS if row.is_in_range(1, f)), None) for row in rows]
@@ -162,7 +165,9 @@ def derive_cost_factors(rows: Sequence[PublishedComparison]) -> tuple[float, flo
         float(np.quantile([f for f in side if f is not None], COVERED_FRACTION))
         for side in (faster, slower)
     )
-    return fast, math.exp(math.hypot(math.log(slow), math.log(MACHINE_SPREAD)))
+    slow = math.exp(math.hypot(math.log(slow), math.log(MACHINE_SPREAD)))
+    exponent = min(1, math.log(MAX_RANGE_WIDTH, fast * slow))
+    return fast**exponent, slow**exponent
 
 
 def cross_validate_ranges(rows: Sequence[PublishedComparison]) -> list[tuple[bool, float]]:

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from statistics import median
+
 import pytest
 
 from benchmarks.published import (
@@ -34,7 +36,10 @@ def test_range_factors_are_those_that_the_figures_imply(
 def test_ranges_contain_80_percent_of_a_left_out_publication(
     comparisons: list[PublishedComparison],
 ) -> None:
-    assert sum(is_inside for is_inside, _ in cross_validate_ranges(comparisons)) >= 32
+    are_inside, widths = zip(*cross_validate_ranges(comparisons), strict=True)
+
+    assert sum(are_inside) >= 32
+    assert median(widths) <= 2.5
 
 
 def test_no_prediction_reverses_the_published_order(comparisons: list[PublishedComparison]) -> None:
