@@ -1,5 +1,9 @@
 """Compares `plan --cheapest` with simulating every type and count on generated problems.
 
+The exhaustive search goes through the candidates by cost. Those after the first one that passes
+cannot change its answer, so they are counted instead of simulated: `MAX_RUNS` runs for each one
+whose tasks fit. That is a lower bound, because it leaves out the runs with a node down.
+
 Run it as `python -m tools.validate_cheapest [PROBLEMS]`.
 """
 
@@ -81,20 +85,29 @@ def compare_with_exhaustive_search(seed: int, directory: Path) -> Comparison:
     catalog_file.write_text(yaml.safe_dump(catalog))
     options = netsim.SearchOptions(max_runs=MAX_RUNS, seed=seed)
     plan = netsim.plan(file, cheapest="worker", catalog=catalog_file, n_plus=n_plus, search=options)
-    passing: list[tuple[float, int | None, str | None]] = []
+    by_cost = sorted(
+        (round(count * float(keys["price"].split()[0]), 2), count, name)
+        for name, keys in catalog.items()
+        for count in range(1, MAX_COUNT + 1)
+    )
+    best: tuple[str | None, int | None] = (None, None)
+    web, remaining_runs = scenario["services"]["web"], 0
+    is_large = web["resources"]["reservations"]["memory"] == "1G"
+    reserved_gib = web.get("replicas", 1) * (1 if is_large else 0.25)
     with TrialRunner("fast", seed, [MAX_RUNS], 1, lambda: False) as runner:
-        for name, keys in catalog.items():
-            for count in range(1, MAX_COUNT + 1):
-                scenario["nodes"]["worker"] = keys | {"count": count}
+        for _, count, name in by_cost:
+            memory_gib = count * int(catalog[name]["memory"].removesuffix("GiB"))
+            if best[0] and count > n_plus and memory_gib >= reserved_gib:
+                remaining_runs += MAX_RUNS
+            elif not best[0]:
+                scenario["nodes"]["worker"] = catalog[name] | {"count": count}
                 variant = loads(yaml.safe_dump(scenario))
                 objectives = parse_objectives(variant, (), None)
                 planner = CapacityPlanner(runner, objectives, n_plus, options)
                 planner.check_node_failure_tolerance(objectives.apply_to(variant))
-                if planner.status == "pass":
-                    passing.append((count * float(keys["price"].split()[0]), count, name))
-    _, best_count, machine = min(passing, default=(0.0, None, None))
+                best = (name, count) if planner.status == "pass" else best
     answer = (plan.machine, plan.count)
-    return Comparison(answer, (machine, best_count), plan.manifest.runs, runner.runs)
+    return Comparison(answer, best, plan.manifest.runs, runner.runs + remaining_runs)
 
 
 def main(problem_count: int) -> None:
