@@ -112,9 +112,25 @@ scenario:
     fix: Call the service by its full name, such as `shop_db`, or keep it off the shared network.
   replica-set-bypassed:
     title: Call bypasses its replica set
-    severity: note
     why: A call or workload that names a member always goes to that member, and fails while it is down. A driver for a replica set sends its requests to the current primary.
     fix: Set `to` to the name of the replica set, unless the client really uses only this member.
+  replica-set-missing:
+    title: Sentinels have no replica set
+    why: netsim promotes a replica only within an entry of `replica_sets`. Without one, it simulates the primary and its replicas as unrelated services, and the Sentinels do nothing.
+    fix: "Add replica_sets: {db: {software: sentinel, members: [PRIMARY, REPLICA]}}, and call db."
+  replica-set-client:
+    title: Client of a replica set is unknown
+    severity: note
+    why: A promotion does not close the connections to a silent primary. netsim assumes that a client follows the promotion at once, but with their defaults, ioredis and SQLAlchemy wait about 15 minutes.
+    fix: "Name the library on the call, such as `client: ioredis`."
+  single-connection:
+    title: One connection carries one request at a time
+    why: "`pool: 1` stands for a protocol such as HTTP/1.1. A gRPC or HTTP/2 client sends many requests at once over its connection, which stays with one task and survives a timeout."
+    fix: "For gRPC, replace `connection` with `client: grpc`. For HTTP/2, set `connection: {streams: 100}`."
+  endless-request:
+    title: Requests outlast the run
+    why: The service holds each request for longer than the run lasts, so the run cannot measure it. Such requests often stand for WebSockets or server-sent events.
+    fix: "For connections that stay open, give the workload `sessions: N` and remove the service's `io_wait`. Otherwise, lengthen `duration`."
   assumed-input:
     title: Inputs are assumed
     severity: note

@@ -12,6 +12,7 @@ from pydantic import ValidationError
 from netsim.scenario.aliases import resolve_network_aliases
 from netsim.scenario.assumptions import Assumption
 from netsim.scenario.call_graph import resolve_node_port_targets
+from netsim.scenario.clients import find_misleading_client_defaults
 from netsim.scenario.default_network import attach_default_network
 from netsim.scenario.engine_versions import convert_float_to_release_string
 from netsim.scenario.findings import FINDING_DEPRECATED_KEY, Finding, make_finding
@@ -30,6 +31,7 @@ from netsim.scenario.queues import find_delivery_risks, point_publish_calls_at_b
 from netsim.scenario.renamed_keys import DeprecatedKeyRenamer
 from netsim.scenario.replica_sets import (
     find_calls_that_bypass_replica_sets,
+    find_unused_sentinels,
     point_clients_at_replica_sets,
 )
 from netsim.scenario.schema.root import Scenario
@@ -143,6 +145,7 @@ def parse_scenario(
     rules, findings = read_ignore_rules(tree)
     findings += [*find_unmodeled_features(scenario), *find_delivery_risks(scenario)]
     findings += [*scenario.findings, *find_calls_that_bypass_replica_sets(scenario)]
+    findings += [*find_unused_sentinels(scenario), *find_misleading_client_defaults(scenario)]
     for warning in renamer.warnings.values():
         location = str(warning.params["file"]), cast("int", warning.params["line"])
         findings.append(make_finding(FINDING_DEPRECATED_KEY, location, warning))

@@ -96,6 +96,9 @@ def find_delivery_risks(scenario: Scenario) -> Iterator[Finding]:
         if queue.redeliver is None:
             detail = message("jobs.no_settings", service=name, queue=spec.consume)
             yield make_finding("job-delivery", location, detail)
+            if scenario.faults:  # The assumption then decides the result, so it is a warning, too.
+                fix = message("jobs.name_library", service=name)
+                yield make_finding("job-loss", location, detail, fix)
             continue
         delay_ps = queue.redeliver.after + queue.redeliver.sweep
         can_wait = queue.ack == "late" or queue.prefetch > 0
@@ -111,7 +114,9 @@ def find_delivery_risks(scenario: Scenario) -> Iterator[Finding]:
                 if compute_delivery_preset(scenario, name)
                 else None,
             )
-            yield make_finding("job-loss", location, detail, propose_job_options(scenario, name)[1])
+            step = propose_job_options(scenario, name)[1]
+            sentence = step and message("jobs.fix", **step.params)
+            yield make_finding("job-loss", location, detail, sentence)
 
 
 def propose_job_options(scenario: Scenario, consumer: str) -> tuple[dict[str, str], Message | None]:

@@ -14,12 +14,15 @@ from netsim.scenario.call_graph import (
 )
 from netsim.scenario.findings import Finding, make_finding
 from netsim.scenario.problems import PathTuple
-from netsim.scenario.programs import Program, identify_program
+from netsim.scenario.programs import Program, identify_endpoint, identify_program
 from netsim.scenario.schema.replica_sets import ReplicaSetSpec
 from netsim.scenario.schema.root import Scenario
 from netsim.scenario.schema.targets import GroupTarget
 
 _PRESET_PREFIX = "replica_set."
+_SENTINEL = "sentinel"
+#: A Sentinel and its members run Redis, or an image that netsim does not know.
+_SENTINEL_CANDIDATES = ("redis", "")
 
 
 def point_clients_at_replica_sets(scenario: Scenario) -> Scenario:
@@ -72,6 +75,41 @@ def apply_replica_set_preset(spec: ReplicaSetSpec) -> ReplicaSetSpec:
     preset = ReplicaSetSpec.model_validate({"members": spec.members, **values})
     fields = {key: getattr(preset, key) for key in values if key not in spec.model_fields_set}
     return ReplicaSetSpec.model_construct(spec.model_fields_set, **(dict(spec) | fields))
+
+
+def _list_sentinels(scenario: Scenario) -> tuple[str, ...]:
+    """Return the services that run Sentinel, going by their software or their name."""
+    return tuple(
+        name
+        for name in scenario.services
+        if "monitors" in (program := identify_endpoint(scenario, name)).facts
+        or (_SENTINEL in name.lower() and program.name in _SENTINEL_CANDIDATES)
+    )
+
+
+def add_sentinels_as_voters(scenario: Scenario, spec: ReplicaSetSpec) -> ReplicaSetSpec:
+    """Return a Redis replica set that omits `voters` with the scenario's Sentinels as voters."""
+    is_redis = (spec.software or _SENTINEL).endswith(_SENTINEL) and all(
+        identify_endpoint(scenario, name).name in _SENTINEL_CANDIDATES for name in spec.members
+    )
+    sentinels = _list_sentinels(scenario) if is_redis and spec.voters is None else ()
+    return spec.model_copy(update={"voters": sentinels}) if sentinels else spec
+
+
+def find_unused_sentinels(scenario: Scenario) -> Iterator[Finding]:
+    """Yield a finding if there are Sentinels and Redis services, but no replica set has them."""
+    sentinels = _list_sentinels(scenario)
+    if not sentinels or any(find_replica_set_of(scenario, name) for name in sentinels):
+        return
+    members = [
+        name
+        for name in scenario.services
+        if identify_endpoint(scenario, name).name == "redis" and name not in sentinels
+    ]
+    if members and not any(find_replica_set_of(scenario, name) for name in members):
+        detail = message("scenario.unused_sentinel", service=sentinels[0], members=members)
+        location = scenario.get_location(("services", sentinels[0]))
+        yield make_finding("replica-set-missing", location, detail)
 
 
 def find_replica_set_of(scenario: Scenario, service: str) -> str | None:

@@ -29,6 +29,7 @@ from netsim.scenario.call_graph import (
 from netsim.scenario.programs import identify_endpoint
 from netsim.scenario.queues import compute_delivery_preset
 from netsim.scenario.replica_sets import (
+    add_sentinels_as_voters,
     apply_replica_set_preset,
     compute_replica_set_preset,
     identify_replica_set_software,
@@ -62,7 +63,10 @@ def apply_presets(scenario: Scenario) -> Scenario:
     result = transform_endpoints(
         scenario, lambda name, spec: _apply_preset(scenario, name, spec, applied)
     )
-    sets = {name: apply_replica_set_preset(spec) for name, spec in scenario.replica_sets.items()}
+    sets = {
+        name: apply_replica_set_preset(add_sentinels_as_voters(scenario, spec))
+        for name, spec in scenario.replica_sets.items()
+    }
     result = result.model_copy(update={"replica_sets": sets})
     for name, spec in sets.items():
         facts = identify_replica_set_software(spec).facts

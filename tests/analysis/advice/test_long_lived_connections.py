@@ -54,6 +54,14 @@ def test_open_connections_do_not_reach_new_tasks(connection: str, busy_tasks: in
     assert any(each.code == "uneven-balancing" for each in result.findings) == (busy_tasks == 1)
 
 
+@pytest.mark.slow
+def test_channel_does_not_wait_for_the_kernel_when_it_reconnects_to_a_dead_address() -> None:
+    # DNS still has the dead task when the first timeout closes the connection.
+    scenario = load_crash(connection="{streams: 100, on_timeout: close}", timeout="1s")
+    (crash,) = netsim.run(scenario, advice="none").to_dict()["failovers"]
+    assert (crash["outcome"], crash["outage_s"]["value"] < 40) == ("recovered", True)
+
+
 def test_one_channel_between_services_carries_concurrent_calls() -> None:
     overrides = {
         "operations": "[]",
@@ -71,9 +79,7 @@ def test_round_robin_is_recommended_for_an_overloaded_task() -> None:
     summary = netsim.run(load_shipped("grpc-channel"), advice="quick").summary
     # One CPU serves at most 125 of the 200 calls per second.
     assert summary.capacity.factor.value == pytest.approx(0.61, abs=0.04)
-    fix = next(
-        each for each in summary.recommendations if "services.gateway.calls[0].to" in each.set
-    )
+    fix = summary.recommendations[0]
     assert fix.set["services.gateway.calls[0].client_options.lb_policy"] == "round_robin"
     assert netsim.run(load_shipped("grpc-channel", fix.set), advice="none").status == "pass"
 
@@ -113,7 +119,14 @@ def test_failure_matrix_names_the_dead_connection_and_the_real_setting(
     assert fix.after.outcome == "recovered"
 
 
-@pytest.mark.parametrize("client", list_client_presets())
+@pytest.mark.parametrize(
+    "client",
+    [
+        name
+        for name in list_client_presets()
+        if not any(key.startswith("session.") for key in load_client_preset(name)["settings"])
+    ],
+)
 def test_printed_settings_load_as_the_simulated_ones(client: str) -> None:
     scenario = load_crash(client=client)
     policy = scenario.load["calls"].connection

@@ -7,6 +7,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
+import yaml
 
 import netsim
 from netsim.importers.live.anonymize import anonymize_swarm
@@ -17,7 +18,7 @@ from netsim.importers.stack.loader import parse_stack
 from netsim.network.build import build_model
 from netsim.scenario.schema.targets import list_targets
 from netsim.simulation.run import simulate
-from tests.helpers import REPO_ROOT
+from tests.helpers import REPO_ROOT, SECOND_PS
 
 DATA = REPO_ROOT / "tests/data/replica_sets"
 MONGO = {"image": "mongo:8", "command": "mongod --replSet=rs0"}
@@ -173,7 +174,21 @@ def test_client_calls_the_set_once_and_no_member_is_a_single_point_of_failure(
     assert len({scenario.services[name].work.cpu for name in members}) == 1
     assert {each.code for each in netsim.check(scenario).findings}.isdisjoint(
         {"single-replica", "update-downtime", "unreplicated-data", "single-point.service"}
+        | {"local-data", "replica-set-missing"}
     )
+
+
+def test_driver_options_are_read_from_the_uri(tmp_path: Path) -> None:
+    query = "replicaSet=rs0&heartbeatfrequencyms=2000&connectTimeoutMS=3000&socketTimeoutMS=0&w=1"
+    api = make_service("api", URL=f"mongodb://m1,m2/db?{query}", OTHER="mongodb://x?maxPoolSize=1")
+    path = tmp_path / "stack.yml"
+    services = {"api": api | {"ports": ["80:80"]}, "m1": MONGO, "m2": MONGO}
+    path.write_text(yaml.safe_dump({"services": services}))
+
+    (call,) = netsim.load(path).services["api"].calls
+
+    assert call.client_options == {"heartbeatFrequencyMS": "2000", "connectTimeoutMS": "3000"}
+    assert call.connect_timeout == 3 * SECOND_PS
 
 
 def test_killing_an_imported_secondary_fails_no_request() -> None:

@@ -22,12 +22,14 @@ class ScenarioChange(NamedTuple):
         cli_overrides: The same values as text for `--set`, by dotted key path.
         instructions: Instructions that describe the change to the user.
         notes: Reasons for the change, and caveats.
+        uses_idle_capacity: Whether the change only puts tasks to work that already run.
     """
 
     values_by_key_path: Mapping[PathTuple, Any]
     cli_overrides: Mapping[str, str]
     instructions: tuple[Message, ...]
     notes: tuple[Message, ...] = ()
+    uses_idle_capacity: bool = False
 
     @classmethod
     def from_keys_and_value(
@@ -91,9 +93,18 @@ class ScenarioChange(NamedTuple):
         return ScenarioChange(
             {**self.values_by_key_path, **other.values_by_key_path},
             {**self.cli_overrides, **other.cli_overrides},
-            other.instructions if is_superseded else self.instructions + other.instructions,
+            tuple(map(self._keep_old_value, other.instructions))
+            if is_superseded
+            else self.instructions + other.instructions,
             self.notes + other.notes,
         )
+
+    def _keep_old_value(self, step: Message) -> Message:
+        """Return a step that repeats this change, with the `old` value that the user really has."""
+        first, *others = self.instructions or (step,)
+        if others or first.code != step.code or "old" not in first.params:
+            return step
+        return step.model_copy(update={"params": step.params | {"old": first.params["old"]}})
 
 
 def round_up_to_odd(managers: int) -> int:

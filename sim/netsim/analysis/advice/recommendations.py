@@ -62,7 +62,8 @@ class CapacityExperiment:
     ) -> list[SimulatedChange]:
         """Simulate the changes and return up to `max_count` that help, the most effective first.
 
-        A change helps if it raises the maximum load or ends the problems that users see now.
+        A change helps if it raises the maximum load or ends the problems that users see now. A
+        change that uses idle tasks costs nothing, so it comes before all others.
         """
         helpful: list[SimulatedChange] = []
         users_suffer = (
@@ -92,7 +93,9 @@ class CapacityExperiment:
                 == "pass"
             ):
                 helpful.append(self._add_changes_until_load_is_sustained(change, after))
-        return sorted(helpful, key=lambda simulated: -simulated.capacity_gain_factor)
+        return sorted(
+            helpful, key=lambda s: (not s.change.uses_idle_capacity, -s.capacity_gain_factor)
+        )
 
     def _find_capacity_after_change(
         self, change: ScenarioChange, guide: CapacitySearchResult

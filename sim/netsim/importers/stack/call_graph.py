@@ -16,7 +16,11 @@ from netsim.importers.stack.addresses import find_hosts_and_ports_in_setting
 from netsim.importers.stack.loader import Stack
 from netsim.importers.stack.normalize import get_list_items
 from netsim.importers.stack.programs import identify_service, infer_service_role, read_config_files
-from netsim.importers.stack.replica_sets import StackReplicaSet, find_replica_sets
+from netsim.importers.stack.replica_sets import (
+    StackReplicaSet,
+    find_replica_sets,
+    read_driver_options,
+)
 from netsim.importers.stack.service import StackService
 from netsim.importers.stack.traefik import list_traefik_services
 from netsim.scenario.programs import DATA_STORE_ROLES, MONITORING_ROLES
@@ -48,6 +52,7 @@ class StackCall:
         port: The port of the called service, if the evidence names one.
         count: How many times each request makes the call.
         client: The client preset with which the call is simulated, if one is known.
+        client_options: The options of that preset which the caller's connection URI sets.
         shared_name: The name that the caller uses, if several services have it on its networks.
         connection: The call's `connection` settings, if the import assumes them.
     """
@@ -62,6 +67,7 @@ class StackCall:
     port: int | None = None
     count: int = 1
     client: str | None = None
+    client_options: dict[str, str] | None = None
     shared_name: str | None = None
     connection: dict[str, int] | None = None
 
@@ -137,7 +143,7 @@ def infer_calls(stack: Stack) -> list[StackCall]:
     order = {name: k for k, name in enumerate(stack.services)}
     calls = sorted(graph.calls.values(), key=lambda call: (order[call.source], call.line))
     for replica_set in list_replica_sets(stack):
-        calls = _merge_calls_to_replica_set(calls, replica_set)
+        calls = _merge_calls_to_replica_set(stack, calls, replica_set)
     return calls
 
 
@@ -150,7 +156,7 @@ def list_replica_sets(stack: Stack) -> list[StackReplicaSet]:
 
 
 def _merge_calls_to_replica_set(
-    calls: list[StackCall], replica_set: StackReplicaSet
+    stack: Stack, calls: list[StackCall], replica_set: StackReplicaSet
 ) -> list[StackCall]:
     """Give each client of a replica set one call, to the member that starts as the primary.
 
@@ -165,6 +171,9 @@ def _merge_calls_to_replica_set(
             call = replace(call, kind="background")
         elif call.to in own and call.kind != "background":
             call = replace(call, to=replica_set.members[0], client=driver, shared_name=None)
+            if driver:
+                options = read_driver_options(stack.services[call.source], driver, own)
+                call = replace(call, client_options=options)
         merged.setdefault((call.source, call.to), call)
     return list(merged.values())
 

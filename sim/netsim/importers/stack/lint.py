@@ -41,6 +41,7 @@ _CODES_SOLVED_BY_REPLICATION = (
     "update-downtime",
     "unreplicated-data",
     "pinned-data",
+    "local-data",
 )
 #: Mount targets that hold persistent data.
 _DATA_DIRECTORY_PATTERN = re.compile(r"/var/lib/|/data\b|/db\b|/bitnami|/storage|/var/opt")

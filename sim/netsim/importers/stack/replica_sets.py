@@ -10,6 +10,7 @@ import re
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass, field, replace
 from typing import Any
+from urllib.parse import parse_qsl
 
 from netsim.importers.stack.addresses import find_hosts_and_ports_in_setting
 from netsim.importers.stack.loader import Stack
@@ -20,9 +21,11 @@ from netsim.importers.stack.programs import (
 )
 from netsim.importers.stack.service import StackService
 from netsim.scenario.programs import OPTION_UNKNOWN, Program
+from netsim.scenario.schema.client_presets import load_client_preset
 from netsim.scenario.schema.types import NAME_REGEX
 
 _LINKING_OPTIONS = ("replica_set", "primary")
+_URI_VALUE_PATTERN_BY_TYPE = {"count": r"[1-9]\d{0,5}", "flag": "true|false"}
 #: Returns the service that a host name refers to in the settings of a service, or None.
 HostResolver = Callable[[str, str], str | None]
 
@@ -65,6 +68,25 @@ def find_replica_sets(stack: Stack, resolve: HostResolver) -> list[StackReplicaS
         taken = {*stack.services, *(each.name for each in sets)}
         sets += filter(None, [_describe_group(stack, group, resolve, taken)])
     return [_add_external_voters(stack, each, sets) for each in sets]
+
+
+def read_driver_options(
+    client: StackService, driver: str, members: tuple[str, ...]
+) -> dict[str, str]:
+    """Return the options of the client preset `driver` that a service's URI for a set has.
+
+    Names are case-insensitive. A value that the preset cannot use, such as 0 for "no limit", is
+    left out.
+    """
+    options = {}
+    for node in client.get_mapping_at_path("environment").values():
+        address, _, query = str(node.value).partition("?")
+        given = dict(parse_qsl(query.lower())) if any(n in address for n in members) else {}
+        for name, spec in load_client_preset(driver)["options"].items():
+            pattern = _URI_VALUE_PATTERN_BY_TYPE[spec["type"]]
+            if re.fullmatch(pattern, value := given.get(name.lower(), "")):
+                options[name] = value
+    return options
 
 
 def _get_data_store_name(service: StackService) -> str:

@@ -176,6 +176,9 @@ def _format_service(
             text = f"{call.confidence}, {format_location(call.file, call.line)}: {call.evidence}"
             count = f", count: {call.count}" if call.count > 1 else ""
             client = f", client: {call.client}" if call.client else ""
+            if call.client_options:
+                options = ", ".join(f"{key}: {item}" for key, item in call.client_options.items())
+                client += f", client_options: {{{options}}}"
             if call.connection:
                 client += f", connection: {format_single_line_yaml(call.connection)}"
                 path = ("services", name, "calls", index, "connection", "max_idle")

@@ -19,6 +19,10 @@ stalled: >-
   {{ "until it is restarted" if delay_s is none else "for " ~ delay_s | duration }}
 set_options: >-
   in {{ service }}, set {{ settings | listed }}
+fix: In {{ service }}, set {{ settings | listed }}.
+name_library: >-
+  Name the library in the software key of {{ service }}, such as celery, or set ack, prefetch and
+  redeliver on the queue. With some defaults, jobs are lost or return only after an hour.
 set_keys: >-
   acknowledge the jobs of "{{ queue }}" after they have run, and redeliver them after {{ after_s | duration }}
 caveat: A job can then run twice, so it must be idempotent and finish within the timeout.

@@ -8,6 +8,17 @@ unknown_code: 'x-netsim lists "{{ name }}", which is not the code of any finding
 replica_set_bypassed: >-
   {{ caller }} calls {{ service }} directly, so these requests do not follow the primary of the replica
   set {{ replica_set }}.
+unused_sentinel: >-
+  {{ service }} looks like a Sentinel, but no replica set lists {{ members | listed }}, so the
+  simulation never promotes a replica.
+follows_primary: >-
+  netsim assumes that {{ caller }} follows a promotion in {{ replica_set }} at once. Some libraries
+  keep waiting for a silent primary for about 15 minutes.
+single_connection: >-
+  {{ caller }} has one connection to {{ callee }}, which carries one request at a time and is closed
+  by a timeout. A gRPC or HTTP/2 client behaves differently.
+endless_request: >-
+  {{ service }} holds each request for {{ wait_s | duration }}, which is longer than the run.
 shared_name: >-
   {{ caller }} calls "{{ name }}", which resolves to {{ owners | listed }} on the network {{ network }}.
   {%- if owners | length > 1 %} Docker's DNS returns their addresses in random order, so each new

@@ -100,7 +100,7 @@ def describe_other_effects(impact: FailoverMetrics | FailureImpact) -> str:
             sessions.max_disconnected_s
         )
         rate = format_number(sessions.peak_reconnects_per_s)
-        parts.append(f"{count} dropped for {longest}, peak {rate} reconnects/s")
+        parts.append(f"{count} sessions down for {longest}, peak {rate} reconnects/s")
     return "; ".join(parts)
 
 
@@ -129,7 +129,9 @@ def describe_events(result: ResultData) -> EventsView | None:
     notes = [
         f"Requests failed because {render(cause.message)}."
         for cause in result.summary.causes
-        if cause.message.code.startswith("impact.") and cause.code != "retry_storm"
+        if cause.message.code.startswith("impact.")
+        and cause.code != "retry_storm"
+        and all(not event.cause or event.cause.message != cause.message for event in events)
     ]
     notes += [
         f"After {format_event(event)}: {effects}."

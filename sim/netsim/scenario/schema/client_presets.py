@@ -55,7 +55,8 @@ def expand_client_preset(caller: Any) -> Any:
     Keys that the caller gives win, also inside a mapping such as `connection`.
 
     Raises:
-        PydanticCustomError: An entry of `client_options` is invalid.
+        PydanticCustomError: An entry of `client_options` is invalid, or the preset is only for
+            sessions.
     """
     if not isinstance(caller, dict):
         return caller
@@ -75,6 +76,10 @@ def expand_client_preset(caller: Any) -> Any:
             for key in reversed(path.split(".")):
                 value = {key: value}
             defaults = _merge(defaults, value)
+    if "session" in defaults and "sessions" not in caller:
+        text = f'the client "{name}" applies only to a workload with "sessions"'
+        help = "add sessions to the workload; a proxy's call needs no client to pass them on"
+        raise make_schema_error("BAD_VALUE", text, help=help, at=("client",))
     return _merge(defaults, caller)
 
 

@@ -24,6 +24,8 @@ from netsim.scenario.schema.types import (
 TCP_CONGESTION_ALGORITHMS = ("cubic", "reno", "bbr")
 #: The keys of `connection` that have no meaning for a channel, which owns its connections.
 _POOL_ONLY_KEYS = frozenset({"min_size", "order", "on_error", "detect_close"})
+#: MIN_CONNECT_TIMEOUT in https://github.com/grpc/grpc/blob/master/doc/connection-backoff.md.
+_CHANNEL_CONNECT_TIMEOUT_PS = 20 * PS_PER_S
 
 
 class KeepaliveSpec(SchemaModel):
@@ -250,6 +252,17 @@ class ConnectionPolicy:
             or self.on_timeout == "keep"
             or self.reconnect is not None
         )
+
+    def choose_connect_timeout_ps(self, request_timeout_ps: int | None) -> int | None:
+        """Return the default `connect_timeout` without a client preset, or None for no limit.
+
+        In a pool, a request connects for itself, so its timeout ends the attempt. A channel
+        connects in the background and needs a limit of its own.
+        """
+        if not self.is_channel:
+            return None
+        closing_timeout_ps = request_timeout_ps if self.on_timeout == "close" else None
+        return closing_timeout_ps or _CHANNEL_CONNECT_TIMEOUT_PS
 
     @property
     def needs_manager(self) -> bool:

@@ -55,7 +55,8 @@ class ReplicaSetSpec(SchemaModel):
     voters: tuple[ValidatedName, ...] | None = Field(
         default=None,
         description="Services whose tasks elect the primary, such as Sentinels, or members and an "
-        "arbiter. `[]` stands for voters that never fail. Default: `members`.",
+        "arbiter. `[]` stands for voters that never fail. Default: the scenario's Sentinels for "
+        "Redis, otherwise `members`.",
     )
     quorum: Annotated[int, make_integer_range_parser(1, 1000)] = Field(
         default=1,

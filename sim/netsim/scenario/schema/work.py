@@ -258,7 +258,8 @@ class CallSpec(SchemaModel):
     connect_timeout: PositiveDurationPs | None = Field(
         default=None,
         description="Time after which an attempt to connect fails. Default: the kernel gives up "
-        "after about two minutes.",
+        "after about two minutes. A channel without `client` gives up after 20s as in gRPC, or "
+        "after `timeout` with `on_timeout: close`.",
     )
     retries: RetrySpec = Field(
         default=RetrySpec.defaults(), description="Retry policy. A number is short for `{max: N}`."

@@ -15,6 +15,7 @@ from netsim.scenario.call_graph import (
     list_call_conditions,
     list_workload_url_routes,
 )
+from netsim.scenario.clients import resolve_connect_timeout_ps
 from netsim.scenario.queues import resolve_delivery
 from netsim.scenario.schema.connection import ConnectionPolicy
 from netsim.scenario.schema.queues import QueueSpec
@@ -199,7 +200,7 @@ class Topology:
             discovery_interval_ps=call.discovery,
             publish_queue_name=call.publish,
             passive_check=call.passive_check,
-            connect_timeout_ps=call.connect_timeout,
+            connect_timeout_ps=resolve_connect_timeout_ps(call),
         )
         return SimulatedClient(
             self,

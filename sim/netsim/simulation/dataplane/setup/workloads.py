@@ -8,6 +8,7 @@ from netsim.core.jit.records import NULL_ROW_INDEX
 from netsim.network.linux.udp import compute_truesize_bytes
 from netsim.network.model.entities import OUTSIDE_ENDPOINT, Task
 from netsim.scenario.call_graph import list_workload_url_routes
+from netsim.scenario.clients import resolve_connect_timeout_ps
 from netsim.simulation.dataplane.arrival_process import PiecewiseLinearRate
 from netsim.simulation.dataplane.keys import hash_name
 from netsim.simulation.dataplane.random_streams import INTERARRIVAL_DISTRIBUTIONS
@@ -115,7 +116,7 @@ class WorkloadSenders:
             load.dns,
             is_udp=load.datagram is not None,
             route=load.route,
-            connect_timeout_ps=load.connect_timeout,
+            connect_timeout_ps=resolve_connect_timeout_ps(load),
         )
         name = workload if source == OUTSIDE_ENDPOINT else f"{workload}@{source}"
         client = SimulatedClient(

@@ -1,0 +1,48 @@
+"""What netsim assumes about a client whose library is not named, and where that can mislead."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from netsim.core.messages import message
+from netsim.core.time_units import PS_PER_S
+from netsim.scenario.call_graph import iter_clients, resolve_target_to_endpoint
+from netsim.scenario.findings import Finding, make_finding
+from netsim.scenario.programs import identify_endpoint
+from netsim.scenario.schema.load import WorkloadSpec
+from netsim.scenario.schema.root import Scenario
+from netsim.scenario.schema.targets import get_replica_set_name
+from netsim.scenario.schema.work import CallSpec
+
+
+def resolve_connect_timeout_ps(caller: CallSpec | WorkloadSpec) -> int | None:
+    """Return the time after which a caller stops trying to connect, or None for the kernel's."""
+    if caller.connect_timeout or caller.client:
+        return caller.connect_timeout
+    return caller.connection.choose_connect_timeout_ps(caller.timeout)
+
+
+def find_misleading_client_defaults(scenario: Scenario) -> Iterator[Finding]:
+    """Yield a finding for each caller that may stand for a protocol that it does not name.
+
+    A pool of one connection often stands for a gRPC channel, and a request that outlasts the run
+    for a WebSocket. The clients of a replica set differ in whether they follow a promotion.
+    """
+    for path, source, caller in iter_clients(scenario):
+        callee = resolve_target_to_endpoint(scenario, caller.to)
+        if callee not in scenario.services:
+            continue
+        location, policy = scenario.get_location(path), caller.connection
+        if (wait_ps := scenario.services[callee].work.io_wait.mean) > scenario.duration:
+            detail = message("scenario.endless_request", service=callee, wait_s=wait_ps / PS_PER_S)
+            yield make_finding("endless-request", location, detail)
+        if caller.client or policy.needs_manager or source not in scenario.endpoints:
+            continue
+        replica_set = get_replica_set_name(caller.to)
+        has_one_connection = (policy.kind, policy.pool) == ("pool", 1) and not replica_set
+        if replica_set and policy.on_promotion == "drain":
+            detail = message("scenario.follows_primary", caller=source, replica_set=replica_set)
+            yield make_finding("replica-set-client", location, detail)
+        elif has_one_connection and not identify_endpoint(scenario, callee).is_stateful:
+            detail = message("scenario.single_connection", caller=source, callee=callee)
+            yield make_finding("single-connection", location, detail)
