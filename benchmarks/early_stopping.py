@@ -24,6 +24,7 @@ duration: 30s
 warmup: 1s
 nodes: {node: {role: manager, profile: zero.yaml, nic: {rate: 1000Gbit}}}
 outside: {rtt: 0s}
+fabric: {latency: 0s}
 services:
   web:
     ports: [{published: 80, target: 80, mode: host}]
