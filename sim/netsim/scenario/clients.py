@@ -35,7 +35,9 @@ def find_misleading_client_defaults(scenario: Scenario) -> Iterator[Finding]:
         location, policy = scenario.get_location(path), caller.connection
         if (wait_ps := scenario.services[callee].work.io_wait.mean) > scenario.duration:
             detail = message("scenario.endless_request", service=callee, wait_s=wait_ps / PS_PER_S)
-            yield make_finding("endless-request", location, detail)
+            yield make_finding(
+                "endless-request", location, detail, message("scenario.use_sessions")
+            )
         if caller.client or policy.needs_manager or source not in scenario.endpoints:
             continue
         replica_set = get_replica_set_name(caller.to)
@@ -45,4 +47,6 @@ def find_misleading_client_defaults(scenario: Scenario) -> Iterator[Finding]:
             yield make_finding("replica-set-client", location, detail)
         elif has_one_connection and not identify_endpoint(scenario, callee).is_stateful:
             detail = message("scenario.single_connection", caller=source, callee=callee)
-            yield make_finding("single-connection", location, detail)
+            yield make_finding(
+                "single-connection", location, detail, message("scenario.use_streams")
+            )

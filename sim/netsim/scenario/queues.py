@@ -115,7 +115,7 @@ def find_delivery_risks(scenario: Scenario) -> Iterator[Finding]:
                 else None,
             )
             step = propose_job_options(scenario, name)[1]
-            sentence = step and message("jobs.fix", **step.params)
+            sentence = step and message("jobs.fix", service=name, settings=step.params["settings"])
             yield make_finding("job-loss", location, detail, sentence)
 
 

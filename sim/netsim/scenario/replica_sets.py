@@ -109,7 +109,8 @@ def find_unused_sentinels(scenario: Scenario) -> Iterator[Finding]:
     if members and not any(find_replica_set_of(scenario, name) for name in members):
         detail = message("scenario.unused_sentinel", service=sentinels[0], members=members)
         location = scenario.get_location(("services", sentinels[0]))
-        yield make_finding("replica-set-missing", location, detail)
+        fix = message("scenario.add_replica_set", members=members)
+        yield make_finding("replica-set-missing", location, detail, fix)
 
 
 def find_replica_set_of(scenario: Scenario, service: str) -> str | None:
@@ -128,4 +129,5 @@ def find_calls_that_bypass_replica_sets(scenario: Scenario) -> Iterator[Finding]
                 detail = message(
                     "scenario.replica_set_bypassed", caller=source, service=member, replica_set=name
                 )
-                yield make_finding("replica-set-bypassed", scenario.get_location(path), detail)
+                fix = message("scenario.call_replica_set", replica_set=name)
+                yield make_finding("replica-set-bypassed", scenario.get_location(path), detail, fix)

@@ -19,6 +19,16 @@ single_connection: >-
   by a timeout. A gRPC or HTTP/2 client behaves differently.
 endless_request: >-
   {{ service }} holds each request for {{ wait_s | duration }}, which is longer than the run.
+use_sessions: >-
+  For WebSockets or server-sent events, give the workload `sessions: N` and remove the service's
+  io_wait. Otherwise, lengthen the duration.
+use_streams: >-
+  For gRPC, replace `connection` with `client: grpc`. For HTTP/2, set `connection: {streams: 100}`.
+add_replica_set: >-
+  Add `replica_sets: {db: {software: sentinel, members: [{{ members | join(", ") }}]}}` with the
+  primary first, and call db.
+call_replica_set: >-
+  Call {{ replica_set }} once instead, unless the client really uses only this member.
 shared_name: >-
   {{ caller }} calls "{{ name }}", which resolves to {{ owners | listed }} on the network {{ network }}.
   {%- if owners | length > 1 %} Docker's DNS returns their addresses in random order, so each new
