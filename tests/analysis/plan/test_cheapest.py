@@ -182,7 +182,7 @@ def test_burstable_instance_must_stay_within_its_baseline(rate: int, status: str
 
 @pytest.mark.slow
 def test_capacity_of_burstable_instance_is_its_baseline() -> None:
-    result = netsim.run(loads(ONE_NODE % ("aws/t3.micro", 60)))
+    result = netsim.run(loads(ONE_NODE % ("aws/t3.micro", 60)), advice="quick")
 
     capacity = result.summary.capacity
     assert result.status == "fail"

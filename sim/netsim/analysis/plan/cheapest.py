@@ -127,13 +127,18 @@ class CheapestSearch:
         }
         for machine in sorted(types, key=lambda each: _get_rank(each, lowest[each.name])):
             low, passes = lowest[machine.name], partial(self._passes, machine)
-            top = min(high, max(MAX_COUNT_FACTOR * low, MIN_HIGHEST_SIMULATED_COUNT))
+            top = min(high, _get_highest_simulated_count(low))
             top = self._get_highest_cheaper_count(machine, top)
             # The most promising type probably passes near `low`. The others probably fail.
             if low <= top and not self.simulated:
                 _find_first(passes, low, top)
             elif low <= top and (enough := next(filter(passes, (min(2 * low, top), top)), None)):
                 _find_first(passes, low, enough)
+        # A type that was ruled out early, at a far larger count, gets a check next to the answer.
+        for machine in types if self.best else ():
+            low, top = lowest[machine.name], self._get_highest_cheaper_count(machine, high)
+            if low <= top <= _get_highest_simulated_count(low) and self._passes(machine, top):
+                _find_first(partial(self._passes, machine), low, top)
         rows = (row for each in types for row in self._explain(each, lowest[each.name], high))
         return sorted(rows, key=lambda row: (row.monthly_cost, row.count, row.machine))
 
@@ -210,6 +215,10 @@ class CheapestSearch:
             yield passed[0]
         elif cheaper < low <= high and not tried:
             yield self._check_by_arithmetic(machine, low)
+
+
+def _get_highest_simulated_count(low: int) -> int:
+    return max(MAX_COUNT_FACTOR * low, MIN_HIGHEST_SIMULATED_COUNT)
 
 
 def _get_rank(machine: MachineType, count: int) -> tuple[float, int, str]:
