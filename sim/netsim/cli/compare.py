@@ -47,8 +47,8 @@ def compare_scenarios(
         str | None,
         declare_option(
             "--advice LEVEL",
-            "Effort spent on the max load and the failure matrix: none, quick or full. Default: "
-            "quick.",
+            "How thoroughly to analyze the maximum load and the failure matrix: none, quick or "
+            "full. Default: quick.",
             "Comparison options",
         ),
     ] = None,
@@ -68,10 +68,12 @@ def compare_scenarios(
 ) -> None:
     """Compare two scenarios or results and detect regressions.
 
-    A regression is a metric that is more than 1% worse, where the difference is statistically
-    significant; a lower max load; a worse failure matrix; a threshold that is no longer met; or a
-    new error or warning. --set and --add change only AFTER. Both sides use the same random
-    numbers. If one side is a saved result, its seed, run count, engine and advice level are reused.
+    A metric regresses if it is more than 1% worse and the difference is statistically significant.
+    A lower maximum load, a worse failure matrix, a threshold that is no longer met, and a new error
+    or warning are also regressions.
+
+    --set and --add change only AFTER. Both sides use the same random numbers. If one side is a
+    saved result, its seed, run count, engine and advice level are reused.
 
     Examples:
         netsim compare before.yaml after.yaml --fail-on regression

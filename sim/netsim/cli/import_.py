@@ -24,10 +24,9 @@ def import_scenario(
         list[Path] | None,
         typer.Argument(
             metavar="[SOURCE]...",
-            help="Stack files, in the order you pass them to docker stack deploy -c, and "
-            "directories written by netsim record at different loads, or the saved output of "
-            "docker inspect. Optional with --live or --traces. For several stacks on one swarm, "
-            "write each file as NAME=FILE.",
+            help="Stack files, directories written by netsim record, or saved docker inspect "
+            "output. List stack files in the same order as for docker stack deploy -c. For several "
+            "stacks on one swarm, write each file as NAME=FILE. Optional with --live or --traces.",
         ),
     ] = None,
     *,
@@ -36,8 +35,8 @@ def import_scenario(
         str | None,
         declare_option(
             "--load LOAD",
-            "Total request rate, such as 50/s, or a factor for the default, such as 2x. Default: "
-            "the rate in --requests, or assumed.",
+            "Total request rate, such as 50/s, or a multiple of the default rate, such as 2x. "
+            "Default: the rate in --requests, if given; otherwise, netsim assumes a rate.",
             SCENARIO_HELP_HEADING,
         ),
     ] = None,

@@ -92,7 +92,8 @@ NodesOption = Annotated[
     str | None,
     declare_option(
         "--nodes NxCPUS",
-        "Number of nodes and CPUs per node for a stack file, such as 3x4. Default: assumed.",
+        "Number of nodes and CPUs per node for a stack file, such as 3x4. Default: a small "
+        "cluster that fits the stack.",
         SCENARIO_HELP_HEADING,
     ),
 ]

@@ -57,7 +57,8 @@ def plan_capacity(
         declare_option(
             "--catalog NAME|FILE",
             "The machine types for --cheapest: aws, azure, digitalocean, gcp, hetzner, ovh or a "
-            "YAML file. Default: the provider of the group's machine, or all in its currency.",
+            "YAML file. Default: the provider of the group's machine. If the group has none, all "
+            "types that are priced in the group's currency.",
             PLANNING_HELP_HEADING,
         ),
     ] = None,
@@ -65,7 +66,7 @@ def plan_capacity(
         int,
         declare_option(
             "--n-plus N",
-            "Require the thresholds to be met with any N nodes down. Without a search, this "
+            "Require the thresholds to be met with any N nodes down. Used alone, this option "
             "checks the current load and node count.",
             PLANNING_HELP_HEADING,
             min=0,

@@ -59,8 +59,8 @@ def run_scenario(
         str | None,
         declare_option(
             "--advice LEVEL",
-            "Effort spent on finding the maximum load, the bottleneck and fixes: none, quick or "
-            "full. Default: quick.",
+            "How thoroughly to search for the maximum load, the bottleneck and fixes: none, quick "
+            "or full. Default: quick.",
             ANALYSIS_HELP_HEADING,
         ),
     ] = None,
@@ -68,8 +68,8 @@ def run_scenario(
         bool,
         declare_option(
             "--failure-matrix/--no-failure-matrix",
-            "Simulate the loss of each distinct node and a rolling update of each service. "
-            "Default: on, except with --advice none.",
+            "Simulate the loss of each node and a rolling update of each service. Equivalent nodes "
+            "are simulated once. Default: on, except with --advice none.",
             ANALYSIS_HELP_HEADING,
         ),
     ] = True,
@@ -138,8 +138,8 @@ def run_scenario(
         list[ExportFormat] | None,
         declare_option(
             "--export FORMAT",
-            "Also write to --out: otlp, a sample of the requests as traces (traces.jsonl), or "
-            "openmetrics, the time series (metrics.txt). Repeatable.",
+            "Export data to the --out directory: otlp (sampled request traces in traces.jsonl) or "
+            "openmetrics (time series in metrics.txt). Repeatable.",
             OUTPUT_HELP_HEADING,
         ),
     ] = None,
@@ -150,7 +150,7 @@ def run_scenario(
     """Simulate a scenario and report its capacity, latency and bottleneck.
 
     Exits with code 0 if all thresholds pass, 99 if one fails and 98 if one is inconclusive, which
-    means that the threshold lies within the confidence interval. Implicit thresholds require an
+    means that the threshold lies within the confidence interval. Default thresholds require an
     error rate below 1%, no growing backlog and complete updates. Exits with code 4 without
     simulating if a hard limit, such as the size of a subnet, would prevent the deployment.
 

@@ -22,7 +22,7 @@ def trace_request(
     ],
     target: Annotated[
         str,
-        typer.Argument(metavar="TO", help="SERVICE:PORT, or anything that is valid for FROM."),
+        typer.Argument(metavar="TO", help="SERVICE:PORT, or any value that FROM accepts."),
     ],
     *,
     set_values: options.SetOverrideOption = None,

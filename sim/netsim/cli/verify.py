@@ -50,8 +50,8 @@ def verify_scenario(
     """Compare a scenario's predictions with a recording of the real swarm.
 
     Checks the CPU usage of services and nodes, the throughput and the latency. If the recording
-    includes requests, the scenario is simulated at the recorded load. For each mismatch, it names
-    the assumption that is most likely to cause it. Exits with code 99 if there is a mismatch.
+    includes requests, the scenario is simulated at the recorded load. For each mismatch, netsim
+    reports the assumption that is the most likely cause. Exits with code 99 if there is a mismatch.
 
     Examples:
         netsim verify swarm.yaml --against recording --tolerance 30%

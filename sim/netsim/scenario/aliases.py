@@ -96,7 +96,8 @@ class _NetworkAliasResolver:
                 text = f'the built-in network "{network}" does not support aliases'
                 self._report(path, "BAD_VALUE", text, "use a user-defined network")
             elif alias in reserved:
-                text = f'the alias "{alias}" is a reserved name or the name of a node'
+                reason = "reserved" if alias in ("outside", LOCALHOST) else "the name of a node"
+                text = f'the alias "{alias}" is {reason}'
                 self._report(path, "BAD_VALUE", text, "choose another alias")
 
     def check_alias_updates(self) -> None:

@@ -23,12 +23,13 @@ def check_fault(collector: ProblemCollector, path: PathTuple, fault: FaultSpec) 
     for option in FaultSpec.model_fields:
         verbs = sorted(verb for verb, kind in FAULT_KINDS.items() if option in kind.options)
         if verbs and option in fault.model_fields_set and fault.verb not in verbs:
+            *others, last = (f'"{verb}"' for verb in verbs)
+            valid = f"{', '.join(others)} or {last}" if others else last
             collector.report(
                 (*path, option),
                 "BAD_VALUE",
                 f'"{option}" is not valid for fault type "{fault.verb}"',
-                "remove it; it is valid only for fault type "
-                + " or ".join(f'"{verb}"' for verb in verbs),
+                f"remove it; it is valid only for fault type {valid}",
             )
     target_path = (*path, fault.verb)
     if fault.kind.targets_nodes:

@@ -150,7 +150,7 @@ def _check_target_is_reachable(
         if target in endpoints:
             check_shared_network(collector, path, source, target)
     elif workload.to.startswith(TASKS_DNS_PREFIX) and target in scenario.services:
-        text = f'names with "{TASKS_DNS_PREFIX}" resolve only inside containers'
+        text = f'names that start with "{TASKS_DNS_PREFIX}" resolve only inside containers'
         collector.report(path, "BAD_LOAD", text, f"use a published port, as in {target}:8080")
     elif target in endpoints:
         # Without a port, a node reaches its local containers at their bridge addresses.

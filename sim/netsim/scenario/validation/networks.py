@@ -27,7 +27,7 @@ def check_networks(collector: ProblemCollector) -> None:
         if network.subnet is not None:
             subnet = IPv4Network(network.subnet)
             if other := next((n for n, used in subnets.items() if used.overlaps(subnet)), None):
-                text = f"{subnet} overlaps {subnets[other]} of the network {other}"
+                text = f'{subnet} overlaps the subnet {subnets[other]} of network "{other}"'
                 help = 'choose another subnet, or remove "subnet" to have one assigned'
                 collector.report(("networks", name, "subnet"), "SUBNET_OVERLAP", text, help)
             subnets[name] = subnet

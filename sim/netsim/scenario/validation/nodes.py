@@ -36,7 +36,8 @@ def _check_hypervisors(collector: ProblemCollector) -> None:
     host_by_node: dict[str, str] = {}
     for name, hypervisor in collector.scenario.hypervisors.items():
         if name in (*names, "switch", "fabric", "outside"):
-            text, help = f'"{name}" is a reserved name or the name of a node', "choose another name"
+            reason = "already the name of a node" if name in names else "a reserved name"
+            text, help = f'"{name}" is {reason}', "choose another name"
             collector.report(("hypervisors", name), "RESERVED_NAME", text, help, of_key=True)
         for index, pattern in enumerate(hypervisor.nodes):
             path, nodes = ("hypervisors", name, "nodes", index), fnmatch.filter(names, pattern)

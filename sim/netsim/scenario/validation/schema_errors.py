@@ -67,6 +67,8 @@ def _convert_error_to_problem(tree: YamlNode, error: ErrorDetails, base: PathTup
     if error["type"] == "missing":
         text = f'the required key "{error["loc"][-1]}" is missing'
         help = format_missing_key_hint((*schema_base, *error["loc"]))
+        if (*base, *error["loc"]) == ("netsim",):
+            help = 'add "netsim: 1", the version of the scenario format'
         return tree.create_problem((*base, *error["loc"]), "MISSING", text, help)
     if error["type"] != "netsim":
         expected = _EXPECTED_TEXT_BY_ERROR_TYPE.get(error["type"], "a different type of value")

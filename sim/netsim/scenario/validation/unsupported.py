@@ -190,7 +190,8 @@ def iter_features_unsupported_with_task_changes(scenario: Scenario) -> Iterator[
         if workload.from_ in scenario.node_names():
             if is_host_port or is_local_host_port:
                 text = f"traffic from a node to the host-mode port {address} {when}"
-                yield UnsupportedFeature(path, text, "send from outside, or use mode: ingress")
+                help = 'set "from: outside", or publish the port with "mode: ingress"'
+                yield UnsupportedFeature(path, text, help)
         elif is_host_port and owner and workload.from_ != "outside":
             text = f"traffic from a container to the host-mode port {address} {when}"
             yield UnsupportedFeature(path, text, f"call {owner} by name, or use mode: ingress")
