@@ -29,6 +29,7 @@ sources:
   hetzner-2024: "Hetzner, press release on the CX plans (hetzner.com/pressroom/new-cx-plans), as quoted by third parties, Germany and Finland, as of June 2024"
   hetzner-price: "Hetzner Docs, Price adjustment (docs.hetzner.com/general/infrastructure-and-availability/price-adjustment), as quoted by third parties, Germany and Finland, without IPv4, as of 15 June 2026"
   hetzner-nic: "Assumed to be 1 Gbit/s; no published figure was found, and it was not measured"
+  hetzner-names: "Inferred from the names and sizes of the types in the price list of June 2026"
   do: "DigitalOcean, Droplet sizes and Droplet limits: vCPUs, memory and network throughput. Basic Droplets (s-) have shared vCPUs"
   do-price: "DigitalOcean, Droplet prices, from published output of `doctl compute size list` and from skypilot-org/skypilot-catalog (hourly price times 672), as of 2025"
   ovh: "OVHcloud Public Cloud catalog, as copied in feoche/public-cost-indicator: vCPUs, memory and bandwidth"
@@ -59,14 +60,12 @@ machines:
   azure/D2s_v5: {cores: [2, azure, high], memory: [8GiB, azure, high], rate: [12500Mbit, azure, high], offloads: [[tso, gso, gro, rx-checksum, tx-checksum], netvsc, high], price: [0.096 USD/h, azure-price, medium]}
   azure/D4s_v5: {cores: [4, azure, high], memory: [16GiB, azure, high], rate: [12500Mbit, azure, high], offloads: [[tso, gso, gro, rx-checksum, tx-checksum], netvsc, high], price: [0.192 USD/h, azure-price, medium]}
   azure/D8s_v5: {cores: [8, azure, high], memory: [32GiB, azure, high], rate: [12500Mbit, azure, high], offloads: [[tso, gso, gro, rx-checksum, tx-checksum], netvsc, high], price: [0.384 USD/h, azure-price, medium]}
-  hetzner/cx22: {cores: [2, hetzner, high], memory: [4GiB, hetzner, high], rate: [1Gbit, hetzner-nic, low], price: [3.79 EUR/month, hetzner-2024, medium], superseded_by: [hetzner/cx23, hetzner, high]}
-  hetzner/cx32: {cores: [4, hetzner, high], memory: [8GiB, hetzner, high], rate: [1Gbit, hetzner-nic, low], price: [6.80 EUR/month, hetzner-2024, medium], superseded_by: [hetzner/cx33, hetzner, high]}
-  hetzner/cx42: {cores: [8, hetzner, high], memory: [16GiB, hetzner, high], rate: [1Gbit, hetzner-nic, low], price: [16.40 EUR/month, hetzner-2024, medium], superseded_by: [hetzner/cx43, hetzner, high]}
-  hetzner/cx52: {cores: [16, hetzner, high], memory: [32GiB, hetzner, high], rate: [1Gbit, hetzner-nic, low], price: [32.40 EUR/month, hetzner-2024, medium], superseded_by: [hetzner/cx53, hetzner, high]}
+  hetzner/cx22: {cores: [2, hetzner, high], memory: [4GiB, hetzner, high], rate: [1Gbit, hetzner-nic, low], price: [3.79 EUR/month, hetzner-2024, medium], superseded_by: [hetzner/cx23, hetzner-names, low]}
+  hetzner/cx32: {cores: [4, hetzner, high], memory: [8GiB, hetzner, high], rate: [1Gbit, hetzner-nic, low], price: [6.80 EUR/month, hetzner-2024, medium], superseded_by: [hetzner/cx33, hetzner-names, low]}
+  hetzner/cx42: {cores: [8, hetzner, high], memory: [16GiB, hetzner, high], rate: [1Gbit, hetzner-nic, low], price: [16.40 EUR/month, hetzner-2024, medium], superseded_by: [hetzner/cx43, hetzner-names, low]}
   hetzner/cx23: {cores: [2, hetzner, high], memory: [4GiB, hetzner, high], rate: [1Gbit, hetzner-nic, low], price: [5.49 EUR/month, hetzner-price, medium]}
   hetzner/cx33: {cores: [4, hetzner, high], memory: [8GiB, hetzner, high], rate: [1Gbit, hetzner-nic, low], price: [8.49 EUR/month, hetzner-price, medium]}
   hetzner/cx43: {cores: [8, hetzner, high], memory: [16GiB, hetzner, high], rate: [1Gbit, hetzner-nic, low], price: [15.99 EUR/month, hetzner-price, medium]}
-  hetzner/cx53: {cores: [16, hetzner, high], memory: [32GiB, hetzner, high], rate: [1Gbit, hetzner-nic, low], price: [29.49 EUR/month, hetzner-price, medium]}
   hetzner/cpx32: {cores: [4, hetzner, high], memory: [8GiB, hetzner, high], rate: [1Gbit, hetzner-nic, low], price: [35.49 EUR/month, hetzner-price, medium]}
   hetzner/cpx42: {cores: [8, hetzner, high], memory: [16GiB, hetzner, high], rate: [1Gbit, hetzner-nic, low], price: [69.49 EUR/month, hetzner-price, medium]}
   hetzner/ccx13: {cores: [2, hetzner, high], memory: [8GiB, hetzner, high], rate: [1Gbit, hetzner-nic, low], price: [42.99 EUR/month, hetzner-price, medium]}
