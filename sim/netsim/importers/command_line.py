@@ -150,7 +150,11 @@ class CommandLine:
 
 
 def _is_variant_of_data_store(name: str, default: Program) -> bool:
-    """Return whether the program `name` can be what the image of a data store really runs."""
+    """Return whether the program `name` may run in an image that suggests the program `default`.
+
+    That is the case if `default` is a data store without its own failover and `name` has the same
+    role, such as "database".
+    """
     role = identify_program("", software=name).role
     return (
         default.is_stateful and role == default.role and "replica_set.failover" not in default.facts

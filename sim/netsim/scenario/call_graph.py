@@ -565,7 +565,10 @@ def count_requests_by_endpoint(
 
 
 def list_session_calls(scenario: Scenario, workload: WorkloadSpec) -> list[ReachableCall]:
-    """Return the calls with which proxies pass on the sessions of a workload."""
+    """Return the calls by which proxies forward a workload's long-lived connections (sessions).
+
+    These are all calls that the workload can cause and whose caller is a proxy.
+    """
     calls = RequestFanOut(scenario, workload.to, workload.from_, workload.route).list_calls()
     return [each for each in calls if identify_endpoint(scenario, each.caller).role == "proxy"]
 

@@ -11,7 +11,19 @@ from netsim.scenario.engine_versions import get_release_sort_key
 
 
 class EngineDefect(NamedTuple):
-    """A defect of some Docker Engine releases. The data file explains the attributes."""
+    """A known bug in some Docker Engine releases, from `data/engine_defects.yaml`.
+
+    Attributes:
+        code: The code of the finding that reports the bug.
+        title: A short name.
+        affected: Pairs of the first affected release and the first fixed release.
+        condition: What a scenario must use for the bug to matter, such as "encrypted overlays".
+        effect: What goes wrong.
+        severity: The finding's severity. It is "note" if the bug needs a race or a rare event.
+        source: The upstream commits and pull requests.
+        drops: The traffic, such as "esp", that is lost between a node with an affected release and
+            a node with another release. None if the bug does not depend on mixed releases.
+    """
 
     code: str
     title: str
@@ -34,16 +46,21 @@ class EngineDefect(NamedTuple):
         return None
 
     def occurs_with(self, releases: Iterable[str]) -> bool:
-        """Return whether a swarm whose nodes run these releases has the defect.
+        """Return whether the bug affects a swarm whose nodes run these Docker Engine releases.
 
-        A defect of pairs needs both an affected release and an unaffected one.
+        A bug that drops traffic between different releases (`drops`) needs both an affected and an
+        unaffected release. Any other bug needs only an affected one.
         """
         are_affected = {self.find_fixed_release(release) is not None for release in releases}
         return len(are_affected) == 2 if self.drops else True in are_affected
 
 
 def find_safe_upgrade(current: str, minimum: str) -> str:
-    """Return the first release from `minimum` on that adds no reliable defect to `current`."""
+    """Return a Docker Engine release, `minimum` or later, to upgrade to from `current`.
+
+    Releases are skipped if they have a known bug that `current` lacks. Bugs that occur only rarely
+    (severity "note") are ignored.
+    """
     for defect in load_engine_defects():
         is_new = defect.severity != "note" and defect.find_fixed_release(current) is None
         if is_new and (fixed := defect.find_fixed_release(minimum)):
@@ -53,6 +70,6 @@ def find_safe_upgrade(current: str, minimum: str) -> str:
 
 @cache
 def load_engine_defects() -> tuple[EngineDefect, ...]:
-    """Load the known defects, those that occur most reliably first."""
+    """Load the known Docker Engine bugs from `data/engine_defects.yaml`, in file order."""
     table = load_data_table("engine_defects.yaml")
     return tuple(EngineDefect(code, **row) for code, row in table.items())

@@ -38,7 +38,16 @@ _SUBJECT_PARAMETERS = ("service", "caller", "services", "workload")
 
 
 class FindingKind(NamedTuple):
-    """The title, explanation, fix and severity of a kind of warning in `data/findings.yaml`."""
+    """The general description of one warning or error code, from `data/findings.yaml`.
+
+    Attributes:
+        group: The top-level section of that file, such as "stack".
+        title: A short name.
+        why: What happens, and when.
+        fix: What to do, for findings that have no more specific fix.
+        severity: "error", "warning" or "note".
+        messages: For a simulation warning, the codes of the messages that the engines emit.
+    """
 
     group: FindingGroup
     title: str

@@ -43,9 +43,10 @@ def uses_amqp(scenario: Scenario, queue: str) -> bool:
 
 
 def compute_delivery_preset(scenario: Scenario, consumer: str) -> dict[str, Any]:
-    """Return the queue settings that a consumer's software supplies, in scenario notation.
+    """Return the queue defaults, such as `ack` and `prefetch`, of a consumer's job library.
 
-    Keys that the queue sets itself are left out.
+    `consumer` names a service that consumes a queue. The values are written as in a scenario file.
+    Keys that the scenario sets on the queue are left out.
     """
     spec = scenario.services[consumer]
     assert spec.consume is not None
@@ -63,9 +64,10 @@ def compute_delivery_preset(scenario: Scenario, consumer: str) -> dict[str, Any]
 
 
 def resolve_delivery(scenario: Scenario, consumer: str) -> QueueSpec:
-    """Return the queue of a consuming service, completed with the defaults of its software.
+    """Return the settings of the queue that the service `consumer` reads, with defaults filled in.
 
-    `redeliver` is None only if neither the queue nor the software has any delivery setting.
+    The defaults come from the consumer's job library, such as Celery. In the result, `redeliver` is
+    None only if neither the queue nor the library says how messages are delivered.
     """
     queue = scenario.queues[scenario.services[consumer].consume or ""]
     preset = compute_delivery_preset(scenario, consumer)
@@ -85,7 +87,10 @@ def has_publisher(scenario: Scenario, queue: str) -> bool:
 
 
 def find_delivery_risks(scenario: Scenario) -> Iterator[Finding]:
-    """Yield a finding for each consumer that can lose or delay jobs, or has no such settings."""
+    """Yield a warning for each queue consumer whose failure can lose jobs or delay them for long.
+
+    A consumer is also reported if its acknowledgment and redelivery settings are unknown.
+    """
     for name, spec in scenario.services.items():
         if spec.consume is None:
             continue
@@ -120,10 +125,11 @@ def find_delivery_risks(scenario: Scenario) -> Iterator[Finding]:
 
 
 def propose_job_options(scenario: Scenario, consumer: str) -> tuple[dict[str, str], Message | None]:
-    """Return the options of a consumer's software that protect its jobs, and how to set them.
+    """Recommend job library options that reduce job loss or delay when a queue consumer dies.
 
-    Only options that would change a delivery setting are included. Without any, the instruction is
-    None.
+    Returns:
+        The `software_options` to set on the service `consumer`, and a message that tells the user
+        how to set them. The message is None if no option would help.
     """
     spec, current = scenario.services[consumer], resolve_delivery(scenario, consumer)
     options: dict[str, str] = {}

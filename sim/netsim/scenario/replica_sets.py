@@ -26,7 +26,10 @@ _SENTINEL_CANDIDATES = ("redis", "")
 
 
 def point_clients_at_replica_sets(scenario: Scenario) -> Scenario:
-    """Replace each target that names a replica set with a `GroupTarget` for its members."""
+    """Return a scenario in which calls and workloads to a replica set target its member services.
+
+    Each such `to` value becomes a `GroupTarget`, which lists one target for each member.
+    """
 
     def resolve(_: PathTuple, source: str, client: ClientSpecT) -> ClientSpecT:
         name, colon, port = client.to.partition(":")
@@ -44,7 +47,11 @@ def point_clients_at_replica_sets(scenario: Scenario) -> Scenario:
 
 
 def _find_published_address(scenario: Scenario, member: str, port: str) -> str:
-    """Return the target at which a host reaches a member, which has a published port of its own."""
+    """Return the `SERVICE:PORT` target at which a client outside Docker reaches a set's member.
+
+    The published port that matches `port` is preferred, and otherwise the first one is used. The
+    result is only the service name `member` if it has no ports.
+    """
     ports = scenario.services[member].ports
     matching = [each for each in ports if port in (str(each.target), str(each.published))]
     return next((f"{member}:{each.published}" for each in matching or ports), member)
@@ -56,7 +63,10 @@ def identify_replica_set_software(spec: ReplicaSetSpec) -> Program:
 
 
 def compute_replica_set_preset(spec: ReplicaSetSpec) -> dict[str, Any]:
-    """Return the keys that a replica set's software supplies, as written in a scenario file."""
+    """Return the default settings, such as `failover`, that a replica set's `software` implies.
+
+    The values are written as in a scenario file.
+    """
     values = identify_replica_set_software(spec).compute_settings(spec.software_options, cores=1)
     return {
         key.removeprefix(_PRESET_PREFIX): value

@@ -9,7 +9,20 @@ from netsim.core.data_files import load_data_table
 
 
 class VpnImplementation(NamedTuple):
-    """The headers, CPU cost and timers of a VPN. `data/vpns.yaml` describes the fields."""
+    """The overhead of a VPN between nodes, such as WireGuard, from `data/vpns.yaml`.
+
+    Attributes:
+        protocols: The protocols that a firewall between the nodes must allow.
+        port: The port that the firewall must allow.
+        header_bytes: The bytes added to each packet, including the outer IPv4 and UDP headers.
+        mtu_bytes: The default MTU of the VPN's interface. A negative value is added to the NIC's.
+        per_buffer_ns: The CPU time at each end per buffer (up to 64 KiB) that crosses the
+            interface.
+        per_packet_ns: The CPU time at each end per packet on the wire.
+        per_byte_ns: The CPU time at each end per payload byte.
+        wakeup_ns: The additional CPU time at each end for a message that finds the VPN idle.
+        rehandshake_s: How long a peer keeps using a session that the other side has lost.
+    """
 
     protocols: str
     port: int

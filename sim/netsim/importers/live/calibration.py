@@ -47,16 +47,17 @@ DraftSimulator = Callable[[float], SimulatedLoad | None]
 
 @dataclass(slots=True)
 class Calibration:
-    """Writes measured CPU times, routes and I/O wait to a draft scenario.
+    """Writes measured CPU times, URL routes and I/O wait to a scenario that is being imported.
 
     Attributes:
-        draft: The draft, which is modified in place.
+        draft: The scenario, which is modified in place.
         measured: The fitted CPU usage of each service that receives requests.
-        recordings: The recordings, from the lowest to the highest load.
+        recordings: The recordings of the swarm, from the lowest to the highest load.
         proxies: The services that run a reverse proxy.
-        routes: The routes that are kept apart.
+        routes: The URL routes that get their own CPU time. Empty if all take about equally long.
         entry_point: The service that receives the external requests, if there is only one.
-        application: The service behind it if it is a proxy, and otherwise the entry point.
+        application: The entry point's backend if the entry point is a proxy with one backend.
+            Otherwise, the entry point itself.
     """
 
     draft: ScenarioDraft
@@ -68,7 +69,11 @@ class Calibration:
     application: str = ""
 
     def apply(self, simulate: DraftSimulator) -> None:
-        """Write the work of all measured services, and correct it with short simulations."""
+        """Write the measured CPU times and I/O wait to the draft scenario.
+
+        The values are corrected with short simulations. `simulate` runs the draft at a given total
+        request rate in req/s.
+        """
         self._choose_routes()
         # Nearly constant CPU times keep sampling noise out of the overhead.
         self._write_work(MIN_COEFFICIENT_OF_VARIATION)
@@ -91,10 +96,10 @@ class Calibration:
         self.draft.header_comment_sentences.append(sentence)
 
     def _choose_routes(self) -> None:
-        """Find the entry point, the application behind it and the routes that differ.
+        """Set `entry_point`, `application` and `routes` from the workloads and the access log.
 
-        If routes are static, the cost of the services behind the entry point is assigned to the
-        other routes.
+        The entry point answers some URL routes itself, such as static files. The CPU usage of its
+        backends is therefore divided only among the requests for the other routes.
         """
         targets = [each["to"] for each in self.draft.load.values() if each["from"] == "outside"]
         name = str(targets[0]).partition(":")[0] if len(targets) == 1 else ""
@@ -120,7 +125,7 @@ class Calibration:
 
     @property
     def _dynamic_share(self) -> float:
-        """The fraction of the requests that reach the application."""
+        """The fraction of requests that the entry point passes on instead of answering itself."""
         return 1 - sum(route.share for route in self.routes.values() if not route.weight)
 
     def _write_work(self, cv: float | None, wait_s: float = 0.0, wait_cv: float = 1.0) -> None:
@@ -134,7 +139,11 @@ class Calibration:
             work["io_wait"] = build_distribution(wait_s, wait_cv)
 
     def _subtract_simulated_overhead(self, simulated: SimulatedLoad) -> None:
-        """Remove from the measured CPU times what the simulation adds for the network."""
+        """Subtract network overhead from the measured CPU times, so that it is not counted twice.
+
+        The overhead is the amount by which a call's CPU time in the trial simulation `simulated`
+        exceeds the measured one.
+        """
         for name, service in self.measured.items():
             level = service.heaviest
             idle_s = service.cost.idle_cpus / (level.rps * service.calls_per_request)
@@ -143,11 +152,14 @@ class Calibration:
             self.measured[name] = service.subtract_overhead(overhead_s)
 
     def _fit_response_times(self, simulate: DraftSimulator) -> float:
-        """Fit the variability of CPU times and an I/O wait to the lightest recording's latencies.
+        """Fit CPU time variability and an I/O wait to the response times at the lowest load.
 
-        The fit ignores queueing and the network. Its targets are therefore corrected by the ratio
-        of the measured to the simulated response times, and the best simulated fit is kept. Returns
-        the mean I/O wait in seconds.
+        The fit ignores queueing and the network. To allow for them, the result is simulated, and
+        the fit is repeated with targets scaled by the ratio of measured to simulated response
+        times. The best fit is written to the draft.
+
+        Returns:
+            The mean I/O wait in seconds.
         """
         recording = self.recordings[0]
         traffic, rps = recording.traffic, recording.compute_rps()
@@ -200,7 +212,15 @@ class Calibration:
         return fit[1]
 
     def _fit_without_queueing(self, latency_s: Mapping[str, float]) -> tuple[float, float, float]:
-        """Return the arguments of `_write_work` that give a lone request these response times."""
+        """Fit CPU time variability and I/O wait to latency percentiles, assuming no queueing.
+
+        Args:
+            latency_s: The response time in seconds by percentile, such as "p50".
+
+        Returns:
+            The coefficient of variation (CV) of the CPU times, the mean I/O wait in seconds, and
+            the CV of that wait.
+        """
         is_proxied = self.application != self.entry_point
         cpu_times_s = [
             each.compute_cpu_s_per_call(each.lightest)

@@ -20,15 +20,16 @@ MIN_EVEN_TRAFFIC_RATIO = 0.7
 def assume_connection_reuse(
     draft: ScenarioDraft, recording: SwarmRecording, services: Mapping[str, tuple[str, Program]]
 ) -> None:
-    """Mark the connection reuse of each call as an assumption, unless the programs decide it.
+    """Estimate whether each call between services reuses connections. Docker does not say.
 
-    The range is from a new connection per call to a pool that keeps all its connections. A pool is
-    assumed unless the recording speaks against it: at a light load, a pool sends all calls of a
-    task over one connection, so the callee's tasks would rarely get equal shares.
+    A connection pool is assumed by default. A new connection per call is assumed if the callee's
+    tasks received about equal traffic at a light load, because a pool would then have used a single
+    connection. The estimate is recorded as an assumption. Calls to data stores, and calls whose
+    client software is known, are skipped.
 
     Args:
         draft: The draft scenario, which is modified in place.
-        recording: The recording at the lowest load.
+        recording: The recording of the swarm at the lowest load.
         services: The Docker name and the program of each service, by its name in the scenario.
     """
     pool = CallSpec.model_fields["connection"].default.pool

@@ -27,7 +27,9 @@ MIN_SIGNIFICANT_FRACTION = 0.05
 
 @dataclass(frozen=True, slots=True)
 class LoadLevel:
-    """The CPU usage of one task of a service in the sampling intervals at about the same load.
+    """The CPU usage of a service's average task at one request rate.
+
+    The arrays have one item for each sampling interval that had about this rate.
 
     Attributes:
         duration_s: The length of each interval.
@@ -54,7 +56,12 @@ class LoadLevel:
         return float(self.cpu_s.sum() / self.duration_s.sum())
 
     def compute_cold_fraction(self, task_requests_per_request: float) -> float:
-        """Return the mean part of the wake-up cost that a request pays, with Poisson arrivals."""
+        """Return the fraction of the wake-up cost that an average call pays at this load.
+
+        The wake-up cost is the extra CPU time of a call that finds the task idle. Arrivals are
+        assumed to be Poisson. `task_requests_per_request` is the number of calls that the service
+        receives per external request.
+        """
         if self.has_backlog:
             return 0.0
         arrivals = max(
@@ -85,7 +92,7 @@ class CpuCost:
 
 
 def get_constant(name: str) -> float:
-    """Return a value from `data/calibration.yaml`."""
+    """Return a parameter of the CPU usage fit by its key in `data/calibration.yaml`."""
     return float(load_data_table("calibration.yaml")[name]["value"])
 
 
@@ -145,10 +152,12 @@ def split_into_load_levels(
 def fit_cpu_cost(levels: Sequence[LoadLevel], calls_per_request: float) -> CpuCost:
     """Fit a service's idle CPU usage, CPU time per call and wake-up cost to its measured usage.
 
+    The wake-up cost is the extra CPU time of a call that finds the task idle.
+
     Args:
-        levels: The measurements. At least one must have requests.
-        calls_per_request: How often an external request calls the service. Many calls arrive in a
-            burst that wakes the task only once, so they get no wake-up cost.
+        levels: The CPU usage at each measured request rate. At least one rate must be above 0.
+        calls_per_request: How often an external request calls the service. Above 2, the calls are
+            taken to arrive in a burst, and the wake-up cost is 0.
     """
     rps, cpus = (np.array([getattr(each, key) for each in levels]) for key in ("rps", "cpus"))
     rps, cpus = rps * calls_per_request, np.maximum(cpus, 1e-9)
@@ -213,15 +222,19 @@ def _build_prior(median: str, log_sd: str, highest: float) -> tuple[Float64Array
 def _compute_log_likelihood(
     levels: Sequence[LoadLevel], idle_cpus: Float64Array, request_cpu_s: Float64Array
 ) -> Float64Array:
-    """Return how well each candidate for the idle usage and CPU time explains the measurements.
+    """Return the log-likelihood of the measured CPU usage for a grid of candidate parameters.
 
-    The mean usage of a level has the error that separate runs of a real program show, however long
-    it was measured. Within a level, the usage follows the random changes of the request count.
+    Two errors count. The first is that of the mean usage at each request rate, relative to the
+    normal variation between runs. The second is that of the individual sampling intervals.
 
     Args:
-        levels: The measurements.
-        idle_cpus: The candidates for the idle usage, of shape (candidates, 1, 1).
-        request_cpu_s: The CPU time per external request, of shape (candidates, others, levels).
+        levels: The CPU usage at each measured request rate.
+        idle_cpus: The candidates for the CPUs used without requests, of shape (idle, 1, 1).
+        request_cpu_s: The candidates for the CPU time per external request, of shape (idle, wake-up
+            cost, levels).
+
+    Returns:
+        An array of shape (idle, wake-up cost).
     """
     total = np.zeros(request_cpu_s.shape[:2])
     noise_floor_cpus = 0.1 * max(level.cpus for level in levels) + 1e-9

@@ -23,15 +23,15 @@ MAX_OVERHEAD_FRACTION = 0.7
 
 @dataclass(frozen=True, slots=True)
 class MeasuredService:
-    """A service that receives requests, with its fitted CPU usage.
+    """A service that receives requests, with the CPU cost fitted to its measurements.
 
     Attributes:
-        cost: The fit.
+        cost: The fitted CPU time per call and idle CPU usage.
         calls_per_request: How often an external request calls the service.
         cpu_limit: The CPU limit of a task, or None.
         lightest: The measurement at the lowest load that had requests.
         heaviest: The measurement at the highest load.
-        basis: What the fit rests on, for the comment in the scenario.
+        basis: A phrase for the YAML comment, such as "fitted to CPU usage at 50 req/s".
     """
 
     cost: CpuCost
@@ -42,12 +42,18 @@ class MeasuredService:
     basis: str
 
     def compute_cpu_s_per_call(self, level: LoadLevel) -> float:
-        """Return the mean CPU time of a call at a load, including the wake-up cost."""
+        """Return the mean CPU seconds per call at the request rate of `level`.
+
+        This includes the extra CPU time of calls that find the task idle.
+        """
         cold = level.compute_cold_fraction(self.calls_per_request)
         return self.cost.cpu_s + self.cost.wakeup_s * cold
 
     def spread_over_fewer_calls(self, fraction: float) -> MeasuredService:
-        """Return a copy for the case that only a fraction of the requests reach the service."""
+        """Return a copy that explains the same CPU usage with only `fraction` of the calls.
+
+        The CPU time per call grows accordingly. This applies if a proxy answers the other requests.
+        """
         cost = self.cost
         # A wake-up costs the same for fewer calls, so the rest of it goes to the call itself.
         rest_s = (self.compute_cpu_s_per_call(self.heaviest) - cost.cpu_s) * (1 - fraction)
@@ -58,9 +64,10 @@ class MeasuredService:
         return replace(self, cost=replace(cost, **times_s), calls_per_request=calls)
 
     def subtract_overhead(self, overhead_s: float) -> MeasuredService:
-        """Return a copy without `overhead_s` per call, which the simulation adds by itself.
+        """Return a copy whose CPU time per call is lower by `overhead_s` seconds.
 
-        Measured CPU usage includes system calls, new connections and health checks.
+        Measured CPU usage includes system calls, new connections and health checks, which the
+        simulation adds separately. At most `MAX_OVERHEAD_FRACTION` of the time is removed.
         """
         cost = self.cost
         fraction = 1 - min(max(0.0, overhead_s / cost.cpu_s), MAX_OVERHEAD_FRACTION)
@@ -135,9 +142,10 @@ def measure_services(
 def _allow_for_new_connections(
     cost: CpuCost, program: Program, calls_per_request: float
 ) -> CpuCost:
-    """Widen a cost's range for a server, such as PostgreSQL, whose connections are expensive.
+    """Raise the upper bound of a service's CPU time per call by the cost of opening connections.
 
-    A pool that suffices at the recorded load can open a connection per request at a higher one.
+    This matters for servers such as PostgreSQL. A client's pool can be large enough at the recorded
+    load, but open a connection for each request at a higher load.
     """
     connect_s = (
         parse_duration(program.facts.get("work.connect_cpu", {}).get("value", "0s")) / PS_PER_S

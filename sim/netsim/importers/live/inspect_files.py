@@ -121,7 +121,10 @@ def import_inspect_files(
 
 
 def _iter_objects(path: Path) -> Iterator[Any]:
-    """Yield the objects of one or more JSON lists, or of `--format '{{json .}}'`."""
+    """Yield each service, node or network in a file with the output of `docker inspect`.
+
+    The file can hold several JSON lists, or single objects as `--format '{{json .}}'` prints.
+    """
     text = read_text(str(path)).strip()
     while text:
         value, end = json.JSONDecoder().raw_decode(text)

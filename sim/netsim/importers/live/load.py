@@ -48,9 +48,15 @@ def find_recorded_load(recording: SwarmRecording) -> tuple[float, str]:
 def apply_traffic_to_workloads(
     draft: ScenarioDraft, traffic: Traffic, load: float | None = None
 ) -> None:
-    """Apply an access log or load test to the draft of a stack file, as `apply_recorded_load` does.
+    """Copy the observed response size, connection reuse and latency to the external workloads.
 
-    The rate of a saturated load test also becomes the capacity of the draft.
+    If the traffic is a load test that saturated the system, the assumed CPU times are also changed
+    so that the draft's capacity equals the test's request rate.
+
+    Args:
+        draft: The draft scenario, which is modified in place.
+        traffic: The summary of an access log or load test.
+        load: The request rate that the user gave, in req/s, or None if it was measured.
     """
     apply_recorded_load(draft, SwarmRecording(RecordedSwarm(), traffic), load)
     if traffic.is_saturated and draft.external_rps:
@@ -123,10 +129,11 @@ def _report_ignored_requests(
 
 
 def _fit_cpu_time_to_capacity(draft: ScenarioDraft, capacity_rps: float) -> None:
-    """Change the assumed CPU times so that the draft is saturated at a measured request rate.
+    """Change a draft's assumed CPU times so that it saturates at `capacity_rps` req/s.
 
-    The test does not show the bottleneck, so the busiest service is taken for it. Other services
-    get cheaper if their assumed CPU time contradicts the measurement.
+    That rate comes from a load test, which does not show the bottleneck. The service with the
+    highest utilization is assumed to be the bottleneck. The CPU times of the other services are
+    lowered as needed to keep their utilization at or below 50%.
     """
     scale = capacity_rps / draft.external_rps
     rates = {name: rps * scale for name, rps in compute_request_rate_by_service(draft).items()}

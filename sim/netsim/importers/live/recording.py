@@ -63,7 +63,10 @@ class SwarmRecording:
         return float(after - before) / (period[1] - period[0]) or None
 
     def compute_peak_rps(self) -> float | None:
-        """Return the request rate of the highest load level. For a steady load, it is the mean."""
+        """Return the request rate in the busiest part of the recording, or None if it is unknown.
+
+        For a steady load, this is the mean rate.
+        """
         if self.traffic is None or (period := self.find_period_with_requests()) is None:
             return None
         times = np.linspace(*period, INTERVALS_TO_FIND_PEAK + 1)
@@ -77,9 +80,10 @@ class SwarmRecording:
         )
 
     def count_unfiltered_requests(self) -> int:
-        """Return how many requests outside the recorded period count toward the response times.
+        """Return how many logged requests arrived before or after CPU usage was sampled.
 
-        Recordings that `netsim record` has limited to that period have none.
+        Such requests can distort the response time percentiles. The result is 0 if `netsim record`
+        has already limited the log to the sampling period.
         """
         if self.traffic is None or (period := self.find_period_with_requests()) is None:
             return 0
@@ -89,10 +93,11 @@ class SwarmRecording:
         return max(0, round(self.traffic.requests - after + before))
 
     def list_reliable_percentiles(self, share: float = 1.0) -> list[str]:
-        """Return the latency percentiles, such as `p50`, that enough requests exceed to trust them.
+        """Return the names of the latency percentiles that the recorded requests can support.
 
-        Requests from before the recording can include a cold start, which would decide the p99.
-        `share` is the fraction of the requests that the percentiles describe.
+        "p50" and "p90" are always included. "p99" needs enough requests, and few from outside the
+        sampling period, since those can include a cold start. `share` is the fraction of all
+        requests that the percentiles describe, such as that of one URL route.
         """
         requests = self.traffic.requests if self.traffic else 0
         is_filtered = self.count_unfiltered_requests() <= MAX_UNFILTERED_FRACTION * requests

@@ -24,13 +24,13 @@ MIN_LATENCY_S = 0.0005
 
 @dataclass(frozen=True, slots=True)
 class LoggedRoute:
-    """The requests of one URL route.
+    """The statistics of one URL route in an access log.
 
     Attributes:
-        share: Its fraction of all requests.
+        share: The route's fraction of all requests.
         latency_s: The mean and percentiles of its response time.
-        weight: Its work relative to the mean of the routes that reach the application. It is 0 for
-            a static route, which the entry point answers by itself.
+        weight: Its work per request, relative to the mean of the routes that reach the backend
+            application. It is 0 for a route that the proxy answers itself, such as static files.
     """
 
     share: float

@@ -81,7 +81,11 @@ def read_k6_summary(path: Path) -> Traffic:
 
 
 def add_dropped_k6_iterations(traffic: Traffic, path: Path) -> Traffic:
-    """Add the dropped iterations in the file of k6's `--out json` or `--out csv` to `traffic`."""
+    """Add the requests that k6 skipped for lack of virtual users to `traffic`, and return it.
+
+    They are estimated from the dropped iterations in `path`, a file from k6's `--out json` or
+    `--out csv`.
+    """
     counts = dict.fromkeys(_K6_ITERATION_COUNTERS, 0)
     with open_log(path) as file:
         for line in file:
@@ -103,10 +107,11 @@ def _add_dropped_requests(traffic: Traffic, dropped_iterations: int, iterations:
 
 
 def _estimate_sending_time_s(total_s: float, slow_response_s: float) -> float:
-    """Return for how long a test sent requests, given the time until its last response.
+    """Estimate for how many seconds a k6 load test sent requests.
 
-    k6 divides its counters by `total_s`, which understates the rate of a short test. A test is
-    configured to last a round number of seconds, at most one slow response less than that.
+    `total_s` is the time until the last response, so it includes a final wait. Tests are configured
+    with round durations. `total_s` is therefore rounded down to a multiple of 10, 5 or 1 s, if that
+    removes at most `slow_response_s`, the duration of a slow response.
     """
     rounded = (total_s // step * step for step in (10, 5, 1))
     return next((each for each in rounded if total_s - each <= slow_response_s and each), total_s)

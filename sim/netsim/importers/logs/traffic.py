@@ -196,9 +196,13 @@ def summarize_log(log: AccessLog, period: tuple[float, float] | None = None) -> 
 def _drop_unrepresentative_requests(
     columns: RequestColumns, period: tuple[float, float] | None
 ) -> tuple[RequestColumns, dict[str, int]]:
-    """Remove the requests outside a recorded period and those of a cold start, and count them.
+    """Remove the logged requests outside `period`, and those of a slow cold start.
 
-    Nothing is removed if there is no period or no request arrived in it.
+    `period` holds two Unix times. Nothing is removed if it is None or contains no request.
+
+    Returns:
+        The remaining requests, and the number removed by reason: "earlier", "later" or
+        "cold_start".
     """
     arrival_s = columns.arrival_s
     # Requests are counted by the second, so the period is extended to whole seconds.

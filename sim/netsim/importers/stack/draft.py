@@ -172,7 +172,11 @@ def build_scenario_draft(
 
 
 def _spread_load_over_replica_sets(draft: ScenarioDraft) -> None:
-    """Send workloads to replica sets, and give all members the estimates of the first one."""
+    """Adapt a draft scenario to its replica sets (database services with one elected primary).
+
+    Internal workloads that target a member are sent to its replica set instead. The estimates for
+    the first member, such as its CPU time, are copied to the other members.
+    """
     for workload in draft.load.values():
         if workload["from"] != "outside":
             workload["to"] = draft.get_target_name(str(workload["to"]))
@@ -229,9 +233,10 @@ def _add_services(
 def _add_job_queues(
     draft: ScenarioDraft, stack: Stack, translator: StackTranslator, graph: Sequence[StackCall]
 ) -> None:
-    """Add a queue for each worker whose library is known, such as Celery, at its likely broker.
+    """Add a message queue to a draft for each worker with a known job library, such as Celery.
 
-    Nothing publishes to it, because a stack file shows neither the rate nor the length of jobs.
+    The queue's broker is a RabbitMQ or Redis service that the worker calls. No service publishes to
+    the queue, because a stack file shows neither the rate nor the duration of jobs.
     """
     for name, service in stack.services.items():
         brokers = [

@@ -142,7 +142,10 @@ def _read_included_stack(tree: YamlNode, source: str) -> Stack | None:
 
 
 def _read_stacks(files_by_stack: dict[str, list[str]], env_files: list[str]) -> Stack:
-    """Read one stack without a name, or combine several named ones."""
+    """Read the files of one or more Docker stacks, and combine them into one `Stack`.
+
+    `files_by_stack` maps each stack's name to its files. A single unnamed stack has the key "".
+    """
     texts = {name: [(p, read_text(p)) for p in paths] for name, paths in files_by_stack.items()}
     variables = read_environment_variables(env_files)
     stacks = {name: parse_stack(each, variables) for name, each in texts.items()}
@@ -192,7 +195,10 @@ def _merge_replica_sets(
     services: dict[str, YamlEntry],
     findings: FindingLog,
 ) -> None:
-    """Add a stack's replica sets to a scenario, unless it defines them under other names."""
+    """Add the replica sets found in stack files (`sets`) to a scenario's YAML tree.
+
+    A set is skipped if the scenario lists one of its members in a set with another name.
+    """
     owners = {
         member.value: path[1]
         for path, members in tree.find_all("replica_sets", "*", "members")
@@ -209,7 +215,7 @@ def _merge_replica_sets(
 
 
 def _convert_to_entry(value: Any, place: YamlEntry) -> YamlEntry:
-    """Convert nested dicts and lists to YAML that is located at another entry."""
+    """Convert nested dicts and lists to YAML nodes that have the file position of `place`."""
     if isinstance(value, dict):
         value = {key: _convert_to_entry(item, place) for key, item in value.items()}
     elif isinstance(value, list):

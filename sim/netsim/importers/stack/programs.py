@@ -74,7 +74,10 @@ def read_service_options(stack: Stack, service: StackService) -> ProgramOptions:
 def read_options_as_program(
     stack: Stack, service: StackService, program: Program
 ) -> ProgramOptions:
-    """Read the options of `program` from a service, even if the service runs something else."""
+    """Search a service's command, variables and configuration files for options of `program`.
+
+    The service need not run `program`. It can be a setup script that configures a database.
+    """
     files = read_config_files(stack, service) if program.facts["options"] else ()
     texts = [text for _, text in files]
     if "setup_command" in program.facts:  # A health check is a common place to run it.

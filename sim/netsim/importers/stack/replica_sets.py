@@ -32,15 +32,15 @@ HostResolver = Callable[[str, str], str | None]
 
 @dataclass(frozen=True, slots=True)
 class StackReplicaSet:
-    """A replica set among the services of a stack.
+    """Services of a stack that replicate a data store and elect a primary, such as MongoDB.
 
     Attributes:
-        name: Its name in the scenario, which no service has.
+        name: The set's name in the scenario. It differs from all service names.
         program: The software that elects the primary.
         members: The services that can be the primary. The first one starts as the primary.
-        helpers: The services that vote but hold no data, such as Sentinels and arbiters.
-        voters: All services that vote.
-        options: The timing settings that were found.
+        helpers: The services that cannot be the primary, such as Redis Sentinels and arbiters.
+        voters: All services that vote in an election.
+        options: The software options found in the stack that affect failover, such as timeouts.
     """
 
     name: str
@@ -51,7 +51,10 @@ class StackReplicaSet:
     options: dict[str, int | str] = field(default_factory=dict)
 
     def to_settings(self, names: dict[str, str]) -> dict[str, Any]:
-        """Return the entry for `replica_sets`. `names` has each service's name in the scenario."""
+        """Return this set as an entry of a scenario's `replica_sets` section.
+
+        `names` maps each service's name in the stack file to its name in the scenario.
+        """
         settings: dict[str, Any] = {
             "software": self.program.name,
             "members": [names[each] for each in self.members],
@@ -62,7 +65,11 @@ class StackReplicaSet:
 
 
 def find_replica_sets(stack: Stack, resolve: HostResolver) -> list[StackReplicaSet]:
-    """Return the replica sets of a stack that have at least two tasks that can be the primary."""
+    """Find the services of a stack that replicate a data store and elect a primary.
+
+    A set needs at least two tasks that can be the primary. `resolve(service, host)` returns the
+    service that a host name in another service's settings refers to.
+    """
     sets: list[StackReplicaSet] = []
     for group in _group_services(stack, resolve):
         taken = {*stack.services, *(each.name for each in sets)}
@@ -90,7 +97,10 @@ def read_driver_options(
 
 
 def _get_data_store_name(service: StackService) -> str:
-    """Return the program whose data a service holds or, like a Sentinel, watches."""
+    """Return the name of the data store software that a service runs or monitors.
+
+    For example, the result for a Redis Sentinel is the same as for Redis.
+    """
     program = identify_service(service)
     return str(program.facts.get("monitors", program.name))
 
@@ -125,7 +135,12 @@ def _group_services(stack: Stack, resolve: HostResolver) -> list[list[StackServi
 def _iter_links(
     stack: Stack, services: dict[str, StackService], resolve: HostResolver
 ) -> Iterator[tuple[str, str | None]]:
-    """Yield pairs of services that belong to one replica set, if they run the same software."""
+    """Yield pairs of service names whose settings suggest that they are in one replica set.
+
+    The evidence is that one names the other as its primary, both have the same set name, or a
+    client's connection string lists both. The second name can be None. The caller must check that
+    both run the same data store.
+    """
     set_names = {name: _read_option(stack, each, "replica_set") for name, each in services.items()}
     for name, service in services.items():
         primary = resolve(name, _read_option(stack, service, "primary"))
@@ -152,7 +167,11 @@ def _iter_links(
 def _describe_group(
     stack: Stack, group: list[StackService], resolve: HostResolver, taken: set[str]
 ) -> StackReplicaSet | None:
-    """Return the replica set that a group forms, or None if nothing can promote a member."""
+    """Build a replica set from services that replicate each other.
+
+    Returns None if their software has no automatic failover, or if fewer than two tasks can be the
+    primary. `taken` holds the names that the set must not use.
+    """
     electors = [each for each in group if "replica_set.failover" in identify_service(each).facts]
     helpers = tuple(each.name for each in group if not _can_be_primary(stack, each))
     named = {resolve(each.name, _read_option(stack, each, "primary")) for each in group}
@@ -180,7 +199,11 @@ def _can_be_primary(stack: Stack, service: StackService) -> bool:
 
 
 def _read_timings(stack: Stack, electors: list[StackService]) -> dict[str, int | str]:
-    """Return the options on which a set's preset depends, from its services or a setup script."""
+    """Return the software options, such as an election timeout, that affect a set's failover.
+
+    They are read from `electors`, the services that elect the primary, and from any service that
+    runs a setup script for them.
+    """
     program = identify_service(electors[0])
     formulas = " ".join(
         entry.get("formula", "")
@@ -205,7 +228,11 @@ def _read_timings(stack: Stack, electors: list[StackService]) -> dict[str, int |
 def _add_external_voters(
     stack: Stack, replica_set: StackReplicaSet, sets: list[StackReplicaSet]
 ) -> StackReplicaSet:
-    """Make the store in which the members hold their election, such as etcd, the set's voters."""
+    """Return a replica set with the external store that holds its elections as its voters.
+
+    An example of such a store is etcd. It can itself be one of the stack's replica `sets`. A set
+    whose software needs no such store is returned unchanged.
+    """
     if not (store := replica_set.program.facts.get("votes_in")):
         return replica_set
     first = replica_set.members[0]

@@ -23,7 +23,14 @@ class StackPort:
 
 @dataclass(frozen=True, slots=True)
 class VolumeMount:
-    """A volume or bind mount of a service."""
+    """A volume or bind mount of a service in a stack file.
+
+    Attributes:
+        kind: The mount's `type`, such as "volume" or "bind".
+        source: The volume name or host path. Empty if there is none.
+        target: The path in the container.
+        node: The YAML node that defines the mount.
+    """
 
     kind: str
     source: str

@@ -31,16 +31,16 @@ DEFAULT_SEARCH_LIMITS = (10, 20, 100)
 
 @dataclass(slots=True)
 class TracedApplication:
-    """What a set of traces shows about an application.
+    """The services, routes, calls and timings that distributed traces show about an application.
 
     Attributes:
-        files: The files, with the number of spans that were read and skipped.
-        statistics: The requests and calls of each route of the services with spans.
-        own_times: The time per request of every route, including those of services without spans.
-        worker_counts: The workers of each service at which requests had to wait for one.
-        instance_counts: The containers or machines that each traced service ran on.
+        files: The trace files, with the number of spans that were read and skipped.
+        statistics: The request and call counts of each route of the services that record spans.
+        own_times: The time per request of every route, excluding waits for other services.
+        worker_counts: The inferred concurrency limit of each service at which requests queued.
+        instance_counts: The number of containers or machines that each traced service ran on.
         systems: The product, such as "redis", of each service without spans. Empty if unknown.
-        orphan_span_count: The spans whose parent is missing.
+        orphan_span_count: The number of spans whose parent span is missing.
     """
 
     files: list[TraceFile]
@@ -75,7 +75,11 @@ class TracedApplication:
 
     @property
     def is_rate_known(self) -> bool:
-        """Whether the traces show the real request rate."""
+        """Whether the real request rate can be computed from the traces.
+
+        Every trace must state its sampling probability. The number of traces must not be 1 or a
+        default search limit of Jaeger or Zipkin, which suggests an incomplete export.
+        """
         return self.is_sampling_known and self.trace_count not in (1, *DEFAULT_SEARCH_LIMITS)
 
     def list_notes(self) -> Iterator[Message]:

@@ -25,13 +25,13 @@ _UNNAMED_HOST_PATTERN = re.compile(r"|localhost|[\d.]+|.*[:/].*")
 
 
 class Callee(NamedTuple):
-    """The target of a call.
+    """The service and route that a call in a trace went to.
 
     Attributes:
-        endpoint: The called route. A service without spans has a route for each of its callers,
-            so that slow and fast queries stay apart.
-        is_traced: Whether the service records spans itself.
-        broker: The broker, if the call publishes a message that `endpoint` consumes.
+        endpoint: The called service and route. A service without spans, such as a database, gets
+            one route for each calling route, so that slow and fast queries stay apart.
+        is_traced: Whether the called service records spans itself.
+        broker: The message broker, if the call publishes a message that `endpoint` consumes.
     """
 
     endpoint: Endpoint
@@ -40,7 +40,9 @@ class Callee(NamedTuple):
 
 
 class CalleeDirectory:
-    """Learns from complete calls where an address leads, to resolve calls that lost their callee.
+    """Determines the route of each request in a trace and the service that each call went to.
+
+    If a call's server span is missing, its target is taken from other calls to the same address.
 
     Attributes:
         systems: The product, such as "redis", of each service without spans. Empty if unknown.
@@ -55,16 +57,26 @@ class CalleeDirectory:
         self._find_peer = lru_cache(maxsize=4096)(self._name_peer)
 
     def observe_path(self, span: Span) -> None:
-        """Count the path of a span that states no route. All must be counted before naming."""
+        """Record the URL path of a span that has no route template, so that one can be inferred.
+
+        Call this for all such spans before calling `name_requests`.
+        """
         self._routes[span.service, span.kind].observe(span.path)
 
     def name_requests(self, requests: Sequence[Request]) -> None:
-        """Set the endpoint of each request of a trace. Callers must precede their callees."""
+        """Set `endpoint` (the service, route and HTTP method) on each request of one trace.
+
+        In `requests`, each request must come after the request that caused it.
+        """
         for request in reversed(requests):
             request.endpoint = self._find_endpoint(request)
 
     def learn_targets(self, requests: Sequence[Request]) -> None:
-        """Remember where the calls of named requests led."""
+        """Remember which service and route answered the calls to each address.
+
+        This later identifies the target of calls whose server span is missing. `requests` must have
+        been passed to `name_requests`.
+        """
         for call in (call for request in requests for call in request.calls if call.callees):
             endpoints = list(dict.fromkeys(each.endpoint for each in call.callees))
             exact, address = _list_lookup_keys(call.span)
@@ -74,7 +86,10 @@ class CalleeDirectory:
             self._learned[address] = [Endpoint(endpoints[0].service, "")]
 
     def find_callees(self, caller: Endpoint, call: Call) -> list[Callee]:
-        """Return the targets of a call: one, except after a redirect or for several consumers."""
+        """Return the services and routes that received a call made by the route `caller`.
+
+        There is usually one. A redirect, or a message with several consumers, gives more.
+        """
         span = call.span
         is_message = span.kind == SpanKind.PRODUCER
         endpoints: Collection[Endpoint] = ()
@@ -110,9 +125,13 @@ class CalleeDirectory:
         return Endpoint(span.service, routes.find_route(span.path), span.method)
 
     def _name_peer(self, caller: Endpoint, given: str, address: tuple[str, str, str]) -> Callee:
-        """Name a service without spans after its host or product. An IP address is never used.
+        """Choose a name and route for a called service that records no spans, such as a database.
 
-        `given` is the caller's name for it, and `address` holds its product, host and port.
+        Args:
+            caller: The calling route.
+            given: The name that the caller's span gives the service, or "".
+            address: The service's product, host and port. Without `given`, the name is the host, or
+                the product if the host is only an IP address or `localhost`.
         """
         product, host, _ = address
         known = self._names_by_address
@@ -129,6 +148,9 @@ class CalleeDirectory:
 
 
 def _list_lookup_keys(span: Span) -> tuple[tuple[object, ...], tuple[object, ...]]:
-    """Return keys that identify the target of a client span: with its route, and without."""
+    """Return two dictionary keys for the target of a client span: an exact one and a coarse one.
+
+    The coarse key is the host, port and queue name. The exact key adds the HTTP method and route.
+    """
     address = span.host, span.port, span.destination
     return (*address, span.method, span.route or mask_identifiers(span.path)), address

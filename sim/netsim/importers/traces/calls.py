@@ -20,13 +20,14 @@ def format_fraction(fraction: float) -> str:
 
 
 def build_calls(route: RouteStatistics, describe_target: Callable[[Step], Settings]) -> list[Any]:
-    """Return the `calls` of a route, with the same mean number of calls as in the traces.
+    """Convert the traced calls of a route to the `calls` list of a scenario.
 
-    Calls that the same requests make form a group.
+    The mean number of calls per request is preserved. Calls that always occur in the same requests
+    form a group with one probability (`share`).
 
     Args:
-        route: The requests of the route.
-        describe_target: Returns the keys that address a step's callee, such as `to`.
+        route: The route's statistics from the traces.
+        describe_target: Returns the scenario keys, such as `to`, that address a call's target.
     """
     groups: dict[int, list[Step]] = {}
     steps = route.steps
@@ -53,7 +54,11 @@ def build_calls(route: RouteStatistics, describe_target: Callable[[Step], Settin
 def _iter_entries(
     route: RouteStatistics, order: list[Step], describe_target: Callable[[Step], Settings]
 ) -> Iterator[list[Settings]]:
-    """Yield the entries of each step, as a request that makes the step needs them."""
+    """Yield the entries of a scenario's `calls` list for each kind of call (`Step`) in `order`.
+
+    The entries give the number of calls and whether they run in parallel. They describe a request
+    that makes this kind of call. `build_calls` adds the probability that a request does.
+    """
     follows_parallel = False
     for index, step in enumerate(order):
         totals = route.steps[step]
@@ -84,7 +89,7 @@ def _repeat(settings: Settings, count: int) -> list[Settings]:
 
 
 def _describe_outcomes(totals: StepStatistics) -> Settings:
-    """Return the keys that say how the caller treats the outcome of a call."""
+    """Return the scenario keys `wait`, `optional` and `timeout` that traced calls imply, if any."""
     settings: Settings = {}
     if not totals.is_awaited:
         settings["wait"] = False

@@ -88,7 +88,10 @@ class TraceFile:
                 self.skipped_count += 1
 
     def _iter_records(self) -> Iterator[Any]:
-        """Yield each record as a JSON value, or as the bytes of JSON or protobuf."""
+        """Yield the file's records: lines, batches or list items that each contain spans.
+
+        A record is either a parsed JSON value or the unparsed bytes of JSON or protobuf.
+        """
         try:
             with _open_decompressed(self.path) as stream:
                 head = stream.peek(_HEAD_BYTES)
@@ -121,7 +124,10 @@ def is_trace_file(path: Path) -> bool:
 
 
 def _has_json_lines(path: Path, head: bytes) -> bool:
-    """Return whether a file that starts with `head` has a record on each line, even if damaged."""
+    """Return whether a trace file should be read as JSON Lines instead of one JSON document.
+
+    `head` holds the first bytes of the file. A file with a damaged start counts as JSON Lines.
+    """
     if not _JSON_START_PATTERN.match(head) or _NEXT_OTLP_LINE_PATTERN.search(head):
         return True
     if b"Spans" not in head and _TRACE_KEY_PATTERN.search(head):  # Jaeger or Zipkin.
@@ -167,7 +173,10 @@ def _read_batch(stream: Any, size_bytes: int) -> bytes:
 
 
 def _iter_length_prefixed_batches(stream: Any) -> Iterator[bytes]:
-    """Yield the batches that the Collector's file exporter wrote, each after a 4-byte length."""
+    """Yield the protobuf messages in a file from the OpenTelemetry Collector's file exporter.
+
+    Each message follows a 4-byte length, and is decompressed if it is in zstd format.
+    """
     require_extra("traces", "reading OTLP protobuf")
     while prefix := stream.read(4):
         batch = _read_batch(stream, int.from_bytes(prefix.ljust(4, b"\xff")))
@@ -178,7 +187,7 @@ def _iter_length_prefixed_batches(stream: Any) -> Iterator[bytes]:
 
 
 def _iter_protobuf_resources(stream: Any) -> Iterator[bytes]:
-    """Split one OTLP message, such as a saved request body, into a message for each resource."""
+    """Split a large OTLP protobuf message into one serialized message per `ResourceSpans` item."""
     require_extra("traces", "reading OTLP protobuf")
     while header := stream.read(1):
         while len(header) == 1 or header[-1] & 0x80:  # A tag, then a length as a varint.

@@ -17,7 +17,9 @@ _NS_PER_US = 1000
 
 
 def iter_json_spans(record: Any) -> Iterator[SpanDecoder]:
-    """Yield a decoder for each span in a JSON value, whose format is detected from its keys.
+    """Yield a function for each span in OTLP, Jaeger or Zipkin JSON that returns it as a `Span`.
+
+    Decoding is deferred so that one malformed span does not affect the others.
 
     Raises:
         KeyError: The value is in none of the formats.
@@ -47,10 +49,12 @@ def iter_json_spans(record: Any) -> Iterator[SpanDecoder]:
 
 
 def iter_protobuf_spans(record: bytes) -> Iterator[SpanDecoder]:
-    """Yield a decoder for each span in a serialized OTLP `TracesData` or export request.
+    """Yield a function for each span in an OTLP protobuf message that returns it as a `Span`.
+
+    Decoding is deferred so that one malformed span does not affect the others.
 
     Raises:
-        ValueError: The bytes are not such a message.
+        ValueError: The bytes are not a `TracesData` message or an export request.
     """
     from google.protobuf.message import DecodeError
     from opentelemetry.proto.trace.v1.trace_pb2 import TracesData

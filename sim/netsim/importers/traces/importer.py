@@ -75,7 +75,10 @@ def import_traces(
 
 
 def _import_services(app: TracedApplication, nodes: str | None) -> ImportedStack:
-    """Import the services in the traces as if a stack file listed them."""
+    """Create a draft scenario with the traced services, for an import without a stack file.
+
+    The draft has no calls or workloads yet. `nodes` is the cluster size, such as "3x4".
+    """
     services: dict[str, Any] = {
         key.service: {"deploy": {"replicas": app.instance_counts[key.service]}}
         for key in app.routes
@@ -166,7 +169,11 @@ class _DraftEditor:
         return dict(services)
 
     def _link_services(self, caller: str, target: Callee) -> list[tuple[str, str]]:
-        """Return the pairs of services that a call connects, and add its queue if it has one."""
+        """Return the pairs of services that need a common network for a call from `caller`.
+
+        A direct call gives the caller and the callee. A published message gives the caller and the
+        consumer, each paired with the broker. Its queue is added to the draft if it is missing.
+        """
         callee = target.endpoint.service
         if not target.broker:
             return [(caller, callee)]
@@ -214,7 +221,10 @@ class _DraftEditor:
         settings["routes"] = routes
 
     def _limit_workers(self) -> Iterator[Message]:
-        """Give services the worker limits that queued requests show, unless a stack has them."""
+        """Yield a note for each service whose traces show requests queueing for a worker.
+
+        The inferred limit is written to `work.workers` only if the import has no stack or swarm.
+        """
         for name, workers in self._app.worker_counts.items():
             is_applied = self._draft.origin == "traces"
             if is_applied:
@@ -223,7 +233,13 @@ class _DraftEditor:
             yield message("traces.workers", service=name, workers=workers, is_applied=is_applied)
 
     def _split_own_times(self, name: str, keys: Sequence[Endpoint]) -> dict[str, dict[str, Any]]:
-        """Set the CPU time of a service, and return the `work` of each of its routes."""
+        """Split each route's traced time, excluding calls, into CPU time and I/O wait.
+
+        Also sets the CPU time of the service `name` in the draft. `keys` are its routes.
+
+        Returns:
+            The scenario's `work` settings by route name.
+        """
         imported, settings = self._imported, self._draft.services[name]
         times = {self._names[key]: self._app.own_times[key] for key in keys}
         rates = {self._names[key]: self._rates[key] for key in keys}
@@ -253,7 +269,10 @@ class _DraftEditor:
         }
 
     def _compute_shares(self, name: str, keys: Sequence[Endpoint]) -> dict[Endpoint, str]:
-        """Return the share of each route but the busiest, which gets the remainder."""
+        """Return each route's percentage of the requests to the service `name`, such as "25%".
+
+        `keys` are its routes. The busiest is omitted, because a scenario gives it the remainder.
+        """
         weights = {key: self._external_rates.get(key, 0.0) for key in keys}
         if name in self._queue_by_consumer:
             weights = {key: self._rates[key] * self._routes[key].is_consumer for key in keys}
@@ -281,7 +300,16 @@ class _DraftEditor:
         return {"to": self._format_target(callee)} | ({"connection": "new"} if is_new else {})
 
     def _join_networks(self, links: Sequence[tuple[str, str]], added: Collection[str]) -> set[str]:
-        """Attach added services, and linked ones without a common network, to a new network."""
+        """Attach services to an extra network, `traced`, so that the traced calls can connect.
+
+        Args:
+            links: The pairs of services that communicate. Those with no common network are
+                attached.
+            added: The services that only the traces show. All of them are attached.
+
+        Returns:
+            The names of the attached services.
+        """
         services: Any = self._draft.services
         networks = {
             name: settings.get("networks") or self._imported.services.get(name, {}).get("networks")

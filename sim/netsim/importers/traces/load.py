@@ -31,7 +31,10 @@ def find_known_rate(draft: ScenarioDraft) -> float | None:
 
 
 def compute_external_rates(app: TracedApplication, total: float | None) -> dict[Endpoint, float]:
-    """Return the req/s that enter at each route. `total` replaces the rate in the traces."""
+    """Return the rate of external requests to each traced route, in req/s.
+
+    If `total` is given, the rates are scaled so that they add up to that many req/s.
+    """
     weights = {key: route.external_weight for key, route in app.routes.items()}
     if not any(weights.values()):  # Every root span is lost.
         weights = {key: route.orphan_weight for key, route in app.routes.items()}
@@ -113,7 +116,10 @@ def _list_backends(draft: ScenarioDraft, proxy: str) -> list[str]:
 
 
 def _publish_port(imported: ImportedStack, name: str) -> int:
-    """Return a published port of a service, after adding one to the draft if it has none."""
+    """Return the port at which external clients reach the service `name`.
+
+    If the service publishes none, a free port is published in the draft scenario.
+    """
     services = {imported.names[key]: each for key, each in imported.stack.services.items()}
     if name in services and (port := pick_public_port(services[name])) and port.published:
         return port.published

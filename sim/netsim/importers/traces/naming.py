@@ -16,10 +16,11 @@ from netsim.scenario.programs import identify_program
 
 
 def build_service_namer(imported: ImportedStack | None) -> ServiceNamer:
-    """Return a function that finds the scenario's name for a service or host in the traces.
+    """Return a function that maps a service or host name in traces to a name in the scenario.
 
-    A service of the stack matches by its name, an alias or `OTEL_SERVICE_NAME`, or as the only one
-    that runs a database product. Any other name is only made valid.
+    A service of the `imported` stack matches by its name, an alias or `OTEL_SERVICE_NAME`. A
+    product name such as "redis" matches the stack's only service that runs it. A name without a
+    match is kept, with invalid characters replaced.
     """
     services = imported.stack.services if imported else {}
     aliases = map_aliases_to_services(imported.stack) if imported else {}
@@ -54,7 +55,10 @@ def _simplify(name: str) -> str:
 
 
 def name_routes(endpoints: Collection[Endpoint]) -> dict[Endpoint, str]:
-    """Name each route. If a path has several methods, all but GET get a suffix: `/cart:POST`."""
+    """Return the route name to use in a scenario for each traced route and HTTP method.
+
+    The name is the path. If a path has several methods, all but GET get a suffix: `/cart:POST`.
+    """
     counts = Counter(endpoint[:2] for endpoint in endpoints)
     return {
         endpoint: endpoint.route

@@ -22,7 +22,10 @@ _UNCERTAIN_KINDS = (SpanKind.INTERNAL, SpanKind.PRODUCER)
 
 
 class Endpoint(NamedTuple):
-    """A route of a service. `route` is empty if it is not known, and `method` if it is not HTTP."""
+    """A service, route and HTTP method in a trace, such as `("cart", "/items/{id}", "GET")`.
+
+    `route` is empty if it is unknown. `method` is empty for protocols other than HTTP.
+    """
 
     service: str
     route: str
@@ -31,15 +34,16 @@ class Endpoint(NamedTuple):
 
 @dataclass(slots=True, eq=False)
 class Call:
-    """One operation that a request asked of another service, with all its attempts.
+    """One outgoing call in a trace, from one service to another, including its retries.
 
     Attributes:
-        span: The caller's span of the last attempt. For a proxy without client spans, the callee's.
+        span: The client span of the last attempt. If the caller records no client spans, as with
+            some proxies, this is the callee's server span.
         start_ns: When the first attempt started, by the caller's clock.
         end_ns: When the last attempt ended.
-        callees: The requests that it caused in traced services.
-        attempt_count: How often the caller's spans show it was sent.
-        transport: For a message, the client span of the command that sent it to the broker.
+        callees: The requests that the call caused in services that record spans.
+        attempt_count: The number of attempts that the caller's spans show.
+        transport: For a published message, the client span of the command sent to the broker.
     """
 
     span: Span
@@ -52,15 +56,16 @@ class Call:
 
 @dataclass(slots=True, eq=False)
 class Request:
-    """One request or message that a service handled.
+    """One request or queue message in a trace, as handled by one service.
 
     Attributes:
-        span: Its server or consumer span.
-        caller: The call that caused it, or None if the caller is not a traced request.
-        is_orphan: Whether a span between it and the root of its trace is missing.
-        calls: Its calls, in the order of their start.
-        connection_spans: Its waits for connections, and statements that drivers sent themselves.
-        endpoint: Its route, once `CalleeDirectory` has named it.
+        span: The server or consumer span.
+        caller: The call that caused the request, or None if the trace does not contain it.
+        is_orphan: Whether a span between the request and the root of its trace is missing.
+        calls: The outgoing calls, sorted by start time.
+        connection_spans: The spans of connection setup, waits for a connection pool, and
+            housekeeping statements of database drivers.
+        endpoint: The service and route. Empty until `CalleeDirectory.name_requests` sets it.
     """
 
     span: Span
@@ -142,7 +147,11 @@ def _start_request(
 
 
 def _add_call(span: Span, request: Request, outer: Call | None) -> Call:
-    """Add a client or producer span to a request. `outer` is the call that the span lies below."""
+    """Record a client or producer span as an outgoing call of `request`, and return the call.
+
+    `outer` is the call of an ancestor span, if any. If it is still in progress, the two count once:
+    a published message keeps `outer`, while a wrapper such as an ORM is replaced.
+    """
     if outer is not None and span.start_ns < outer.end_ns:
         if outer.span.kind == SpanKind.PRODUCER:
             outer.transport = span if span.system else outer.transport

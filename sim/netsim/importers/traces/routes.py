@@ -73,7 +73,11 @@ class RouteInference:
 def _iter_template_prefixes(
     counts: Counter[tuple[str, ...]], prefix: tuple[str, ...]
 ) -> Iterator[tuple[str, ...]]:
-    """Yield every start of a template. `counts` has the rest of each path that follows `prefix`."""
+    """Infer route templates from URL paths, and yield all their prefixes as tuples of segments.
+
+    A segment with many different values becomes `{id}`. In this recursion, `prefix` holds the
+    segments so far, and `counts` holds the request counts by the remaining segments.
+    """
     yield prefix
     totals: Counter[str] = Counter()
     for segments, count in counts.items():

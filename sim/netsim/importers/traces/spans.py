@@ -32,11 +32,12 @@ _PUBLISH_OPERATIONS = ("publish", "send", "apply_async")
 
 
 class SpanKind:
-    """The role of a span. The first five have their numbers from OTLP.
+    """The role of a span in a trace. The first five values are OpenTelemetry's span kinds.
 
-    `CONNECTION` is connection setup, a wait for a pool, or a statement that a driver sends by
-    itself. `SESSION` is such a statement that shows a new connection. `LINK` stands for a consumer
-    span in another trace.
+    Attributes:
+        CONNECTION: Connection setup, a wait for a pool, or a database driver's housekeeping.
+        SESSION: A statement that a database driver sends only on a new connection.
+        LINK: A copy of a consumer span, placed in the trace of the producer that it links to.
     """
 
     INTERNAL, SERVER, CLIENT, PRODUCER, CONSUMER, CONNECTION, SESSION, LINK = range(1, 9)
@@ -135,7 +136,11 @@ def build_span(
 
 @lru_cache(maxsize=512)  # Most spans, such as those of queries, differ only in IDs and times.
 def _interpret(name: str, is_root: bool, *keys_and_values: Any) -> tuple[Any, ...]:  # noqa: FBT001
-    """Return the fields of a `Span` from `kind` to `sampling_probability`."""
+    """Derive the fields of a `Span` from `kind` to `sampling_probability` from span attributes.
+
+    `keys_and_values` holds all attribute names followed by all their values, so that the result can
+    be cached. `name` is the span's name, and `is_root` says whether it has no parent.
+    """
     facts = dict(zip(keys_and_values, keys_and_values[len(keys_and_values) // 2 :], strict=False))
     get = facts.get
     method, path, route = str(get("method", "")), str(get("path", "")), _find_route(facts)
@@ -205,7 +210,10 @@ def _find_kind(name: str, facts: Mapping[str, Any], *, is_root: bool) -> int:
 
 
 def _find_sampling_probability(facts: Mapping[str, Any]) -> float:
-    """Read the probability from OpenTelemetry's trace state or from Jaeger's sampler tags."""
+    """Return the probability with which a span's trace was sampled, or 0 if it is not stated.
+
+    `facts` holds the span's attributes, including OpenTelemetry's trace state or Jaeger's tags.
+    """
     if (state := facts.get("trace_state")) and (match := _SAMPLING_THRESHOLD_PATTERN.search(state)):
         return 1 - int(match[1], 16) / (1 << 4 * len(match[1]))
     if facts.get("sampler") == "probabilistic":

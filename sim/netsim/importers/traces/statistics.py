@@ -31,24 +31,25 @@ Step = tuple[Callee, str]
 
 @dataclass(slots=True, eq=False)
 class StepStatistics:
-    """The calls of one `Step`, over all requests of a route.
+    """Totals for one kind of outgoing call (a `Step`: target and operation) of a traced route.
 
     Attributes:
-        request_count: The requests that made at least one.
-        request_checksum: Equal for two steps if the same requests made them.
-        call_count: The calls.
-        retry_count: The attempts after the first one.
-        request_counts: The number of requests by how many of these calls they made.
-        position_sum: The sum of its first call's position in each request, from 0 to 1.
-        concurrency_counts: The number of requests by how many of these calls they had open at once,
-            for those in which calls overlapped.
-        unawaited_count: The calls that lay mostly after the end of their request.
+        request_count: The number of the route's requests that made at least one such call.
+        request_checksum: A hash of those requests' IDs, to find calls that always occur together.
+        call_count: The number of calls.
+        retry_count: The number of attempts after the first one.
+        request_counts: A histogram of the number of such calls per request.
+        position_sum: The sum over requests of where the first such call comes among the request's
+            calls, from 0 (first) to 1 (last).
+        concurrency_counts: A histogram of the most such calls that a request had open at once. Only
+            requests with overlapping calls count.
+        unawaited_count: The calls that ran mostly after their request had ended.
         tolerated_count: The calls that failed while their request succeeded.
         fatal_count: The calls that failed together with their request.
         unanswered_count: The calls that failed without a response.
-        shortest_unanswered_ns: The duration of the shortest of those.
+        shortest_unanswered_ns: The duration of the shortest call without a response.
         longest_success_ns: The duration of the longest call that succeeded at its first attempt.
-        session_count: The requests in which a driver set up a new connection to the callee.
+        session_count: How often a database driver set up a new connection to the callee.
     """
 
     request_count: int = 0
@@ -68,12 +69,15 @@ class StepStatistics:
 
     @property
     def is_awaited(self) -> bool:
-        """Whether the request waits for these calls."""
+        """Whether the caller waits for the response in at least half of these traced calls."""
         return 2 * self.unawaited_count <= self.call_count
 
     @property
     def concurrency(self) -> int:
-        """How many of these calls a request has open at once."""
+        """The number of these calls that one request makes in parallel. It is 1 for a sequence.
+
+        This is the highest concurrency that `MIN_OVERLAP_FRACTION` of the requests reach.
+        """
         levels = sorted(self.concurrency_counts, reverse=True)
         remaining = MIN_OVERLAP_FRACTION * self.request_count
         for level in levels:
@@ -91,17 +95,17 @@ class StepStatistics:
 
 @dataclass(slots=True)
 class RouteStatistics:
-    """The requests of one route.
+    """Totals for the traced requests to one route of a service.
 
     Attributes:
-        request_count: The requests in the traces.
-        called_count: The calls to it from traced requests, including those whose callee is lost.
-        root_weight: The requests that no traced request caused, corrected for known sampling.
-        orphan_weight: The same for requests whose caller's span is missing.
-        orphan_count: The number of those in the traces.
-        is_consumer: Whether traced requests publish messages for it.
-        steps: The calls that the requests make.
-        overlap_counts: For two steps, the requests in which their calls overlapped.
+        request_count: The number of requests in the traces.
+        called_count: The traced calls to the route, including those whose server span is missing.
+        root_weight: The requests at the root of a trace, each divided by its sampling probability.
+        orphan_weight: The requests whose caller's span is missing, weighted in the same way.
+        orphan_count: The unweighted number of requests whose caller's span is missing.
+        is_consumer: Whether the route consumes messages that traced requests publish.
+        steps: The totals for each kind of outgoing call (target and operation).
+        overlap_counts: For each pair of kinds of calls, the requests in which they overlapped.
     """
 
     request_count: int = 0
@@ -115,32 +119,38 @@ class RouteStatistics:
 
     @property
     def has_untraced_caller(self) -> bool:
-        """Whether so many requests lack their caller's span that it was never exported."""
+        """Whether the route appears to have a caller whose spans are not in the trace files.
+
+        That is assumed if requests with a missing parent span outnumber the traced calls to it.
+        """
         return self.orphan_count > self.called_count
 
     @property
     def external_weight(self) -> float:
-        """The requests from outside the traced services, corrected for known sampling."""
+        """The estimated number of requests from outside the traced services, before sampling."""
         return self.root_weight + self.orphan_weight * self.has_untraced_caller
 
     def are_parallel(self, first: Step, second: Step) -> bool:
-        """Return whether requests make the calls of two steps at the same time."""
+        """Return whether the route's requests make two kinds of outgoing calls in parallel.
+
+        The calls must overlap in `MIN_OVERLAP_FRACTION` of the requests that make the rarer one.
+        """
         pair = frozenset((self.steps[first], self.steps[second]))
         rarer_count = min(totals.request_count for totals in pair)
         return self.overlap_counts[pair] >= MIN_OVERLAP_FRACTION * rarer_count
 
 
 class TraceStatistics:
-    """The totals of all traces that have been added.
+    """Accumulates the request counts, calls and timings of each route over many traces.
 
     Attributes:
-        routes: The requests of each route of the services with spans.
-        timer: Receives the times of all requests.
-        lost_request_counts: The calls to each traced service that lack its server span.
-        queue_names: The queue or topic that each consumer reads.
-        sampling_probabilities: The number of traces by their probability, which is 0 if not stated.
-        first_start_ns: When the first trace with a request started.
-        last_start_ns: When the last one started.
+        routes: The totals for each route of the services that record spans.
+        timer: Receives the start, end and processing time of every request.
+        lost_request_counts: The calls to each traced service whose server span is missing.
+        queue_names: The queue or topic that each consuming service reads.
+        sampling_probabilities: The number of traces by sampling probability (0 if not stated).
+        first_start_ns: The start of the earliest trace that has a request, in Unix time.
+        last_start_ns: The start of the latest such trace.
     """
 
     def __init__(self, directory: CalleeDirectory, timer: ServiceTimer) -> None:
@@ -154,7 +164,10 @@ class TraceStatistics:
         self._source_ports: dict[tuple[str, str], list[str]] = defaultdict(list)
 
     def add_trace(self, requests: Sequence[Request], sampling_probability: float) -> None:
-        """Add the named requests of one trace. The probability is 0 if the trace states none."""
+        """Add the requests of one trace to the totals. Their `endpoint` must already be set.
+
+        `sampling_probability` is the probability with which the trace was kept, or 0 if unknown.
+        """
         self.sampling_probabilities[round(sampling_probability, 9)] += 1
         self.first_start_ns = min(self.first_start_ns, requests[0].span.start_ns)
         self.last_start_ns = max(self.last_start_ns, requests[0].span.start_ns)
@@ -174,10 +187,11 @@ class TraceStatistics:
             self._add_request(request, route)
 
     def restore_dropped_calls(self) -> None:
-        """Count a call for all requests of a route if dropped spans explain the exceptions.
+        """Correct the call counts for spans that an overloaded trace exporter dropped.
 
-        An exporter that overflows drops a run of spans, which cuts through a request at either
-        end. So at most twice as many requests are incomplete as are missing altogether.
+        If only a few of a route's requests lack a call, and span loss can explain that, the call is
+        counted for all of them. An exporter drops consecutive spans, and each gap leaves at most
+        two requests incomplete. So the limit is twice the fraction of wholly missing requests.
         """
         called_counts: Counter[str] = Counter()
         for key, route in self.routes.items():
@@ -193,7 +207,10 @@ class TraceStatistics:
                     totals.call_count = most * route.request_count
 
     def opens_connection_per_call(self, caller: str, callee: str) -> bool:
-        """Return whether nearly all requests between two services came from different ports."""
+        """Return whether the service `caller` opens a new connection for each call to `callee`.
+
+        The evidence is that nearly all traced calls came from different source ports.
+        """
         ports = self._source_ports[caller, callee]
         return len(set(ports)) >= max(MIN_PORT_SAMPLES, MIN_DISTINCT_PORT_FRACTION * len(ports))
 
@@ -264,7 +281,10 @@ class TraceStatistics:
 
 
 def _count_overlaps(calls: Sequence[tuple[StepStatistics, Call]], route: RouteStatistics) -> None:
-    """Record which of a request's calls, sorted by their start, were open at the same time."""
+    """Add the overlaps between one request's outgoing calls to the totals of its route.
+
+    `calls` is sorted by start time, and pairs each call with the totals for its kind of call.
+    """
     open_calls: list[tuple[StepStatistics, Call]] = []
     peaks: dict[StepStatistics, int] = {}
     pairs: set[frozenset[StepStatistics]] = set()
@@ -285,7 +305,14 @@ def _count_overlaps(calls: Sequence[tuple[StepStatistics, Call]], route: RouteSt
 def _time_request(
     request: Request, awaited: Sequence[tuple[StepStatistics, Call]], end_ns: int, *, is_cut: bool
 ) -> Visit:
-    """Measure a request's own time: its duration without calls and waits for connections."""
+    """Return a traced request's start, end and time spent outside of calls and connection waits.
+
+    Args:
+        request: The request.
+        awaited: The calls that it waited for, each paired with the totals for its kind of call.
+        end_ns: When it ended.
+        is_cut: Whether its caller gave up before the response.
+    """
     span, caller = request.span, request.caller
     waits = [(call.start_ns, call.end_ns) for _, call in awaited]
     for each in request.connection_spans:

@@ -31,12 +31,12 @@ _GROUP_NS = NS_PER_S // 10
 
 
 class OwnTime(NamedTuple):
-    """The time of a request without its calls.
+    """The time that a traced service spends on a request, excluding waits for other services.
 
     Attributes:
-        mean_s: The mean of the requests that found the service least busy.
-        cv: Their coefficient of variation.
-        overall_mean_s: The mean of all requests.
+        mean_s: The mean for the requests that arrived when the service was least busy.
+        cv: The coefficient of variation for those requests.
+        overall_mean_s: The mean for all requests.
     """
 
     mean_s: float
@@ -50,15 +50,16 @@ class OwnTime(NamedTuple):
 
 
 class Visit(NamedTuple):
-    """One request in progress at a service, by that service's clock.
+    """The timing of one traced request at one service, by that service's clock.
 
     Attributes:
-        start_ns: When a worker began with it.
-        end_ns: When it ended.
-        own_ns: The part of that time in which it waited for no call.
-        is_cut: Whether its caller gave up, which ends the span early in some frameworks.
-        caller: The calling service, or "" if it has no client span.
-        delay_ns: The time since the call started, plus the offset between the two clocks.
+        start_ns: When the service started to handle the request.
+        end_ns: When the request ended.
+        own_ns: The part of that time that was not spent waiting for calls or connections.
+        is_cut: Whether the caller gave up, which ends the span early in some frameworks.
+        caller: The calling service, or "" if the trace has no client span for the call.
+        delay_ns: The time from the start of the caller's span to `start_ns`. It includes the offset
+            between the two clocks.
     """
 
     start_ns: int
@@ -71,7 +72,14 @@ class Visit(NamedTuple):
 
 @dataclass(slots=True)
 class _ServiceState:
-    """The requests in progress at a service, and its queued requests by concurrency."""
+    """The concurrency of one service while its traced requests are replayed in time order.
+
+    Attributes:
+        end_times_ns: A heap with the end times of the requests in progress.
+        last_end_ns: When the most recently finished request ended.
+        peak: The most requests that were in progress at once.
+        queued: The number of requests that had to wait, by the concurrency at their start.
+    """
 
     end_times_ns: list[int] = field(default_factory=list)
     last_end_ns: int = 0
@@ -80,7 +88,10 @@ class _ServiceState:
 
 
 class ServiceTimer:
-    """Collects the visits of all services in any order, and evaluates them in time order."""
+    """Infers processing times and worker limits from the timings of traced requests.
+
+    Requests can be added in any order. `evaluate` replays them in time order.
+    """
 
     def __init__(self, rows: GroupedRows) -> None:
         self._rows = rows
@@ -89,7 +100,7 @@ class ServiceTimer:
         self._offsets_ns: dict[tuple[str, str], int] = {}
 
     def add(self, endpoint: Endpoint, visit: Visit) -> None:
-        """Record a request for a route."""
+        """Store the timing of one request (`visit`) to the service and route `endpoint`."""
         index = self._indexes.setdefault(endpoint, len(self._indexes))
         if visit.caller:
             pair = visit.caller, endpoint.service
@@ -97,7 +108,12 @@ class ServiceTimer:
         self._rows.add(visit.start_ns // _GROUP_NS, (*visit, index))
 
     def evaluate(self) -> tuple[dict[Endpoint, OwnTime], dict[str, int]]:
-        """Return the own time of each route, and the workers of each service that ran out."""
+        """Replay the stored requests in time order to infer processing times and worker limits.
+
+        Returns:
+            The time per request of each route, excluding waits for other services, and the number
+            of workers of each service at which requests queued for a worker.
+        """
         endpoints = list(self._indexes)
         services: dict[str, _ServiceState] = defaultdict(_ServiceState)
         # For each route and concurrency: the count, sum and sum of squares of the own times.

@@ -24,7 +24,10 @@ def format_seconds(seconds: float) -> str:
 
 
 def average_own_time(times: Mapping[str, OwnTime], rates: Mapping[str, float]) -> OwnTime:
-    """Average the own times of a service's routes, weighted by their request rates."""
+    """Average the processing times of a service's routes, weighted by their request rates.
+
+    Both arguments are keyed by route name. The times exclude waits for other services.
+    """
     weights = rates if any(rates.values()) else dict.fromkeys(times, 1.0)
     mean_s, cv = (
         sum(weights[route] * time[column] for route, time in times.items()) / sum(weights.values())
@@ -36,10 +39,16 @@ def average_own_time(times: Mapping[str, OwnTime], rates: Mapping[str, float]) -
 def assume_cpu_time(
     draft: ScenarioDraft, name: str, typical: tuple[str, str, str], own: OwnTime
 ) -> float:
-    """Assume a service's CPU time per request, and return it in seconds.
+    """Write an estimate of a traced service's CPU time per request to a draft scenario.
 
-    `typical` holds the low, usual and high CPU time of its program. Spans do not show CPU time, but
-    it cannot exceed the service's own time.
+    Args:
+        draft: The draft scenario, which is modified in place.
+        name: The name of the service.
+        typical: The low, usual and high CPU time of its software, as texts such as "2ms".
+        own: Its traced time per request, excluding calls. The estimate cannot exceed this.
+
+    Returns:
+        The estimate in seconds.
     """
     low_s, cpu_s = (min(_parse_seconds(text), own.mean_s) for text in typical[:2])
     path = f"services.{name}.work.cpu"
@@ -97,7 +106,13 @@ def set_measured_cpu_time(draft: ScenarioDraft, name: str, cpus: float, rate: fl
 
 
 def describe_route_work(own: OwnTime, cpu_s: float, service_cpu_s: float) -> dict[str, Any]:
-    """Return the `work` of a route that uses `cpu_s` of its own time on the CPU."""
+    """Return the `work` settings of a route: its CPU time and I/O wait.
+
+    Args:
+        own: The route's traced time per request, excluding calls to other services.
+        cpu_s: The part of that time that is CPU time. The rest becomes `io_wait`.
+        service_cpu_s: The service's default CPU time. `cpu` is omitted if `cpu_s` equals it.
+    """
     work = {} if isclose(cpu_s, service_cpu_s) else {"cpu": _format_lognormal(cpu_s, own.cv)}
     if own.mean_s - cpu_s > MIN_WAIT_FRACTION * own.mean_s:
         work["io_wait"] = _format_lognormal(own.mean_s - cpu_s, own.cv)

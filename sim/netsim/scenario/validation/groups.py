@@ -56,9 +56,10 @@ def _check_replica_set_software(
 
 
 def check_group_targets(collector: ProblemCollector) -> None:
-    """Check that a sender can use every service that its target stands for.
+    """Validate the calls and workloads that target a replica set or an alias of several services.
 
-    The checks of calls and workloads cover only the first of these services.
+    The sender must be able to reach every one of these services. The general checks of calls and
+    workloads cover only the first.
     """
     scenario = collector.scenario
     for path, source, client in iter_clients(scenario):
