@@ -183,9 +183,10 @@ def describe_docker_setup(model: Model) -> DockerSetup:
 
 
 def list_engine_defect_findings(model: Model) -> Iterator[Finding]:
-    """Yield a finding for each known defect of the scenario's releases that can affect it.
+    """Yield a finding for each known Docker Engine bug that can affect the scenario.
 
-    Defects of pairs of releases are left out. They are simulated, and reported as blockages.
+    Bugs that drop traffic, such as an incompatibility between two releases, are left out. They are
+    simulated, and reported as blocked traffic.
     """
     scenario = model.scenario
     releases = {scenario.release(group): group for group in scenario.nodes}
@@ -204,9 +205,10 @@ def list_engine_defect_findings(model: Model) -> Iterator[Finding]:
 
 
 def list_failures_during_upgrade(before: DockerSetup, after: DockerSetup) -> Iterator[Message]:
-    """Yield what fails while some nodes run the old release and others already run the new one.
+    """Yield a message for each Docker Engine bug that occurs only midway through an upgrade.
 
-    A defect that either side already has on its own is left out, because its run shows it.
+    Such a bug needs some nodes on the releases in `before` and others on those in `after`. A bug
+    that also occurs before or after the upgrade is left out, because those simulations show it.
     """
     old, new = (sorted({*side.releases.values()}) for side in (before, after))
     for defect in load_engine_defects():
@@ -227,7 +229,7 @@ def list_failures_during_upgrade(before: DockerSetup, after: DockerSetup) -> Ite
 
 
 def list_release_assumptions(scenario: Scenario) -> Iterator[Message]:
-    """Yield which Docker Engine releases are simulated, and which of them were never measured."""
+    """Yield notes that name the simulated Docker Engine releases, and any without benchmarks."""
     releases = {group: scenario.release(group) for group in scenario.nodes}
     yield message("modeling.docker_release", releases=_describe_value_by_node_group(releases))
     measured = load_benchmarked_engine_versions()

@@ -35,7 +35,11 @@ def get_client_network_time_s(scenario: Scenario, workload: str) -> float:
 
 
 def compute_load_to_measured_ratios(scenario: Scenario) -> dict[str, float]:
-    """Return the peak rate of each measured workload as a multiple of its measured rate."""
+    """Return each workload's peak request rate divided by its rate on the real system.
+
+    The real rate is the workload's `measured.rate` in the scenario. Workloads without one are left
+    out.
+    """
     return {
         name: max(rate for _, rate in load.rate.points) / load.measured.rate
         for name, load in scenario.load.items()
@@ -44,10 +48,11 @@ def compute_load_to_measured_ratios(scenario: Scenario) -> dict[str, float]:
 
 
 def find_latency_contradictions(metrics: RunMetrics) -> Iterator[Message]:
-    """Yield a warning for each workload whose median latency is far from the measured one.
+    """Yield a warning for each workload whose simulated median latency is far from the real one.
 
-    Only a workload at its measured rate is compared. The measurement may or may not include the
-    clients' network, so the simulated latency may exceed it by that much.
+    The real latency and request rate come from the workload's `measured` setting. A workload is
+    compared only if it is simulated at about that rate. The real latency may not include the
+    network time to the clients, so the simulated one may be longer by that time.
     """
     scenario = metrics.model.scenario
     for name, ratio in compute_load_to_measured_ratios(scenario).items():
@@ -71,10 +76,12 @@ def find_latency_contradictions(metrics: RunMetrics) -> Iterator[Message]:
 
 
 def explain_possible_overload(metrics: RunMetrics) -> Message | None:
-    """Return why the load may be too high although the simulation sustains it, or None.
+    """Return a warning if a service could be saturated, given the uncertainty of its CPU time.
 
-    That is so if a service would be saturated at the upper end of the range of its CPU time. At
-    a load that was measured, the estimated CPU time is used instead.
+    This applies to services whose CPU time per request was estimated, in scenarios that give the
+    real system's request rate (`measured.rate`). If the simulated rate is clearly higher than that,
+    the highest plausible CPU time is assumed, and otherwise the estimate. Returns None if no such
+    service would exceed `MAX_SAFE_UTILIZATION`.
     """
     scenario, records = metrics.model.scenario, metrics.records
     ratio = max(compute_load_to_measured_ratios(scenario).values(), default=0.0)

@@ -92,8 +92,8 @@ class PicosecondEnvironment(simpy.Environment):
     def end(self) -> None:
         """Cancel all scheduled events, except those that a call of `run(until=...)` waits for.
 
-        Heartbeats never stop by themselves. Without them, `run` and `step` behave as at the end of
-        any SimPy model.
+        Periodic processes, such as heartbeats, would otherwise run forever. Afterward, `run` and
+        `step` behave as in any SimPy model that has no events left.
         """
         if self.ended_at_ps is None:
             self.ended_at_ps = self.now_ps

@@ -282,9 +282,11 @@ class SimulationRun:
 
 
 def _can_sample_breakdowns(scenario: Scenario, *, is_trial: bool) -> bool:
-    """Return whether a sample of the requests is enough to split the latency by cause.
+    """Return whether the latency breakdown may be recorded for only a sample of the requests.
 
-    It is for a busy run, and for a trial, whose breakdown nobody sees.
+    The breakdown splits the latency by cause, such as queueing. A sample is enough if every
+    workload has a high request rate, or if `is_trial` marks an internal run, such as a step of the
+    search for the maximum load. Runs with bulk transfers or datagrams are never sampled.
     """
     min_rps = max(
         MIN_RPS_TO_SAMPLE_BREAKDOWNS,

@@ -27,10 +27,10 @@ MIN_LIMIT_USAGE_FOR_BOTTLENECK = 0.01
 def add_response_time_to_think_time(
     model: Model, workloads: Mapping[str, WorkloadMetrics]
 ) -> Model:
-    """Return a model in which the limit checks see the measured rate of closed-loop workloads.
+    """Return a model in which each closed-loop user's think time includes the response time.
 
-    Without a simulation, the checks have to assume that a user waits only for the think time. That
-    overstates the rate if the response time is similar or longer.
+    The capacity limit checks derive the request rate from the think time alone, which overstates
+    it. Adding the mean simulated response time from `workloads` gives them the true rate.
     """
     think_times: dict[PathTuple, Distribution] = {}
     for name, load in model.scenario.load.items():

@@ -30,13 +30,16 @@ SATURATED_UTILIZATION = 0.95
 
 
 class CostSpread(NamedTuple):
-    """The factors by which real network stacks differ from a host profile.
+    """The uncertainty of the simulated network stack's processing times, as factors.
+
+    A stage is one step of packet processing, such as `tcp.send`. Its cost is the time that the host
+    profile gives for it.
 
     Attributes:
-        faster: The cheapest plausible stack divides the stage costs by this.
-        slower: The most expensive plausible stack multiplies them by this.
-        measured: Replaces both for stages whose cost has high confidence.
-        tail: The stack's real p99 relative to its median. Simulated stage costs do not vary.
+        faster: The fastest plausible stack divides the stage costs by this.
+        slower: The slowest plausible stack multiplies them by this.
+        measured: Replaces `faster` and `slower` for stages whose cost has high confidence.
+        tail: A real stack's p99 time divided by its median. Simulated stage costs do not vary.
     """
 
     faster: float
@@ -47,7 +50,7 @@ class CostSpread(NamedTuple):
 
 @cache
 def load_cost_spread() -> CostSpread:
-    """Return the built-in factors from `data/cost_spread.yaml`."""
+    """Load the uncertainty factors of packet processing times from `data/cost_spread.yaml`."""
     return CostSpread(**extract_data_table_values(load_data_table("cost_spread.yaml")))
 
 
@@ -57,13 +60,16 @@ def add_network_ranges(
     resources: Mapping[str, ResourceMetrics],
     spread: CostSpread,
 ) -> dict[str, WorkloadMetrics]:
-    """Return copies of the workloads' metrics with their latency and throughput ranges.
+    """Return copies of the workloads' metrics with plausible ranges of latency and throughput.
+
+    The ranges show the effect of a real network stack being faster or slower than the simulated
+    one.
 
     Args:
         model: The simulated system.
         workloads: The metrics by workload name, including the latency breakdown.
         resources: The metrics of the busiest resources by name.
-        spread: How far the stage costs may be off.
+        spread: The factors by which packet processing may be faster or slower.
     """
     profiles = {node.profile.name: node.profile for node in model.nodes.values()}.values()
     cheap, expensive = {}, {}
@@ -94,22 +100,31 @@ def _get_breakdown_s(workload: WorkloadMetrics, percentile: str) -> dict[str, fl
 
 
 def _average_factor(times_s: Mapping[str, float], factors: Mapping[str, float]) -> float:
-    """Return the factor by which a sum of latency components grows if the stages' costs change."""
+    """Return the mean of `factors`, weighted by the times in `times_s`.
+
+    Both are keyed by latency component, such as `tcp.send`. A missing factor counts as 1.
+    """
     total_s = sum(times_s.values())
     scaled_s = sum(time_s * factors.get(name, 1) for name, time_s in times_s.items())
     return scaled_s / total_s if total_s else 1.0
 
 
 def _compute_cpu_ratio(times_s: Mapping[str, float], factors: Mapping[str, float]) -> float:
-    """Return the factor by which a request's CPU time grows if the stages' costs change."""
+    """Return the factor by which a request's CPU time changes if its components are scaled.
+
+    `times_s` has the time of each latency component, such as `tcp.send`. `factors` has the number
+    by which each is multiplied.
+    """
     return _average_factor({n: s for n, s in times_s.items() if n in _CPU_COMPONENTS}, factors)
 
 
 def _compute_latency_ratio(times_s: Mapping[str, float], factors: Mapping[str, float]) -> float:
-    """Return the factor by which a latency grows if the stages' costs change.
+    """Return the factor by which a request's latency changes if its components are scaled.
 
-    Waiting for a CPU grows with the CPU time per request, and waiting for a worker, a connection or
-    the TCP window with the rest of the latency. Waiting for a link does not change.
+    `times_s` has the time of each latency component, such as `tcp.send`. `factors` has the number
+    by which each is multiplied. Waiting for a CPU grows with the CPU time per request. Waiting for
+    a worker, a connection or the TCP window grows with the rest of the latency. Waiting for a link
+    does not change.
     """
     factors = {**factors, **dict.fromkeys(_CPU_QUEUES, _compute_cpu_ratio(times_s, factors))}
     direct_s = {
@@ -126,7 +141,12 @@ def _compute_latency_ranges(
     expensive: Mapping[str, float],
     tail_factor: float,
 ) -> dict[str, ValueRange]:
-    """Return the range of each latency percentile that has a breakdown."""
+    """Return the lowest and highest plausible latency in seconds, by percentile.
+
+    `cheap` and `expensive` multiply the time of each packet processing stage, for the fastest and
+    the slowest plausible network stack. `tail_factor` is a real stack's p99 time divided by its
+    median. Percentiles without a latency breakdown are left out.
+    """
 
     def scale_s(percentile: str, factors: Mapping[str, float]) -> float:
         ratio = _compute_latency_ratio(_get_breakdown_s(workload, percentile), factors)
@@ -169,9 +189,10 @@ def _compute_throughput_ratio(
     cpu: float,
     link: float,
 ) -> float:
-    """Return the factor by which a workload's throughput changes with the stages' costs.
+    """Return the factor by which throughput changes if packet processing is faster or slower.
 
-    `cpu` and `link` are the utilization of the busiest CPU and link that the workload uses.
+    `factors` multiplies the time of each processing stage, such as `tcp.send`. `cpu` and `link` are
+    the utilization of the busiest CPU and link that the workload uses.
     """
     times_s = _get_breakdown_s(workload, "p50")
     if load.bulk is not None:

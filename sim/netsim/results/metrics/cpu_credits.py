@@ -9,10 +9,11 @@ from netsim.results.metrics.run_metrics import RunMetrics
 
 
 def compute_cpu_to_baseline_ratios(metrics: RunMetrics) -> Iterator[tuple[SwarmNode, float]]:
-    """Yield the busiest node of each burstable node group, with its utilization over its baseline.
+    """Yield (node, ratio) for the busiest node of each group of burstable cloud instances.
 
-    Above 1, the node spends CPU credits faster than it earns them (Amazon EC2 User Guide, Key
-    concepts for burstable performance instances).
+    The ratio is the node's CPU utilization divided by the baseline utilization that its instance
+    type can sustain. Above 1, the node spends CPU credits faster than it earns them (Amazon EC2
+    User Guide, Key concepts for burstable performance instances).
     """
     get_utilization = metrics.resources.get_utilization
     for name, group in metrics.model.scenario.nodes.items():

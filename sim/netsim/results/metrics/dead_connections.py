@@ -8,9 +8,10 @@ from netsim.results.records.run_record import RunRecord
 
 
 def find_dead_connection_used_after(record: RunRecord, time_ps: int) -> Cause | None:
-    """Return a `dead_connection` cause if a request still waited on one after `time_ps`.
+    """Return a `Cause` if a request waited on a connection to a dead server after `time_ps`.
 
-    The cause's `where` is the service or container to which the connection led.
+    The cause's `where` is the service or container to which the connection led. Returns None if
+    there was no such request.
     """
     for name, endpoint in record.endpoints.items():
         if any(task.dead_connection_used_at_ps > time_ps for task in endpoint.tasks.values()):

@@ -28,7 +28,7 @@ MAX_NODES_WITH_LISTED_REMOVAL_TIME = 100
 
 
 def compute_failover_metrics(records: Sequence[RunRecord]) -> list[FailoverMetrics]:
-    """Compute the metrics of each fault and operation.
+    """Compute the recovery times and the impact on clients of each fault and operator command.
 
     Faults at random times differ between runs. The events are those of the first run, and another
     run contributes a sample only if it has the same event at the same position.

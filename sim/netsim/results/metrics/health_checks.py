@@ -12,7 +12,7 @@ from netsim.scenario.schema.services import ServiceSpec
 
 
 def list_unhealthy_services(records: Sequence[RunRecord]) -> list[str]:
-    """Return the services with a task that health check timeouts made unhealthy in any run."""
+    """Return the services in which a task became unhealthy because its health checks timed out."""
     endpoints = (item for record in records for item in record.endpoints.items())
     return sorted({name for name, each in endpoints if each.sum_over_tasks("unhealthy_count")})
 

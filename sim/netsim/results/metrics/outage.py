@@ -101,7 +101,10 @@ class ServedRequestHistory(NamedTuple):
 
 
 def compute_outage_s(record: WorkloadRecord, duration_ps: int) -> float:
-    """Return the total length of a workload's outages in a measured period of this length."""
+    """Return for how many seconds a workload had an outage between time 0 and `duration_ps`.
+
+    An outage is a period in which more than about 1% of the requests were not served.
+    """
     outages = ServedRequestHistory.from_record(record).list_outages_ps(0, duration_ps)
     return sum(end_ps - start_ps for start_ps, end_ps in outages) / PS_PER_S
 
@@ -130,6 +133,10 @@ def _list_window_edges(demand: list[float]) -> list[int]:
 
 
 def has_queueing(record: RunRecord) -> bool:
-    """Return whether even the successful requests of a workload were slow during part of a run."""
+    """Return whether successful requests were much slower in one part of a run than in another.
+
+    That is so if a workload's highest mean latency in a time slice is at least
+    `MIN_SLOWDOWN_FOR_OVERLOAD` times its lowest.
+    """
     latencies = map(list_mean_latencies_ps, record.workloads.values())
     return any(each and max(each) >= MIN_SLOWDOWN_FOR_OVERLOAD * min(each) for each in latencies)

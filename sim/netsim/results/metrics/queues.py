@@ -49,13 +49,20 @@ def compute_queue_metrics(name: str, records: Sequence[RunRecord]) -> QueueMetri
 
 
 def find_longest_redelivery_s(interruptions: Iterable[JobInterruption]) -> float:
-    """Return the longest time from the exit of a consumer until its jobs return, or 0."""
+    """Return the longest time from a consumer's exit until its messages are back in the queue.
+
+    The result is 0 if no message is redelivered.
+    """
     delays_ps = (each.delay_ps or 0 for each in interruptions if each.redelivered)
     return max(delays_ps, default=0) / PS_PER_S
 
 
 def summarize_job_impact(runs: Sequence[Sequence[JobInterruption]]) -> JobImpact | None:
-    """Average what a fault did to jobs, given its interruptions in each run. None if nothing."""
+    """Return the mean number of queued jobs that a fault lost or caused to be redelivered.
+
+    The result includes the redelivery time and the cause. `runs` has, for each run, the exits of
+    consumers and brokers that followed the fault. Returns None if there were none.
+    """
     interruptions = [each for run in runs for each in run]
     if not interruptions:
         return None
@@ -70,7 +77,10 @@ def summarize_job_impact(runs: Sequence[Sequence[JobInterruption]]) -> JobImpact
 
 
 def explain_job_interruptions(interruptions: Iterable[JobInterruption]) -> Cause | None:
-    """Return the cause of the worst interruption, unless all jobs return within a minute."""
+    """Describe the exit of a queue consumer or broker that did the most harm to queued jobs.
+
+    Returns None if no job is lost and none is delayed by more than a minute.
+    """
     worst = max(
         interruptions,
         key=lambda each: (each.delay_ps is None, each.lost > 0, each.delay_ps or 0),

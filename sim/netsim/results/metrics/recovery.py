@@ -191,7 +191,11 @@ def measure_client_impact(record: RunRecord, index: int) -> ClientImpact:
 
 
 def _find_lasting_job_problem(record: RunRecord, jobs: Sequence[JobInterruption]) -> Cause | None:
-    """Return why jobs are lost or still held up at the end of a run. Assumed jobs do not count."""
+    """Return why queued jobs are lost or still delayed at the end of a run, or None.
+
+    `jobs` are the exits of consumers and brokers. Queues without a publisher are ignored, because
+    their jobs are only assumed to exist.
+    """
     return explain_job_interruptions(
         each
         for each in jobs

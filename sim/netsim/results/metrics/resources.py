@@ -310,9 +310,9 @@ class ResourceStatistics(Mapping[str, ResourceMetrics]):
 
 
 def _add_node_cpu_totals(table: ResourceTable, *, brief: bool) -> ResourceTable:
-    """Add an aggregate CPU resource for each node, which sums the counters of its cores.
+    """Return a copy of `table` with a row `NODE/cpu` for each node, which sums its cores.
 
-    With `brief`, the per-slice busy times and the wait histograms are left out.
+    With `brief`, the busy time per time slice and the histograms of waiting times are left out.
     """
     cores = [row for row, kind in enumerate(table.kinds) if kind == "cpu"]
     nodes = list(dict.fromkeys(table.nodes[core] for core in cores))

@@ -30,17 +30,17 @@ MIN_RECONNECT_STORM_PER_S = 1000
 
 
 class SessionLosses(NamedTuple):
-    """The disconnections of one workload's sessions that began in one period of one run.
+    """The disconnections of one workload's long-lived connections (sessions) in part of a run.
 
     Attributes:
         workload: The name of the workload.
         lengths_s: The length of each disconnection, up to the end of the run.
-        unnoticed_s: The part of each that passed before the client noticed.
-        attempts_by_bucket: The attempts to reconnect, by their time in `RECONNECT_BUCKET_PS`.
-        last_end_ps: When the last disconnection ended, or the run.
-        ongoing: The sessions that are still disconnected at the end of the run.
-        permanent: Those of them that will never be served again.
-        has_stopped: Whether the reason is that clients have stopped reconnecting.
+        unnoticed_s: For each disconnection, the time until the client noticed it.
+        attempts_by_bucket: The number of attempts to reconnect in each 100 ms interval.
+        last_end_ps: When the last disconnection ended, or the end of the run if it did not.
+        ongoing: The number of sessions that are still disconnected at the end of the run.
+        permanent: The number of those sessions that will never reconnect.
+        has_stopped: Whether any client has given up reconnecting.
         session_count: The number of sessions of the workload.
     """
 
@@ -63,7 +63,10 @@ class SessionLosses(NamedTuple):
 def measure_session_losses(
     record: RunRecord, name: str, since_ps: int | None = None, until_ps: int | None = None
 ) -> SessionLosses:
-    """Collect the disconnections of a workload that began in a period; by default, all of them."""
+    """Collect the disconnections of the long-lived connections of the workload `name`.
+
+    Only those that began between `since_ps` and `until_ps` count. None means no limit.
+    """
     sessions, end_ps = record.sessions[name], record.duration_ps
     until_ps = end_ps if until_ps is None else until_ps
     lost_ps = sessions.outages_ps[:, 0]
@@ -88,14 +91,17 @@ def measure_session_losses(
 
 
 def find_peak_rate_per_s(counts_by_bucket: Mapping[int, int]) -> int:
-    """Return the highest sum of the counts in any window of one second."""
+    """Return the most reconnection attempts in any one second, given their counts per 100 ms."""
     window = range(PS_PER_S // RECONNECT_BUCKET_PS)
     sums = (sum(counts_by_bucket.get(at + step, 0) for step in window) for at in counts_by_bucket)
     return max(sums, default=0)
 
 
 def compute_session_metrics(name: str, records: Sequence[RunRecord]) -> SessionMetrics:
-    """Compute the metrics of a workload's sessions over all runs."""
+    """Compute the disconnection and reconnection metrics of a workload's long-lived connections.
+
+    `name` is the name of the workload. The metrics are averaged over the runs in `records`.
+    """
     runs = [measure_session_losses(record, name) for record in records]
     return SessionMetrics(
         sessions=runs[0].session_count,
@@ -113,7 +119,10 @@ def compute_session_metrics(name: str, records: Sequence[RunRecord]) -> SessionM
 
 
 def summarize_session_impact(runs: Sequence[Sequence[SessionLosses]]) -> SessionImpact | None:
-    """Average what a fault did to sessions, given each workload's losses in each run."""
+    """Return how many long-lived connections a fault broke and for how long, averaged over runs.
+
+    `runs` has, for each run, the disconnections of each workload. Returns None if there were none.
+    """
     lengths_s = [[length for each in run for length in each.lengths_s] for run in runs]
     if not any(lengths_s):
         return None
@@ -132,7 +141,11 @@ def summarize_session_impact(runs: Sequence[Sequence[SessionLosses]]) -> Session
 
 
 def explain_session_losses(losses: SessionLosses) -> Cause | None:
-    """Return why sessions stayed disconnected or reconnected in a storm, if they did."""
+    """Return the main problem that a workload's long-lived connections had, or None.
+
+    The problems are clients that gave up, were slow to notice a dead server, are still
+    disconnected, or all reconnected at once.
+    """
     name, unnoticed_s = losses.workload, fmean(losses.unnoticed_s or [0])
     if losses.permanent and losses.has_stopped:
         code, text = "sessions_closed", message("sessions.stopped", workload=name)

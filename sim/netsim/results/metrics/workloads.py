@@ -118,10 +118,11 @@ def compute_per_run_workload_metrics(
 def bound_by_parts_of_run(
     estimate: Estimate, path: str, run: WorkloadRecord, duration_ps: int
 ) -> Estimate:
-    """Give an interval to an error rate or latency whose only run is too short for batch means.
+    """Add a rough uncertainty interval to an error rate or latency from a single short run.
 
-    The interval is the range of the metric over `SHORT_RUN_PARTS` equal parts of the run. It is
-    wide, but it decides a threshold on which all parts agree.
+    Such a run is too short for a confidence interval. The run is instead cut into `SHORT_RUN_PARTS`
+    equal parts, and the interval spans their values. It is wide, but it is enough to decide a
+    threshold that all parts pass or all parts fail.
 
     Args:
         estimate: The value for the whole run.
@@ -130,7 +131,8 @@ def bound_by_parts_of_run(
         duration_ps: The length of the measured period.
 
     Returns:
-        `estimate` itself for other metrics, and if a part has too few requests.
+        The estimate with the interval. It is unchanged for other metrics, and if a part has too few
+        requests.
     """
     slices = min(len(run.histogram), duration_ps // run.slice_ps)
     edges = np.linspace(0, slices, SHORT_RUN_PARTS + 1).astype(int).tolist()
@@ -141,7 +143,11 @@ def bound_by_parts_of_run(
 
 
 def _measure_part(path: str, run: WorkloadRecord, part: slice) -> float | None:
-    """Return an error rate or latency for some time slices, or None without enough requests."""
+    """Return the metric `path`, such as `error_rate` or `latency_s.p50`, for part of a run.
+
+    `part` is a range of the run's time slices. Returns None if it has too few requests, or if the
+    metric is neither the error rate nor a mean or percentile of the latency.
+    """
     outcomes = run.outcome_counts_by_start_slice[part]
     if path == "error_rate":
         is_enough = outcomes[:, :-1].sum() >= MIN_REQUESTS_PER_PART

@@ -63,13 +63,14 @@ SAMPLING_BITS = 56
 
 
 class RequestTrace(NamedTuple):
-    """A sampled request of a workload.
+    """A request that was randomly sampled for tracing, with the timing of all its attempts.
 
     Attributes:
         workload: The name of the workload.
-        randomness: Its `SAMPLING_BITS` random bits, which are at least `threshold`.
-        threshold: Requests with a smaller random number were not sampled.
-        attempts: Its first attempt and its retries.
+        randomness: The random number of `SAMPLING_BITS` bits that was drawn for the request.
+        threshold: The smallest random number with which a request is sampled, as in OpenTelemetry's
+            probability sampling.
+        attempts: The first attempt and the retries.
     """
 
     workload: str

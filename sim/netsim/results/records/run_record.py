@@ -218,7 +218,20 @@ class ResourceRecord:
 
 @dataclass(slots=True)
 class QueueRecord:
-    """The counters of a message queue in the measured period. `QueueMetrics` describes them."""
+    """The message counts and depth of a message queue in the measured period of one run.
+
+    Attributes:
+        published: The messages that were published.
+        done: The messages that a consumer processed successfully.
+        failed: The messages that a consumer failed to process.
+        rejected: The new messages that were refused because the queue was full.
+        dropped: The old messages that were discarded to make room.
+        lost: The messages that were lost when the broker or a consumer exited.
+        depth_mean: The mean number of waiting messages.
+        depth_max: The highest number of waiting messages.
+        depth_at_end_of_run: The number of waiting messages at the end.
+        oldest_message_age_ps: The longest that any message waited.
+    """
 
     published: int = 0
     done: int = 0
@@ -260,14 +273,14 @@ class JobInterruption:
 
 @dataclass(slots=True)
 class SessionRecord:
-    """What the sessions of one workload did in a run.
+    """The outages and reconnections of one workload's long-lived connections in a run.
 
     Attributes:
-        count: The number of sessions.
+        count: The number of connections (sessions).
         outages_ps: A row for each time that a session was not served. The columns are the time of
             the loss, the time at which the client noticed it (negative if it did not), and the time
             at which it was served again, or else `OUTAGE_CONTINUES` or `OUTAGE_IS_PERMANENT`.
-        attempts_by_bucket: The attempts to reconnect, by their time in `RECONNECT_BUCKET_PS`.
+        attempts_by_bucket: The number of attempts to reconnect in each 100 ms interval.
         stopped_count: The clients that had stopped reconnecting by the end.
         connections_by_task: The open sessions at each task at the end, including proxies.
     """

@@ -66,9 +66,10 @@ def evaluate_thresholds(
 def reevaluate_matrix_thresholds(
     scenario: Scenario, verdicts: Sequence[ThresholdResult], summary: Summary
 ) -> list[ThresholdResult]:
-    """Return `verdicts` with the failure matrix thresholds evaluated again from `summary`.
+    """Return `verdicts` with the thresholds on the failure matrix evaluated again.
 
-    The failure matrix is simulated after the other thresholds have been evaluated.
+    The failure matrix is a set of extra simulations, one for each node failure or service update.
+    They run after the other thresholds have been evaluated, and `summary` has their results.
     """
     verdicts = list(verdicts)
     for index, threshold in enumerate(_parse_thresholds(scenario)):

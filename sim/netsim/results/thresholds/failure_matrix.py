@@ -27,9 +27,10 @@ _FIELD_BY_METRIC = {
 
 
 def evaluate_matrix_threshold(threshold: Threshold, summary: Summary) -> ThresholdResult:
-    """Evaluate a failure matrix threshold on the worst node failure or update that it covers.
+    """Evaluate a threshold on the worst simulated node failure or service update that it covers.
 
-    The threshold cannot pass unless all of those cases were simulated.
+    These cases are the rows of `summary.failure_matrix`. The threshold cannot pass if any case that
+    it covers was not simulated.
     """
     verdicts = [
         _judge_failure_matrix_row(threshold, row)
@@ -47,9 +48,9 @@ def evaluate_matrix_threshold(threshold: Threshold, summary: Summary) -> Thresho
 
 
 def matches_any_target(threshold: Threshold, names: Iterable[str]) -> bool:
-    """Return whether a failure matrix threshold applies to one of these nodes or services.
+    """Return whether a threshold on node failures or service updates applies to any of `names`.
 
-    A threshold that names no node or service applies to all of them.
+    `names` are nodes or services. A threshold that names no node or service applies to all of them.
     """
     pattern = threshold.name.partition(".")[2]
     return not pattern or any(fnmatchcase(name, pattern) for name in names)

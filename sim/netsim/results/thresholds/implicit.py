@@ -126,7 +126,10 @@ def _judge_workload(
 
 
 def _list_error_rate_limits(scenario: Scenario, name: str) -> list[float]:
-    """Return the limits that a workload's thresholds set. One on `failed` counts as infinite."""
+    """Return the error rate limits that the scenario's thresholds set for the workload `name`.
+
+    A threshold on the number of failed requests (`failed`) contributes an infinite limit.
+    """
     thresholds = (
         parse_threshold(text, scenario.load, scenario.node_names()) for text in scenario.thresholds
     )
@@ -140,7 +143,10 @@ def _list_error_rate_limits(scenario: Scenario, name: str) -> list[float]:
 def _judge_reachability(
     scenario: Scenario, findings: Sequence[Finding]
 ) -> Iterator[ThresholdResult]:
-    """Fail if tasks are unreachable, unless the scenario's thresholds judge all errors."""
+    """Yield a failed verdict if `findings` reports that some tasks cannot be reached.
+
+    There is no verdict if every workload has its own threshold on errors or failed requests.
+    """
     finding = next((each for each in findings if each.code == FINDING_UNREACHABLE_TASKS), None)
     if finding and not all(_list_error_rate_limits(scenario, name) for name in scenario.load):
         yield _build_condition_verdict("reachable", message("implicit.reachable"), finding.detail)
@@ -208,10 +214,10 @@ def _count_final_requests(
 
 
 def _count_last_requests(workload: WorkloadRecord) -> tuple[int, int]:
-    """Return the numbers of successful and of failed or unfinished requests among the last few.
+    """Return (successful, failed or unfinished) counts for the last requests of a run.
 
-    Whole time slices are counted, from the end of the run, until they hold `LAST_REQUEST_COUNT`
-    requests.
+    Whole time slices are counted, from the end of the run, until they hold at least
+    `LAST_REQUEST_COUNT` requests.
     """
     totals = workload.outcome_counts_by_start_slice[::-1].cumsum(axis=0)
     outcomes = totals[min(totals.sum(axis=1).searchsorted(LAST_REQUEST_COUNT), len(totals) - 1)]
@@ -277,9 +283,10 @@ def _judge_backlog(name: str, metrics: RunMetrics) -> ThresholdResult:
 def _judge_sessions(
     name: str, metrics: RunMetrics, events: Sequence[FailoverMetrics]
 ) -> ThresholdResult:
-    """Fail if sessions are disconnected before the first fault or operation, or at the end.
+    """Check that the long-lived connections (sessions) of the workload `name` stay connected.
 
-    The result is inconclusive if the run ends while they may still recover from an event.
+    The check fails if more than 1% are disconnected just before the first fault or operation, or at
+    the end of the run. It is inconclusive if they may still be recovering from one of `events`.
     """
     scenario, violation, is_final = metrics.model.scenario, None, True
     runs = [record.sessions[name] for record in metrics.records]
@@ -315,7 +322,10 @@ def _judge_queues(scenario: Scenario, records: Sequence[RunRecord]) -> Iterator[
 
 
 def _judge_cpu_credits(metrics: RunMetrics) -> Iterator[ThresholdResult]:
-    """Fail for each group of burstable instances in which a node exceeds its CPU baseline."""
+    """Yield a verdict on the CPU credits of each group of burstable cloud instances.
+
+    A group fails if a node's CPU utilization exceeds the baseline that its instance type sustains.
+    """
     for node, ratio in compute_cpu_to_baseline_ratios(metrics):
         violation = message("overload.cpu_credits", node=node.name, ratio=ratio)
         condition = message("implicit.cpu_credits", group=node.group)

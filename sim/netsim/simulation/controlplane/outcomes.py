@@ -111,7 +111,10 @@ def _classify_recovery(
 
 
 def _list_sets_without_primary(swarm: SwarmCluster, record: FailoverRecord) -> list[ReplicaSet]:
-    """Return the replica sets that have had no primary since a fault or operation."""
+    """Return the database replica sets that still have no primary after a fault or operation.
+
+    `record` is that fault or operation. Sets that lost their primary to another one are left out.
+    """
     return [s for s in swarm.replica_sets if s.affected_by is record and not s.has_primary]
 
 

@@ -22,11 +22,12 @@ _TASK_END_COMMANDS = (
 
 
 class ReplicaSet(SwarmComponent):
-    """Promotes another member of a replica set when its primary is lost.
+    """Simulates the failover of a replicated database, whose primary and secondaries are tasks.
 
-    The members' own heartbeats are not simulated. A promotion takes the set's failover time, and
-    needs a running member that reaches a quorum of the voters. A task that replaces a member joins
-    as a secondary, and is promoted only if no older member can be.
+    When the primary is lost, a secondary is promoted after the configured failover time. It must
+    reach a quorum of the voters, the tasks that take part in elections. The database's own
+    heartbeats are not simulated. A replacement task joins as a secondary, and is promoted only if
+    no older member can be.
 
     Attributes:
         primary: The task to which clients are directed. It can be dead until the next promotion.
@@ -88,12 +89,12 @@ class ReplicaSet(SwarmComponent):
         self._wake()
 
     def _list_listening(self, services: tuple[str, ...]) -> list[StoredTask]:
-        """Return the tasks of some services that accept connections, in the services' order."""
+        """Return the tasks of `services` that accept connections, in the order of `services`."""
         tasks = [task for task, at_ps in self._running.values() if at_ps <= self.env.now_ps]
         return [task for service in services for task in tasks if task.service == service]
 
     def _has_quorum(self, task: StoredTask) -> bool:
-        """Return whether a member reaches enough voters to become or stay the primary."""
+        """Return whether a database task reaches enough voting members to be the primary."""
         underlay, node = self.underlay, task.node
         assert node is not None
         if not self._voter_count:  # Unnamed voters are where most of the swarm is.
@@ -116,7 +117,7 @@ class ReplicaSet(SwarmComponent):
 
     @property
     def has_primary(self) -> bool:
-        """Whether the primary serves requests and will not be replaced."""
+        """Whether the database has a working primary that is not about to be replaced."""
         if self._has_stepped_down or self.primary not in self._list_listening(self.spec.members):
             return False
         electable = self._list_electable()
@@ -132,7 +133,11 @@ class ReplicaSet(SwarmComponent):
                 yield from self._hold_election()
 
     def _hold_election(self) -> SimpyProcessGenerator:
-        """Wait for the failover time, and then promote a member or wait until one is electable."""
+        """Wait for the database's failover time, and then promote a secondary to primary.
+
+        Nothing is promoted if the primary returns first. If no member has a quorum, this waits
+        until one has, and returns so that the caller can start another election.
+        """
         assert self._failover is not None
         timer = self.env.timeout_ps(
             self.rng.draw_duration_ps(self.name, "failover", self._failover)
@@ -158,14 +163,16 @@ class ReplicaSet(SwarmComponent):
             yield self._changed
 
     def _step_down(self) -> None:
-        """Make the clients' attempts to connect fail at once, until the next promotion."""
+        """Demote the database's primary, so that connections fail until the next promotion."""
         self._has_stepped_down = self._has_changed_primary = True
         self._direct_clients()
 
     def _find_successor_behind_vip(self) -> StoredTask | None:
-        """Return the task that continues as the primary after an update, if it listens already.
+        """Return the task that has replaced the database's primary in an update and keeps its role.
 
-        The voters know the first member by its service's name, and so see the same server again.
+        The other members know the original primary by its service's virtual IP, so they take the
+        replacement for the same server and hold no election. Returns None if that does not apply,
+        or if the replacement does not accept connections yet.
         """
         old = self.primary
         if not (self.spec.resumes_after_update and self._was_stopped and old):
@@ -213,6 +220,6 @@ class ReplicaSet(SwarmComponent):
         return Cause(code="no_primary", where=self.name, message=text)
 
     def explain_missing_primary(self) -> Cause | None:
-        """Return why the set cannot have a primary now. None if it has one or is electing one."""
+        """Return why the database cannot elect a primary. None if it has one or can elect one."""
         is_stuck = not self.has_primary and not self._list_electable()
         return self._explain_missing_quorum() if is_stuck else None

@@ -102,9 +102,11 @@ class ParallelLinkGroups:
     def compute_traffic_bps_by_link_group(
         self, tx_bps: Float64Array, rx_bps: Float64Array
     ) -> Float64Array:
-        """Return the traffic (bit/s) on each link group, given each node's send and receive rate.
+        """Return the traffic (bit/s) on each group of parallel links, such as a rack's uplinks.
 
-        Each node is assumed to spread its traffic evenly over all other nodes.
+        `tx_bps` and `rx_bps` have each node's send and receive rate. Sent traffic loads the links
+        that lead away from the node, and received traffic those that lead to it. Each node is
+        assumed to spread its traffic evenly over all other nodes.
         """
         group_bps = np.zeros(len(self.resources))
         for (_, egress, ingress), remote in zip(self.layers, self._remote_fractions, strict=True):

@@ -116,7 +116,10 @@ class Underlay:
     def change_drop_rules(
         self, *, add: Iterable[DropRule] = (), remove: Iterable[DropRule] = ()
     ) -> None:
-        """Add and remove drop rules. Call `SwarmCluster.on_topology_change` afterward."""
+        """Add and remove rules that drop traffic between nodes, as a firewall or a VPN outage does.
+
+        Call `SwarmCluster.on_topology_change` afterward.
+        """
         self.drop_rules += add
         for rule in remove:
             self.drop_rules.remove(rule)
@@ -198,7 +201,10 @@ class Underlay:
         return bool(self.fabric.switch_up and self.tx_up[node] and self.rx_up[node])
 
     def can_deliver(self, src: int, dst: int, traffic: int = TrafficKind.CONTROL) -> bool:
-        """Return whether a `TrafficKind` gets from one host to another, ignoring random loss."""
+        """Return whether packets get from node `src` to node `dst`, ignoring random loss.
+
+        `traffic` is the packets' `TrafficKind`, because a firewall may drop only some kinds.
+        """
         masks = self._drop_rule_masks
         if self.drop_rules and src != dst and masks[0, src] & masks[1, dst] & traffic:
             return False
@@ -207,7 +213,10 @@ class Underlay:
         return bool(reachability.can_deliver(self.arrays, src, dst))
 
     def can_connect(self, src: int, dst: int, traffic: int = TrafficKind.CONTROL) -> bool:
-        """Return whether two daemons can exchange `TrafficKind.CONTROL` or `GOSSIP` traffic."""
+        """Return whether the Docker daemons of two nodes can exchange packets in both directions.
+
+        `traffic` is `TrafficKind.CONTROL` or `TrafficKind.GOSSIP`. A firewall may drop only one.
+        """
         is_live = self._live_list[src] and self._live_list[dst]
         if self.is_ideal or not is_live:
             return is_live
@@ -230,9 +239,9 @@ class Underlay:
         return int(reachability.get_one_way_delay_ps(self.arrays, src, dst))
 
     def find_reachable_nodes(self, origin: int | None, traffic: int = TrafficKind.CONTROL) -> Bools:
-        """Return a boolean mask of the live nodes that `origin` can reach with a `TrafficKind`.
+        """Return a boolean mask of the live nodes that can exchange packets with node `origin`.
 
-        If `origin` is None, the mask contains all live nodes.
+        `traffic` is the packets' `TrafficKind`. If `origin` is None, the mask has all live nodes.
         """
         if origin is None:
             return self.live.copy()

@@ -323,7 +323,10 @@ _caller_interrupt: ContextVar[threading.Event | None] = ContextVar("interrupt", 
 
 @contextmanager
 def interrupt_on(event: threading.Event) -> Iterator[None]:
-    """Let `event` stop the simulations that this thread starts in the block, in place of Ctrl-C."""
+    """Stop the simulations that this thread starts in the `with` block when `event` is set.
+
+    Setting the event has the same effect as pressing Ctrl-C.
+    """
     token = _caller_interrupt.set(event)
     try:
         yield

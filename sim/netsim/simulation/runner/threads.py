@@ -20,7 +20,9 @@ Value = TypeVar("Value")
 
 
 def resolve_job_count(jobs: int) -> int:
-    """Return `jobs`, or for 0 the environment variable `NETSIM_JOBS` or else the number of cores.
+    """Return the number of parallel jobs to use.
+
+    If `jobs` is 0, it is the environment variable `NETSIM_JOBS`, or else the number of cores.
 
     Raises:
         EngineError: The number is negative, or the variable is not a number.
@@ -44,7 +46,10 @@ class PendingCall(Generic[Value]):
             self._values.append(self._call())
 
     def result(self) -> Value:
-        """Return the call's result, or raise its exception. This makes or awaits the call."""
+        """Return the call's result, or raise its exception.
+
+        If the call has not started yet, it runs in this thread. Otherwise this waits for it to end.
+        """
         self.run_unless_started()
         return self._values[0] if self._values or not self._future else self._future.result()
 
@@ -90,7 +95,7 @@ class ThreadPool:
 
 
 def collect_results(calls: Sequence[PendingCall[Value]]) -> list[Value]:
-    """Help to make the calls that have not started yet, and return the results of all in order."""
+    """Return the results of all calls in order, running unstarted calls in this thread."""
     for call in calls:
         call.run_unless_started()
     return [call.result() for call in calls]

@@ -37,7 +37,10 @@ CountsByCostItem = dict[str, float]
 
 
 def load_unit_costs() -> dict[str, float]:
-    """Load the time and memory that each unit of simulation work costs (`data/run_costs.yaml`)."""
+    """Load the simulator's run time and memory per request, event or other unit of work.
+
+    The values come from `data/run_costs.yaml`.
+    """
     return {name: float(row["value"]) for name, row in load_data_table("run_costs.yaml").items()}
 
 

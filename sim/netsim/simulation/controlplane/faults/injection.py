@@ -167,10 +167,10 @@ class FaultInjector(SwarmComponent):
         self._change_drop_rules(remove=rules)
 
     def restart_vpn(self, fault: FaultSpec, nodes: list[int]) -> SimpyProcessGenerator:
-        """Restart the VPN of the nodes, which loses their sessions with all other nodes.
+        """Restart the VPN on the given nodes, which cuts them off from all others until it is back.
 
-        A restarted node starts a new handshake with each peer for which it has an endpoint. It has
-        none for peers behind NAT, and those keep using the old session until their timer expires.
+        A restarted node then reconnects at once to the peers that it can address directly. Peers
+        behind NAT stay unreachable until their own timer makes them start a new handshake.
         """
         all_nodes, restarted = list(self.model.nodes.values()), frozenset(nodes)
         vpn = all_nodes[0].vpn

@@ -132,7 +132,7 @@ class OperationRunner(SwarmComponent):
         """Start a service update with the given changes, like `docker service update`.
 
         If only `replicas` changes, the service is scaled and its existing tasks are not replaced.
-        If `only` names any tasks, the others are not replaced either.
+        `only` limits the update to the named tasks. If it is empty, all tasks are updated.
         """
         record = self._start_rollout_failover_record(f"update {name}", name)
         service = self.store.services[name]

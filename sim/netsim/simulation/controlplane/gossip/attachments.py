@@ -20,7 +20,10 @@ from netsim.simulation.controlplane.reachability import Bools
 
 
 class NetworkAttachments:
-    """Tracks which NetworkDB state each node has lost by declaring other nodes dead.
+    """Tracks what each node has deleted from its NetworkDB because it declared another node dead.
+
+    NetworkDB is Docker's gossiped database. A node forgets which networks the dead node is attached
+    to, and the entries, such as service backends, that the dead node wrote.
 
     Attributes:
         keeps_entries: By node, whether its Docker version keeps the entries of dead nodes.

@@ -42,7 +42,10 @@ class BackendTable(NamedTuple):
 
 
 class EndpointEntry(NamedTuple):
-    """A gossiped change to a standalone container's DNS record or VXLAN forwarding (FDB) entry."""
+    """A gossiped change to a standalone container's DNS record or VXLAN forwarding (FDB) entry.
+
+    `is_pending_on_node` is a boolean mask of the nodes that have not applied the change yet.
+    """
 
     kind: CommandKind
     container: str

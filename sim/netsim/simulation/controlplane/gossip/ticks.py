@@ -48,7 +48,7 @@ class GossipTimerSchedule:
         ]
 
     def get_current_step(self) -> tuple[Int64Array, bool]:
-        """Return the nodes whose gossip timer fires now, and whether a new interval begins."""
+        """Return the nodes that send gossip now, and whether a new gossip interval starts now."""
         return self._steps[self.env.now_ps % self.interval_ps // self.step_ps]
 
     def wait_for_next_step(self) -> simpy.Event:

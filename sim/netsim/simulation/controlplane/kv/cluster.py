@@ -79,12 +79,13 @@ class KvCluster(SwarmCluster):
     def select_containers_to_restart(
         self, node: int, containers: list[StandaloneContainer]
     ) -> list[StandaloneContainer]:
-        """Return those of the given containers that dockerd can restart when it starts on a node.
+        """Prepare a node whose dockerd is starting, and return which of `containers` can restart.
 
         Containers on an overlay network cannot restart if the key-value store is unavailable, or if
-        a power loss has left their network sandboxes behind.
+        a power loss has left their network namespaces behind. The reason is logged for each.
 
-        This also clears the node's outdated forwarding entries for containers on other hosts.
+        The restart also clears the node's VXLAN forwarding entries that point to dead hosts, so
+        that it can reach the containers that now have those IP addresses.
         """
         for container, network in self.addresses.clear_stale_entries(node):
             self.views.deliver_entry(

@@ -63,7 +63,8 @@ class AddressAllocator(SwarmComponent):
     def adopt_initial_tasks(self, tasks: Sequence[StoredTask], names: Iterable[str]) -> None:
         """Record the IP addresses of a service's tasks that run when the simulation starts.
 
-        `names` are the tasks' names in the network model, which has assigned the addresses.
+        These addresses were assigned when the model was built. `names` has each task's key in
+        `model.tasks`, in the same order as `tasks`.
         """
         networks = self._get_networks(tasks[0])
         swarm_scoped = [network.name for network in networks if network.driver.scope == "swarm"]
