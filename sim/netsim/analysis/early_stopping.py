@@ -63,19 +63,25 @@ TIME_INVARIANT_STATISTICS = ("", "mean", "p50", "p90", "p95", "p99")
 
 @dataclass(slots=True, kw_only=True)
 class EarlyStoppingRule(StoppingRule):
-    """Stops after the first batch of runs if it decides all thresholds and is precise enough.
+    """A rule that ends a simulation after its first few runs if more would not change the verdict.
+
+    No threshold may be inconclusive, and the confidence intervals must be narrow enough.
 
     Attributes:
         model: The model to simulate. For short runs, its scenario has their duration and warm-up.
-        is_short: Whether the runs are shorter than the user's. If they do not suffice, they must be
-            discarded. Otherwise, the rule goes on to the scenario's number of runs.
+        is_short: Whether the runs are shorter than the scenario asks for. If short runs are not
+            conclusive, the caller must discard them. If full-length runs are not conclusive, the
+            rule continues up to the scenario's number of runs.
     """
 
     model: Model
     is_short: bool
 
     def plan_next_batch(self, scenario: Scenario, records: Sequence[RunRecord]) -> bool:
-        """Return whether more runs are needed. `stop_reason` is "decided" after an early stop."""
+        """Check the finished runs in `records`, and return whether this rule needs more.
+
+        If the runs are conclusive and precise enough, this sets `stop_reason` to "decided".
+        """
         if self.target_precision is None:
             return False
         self._check_precision(scenario, records)
@@ -89,10 +95,11 @@ class EarlyStoppingRule(StoppingRule):
 
 
 def plan_early_stops(model: Model) -> list[EarlyStoppingRule]:
-    """Return the rules to try in turn until one has a `stop_reason`. The last has full-length runs.
+    """Return the rules for ending a large simulation early, the one with the shortest runs first.
 
-    The list is empty if the scenario is small, sets its number of runs or its precision, or has
-    events whose timing varies from run to run.
+    The caller simulates with each rule in turn until one sets its `stop_reason`. The last rule
+    uses full-length runs. The list is empty if the scenario is small, sets its number of runs or
+    its precision, or has events whose timing varies from run to run.
     """
     scenario = model.scenario
     events = estimate_workload_size(model)["event"]
@@ -117,7 +124,11 @@ def plan_early_stops(model: Model) -> list[EarlyStoppingRule]:
 
 
 def _iter_short_scenarios(scenario: Scenario, events_per_run: float) -> Iterator[Scenario]:
-    """Yield copies of the scenario with ever longer runs, while these are still much cheaper."""
+    """Yield shortened copies of the scenario, each four times as long as the one before.
+
+    This stops when their runs would cost more than 30% of the full-length runs. `events_per_run` is
+    the estimated number of simulated events in one full-length run.
+    """
     rates = get_peak_rates(scenario)
     full_s = (scenario.duration + scenario.warmup_ps) / PS_PER_S
     thresholds = (parse_scenario_threshold(scenario, text) for text in scenario.thresholds)

@@ -20,7 +20,11 @@ REMAINING_PROGRESS_DECAY_PER_TRIAL = 0.88
 
 
 class ProgressTracker:
-    """Weighs each step of `netsim run` by its expected CPU time. Any thread can report to it.
+    """Combines the progress of the steps of `netsim run` into one fraction from 0 to 1.
+
+    The steps are the scenario's own runs, the trials (extra simulations that find the maximum load
+    and test changes) and the failure matrix (simulated node crashes and rolling updates). Each step
+    is weighted by its expected CPU time. Any thread can report progress.
 
     Args:
         scenario: The scenario as the user wrote it.
@@ -48,7 +52,11 @@ class ProgressTracker:
         self._lock = threading.Lock()
 
     def expect_runs(self, scenario: Scenario, runs: int) -> None:
-        """Start a batch of runs of a scenario. They replace any earlier, shorter runs."""
+        """Set the expected time of all steps, given that `scenario` will be simulated `runs` times.
+
+        Call this again if short runs were inconclusive and longer ones follow. The time of the
+        discarded runs then counts as work done.
+        """
         run_s = self._cost.setup_time_s + self._time_per_simulated_s * _get_length_s(scenario)
         analysis_s = max(MIN_ANALYSIS_TIME_S, TRIALS_TO_RUNS_TIME_RATIO * runs * run_s)
         cases_s = MIN_CASE_COUNT * TYPICAL_CASE_DURATION_S * self._time_per_simulated_s
@@ -61,7 +69,7 @@ class ProgressTracker:
         }
 
     def estimate_total_s(self, threads: int) -> float:
-        """Return the expected wall-clock time. About two threads can be kept busy throughout."""
+        """Return the expected wall-clock time of all steps, with at most two threads busy."""
         return self._cost.process_startup_time_s + sum(self._expected_s.values()) / min(threads, 2)
 
     def report_runs(self, fraction: float) -> None:
@@ -69,11 +77,11 @@ class ProgressTracker:
         self._report(runs=fraction)
 
     def report_trials(self, count: int) -> None:
-        """Record the number of trials so far."""
+        """Advance the progress, given that `count` extra simulations of variants have finished."""
         self._report(trials=1 - REMAINING_PROGRESS_DECAY_PER_TRIAL**count)
 
     def finish_trials(self) -> None:
-        """Record that no more trials follow."""
+        """Mark the search for the maximum load and for recommended changes as complete."""
         self._report(trials=1.0)
 
     def report_matrix(self, fraction: float) -> None:

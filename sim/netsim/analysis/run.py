@@ -222,10 +222,12 @@ def _analyze(
     *,
     is_interrupted: bool,
 ) -> tuple[Summary, bool]:
-    """Simulate the trials and the failure matrix, and return the summary of the result.
+    """Find the maximum load, recommended changes and the impact of node failures and updates.
 
-    The second value is False if Ctrl-C interrupted the trials. The summary then has no
-    recommendations, and a maximum load only if the search had finished.
+    Returns:
+        The result's summary, and whether the search for the maximum load and for changes ran to
+        its end. If Ctrl-C interrupted it, the summary has no recommendations, and a maximum load
+        only if that was already found.
     """
     level = resolve_advice_level(command.advice)
     finish_matrix: list[Callable[[Summary], Summary]] = []

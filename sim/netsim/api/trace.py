@@ -21,7 +21,12 @@ class Trace(analysis.TraceData, JsonDocument):
 
     @property
     def stages(self) -> pd.DataFrame:
-        """A table with one row per stage. Its column `part` is "request", "reply" or "lookup"."""
+        """A table with one row for each packet processing step, such as VXLAN encapsulation.
+
+        The column `part` is "request", "reply" or "lookup" (the DNS query). The others are `stage`
+        (the step's name), `node`, `resource` (the CPU or link used), `ns` (the duration) and
+        `bytes_added` (header bytes).
+        """
         import pandas as pd
 
         parts = {"request": self.request, "reply": self.reply, "lookup": self.lookup}

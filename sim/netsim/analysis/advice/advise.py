@@ -478,7 +478,10 @@ class _SummaryBuilder:
         )
 
     def _can_afford_load_curve(self, search: CapacitySearchResult) -> bool:
-        """Return whether to simulate loads that only add points to the chart."""
+        """Return whether there is time to simulate extra loads for the chart of latency by load.
+
+        This is so at the advice level "full", or if each simulation is cheap.
+        """
         return self.level == "full" or not search.duration_policy.is_expensive
 
     def _fill_load_curve_gaps(

@@ -162,9 +162,10 @@ def _get_worst_and_best_values(assumption: Assumption) -> tuple[str, str]:
 
 
 def _predict_max_utilization(trial: Trial, variant: Scenario) -> float:
-    """Return how busy the busiest resource of a trial would be with other CPU times and cores.
+    """Predict the utilization of the busiest resource for other CPU times and core counts.
 
-    `variant` is the trial's scenario with those values. The result can be above 1.
+    The measurements in `trial` are extrapolated without simulating. `variant` is the trial's
+    scenario with the other values. A result above 1 means overload.
     """
     added_cpu_s = {
         name: (spec.work.cpu.mean - trial.scenario.endpoints[name].work.cpu.mean) / PS_PER_S
@@ -208,11 +209,13 @@ def _predict_max_utilization(trial: Trial, variant: Scenario) -> float:
 
 
 def _lift_port_limits(scenario: Scenario) -> Scenario:
-    """Return the scenario with pools for the calls that open a connection each, for the best case.
+    """Return a copy of the scenario in which calls cannot run out of ephemeral ports.
 
-    A caller runs out of ports only if it closes its connections before the callee does, which
-    depends on the programs: nginx did so for over 95% of its calls to Node.js, but for less than
-    25% of those to gunicorn.
+    Every call that opens a new connection per request gets a connection pool instead.
+
+    This is the best case. A real caller runs out of ports only if it closes its connections before
+    the callee does. For example, nginx did so for over 95% of its calls to Node.js, but for less
+    than 25% of those to gunicorn.
     """
     pool = ConnectionPolicy("pool", EXTERNAL_CLIENT_POOL_SIZE, None)
 
@@ -224,10 +227,11 @@ def _lift_port_limits(scenario: Scenario) -> Scenario:
 
 
 def _shrink_idle_client_pools(scenario: Scenario, factor: float) -> Scenario:
-    """Return the scenario with no more client connections than `factor` times its load keeps open.
+    """Return a copy of the scenario with client connection pools small enough to stay in use.
 
-    Clients use their connections in turn. At a tiny load, each would otherwise stay idle until IPVS
-    forgets it, and the resets would look like overload.
+    The pools are sized for `factor` times the scenario's load. Clients use their connections in
+    turn. At a very low load, each connection of a large pool would stay idle until its IPVS entry
+    expires, and the resulting resets would look like overload.
     """
     load = dict(scenario.load)
     for name, rps in get_peak_rates(scenario).items():
@@ -238,10 +242,11 @@ def _shrink_idle_client_pools(scenario: Scenario, factor: float) -> Scenario:
 
 
 def _test_prediction(tester: LoadTester, scenario: Scenario, predicted: float) -> float:
-    """Simulate a load below a predicted maximum load, and return the maximum that this implies.
+    """Check a predicted maximum load by simulation, and return the corrected maximum.
 
-    Both are multiples of the current load. If even a quarter of the first load fails, the result is
-    that last load, although the true maximum is lower still.
+    `predicted` and the result are multiples of the current load. The first simulation runs at 70%
+    of the prediction, and the load is halved after each failure. If all three attempts fail, the
+    result is the last load tried, although the true maximum is lower still.
     """
     max_factor = min(MAX_LOAD_FACTOR, tester.duration_policy.max_load_factor)
     factor, failing = min(TEST_LOAD_FRACTION * predicted, max_factor), math.inf

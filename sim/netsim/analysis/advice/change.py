@@ -62,7 +62,11 @@ class ScenarioChange(NamedTuple):
         )
 
     def apply_to(self, scenario: Scenario) -> Scenario:
-        """Return a copy of the scenario with the new values. Larger machines have no price."""
+        """Return a copy of the scenario with the new values.
+
+        A node group loses its price if its cores, memory or NIC rate change, because the price
+        was for the old hardware.
+        """
         unknown_prices = {
             (*path[:2], "price"): None
             for path in self.values_by_key_path
@@ -100,7 +104,11 @@ class ScenarioChange(NamedTuple):
         )
 
     def _keep_old_value(self, step: Message) -> Message:
-        """Return a step that repeats this change, with the `old` value that the user really has."""
+        """Return the instruction `step`, corrected to start from the value in the user's scenario.
+
+        If this change says "from 2 to 4" and `step` says "from 4 to 8" about the same kind of
+        setting, the result says "from 2 to 8". Any other instruction is returned unchanged.
+        """
         first, *others = self.instructions or (step,)
         if others or first.code != step.code or "old" not in first.params:
             return step

@@ -79,7 +79,16 @@ def list_callers_of(scenario: Scenario, service: str) -> list[tuple[PathTuple, C
 
 
 def _propose_preset_fix(path: PathTuple, caller: Caller, fix: str) -> ScenarioChange | None:
-    """Return the change that a caller's `client` preset lists under `fixes`, unless it has it."""
+    """Return a change that sets the client library options that fix a known problem.
+
+    Args:
+        path: The key path of the caller in the scenario.
+        caller: The workload or call. Its `client` key names the library.
+        fix: The problem, such as "dead_connection", listed under `fixes` in the library's preset.
+
+    Returns:
+        The change, or None if the library has no such options or they would change nothing.
+    """
     preset = load_client_preset(caller.client) if caller.client else {}
     options = preset.get("fixes", {}).get(fix, {})
     old, new = (
@@ -126,10 +135,11 @@ def _propose_keepalive(path: PathTuple, caller: Caller) -> ScenarioChange | None
 
 
 def propose_dead_connection_detection(scenario: Scenario, where: str) -> Iterator[ScenarioChange]:
-    """Propose settings with which the callers of the service `where` give up a dead connection.
+    """Propose settings that make the callers of the service `where` close dead connections.
 
-    A library gets the fix from its preset. Any other channel gets a keepalive. Any other pool is
-    left out, because a timeout fixes it. If nothing calls `where`, all callers are changed.
+    A caller that names its client library gets the options that netsim knows for that library. Any
+    other caller with a multiplexed channel, as in gRPC, gets a keepalive. Plain connection pools
+    are skipped, because a timeout fixes them. If nothing calls `where`, all callers are considered.
     """
     changes, notes = [], []
     for path, caller in list_callers_of(scenario, where) or iter_callers(scenario):
@@ -144,7 +154,11 @@ def propose_dead_connection_detection(scenario: Scenario, where: str) -> Iterato
 
 
 def propose_round_robin(scenario: Scenario, service: str) -> Iterator[ScenarioChange]:
-    """Propose that the channels to a service connect to each of its tasks instead of to one."""
+    """Propose that callers balance their requests over all tasks of a service.
+
+    This applies to callers in the swarm that use a multiplexed channel, as in gRPC, which
+    otherwise sends all its requests to one task.
+    """
     changes: list[ScenarioChange | None] = []
     for path, caller in list_callers_of(scenario, service):
         source = caller.from_ if isinstance(caller, WorkloadSpec) else path[1]

@@ -15,7 +15,7 @@ MIN_PROPOSED_RETRIES = 5
 
 
 def propose_tolerant_health_check(scenario: Scenario, service: str) -> Iterator[ScenarioChange]:
-    """Propose a longer timeout and more retries, so that a task outlasts a peak."""
+    """Propose a longer health check timeout and more retries, so that tasks survive load peaks."""
     if service not in scenario.services or not (check := scenario.services[service].healthcheck):
         return
     path = ("services", service, "healthcheck")
@@ -32,9 +32,10 @@ def propose_tolerant_health_check(scenario: Scenario, service: str) -> Iterator[
 
 
 def propose_fixes_for_check_timeouts(scenario: Scenario, where: str) -> Iterator[ScenarioChange]:
-    """Propose a more tolerant check, and then that check with twice the CPU limit and workers.
+    """Propose fixes for the service `where`, whose health checks time out under load.
 
-    The second change is for a task that cannot keep up, and so would fail any check in the end.
+    The first fix gives the health check a longer timeout and more retries. The second also doubles
+    the CPU limit and the workers, for tasks that are too overloaded to pass any health check.
     """
     for change in propose_tolerant_health_check(scenario, where):
         yield change

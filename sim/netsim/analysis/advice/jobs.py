@@ -15,10 +15,11 @@ PROPOSED_REDELIVERY_TIMEOUT_S = 30
 
 
 def propose_safer_job_delivery(scenario: Scenario, where: str) -> Iterator[ScenarioChange]:
-    """Propose late acknowledgments and a shorter timeout for the consuming service `where`.
+    """Propose queue settings that keep jobs from being lost or delayed when a consumer dies.
 
-    The first change uses the options of its software, if it has any that help. The second one sets
-    the keys of its queue.
+    Jobs are acknowledged only after processing, and unacknowledged jobs are redelivered sooner.
+    `where` names the consuming service. The first proposal sets the options of its software, if any
+    of them help. The second sets `ack` and `redeliver` on its queue.
     """
     spec, notes = scenario.services[where], (message("jobs.caveat"),)
     options, step = propose_job_options(scenario, where)

@@ -59,9 +59,15 @@ class ServiceLevelObjectives(NamedTuple):
     def judge_thresholds_by_confidence_intervals(
         self, estimates: Sequence[Estimate], runs: int
     ) -> Status:
-        """Return the overall verdict on the thresholds, based on their confidence intervals.
+        """Return "pass", "fail" or "inconclusive" for all thresholds together.
 
-        The intervals are widened first, because the test is repeated as more runs are added.
+        A threshold is inconclusive if its limit lies inside the metric's confidence interval.
+        Callers check again after adding runs, which raises the chance of a wrong verdict. To make
+        up for that, the 95% intervals are widened to `CONFIDENCE_LEVEL_PER_SEQUENTIAL_TEST`.
+
+        Args:
+            estimates: The measured value for each threshold, in the order of `thresholds`.
+            runs: The number of runs that the estimates are based on.
         """
         statuses = {
             judge_confidence_interval_against_limit(

@@ -60,10 +60,19 @@ def explain_long_outage_after_crash(scenario: Scenario, event: FailoverMetrics) 
 def explain_slow_reconnection(
     event: FailoverMetrics, records: Sequence[RunRecord], *, waits_for_task: bool
 ) -> Cause | None:
-    """Return a `dead_connection` cause if clients used one well after they could have moved on.
+    """Return a `dead_connection` cause if clients kept using a connection to a lost task.
 
-    They can move on when gossip has removed the lost tasks, or with `waits_for_task`, when those
-    have been replaced. Requests that hang in small numbers are no outage, and do not count.
+    Only use well after clients could have reached another task counts.
+
+    Args:
+        event: The measurements of the fault or operation.
+        records: The runs that include it.
+        waits_for_task: Whether clients need a replacement task. If false, they can reach another
+            task as soon as gossip has removed the lost ones.
+
+    Returns:
+        The cause. None if the outage was short, requests were queueing, or no dead connection was
+        used that late.
     """
     if event.gossip_removed_s.value is None:
         return None

@@ -52,14 +52,20 @@ def propose_spread_reconnections(scenario: Scenario, where: str) -> Iterator[Sce
 
 
 def _keep_assumed_client(scenario: Scenario, name: str, change: ScenarioChange) -> ScenarioChange:
-    """Add `client` to the `--set` options, because setting `keepalive` turns its default off."""
+    """Return `change` with a `--set` option that keeps the client library of workload `name`.
+
+    The library may only be a default, which no longer applies once the user sets `keepalive`.
+    """
     client = scenario.sessions[name].client
     overrides = {f"load.{name}.client": client} if client else {}
     return change._replace(cli_overrides={**overrides, **change.cli_overrides})
 
 
 def _propose_client_options(scenario: Scenario, name: str, cause: str) -> Iterator[ScenarioChange]:
-    """Propose the options that the preset of a workload's client library lists for a cause."""
+    """Propose the client library options that fix a problem of the workload `name`.
+
+    `cause` names the problem, as listed under `fixes` in the library's preset.
+    """
     load = scenario.sessions[name]
     options = load_client_preset(load.client).get("fixes", {}).get(cause) if load.client else None
     if not options:

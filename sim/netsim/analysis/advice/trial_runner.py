@@ -57,7 +57,7 @@ def is_cheap_to_repeat(records: Sequence[RunRecord]) -> bool:
 
 
 def _is_clear(outcome: TrialOutcome) -> bool:
-    """Return whether a trial passed or failed by far more than runs differ from each other."""
+    """Return whether a simulated load passed or failed so clearly that more runs are needless."""
     if outcome.trial is None or outcome.log_ratio_to_limit is None:
         return False
     ratio = math.exp(outcome.log_ratio_to_limit)

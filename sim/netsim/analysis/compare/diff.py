@@ -130,7 +130,10 @@ def compare_results(
 
 
 def _list_docker_engine_changes(a: ResultData, b: ResultData) -> tuple[Message, ...]:
-    """List how different Docker Engine releases behave, and which known defects `b` is rid of."""
+    """List the differences in behavior between the Docker Engine releases of two results.
+
+    If there are any, a last message names the known engine defects that affect `a` but not `b`.
+    """
     changes = list_release_differences(a.setup.docker, b.setup.docker)
     gone = {each.code for each in a.findings} - {each.code for each in b.findings}
     if changes and (fixed := [each.code for each in load_engine_defects() if each.code in gone]):

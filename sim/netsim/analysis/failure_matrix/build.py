@@ -92,10 +92,18 @@ def start_failure_matrix(
     on_progress: Callable[[float], None],
     failing_workloads: Sequence[str] = (),
 ) -> Iterator[Callable[[Summary], Summary]]:
-    """Start to simulate the failure matrix in spare threads, and yield a function that finishes it.
+    """Start simulating each node crash and rolling update in background threads.
 
-    That function and the arguments are as in `add_failure_matrix`. `failing_workloads` are left out
-    of the cases, because they fail at any load.
+    Args:
+        run: The finished runs of the user's scenario.
+        level: The effort to spend, "quick" or "full".
+        stop: Returns True to interrupt the simulation.
+        on_progress: Receives the fraction of the work that is done, from 0 to 1.
+        failing_workloads: Workloads to leave out because they fail at any load.
+
+    Yields:
+        A function that finishes the simulations. It takes a summary and returns a copy with their
+        results (the failure matrix) and the recommended fixes added.
     """
     is_thorough = level == "full" or any(
         parse_scenario_threshold(run.scenario, text).kind == "failure_matrix"
@@ -236,7 +244,11 @@ class _FailureMatrixBuilder:
     def _start_first_runs(
         self, batch: Sequence[_FailureCaseRuns], required_count: int = 0
     ) -> list[PendingCall[float]]:
-        """Start a run of each case. The first `required_count` cases may exceed the budget."""
+        """Start the first run of each node failure or update in `batch`, in the thread pool.
+
+        The first `required_count` of them may exceed the budget. Each returned call gives the cost
+        of its run in simulated events.
+        """
         left = self.first_runs_budget - self.observer.work
         share = max(left / (len(batch) or 1), MIN_ALLOWANCE_IN_TYPICAL_CASES * self.typical_work)
         calls = []
@@ -278,9 +290,10 @@ class _FailureMatrixBuilder:
             observer.work += sum(observer.runner.pool.map(self._add_run, batch))
 
     def _add_run(self, series: _FailureCaseRuns, *budgets: float) -> float:
-        """Simulate one more run of a case in any thread, and return the work that it took.
+        """Simulate a node failure or update once more, and return the cost in simulated events.
 
-        `budgets` are the last arguments of `FailureCaseSimulator.observe`.
+        The run is appended to `series`. `budgets` are the optional `max_work` and
+        `last_resort_work` of `FailureCaseSimulator.observe`. Any thread can call this method.
         """
         observer = replace(self.observer, work=0.0)
         if not observer.runner.stop():
@@ -330,7 +343,11 @@ class _FailureMatrixBuilder:
     def find_fixes_for_jobs_and_sessions(
         self, rows: Sequence[tuple[FailureImpact, _FailureCaseRuns]]
     ) -> Iterator[Recommendation]:
-        """Simulate a fix for each cause that does not show as failed requests, on its worst row."""
+        """Simulate fixes for harm to queued jobs and client sessions, and yield those that help.
+
+        `rows` are the simulated node failures and updates, worst first. Each cause of harm is
+        tried once, on the worst row that has it.
+        """
         tried = set[tuple[str, str]]()
         for index, (row, series) in enumerate(rows):
             for cause in (each.cause for each in (row.jobs, row.sessions) if each):

@@ -202,10 +202,11 @@ class FailureCaseSimulator:
         return run
 
     def _shorten_update(self, case: Case, fraction: float) -> Case | None:
-        """Return an update with at most this fraction of its tasks, in whole batches.
+        """Return a copy of a rolling update that replaces fewer tasks, to save simulation time.
 
-        It keeps the busiest tasks, and at least one batch. It is None for a node failure, or if no
-        task can be left out.
+        The copy replaces the busiest tasks, up to `fraction` of those in `case`. The count is
+        rounded down to a multiple of the update's `parallelism`, but is at least one batch. Return
+        None for a node failure, for a scenario with sessions, or if no task can be left out.
         """
         # Sessions move several times during an update, so a part of it cannot be scaled up.
         if case.description.kind != "update" or self.model.scenario.sessions:

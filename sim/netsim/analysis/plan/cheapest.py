@@ -66,11 +66,17 @@ def compute_cpu_demand(scenario: Scenario, objectives: ServiceLevelObjectives) -
 
 
 def find_tightest_cpu_bound(scenario: Scenario, demand: dict[str, float]) -> tuple[float, Message]:
-    """Return the highest multiple of the load for which the CPUs could suffice, and the reason.
+    """Return an upper bound on the load that the nodes' CPUs can handle, without simulating.
 
-    The services that run only on some set of nodes cannot use more than the CPUs of that set,
-    however the requests are balanced. The sets that are checked are the nodes of each service, and
-    those of all services together.
+    Services that run only on some set of nodes cannot use more than the CPUs of that set. The sets
+    that are checked are the nodes of each service, and those of all services together.
+
+    Args:
+        scenario: The scenario with the nodes to check.
+        demand: The number of CPUs that each service keeps busy at the current load.
+
+    Returns:
+        The bound as a multiple of the current load, and a message that names the limiting services.
     """
     ranker, placement = place_initial_tasks(scenario)
     cpus = {
@@ -120,7 +126,12 @@ class CheapestSearch:
     simulated: dict[tuple[str, int], PlanCandidate] = field(default_factory=dict)
 
     def run(self, types: Sequence[MachineType]) -> list[PlanCandidate]:
-        """Search, and return the candidates that explain the answer, the cheapest first."""
+        """Search the machine types for the cheapest type and node count that meets the thresholds.
+
+        Returns:
+            The candidates to report, the cheapest first: the answer, the cheaper candidates that
+            were ruled out, and more expensive alternatives.
+        """
         high = self._get_highest_useful_count()
         lowest = {
             each.name: _find_first(partial(self._could_pass, each), 1, high) for each in types
@@ -143,14 +154,21 @@ class CheapestSearch:
         return sorted(rows, key=lambda row: (row.monthly_cost, row.count, row.machine))
 
     def _get_highest_useful_count(self) -> int:
-        """Return the count beyond which further nodes would get no tasks and add no quorum."""
+        """Return the largest node count worth trying.
+
+        This is one node per task, plus two for each node that may be down, but at least the
+        current count. A global service uses every node, so a generous fixed cap applies instead.
+        """
         current, services = self.scenario.nodes[self.group].count, self.scenario.services.values()
         if any(service.is_global for service in services):
             return max(MAX_NODE_COUNT, MAX_COUNT_FACTOR * current)
         return max(current, sum(each.initial_task_count for each in services) + 2 * self.n_plus)
 
     def _get_highest_cheaper_count(self, machine: MachineType, high: int) -> int:
-        """Return the highest count up to `high` that would beat the best candidate, or 0."""
+        """Return the most nodes of this type, up to `high`, that cost less than the best so far.
+
+        At equal cost, fewer nodes count as cheaper. Return 0 if even one node costs too much.
+        """
         if (best := self.best) is None:
             return high
         rank = (best.monthly_cost, best.count, best.machine)
@@ -160,7 +178,10 @@ class CheapestSearch:
         return self._check_by_arithmetic(machine, count).status != "fail"
 
     def _check_by_arithmetic(self, machine: MachineType, count: int) -> PlanCandidate:
-        """Check placement, quorum and CPU demand. The status is "fail" or "skipped"."""
+        """Check task placement, Raft quorum and CPU demand for `count` nodes, without simulating.
+
+        The returned candidate has the status "fail" if a check fails, and otherwise "skipped".
+        """
         scenario = machine.apply_to(self.scenario, self.group)
         removed = choose_nodes_to_remove(scenario, self.group, count)
         candidate = partial(PlanCandidate, at=count, **_describe(machine, count))
@@ -204,7 +225,16 @@ class CheapestSearch:
         return key in self.simulated and self.simulated[key].status == "pass"
 
     def _explain(self, machine: MachineType, low: int, high: int) -> Iterator[PlanCandidate]:
-        """Yield the count that rules out a type's cheaper counts, and its best remaining count."""
+        """Yield up to two candidates that summarize the search for one machine type.
+
+        The first shows why the type does not pass at a lower cost than the answer. The second is
+        its smallest node count that passed or, if none was simulated, that might pass.
+
+        Args:
+            machine: The machine type.
+            low: The smallest node count that passes the checks that need no simulation.
+            high: The largest node count that the search considers.
+        """
         cheaper = self._get_highest_cheaper_count(machine, high)
         tried = [each for (name, _), each in sorted(self.simulated.items()) if name == machine.name]
         if 0 < cheaper < low:
@@ -231,9 +261,10 @@ def _describe(machine: MachineType, count: int) -> dict[str, Any]:
 
 
 def _find_first(is_enough: Callable[[int], bool], low: int, high: int) -> int:
-    """Return the lowest count from `low` to `high` that is enough, or `high + 1` if none is.
+    """Return the smallest integer from `low` to `high` for which `is_enough` is true.
 
-    The steps double from `low` on, because the answer is usually close to it.
+    Return `high + 1` if there is none. This is an exponential search from `low`, because the answer
+    is usually close to it.
     """
     probe, step = low, 1
     while not is_enough(probe):

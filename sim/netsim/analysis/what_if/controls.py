@@ -35,7 +35,7 @@ _KEYS_SET_BY_MACHINE = ("cores", "cpu_baseline", "cpu_model", "memory", "nic", "
 
 
 class InvalidChangeError(NetsimError):
-    """A question names an unknown setting, or gives a value that the setting does not allow."""
+    """A request from the `netsim serve` page has an unknown setting or target, or a bad value."""
 
 
 @dataclass(frozen=True)
@@ -85,7 +85,10 @@ class Control:
 
 
 def list_controls(scenario: Scenario) -> Iterator[Control]:
-    """Yield the controls for a scenario's load, node groups and services, in that order."""
+    """Yield the settings that a user can change on the `netsim serve` page.
+
+    The load comes first, then the settings of node groups, and then those of services.
+    """
     if scenario.load:
         load = Control("load_factor", "", "load", 1, 1 / MAX_LOAD_FACTOR, MAX_LOAD_FACTOR)
         with suppress(ScenarioError):  # A number of users has no fixed rate.

@@ -44,9 +44,10 @@ def simulate_preview(scenario: Scenario) -> ResultData:
 
 
 def add_action(file: str, overrides: Overrides, action: Action) -> Overrides:
-    """Return overrides that make an action the scenario's only fault or operation.
+    """Extend `overrides` so that a crash, drain or deploy is the only event in the scenario `file`.
 
-    They also set a duration that covers the recovery, which a run without load finds cheaply.
+    The action replaces all faults and operations. The new overrides also set a duration that is
+    long enough for the swarm to recover, which is measured in a quick run without load.
 
     Raises:
         InvalidChangeError: The scenario has no such node or service.

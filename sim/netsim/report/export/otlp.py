@@ -63,7 +63,7 @@ def _format_attributes(attributes: Mapping[str, str | int | None]) -> list[dict[
 
 @dataclass(frozen=True, slots=True)
 class _Parent:
-    """The place of new spans: their parent's ID, and the task that records them."""
+    """The parent of new spans in a trace: its span ID, and the task that records the spans."""
 
     span_id: str
     location: TraceLocation
@@ -118,7 +118,10 @@ class _TraceWriter:
         }
 
     def _add_attempt(self, attempt: AttemptTrace, parent_id: str) -> str:
-        """Add the spans of an attempt, and return the ID of the parent of its children."""
+        """Add the client and server spans for one attempt of a request, below the span `parent_id`.
+
+        Return the ID of the span under which the calls that this attempt makes belong.
+        """
         parent = _Parent(parent_id, attempt.client)
         if not attempt.is_delivery:
             parent = self._add_client_span(attempt, parent)
@@ -170,7 +173,11 @@ class _TraceWriter:
     def _add_layer_spans(
         self, parent: _Parent, start_ps: int, stages_ps: Mapping[str, int]
     ) -> None:
-        """Add consecutive spans with the total time of a phase in each layer, such as VXLAN."""
+        """Add one child span to `parent` for each network layer, such as VXLAN.
+
+        `stages_ps` has the duration of each packet processing stage. A span lasts as long as all
+        stages of its layer together. The spans follow each other from `start_ps` on.
+        """
         layers_ps: Counter[str] = Counter()
         for stage, time_ps in stages_ps.items():
             layers_ps[find_network_layer_of_packet_stage(stage).label] += time_ps

@@ -123,9 +123,10 @@ def describe_bottleneck(result: ResultData) -> KeyFigure | None:
 
 
 def list_network_range_notes(result: ResultData) -> Iterator[str]:
-    """Yield a sentence with the ranges of each workload whose results depend on the network stack.
+    """Yield a sentence for each workload whose results vary widely with the kernel and machine.
 
-    At most `MAX_NETWORK_RANGES_SHOWN` workloads are listed.
+    The sentence gives the plausible range of its latency or throughput. At most
+    `MAX_NETWORK_RANGES_SHOWN` workloads are listed.
     """
     clauses = {
         name: list(_list_wide_ranges(workload))
@@ -136,7 +137,10 @@ def list_network_range_notes(result: ResultData) -> Iterator[str]:
 
 
 def _list_wide_ranges(workload: WorkloadMetrics) -> Iterator[str]:
-    """Yield those latency and throughput ranges of a workload that are wide enough to show."""
+    """Yield phrases such as `p50 1 ms to 2 ms` for a workload's uncertain latency and throughput.
+
+    The uncertainty comes from the cost of the network stack. Narrow ranges are left out.
+    """
     latencies = workload.latency_range_s
     if "p50" in latencies and latencies["p50"].high > MIN_RANGE_WIDTH_SHOWN * latencies["p50"].low:
         for name, each in latencies.items():

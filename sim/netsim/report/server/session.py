@@ -61,7 +61,7 @@ class Question(BaseModel):
 
 
 class _Summary(NamedTuple):
-    """The figures of one stage of an answer."""
+    """A preview, partial or final result, with the text and tiles that the what-if page shows."""
 
     stage: Stage
     result: ResultData
@@ -78,9 +78,10 @@ class _Summary(NamedTuple):
 
 
 class WhatIfSession:
-    """Holds the unchanged scenario and its result, which is the baseline for every answer.
+    """Simulates the changes that a user tries on the `netsim serve` page, and renders the HTML.
 
-    Only `read_revision` may be called while another method is running.
+    It keeps the unchanged scenario and its result as the baseline for comparison. Only
+    `read_revision` may be called while another method is running.
     """
 
     def __init__(self, file: str) -> None:
@@ -117,7 +118,11 @@ class WhatIfSession:
         )
 
     def answer(self, question: Question, cancel: threading.Event, publish: Publish) -> None:
-        """Simulate a question, and publish each stage of the answer until `cancel` is set."""
+        """Simulate the scenario with the changes in `question`, and send HTML updates to the page.
+
+        `publish` receives a quick preview, then partial results, and then the final result or an
+        error. Setting `cancel` stops the simulation.
+        """
         if cancel.is_set():
             return
         try:
@@ -187,7 +192,10 @@ class WhatIfSession:
         return _render("baseline", summary=self._baseline, is_changed=overrides != Overrides())
 
     def _render_changes(self, overrides: Overrides) -> dict[str, str]:
-        """Render the flags and the stack override file that reproduce a question."""
+        """Render the command-line options and the stack override file that apply `overrides`.
+
+        Return the HTML by the ID of its element on the page.
+        """
         flags = [] if overrides.load == 1 else ["--load", f"{overrides.load:.9g}x"]
         flags += [] if overrides.load_rps is None else ["--load", f"{overrides.load_rps:.9g}/s"]
         for path, text in overrides.set.items():

@@ -282,7 +282,8 @@ def _list_service_load_table(result: ResultData, *, verbose: bool) -> list[Secti
 def _list_unbalanced_services(result: ResultData) -> list[SectionContentBlock]:
     """Return a table of the services in which one task served nearly all requests.
 
-    A fault can do that too, so after one the table needs a finding about uneven balancing.
+    A fault or operation can also leave one task with all requests. If the run had any, the table is
+    shown only if the result also has an `uneven-balancing` finding.
     """
     if result.failovers and all(each.code != "uneven-balancing" for each in result.findings):
         return []

@@ -61,7 +61,11 @@ class IncrementalRunText:
         self._shown: list[str] = []
 
     def render_known_sections(self, result: ResultData) -> str:
-        """Return the new leading sections of a partial result that can no longer change."""
+        """Return the terminal text that can already be printed for an unfinished result.
+
+        It consists of the sections at the top of the report that are final and were not returned by
+        an earlier call. It is empty if there are none.
+        """
         summary = result.summary
         if any(each.metric.startswith("failure_matrix.") for each in result.thresholds):
             return ""

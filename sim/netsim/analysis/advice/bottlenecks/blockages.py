@@ -13,7 +13,10 @@ from netsim.scenario.problems import format_key_path
 
 
 def find_blockage_bottlenecks(trial: TrialMeasurements) -> Iterator[BottleneckCandidate]:
-    """Yield a bottleneck candidate for each blockage that affects the scenario's traffic."""
+    """Yield a bottleneck candidate for each configuration problem that blocks traffic.
+
+    An example is a node without IPVS. Problems that affect no traffic in the scenario are left out.
+    """
     for cause, _, repairs, _, is_in_use in list_blockages(trial.model):
         changes = [
             ScenarioChange(

@@ -16,9 +16,13 @@ MIN_IMBALANCE_FACTOR = 1.3
 def add_balancing_proposals(
     trial: TrialMeasurements, candidates: list[BottleneckCandidate]
 ) -> list[BottleneckCandidate]:
-    """Put client-side round robin first among the fixes for the resources of an unbalanced service.
+    """Add client-side round robin as the first fix for bottlenecks caused by uneven balancing.
 
-    Those resources are the service's own and the CPUs of its busiest task's node group.
+    A service is unbalanced if its busiest task gets well over its share of the requests. The fix
+    is added to each candidate that belongs to such a service or to the node group of that task.
+
+    Returns:
+        All of `candidates`, in the same order.
     """
     if not any(caller.connection.is_channel for _, caller in iter_callers(trial.scenario)):
         return candidates
