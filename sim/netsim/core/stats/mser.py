@@ -81,9 +81,10 @@ def detect_initial_transient(replications: Sequence[Sequence[float]]) -> int:
 
 
 def _standard_error_of_difference(series: Sequence[float], cut: int) -> float:
-    """Return the standard error of the difference between the means before and after `cut`.
+    """Return the standard error of the difference between two means of a time series.
 
-    The noise is assumed to be first-order autoregressive, AR(1).
+    They are the means of the values before the index `cut` and of those from it on. The noise is
+    assumed to be first-order autoregressive, AR(1).
     """
     remainder = series[cut:]
     mean = math.fsum(remainder) / len(remainder)

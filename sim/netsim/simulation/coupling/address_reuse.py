@@ -115,11 +115,13 @@ class ReusedAddressTracker(SwarmComponent):
         return is_known or task.service in self._cached_services
 
     def _note_dns_caches(self, clients: Iterable[WorkloadSpec | CallSpec]) -> None:
+        """Remember the services whose addresses any of these clients keeps in a DNS cache."""
         self._cached_services.update(
             resolve_target_to_endpoint(self.scenario, c.to) for c in clients if c.dns.cache
         )
 
     def _start(self, key: tuple[str, str], lease: AddressLease) -> None:
+        """Note that a task with a reused IP address is listening. `key` is (network, address)."""
         lease.has_started = True
         if key in self._leases:
             self._update_address(key)

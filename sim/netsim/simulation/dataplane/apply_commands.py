@@ -313,7 +313,7 @@ def _reserve_control_traffic_bandwidth(plane: DataPlane, command: DataPlaneComma
 
 @register_handler(CommandKind.BOND_ACTIVE_CABLES)
 def _set_active_bond_cables(plane: DataPlane, command: DataPlaneCommand) -> None:
-    """Set which cables of a node's bond carry traffic."""
+    """Set which cables of a node's bonded NIC carry traffic, from the command's bit mask."""
     node = plane.topology.model.nodes[command.subject]
     used = decode_bond_cable_mask(command.value, node.link_count)
     for resource in (node.tx_resource, node.switch_port_name):

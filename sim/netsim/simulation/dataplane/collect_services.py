@@ -61,8 +61,9 @@ def collect_endpoint_records(
 def _find_last_uses_of_dead_connections_ps(memory: DataPlaneMemory) -> list[int]:
     """Return when a request last waited on a dead connection to each server, by server ID.
 
-    A request that is still waiting counts only if it holds others up: on a channel, or as the
-    request of a closed-loop user.
+    A connection is dead if its packets get no reply. The time is 0 if no request has waited. It is
+    the current time if such a request is still waiting and can block others, because it shares its
+    connection or belongs to a user who sends one request at a time.
     """
     times_ps = memory.view_table("servers", tables.ServerRow)["dead_connection_used_at_ps"].copy()
     conns = memory.view_table("connections", tables.ConnectionRow)

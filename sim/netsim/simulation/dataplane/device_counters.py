@@ -42,6 +42,8 @@ def attach_switch(plane: DataPlane) -> Switch:
 
 
 class _Hosts(Mapping[str, Host]):
+    """The `Host` of each node, by node name or hostname, created on first access."""
+
     def __init__(self, plane: DataPlane) -> None:
         model = plane.topology.model
         self._nodes = model.nodes

@@ -201,7 +201,10 @@ class DataPlane:
         return np.add.reduceat(samples, self._first_core_by_machine)
 
     def sample_latency_breakdowns(self) -> None:
-        """Split the latency of only one in eight requests by cause, which changes nothing else."""
+        """Speed up the run by recording latency by cause for only one in eight requests.
+
+        The simulated behavior and all other statistics stay the same.
+        """
         self.memory.run.breakdown_sample_mask = 0b111
 
     def end_measured_period(self) -> None:

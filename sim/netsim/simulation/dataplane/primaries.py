@@ -21,7 +21,11 @@ if TYPE_CHECKING:
 
 @register_handler(CommandKind.PRIMARY_CHANGED)
 def _change_primary(plane: DataPlane, command: DataPlaneCommand) -> None:
-    """Send a replica set's new connections to a task, or refuse them if it has stepped down."""
+    """Apply the promotion or demotion of the primary task of a replica set, such as a database.
+
+    New connections go to the new primary, or are refused while there is none. The old primary
+    resets its connections. Clients with `on_promotion: close` switch only at the announcement.
+    """
     memory, topology, name = plane.memory, plane.topology, command.groups[0][0]
     primary = command.subject if command.value else None
     previous, topology.primaries[name] = topology.primaries[name], primary
@@ -38,12 +42,16 @@ def _change_primary(plane: DataPlane, command: DataPlaneCommand) -> None:
 
 @register_handler(CommandKind.PRIMARY_ANNOUNCED)
 def _announce_primary(plane: DataPlane, command: DataPlaneCommand) -> None:
-    """Direct the clients that wait for a replica set's announcements to its current primary."""
+    """Announce a replica set's current primary task, so that all its clients now connect to it."""
     for client in plane.topology.clients_by_replica_set.get(command.subject, ()):
         _follow_primary(plane, client, plane.topology.primaries[command.subject])
 
 
 def _follow_primary(plane: DataPlane, client: SimulatedClient, primary: str | None) -> None:
+    """Send a client's new connections to the task `primary`, or refuse them if it is None.
+
+    The client's `on_promotion` setting decides whether its connections to the old primary close.
+    """
     if client.primary == primary:
         return
     memory, client.primary = plane.memory, primary

@@ -64,7 +64,11 @@ class Redelivery:
         self._connects_at_ps: dict[str, int] = {}  # By consumer task whose broker went silent.
 
     def on_task_started(self, task: str) -> None:
-        """Connect a new broker to its consumers, or let a new consumer take part in the sweeps."""
+        """Update message delivery after a task, such as a broker or a queue consumer, has started.
+
+        A new broker delivers to a consumer only once that consumer has noticed the old broker's
+        failure. A new consumer may find expired messages and return them to their queue.
+        """
         self._started_at_ps[task] = self._plane.now_ps
         for client in self._iter_deliveries():
             if client.source == task and client.settings.target in self._connects_at_ps:
@@ -82,7 +86,11 @@ class Redelivery:
         self.redeliver_due_messages()
 
     def on_task_exited(self, task: str, *, is_silent: bool) -> None:
-        """Handle the exit of a consumer or a broker. If `is_silent`, it closed no connection."""
+        """Handle the unacknowledged messages of a queue consumer or broker task that has exited.
+
+        `is_silent` is True if its connections were not closed, as after a power failure, so that
+        the other side does not notice the exit at once.
+        """
         for client in self._iter_deliveries():
             if client.source == task:
                 self._lose_broker(client, is_silent=is_silent)
@@ -91,7 +99,10 @@ class Redelivery:
         self.redeliver_due_messages()
 
     def redeliver_due_messages(self) -> None:
-        """Return the messages whose sweep has come, and set a timer for the next ones."""
+        """Return to their queues the messages of dead consumers whose redelivery time has come.
+
+        A timer is set to call this method again when the next message is due.
+        """
         now_ps = self._plane.now_ps
         for dead in self._dead:
             if dead.messages_per_ps is None and now_ps >= dead.expiring[0][0]:
@@ -108,9 +119,10 @@ class Redelivery:
         self._memory.deliver_queued_messages()
 
     def list_interruptions(self) -> list[JobInterruption]:
-        """Return the exits that affected jobs. Call it once, at the end of the run.
+        """Return a record of each broker or consumer exit that lost or delayed queue messages.
 
-        Messages that have not returned yet count with the time at which they will.
+        Call this once, at the end of the run. Messages that still await redelivery are counted with
+        their predicted redelivery time.
         """
         for dead in self._dead:
             expiry_ps = dead.expiring[-1][0]
@@ -122,6 +134,7 @@ class Redelivery:
         ]
 
     def _iter_deliveries(self) -> Iterator[SimulatedClient]:
+        """Yield every connection pool over which a broker delivers messages to a consumer."""
         for clients in self._topology.deliveries.values():
             yield from clients
 
@@ -136,6 +149,7 @@ class Redelivery:
         return run.message_queues[run.clients[self._get_id(client)].message_queue_id]
 
     def _wake_at(self, at_ps: int) -> None:
+        """Schedule a call of `redeliver_due_messages`, if `at_ps` is in the future."""
         if self._plane.now_ps < at_ps < NEVER:
             self._plane.apply([DataPlaneCommand(CommandKind.REDELIVERY_TIMER, "", at_ps)])
 
@@ -156,12 +170,18 @@ class Redelivery:
         return interruption
 
     def _count_lost(self, client: SimulatedClient, messages: Iterable[HeldMessage | None]) -> None:
+        """Add `messages` to the lost count of the queue that the pool `client` delivers from."""
         if 0 <= self._plane.now_ps < self._memory.run.duration_ps:
             lost = sum(each is not None and each[1] is not None for each in messages)
             self._get_queue(client).lost_count += lost
 
     def _lose_broker(self, client: SimulatedClient, *, is_silent: bool) -> None:
-        """Discard what a broker had reserved for one consumer, which may not notice the exit."""
+        """Handle a broker's exit for the consumer to which the connection pool `client` delivers.
+
+        The consumer's prefetched messages and those that await redelivery are lost. If the broker
+        closed no connections (`is_silent`) and has no VIP, the consumer reconnects only after its
+        `broker_timeout`.
+        """
         self._count_lost(client, self._take_prefetched(client))
         for dead in [each for each in self._dead if each.client is client]:
             self._count_lost(client, (each for _, each in dead.expiring))
@@ -181,7 +201,12 @@ class Redelivery:
                 self._record_interruption(client, is_broker=True, delay_ps=delay_ps)
 
     def _lose_consumer(self, client: SimulatedClient, *, is_silent: bool) -> None:
-        """Lose the acknowledged jobs of a consumer that has exited, and let the others expire."""
+        """Handle the exit of the consumer to which the broker's connection pool `client` delivers.
+
+        Jobs that it acknowledged before finishing them are lost. Its unacknowledged messages return
+        to the queue, at once or after a timeout. `is_silent` is True if the consumer's connection
+        was not closed, as after a power failure.
+        """
         queue, now_ps = self._topology.get_delivery(client), self._plane.now_ps
         running, held = self._list_jobs_in_progress(client)
         if (rule := queue.redeliver) is None:
@@ -220,7 +245,10 @@ class Redelivery:
     def _list_jobs_in_progress(
         self, client: SimulatedClient
     ) -> tuple[list[HeldMessage], list[HeldMessage]]:
-        """Return the messages that a consumer's workers have started, and those on their way."""
+        """Return two lists of a consumer's messages: those being processed and those in transit.
+
+        `client` is the broker's connection pool to that consumer.
+        """
         attempts = self._memory.view_table("attempts", RequestAttempt)
         is_open = (attempts["reference_count"] > 0) & (attempts["is_finished"] == 0)
         running: list[HeldMessage] = []
@@ -234,6 +262,7 @@ class Redelivery:
         return running, sent
 
     def _take_prefetched(self, client: SimulatedClient) -> list[HeldMessage]:
+        """Remove and return the messages that the consumer of the pool `client` has prefetched."""
         memory, client_id = self._memory, self._get_id(client)
         messages = memory.list_queue_entries(memory.run.clients[client_id].prefetched_messages.head)
         if messages:
@@ -241,6 +270,7 @@ class Redelivery:
         return list(messages)
 
     def _return_messages(self, client: SimulatedClient, messages: Iterable[HeldMessage]) -> None:
+        """Put a consumer's messages back at the front of their queue, oldest first."""
         memory = self._memory
         queue_id = memory.run.clients[self._get_id(client)].message_queue_id
         for published_at_ps, number, _ in sorted(messages, key=lambda each: -each[0]):
@@ -256,7 +286,11 @@ class Redelivery:
     def _compute_expiry_ps(
         self, client: SimulatedClient, rule: RedeliverySpec, delivered_at_ps: int
     ) -> int:
-        """Return when a message expires if its consumer exits now."""
+        """Return when an unacknowledged message may be redelivered if its consumer exits now.
+
+        The timeout in `rule` runs from the message's delivery or from the consumer's last
+        heartbeat. `client` is the broker's connection pool to that consumer.
+        """
         now_ps = self._plane.now_ps
         if rule.from_ == "delivery":
             return max(now_ps, delivered_at_ps + rule.after)
@@ -266,12 +300,17 @@ class Redelivery:
         return max(now_ps, now_ps - age_ps + rule.after)
 
     def _measure_messages_per_ps(self, dead: _DeadConsumer) -> float:
+        """Return the rate at which a dead consumer's queue has received messages since the exit."""
         elapsed_ps = min(self._plane.now_ps, self._memory.run.duration_ps) - dead.interruption.at_ps
         published = self._get_queue(dead.client).next_message_number - dead.published_count
         return published / elapsed_ps if elapsed_ps > 0 else 0.0
 
     def _find_sweep_ps(self, dead: _DeadConsumer, expiry_ps: int) -> int:
-        """Return the time of the first sweep after an expiry, or `NEVER` if no task can sweep."""
+        """Return when a dead consumer's message that times out at `expiry_ps` is redelivered.
+
+        That is the time of the next scan (sweep) for expired messages by the broker or another
+        consumer. Return `expiry_ps` if no scan is needed, or `NEVER` if no task can run one.
+        """
         rule, broker = dead.rule, dead.client.source
         if not rule.sweep and not rule.sweep_chance:
             return expiry_ps
@@ -307,7 +346,11 @@ class Redelivery:
     def _find_periodic_sweep_ps(
         self, task: str, period_ps: int, expiry_ps: int, started_ps: int | None
     ) -> int:
-        """Return a task's first sweep after an expiry. An initial task has a random phase."""
+        """Return when a task next scans for expired messages, at or after `expiry_ps`.
+
+        The task scans at `started_ps` and then every `period_ps`. If `started_ps` is None, the task
+        has existed since before the run, and its scans have a random phase.
+        """
         phase_ps = started_ps
         if phase_ps is None:
             phase_ps = round(self._draw_uniform(task, "sweep") * period_ps)

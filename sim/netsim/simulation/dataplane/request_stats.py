@@ -202,10 +202,12 @@ class RequestAggregator:
 
 
 def _extend_sampled_breakdowns(sums_ps: Float64Array) -> Float64Array:
-    """Split the latency of the requests without a breakdown like that of similar sampled ones.
+    """Estimate the latency by cause of all requests from the sample for which it was recorded.
 
-    `sums_ps` has a row for each latency bucket and a column for each cause, followed by one for the
-    requests without a breakdown. It is changed in place, and returned without that column.
+    `sums_ps` has a row for each latency histogram bucket and a column for each cause. Its last
+    column is the total latency of the requests outside the sample. That total is divided among the
+    causes in the proportions of the sampled requests in nearby buckets. The array is changed in
+    place, and returned without the last column.
     """
     known_ps, unknown_ps = sums_ps[:, :-1], sums_ps[:, -1]
     buckets = np.flatnonzero(unknown_ps)

@@ -67,6 +67,7 @@ class RequestTracer:
         )
 
     def _observe(self, _memory: int, op: int, attempt_id: int, operand: int) -> int:
+        """Update an attempt's trace before the event loop runs the step `op`. Always return 0."""
         try:
             if (handler := self._handlers.get(op)) is not None:
                 attempt = self._memory.run.attempts[attempt_id]
@@ -84,6 +85,7 @@ class RequestTracer:
         return 0
 
     def _start_trace_if_sampled(self, attempt: Any) -> AttemptTrace | None:
+        """Create the trace of a request attempt, or return None if the attempt is not sampled."""
         memory, topology = self._memory, self._memory.topology
         if attempt.kind != AttemptKind.REQUEST or attempt.request_id == NULL_ROW_INDEX:
             return None
@@ -120,11 +122,15 @@ class RequestTracer:
         return trace
 
     def _locate(self, task: str) -> TraceLocation | None:
+        """Return the service and node of a task, or None if the name is not that of a task."""
         server = self._memory.topology.servers.get(task)
         return None if server is None else TraceLocation(server.task.endpoint, task, server.node)
 
     def _end_phase(self, attempt_id: int, worker_wait_ps: int = 0) -> dict[str, int]:
-        """Return what the attempt's latency breakdown has gained since the previous call."""
+        """Return the latency (ps) that a request attempt has gained since the last call, by cause.
+
+        `worker_wait_ps` is a wait for a worker thread that the attempt has not recorded yet.
+        """
         run = self._memory.run
         row, key = run.attempt_breakdowns[attempt_id], run.attempts[attempt_id].entity_key
         current = [int(row[column]) for column in range(len(LATENCY_COMPONENTS))]

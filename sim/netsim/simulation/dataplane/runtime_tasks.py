@@ -39,6 +39,7 @@ def _create_task(plane: DataPlane, command: DataPlaneCommand) -> None:
 def _point_clients_at_grown_backend_list(
     memory: DataPlaneMemory, backends: BackendSet, fields: dict[str, int]
 ) -> None:
+    """Write a backend list's new length and offsets (`fields`) to the rows of all its callers."""
     clients, rows = memory.view_table("clients", tables.ClientRow), np.array(backends.client_rows)
     for name, value in fields.items():
         # The nodes of a client that enters through the routing mesh are not those of the backends.

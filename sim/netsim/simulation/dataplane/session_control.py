@@ -35,13 +35,13 @@ COMMANDS_THAT_AFFECT_SESSIONS = frozenset(
 
 
 def start_sessions(memory: DataPlaneMemory) -> None:
-    """Schedule the first attempt of every session."""
+    """Schedule the first connection attempt of every long-lived session, such as a WebSocket."""
     memory.reserve_events_and_queue_entries(memory.run.sessions.rows)
     memory.call(sessions.start_sessions)
 
 
 def check_sessions(plane: DataPlane) -> None:
-    """Let all sessions react to the current state of tasks, nodes and links."""
+    """Check which long-lived sessions have failed or recovered after a change in the cluster."""
     memory = plane.memory
     for node, states in plane.link_conditions.states.items():
         is_cut_off = any(not state.up or state.loss == 1 for state in states)
@@ -52,6 +52,7 @@ def check_sessions(plane: DataPlane) -> None:
 
 @register_handler(CommandKind.CLOSE_SESSIONS)
 def _close_sessions(plane: DataPlane, command: DataPlaneCommand) -> None:
+    """Reset the long-lived sessions at all tasks of the service that the command names."""
     memory = plane.memory
     for name, server in plane.topology.servers.items() if memory.run.sessions.rows else ():
         if server.task.endpoint == command.subject:
@@ -59,18 +60,22 @@ def _close_sessions(plane: DataPlane, command: DataPlaneCommand) -> None:
 
 
 def has_recovering_sessions(memory: DataPlaneMemory) -> bool:
-    """Return whether any session is not served now, but may be again."""
+    """Return whether any long-lived session, such as a WebSocket, is down but may reconnect."""
     rows = memory.view_table("sessions", SessionRow)
     return bool(np.any((rows["state"] != SessionState.OPEN) & ~_is_lost_for_good(rows)))
 
 
 def _is_lost_for_good(rows: np.ndarray) -> np.ndarray:
+    """Return a mask of the sessions whose client has given up or will never notice a failure."""
     is_unnoticed = (rows["state"] == SessionState.BROKEN) & (rows["deadline_ps"] == NEVER)
     return np.asarray(is_unnoticed | (rows["state"] == SessionState.STOPPED))
 
 
 def collect_session_records(memory: DataPlaneMemory) -> dict[str, SessionRecord]:
-    """Return the outages, reconnection attempts and open sessions of each workload."""
+    """Return the statistics of long-lived sessions, such as WebSockets, by workload name.
+
+    They cover outages, reconnection attempts and the number of open connections at each task.
+    """
     records = {}
     for group_id, name in enumerate(sorted(memory.topology.scenario.sessions)):
         group, rows = memory.run.session_groups[group_id], memory.view_table("sessions", SessionRow)
@@ -101,7 +106,10 @@ def collect_session_records(memory: DataPlaneMemory) -> dict[str, SessionRecord]
 
 
 def _count_connections(memory: DataPlaneMemory, rows: np.ndarray) -> dict[str, int]:
-    """Count these sessions at each running task of the services that they pass through."""
+    """Return how many connections the sessions in `rows` have open to each task, by task name.
+
+    A listening task without connections is included with 0 if another task of its service has some.
+    """
     server_ids = memory.view_table("connections", ConnectionRow)["server_id"].tolist()
     entries = memory.view_table("queue_entries", QueueEntry)
     counts: Counter[int] = Counter()

@@ -91,7 +91,7 @@ def create_internal_attempt(run: RunState, client_id: int, key: int, kind: int) 
 
 
 def get_connection_manager(run: RunState, client_id: int) -> ConnectionManager:
-    """Return the rules and channel of a client that manages its connections."""
+    """Return a client's keepalive and reconnect settings, and its gRPC-style channel's state."""
     return run.connection_managers[run.clients[client_id].connection_manager_id]
 
 

@@ -250,10 +250,14 @@ def break_server_connections(
 def close_connections_to_old_primary(
     run: RunState, client_id: int, fails_requests: int, reserve_rows: int, max_finished: int
 ) -> bool:
-    """Close the connections that a client has opened, or is opening, with the row `client_id`.
+    """Close a client's connections to the former primary of a replica set after a failover.
 
-    A connection that is lent to a request stays open unless `fails_requests` is set. Return False
-    if the caller must make room and call again, as for `break_server_connections`.
+    `client_id` is the client's row for that primary. A pooled connection that a request is using
+    stays open, unless `fails_requests` is nonzero.
+
+    Return False if the work is unfinished because the simulator needs more memory: a table has
+    fewer than `reserve_rows` free rows, or the buffer of `max_finished` finished requests is nearly
+    full. The caller must then make room and call again.
     """
     for conn_id in range(run.connections.rows):
         conn = run.connections[conn_id]
@@ -313,10 +317,10 @@ def break_connections_on_network_disconnect(run: RunState) -> None:
 @entry_point
 @accesses_free_rows
 def break_connections_through_node(run: RunState, conntrack_node_id: int) -> None:
-    """Break the busy connections that passed through a node that has rebooted.
+    """Break the connections with requests in flight that passed through a node that has rebooted.
 
-    The node has lost their conntrack entries. It resets what the client retransmits. It also resets
-    what the server sends, which the client does not notice.
+    The node has lost their conntrack entries, so it answers their next packet with an RST. If the
+    client sends that packet, it sees the reset. If the server sends it, the client keeps waiting.
     """
     for conn_id in range(run.connections.rows):
         conn = run.connections[conn_id]

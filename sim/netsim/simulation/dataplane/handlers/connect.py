@@ -174,7 +174,11 @@ def send_or_connect_on_pool_slot(run: RunState, attempt_id: int, slot_id: int) -
 
 
 def send_on_open_connection(run: RunState, attempt_id: int) -> bool:
-    """Return whether IPVS still forwards an attempt's connection. If not, an RST is on its way."""
+    """Pass a request on an established connection through conntrack and IPVS.
+
+    Return False if IPVS no longer forwards the connection. The client then receives an RST one
+    round trip later.
+    """
     attempt = run.attempts[attempt_id]
     conn = run.connections[attempt.connection_id]
     if steps.send_request_on_connection(
@@ -223,9 +227,11 @@ def handle_dns_answer(run: RunState, attempt_id: int) -> bool:
 
 
 def is_refused_by_node(run: RunState, client: ClientRow, ingress_node_index: int) -> bool:
-    """Return whether the node that should forward a new connection has no rule for it.
+    """Return whether the node that should forward a client's new connection refuses it instead.
 
-    That is so if it cannot use IPVS, or if a bridge without NAT leaves the host's port closed.
+    A load-balanced connection is refused if IPVS does not work on that node. Any other is refused
+    if the port is not published on the host because its bridge network has no NAT.
+    `ingress_node_index` selects the node from the client's ingress nodes, if it has any.
     """
     if not client.ipvs_mode:
         return client.disconnect_flags & DisconnectFlag.HOST_PORT_CLOSED != 0

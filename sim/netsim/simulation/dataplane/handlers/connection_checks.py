@@ -46,7 +46,10 @@ def start_connection_timers(run: RunState, conn_id: int) -> None:
 
 
 def schedule_ping(run: RunState, manager: ConnectionManager, conn_id: int, wait_ps: int) -> None:
-    """Schedule a connection's next keepalive probe, which is an attempt of the kind `PING`."""
+    """Schedule a connection's next keepalive probe to be sent after `wait_ps`.
+
+    The probe is tracked as a `RequestAttempt` of the kind `PING`.
+    """
     if run.now_ps + wait_ps > run.duration_ps + LAST_PROBE_AFTER_END_PS:
         return
     key = make_channel_key(run, manager)
@@ -58,7 +61,11 @@ def schedule_ping(run: RunState, manager: ConnectionManager, conn_id: int, wait_
 
 
 def send_ping(run: RunState, attempt_id: int) -> None:
-    """Send a keepalive probe and start its timeout. TCP keepalive first waits for an idle time."""
+    """Send a keepalive probe on a connection, and start the timeout for its reply.
+
+    A TCP keepalive probe is postponed instead if the connection has been idle for less than the
+    keepalive interval.
+    """
     attempt = run.attempts[attempt_id]
     manager = get_connection_manager(run, attempt.client_id)
     conn = run.connections[attempt.connection_id]
@@ -91,9 +98,10 @@ def write_ping(run: RunState, attempt_id: int) -> None:
 
 
 def handle_arrived_ping(run: RunState, attempt_id: int, kind: int) -> None:
-    """Answer a probe at the server, or schedule the next one at the client.
+    """Handle the arrival of a keepalive probe at the server, or of its reply at the client.
 
-    `kind` is the `MessageKind` that has arrived. The server's transport answers without a worker.
+    For the `kind` `MessageKind.PING`, the server replies without using a worker thread. For
+    `MessageKind.PONG`, the client schedules its next probe.
     """
     attempt = run.attempts[attempt_id]
     if kind == MessageKind.PING:
@@ -107,7 +115,10 @@ def handle_arrived_ping(run: RunState, attempt_id: int, kind: int) -> None:
 
 
 def suspend_timeout(run: RunState, attempt_id: int) -> None:
-    """Stop the timeout of an attempt that has no connection, if it should not count that time."""
+    """Cancel a request's timeout while the request waits for a connection.
+
+    This applies only to clients with `timeout_from: send`, whose timeout excludes that wait.
+    """
     attempt = run.attempts[attempt_id]
     if (
         attempt.has_deadline
@@ -118,15 +129,17 @@ def suspend_timeout(run: RunState, attempt_id: int) -> None:
 
 
 def restart_suspended_timeout(run: RunState, attempt_id: int) -> None:
-    """Start an attempt's timeout again if `suspend_timeout` has stopped it."""
+    """Start a request's timeout anew if it was canceled while the request waited to connect."""
     if run.attempts[attempt_id].deadline_ps == NEVER:
         start_timeout(run, get_sending_client(run, attempt_id), attempt_id)
 
 
 def check_pooled_connection(run: RunState, attempt_id: int) -> bool:
-    """Close the connection that a pool is about to lend if it is too old or has been discarded.
+    """Check a pooled connection before a request uses it, and return False if the request fails.
 
-    Return False if the attempt fails, because the pool lends it a connection that is closed.
+    The connection is closed, so that a new one is opened, if it is too old, has been idle for too
+    long or was discarded after an error. The request fails with a reset if the connection was
+    already closed and the pool notices that only on use (`detect_close: on_use`).
     """
     attempt = run.attempts[attempt_id]
     pool = get_connection_manager(run, attempt.client_id)

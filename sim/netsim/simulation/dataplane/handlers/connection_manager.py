@@ -14,11 +14,11 @@ from netsim.simulation.dataplane.tables import AttemptKind, RunState, has_exited
 
 
 def dispatch_operation(run: RunState, op: int, row_id: int, operand: int) -> int:
-    """Call the handler for an `Opcode`, whose definition explains `row_id` and `operand`.
+    """Call the handler for an event of a gRPC-style channel, a keepalive or a connection pool.
 
-    Returns:
-        1 if `op` is `SEND_OR_CONNECT_ON_POOL_SLOT` and the request has been queued or has failed,
-        so that the caller must not send it. Otherwise 0.
+    `op` is the `Opcode`, whose definition explains `row_id` and `operand`. Return 1 if `op` is
+    `SEND_OR_CONNECT_ON_POOL_SLOT` and the request has been queued or has failed, so that the caller
+    must not send it. Otherwise return 0.
     """
     if op == Opcode.SEND_OR_CONNECT_ON_POOL_SLOT:
         manager = get_connection_manager(run, run.attempts[row_id].client_id)
@@ -38,7 +38,10 @@ def dispatch_operation(run: RunState, op: int, row_id: int, operand: int) -> int
 
 
 def dispatch_channel_event(run: RunState, op: int, client_id: int) -> None:
-    """Call the handler for an event of a whole channel, such as a DNS lookup."""
+    """Run a gRPC-style channel's DNS lookup, send its queued requests or stop it.
+
+    `op` is the `Opcode` that says which, and `client_id` is the client that owns the channel.
+    """
     channel = get_connection_manager(run, client_id)
     if op == Opcode.STOP_CHANNEL:
         streams.stop_channel(run, channel)
@@ -51,7 +54,10 @@ def dispatch_channel_event(run: RunState, op: int, client_id: int) -> None:
 
 
 def dispatch_attempt_step(run: RunState, op: int, attempt_id: int, operand: int) -> None:
-    """Call the handler for one step of a stream or of an attempt to connect."""
+    """Call the handler for one step of a multiplexed request or of opening a managed connection.
+
+    `op` is the step's `Opcode`, whose definition explains `operand`.
+    """
     attempt = run.attempts[attempt_id]
     if op == Opcode.END_STREAM:
         streams.end_stream(run, attempt_id, has_response=operand != 0)
@@ -82,7 +88,10 @@ def dispatch_attempt_step(run: RunState, op: int, attempt_id: int, operand: int)
 
 
 def dispatch_ping_step(run: RunState, op: int, attempt_id: int, operand: int) -> None:
-    """Call the handler for one step of a keepalive probe."""
+    """Send a keepalive probe, or handle its arrival or timeout, as the `Opcode` `op` says.
+
+    For an arrival, `operand` is the `MessageKind`: the probe or its reply.
+    """
     if op == Opcode.SEND_PING:
         connection_checks.send_ping(run, attempt_id)
     elif op == Opcode.WRITE_PING:

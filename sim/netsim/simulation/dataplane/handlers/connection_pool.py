@@ -142,7 +142,11 @@ def return_attempt_slot_to_pool(run: RunState, attempt_id: int, *, has_response:
 
 
 def record_connection_error(run: RunState, attempt: RequestAttempt) -> None:
-    """Record that an attempt got no response, for the pool's `on_error` and for the report."""
+    """Record that a request attempt has ended without a response.
+
+    A pool with `on_error: discard_all` then stops reusing its existing connections. If the
+    attempt's connection was silently losing packets, the time is saved for the server's statistics.
+    """
     manager_id = run.clients[attempt.client_id].connection_manager_id
     if manager_id != NULL_ROW_INDEX and not attempt.is_connecting:
         pool = run.connection_managers[manager_id]

@@ -69,9 +69,9 @@ def start_quota_period(run: RunState, quota: CpuQuota, period_index: int) -> Non
 
 
 def record_throttling(run: RunState, quota: CpuQuota, core_index: int) -> None:
-    """Count that a task is throttled on a core for the rest of the period.
+    """Record in the statistics that a task is throttled on a core until its quota period ends.
 
-    The kernel adds up the throttled time of each core, however many threads wait there.
+    As in the kernel's `cpu.stat`, the time counts once for each core, however many threads wait.
     """
     core_bit = 1 << (core_index % THROTTLED_CORE_MASK_BITS)
     if primitives.is_in_measured_period(run) and quota.throttled_core_mask & core_bit == 0:

@@ -180,8 +180,8 @@ def reserve_upstream_dns_query_slot(
 def pick_service_with_shared_name(run: RunState, client: ClientRow, key: int) -> None:
     """Choose which of the services that share a DNS name a client connects to next.
 
-    Each record in the answer is equally likely to be first. A service has one for its VIP, or one
-    for each task. `key` seeds the draws.
+    The choice is random, and weighted by each service's number of DNS records: one for a VIP, or
+    one for each task. It is stored in `client`. `key` seeds the draws.
     """
     chosen_id, total = client.client_row_id_after_next_dns_lookup, 0
     for index in range(client.shared_name_row_count):

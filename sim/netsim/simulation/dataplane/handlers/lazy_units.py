@@ -151,7 +151,12 @@ def dispatch_message_queue_operation(
 def dispatch_session_operation(
     memory: MemoryBlockReference, op: int, operated_on_row_id: int, outcome: int
 ) -> int:
-    """Handle a session's timer, a response or the end of its request, as `op` says. Return 0."""
+    """Call the handler for an event of a long-lived session, such as a WebSocket, and return 0.
+
+    Depending on the `Opcode` `op`, `operated_on_row_id` is a session whose timer has fired, a
+    request attempt that got a response, or a session's finished opening request. For the last two,
+    `outcome` is the `RequestOutcome`.
+    """
     run = view_memory_as_run_state(memory)
     if op == Opcode.SESSION_TIMER:
         sessions.handle_timer(run, session_id=operated_on_row_id)
@@ -179,7 +184,11 @@ def run_health_check_op(
 def dispatch_connection_manager_operation(
     memory: MemoryBlockReference, op: int, operated_on_row_id: int, operand: int
 ) -> int:
-    """Call the handler for the opcode `op` of a channel, a keepalive probe or a pool's check."""
+    """Call the handler for an event of a gRPC-style channel, a keepalive or a connection pool.
+
+    `op` is the `Opcode`, whose definition explains `operated_on_row_id` and `operand`. Return 1 if
+    a request that was about to be sent has been queued or has failed instead, and otherwise 0.
+    """
     run = view_memory_as_run_state(memory)
     return connection_manager.dispatch_operation(run, op, operated_on_row_id, operand)
 

@@ -197,10 +197,10 @@ def maybe_reset_on_late_duplicate_packet(run: RunState, skb_id: int, node_id: in
 
 
 def is_skb_inside_node(run: RunState, skb_id: int, node_id: int) -> bool:
-    """Return whether an skb in transit is inside a node or its NIC.
+    """Return whether a packet buffer (skb) in transit is currently inside a node or its NIC.
 
-    That is the case if its next hop belongs to the node. At the end of its route or in front of a
-    switch port, its previous hop decides.
+    An skb belongs to the node of its next hop. If it has no next hop or is about to enter a switch
+    port, it belongs to the node of its previous hop.
     """
     skb = run.skbs[skb_id]
     route, hop_index = run.routes[skb.route_id], skb.next_hop_index

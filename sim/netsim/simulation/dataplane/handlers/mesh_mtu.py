@@ -18,14 +18,14 @@ SKB_FITS_PATH_MTU = -1
 
 
 def discover_path_mtu(run: RunState, skb_id: int, hop_id: int, node_id: int) -> int:
-    """Hold or drop an external client's skb if it is too large for the entry node's tunnel.
+    """Simulate path MTU discovery for an external client's data at the ingress node `node_id`.
 
-    While the node's ICMP errors are blocked, no client knows the path MTU. That is the state after
-    the clients' cached values have expired.
+    If the data is too large for the node's overlay tunnel and the client has not cached the path
+    MTU, the packet buffer (skb) is delayed by one round trip. This stands for the ICMP error and
+    the retransmission. If the node's ICMP errors are blocked, the skb is lost.
 
-    Returns:
-        `SKB_FITS_PATH_MTU`, `DropCause.SILENT` if the skb is lost, or `DropCause.NONE` if it
-        arrives at the same hop again later.
+    Return `SKB_FITS_PATH_MTU` if it can be sent now, `DropCause.SILENT` if it is lost, or
+    `DropCause.NONE` if it will arrive at the hop `hop_id` again later.
     """
     skb = run.skbs[skb_id]
     if skb.kind != PacketKind.DATA:

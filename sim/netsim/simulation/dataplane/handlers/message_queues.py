@@ -114,9 +114,10 @@ def pick_free_consumer(run: RunState, queue: MessageQueue) -> int:
 
 
 def deliver_message(run: RunState, queue_id: int, client_id: int) -> None:
-    """Give the oldest message of a queue to a consumer, which starts or prefetches it.
+    """Give the oldest message of a queue to a consumer.
 
-    `client_id` is the broker's connection pool to that consumer.
+    The consumer processes it at once if it has a free worker, and otherwise keeps it in its
+    prefetch buffer. `client_id` is the broker's connection pool to that consumer.
     """
     queue, client = run.message_queues[queue_id], run.clients[client_id]
     published_at_ps, number, redelivery_count = primitives.pop_linked_queue_front(
@@ -142,7 +143,11 @@ def start_job(
     redelivery_count: int,
     delivered_at_ps: int,
 ) -> None:
-    """Send a message to a free worker of the consumer that `client_id` delivers to."""
+    """Send a queue message to a free worker of a consumer, and record how long it has waited.
+
+    `client_id` is the broker's connection pool to that consumer. `delivered_at_ps` is when the
+    broker assigned the message to the consumer, which is in the past if it was prefetched.
+    """
     client = run.clients[client_id]
     queue = run.message_queues[client.message_queue_id]
     client.free_consumer_workers -= 1
@@ -215,7 +220,7 @@ def requeue_message(
 
 @entry_point
 def return_message(run: RunState, queue_id: int, published_at_ps: int, message_number: int) -> None:
-    """Put a message that a consumer held back at the front of its queue."""
+    """Put a consumer's unacknowledged message at the front of its queue for redelivery."""
     requeue_message(run, run.message_queues[queue_id], published_at_ps, message_number, 1)
 
 

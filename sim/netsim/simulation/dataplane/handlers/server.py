@@ -203,10 +203,11 @@ def start_request_processing(run: RunState, attempt_id: int, worker_id: int) -> 
 
 
 def wake_up_task(run: RunState, server: ServerRow, work_ps: int) -> int:
-    """Return the part of `work.wakeup_cpu` that a request with `work_ps` of CPU time costs now.
+    """Return the extra CPU time (ps) that a request costs because its task has been idle.
 
-    The part grows with the time for which the task has been idle. A throttled task is not idle: it
-    handles the requests that arrive in the meantime in one batch.
+    The cost grows with the idle time, up to the `work.wakeup_cpu` setting. It is 0 for a throttled
+    task, which handles its waiting requests in one batch. The task then counts as busy for this
+    cost plus `work_ps`, the request's normal CPU time.
     """
     idle_ps = min(max(0, run.now_ps - server.warm_until_ps), server.cold_after_idle_ps)
     if server.quota_id != NULL_ROW_INDEX and run.cpu_quotas[server.quota_id].throttled_thread_count:

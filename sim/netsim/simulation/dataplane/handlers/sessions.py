@@ -41,13 +41,19 @@ RECONNECT_RANDOM_KEY = hash_name("reconnect")
 
 @entry_point
 def start_sessions(run: RunState) -> None:
-    """Schedule the first attempt of every session. Each needs one free event."""
+    """Schedule the first connection attempt of every long-lived session, such as a WebSocket.
+
+    The caller must first reserve one row of the event table for each session.
+    """
     for session_id in range(run.sessions.rows):
         set_timer(run, session_id, run.sessions[session_id].timer_at_ps)
 
 
 def set_timer(run: RunState, session_id: int, at_ps: int) -> None:
-    """Replace a session's timer. `NEVER` cancels it."""
+    """Set the only timer of a long-lived session to fire at the simulation time `at_ps`.
+
+    Any earlier timer is replaced. `NEVER` cancels the timer.
+    """
     session = run.sessions[session_id]
     session.timer_at_ps = at_ps
     if at_ps < NEVER:
@@ -57,7 +63,12 @@ def set_timer(run: RunState, session_id: int, at_ps: int) -> None:
 
 
 def handle_timer(run: RunState, session_id: int) -> None:
-    """Connect, probe a broken session, or give up on it, depending on the session's state."""
+    """Take the next step of a long-lived session, such as a WebSocket, when its timer fires.
+
+    A disconnected session tries to connect. An open session is closed by a proxy's idle timeout. If
+    the session's packets are being lost, the client retransmits its ping until it receives an RST
+    or times out, and then disconnects.
+    """
     session = run.sessions[session_id]
     if session.timer_at_ps != run.now_ps:
         return
@@ -77,7 +88,10 @@ def handle_timer(run: RunState, session_id: int) -> None:
 
 
 def connect(run: RunState, session_id: int) -> None:
-    """Send the request that opens a session, and log it unless it is the first one."""
+    """Send the request that opens a long-lived session, such as a WebSocket.
+
+    Every attempt after the session's first is counted in the reconnection statistics.
+    """
     session = run.sessions[session_id]
     group = run.session_groups[session.group_id]
     if session.attempt_count and primitives.is_in_measured_period(run):
@@ -95,7 +109,11 @@ def connect(run: RunState, session_id: int) -> None:
 
 
 def find_session_of_request(run: RunState, request_id: int) -> int:
-    """Return the session that a request opens, directly or as a proxy's call, if there is one."""
+    """Return the ID of the long-lived session, such as a WebSocket, that a request opens.
+
+    The request can be the client's own, or the one that a proxy sends to its backend on the
+    client's behalf. Return `NULL_ROW_INDEX` if it opens no session.
+    """
     request = run.requests[request_id]
     while run.clients[request.client_id].carries_sessions:
         if run.clients[request.client_id].server_id == NULL_ROW_INDEX:
@@ -108,7 +126,12 @@ def find_session_of_request(run: RunState, request_id: int) -> int:
 
 
 def keep_connection(run: RunState, attempt_id: int, outcome: int) -> None:
-    """Move the connection of an attempt that got a response to its session, if it has one."""
+    """Keep a connection open for a long-lived session after the opening request got a response.
+
+    If the `RequestOutcome` `outcome` is a success, the connection moves from its pool to the
+    session. Otherwise the session records whether its client got the error status. Nothing happens
+    if the request attempt belongs to no session.
+    """
     attempt = run.attempts[attempt_id]
     session_id = find_session_of_request(run, attempt.request_id)
     if session_id == NULL_ROW_INDEX:
@@ -126,7 +149,11 @@ def keep_connection(run: RunState, attempt_id: int, outcome: int) -> None:
 
 
 def finish_connecting(run: RunState, request_id: int, outcome: int) -> None:
-    """Mark a session as open after its request has succeeded, or schedule the next attempt."""
+    """Handle the `RequestOutcome` of the request that opens a long-lived session.
+
+    After a success, the session is open. After a failure, the client tries again after a backoff,
+    unless its `session.stop_on` setting makes it give up.
+    """
     session_id = run.requests[request_id].sequence_number
     session = run.sessions[session_id]
     group = run.session_groups[session.group_id]
@@ -149,7 +176,11 @@ def finish_connecting(run: RunState, request_id: int, outcome: int) -> None:
 
 
 def draw_backoff_ps(run: RunState, session: SessionRow) -> int:
-    """Draw the wait after a failed attempt. The jitter applies before the maximum."""
+    """Draw how long a session's client waits to reconnect after a failed connection attempt.
+
+    The wait has random jitter, grows exponentially with each consecutive failure, and is then
+    capped at the maximum backoff. The first wait can have a distribution of its own.
+    """
     group, key = run.session_groups[session.group_id], session.entity_key
     exponent = session.failure_count - 1
     if group.first_backoff_distribution != UNSET:
@@ -172,7 +203,11 @@ def draw_backoff_ps(run: RunState, session: SessionRow) -> int:
 
 
 def mark_open(run: RunState, session_id: int) -> None:
-    """End a session's outage. A proxy will close it again if the pings are too far apart."""
+    """Mark a long-lived session as connected, and record the outage that this ends, if any.
+
+    If the session's pings are further apart than the read timeout of a proxy on its path, a timer
+    is set to close the session when that timeout expires.
+    """
     session = run.sessions[session_id]
     group = run.session_groups[session.group_id]
     if session.lost_at_ps != NEVER:
@@ -186,7 +221,11 @@ def mark_open(run: RunState, session_id: int) -> None:
 
 
 def find_proxy_read_timeout_ps(run: RunState, session: SessionRow) -> int:
-    """Return the shortest time for which a proxy waits for data from its backend, or `NEVER`."""
+    """Return the shortest read timeout of the proxies that a long-lived session passes through.
+
+    A proxy closes the session if its backend sends no data for that long. Return `NEVER` if no
+    proxy has a timeout.
+    """
     timeout_ps, entry_id = NEVER, session.hops.head
     while entry_id != NULL_ROW_INDEX:
         entry = run.queue_entries[entry_id]
@@ -198,7 +237,7 @@ def find_proxy_read_timeout_ps(run: RunState, session: SessionRow) -> int:
 
 
 def close_hops(run: RunState, session: SessionRow) -> None:
-    """Close all connections of a session."""
+    """Close a long-lived session's TCP connections: the client's, and that of each proxy."""
     while session.hops.head != NULL_ROW_INDEX:
         conn_id, _, _ = primitives.pop_linked_queue_front(run, session.hops)
         close_connection(run, conn_id)
@@ -206,7 +245,10 @@ def close_hops(run: RunState, session: SessionRow) -> None:
 
 
 def disconnect(run: RunState, session_id: int) -> None:
-    """Let a client notice that its session has ended, and schedule its first attempt."""
+    """Close a long-lived session whose client has noticed that it has ended.
+
+    The client reconnects after a random delay, unless it is configured to stop at a disconnect.
+    """
     session = run.sessions[session_id]
     group = run.session_groups[session.group_id]
     close_hops(run, session)
@@ -227,7 +269,10 @@ def disconnect(run: RunState, session_id: int) -> None:
 
 
 def get_entry_node_id(run: RunState, conn: ConnectionRow) -> int:
-    """Return the node at which a connection enters the swarm or starts, if there is one."""
+    """Return the ID of a connection's ingress node, or else of the node on which its client runs.
+
+    Return `NULL_ROW_INDEX` for an external client that uses no ingress node.
+    """
     client = run.clients[conn.client_id]
     if client.ingress_node_count > 0:
         return run.int_lists[client.ingress_node_list_offset + conn.ingress_node_index]
@@ -258,7 +303,12 @@ def are_nodes_separated(run: RunState, conn: ConnectionRow, first_id: int, secon
 
 
 def get_hop_state(run: RunState, conn: ConnectionRow) -> int:
-    """Return the `ServerSocketState` of a connection as its client finds it."""
+    """Return how a connection's server end would react to a packet, as a `ServerSocketState`.
+
+    The result is `SILENT` if a node failure, a link failure or a partition would drop the packet.
+    If the connection's ingress node is down or has lost the floating IP address, that state is also
+    stored in the connection, which never recovers.
+    """
     entry_node_id = get_entry_node_id(run, conn)
     if entry_node_id != NULL_ROW_INDEX:
         if run.nodes[entry_node_id].is_down or has_floating_vip_moved(run, conn):
@@ -275,7 +325,11 @@ def get_hop_state(run: RunState, conn: ConnectionRow) -> int:
 
 
 def find_failed_hop(run: RunState, session: SessionRow) -> int:
-    """Return the failed connection of a session that is nearest to its client, if there is one."""
+    """Return the ID of a session's failed TCP connection, or `NULL_ROW_INDEX` if all work.
+
+    A session that passes through proxies has several connections. If more than one has failed, the
+    one nearest to the client is returned.
+    """
     conn_id, entry_id = NULL_ROW_INDEX, session.hops.head
     while entry_id != NULL_ROW_INDEX:
         entry = run.queue_entries[entry_id]
@@ -286,9 +340,10 @@ def find_failed_hop(run: RunState, session: SessionRow) -> int:
 
 
 def is_probe_reset(run: RunState, session: SessionRow) -> bool:
-    """Return whether a packet from the client is answered with an RST where its session is broken.
+    """Return whether the client's next ping on a session with a dead connection triggers an RST.
 
-    IPVS does so once it has removed the backend, and so does a node that never knew the connection.
+    IPVS causes an RST once it has removed the backend. A node that has taken over the floating IP
+    address also sends one, because it does not know the connection.
     """
     conn_id = find_failed_hop(run, session)
     if conn_id == NULL_ROW_INDEX:
@@ -308,7 +363,11 @@ def is_probe_reset(run: RunState, session: SessionRow) -> bool:
 
 
 def check_session(run: RunState, session_id: int) -> None:
-    """Update an open or broken session after tasks, nodes or links have changed."""
+    """Check whether a long-lived session still works after tasks, nodes or links have changed.
+
+    If one of its connections was reset, the client disconnects at once. If packets are silently
+    lost, the session is marked as broken. A broken session whose path works again is reopened.
+    """
     session = run.sessions[session_id]
     conn_id = find_failed_hop(run, session)
     if conn_id == NULL_ROW_INDEX:
@@ -322,9 +381,10 @@ def check_session(run: RunState, session_id: int) -> None:
 
 
 def mark_broken(run: RunState, session_id: int, conn_id: int) -> None:
-    """Start the wait until someone notices that the connection `conn_id` of a session is silent.
+    """Mark a long-lived session as broken because its connection `conn_id` silently loses packets.
 
-    Without pings, the server is assumed to have sent messages until now.
+    A timer is set for the client's next ping, or for the timeout at which the client or a proxy
+    notices the failure. Without pings, timeouts are counted from now.
     """
     session, client = run.sessions[session_id], run.clients[run.connections[conn_id].client_id]
     group = run.session_groups[session.group_id]
@@ -352,7 +412,11 @@ def mark_broken(run: RunState, session_id: int, conn_id: int) -> None:
 
 @entry_point
 def check_sessions(run: RunState) -> None:
-    """Update all open and broken sessions. Each needs one free event and one free queue entry."""
+    """Check which long-lived sessions have failed or recovered after a change in the cluster.
+
+    The caller must first reserve one row of the event table and one linked queue entry for each
+    session.
+    """
     for session_id in range(run.sessions.rows):
         state = run.sessions[session_id].state
         if state in (SessionState.OPEN, SessionState.BROKEN):
@@ -361,7 +425,10 @@ def check_sessions(run: RunState) -> None:
 
 @entry_point
 def reset_sessions_at_server(run: RunState, server_id: int) -> None:
-    """Let a task close its end of all sessions. `check_sessions` must be called afterward."""
+    """Reset every connection of a long-lived session, such as a WebSocket, that ends at a task.
+
+    The clients notice the reset only when `check_sessions` is called afterward.
+    """
     for session_id in range(run.sessions.rows):
         entry_id = run.sessions[session_id].hops.head
         while entry_id != NULL_ROW_INDEX:

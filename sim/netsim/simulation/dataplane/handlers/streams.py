@@ -21,7 +21,10 @@ MUST_WAIT, MUST_FAIL = -1, -2
 
 
 def enqueue_request(run: RunState, channel: ConnectionManager, attempt_id: int) -> None:
-    """Add a request attempt to a channel's queue. The first one makes the channel connect."""
+    """Queue a request attempt at a gRPC-style channel, which sends it when a connection is ready.
+
+    A channel that has no connections yet starts its DNS lookup.
+    """
     connection_checks.suspend_timeout(run, attempt_id)
     run.attempts[attempt_id].reference_count += 1
     primitives.append_queue_entry(run, channel.waiting_attempts, attempt_id)
@@ -31,7 +34,11 @@ def enqueue_request(run: RunState, channel: ConnectionManager, attempt_id: int) 
 
 
 def serve_queue(run: RunState, channel: ConnectionManager) -> None:
-    """Send or fail the first request in a channel's queue if possible, and then the next ones."""
+    """Send the oldest waiting request of a gRPC-style channel, if a connection can take it.
+
+    The request fails instead if the channel cannot connect and does not queue requests while it is
+    offline. After either result, an event is scheduled to handle the next waiting request.
+    """
     queue = channel.waiting_attempts
     while queue.head != NULL_ROW_INDEX:
         attempt_id = run.queue_entries[queue.head].first
@@ -63,11 +70,11 @@ def serve_queue(run: RunState, channel: ConnectionManager) -> None:
 
 
 def pick_connection(run: RunState, channel: ConnectionManager) -> int:
-    """Return the ID of a channel's next ready connection with a free stream, in round-robin order.
+    """Choose the connection of a gRPC-style channel for the next request, in round-robin order.
 
-    Returns:
-        The ID, or `MUST_FAIL` if the channel has failed to connect and has no offline queue.
-        Otherwise `MUST_WAIT`.
+    Return the ID of an established connection that is below its limit of concurrent requests. If
+    there is none, return `MUST_WAIT`, or `MUST_FAIL` if connecting has failed and the channel does
+    not queue requests while it is offline.
     """
     has_failed = channel.subchannel_count > 0 or channel.failed_lookup_count > 0
     for _ in range(channel.subchannel_count):
@@ -91,10 +98,11 @@ def pick_connection(run: RunState, channel: ConnectionManager) -> int:
 
 
 def is_going_away(run: RunState, channel: ConnectionManager, conn: ConnectionRow) -> bool:
-    """Return whether a channel must replace a connection instead of starting a stream on it.
+    """Return whether a gRPC-style channel must replace a connection instead of reusing it.
 
-    An HTTP/2 server asks for that with GOAWAY when the connection is old or the server is shutting
-    down. A dead server does not.
+    That is the case after the client's idle timeout, or if the server would have sent an HTTP/2
+    GOAWAY: the connection has reached its age or request limit, or the server is shutting down. A
+    dead server sends no GOAWAY.
     """
     client = run.clients[channel.client_id]
     if conn.request_count == 0:  # Otherwise a very short limit would allow no request at all.
@@ -112,7 +120,10 @@ def is_going_away(run: RunState, channel: ConnectionManager, conn: ConnectionRow
 
 
 def write_request(run: RunState, attempt_id: int) -> None:
-    """Send a stream's request, or hold it while TCP waits to retransmit earlier data."""
+    """Send a request over the multiplexed (HTTP/2-style) connection assigned to it.
+
+    If TCP is waiting to retransmit earlier data, the request is delayed until after that.
+    """
     attempt = run.attempts[attempt_id]
     conn = run.connections[attempt.connection_id]
     if attempt.is_finished or conn.is_closed:
@@ -128,7 +139,11 @@ def write_request(run: RunState, attempt_id: int) -> None:
 
 
 def end_stream(run: RunState, attempt_id: int, *, has_response: bool) -> None:
-    """Free the stream of a request attempt that has ended, for the next waiting request."""
+    """Free an ended request's place (stream) on a multiplexed connection for the next request.
+
+    `has_response` is False if the request ended without a response, as at a timeout. A client with
+    `on_timeout: close` then closes the whole connection.
+    """
     attempt = run.attempts[attempt_id]
     channel = get_connection_manager(run, attempt.client_id)
     conn = run.connections[attempt.connection_id]
@@ -168,7 +183,11 @@ def fail_connection(run: RunState, conn_id: int, outcome: int) -> None:
 
 
 def fail_next_stream(run: RunState, conn: ConnectionRow, outcome: int) -> None:
-    """Schedule the failure of the next stream of a closed connection. Each one fails the next."""
+    """Schedule the failure of the next request on a multiplexed connection that has been closed.
+
+    `outcome` is the request's `RequestOutcome`. The scheduled event calls this function again,
+    until no request is left.
+    """
     if conn.streams.head != NULL_ROW_INDEX:
         attempt_id, _, _ = primitives.pop_linked_queue_front(run, conn.streams)
         channel = get_connection_manager(run, conn.client_id)
@@ -177,7 +196,10 @@ def fail_next_stream(run: RunState, conn: ConnectionRow, outcome: int) -> None:
 
 
 def stop_channel(run: RunState, channel: ConnectionManager) -> None:
-    """Close the connections of a client whose process has exited, and forget its addresses."""
+    """Close all connections of a gRPC-style channel because its client process has exited.
+
+    After a restart, the client may look up its target in DNS at once.
+    """
     while channel.first_subchannel_id != NULL_ROW_INDEX:
         subchannel_id = channel.first_subchannel_id
         subchannel = run.subchannels[subchannel_id]

@@ -44,7 +44,7 @@ CHANNEL_RANDOM_KEY = hash_name("channel")
 
 
 def make_channel_key(run: RunState, channel: ConnectionManager) -> int:
-    """Return a new key for one of a channel's random draws or events."""
+    """Return a new reproducible hash for a gRPC-style channel to seed a draw or order an event."""
     channel.draw_count += 1
     seed = run.clients[channel.client_id].flow_hash_random_seed
     return derive_key(seed, RandomKeyPurpose.FLOW, channel.draw_count)
@@ -53,7 +53,12 @@ def make_channel_key(run: RunState, channel: ConnectionManager) -> int:
 def schedule_channel_event(
     run: RunState, channel: ConnectionManager, wait_ps: int, op: int, row_id: int, operand: int = 0
 ) -> None:
-    """Schedule the `Opcode` `op` as a separate event, which has its own reserve of table rows."""
+    """Schedule a call of the handler for the `Opcode` `op` for a gRPC-style channel.
+
+    The handler runs after `wait_ps`, or at least 1 ps. The opcode's definition explains `row_id`
+    and `operand`. Long chains of work use one such event for each step, because a single event may
+    allocate only a limited number of table rows.
+    """
     time_ps, key = run.now_ps + max(1, wait_ps), make_channel_key(run, channel)
     primitives.schedule_event(
         run, time_ps, SimultaneousEventPriority.TIMEOUT, key, op, row_id, operand
@@ -61,7 +66,11 @@ def schedule_channel_event(
 
 
 def draw_backoff_ps(run: RunState, channel: ConnectionManager, failure_count: int) -> int:
-    """Draw how long a channel waits after `failure_count` failures in a row."""
+    """Draw how long a gRPC-style channel waits to retry a failed connection or DNS lookup.
+
+    The wait grows exponentially with `failure_count`, the number of consecutive failures. It has
+    random jitter, and is capped at the maximum backoff.
+    """
     floats, offset = (
         float64_view_at(run.float_parameters_array_address),
         channel.backoff_parameters_offset,
@@ -77,9 +86,10 @@ def draw_backoff_ps(run: RunState, channel: ConnectionManager, failure_count: in
 
 
 def look_up_addresses(run: RunState, channel: ConnectionManager) -> bool:
-    """Replace a channel's addresses with the current DNS answer, in a random rotation.
+    """Resolve the target of a gRPC-style channel through DNS, and store the addresses.
 
-    Return False if the name does not resolve. The channel then keeps its old addresses.
+    The stored list starts at a random record of the answer. Return False if the name does not
+    resolve, in which case the channel keeps its old addresses.
     """
     client = run.clients[channel.client_id]
     if client.shared_name_row_count:
@@ -105,7 +115,11 @@ def look_up_addresses(run: RunState, channel: ConnectionManager) -> bool:
 
 
 def request_lookup(run: RunState, channel: ConnectionManager) -> None:
-    """Schedule a channel's next lookup, for when its minimum interval or backoff has passed."""
+    """Schedule a DNS lookup for a gRPC-style channel, unless one is already scheduled.
+
+    The lookup waits until the cached answer has expired, or until the backoff after a failed lookup
+    has passed.
+    """
     wait_ps = max(run.now_ps, channel.next_lookup_allowed_ps) - run.now_ps
     if not channel.is_lookup_scheduled and wait_ps < NEVER // 2:
         channel.is_lookup_scheduled = 1
@@ -113,7 +127,10 @@ def request_lookup(run: RunState, channel: ConnectionManager) -> None:
 
 
 def handle_scheduled_lookup(run: RunState, channel: ConnectionManager) -> None:
-    """Look a channel's target up and connect to its new addresses, or try again after a backoff."""
+    """Run a gRPC-style channel's DNS lookup, and connect to any new addresses in the answer.
+
+    A failed lookup is repeated after a backoff.
+    """
     if look_up_addresses(run, channel):
         match_subchannels_to_addresses(run, channel)
         return
@@ -133,14 +150,18 @@ def is_address_listed(run: RunState, channel: ConnectionManager, backend_index: 
 
 
 def take_next_address(run: RunState, channel: ConnectionManager) -> int:
-    """Return the backend index of a channel's first address, and move that address to the end."""
+    """Return the backend index of the next address in a channel's DNS answer, round-robin."""
     backend_index, _, _ = primitives.pop_linked_queue_front(run, channel.addresses)
     primitives.append_queue_entry(run, channel.addresses, backend_index)
     return backend_index
 
 
 def match_subchannels_to_addresses(run: RunState, channel: ConnectionManager) -> None:
-    """Remove the subchannels whose address has left the DNS answer, and add the missing ones."""
+    """Update the connections (subchannels) of a gRPC-style channel after a new DNS answer.
+
+    Subchannels to addresses that are no longer listed are removed. A round-robin channel then gets
+    one for each new address. Any other channel gets more only if it is below its pool size.
+    """
     remove_unlisted_subchannels(run, channel)
     if not channel.connects_to_each_address:
         add_subchannel_if_pool_has_room(run, channel)
@@ -156,9 +177,9 @@ def match_subchannels_to_addresses(run: RunState, channel: ConnectionManager) ->
 
 
 def remove_unlisted_subchannels(run: RunState, channel: ConnectionManager) -> None:
-    """Remove the subchannels whose address is not among a channel's addresses.
+    """Remove a channel's connections (subchannels) to addresses missing from its last DNS answer.
 
-    A channel that uses only one of the addresses keeps its ready connections.
+    Established connections are kept unless the channel connects to every address (round-robin).
     """
     previous_id, subchannel_id = NULL_ROW_INDEX, channel.first_subchannel_id
     while subchannel_id != NULL_ROW_INDEX:
@@ -178,7 +199,11 @@ def remove_unlisted_subchannels(run: RunState, channel: ConnectionManager) -> No
 
 
 def free_subchannel(run: RunState, channel: ConnectionManager, subchannel_id: int) -> None:
-    """Free a subchannel that has been unlinked. Requests on its connection can still finish."""
+    """Free a subchannel (a gRPC-style channel's connection to one address).
+
+    The caller must already have removed it from the channel's list. A connection attempt in
+    progress is canceled, but requests on an established connection can still finish.
+    """
     subchannel = run.subchannels[subchannel_id]
     if subchannel.connection_id != NULL_ROW_INDEX:
         detach_connection(run, subchannel)
@@ -190,13 +215,19 @@ def free_subchannel(run: RunState, channel: ConnectionManager, subchannel_id: in
 
 
 def add_subchannel_if_pool_has_room(run: RunState, channel: ConnectionManager) -> None:
-    """Add one subchannel to a channel that has fewer than its `pool`. Each one adds the next."""
+    """Start one more connection (subchannel) if a gRPC-style channel is below its pool size.
+
+    This function is called again when the new subchannel starts to connect, until the pool is full.
+    """
     if channel.subchannel_count < run.clients[channel.client_id].max_connections:
         add_subchannel(run, channel, take_next_address(run, channel))
 
 
 def add_subchannel(run: RunState, channel: ConnectionManager, backend_index: int) -> None:
-    """Add a subchannel that connects to a backend at once."""
+    """Add a connection (subchannel) to a gRPC-style channel, and start to open it.
+
+    `backend_index` is the position of its destination in the client's list of backends.
+    """
     subchannel_id = primitives.allocate_row(run, run.subchannels)
     subchannel = run.subchannels[subchannel_id]
     clear_row(subchannel)
@@ -210,7 +241,10 @@ def add_subchannel(run: RunState, channel: ConnectionManager, backend_index: int
 def schedule_connect(
     run: RunState, channel: ConnectionManager, subchannel_id: int, wait_ps: int, op: int
 ) -> None:
-    """Create a subchannel's next attempt to connect, which the `Opcode` `op` starts later."""
+    """Schedule an attempt to open a subchannel (one connection of a channel) after `wait_ps`.
+
+    `op` is `Opcode.CONNECT_SUBCHANNEL` for the first attempt, or `Opcode.RECONNECT_SUBCHANNEL`.
+    """
     key = make_channel_key(run, channel)
     attempt_id = create_internal_attempt(run, channel.client_id, key, AttemptKind.CONNECT)
     run.attempts[attempt_id].subchannel_id = subchannel_id
@@ -221,9 +255,10 @@ def schedule_connect(
 def schedule_reconnect(
     run: RunState, channel: ConnectionManager, subchannel_id: int, wait_ps: int
 ) -> None:
-    """Let a subchannel connect again after `wait_ps`, because its connection has ended or failed.
+    """Reopen a subchannel (one connection of a channel) after `wait_ps`.
 
-    A channel that keeps its DNS answer asks for a new one at this point, and at no other.
+    A channel that caches its DNS answer also requests a new lookup. As in gRPC, only an ended or
+    failed connection makes it refresh the answer.
     """
     if run.clients[channel.client_id].dns_cache_ps > 0:
         request_lookup(run, channel)
@@ -231,7 +266,11 @@ def schedule_reconnect(
 
 
 def start_connect(run: RunState, attempt_id: int, *, is_first: bool) -> None:
-    """Start a subchannel's attempt to connect. `is_first` is True for a new subchannel."""
+    """Start a scheduled attempt to open a subchannel (one connection of a gRPC-style channel).
+
+    `is_first` is False for a reconnect, before which a client without a DNS cache repeats its
+    lookup.
+    """
     attempt, client = run.attempts[attempt_id], run.clients[run.attempts[attempt_id].client_id]
     channel = get_connection_manager(run, attempt.client_id)
     if attempt.subchannel_id == NULL_ROW_INDEX:
@@ -256,7 +295,7 @@ def start_connect(run: RunState, attempt_id: int, *, is_first: bool) -> None:
 
 
 def abandon_connect_attempt(run: RunState, attempt_id: int) -> None:
-    """Take an attempt to connect away from its subchannel, and close its connection."""
+    """Cancel an attempt to open one of a channel's connections, and close its socket."""
     attempt = run.attempts[attempt_id]
     attempt.subchannel_id = NULL_ROW_INDEX
     if attempt.connection_id != NULL_ROW_INDEX:
@@ -265,13 +304,21 @@ def abandon_connect_attempt(run: RunState, attempt_id: int) -> None:
 
 
 def count_failed_rounds(channel: ConnectionManager, subchannel: Subchannel) -> int:
-    """Return how often a subchannel has tried all the addresses that it may use, in vain."""
+    """Return how many times a subchannel has failed to connect to all of its possible addresses.
+
+    A subchannel is one connection of a gRPC-style channel. In a round-robin channel it has a single
+    address. Otherwise it tries each address of the DNS answer in turn.
+    """
     addresses = 1 if channel.connects_to_each_address else channel.address_count
     return subchannel.failure_count // addresses
 
 
 def handle_connect_failure(run: RunState, attempt_id: int, outcome: int) -> None:
-    """Try a subchannel's next address, or back off if all have failed."""
+    """Schedule the next try after one of a gRPC-style channel's connections has failed to open.
+
+    The next address is tried at once, or after a backoff if all addresses have failed. `outcome` is
+    the `RequestOutcome` that says why the attempt failed.
+    """
     attempt = run.attempts[attempt_id]
     channel, subchannel_id = get_connection_manager(run, attempt.client_id), attempt.subchannel_id
     if subchannel_id == NULL_ROW_INDEX:
@@ -287,7 +334,7 @@ def handle_connect_failure(run: RunState, attempt_id: int, outcome: int) -> None
 
 
 def handle_connect_success(run: RunState, attempt_id: int) -> None:
-    """Give a subchannel the connection that its attempt has opened."""
+    """Make a newly established connection available for the requests of its gRPC-style channel."""
     attempt = run.attempts[attempt_id]
     if attempt.subchannel_id == NULL_ROW_INDEX:
         return
@@ -303,7 +350,7 @@ def handle_connect_success(run: RunState, attempt_id: int) -> None:
 
 
 def detach_connection(run: RunState, subchannel: Subchannel) -> None:
-    """Take a subchannel's connection out of use. It closes when its requests have ended."""
+    """Stop sending new requests over a channel's connection, and close it once it is idle."""
     conn_id, subchannel.connection_id = subchannel.connection_id, NULL_ROW_INDEX
     run.connections[conn_id].subchannel_id = NULL_ROW_INDEX
     close_if_drained(run, conn_id)
@@ -323,7 +370,11 @@ def close_if_drained(run: RunState, conn_id: int) -> None:
 def replace_connection(
     run: RunState, channel: ConnectionManager, subchannel_id: int, *, has_failed: bool
 ) -> None:
-    """Let a subchannel replace its connection, which has failed or is being closed in order."""
+    """Stop using one of a gRPC-style channel's connections, and schedule a reconnect.
+
+    If `has_failed` is True, the reconnect waits for a random delay. After a graceful shutdown, such
+    as an HTTP/2 GOAWAY, it starts at once.
+    """
     subchannel, wait_ps = run.subchannels[subchannel_id], 0
     detach_connection(run, subchannel)
     if has_failed:

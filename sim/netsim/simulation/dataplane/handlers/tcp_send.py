@@ -132,9 +132,10 @@ def create_connection(
 
 
 def is_stalled(run: RunState, conn: ConnectionRow) -> bool:
-    """Return whether a connection's client has timed out and waits to retransmit.
+    """Return whether a connection's client is blocked by a TCP retransmission timeout.
 
-    Its window is then one packet, so nothing else that it writes leaves the host.
+    Its congestion window is then one packet, so new data cannot leave the host until the
+    retransmission has been acknowledged.
     """
     return conn.retransmit_at_ps + conn.handshake_rtt_ps >= run.now_ps
 

@@ -183,7 +183,11 @@ class TableBuilder:
         self._add_shared_name_rows()
 
     def _add_shared_name_rows(self) -> None:
-        """Give each new client a row for every further service that has its target's name."""
+        """Add the rows for new callers whose target's DNS name resolves to several services.
+
+        Each such caller gets one `ClientRow` for each additional service, which says how to reach
+        it.
+        """
         while self._clients_with_new_shared_names:
             client = self._clients_with_new_shared_names.pop()
             rows = [self.client_ids[client]]
@@ -581,7 +585,10 @@ class TableBuilder:
         )
 
     def add_alternative_target(self, client: SimulatedClient, target: str) -> int:
-        """Add a table row that lets a caller reach another of its targets, and return its ID."""
+        """Add a `ClientRow` with which a caller reaches another destination, and return its ID.
+
+        Examples are a new database primary and a second service with the same DNS name.
+        """
         other = self.topology.copy_client_for_target(client, target)
         row = self.client_ids[other] = self._reserve_client_id(other, other.networks[0])
         self.clients.add(

@@ -98,9 +98,10 @@ class SimulatedClient:
         topology.clients.append(self)
 
     def get_member_target(self, task: str) -> str:
-        """Return the target at which the caller reaches one task of its replica set.
+        """Return the destination name with which this caller reaches one task of a replica set.
 
-        A container uses the task's own address, and a host uses the service's published port.
+        For a calling container, it is the task's name. For a host, it is the published port of the
+        task's service, such as `db:5432`.
         """
         tasks = self.topology.model.tasks
         if self.source in tasks:

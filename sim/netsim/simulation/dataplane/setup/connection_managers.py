@@ -23,7 +23,11 @@ def compute_dns_cache_time_ps(dns: DnsSpec) -> int:
 
 
 def add_connection_manager(builder: TableBuilder, client: SimulatedClient, client_id: int) -> int:
-    """Add a client's `ConnectionManager` row and return its ID, or `NULL_ROW_INDEX` if unneeded."""
+    """Add the row with a client's keepalive, maximum age and reconnect settings.
+
+    Return the ID of this `ConnectionManager` row, or `NULL_ROW_INDEX` if the client has no such
+    settings or uses UDP.
+    """
     policy = client.settings.connection
     if not policy.needs_manager or client.settings.is_udp:
         return NULL_ROW_INDEX

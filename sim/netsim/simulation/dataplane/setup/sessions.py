@@ -21,7 +21,10 @@ CONNECT_PERIOD_FRACTION = 0.8
 
 
 def add_sessions(builder: TableBuilder) -> None:
-    """Add a group for each workload with sessions, in name order, and a row for each session."""
+    """Add the table rows for the workloads that keep long-lived sessions, such as WebSockets.
+
+    Each workload gets a `SessionGroup` row, in name order, and each of its sessions a `SessionRow`.
+    """
     topology = builder.topology
     warmup_ps = topology.scenario.warmup_ps
     for name, load in sorted(topology.scenario.sessions.items()):
@@ -39,6 +42,7 @@ def add_sessions(builder: TableBuilder) -> None:
 
 
 def _add_group(builder: TableBuilder, name: str, load: WorkloadSpec) -> int:
+    """Add the row with a session workload's ping and reconnect settings, and return its ID."""
     settings = RequestSettings(
         load.to,
         *load.request_and_response_bytes,
@@ -76,7 +80,11 @@ def _add_group(builder: TableBuilder, name: str, load: WorkloadSpec) -> int:
 
 
 def build_session_fields(topology: Topology, client: SimulatedClient) -> dict[str, int]:
-    """Return the `ClientRow` values with which a proxy passes sessions on to its backends."""
+    """Return the `ClientRow` values that a proxy needs to forward long-lived sessions.
+
+    They say whether the calling task is a proxy, and when its TCP keepalive closes a dead
+    connection. The result is empty if the scenario has no sessions or the caller is not a task.
+    """
     if not topology.scenario.sessions or client.source not in topology.servers:
         return {}
     program = identify_endpoint(topology.scenario, topology.servers[client.source].task.endpoint)

@@ -128,11 +128,15 @@ class Topology:
         return server, grown_sets
 
     def get_delivery(self, client: SimulatedClient) -> QueueSpec:
-        """Return the queue settings that apply to the consumer to which `client` delivers."""
+        """Return a consumer's queue settings, given the broker's connection pool to it."""
         return self._delivery_by_consumer[self.servers[client.settings.target].task.endpoint]
 
     def copy_client_for_target(self, client: SimulatedClient, target: str) -> SimulatedClient:
-        """Return a client that only describes how `client` reaches another of its targets."""
+        """Return a copy of a caller with another destination, such as a new database primary.
+
+        The copy is used only to work out how that destination is reached. It has no pool of its
+        own.
+        """
         settings = replace(client.settings, target=target)
         other = SimulatedClient(self, client.name, client.source, settings, pool=1)
         other.dns_lookup = client.dns_lookup and other.dns_lookup

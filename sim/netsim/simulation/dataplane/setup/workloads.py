@@ -194,6 +194,7 @@ class WorkloadSenders:
                 self._distribute_load_over_active_clients(workload)
 
     def _get_client_replica_slot(self, client: SimulatedClient) -> tuple[str | None, object]:
+        """Return a sender's service and replica number (node, for a global service)."""
         task = self.topology.model.tasks[client.source]
         is_global = (
             task.service is not None and self.topology.scenario.services[task.service].is_global

@@ -231,7 +231,11 @@ class ServerRow(Row):
 
 
 class HealthCheckStep:
-    """What a task's health check is waiting for."""
+    """The phase of a task's Docker health check.
+
+    The check is `STOPPED`, or waits for its `INTERVAL` to pass, for Docker to launch its command
+    (`EXEC`), for that `COMMAND` to run, or for the task to answer its `REQUEST`.
+    """
 
     STOPPED, INTERVAL, EXEC, COMMAND, REQUEST = range(5)
 

@@ -6,9 +6,11 @@ from netsim.core.jit.records import LinkedQueueHeadAndTail, Row
 
 
 class ConnectionManager(Row):
-    """A client's rules for checking and replacing its connections, and the state of its channel.
+    """A client's keepalive, maximum age and reconnect settings for long-lived connections.
 
-    Only clients that have such rules get a row. A duration of `NEVER` turns its rule off.
+    If the client uses a gRPC-style channel, which opens connections in the background and shares
+    them among requests, the row also holds that channel's state. Only clients with such settings
+    get a row. A duration of `NEVER` turns its feature off.
     """
 
     client_id: int
@@ -48,7 +50,7 @@ class ConnectionManager(Row):
 
 
 class Subchannel(Row, line=False):
-    """A channel's link to one address. It has a ready connection, or an attempt to open one."""
+    """One connection of a gRPC-style channel to a backend, either established or being opened."""
 
     next_id: int  # The next subchannel of the channel.
     number: int  # Counted from 1 within the channel.

@@ -17,8 +17,8 @@ UNREAD_SKB_SIZE_BIT_WIDTH = 32
 class AttemptKind:
     """Whether a `RequestAttempt` is a normal request, a UDP datagram or a bulk TCP transfer.
 
-    `CONNECT` opens a connection of a channel, and `PING` is a keepalive probe. Neither has
-    a request.
+    Two further kinds belong to no request. `CONNECT` opens a connection of a gRPC-style channel in
+    the background, and `PING` is a keepalive probe.
     """
 
     REQUEST, DATAGRAM, BULK, CONNECT, PING = range(5)

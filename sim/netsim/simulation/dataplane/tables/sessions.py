@@ -9,13 +9,20 @@ STOP_NEVER, STOP_ON_ERROR_STATUS, STOP_ON_DISCONNECT = range(3)
 
 
 class SessionState:
-    """What a session's client is doing. A `BROKEN` session looks open, but its packets are lost."""
+    """The state of a long-lived session, such as a WebSocket.
+
+    A `BROKEN` session looks open to its client, but its packets are lost. The client of a `STOPPED`
+    session has given up reconnecting.
+    """
 
     CONNECTING, OPEN, BROKEN, STOPPED = range(4)
 
 
 class SessionGroup(Row, line=False):
-    """The settings that the sessions of one workload share, and the log of what they did."""
+    """The ping and reconnect settings of one workload's long-lived sessions, such as WebSockets.
+
+    The row also records the sessions' outages and reconnection attempts.
+    """
 
     client_id: int
     ping_interval_ps: int  # 0: no pings.
@@ -33,7 +40,7 @@ class SessionGroup(Row, line=False):
 
 
 class SessionRow(Row, line=False):
-    """The state of one client that keeps a connection open."""
+    """The state of one long-lived connection, such as a WebSocket, which its client restores."""
 
     group_id: int
     entity_key: int
