@@ -58,8 +58,8 @@ class TaskAddedDuringRun(NamedTuple):
 def build_model(scenario: Scenario, *, audit: bool = False) -> Model:
     """Create the nodes, place the tasks and assign their addresses and ports.
 
-    If limits are ignored (`audit`, or a tolerant scenario), tasks that get no IP address are left
-    out of the model, as a swarm would leave them pending.
+    A full subnet is normally an error. With `audit`, or after `Scenario.ignore_limits`, the tasks
+    that get no IP address are left out of the model instead. A real swarm leaves them pending.
 
     Args:
         scenario: A validated scenario.
@@ -177,7 +177,10 @@ def add_runtime_task(model: Model, new: TaskAddedDuringRun) -> Task:
 
 
 def add_container_network(model: Model, container: str, network: str) -> None:
-    """Give a container another network in a model from `copy_model_with_runtime_tasks`."""
+    """Record in the model that a standalone container has joined another network.
+
+    `model` is changed in place, so it must be a copy from `copy_model_with_runtime_tasks`.
+    """
     task = model.containers[container]
     task = replace(task, networks=(*task.networks, network))
     model.tasks[container] = model.containers[container] = task

@@ -73,7 +73,13 @@ class DropRule(NamedTuple):
 
 
 def encode_drop_rules(rules: Iterable[DropRule], node_count: int) -> tuple[list[int], list[int]]:
-    """Return the sender mask and the receiver mask of each node.
+    """Encode rules that drop traffic between nodes as two bit masks per node.
+
+    Each rule gets one bit for each kind of traffic that it drops. A packet is dropped if its
+    sender's mask, its receiver's mask and its `TrafficKind` have a bit in common.
+
+    Returns:
+        The sender masks and the receiver masks, each indexed by node.
 
     Raises:
         NetsimError: Too many rules for one kind of traffic remain after those with the same senders
@@ -98,7 +104,11 @@ def encode_drop_rules(rules: Iterable[DropRule], node_count: int) -> tuple[list[
 def _merge_and_swap(
     pairs: list[tuple[frozenset[int], frozenset[int]]],
 ) -> list[tuple[frozenset[int], frozenset[int]]]:
-    """Unite the second sets of all pairs with the same first set, and swap the two."""
+    """Merge pairs of node sets that have the same first set, and swap the sets in each pair.
+
+    For example, (A, B) and (A, C) become (B | C, A). Two calls merge (senders, receivers) pairs by
+    their senders and then by their receivers.
+    """
     merged: dict[frozenset[int], frozenset[int]] = {}
     for first, second in pairs:
         merged[first] = merged.get(first, frozenset()) | second

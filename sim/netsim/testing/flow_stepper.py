@@ -93,6 +93,10 @@ class ConntrackTestHarness(FlowTable):
     def _step(
         self, step: int, record_id: int, now_ps: int, option: int = 0, nat_space: int = 0
     ) -> int:
+        """Run the conntrack or IPVS operation that the `_STEP_*` constant in `step` selects.
+
+        See `_run_conntrack_step` for the other arguments and the result.
+        """
         return int(_run_conntrack_step(self.memory, step, record_id, now_ps, option, nat_space))
 
     def begin_connection(

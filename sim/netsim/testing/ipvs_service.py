@@ -44,6 +44,12 @@ SCHEDULER_DATA_OFFSET = FirstPacket.WIDTH + Row.WIDTH
 def _dispatch_operation(
     memory: Any, operation: Any, dest_id: Any, weight_or_active: Any, upper: Any, lower: Any
 ) -> Any:
+    """Run the IPVS operation that the `_OP_*` constant in `operation` selects.
+
+    `dest_id` identifies the backend, and `upper` and `lower` are its connection thresholds.
+    `weight_or_active` is the backend's weight or, in operations on a connection, whether the
+    connection is active. Returns the backend's ID if the operation chooses one, and otherwise -1.
+    """
     tables = get_data_pointer(memory)
     if operation == _OP_CHOOSE_BACKEND:
         return dispatch.run_scheduler(tables, SERVICE_RECORD_OFFSET, PACKET_RECORD_OFFSET)

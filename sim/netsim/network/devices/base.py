@@ -177,13 +177,16 @@ DeviceCrossings = tuple[DeviceCrossing, ...]
 def cross(
     devices: Devices, direction: Direction, network: str = "", *, is_new: bool = False
 ) -> DeviceCrossings:
-    """Return a `DeviceCrossing` for each device that a packet passes, in reverse order if inbound.
+    """Describe how a packet passes a sequence of network devices.
 
     Args:
-        devices: The chain, starting at the container.
-        direction: The packet's direction.
-        network: The network of the devices that do not name one.
+        devices: The devices, starting at the container.
+        direction: Whether the packet leaves the container (outbound) or enters it (inbound).
+        network: The Docker network of the devices that do not name their own.
         is_new: Whether the packet is the first of its connection.
+
+    Returns:
+        One `DeviceCrossing` per device, in the order in which the packet passes them.
     """
     return tuple(
         DeviceCrossing(

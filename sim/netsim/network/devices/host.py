@@ -110,8 +110,12 @@ class Host:
     def send_locally(self, path: PathBuilder, crossings: DeviceCrossings, *, is_new: bool) -> None:
         """Append a packet's processing steps between two sockets on this node to `path`.
 
-        `crossings` are the devices in between, and `is_new` marks a connection's first packet. The
-        sender's thread also processes the backlog of a veth.
+        All steps up to the receiving socket run in the sender's thread.
+
+        Args:
+            path: Collects the packet's processing steps.
+            crossings: The devices that the packet passes between the two sockets.
+            is_new: Whether the packet is the first of its connection.
         """
         self._socket.write(path, is_new=is_new)
         _add_crossings(path, crossings)
@@ -133,9 +137,10 @@ class Host:
         """Append a packet's processing steps from the NIC to the receiving socket to `path`.
 
         Args:
-            path: The packet.
+            path: Collects the packet's processing steps.
             crossings: The devices that lead to the socket.
-            balancer: The devices before them, up to the point where IPVS selects this node.
+            balancer: The routing mesh devices that the packet passes before `crossings`. They apply
+                if it enters the mesh on this node and IPVS selects a local task.
         """
         stages = tuple(stage for crossing in crossings for stage in crossing.stages)
         if balancer:

@@ -121,11 +121,13 @@ class Nic:
     def receive(self, path: PathBuilder, *, uses_lro: bool) -> None:
         """Append the steps of receiving a packet, from the interrupt to the IP layer, to `path`.
 
-        `uses_lro` says whether the NIC merges packets in hardware (large receive offload).
+        Traffic between two VMs on one hypervisor is a special case. A large TCP buffer arrives in
+        one piece and is charged as one packet (VIRTIO_NET_F_GUEST_TSO4). If the sender has already
+        split the buffer, the hypervisor's vhost step is charged for each packet.
 
-        Between two VMs on one hypervisor, the receiver gets a large buffer in one piece
-        (VIRTIO_NET_F_GUEST_TSO4). If the sender's kernel has segmented it, vhost handles each
-        packet separately, because only the guest merges packets.
+        Args:
+            path: Collects the packet's processing steps.
+            uses_lro: Whether the NIC merges packets in hardware (large receive offload).
         """
         node, was_segmented = self.node, path.is_segmented
         has_gro = GRO_OFFLOADS.issubset(node.nic.offloads)

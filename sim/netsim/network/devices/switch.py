@@ -116,6 +116,11 @@ class Switch:
             self._add_port(path, target.machine, f"switch/{target.machine}")
 
     def _add_port(self, path: PathBuilder, owner: str, resource: str, link_count: int = 1) -> None:
+        """Append a switch port and the delay of its cable to a packet's path.
+
+        `resource` names the port, and `owner` is the machine that it leads to. `link_count` is the
+        number of parallel links.
+        """
         path.add_link(owner, "switch", resource, link_count=link_count)
         path.add_delay(owner, "wire", self.spec.latency)
 

@@ -120,7 +120,11 @@ def get_bridge_gateway_mode(network: NetworkSpec) -> str:
 
 
 def remove_unsupported_gateway_mode(network: NetworkSpec, releases: Iterable[str]) -> NetworkSpec:
-    """Return a network without its gateway mode if none of the Docker Engine releases has it."""
+    """Return a bridge's settings without a gateway mode that Docker Engine does not support.
+
+    `releases` are Docker Engine versions. If any of them supports the network's gateway mode, the
+    settings are returned unchanged.
+    """
     mode = get_bridge_gateway_mode(network)
     if mode == "nat" or any(
         mode in get_engine_behavior_value("gateway_modes", r) for r in releases
@@ -144,5 +148,5 @@ def drops_replies_from_other_hosts(network: NetworkSpec, release: str) -> bool:
 
 
 def has_gateway_options(network: NetworkSpec) -> bool:
-    """Return whether a network sets the gateway mode or masquerading."""
+    """Return whether a bridge's driver options set its gateway mode or IP masquerading."""
     return GATEWAY_MODE_OPTION in network.options or MASQUERADE_OPTION in network.options

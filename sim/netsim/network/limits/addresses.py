@@ -227,7 +227,8 @@ def _find_failed_nodes(model: Model) -> tuple[dict[str, int], bool]:
 def _extra_tasks_per_operation(model: Model) -> list[dict[str, int]]:
     """Return how many tasks each service runs beyond its initial count, as scaling proceeds.
 
-    The result has a value for the start of the simulation and one after each operation.
+    The list has one item for the start of the simulation, and then one for each of the scenario's
+    `operations` in time order. Each item maps service names to their additional tasks.
     """
     steps: list[dict[str, int]] = [{}]
     for operation in sorted(model.scenario.operations, key=lambda operation: operation.at):

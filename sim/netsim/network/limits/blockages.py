@@ -14,7 +14,10 @@ from netsim.scenario.call_graph import format_target_for_display
 
 @limit_rule
 def check_blockages(model: Model) -> Iterator[Limit]:
-    """Report each blockage that affects the scenario's traffic, with its first repair."""
+    """Report node and network settings that block the scenario's traffic for the whole run.
+
+    An example is a node without IPVS. Each result includes the most practical fix.
+    """
     for cause, key_path, repairs, _, is_in_use in list_blockages(model):
         if is_in_use:
             detail = message("limit.sentence", clause=cause.message)

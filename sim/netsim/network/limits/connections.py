@@ -111,7 +111,11 @@ def estimate_connection_demands(model: Model) -> list[ConnectionDemand]:
 
 
 def estimate_session_demands(model: Model) -> Iterator[ConnectionDemand]:
-    """Yield the connections that sessions keep open: to their target, and from each proxy on."""
+    """Estimate the connections that long-lived client sessions keep open.
+
+    For each session workload, the first item is the clients' connections to their target. The other
+    items are the connections that proxies open to pass those sessions on.
+    """
     scenario = model.scenario
     for name, load in scenario.sessions.items():
         count, key_path = load.sessions or 0, ("load", name)
@@ -281,9 +285,10 @@ def check_snat_port_exhaustion(model: Model) -> Iterator[Limit]:
 def check_ephemeral_port_exhaustion(model: Model) -> Iterator[Limit]:
     """Check that each client has enough ephemeral ports for its connections to a destination.
 
-    A port is in use while its connection is open or in TIME_WAIT. A node with little memory keeps
-    too few sockets in TIME_WAIT to run out (tcp_max_tw_buckets). The limit is near from half of the
-    range on, where connect() becomes slow.
+    A port is in use while its connection is open or in TIME_WAIT. Ports in TIME_WAIT are not
+    counted if tcp_max_tw_buckets is too low for them to fill the range, as on nodes with little
+    memory. The status is "near" once half of the ports are in use, because connect() then becomes
+    slow.
     """
     hold_s = load_conntrack_timeouts_ps()["client_time_wait"] / PS_PER_S
     for demand in estimate_connection_demands(model):
@@ -430,7 +435,11 @@ def check_tasks_without_connections(model: Model) -> Iterator[Limit]:
 
 @limit_rule
 def check_tasks_without_channel_connections(model: Model) -> Iterator[Limit]:
-    """Find services that have more tasks than a caller has multiplexed connections to them."""
+    """Find services in which some tasks get no requests from a multiplexing caller.
+
+    A caller that multiplexes requests, as gRPC does, keeps only a few connections open. Each
+    reaches one task, so tasks stay idle if there are more tasks than connections.
+    """
     scenario = model.scenario
     for path, caller in iter_callers(scenario):
         policy, source = caller.connection, str(getattr(caller, "from_", path[1]))
@@ -465,6 +474,7 @@ def check_tasks_without_channel_connections(model: Model) -> Iterator[Limit]:
 
 
 def _uses_ipvs(model: Model, load: WorkloadSpec) -> bool:
+    """Return whether a workload reaches its target through a service VIP or the routing mesh."""
     spec = model.scenario.services.get(load.to.partition(":")[0])
     if spec is None:
         return False

@@ -201,7 +201,11 @@ def check_fragmentation(model: Model) -> Iterator[Limit]:
 
 @limit_rule
 def check_mesh_needs_no_icmp(model: Model) -> Iterator[Limit]:
-    """Find a routing mesh that passes large requests only if ICMP reaches the clients."""
+    """Report a routing mesh whose large requests depend on path MTU discovery.
+
+    Full-size packets from external clients then do not fit in the ingress network's tunnel. Large
+    requests hang if a firewall drops the ICMP errors that tell clients to send smaller packets.
+    """
     if (mtu_bytes := find_mesh_path_mtu_bytes(model)) is not None:
         network = model.ingress_network
         yield make_limit(

@@ -51,8 +51,8 @@ def check_key_value_store_redundancy(model: Model) -> Iterator[Limit]:
 def check_single_node_services(model: Model) -> Iterator[Limit]:
     """Report services whose tasks all run on one node of a multi-node swarm.
 
-    Programs that are meant to run as a single instance are not reported, nor are the parts of a
-    replica set.
+    Programs that are meant to run as a single instance are not reported. Neither are services that
+    belong to one of the scenario's `replica_sets`, which have their own check.
     """
     for name, tasks in model.services.items():
         is_on_one_node = len({task.node.name for task in tasks}) == 1 and len(model.nodes) > 1

@@ -16,14 +16,16 @@ def compute_cpu_time_with_contention_ps(
     entries: int,
     buckets: int,
 ) -> int:
-    """Return the CPU time of a packet processing step, including contention for conntrack.
+    """Return the CPU time of a packet processing step, including the effects of load.
+
+    The step gets slower if other cores process packets too, or if the conntrack hash table is
+    crowded.
 
     Args:
-        cost_ps: The CPU time without contention.
-        per_core_slowdown_per_mille: The increase for each other core in receive work, in parts per
-            thousand.
-        other_cores: The number of other cores of the node that are in receive work.
-        chain_ps: The increase for an average of one conntrack entry per bucket.
+        cost_ps: The CPU time on an otherwise idle node.
+        per_core_slowdown_per_mille: The increase for each of `other_cores`, in parts per thousand.
+        other_cores: The number of the node's other cores that are processing received packets.
+        chain_ps: The extra lookup time for each entry in an average conntrack hash bucket.
         entries: The number of conntrack entries on the node.
         buckets: The number of buckets in the conntrack hash table.
     """

@@ -65,21 +65,30 @@ def count_packets_fitting_in_queue(
 ) -> int:
     """Return how many packets of a burst fit in a queue that drains while the burst arrives.
 
-    The burst consists of `packets` packets that arrive over `spread_ps`.
+    Args:
+        free_bytes: The free space in the queue when the burst starts.
+        packet_bytes: The size of each packet.
+        packets: The number of packets in the burst.
+        spread_ps: The time over which the burst arrives.
+        rate_bps: The rate at which the queue drains, in bit/s.
     """
     drained_bytes = rate_bps // 8 * min(spread_ps // THOUSAND, MAX_QUEUE_DRAIN_TIME_NS) // 10**9
     return max(0, min(packets, (free_bytes + drained_bytes) // packet_bytes))
 
 
 def compute_first_packet_transmit_ps(service_ps: int, wire_bytes: int, packet_bytes: int) -> int:
-    """Return the time to transmit a burst's first packet, given the time for the whole burst."""
+    """Return the time to transmit the first packet of a burst.
+
+    The whole burst has `wire_bytes` and takes `service_ps`. Its first packet has `packet_bytes`.
+    """
     return max(1, service_ps * packet_bytes // wire_bytes)
 
 
 def compute_last_packet_transmit_ps(service_ps: int, first_ps: int, packets: int) -> int:
-    """Return the time to transmit the last packet of a burst, given the time for the whole burst.
+    """Return the time to transmit the last packet of a burst of `packets` packets.
 
-    Every other packet takes `first_ps`, and the last one takes the remainder.
+    The whole burst takes `service_ps`. Each earlier packet takes `first_ps`, and the last one takes
+    the remainder.
     """
     return max(1, service_ps - (packets - 1) * first_ps)
 
@@ -87,10 +96,16 @@ def compute_last_packet_transmit_ps(service_ps: int, first_ps: int, packets: int
 def can_shared_buffer_admit(
     queue_bytes: int, wire_bytes: int, used_bytes: int, memory_bytes: int, alpha_thousandths: int
 ) -> bool:
-    """Return whether a switch port can add a frame to the shared buffer.
+    """Return whether a switch port can add a frame to the buffer that all ports share.
 
-    The frame must fit, and the port's queue must be shorter than `alpha_thousandths` / 1000 times
-    the buffer's free memory.
+    The frame must fit, and the port's queue must be shorter than alpha times the free memory.
+
+    Args:
+        queue_bytes: The data that this port has queued.
+        wire_bytes: The size of the frame.
+        used_bytes: The data that all ports together have queued.
+        memory_bytes: The size of the shared buffer.
+        alpha_thousandths: The factor alpha, multiplied by 1000.
     """
     free = memory_bytes - used_bytes
     return wire_bytes <= free and queue_bytes * THOUSAND < alpha_thousandths * free

@@ -87,9 +87,11 @@ def change_kernel_version(kernel: Mapping[str, float], version: KernelVersion) -
 
 
 def scale_to_memory(kernel: Mapping[str, float], memory_bytes: int) -> dict[str, float]:
-    """Return a copy of the kernel settings with the limits that Linux derives from its memory.
+    """Return a copy of the kernel settings, adjusted to a machine with `memory_bytes` of RAM.
 
-    Settings that differ from the version's default are kept.
+    Linux derives the defaults of some limits, such as tcp_max_tw_buckets, from the memory size.
+    These are lowered on a small machine. Settings that differ from the kernel version's default are
+    kept.
     """
     defaults, scaled = _get_version_defaults(KernelVersion(kernel["version"])), dict(kernel)
     for name, row in _load_sysctls().items():
@@ -102,9 +104,10 @@ def scale_to_memory(kernel: Mapping[str, float], memory_bytes: int) -> dict[str,
 
 
 def get_tcp_window_limits(kernel: Mapping[str, float]) -> tuple[int, int]:
-    """Return the most bytes that a host's TCP sockets can have in flight as sender and receiver.
+    """Return the largest TCP send window and receive window that the sysctls allow, in bytes.
 
-    About half of the receive buffer is overhead (Documentation/networking/ip-sysctl.rst).
+    The receive window is half of the largest receive buffer, because the rest is overhead
+    (Documentation/networking/ip-sysctl.rst).
     """
     return int(kernel["tcp_wmem_max"]), int(kernel["tcp_rmem_max"]) // 2
 

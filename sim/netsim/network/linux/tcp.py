@@ -10,7 +10,7 @@ from netsim.core.data_files import extract_data_table_values, load_data_table
 
 @dataclass(frozen=True, slots=True)
 class TcpConstants:
-    """The constants of Linux's TCP implementation. The data file lists their sources."""
+    """Timeouts and sizes of Linux's TCP implementation. `data/tcp.yaml` documents each field."""
 
     initial_window_packets: int
     unit_bytes: int

@@ -117,7 +117,7 @@ class DeployedNetwork:
 
     @property
     def traffic_kind(self) -> int:
-        """The `TrafficKind` of its packets between nodes."""
+        """How a firewall between nodes classifies the network's packets, as a `TrafficKind`."""
         kinds = [device.traffic_kind for device in self.driver.underlay_devices(self.spec)]
         return next(filter(None, reversed(kinds)), TrafficKind.OTHER)
 
@@ -203,7 +203,10 @@ class Model:
         return [self.containers[name]] if name in self.containers else []
 
     def count_voters(self, replica_set: str) -> int:
-        """Return the number of tasks that elect a replica set's primary while all of them run."""
+        """Return how many tasks can vote for a replica set's primary when none has failed.
+
+        `replica_set` is a name in the scenario's `replica_sets`, such as a replicated database.
+        """
         services = self.scenario.services
         return sum(
             len(self.services[name]) if services[name].is_global else services[name].replicas

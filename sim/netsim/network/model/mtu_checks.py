@@ -63,11 +63,13 @@ def find_mesh_path_mtu_bytes(model: Model, entry: SwarmNode | None = None) -> in
 
     Args:
         model: The swarm.
-        entry: The node at which they enter. Default: the entry node with the smallest MTU.
+        entry: The node that the clients connect to. Defaults to the node with the smallest MTU
+            among those that receive external traffic.
 
     Returns:
-        None if the mesh is unused, if the segments that clients send fit its tunnel, or if the
-        node's kernel fragments or drops them instead of reporting the path MTU.
+        The MTU in bytes. It is None if the mesh is unused or the clients' packets fit its tunnel.
+        It is also None if the node's kernel fragments or drops large packets instead of reporting
+        the path MTU.
     """
     if len(model.nodes) < 2 or not any(port.mode == "ingress" for port in model.ports):
         return None

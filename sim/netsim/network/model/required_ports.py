@@ -54,7 +54,10 @@ def list_required_ports(model: Model) -> list[RequiredPort]:
 
 
 def list_networks_with_traffic(model: Model, traffic: int) -> list[str]:
-    """Return the networks in use whose packets between nodes match a `TrafficKind` mask."""
+    """Return the names of the networks that send a given kind of traffic between nodes.
+
+    `traffic` is a `TrafficKind` mask, such as VXLAN or ESP. Networks without tasks are left out.
+    """
     return [
         name
         for name, network in model.networks.items()

@@ -19,14 +19,14 @@ _SWITCH_LINK_PATTERN = re.compile(
 
 
 def resource_label(name: str) -> Message:
-    """Describe a resource as a noun phrase without an article.
+    """Return a readable label for a simulated resource, such as a CPU, a NIC or a switch port.
 
     Args:
         name: The name of a resource in a result, such as `worker-1/eth0.tx`.
 
     Returns:
-        The label. The tasks of a service share one label, and so do the receive queues of a node.
-        A name of unknown form is its own label.
+        A noun phrase without an article. The tasks of a service share one label, and so do the
+        receive queues of a node. A name of unknown form is its own label.
     """
     owner, _, device = name.partition("/")
     if name == BACKPLANE_RESOURCE_NAME:

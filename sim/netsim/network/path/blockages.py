@@ -26,11 +26,12 @@ CHECKSUM_OFFLOAD = "tx-checksum"
 
 
 class Repair(NamedTuple):
-    """A change to the scenario that removes or avoids a blockage.
+    """A change to the scenario that lets blocked traffic pass or avoids the blocked path.
 
     Attributes:
         instruction: What the user must do.
-        values: The new values by key path. They must be the same in YAML and in the schema.
+        values: The new values by scenario key path. Each must be valid both as a value in the YAML
+            file and as a value of the parsed scenario's field.
     """
 
     instruction: Message
@@ -38,12 +39,14 @@ class Repair(NamedTuple):
 
 
 class Blockage(NamedTuple):
-    """A reason why some connections fail from the start.
+    """A node or network setting that makes some connections fail for the whole run.
+
+    Examples are a node without IPVS and a NIC that corrupts VXLAN checksums.
 
     Attributes:
-        cause: The explanation. Its code is also the code of the finding.
+        cause: The explanation. Its `code` also identifies the problem in reports.
         key_path: The scenario key that causes it.
-        repairs: The possible fixes, the most practical first. The last removes it completely.
+        repairs: The possible fixes, the most practical first. The last removes the cause.
         rules: The traffic that it drops.
         is_in_use: Whether the scenario has traffic that it affects. Otherwise it is not reported,
             but its rules still apply, because tasks can move.
@@ -58,7 +61,10 @@ class Blockage(NamedTuple):
 
 @cached_per_model
 def list_blockages(model: Model) -> list[Blockage]:
-    """Return everything in a scenario, other than faults, that drops or refuses traffic."""
+    """Return the node and network settings that drop or refuse traffic for the whole run.
+
+    The scenario's injected faults are not included.
+    """
     return [
         *_find_nodes_without_ipvs(model),
         *_find_broken_checksum_offloads(model),
@@ -68,12 +74,18 @@ def list_blockages(model: Model) -> list[Blockage]:
 
 
 def list_permanent_drop_rules(model: Model) -> tuple[DropRule, ...]:
-    """Return the rules that apply from the start of the warm-up to the end of the run."""
+    """Return the rules for dropping traffic between nodes that apply for the whole run.
+
+    They result from node settings and Docker Engine defects, not from injected faults.
+    """
     return tuple(rule for blockage in list_blockages(model) for rule in blockage.rules)
 
 
 def _find_nodes_without_ipvs(model: Model) -> Iterator[Blockage]:
-    """Yield one blockage for all nodes on which VIPs and the routing mesh refuse connections."""
+    """Report the nodes that lack IPVS, on which VIPs and the routing mesh refuse connections.
+
+    Yields one `Blockage` that covers all such nodes, or nothing if every node has IPVS.
+    """
     scenario = model.scenario
     groups = [name for name, spec in scenario.nodes.items() if not spec.ipvs]
     if not groups:
@@ -108,10 +120,11 @@ def _find_nodes_without_ipvs(model: Model) -> Iterator[Blockage]:
 
 
 def _find_broken_checksum_offloads(model: Model) -> Iterator[Blockage]:
-    """Yield one blockage for all nodes whose VXLAN packets the receivers drop as corrupt.
+    """Report the nodes whose NICs corrupt VXLAN checksums, so that receivers drop the packets.
 
-    The kernel computes the checksum itself before it encrypts a packet, so encrypted overlays and
-    overlays on a VPN are not affected.
+    Yields at most one `Blockage`, which covers all such nodes. The kernel computes the checksum
+    itself before it encrypts a packet, so encrypted overlays and overlays on a VPN are not
+    affected.
     """
     offloads_by_group = {
         name: spec.nic.offloads
@@ -138,7 +151,7 @@ def _find_broken_checksum_offloads(model: Model) -> Iterator[Blockage]:
 
 
 def _find_incompatible_engine_releases(model: Model) -> Iterator[Blockage]:
-    """Yield a blockage for each known defect that drops traffic between two of the releases."""
+    """Yield each known defect that drops traffic between the nodes' Docker Engine releases."""
     releases = {group: model.scenario.release(group) for group in model.scenario.nodes}
     for defect in load_engine_defects():
         if defect.drops is None or not defect.occurs_with(releases.values()):
@@ -171,7 +184,7 @@ def _find_incompatible_engine_releases(model: Model) -> Iterator[Blockage]:
 
 
 def _find_closed_bridges(model: Model) -> Iterator[Blockage]:
-    """Yield a blockage for each bridge whose options make a workload or call fail."""
+    """Report each bridge network whose gateway mode or masquerading makes connections fail."""
     if any(map(has_gateway_options, model.scenario.networks.values())):
         failing = (reach for _, reach in iter_reachabilities(model) if reach.failure)
         blockages = (_explain_bridge_failure(model, reach) for reach in failing)
@@ -179,7 +192,11 @@ def _find_closed_bridges(model: Model) -> Iterator[Blockage]:
 
 
 def _explain_bridge_failure(model: Model, reach: Reachability) -> Blockage:
-    """Return the blockage behind a `Reachability.failure`."""
+    """Return the cause and the fix for connections that fail because of a bridge's options.
+
+    `reach` describes the connections. They time out if the source's bridge does not masquerade, and
+    are refused if the target's bridge has the gateway mode "routed".
+    """
     name = reach.network
     if reach.failure == "timeout":
         name = name if reach.egress_network == HOST_NETWORK_NAME else reach.egress_network

@@ -73,7 +73,10 @@ def initial_networks(model: Model, container: str) -> set[str]:
 
 
 def is_reachable_through(model: Model, src: str, target: str, network: str) -> bool:
-    """Return whether a source can reach a target through a network while both are attached."""
+    """Return whether `src` can reach `target` through the Docker network named `network`.
+
+    The check does not consider when containers connect to or disconnect from the network.
+    """
     try:
         return determine_how_target_is_reached(model, src, target, network).network == network
     except UnreachableError:

@@ -196,7 +196,11 @@ def _find_directly_routed_bridge(model: Model, tasks: list[Task]) -> str | None:
 def _resolve_container_to_routed_bridge(
     model: Model, source: Task, tasks: list[Task]
 ) -> Reachability | None:
-    """Return how a container reaches the address of one on another bridge, or None if it cannot."""
+    """Work out how a container reaches a task on another bridge network at the task's own IP.
+
+    This requires the gateway mode "routed" or "nat-unprotected" on that bridge. The target is the
+    first of `tasks`. Returns None if `source` cannot reach it this way.
+    """
     network = _find_directly_routed_bridge(model, tasks)
     if network is None or source.gateway_network is None:
         return None

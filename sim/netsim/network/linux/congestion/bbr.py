@@ -94,9 +94,10 @@ def compute_bdp(flow: CongestionState, gain: int) -> int:
 
 
 def add_cwnd_headroom(flow: CongestionState, packets: int) -> int:
-    """Return a congestion window enlarged by room for three send buffers (skbs) and for probing.
+    """Return BBR's target congestion window of `packets` packets, with headroom added.
 
-    The window is in packets. The kernel's function is bbr_quantization_budget.
+    The headroom is three send buffers (skbs), plus two packets while BBR probes for more bandwidth.
+    The kernel's function is bbr_quantization_budget.
     """
     packets = (packets + 3 * compute_tso_packets_per_skb(flow) + 1) // 2 * 2
     return (
@@ -122,7 +123,8 @@ def predict_in_flight(flow: CongestionState, now_ps: int, in_flight: int) -> int
 def set_pacing_rate(flow: CongestionState, gain: int) -> None:
     """Set the pacing rate to the estimated bandwidth times `gain` (bbr_set_pacing_rate).
 
-    The rate is never lowered until BBR has found the path's full bandwidth.
+    `gain` is in fixed point: 256 means 1. The rate is never lowered until BBR has found the path's
+    full bandwidth.
     """
     rate = (flow.bbr.max_rate_sample.delivery_rate * gain >> 8) * PACING_PERCENT_OF_BANDWIDTH // 100
     if flow.bbr.is_pipe_full or rate > flow.bbr.pacing_rate:

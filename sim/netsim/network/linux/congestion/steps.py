@@ -226,10 +226,14 @@ def _update_loss_recovery_state(flow: CongestionState, packets: int, in_flight: 
 def on_loss(
     flow: CongestionState, packets: int, in_flight: int, sent_ps: int, is_retransmission: int
 ) -> None:
-    """Record lost packets, and start loss recovery unless it is already in progress.
+    """Record lost TCP packets, and start loss recovery unless it is already in progress.
 
-    `is_retransmission` is nonzero if the lost packets were retransmissions, whose loss is already
-    counted.
+    Args:
+        flow: The congestion state.
+        packets: The number of packets lost.
+        in_flight: The number of packets in flight.
+        sent_ps: When the lost packets were sent.
+        is_retransmission: Nonzero if they were retransmissions, whose loss is already counted.
     """
     if flow.algorithm == ALGORITHM_BBR:
         bbr.on_loss(flow, packets)

@@ -56,6 +56,12 @@ def make_persistence_template_key(balancer_id: int, network: int) -> int:
 def _matches_key(
     tables: ConntrackState, entry_id: int, kind: int, first_part: int, second_part: int, port: int
 ) -> bool:
+    """Return whether the record `entry_id` has the given hash table key.
+
+    `kind` is a `KEY_KIND_*` constant. `first_part` and `second_part` are the client and server of a
+    flow, or the client network and load balancer of a sticky session. For a NAT port, `first_part`
+    identifies the group of connections within which `port` is unique.
+    """
     if kind == KEY_KIND_CLIENT_PORT:
         flow = tracked_flow_at(tables, entry_id)
         return flow.client == first_part and flow.server == second_part and flow.port == port

@@ -74,7 +74,9 @@ def find_ephemeral_port(
 
 
 def try_enter_time_wait(tables: ConntrackState, counter_id: int, now_ps: int) -> bool:
-    """Count a socket that its client closes, unless the client has reached tcp_max_tw_buckets.
+    """Put a client's closed socket in TIME_WAIT, unless tcp_max_tw_buckets is reached.
+
+    `counter_id` is the ID of the record that counts this client's sockets in TIME_WAIT.
 
     Returns:
         False if the socket skips TIME_WAIT, so that its port is free at once (tcp_time_wait in

@@ -150,9 +150,9 @@ def begin_connection(
 def _handle_port_reuse(tables: ConntrackState, flow: TrackedFlow, old_id: int) -> None:
     """Handle a new connection that reuses the source port of a closed flow, `old_id`.
 
-    With conn_reuse_mode 0, the connection goes to the same backend, unless its weight is 0 and
-    expire_nodest_conn is set. With mode 1, it is scheduled again (is_new_conn_expected in
-    net/netfilter/ipvs/ip_vs_core.c). The conntrack entry is replaced.
+    With conn_reuse_mode 0, the connection goes to the old flow's backend, unless that backend has
+    weight 0 and expire_nodest_conn is set. With mode 1, IPVS chooses a backend again
+    (is_new_conn_expected in net/netfilter/ipvs/ip_vs_core.c). The conntrack entry is replaced.
     """
     old = tracked_flow_at(tables, old_id)
     tables.port_reuse_count += 1
@@ -315,10 +315,11 @@ def create_conntrack_entries_for_syn(
 
 
 def send_request_on_connection(tables: ConntrackState, flow_id: int, now_ps: int) -> bool:
-    """Pass a request on an open connection through IPVS.
+    """Look up an open connection's IPVS entry for a new request, and restart its idle timeout.
 
     Returns:
-        False if IPVS no longer has an entry for the connection, so that the client gets an RST.
+        False if IPVS no longer has an entry for the connection, so that the client gets a TCP
+        reset. Otherwise True.
     """
     expire_entries(tables, now_ps)
     flow = tracked_flow_at(tables, flow_id)

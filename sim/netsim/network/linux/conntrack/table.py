@@ -122,6 +122,11 @@ def _change_destinations(table: Int64Array, balancers: Int64Array, changes: Int6
 def _schedule_destination_changes(
     table: Int64Array, balancers: Int64Array, dues: Int64Array, number: int, kind: int, weight: int
 ) -> None:
+    """Schedule one change to the backend `number` in each of the given IPVS load balancers.
+
+    `kind` is the `CHANGE_*` constant that selects the action. `dues` has the time in picoseconds at
+    which it takes effect in each balancer, or `NEVER_PS` to skip that balancer.
+    """
     tables = layout.conntrack_state_at(table)
     for i in range(len(balancers)):
         if dues[i] < layout.NEVER_PS:
@@ -132,6 +137,7 @@ def _schedule_destination_changes(
 
 @entry_point
 def _rehash_records(table: Int64Array, first: int, rows: int) -> None:
+    """Add `rows` consecutive records, starting at offset `first`, to the conntrack hash table."""
     tables = layout.conntrack_state_at(table)
     for i in range(rows):
         flow_id = first + i * FLOW_RECORD_WIDTH
