@@ -93,7 +93,7 @@ def measure_connection_rate(
         1,
         [(task, 1) for task in range(TASK_COUNT)],
         reuse_mode=0,
-        drops_reused_syn=False,
+        drops_syn_with_reused_port=False,
         expire_nodest=True,
     )
     in_time_wait = min(count, int(120e12 / gap_ps))

@@ -48,7 +48,9 @@ def load_single_queue(folder: Path, overrides: dict[str, str] | None = None) -> 
 def count_covering_intervals(folder: Path, seeds: Iterable[int]) -> tuple[int, int]:
     """Return for how many seeds the interval covers the true mean, and how many stopped early."""
     scenario, covering, stopped_early = load_single_queue(folder), 0, 0
-    with mock.patch.multiple(early_stopping, MIN_EVENTS_FOR_EARLY_STOP=0, MIN_WINDOW_EVENTS=0):
+    with mock.patch.multiple(
+        early_stopping, MIN_EVENTS_FOR_EARLY_STOP=0, MIN_SIM_EVENTS_PER_SHORT_RUN=0
+    ):
         for seed in seeds:
             result = netsim.run(scenario, seed=seed, advice="none")
             mean = result.workload_metrics["users"].latency_s["mean"]

@@ -25,7 +25,10 @@ import yaml
 import netsim
 from netsim.analysis.loading import loads
 from netsim.network.build import build_model
-from netsim.results.metrics.cost_range import add_network_ranges, load_cost_spread
+from netsim.results.metrics.cost_range import (
+    add_latency_and_throughput_ranges,
+    load_network_stack_uncertainty,
+)
 
 PUBLISHED_DATA_PATH = Path(__file__).parents[1] / "tests" / "data" / "published.yaml"
 TOLERANCE_FACTOR = 1.15
@@ -105,8 +108,8 @@ def simulate_setup(name: str, settings: dict[str, Any]) -> dict[str, Prediction]
     (workload,) = result.workload_metrics.values()
     faster, slower = [], []
     for factor in COST_FACTORS:
-        spread = load_cost_spread()._replace(faster=factor, slower=factor)
-        (ranged,) = add_network_ranges(
+        spread = load_network_stack_uncertainty()._replace(faster=factor, slower=factor)
+        (ranged,) = add_latency_and_throughput_ranges(
             model, result.workload_metrics, result.resource_metrics, spread
         ).values()
         goodput, latency = ranged.goodput_range_bps, ranged.latency_range_s.get("p50")

@@ -52,7 +52,7 @@ class PacketHarness:
         ]
         self.memory = DataPlaneMemory(topology, streams)
         # Tests enqueue thousands of packets at once.
-        self.memory.pool_capacities |= dict.fromkeys(("skbs", "events", "queued"), 8192)
+        self.memory.row_capacity_by_table |= dict.fromkeys(("skbs", "events", "queued"), 8192)
         self.memory.copy_builder_changes_to_tables()
         self.sent = 0
 

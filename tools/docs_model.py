@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 
 from netsim.core.data_files import load_data_table
-from netsim.network.devices.base import Devices, Direction, list_chain_stages
+from netsim.network.devices.base import Devices, Direction, list_stage_names_of_devices
 from netsim.network.drivers.base import Driver
 from netsim.network.drivers.registry import (
     BUILT_IN_DRIVERS,
@@ -418,7 +418,7 @@ def _describe_network(driver: Driver, network: NetworkSpec) -> tuple[object, ...
 
 
 def _format_stages(devices: Devices, direction: Direction) -> str:
-    stages = list_chain_stages(devices, direction)
+    stages = list_stage_names_of_devices(devices, direction)
     return " ".join(f"`{stage}`" for stage in stages) or "no stages"
 
 

@@ -20,10 +20,10 @@ from typing import Any
 import numpy as np
 
 import netsim
-from netsim.analysis.calibration import simulate_draft
+from netsim.analysis.calibration import simulate_imported_scenario
 from netsim.analysis.loading import loads
 from netsim.importers.live.api_models import ContainerStatsSample
-from netsim.importers.live.cost_fit import LoadLevel, fit_cpu_cost
+from netsim.importers.live.cost_fit import CpuUsageAtLoad, fit_cpu_cost
 from netsim.importers.live.importer import import_swarm
 from netsim.importers.live.recording import SwarmRecording, read_recording
 from netsim.scenario.overrides import Overrides
@@ -113,7 +113,7 @@ def read_recordings(case: Case) -> list[SwarmRecording]:
 @cache
 def import_case(case: Case) -> str:
     """Return the scenario that `netsim import` writes for a case."""
-    return import_swarm(read_recordings(case), simulate=simulate_draft).to_yaml()[0]
+    return import_swarm(read_recordings(case), simulate=simulate_imported_scenario).to_yaml()[0]
 
 
 @cache
@@ -191,7 +191,7 @@ def _list_latency_rows(cases: Sequence[Case]) -> Iterator[Sequence[str]]:
             verdict, latency_s = forecast_load(case, test["rps"])
             utilization = max(
                 float(np.mean(cpus))
-                / read_recordings(case)[0].count_task_cpus(
+                / read_recordings(case)[0].get_max_cpus_per_task(
                     f"{case.folder.partition('-')[0]}_{service}"
                 )
                 for service, cpus in test["cpus_by_step"].items()
@@ -219,7 +219,7 @@ def forecast_program(run: dict[str, Any]) -> tuple[float, float, float]:
     """
     light, limit = run["light"], run["cpu_limit"]
     totals = np.array([[light["duration_s"]], [light["requests"]], [light["app"]["cpu_s"]]])
-    cost = fit_cpu_cost([LoadLevel(totals[0], totals[1], totals[2], limit)], 1)
+    cost = fit_cpu_cost([CpuUsageAtLoad(totals[0], totals[1], totals[2], limit)], 1)
     return limit / cost.cpu_s, limit / cost.high_s, limit / cost.low_s
 
 

@@ -18,7 +18,7 @@ from statistics import fmean
 from typing import Any
 
 import netsim
-from netsim.analysis.calibration import simulate_draft
+from netsim.analysis.calibration import simulate_imported_scenario
 from netsim.analysis.loading import loads
 from netsim.importers.live.importer import import_swarm
 from netsim.importers.live.recording import read_recording
@@ -50,7 +50,7 @@ class PredictionCheck:
 @cache
 def import_recording_yaml(folder: Path) -> str:
     """Return the scenario that `netsim import` generates from a recording."""
-    return import_swarm([read_recording(folder)], simulate=simulate_draft).to_yaml()[0]
+    return import_swarm([read_recording(folder)], simulate=simulate_imported_scenario).to_yaml()[0]
 
 
 def load_recorded_scenario(folder: Path, load_factor: float = 1.0, **settings: str) -> Scenario:

@@ -11,7 +11,7 @@ import pytest
 import netsim
 from benchmarks.early_stopping import MEAN_LATENCY_S, count_covering_intervals, load_single_queue
 from netsim.analysis import early_stopping
-from netsim.analysis.early_stopping import plan_early_stops
+from netsim.analysis.early_stopping import build_early_stopping_rules
 from netsim.analysis.loading import loads
 from netsim.network.build import build_model
 from tests.helpers import SECOND_PS
@@ -27,7 +27,7 @@ load: {users: {from: outside, to: 'web:80', rate: 10000/s, connection: {pool: 50
 
 
 def list_planned_durations_s(overrides: dict[str, str]) -> list[float]:
-    rules = plan_early_stops(build_model(loads(BUSY, overrides=overrides)))
+    rules = build_early_stopping_rules(build_model(loads(BUSY, overrides=overrides)))
     return [rule.model.scenario.duration / SECOND_PS for rule in rules]
 
 
@@ -79,7 +79,7 @@ QueueRunner = Callable[[dict[str, str]], netsim.Result]
 @pytest.fixture
 def run_queue(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> QueueRunner:
     monkeypatch.setattr(early_stopping, "MIN_EVENTS_FOR_EARLY_STOP", 0)
-    monkeypatch.setattr(early_stopping, "MIN_WINDOW_EVENTS", 0)
+    monkeypatch.setattr(early_stopping, "MIN_SIM_EVENTS_PER_SHORT_RUN", 0)
     monkeypatch.setattr(early_stopping, "EARLY_STOP_PRECISION", 0.9)
     return lambda values: netsim.run(load_single_queue(tmp_path, {"duration": "8s", **values}))
 

@@ -29,7 +29,7 @@ def render_pieces(scenario: Scenario, *, failure_matrix: bool = False) -> list[s
     text, pieces = IncrementalRunText(verbose=False), []
 
     def show(partial: ResultData) -> None:
-        pieces.append(text.render_known_sections(partial))
+        pieces.append(text.render_finished_sections(partial))
 
     result = netsim.run(
         scenario,
@@ -38,7 +38,7 @@ def render_pieces(scenario: Scenario, *, failure_matrix: bool = False) -> list[s
         failure_matrix=failure_matrix,
         progress=netsim.ProgressCallbacks(on_partial_result=show),
     )
-    pieces.append(text.render_rest(result, None))
+    pieces.append(text.render_remaining_sections(result, None))
     assert "\n".join(filter(None, pieces)) == render_run(result)
     return pieces
 

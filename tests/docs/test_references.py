@@ -12,7 +12,7 @@ import yaml
 from typer.main import get_command
 
 import netsim
-from netsim.analysis.advice.root_cause import CAUSAL_ORDER
+from netsim.analysis.advice.root_cause import BOTTLENECKS_CAUSES_BEFORE_SYMPTOMS
 from netsim.cli.base import RENAMED_OPTIONS
 from netsim.cli.errors import ExitCode
 from netsim.cli.main import app
@@ -111,7 +111,7 @@ def test_result_reference_lists_every_section_status_and_bottleneck() -> None:
     expected = {
         *build_json_schema()["properties"],
         *get_args(LoadStatus),
-        *CAUSAL_ORDER,
+        *BOTTLENECKS_CAUSES_BEFORE_SYMPTOMS,
     }
 
     assert expected <= find_inline_code("result.md")

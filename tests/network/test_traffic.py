@@ -8,7 +8,7 @@ from itertools import product
 import pytest
 
 from netsim import NetsimError
-from netsim.network.traffic import DropRule, TrafficKind, encode_drop_rules
+from netsim.network.traffic import DropRule, TrafficKind, encode_drop_rules_as_node_masks
 
 KINDS = (TrafficKind.VXLAN, TrafficKind.ESP, TrafficKind.GOSSIP, TrafficKind.IPVS)
 
@@ -24,7 +24,7 @@ def test_masks_drop_exactly_what_the_rules_list(seed: int) -> None:
         for _ in range(9)
     ]
 
-    senders, receivers = encode_drop_rules(rules, 6)
+    senders, receivers = encode_drop_rules_as_node_masks(rules, 6)
 
     for kind, src, dst in product(KINDS, range(6), range(6)):
         is_listed = any(r.traffic & kind and src in r.senders and dst in r.receivers for r in rules)
@@ -35,7 +35,7 @@ def test_any_number_of_nodes_can_have_a_firewall() -> None:
     everyone = frozenset(range(50))
     firewalls = (DropRule(TrafficKind.ESP, frozenset([node]), everyone) for node in range(40))
 
-    senders, receivers = encode_drop_rules(
+    senders, receivers = encode_drop_rules_as_node_masks(
         [r for f in firewalls for r in f.in_both_directions()], 50
     )
 
@@ -48,4 +48,4 @@ def test_too_many_unrelated_rules_are_an_error() -> None:
     rules = [DropRule(TrafficKind.ESP, frozenset([n]), frozenset([n + 1])) for n in range(10)]
 
     with pytest.raises(NetsimError):
-        encode_drop_rules(rules, 11)
+        encode_drop_rules_as_node_masks(rules, 11)

@@ -470,7 +470,7 @@ class OracleSimulation:
                 + stage.per_packet_ps * packets
                 + stage.per_byte_fs * size_bytes // 1000
             )
-            cost = 0 if size_bytes <= stage.free_up_to_bytes else cost
+            cost = 0 if size_bytes <= stage.skip_up_to_payload_bytes else cost
             if stage.context == StageExecutionContext.LINK:
                 first, end = (
                     max(MIN_FRAME_BYTES, part + headers)

@@ -150,11 +150,11 @@ class EevdfCore:
         self.set_timer()
         return self.softirq_until_ps - self.clock.now_ps
 
-    def try_interrupt(self, cold_start_ps: int, moderation_ps: int) -> int:
+    def try_interrupt(self, cold_start_ps: int, interrupt_moderation_ps: int) -> int:
         """Return the cold start cost if an interrupt is raised now, and otherwise 0."""
         if (
             self.softirq_until_ps > self.clock.now_ps
-            or self.clock.now_ps < self.last_interrupt_ps + moderation_ps
+            or self.clock.now_ps < self.last_interrupt_ps + interrupt_moderation_ps
         ):
             return 0
         self.last_interrupt_ps = self.clock.now_ps

@@ -12,7 +12,7 @@ from benchmarks.published import (
     cross_validate_ranges,
     derive_cost_factors,
 )
-from netsim.results.metrics.cost_range import load_cost_spread
+from netsim.results.metrics.cost_range import load_network_stack_uncertainty
 
 pytestmark = pytest.mark.slow
 
@@ -30,7 +30,9 @@ def test_28_of_40_predictions_are_within_tolerance(comparisons: list[PublishedCo
 def test_range_factors_are_those_that_the_figures_imply(
     comparisons: list[PublishedComparison],
 ) -> None:
-    assert load_cost_spread()[:2] == pytest.approx(derive_cost_factors(comparisons), abs=0.05)
+    assert load_network_stack_uncertainty()[:2] == pytest.approx(
+        derive_cost_factors(comparisons), abs=0.05
+    )
 
 
 def test_ranges_contain_80_percent_of_a_left_out_publication(

@@ -14,7 +14,7 @@ from netsim.report.messages import render
 from netsim.results.docker_releases import (
     describe_docker_setup,
     list_bugs_fixed_in_later_releases,
-    list_release_assumptions,
+    list_docker_release_assumptions,
     list_release_differences,
 )
 from netsim.results.schema.setup import DockerSetup
@@ -108,7 +108,7 @@ def test_relevant_defect_names_the_release_that_fixes_it(
 def test_assumptions_name_each_release_and_those_that_were_not_measured() -> None:
     scenario = loads(SWARM, "s", {"swarm.engine": "29.7", "nodes.w.engine": "27.3"})
 
-    releases, unmeasured = list_release_assumptions(scenario)
+    releases, unmeasured = list_docker_release_assumptions(scenario)
 
     assert "29.7 (m) and 27.3 (w)" in render(releases)
     assert unmeasured.params["releases"] == ("27.3",)

@@ -13,8 +13,8 @@ from benchmarks.lab.fit import ENDPOINTS_BY_PATH, LAB_DATA_DIR, SCENARIO_TEMPLAT
 from netsim.analysis.loading import loads
 from netsim.network.build import build_model
 from netsim.network.linux.host_profile import load_profile
-from netsim.report.presentation.capacity import list_network_range_notes
-from netsim.results.metrics.cost_range import load_cost_spread
+from netsim.report.presentation.capacity import list_network_uncertainty_notes
+from netsim.results.metrics.cost_range import load_network_stack_uncertainty
 from netsim.results.metrics.workloads import compute_workload_metrics
 from netsim.results.schema.workloads import WorkloadMetrics
 from tests.helpers import simulate_data_plane
@@ -71,7 +71,7 @@ def simulate_with_scaled_stages(text: str, factor: float) -> WorkloadMetrics:
 )
 def test_range_matches_simulations_with_scaled_stage_costs(load: str, nic: str) -> None:
     """The estimate is linear in the costs, and the simulation is not quite, hence 10%."""
-    text, spread = format_scenario(load, nic), load_cost_spread()
+    text, spread = format_scenario(load, nic), load_network_stack_uncertainty()
 
     x = run(text).workload_metrics["x"]
 
@@ -97,7 +97,7 @@ def test_range_matches_simulations_with_scaled_stage_costs(load: str, nic: str) 
     ids=["small messages", "fast link", "busy server", "slow link"],
 )
 def test_report_shows_the_range_only_if_the_stack_matters(text: str, note_count: int) -> None:
-    assert len(list(list_network_range_notes(run(text)))) == note_count
+    assert len(list(list_network_uncertainty_notes(run(text)))) == note_count
 
 
 @pytest.mark.slow
@@ -118,4 +118,4 @@ def test_tail_factor_is_the_median_of_the_recording() -> None:
 
     ratios = [median(each["p99_us"]) / median(each["p50_us"]) for each in paths]
 
-    assert load_cost_spread().tail == pytest.approx(median(ratios), abs=0.05)
+    assert load_network_stack_uncertainty().tail == pytest.approx(median(ratios), abs=0.05)

@@ -6,7 +6,7 @@ from netsim.analysis.loading import loads
 from netsim.analysis.run import run
 from netsim.core.errors import NetsimError
 from netsim.core.time_units import PS_PER_S
-from netsim.importers.live.calibration import SimulatedLoad
+from netsim.importers.live.calibration import CalibrationRunResult
 from netsim.scenario.load_factor import compute_load_factor_for_rate, scale_scenario_load
 from netsim.scenario.replace import replace_values
 from netsim.scenario.schema.root import Scenario
@@ -30,7 +30,7 @@ def choose_duration_ps(rps: float) -> int:
     return round(min(MAX_DURATION_S, max(1, round(REQUESTS_PER_SIMULATION / rps))) * PS_PER_S)
 
 
-def simulate_draft(text: str, rps: float) -> SimulatedLoad | None:
+def simulate_imported_scenario(text: str, rps: float) -> CalibrationRunResult | None:
     """Simulate the YAML text of an imported scenario at a total external rate in req/s.
 
     Returns None if the scenario cannot be simulated. `netsim run` then reports the reason.
@@ -53,4 +53,4 @@ def simulate_draft(text: str, rps: float) -> SimulatedLoad | None:
         route: {key: each.value or 0.0 for key, each in metrics.latency_s.items()}
         for route, metrics in {"": workload, **workload.routes}.items()
     }
-    return SimulatedLoad(cpu_s, latency_s)
+    return CalibrationRunResult(cpu_s, latency_s)

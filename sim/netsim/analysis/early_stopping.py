@@ -34,16 +34,16 @@ from netsim.simulation.runner.workload_size import estimate_workload_size
 MIN_EVENTS_FOR_EARLY_STOP = 25e6
 #: The half-width of the confidence intervals, as a fraction of the value, that is precise enough.
 EARLY_STOP_PRECISION = 0.1
-SHORT_RUN_COUNT, FULL_RUNS_BEFORE_CHECK = 4, 3
+SHORT_RUN_COUNT, MIN_FULL_RUNS_BEFORE_EARLY_STOP = 4, 3
 #: A short run measures at least this long, this many events, and this many requests of each
 #: workload, which puts 40 of them above the p99. Its warm-up is half as long as that period.
-MIN_WINDOW_S, MIN_WINDOW_EVENTS, MIN_WINDOW_REQUESTS = 1, 5e5, 4000
-WINDOW_GROWTH_FACTOR = 4
+MIN_SHORT_RUN_DURATION_S, MIN_SIM_EVENTS_PER_SHORT_RUN, MIN_REQUESTS_PER_SHORT_RUN = 1, 5e5, 4000
+SHORT_RUN_DURATION_GROWTH_FACTOR = 4
 #: Short runs are tried only if they cost at most this fraction of the full ones.
 MAX_SHORT_RUN_COST_FRACTION = 0.3
 #: The queues of an M/M/1 system settle in 5 to 8 times its p99 if it is 85% to 90% utilized, and
 #: in far longer above that (the relaxation time; Morse, Operations Research 3, 1955).
-MIN_WARMUP_TO_P99_RATIO, MAX_SETTLED_UTILIZATION = 5, 0.88
+MIN_WARMUP_TO_P99_RATIO, MAX_UTILIZATION_FOR_SHORT_RUNS = 5, 0.88
 
 #: The keys that have the same effect in any second of a run, by section. A scenario that sets any
 #: other key of these sections, including a key that is added later, is simulated in full.
@@ -77,7 +77,7 @@ class EarlyStoppingRule(StoppingRule):
     model: Model
     is_short: bool
 
-    def plan_next_batch(self, scenario: Scenario, records: Sequence[RunRecord]) -> bool:
+    def plan_more_runs_if_needed(self, scenario: Scenario, records: Sequence[RunRecord]) -> bool:
         """Check the finished runs in `records`, and return whether this rule needs more.
 
         If the runs are conclusive and precise enough, this sets `stop_reason` to "decided".
@@ -87,14 +87,16 @@ class EarlyStoppingRule(StoppingRule):
         self._check_precision(scenario, records)
         if self.least_precise_metric and self.least_precise_metric[1] <= self.target_precision:
             metrics = compute_run_metrics(self.model, records)
-            if _are_thresholds_decided(metrics) and (not self.is_short or _has_settled(metrics)):
+            if _are_thresholds_decided(metrics) and (
+                not self.is_short or _has_reached_steady_state(metrics)
+            ):
                 self.stop_reason = "decided"
                 return False
         self.planned_runs, self.target_precision = scenario.runs, None
         return not self.is_short
 
 
-def plan_early_stops(model: Model) -> list[EarlyStoppingRule]:
+def build_early_stopping_rules(model: Model) -> list[EarlyStoppingRule]:
     """Return the rules for ending a large simulation early, the one with the shortest runs first.
 
     The caller simulates with each rule in turn until one sets its `stop_reason`. The last rule
@@ -114,7 +116,7 @@ def plan_early_stops(model: Model) -> list[EarlyStoppingRule]:
     models = [*(replace(model, scenario=each) for each in windows), model]
     return [
         EarlyStoppingRule(
-            FULL_RUNS_BEFORE_CHECK if each is model else SHORT_RUN_COUNT,
+            MIN_FULL_RUNS_BEFORE_EARLY_STOP if each is model else SHORT_RUN_COUNT,
             EARLY_STOP_PRECISION,
             model=each,
             is_short=each is not model,
@@ -140,9 +142,9 @@ def _iter_short_scenarios(scenario: Scenario, events_per_run: float) -> Iterator
     ]
     window_s = math.ceil(
         max(
-            MIN_WINDOW_S,
-            MIN_WINDOW_EVENTS * full_s / events_per_run,
-            max([MIN_WINDOW_REQUESTS, *requests]) / min(rates.values()),
+            MIN_SHORT_RUN_DURATION_S,
+            MIN_SIM_EVENTS_PER_SHORT_RUN * full_s / events_per_run,
+            max([MIN_REQUESTS_PER_SHORT_RUN, *requests]) / min(rates.values()),
             # The warm-up uses each connection twice.
             *(4 * scenario.load[name].connection.pool / rate for name, rate in rates.items()),
         )
@@ -151,7 +153,7 @@ def _iter_short_scenarios(scenario: Scenario, events_per_run: float) -> Iterator
         window_ps = window_s * PS_PER_S
         warmup_ps = min(window_ps // 2, scenario.warmup_ps)
         yield scenario.model_copy(update={"duration": window_ps, "warmup": warmup_ps})
-        window_s *= WINDOW_GROWTH_FACTOR
+        window_s *= SHORT_RUN_DURATION_GROWTH_FACTOR
 
 
 def _is_time_invariant(scenario: Scenario) -> bool:
@@ -208,12 +210,12 @@ def _are_thresholds_decided(metrics: RunMetrics) -> bool:
     return all(verdict.status != "inconclusive" for verdict in verdicts)
 
 
-def _has_settled(metrics: RunMetrics) -> bool:
+def _has_reached_steady_state(metrics: RunMetrics) -> bool:
     """Return whether short runs reached a steady state, so that longer ones would show the same."""
     scenario = metrics.model.scenario
     max_p99_s = scenario.warmup_ps / PS_PER_S / MIN_WARMUP_TO_P99_RATIO
     return (
-        (metrics.bottleneck.utilization.value or 0.0) <= MAX_SETTLED_UTILIZATION
+        (metrics.bottleneck.utilization.value or 0.0) <= MAX_UTILIZATION_FOR_SHORT_RUNS
         and all(
             each.sent == each.completed and (each.latency_s["p99"].value or math.inf) <= max_p99_s
             for each in metrics.workloads.values()

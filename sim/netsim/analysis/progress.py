@@ -5,7 +5,10 @@ from __future__ import annotations
 import threading
 from collections.abc import Callable
 
-from netsim.analysis.failure_matrix.build import MIN_CASE_COUNT, TYPICAL_CASE_DURATION_S
+from netsim.analysis.failure_matrix.build import (
+    REQUIRED_FAILURE_CASE_COUNT,
+    TYPICAL_FAILURE_CASE_DURATION_S,
+)
 from netsim.core.time_units import PS_PER_S
 from netsim.scenario.schema.root import Scenario
 from netsim.simulation.runner.cost_model import RunTimeAndMemoryEstimate
@@ -45,21 +48,27 @@ class ProgressTracker:
     ) -> None:
         self._cost, self._on_progress = cost, on_progress or (lambda fraction: None)
         self._has_advice, self._has_matrix = advice, matrix
-        self._time_per_simulated_s = cost.simulation_time_s / _get_length_s(scenario)
+        self._time_per_simulated_s = cost.simulation_time_s / _get_duration_with_warmup_s(scenario)
         self._expected_s: dict[str, float] = {}
         self._done: dict[str, float] = {}
         self._discarded_s = self._reported = 0.0
         self._lock = threading.Lock()
 
-    def expect_runs(self, scenario: Scenario, runs: int) -> None:
+    def set_expected_runs(self, scenario: Scenario, runs: int) -> None:
         """Set the expected time of all steps, given that `scenario` will be simulated `runs` times.
 
         Call this again if short runs were inconclusive and longer ones follow. The time of the
         discarded runs then counts as work done.
         """
-        run_s = self._cost.setup_time_s + self._time_per_simulated_s * _get_length_s(scenario)
+        run_s = self._cost.setup_time_s + self._time_per_simulated_s * _get_duration_with_warmup_s(
+            scenario
+        )
         analysis_s = max(MIN_ANALYSIS_TIME_S, TRIALS_TO_RUNS_TIME_RATIO * runs * run_s)
-        cases_s = MIN_CASE_COUNT * TYPICAL_CASE_DURATION_S * self._time_per_simulated_s
+        cases_s = (
+            REQUIRED_FAILURE_CASE_COUNT
+            * TYPICAL_FAILURE_CASE_DURATION_S
+            * self._time_per_simulated_s
+        )
         self._discarded_s += self._expected_s.get("runs", 0.0)
         self._done = {}
         self._expected_s = {
@@ -72,11 +81,11 @@ class ProgressTracker:
         """Return the expected wall-clock time of all steps, with at most two threads busy."""
         return self._cost.process_startup_time_s + sum(self._expected_s.values()) / min(threads, 2)
 
-    def report_runs(self, fraction: float) -> None:
+    def report_run_progress(self, fraction: float) -> None:
         """Record the fraction of the runs that is done."""
         self._report(runs=fraction)
 
-    def report_trials(self, count: int) -> None:
+    def report_trial_count(self, count: int) -> None:
         """Advance the progress, given that `count` extra simulations of variants have finished."""
         self._report(trials=1 - REMAINING_PROGRESS_DECAY_PER_TRIAL**count)
 
@@ -84,7 +93,7 @@ class ProgressTracker:
         """Mark the search for the maximum load and for recommended changes as complete."""
         self._report(trials=1.0)
 
-    def report_matrix(self, fraction: float) -> None:
+    def report_failure_matrix_progress(self, fraction: float) -> None:
         """Record the fraction of the failure matrix that is done."""
         self._report(matrix=fraction)
 
@@ -101,5 +110,5 @@ class ProgressTracker:
             self._on_progress(self._reported)
 
 
-def _get_length_s(scenario: Scenario) -> float:
+def _get_duration_with_warmup_s(scenario: Scenario) -> float:
     return (scenario.duration + scenario.warmup_ps) / PS_PER_S

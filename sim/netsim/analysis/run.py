@@ -14,7 +14,7 @@ from netsim.analysis.advice.advise import (
     CompletedSimulation,
     build_capacity_and_advice_summary,
 )
-from netsim.analysis.early_stopping import plan_early_stops
+from netsim.analysis.early_stopping import build_early_stopping_rules
 from netsim.analysis.failure_matrix.build import start_failure_matrix
 from netsim.analysis.loading import load
 from netsim.analysis.progress import ProgressTracker
@@ -154,7 +154,7 @@ def run(
 
     is_fixed = runs or stopping.precision or baseline or not stopping.allow_early_stop
     is_fixed = is_fixed or bool(scenario.sessions)  # They need the whole warm-up to connect.
-    early_stops = [] if is_fixed or work.engine == "flow" else plan_early_stops(model)
+    early_stops = [] if is_fixed or work.engine == "flow" else build_early_stopping_rules(model)
     attempts: list[tuple[Model, StoppingRule]] = [(each.model, each) for each in early_stops]
     attempts = attempts or [(model, rule)]
     has_matrix = failure_matrix and level != "none"
@@ -163,11 +163,11 @@ def run(
     )
     started_at_s = time.perf_counter()
     for model, rule in attempts:
-        tracker.expect_runs(model.scenario, rule.planned_runs)
+        tracker.set_expected_runs(model.scenario, rule.planned_runs)
         if progress.on_forecast is not None and rule is attempts[0][1]:
             progress.on_forecast(tracker.estimate_total_s(work.threads))
         records, interrupted = run_replications(
-            work._replace(model=model), rule, execution.dask_address, tracker.report_runs
+            work._replace(model=model), rule, execution.dask_address, tracker.report_run_progress
         )
         if interrupted or rule.stop_reason:
             break
@@ -236,7 +236,11 @@ def _analyze(
     def start_matrix(summary: Summary) -> None:
         if command.failure_matrix and level != "none" and not finish_matrix:
             matrix = start_failure_matrix(
-                completed, level, should_stop, tracker.report_matrix, summary.failing_workloads
+                completed,
+                level,
+                should_stop,
+                tracker.report_failure_matrix_progress,
+                summary.failing_workloads,
             )
             finish_matrix.append(stack.enter_context(matrix))
 
@@ -254,7 +258,7 @@ def _analyze(
             completed,
             "none" if is_interrupted else level,
             flag.is_set,
-            tracker.report_trials,
+            tracker.report_trial_count,
             show_capacity_and_start_matrix,
         )
         is_complete = not flag.is_set()

@@ -199,7 +199,7 @@ def _estimate_idle_cpu_usage_by_service(recording: SwarmRecording) -> dict[str, 
     idle_cores = {}
     for service in recording.swarm.services:
         levels = list(
-            split_into_load_levels(recording, service, recording.count_task_cpus(service))
+            split_into_load_levels(recording, service, recording.get_max_cpus_per_task(service))
         )
         if any(level.rps for level in levels):
             idle_cores[service] = fit_cpu_cost(levels, 1).idle_cpus

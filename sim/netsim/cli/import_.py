@@ -118,7 +118,7 @@ def import_scenario(
 
     source = live.TrafficSource(requests, log_format, prometheus_url)
     if swarm_count:
-        from netsim.analysis.calibration import simulate_draft
+        from netsim.analysis.calibration import simulate_imported_scenario
 
         imported: ImportedStack | None = import_swarm(
             [live.measure_swarm(hosts, duration, source, quiet=quiet)]
@@ -127,7 +127,7 @@ def import_scenario(
             *files,
             load=load_rps,
             env_files=env_files or (),
-            simulate=simulate_draft,
+            simulate=simulate_imported_scenario,
         )
     else:
         traffic = source.read(quiet=quiet)

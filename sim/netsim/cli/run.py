@@ -177,7 +177,7 @@ def run_scenario(
     create_output_directory(out)
     text = IncrementalRunText(verbose=verbose)
     shows_text = output_format is OutputFormat.TEXT and not quiet
-    render_partial = text.render_known_sections if shows_text else None
+    render_partial = text.render_finished_sections if shows_text else None
     with show_progress(quiet=quiet, render_partial=render_partial) as progress:
         result = run(
             model,
@@ -200,7 +200,7 @@ def run_scenario(
     print_warnings(result.warnings)
     print_result(
         result.to_json,
-        lambda: text.render_rest(result, report_path),
+        lambda: text.render_remaining_sections(result, report_path),
         output_format,
         quiet=quiet,
     )

@@ -10,7 +10,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 
 from netsim.scenario.programs import (
-    OPTION_UNKNOWN,
+    OPTION_VALUE_UNKNOWN,
     Program,
     identify_program,
     list_program_and_ancestors,
@@ -24,7 +24,7 @@ _SHELL_COMMAND_PATTERN = re.compile(r"""(?:'[^']*'|"[^"]*"|>&|\\\n|[^;&\n])+""")
 #: Shell commands that can follow the one that starts the server.
 _SCRIPT_EPILOGUE_PATTERN = re.compile(r"\s*(?:$|#|(?:wait|done|fi|exit|sleep|tail)\b)")
 _VARIABLE_PATTERN = re.compile(r"\$(?:\{(\w+)(?::?-([^}]*))?\}|(\w+))")
-_VALUE_PATTERN = r"""["']?([^\s"';]+)"""
+_OPTION_VALUE_PATTERN = r"""["']?([^\s"';]+)"""
 
 
 @dataclass(slots=True)
@@ -102,10 +102,10 @@ class CommandLine:
             options.spellings.update(spelling for spelling, _ in found)
             if found:
                 value = program.parse_option(name, found[0][1])
-                options.values[name] = OPTION_UNKNOWN if value is None else value
+                options.values[name] = OPTION_VALUE_UNKNOWN if value is None else value
                 options.unreadable += [found[0][0]] if value is None else []
             elif missing_file:
-                options.values[name] = OPTION_UNKNOWN
+                options.values[name] = OPTION_VALUE_UNKNOWN
                 options.unreadable.append(missing_file[1])
         return options
 
@@ -124,11 +124,11 @@ class CommandLine:
             for flag in option.get("flags", ())
         ]
         if flags:
-            pattern = rf"(?<!\S)({'|'.join(flags)})[ =]?{_VALUE_PATTERN}"
+            pattern = rf"(?<!\S)({'|'.join(flags)})[ =]?{_OPTION_VALUE_PATTERN}"
             yield from reversed(re.findall(pattern, arguments))
         in_files = []
         if directive := option.get("directive"):
-            pattern = rf"(?<![\w.])({directive})(?:[ \t]*[=:][ \t]*|[ \t]+){_VALUE_PATTERN}"
+            pattern = rf"(?<![\w.])({directive})(?:[ \t]*[=:][ \t]*|[ \t]+){_OPTION_VALUE_PATTERN}"
             yield from reversed(re.findall(pattern, arguments))
             scripts = self._expand_variables(self._scripts) if option.get("in_scripts") else ""
             in_files = re.findall(pattern, f"{config}\n{scripts}")[::-1]

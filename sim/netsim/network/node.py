@@ -52,7 +52,8 @@ class SwarmNode:
         hostname: The value that `node.hostname` constraints match. If empty, they match `name`.
         engine_labels: The labels of its Docker Engine.
         vpn: The VPN that carries its traffic to other nodes, if any.
-        private_mtu_bytes: The MTU of its interface to other nodes, or None if that is the NIC.
+        inter_node_interface_mtu_bytes: The MTU of its interface to other nodes, or None if that is
+            the NIC.
     """
 
     name: str
@@ -74,7 +75,7 @@ class SwarmNode:
     hostname: str = ""
     engine_labels: Mapping[str, str] = field(default_factory=dict)
     vpn: VpnImplementation | None = None
-    private_mtu_bytes: int | None = None
+    inter_node_interface_mtu_bytes: int | None = None
 
     @property
     def is_virtual_machine(self) -> bool:
@@ -102,7 +103,7 @@ class SwarmNode:
     @property
     def underlay_mtu_bytes(self) -> int:
         """The MTU of the route to other nodes, from which tunnels derive the path MTU."""
-        return self.private_mtu_bytes or self.nic.mtu
+        return self.inter_node_interface_mtu_bytes or self.nic.mtu
 
     @property
     def vpn_header_bytes(self) -> int:

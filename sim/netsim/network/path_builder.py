@@ -6,7 +6,7 @@ from collections.abc import Callable
 from dataclasses import replace
 from typing import Any
 
-from netsim.network.linux.host_profile import INSERTED_STAGE_RULES, StageCost
+from netsim.network.linux.host_profile import EXTRA_STAGE_INSERTION_RULES, StageCost
 from netsim.network.node import SwarmNode
 from netsim.network.stage import PacketPath, PacketStage, StageExecutionContext
 from netsim.network.traffic import TrafficKind
@@ -16,7 +16,9 @@ TCP_IP_HEADER_BYTES = 52
 #: IPv4 header 20, UDP header 8.
 UDP_IP_HEADER_BYTES = 28
 CPU_WAKEUP_STAGE = "core.wake"  # A pure delay that uses no CPU time.
-STAGES_WITH_FOLLOW_UPS = {name for after, _ in INSERTED_STAGE_RULES.values() for name in after}
+STAGES_FOLLOWED_BY_EXTRA_STAGES = {
+    name for after, _ in EXTRA_STAGE_INSERTION_RULES.values() for name in after
+}
 
 
 class PathBuilder:
@@ -26,8 +28,8 @@ class PathBuilder:
         mtu_bytes: The largest IP packet that the sender creates.
         udp: Whether the packet is a datagram, which is never segmented or merged.
         can_fragment: Whether a node fragments tunnel packets that exceed its NIC's MTU.
-        find_black_hole_bytes: Returns the inner packet size above which a node's tunnel silently
-            drops TCP packets, or None if it drops none.
+        find_pmtu_black_hole_bytes: Returns the inner packet size above which a node's tunnel
+            silently drops TCP packets, or None if it drops none.
 
     Attributes:
         node: The node that is processing the packet; see `set_cpu_context`.
@@ -39,7 +41,8 @@ class PathBuilder:
         fragments: The number of IP fragments of a payload above `unfragmented_bytes`. Each has at
             most `fragment_mtu_bytes`.
         uses_lro: Whether the receiving NIC has merged the packets (large receive offload).
-        is_between_guests: Whether the packet has only crossed a hypervisor's virtual switch.
+        is_between_vms_on_same_hypervisor: Whether the packet has only crossed a hypervisor's
+            virtual switch.
     """
 
     node: SwarmNode
@@ -50,11 +53,11 @@ class PathBuilder:
         *,
         udp: bool = False,
         can_fragment: bool = False,
-        find_black_hole_bytes: Callable[[SwarmNode], int | None] = lambda node: None,
+        find_pmtu_black_hole_bytes: Callable[[SwarmNode], int | None] = lambda node: None,
     ) -> None:
         self.udp = udp
         self.can_fragment = can_fragment
-        self.find_black_hole_bytes = find_black_hole_bytes
+        self.find_pmtu_black_hole_bytes = find_pmtu_black_hole_bytes
         self.transport_header_bytes = UDP_IP_HEADER_BYTES if udp else TCP_IP_HEADER_BYTES
         self.header_bytes = self.transport_header_bytes
         self.mss_bytes = mtu_bytes - self.transport_header_bytes
@@ -62,7 +65,9 @@ class PathBuilder:
         self.context = StageExecutionContext.THREAD
         self.is_destination = False
         self.traffic_kind = TrafficKind.OTHER
-        self.is_encapsulated = self.is_segmented = self.uses_lro = self.is_between_guests = False
+        self.is_encapsulated = self.is_segmented = self.uses_lro = (
+            self.is_between_vms_on_same_hypervisor
+        ) = False
         self.black_hole_bytes = self.unfragmented_bytes = -1
         self.fragments, self.fragment_mtu_bytes = 1, 0
         self.packets_per_rx_batch = self.tsq_limit_bytes = 0
@@ -163,7 +168,7 @@ class PathBuilder:
             PacketStage(name, *location, fixed_ps, per_packet_ps, per_byte_fs, **fields)
         )
 
-    def list_follow_up_stages(self, name: str) -> list[str]:
+    def list_extra_stages_after(self, name: str) -> list[str]:
         """Return the extra processing steps that follow the step `name` on the current node.
 
         The rules are in `data/stages.yaml`.
@@ -173,14 +178,16 @@ class PathBuilder:
         node = self.node
         return [
             stage
-            for stage, (after, guests) in INSERTED_STAGE_RULES.items()
+            for stage, (after, guests) in EXTRA_STAGE_INSERTION_RULES.items()
             if name in after
             and (node.hypervisor_nic is not None if guests else node.profile.cost(stage).has_cost)
         ]
 
-    def add_follow_up_stages(self, name: str) -> None:
+    def add_extra_stages_after(self, name: str) -> None:
         """Append the extra steps, such as hypervisor processing, that follow the step `name`."""
-        for stage in self.list_follow_up_stages(name) if name in STAGES_WITH_FOLLOW_UPS else ():
+        for stage in (
+            self.list_extra_stages_after(name) if name in STAGES_FOLLOWED_BY_EXTRA_STAGES else ()
+        ):
             self.add_cpu_stage(stage)
 
     def add_delay(self, location: str, name: str, delay_ps: int, bytes_added: int = 0) -> None:

@@ -105,7 +105,7 @@ class PacketStage(NamedTuple):
         fragments: The number of IP fragments of a packet above `max_payload_bytes` on a link.
         rps_mode: 0 without RPS. Otherwise the stage runs on the flow's CPU, whose backlog holds one
             entry per skb (1) or per wire packet (2).
-        free_up_to_bytes: The stage is skipped for payloads up to this size. -1 means never.
+        skip_up_to_payload_bytes: The stage is skipped for payloads up to this size. -1 means never.
         counter: The device counter that a packet increments here, if any.
         traffic_kind: On a link, the packet's `TrafficKind`. It includes `ICMP` where an external
             client's full segments are too large until it has discovered the path MTU.
@@ -128,7 +128,7 @@ class PacketStage(NamedTuple):
     split_write_ps: int = 0
     fragments: int = 1
     rps_mode: int = 0
-    free_up_to_bytes: int = -1
+    skip_up_to_payload_bytes: int = -1
     counter: DeviceCounterKey | None = None
     traffic_kind: int = 0
 

@@ -14,7 +14,7 @@ from typing import NamedTuple
 from netsim.core.errors import NetsimError
 
 MAX_RULES_PER_TRAFFIC_KIND = 9
-_KIND_MASKS = tuple(
+_BIT_MASK_PER_TRAFFIC_KIND = tuple(
     (2**MAX_RULES_PER_TRAFFIC_KIND - 1) << (MAX_RULES_PER_TRAFFIC_KIND * kind) for kind in range(7)
 )
 
@@ -31,7 +31,7 @@ class TrafficKind:
     connections through its load balancers, which are refused instead of dropped.
     """
 
-    VXLAN, ESP, GOSSIP, CONTROL, OTHER, ICMP, IPVS = _KIND_MASKS
+    VXLAN, ESP, GOSSIP, CONTROL, OTHER, ICMP, IPVS = _BIT_MASK_PER_TRAFFIC_KIND
     OVERLAY = VXLAN | ESP
     CONTROL_PLANE = GOSSIP | CONTROL
     BETWEEN_NODES = OVERLAY | CONTROL_PLANE | OTHER
@@ -72,7 +72,9 @@ class DropRule(NamedTuple):
         )
 
 
-def encode_drop_rules(rules: Iterable[DropRule], node_count: int) -> tuple[list[int], list[int]]:
+def encode_drop_rules_as_node_masks(
+    rules: Iterable[DropRule], node_count: int
+) -> tuple[list[int], list[int]]:
     """Encode rules that drop traffic between nodes as two bit masks per node.
 
     Each rule gets one bit for each kind of traffic that it drops. A packet is dropped if its
@@ -86,9 +88,9 @@ def encode_drop_rules(rules: Iterable[DropRule], node_count: int) -> tuple[list[
             or the same receivers have been merged.
     """
     rules, masks = list(rules), ([0] * node_count, [0] * node_count)
-    for kind in _KIND_MASKS:
+    for kind in _BIT_MASK_PER_TRAFFIC_KIND:
         pairs = [(rule.senders, rule.receivers) for rule in rules if rule.traffic & kind]
-        pairs = _merge_and_swap(_merge_and_swap(pairs))
+        pairs = _merge_by_first_set_and_swap(_merge_by_first_set_and_swap(pairs))
         if len(pairs) > MAX_RULES_PER_TRAFFIC_KIND:
             raise NetsimError(
                 f"cannot block one kind of traffic between more than {MAX_RULES_PER_TRAFFIC_KIND} "
@@ -101,7 +103,7 @@ def encode_drop_rules(rules: Iterable[DropRule], node_count: int) -> tuple[list[
     return masks
 
 
-def _merge_and_swap(
+def _merge_by_first_set_and_swap(
     pairs: list[tuple[frozenset[int], frozenset[int]]],
 ) -> list[tuple[frozenset[int], frozenset[int]]]:
     """Merge pairs of node sets that have the same first set, and swap the sets in each pair.

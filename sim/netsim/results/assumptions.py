@@ -11,7 +11,7 @@ from netsim.network.model.entities import Model
 from netsim.network.model.fabric import nodes_by_rack, site_of
 from netsim.network.model.gossip_load import steady_gossip_bps
 from netsim.network.model.swarm_constants import load_swarm_constants
-from netsim.results.docker_releases import list_release_assumptions
+from netsim.results.docker_releases import list_docker_release_assumptions
 from netsim.scenario.call_graph import compute_call_depth_limit
 from netsim.scenario.engine_versions import get_engine_behavior_value
 from netsim.scenario.instance_types import load_machine_catalog
@@ -31,7 +31,7 @@ def list_assumptions(model: Model, engine: str) -> Iterator[Message]:
     yield from _list_fabric_assumptions(model)
     yield from _list_hardware_assumptions(scenario)
     yield from _list_host_profile_source_notes(model)
-    yield from list_release_assumptions(scenario)
+    yield from list_docker_release_assumptions(scenario)
     yield from _list_software_assumptions(scenario)
     yield from _list_control_plane_assumptions(model, engine)
     yield message("modeling.warmup", warmup_s=scenario.warmup_ps / PS_PER_S)

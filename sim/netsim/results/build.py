@@ -11,13 +11,16 @@ from netsim.core.time_units import PS_PER_S
 from netsim.network.limits import check_limits
 from netsim.network.model.entities import Model
 from netsim.results.findings import collect_findings
-from netsim.results.measured_load import find_latency_contradictions
+from netsim.results.measured_load import warn_if_latency_far_from_measured
 from netsim.results.metrics.burst_credit import compute_nic_burst_credit_metrics
 from netsim.results.metrics.connection_limits import (
     add_response_time_to_think_time,
-    find_tighter_connection_limit,
+    find_connection_limit_bottleneck,
 )
-from netsim.results.metrics.cost_range import add_network_ranges, load_cost_spread
+from netsim.results.metrics.cost_range import (
+    add_latency_and_throughput_ranges,
+    load_network_stack_uncertainty,
+)
 from netsim.results.metrics.failovers import compute_failover_metrics
 from netsim.results.metrics.failure_domains import compute_failure_domain_metrics
 from netsim.results.metrics.queues import compute_queue_metrics
@@ -72,7 +75,7 @@ def build_result(
     scenario, first = model.scenario, records[0]
     metrics = compute_run_metrics(model, records)
     measured_model = add_response_time_to_think_time(model, metrics.workloads)
-    limit = find_tighter_connection_limit(measured_model, metrics.bottleneck)
+    limit = find_connection_limit_bottleneck(measured_model, metrics.bottleneck)
     metrics = replace(metrics, bottleneck=limit or _add_source_position_to_bottleneck(metrics))
     samples = collect_per_run_values_by_metric(metrics, MAX_RESOURCES_IN_JSON)
     baseline_samples = (
@@ -84,7 +87,7 @@ def build_result(
     )
     burst_credit = compute_nic_burst_credit_metrics(model, records)
     warnings = [warning for record in records for warning in record.warnings]
-    warnings += find_latency_contradictions(metrics)
+    warnings += warn_if_latency_far_from_measured(metrics)
     # Latency changes when burst credit runs out, and a longer warm-up would not fix that.
     if not any(nic.exhausted_runs for nic in burst_credit):
         warnings = [*find_warmup_warnings(scenario, records), *warnings]
@@ -99,7 +102,9 @@ def build_result(
             *evaluate_implicit_thresholds(metrics, failovers, findings),
         ],
         findings=findings,
-        workloads=add_network_ranges(model, metrics.workloads, busiest, load_cost_spread()),
+        workloads=add_latency_and_throughput_ranges(
+            model, metrics.workloads, busiest, load_network_stack_uncertainty()
+        ),
         bottleneck=metrics.bottleneck,
         nodes=metrics.nodes,
         resources=busiest,

@@ -10,11 +10,11 @@ from collections.abc import Callable, Iterator, Mapping
 from ipaddress import IPv4Network
 
 from netsim.core.messages import Message, message
-from netsim.network.drivers.bridge import has_gateway_options
+from netsim.network.drivers.bridge import sets_gateway_mode_or_masquerade
 from netsim.network.limits.base import NEAR_LIMIT_USAGE_FRACTION
 from netsim.network.limits.open_files import open_connections_per_task, open_file_limit
 from netsim.network.model.entities import Model
-from netsim.network.model.required_ports import list_networks_with_traffic
+from netsim.network.model.required_ports import list_networks_by_traffic_kind
 from netsim.network.traffic import TrafficKind
 from netsim.results.schema.setup import DockerSetup
 from netsim.scenario.engine_defects import find_safe_upgrade, load_engine_defects
@@ -46,7 +46,7 @@ DOCKER_API_CLIENT_IMAGE_KEYWORDS = (
 #: With this many VIPs on one overlay network, programming them one at a time is noticeably slow.
 MIN_VIPS_FOR_SLOW_LOAD_BALANCER_SETUP = 30
 #: From this number of tasks on, a swarm's state counts as large. The figure is an assumption.
-MIN_TASKS_FOR_LARGE_STATE = 1000
+MIN_TASKS_FOR_LARGE_SWARM = 1000
 
 
 def _has_docker_api_client(model: Model) -> bool:
@@ -67,7 +67,7 @@ def _has_task_stops_behind_routing_mesh(model: Model) -> bool:
 
 
 def _count_encrypted_overlays(model: Model) -> int:
-    return len(list_networks_with_traffic(model, TrafficKind.ESP)) if len(model.nodes) > 1 else 0
+    return len(list_networks_by_traffic_kind(model, TrafficKind.ESP)) if len(model.nodes) > 1 else 0
 
 
 def _has_user_defined_bridge(model: Model) -> bool:
@@ -137,7 +137,9 @@ USAGE_CHECK_BY_DOCKER_FEATURE: dict[str, Callable[[Model], bool]] = {
         network.subnet is not None and IPv4Network(network.subnet).prefixlen > 30
         for network in model.scenario.networks.values()
     ),
-    "bridge options": lambda model: any(map(has_gateway_options, model.scenario.networks.values())),
+    "bridge options": lambda model: any(
+        map(sets_gateway_mode_or_masquerade, model.scenario.networks.values())
+    ),
     "networks that share a parent": _has_shared_macvlan_parent,
     "the routing mesh": _has_routing_mesh_port,
     "encrypted overlays": lambda model: _count_encrypted_overlays(model) > 0,
@@ -158,7 +160,7 @@ USAGE_CHECK_BY_DOCKER_FEATURE: dict[str, Callable[[Model], bool]] = {
         for service in model.scenario.services.values()
         for network in service.networks
     ),
-    "many tasks": lambda model: len(model.tasks) >= MIN_TASKS_FOR_LARGE_STATE,
+    "many tasks": lambda model: len(model.tasks) >= MIN_TASKS_FOR_LARGE_SWARM,
 }
 
 
@@ -182,7 +184,7 @@ def describe_docker_setup(model: Model) -> DockerSetup:
     )
 
 
-def list_engine_defect_findings(model: Model) -> Iterator[Finding]:
+def list_docker_bug_findings(model: Model) -> Iterator[Finding]:
     """Yield a finding for each known Docker Engine bug that can affect the scenario.
 
     Bugs that drop traffic, such as an incompatibility between two releases, are left out. They are
@@ -191,7 +193,7 @@ def list_engine_defect_findings(model: Model) -> Iterator[Finding]:
     scenario = model.scenario
     releases = {scenario.release(group): group for group in scenario.nodes}
     for defect in load_engine_defects():
-        fixes = {each: fixed for each in releases if (fixed := defect.find_fixed_release(each))}
+        fixes = {each: fixed for each in releases if (fixed := defect.find_release_with_fix(each))}
         if fixes and not defect.drops and USAGE_CHECK_BY_DOCKER_FEATURE[defect.condition](model):
             group = releases[next(iter(fixes))]
             path = ("nodes", group) if scenario.nodes[group].engine else ("swarm",)
@@ -214,21 +216,23 @@ def list_failures_during_upgrade(before: DockerSetup, after: DockerSetup) -> Ite
     for defect in load_engine_defects():
         if (
             defect.code in before.relevant_differences
-            and defect.occurs_with([*old, *new])
-            and not (defect.occurs_with(old) or defect.occurs_with(new))
+            and defect.affects_swarm_with_releases([*old, *new])
+            and not (
+                defect.affects_swarm_with_releases(old) or defect.affects_swarm_with_releases(new)
+            )
         ):
-            is_target_affected = defect.find_fixed_release(new[0]) is not None
+            is_target_affected = defect.find_release_with_fix(new[0]) is not None
             yield message(
                 "docker_release.fails_during_upgrade",
                 old=old,
                 new=new,
                 effect=defect.effect,
                 affected=new if is_target_affected else old,
-                fixed=defect.find_fixed_release(new[0]),
+                fixed=defect.find_release_with_fix(new[0]),
             )
 
 
-def list_release_assumptions(scenario: Scenario) -> Iterator[Message]:
+def list_docker_release_assumptions(scenario: Scenario) -> Iterator[Message]:
     """Yield notes that name the simulated Docker Engine releases, and any without benchmarks."""
     releases = {group: scenario.release(group) for group in scenario.nodes}
     yield message("modeling.docker_release", releases=_describe_value_by_node_group(releases))

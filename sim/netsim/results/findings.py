@@ -7,13 +7,13 @@ from collections.abc import Iterable, Iterator
 from netsim.core.messages import Message
 from netsim.network.limits import Limit, check_limits
 from netsim.network.model.entities import Model
-from netsim.results.docker_releases import list_engine_defect_findings
+from netsim.results.docker_releases import list_docker_bug_findings
 from netsim.scenario.findings import Finding, load_finding_kinds, make_finding
 from netsim.scenario.ignore_rules import drop_ignored_findings
 from netsim.scenario.schema.root import Scenario
 
 #: The sections of a scenario whose entries have names.
-_NAMED_SECTIONS = (
+_SCENARIO_SECTIONS_KEYED_BY_NAME = (
     "services",
     "containers",
     "networks",
@@ -37,15 +37,17 @@ def collect_findings(model: Model, warnings: Iterable[Message] = ()) -> list[Fin
     scenario = model.scenario
     findings = [*scenario.findings]
     for limit in check_limits(model):
-        if limit.status != "ok" and not _is_limit_finding_redundant(limit, scenario):
+        if limit.status != "ok" and not _is_limit_warning_redundant(limit, scenario):
             rules = () if limit.blocks_simulation else scenario.ignore_rules
             findings += drop_ignored_findings([convert_limit_to_finding(limit, scenario)], rules)
-    findings += drop_ignored_findings(list_engine_defect_findings(model), scenario.ignore_rules)
-    findings += drop_ignored_findings(convert_warnings(warnings, scenario), scenario.ignore_rules)
+    findings += drop_ignored_findings(list_docker_bug_findings(model), scenario.ignore_rules)
+    findings += drop_ignored_findings(
+        convert_warnings_to_findings(warnings, scenario), scenario.ignore_rules
+    )
     return sorted(findings, key=lambda finding: finding.rank)
 
 
-def _is_limit_finding_redundant(limit: Limit, scenario: Scenario) -> bool:
+def _is_limit_warning_redundant(limit: Limit, scenario: Scenario) -> bool:
     """Return whether a limit check need not be reported to the user.
 
     That is so if a stack file warning already covers it, or if it is about the single switch of
@@ -74,13 +76,15 @@ def convert_limit_to_finding(limit: Limit, scenario: Scenario) -> Finding:
     return finding.model_copy(
         update={
             "severity": "error" if limit.status == "exceeded" else finding.severity,
-            "subjects": path[1:2] if path[0] in _NAMED_SECTIONS else (),
+            "subjects": path[1:2] if path[0] in _SCENARIO_SECTIONS_KEYED_BY_NAME else (),
             "is_exceeded_limit": finding.kind.group == "limit" and is_over and is_certain,
         }
     )
 
 
-def convert_warnings(warnings: Iterable[Message], scenario: Scenario) -> Iterator[Finding]:
+def convert_warnings_to_findings(
+    warnings: Iterable[Message], scenario: Scenario
+) -> Iterator[Finding]:
     """Convert the warnings of a simulation to `Finding` objects, without duplicates.
 
     Warnings that differ only in their numbers are duplicates, because each run reports its own.

@@ -12,13 +12,13 @@ from netsim.results.metrics.run_metrics import RunMetrics
 from netsim.scenario.schema.root import Scenario
 
 #: A load within this factor of the measured one counts as the same load.
-SAME_LOAD_FACTOR = 1.1
+MEASURED_RATE_TOLERANCE_FACTOR = 1.1
 #: A median latency that is off by more than this factor contradicts the measurement.
 MAX_LATENCY_ERROR_FACTOR = 2.0
 #: Above this utilization, a service may not sustain its load.
 MAX_SAFE_UTILIZATION = 0.9
 #: TCP's initial congestion window: ten segments (RFC 6928).
-INITIAL_WINDOW_BYTES = 10 * 1448
+TCP_INITIAL_WINDOW_BYTES = 10 * 1448
 
 
 def get_client_network_time_s(scenario: Scenario, workload: str) -> float:
@@ -29,12 +29,12 @@ def get_client_network_time_s(scenario: Scenario, workload: str) -> float:
     """
     load, round_trips = scenario.load[workload], 1
     if load.connection.requests == 1:
-        windows = max(1, load.response_size) / INITIAL_WINDOW_BYTES
+        windows = max(1, load.response_size) / TCP_INITIAL_WINDOW_BYTES
         round_trips = 1 + load.connection.tls + math.ceil(math.log2(windows + 1))
     return round_trips * scenario.outside.rtt / PS_PER_S
 
 
-def compute_load_to_measured_ratios(scenario: Scenario) -> dict[str, float]:
+def compute_peak_to_measured_rate_ratios(scenario: Scenario) -> dict[str, float]:
     """Return each workload's peak request rate divided by its rate on the real system.
 
     The real rate is the workload's `measured.rate` in the scenario. Workloads without one are left
@@ -47,7 +47,7 @@ def compute_load_to_measured_ratios(scenario: Scenario) -> dict[str, float]:
     }
 
 
-def find_latency_contradictions(metrics: RunMetrics) -> Iterator[Message]:
+def warn_if_latency_far_from_measured(metrics: RunMetrics) -> Iterator[Message]:
     """Yield a warning for each workload whose simulated median latency is far from the real one.
 
     The real latency and request rate come from the workload's `measured` setting. A workload is
@@ -55,12 +55,12 @@ def find_latency_contradictions(metrics: RunMetrics) -> Iterator[Message]:
     network time to the clients, so the simulated one may be longer by that time.
     """
     scenario = metrics.model.scenario
-    for name, ratio in compute_load_to_measured_ratios(scenario).items():
+    for name, ratio in compute_peak_to_measured_rate_ratios(scenario).items():
         measured, p50_s = (
             scenario.load[name].measured,
             metrics.workloads[name].latency_s["p50"].value,
         )
-        is_same_load = 1 / SAME_LOAD_FACTOR < ratio < SAME_LOAD_FACTOR
+        is_same_load = 1 / MEASURED_RATE_TOLERANCE_FACTOR < ratio < MEASURED_RATE_TOLERANCE_FACTOR
         if not (is_same_load and measured and measured.p50 and p50_s):
             continue
         real_s = measured.p50 / PS_PER_S
@@ -84,14 +84,14 @@ def explain_possible_overload(metrics: RunMetrics) -> Message | None:
     service would exceed `MAX_SAFE_UTILIZATION`.
     """
     scenario, records = metrics.model.scenario, metrics.records
-    ratio = max(compute_load_to_measured_ratios(scenario).values(), default=0.0)
+    ratio = max(compute_peak_to_measured_rate_ratios(scenario).values(), default=0.0)
     for assumed in scenario.assumptions if ratio else ():
         name = str(assumed.path[1])
         tasks = metrics.model.services.get(name)
         if assumed.path[2:4] != ("work", "cpu") or not tasks or name not in records[0].endpoints:
             continue
         spec, runs = scenario.services[name], [record.endpoints[name] for record in records]
-        cpu_time = assumed.high if ratio > SAME_LOAD_FACTOR else assumed.value
+        cpu_time = assumed.high if ratio > MEASURED_RATE_TOLERANCE_FACTOR else assumed.value
         extra_ps = parse_duration(cpu_time) - parse_duration(assumed.value)
         used_ps = sum(
             run.sum_over_tasks("cpu_ps") + extra_ps * run.sum_over_tasks("requests") for run in runs

@@ -4,7 +4,7 @@ Docker resolves an alias exactly like the real name, including `tasks.ALIAS`
 (`addEndpointNameResolution` in libnetwork/service_common.go). Calls and workloads can therefore be
 rewritten to use the real name, and the rest of netsim never sees an alias. Docker looks for a name
 in a container's networks in turn, and returns all its owners on the first network that has any
-(`ResolveName` in libnetwork/sandbox.go). A name with several owners becomes a `GroupTarget`.
+(`ResolveName` in libnetwork/sandbox.go). A name with several owners becomes a `MultiServiceTarget`.
 """
 
 from __future__ import annotations
@@ -18,7 +18,7 @@ from netsim.scenario.problems import PathTuple, Problem
 from netsim.scenario.schema.attachments import get_aliases
 from netsim.scenario.schema.networks import BUILT_IN_NETWORKS
 from netsim.scenario.schema.root import Scenario
-from netsim.scenario.schema.targets import GroupTarget
+from netsim.scenario.schema.targets import MultiServiceTarget
 from netsim.scenario.schema.work import LOCALHOST, TASKS_DNS_PREFIX
 from netsim.scenario.validation.collector import DriverCheckerFactory, ProblemCollector
 from netsim.scenario.yaml_tree import YamlNode
@@ -130,7 +130,7 @@ class _NetworkAliasResolver:
         name, colon, port = client.to.partition(":")
         alias = name if name in self.owners else name.removeprefix(TASKS_DNS_PREFIX)
         caller = source if source in self.networks else source.rpartition(".")[0]
-        is_alias = alias in self.owners and not isinstance(client.to, GroupTarget)
+        is_alias = alias in self.owners and not isinstance(client.to, MultiServiceTarget)
         if not is_alias or caller not in self.networks:
             return client
         owners = self._find_alias_owners((*path, "to"), caller, alias)
@@ -138,7 +138,7 @@ class _NetworkAliasResolver:
             return client
         prefix = "" if alias == name else TASKS_DNS_PREFIX
         targets = [f"{prefix}{owner}{colon}{port}" for owner in owners]
-        group = GroupTarget.create(name, targets, is_replica_set=False)
+        group = MultiServiceTarget.create(name, targets, is_replica_set=False)
         return client.model_copy(update={"to": group if targets[1:] else targets[0]})
 
     def _list_owners(self, network: str, alias: str) -> list[str]:

@@ -17,7 +17,7 @@ from netsim.scenario.schema.distributions import Distribution
 from netsim.scenario.schema.load import WorkloadSpec
 from netsim.scenario.schema.root import Scenario
 from netsim.scenario.schema.services import EndpointSpec, ServiceSpec
-from netsim.scenario.schema.targets import GroupTarget, get_replica_set_name, list_targets
+from netsim.scenario.schema.targets import MultiServiceTarget, get_replica_set_name, list_targets
 from netsim.scenario.schema.work import LOCALHOST, TARGET_NODE_SEPARATOR, TASKS_DNS_PREFIX, CallSpec
 
 #: A cycle of calls that has not died out at this depth is considered endless.
@@ -90,7 +90,7 @@ def find_endpoint_publishing_port(
 
 def format_target_for_display(target: str) -> str:
     """Return a target as the user wrote it: `node-2:80` for the internal `web:80@node-2`."""
-    if isinstance(target, GroupTarget):
+    if isinstance(target, MultiServiceTarget):
         return target.name
     endpoint, _, node = target.partition(TARGET_NODE_SEPARATOR)
     return f"{node}:{endpoint.partition(':')[2]}" if node else target

@@ -38,7 +38,7 @@ def find_misleading_client_defaults(scenario: Scenario) -> Iterator[Finding]:
             yield make_finding(
                 "endless-request", location, detail, message("scenario.use_sessions")
             )
-        if caller.client or policy.needs_manager or source not in scenario.endpoints:
+        if caller.client or policy.needs_connection_manager or source not in scenario.endpoints:
             continue
         replica_set = get_replica_set_name(caller.to)
         has_one_connection = (policy.kind, policy.pool) == ("pool", 1) and not replica_set

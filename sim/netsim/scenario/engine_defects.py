@@ -34,7 +34,7 @@ class EngineDefect(NamedTuple):
     source: str
     drops: str | None = None
 
-    def find_fixed_release(self, release: str) -> str | None:
+    def find_release_with_fix(self, release: str) -> str | None:
         """Return the next release without the defect, or None if `release` does not have it.
 
         A release without a patch level, such as `29.1`, stands for its latest patch.
@@ -45,13 +45,13 @@ class EngineDefect(NamedTuple):
                 return fixed
         return None
 
-    def occurs_with(self, releases: Iterable[str]) -> bool:
+    def affects_swarm_with_releases(self, releases: Iterable[str]) -> bool:
         """Return whether the bug affects a swarm whose nodes run these Docker Engine releases.
 
         A bug that drops traffic between different releases (`drops`) needs both an affected and an
         unaffected release. Any other bug needs only an affected one.
         """
-        are_affected = {self.find_fixed_release(release) is not None for release in releases}
+        are_affected = {self.find_release_with_fix(release) is not None for release in releases}
         return len(are_affected) == 2 if self.drops else True in are_affected
 
 
@@ -62,8 +62,8 @@ def find_safe_upgrade(current: str, minimum: str) -> str:
     (severity "note") are ignored.
     """
     for defect in load_engine_defects():
-        is_new = defect.severity != "note" and defect.find_fixed_release(current) is None
-        if is_new and (fixed := defect.find_fixed_release(minimum)):
+        is_new = defect.severity != "note" and defect.find_release_with_fix(current) is None
+        if is_new and (fixed := defect.find_release_with_fix(minimum)):
             return find_safe_upgrade(current, fixed)
     return minimum
 

@@ -34,7 +34,7 @@ FINDING_REFUSED_BY_DOCKER = "deploy-error"
 FINDING_WILL_NOT_DEPLOY = "stack-rejected"
 FINDING_DEPRECATED_KEY = "deprecated-key"
 #: The message parameters that name what a finding is about, in order of preference.
-_SUBJECT_PARAMETERS = ("service", "caller", "services", "workload")
+_FINDING_SUBJECT_PARAMETER_NAMES = ("service", "caller", "services", "workload")
 
 
 class FindingKind(NamedTuple):
@@ -147,7 +147,7 @@ def make_finding(
     The services or other objects that it is about are taken from the parameters of `detail`.
     """
     file, line = location if isinstance(location, tuple) else (location.file, location.line)
-    named = next(filter(None, map(detail.params.get, _SUBJECT_PARAMETERS)), ())
+    named = next(filter(None, map(detail.params.get, _FINDING_SUBJECT_PARAMETER_NAMES)), ())
     return Finding(
         code=code,
         severity=get_finding_kind(code).severity,

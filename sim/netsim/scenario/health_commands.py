@@ -12,7 +12,7 @@ _PREFIX = r"""(?:[\s'"(!]|CMD-SHELL|CMD|\S*sh -c|timeout \d\S*)*(?:/(?:\w+/)*)?"
 
 
 @cache
-def is_request_command(test: str | tuple[str, ...]) -> bool:
+def health_command_sends_request(test: str | tuple[str, ...]) -> bool:
     """Return whether a health check's `test` needs a reply from the service, as curl does.
 
     `data/health_commands.yaml` has the rules. An unknown command is assumed to need one.

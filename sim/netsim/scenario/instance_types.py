@@ -55,7 +55,7 @@ def apply_machine_defaults(group: dict[str, Any]) -> dict[str, Any]:
         return {key: properties[key].value for key in keys if key in properties}
 
     merged = select("cores", "cpu_baseline", "cpu_model", "memory") | group
-    if _has_catalog_size(merged, select("cores", "memory")):
+    if _matches_instance_type_size(merged, select("cores", "memory")):
         merged = select("price") | merged
     if isinstance(nic := group.get("nic"), dict | None):
         burst = select("baseline", "credit")
@@ -65,7 +65,7 @@ def apply_machine_defaults(group: dict[str, Any]) -> dict[str, Any]:
     return merged
 
 
-def _has_catalog_size(group: dict[str, Any], size: dict[str, Any]) -> bool:
+def _matches_instance_type_size(group: dict[str, Any], size: dict[str, Any]) -> bool:
     try:
         return group["cores"] == size["cores"] and (
             "memory" not in size or parse_memory(group["memory"]) == parse_memory(size["memory"])

@@ -32,7 +32,7 @@ from netsim.scenario.renamed_keys import DeprecatedKeyRenamer
 from netsim.scenario.replica_sets import (
     find_calls_that_bypass_replica_sets,
     find_unused_sentinels,
-    point_clients_at_replica_sets,
+    resolve_replica_set_targets,
 )
 from netsim.scenario.schema.root import Scenario
 from netsim.scenario.software_presets import apply_presets
@@ -240,7 +240,7 @@ def _build_scenario(
     if scenario.warmup is None:
         scenario = scenario.model_copy(update={"warmup": scenario.warmup_ps})
     scenario, alias_problems = resolve_network_aliases(
-        point_clients_at_replica_sets(point_publish_calls_at_brokers(scenario)), tree, driver_checks
+        resolve_replica_set_targets(point_publish_calls_at_brokers(scenario)), tree, driver_checks
     )
     scenario = attach_default_network(scenario)
     for batch in (alias_problems, validate_scenario(scenario, tree, driver_checks)):

@@ -10,7 +10,7 @@ from collections.abc import Iterator
 
 from netsim.core.messages import message
 from netsim.scenario.findings import Finding, make_finding
-from netsim.scenario.schema.load import assumes_session_client
+from netsim.scenario.schema.load import needs_default_session_client
 from netsim.scenario.schema.root import Scenario
 from netsim.scenario.schema.work import LOCALHOST
 
@@ -46,6 +46,6 @@ def find_unmodeled_features(scenario: Scenario) -> Iterator[Finding]:
     for name, written in (
         (scenario.to_input_data() or {})["load"] if scenario.sessions else {}
     ).items():
-        if assumes_session_client(written):
+        if needs_default_session_client(written):
             detail = message("sessions.assumed_client", workload=name)
             yield make_finding("session-client", scenario.get_location(("load", name)), detail)

@@ -31,9 +31,9 @@ MONITORING_ROLES = (
     "docker",
 )
 #: The value of an option that stands for the number of CPU cores.
-OPTION_PER_CORE = "auto"
+OPTION_VALUE_ONE_PER_CORE = "auto"
 #: The value of an option that is set in a way that netsim cannot read, such as by a shell command.
-OPTION_UNKNOWN = "unknown"
+OPTION_VALUE_UNKNOWN = "unknown"
 _COUNT_PATTERN = r"([1-9]\d{0,5})"
 
 
@@ -71,7 +71,7 @@ class Program(NamedTuple):
         """Parse the value of the option `name`, such as a worker count. None if invalid."""
         option = self.facts["options"][name]
         if text in option.get("per_core", ()):
-            return OPTION_PER_CORE
+            return OPTION_VALUE_ONE_PER_CORE
         match = re.fullmatch(option.get("pattern", _COUNT_PATTERN), text)
         return match and (int(match[1]) if match[1].isdecimal() else match[1])
 
@@ -98,8 +98,8 @@ class Program(NamedTuple):
         for key, option in self.facts["options"].items():
             given = options.get(key)
             value = option.get("default") if given is None else self.parse_option(key, str(given))
-            if given != OPTION_UNKNOWN:
-                variables[key] = cores if OPTION_PER_CORE in (given, value) else value
+            if given != OPTION_VALUE_UNKNOWN:
+                variables[key] = cores if OPTION_VALUE_ONE_PER_CORE in (given, value) else value
         values = {
             key: _evaluate(entry["formula"], variables)
             if "formula" in entry

@@ -17,7 +17,7 @@ from netsim.scenario.schema.root import Scenario
 from netsim.scenario.schema.work import CallSpec
 
 #: The keys of a queue that say what happens to messages when a consumer or the broker dies.
-DELIVERY_KEYS = frozenset({"ack", "prefetch", "redeliver", "broker_timeout"})
+QUEUE_DELIVERY_SETTING_KEYS = frozenset({"ack", "prefetch", "redeliver", "broker_timeout"})
 #: A redelivery is reported as a problem if it takes longer than this.
 SLOW_REDELIVERY_PS = 60 * PS_PER_S
 
@@ -42,7 +42,7 @@ def uses_amqp(scenario: Scenario, queue: str) -> bool:
     return identify_endpoint(scenario, scenario.queues[queue].at).role == "queue"
 
 
-def compute_delivery_preset(scenario: Scenario, consumer: str) -> dict[str, Any]:
+def compute_consumer_queue_defaults(scenario: Scenario, consumer: str) -> dict[str, Any]:
     """Return the queue defaults, such as `ack` and `prefetch`, of a consumer's job library.
 
     `consumer` names a service that consumes a queue. The values are written as in a scenario file.
@@ -58,20 +58,22 @@ def compute_delivery_preset(scenario: Scenario, consumer: str) -> dict[str, Any]
     )
     return {
         key: settings[f"queue.{key}"]
-        for key in sorted(DELIVERY_KEYS - scenario.queues[spec.consume].model_fields_set)
+        for key in sorted(
+            QUEUE_DELIVERY_SETTING_KEYS - scenario.queues[spec.consume].model_fields_set
+        )
         if f"queue.{key}" in settings
     }
 
 
-def resolve_delivery(scenario: Scenario, consumer: str) -> QueueSpec:
+def resolve_consumer_queue_settings(scenario: Scenario, consumer: str) -> QueueSpec:
     """Return the settings of the queue that the service `consumer` reads, with defaults filled in.
 
     The defaults come from the consumer's job library, such as Celery. In the result, `redeliver` is
     None only if neither the queue nor the library says how messages are delivered.
     """
     queue = scenario.queues[scenario.services[consumer].consume or ""]
-    preset = compute_delivery_preset(scenario, consumer)
-    if queue.redeliver is None and (preset or DELIVERY_KEYS & queue.model_fields_set):
+    preset = compute_consumer_queue_defaults(scenario, consumer)
+    if queue.redeliver is None and (preset or QUEUE_DELIVERY_SETTING_KEYS & queue.model_fields_set):
         preset.setdefault("redeliver", load_program_files()["rabbitmq"]["redeliver"])
     # A product of options can exceed the largest value allowed, which amounts to no limit.
     bounded = {"prefetch": min(preset.get("prefetch", 0), MAX_PREFETCH)}
@@ -95,7 +97,7 @@ def find_delivery_risks(scenario: Scenario) -> Iterator[Finding]:
         if spec.consume is None:
             continue
         queue, location = (
-            resolve_delivery(scenario, name),
+            resolve_consumer_queue_settings(scenario, name),
             scenario.get_location(("services", name)),
         )
         if queue.redeliver is None:
@@ -116,29 +118,33 @@ def find_delivery_risks(scenario: Scenario) -> Iterator[Finding]:
                 prefetch=queue.prefetch,
                 delay_s=delay_ps / PS_PER_S if can_wait else None,
                 program=identify_endpoint(scenario, name).facts["description"]
-                if compute_delivery_preset(scenario, name)
+                if compute_consumer_queue_defaults(scenario, name)
                 else None,
             )
-            step = propose_job_options(scenario, name)[1]
+            step = recommend_job_safety_options(scenario, name)[1]
             sentence = step and message("jobs.fix", service=name, settings=step.params["settings"])
             yield make_finding("job-loss", location, detail, sentence)
 
 
-def propose_job_options(scenario: Scenario, consumer: str) -> tuple[dict[str, str], Message | None]:
+def recommend_job_safety_options(
+    scenario: Scenario, consumer: str
+) -> tuple[dict[str, str], Message | None]:
     """Recommend job library options that reduce job loss or delay when a queue consumer dies.
 
     Returns:
         The `software_options` to set on the service `consumer`, and a message that tells the user
         how to set them. The message is None if no option would help.
     """
-    spec, current = scenario.services[consumer], resolve_delivery(scenario, consumer)
+    spec, current = scenario.services[consumer], resolve_consumer_queue_settings(scenario, consumer)
     options: dict[str, str] = {}
     settings = []
     for fix in identify_endpoint(scenario, consumer).facts.get("job_fixes", ()):
         values = {key: str(value).lower() for key, value in fix["options"].items()}
         path = ("services", consumer, "software_options")
         changed = replace_values(scenario, {path: spec.software_options | values})
-        if _rank_delivery_risk(resolve_delivery(changed, consumer)) < _rank_delivery_risk(current):
+        if _rank_delivery_risk(
+            resolve_consumer_queue_settings(changed, consumer)
+        ) < _rank_delivery_risk(current):
             options |= values
             settings.append(fix["setting"])
     step = message("jobs.set_options", service=consumer, settings=settings)

@@ -17,18 +17,18 @@ from netsim.scenario.problems import PathTuple
 from netsim.scenario.programs import Program, identify_endpoint, identify_program
 from netsim.scenario.schema.replica_sets import ReplicaSetSpec
 from netsim.scenario.schema.root import Scenario
-from netsim.scenario.schema.targets import GroupTarget
+from netsim.scenario.schema.targets import MultiServiceTarget
 
-_PRESET_PREFIX = "replica_set."
+_REPLICA_SET_KEY_PREFIX = "replica_set."
 _SENTINEL = "sentinel"
 #: A Sentinel and its members run Redis, or an image that netsim does not know.
 _SENTINEL_CANDIDATES = ("redis", "")
 
 
-def point_clients_at_replica_sets(scenario: Scenario) -> Scenario:
+def resolve_replica_set_targets(scenario: Scenario) -> Scenario:
     """Return a scenario in which calls and workloads to a replica set target its member services.
 
-    Each such `to` value becomes a `GroupTarget`, which lists one target for each member.
+    Each such `to` value becomes a `MultiServiceTarget`, which lists one target for each member.
     """
 
     def resolve(_: PathTuple, source: str, client: ClientSpecT) -> ClientSpecT:
@@ -40,7 +40,7 @@ def point_clients_at_replica_sets(scenario: Scenario) -> Scenario:
         targets = [f"{member}{colon}{port}" for member in members]
         if resolve_target_to_endpoint(scenario, source) not in scenario.endpoints:
             targets = [_find_published_address(scenario, member, port) for member in members]
-        target = GroupTarget.create(name, targets, is_replica_set=True)
+        target = MultiServiceTarget.create(name, targets, is_replica_set=True)
         return client.model_copy(update={"to": target})
 
     return transform_clients(scenario, resolve) if scenario.replica_sets else scenario
@@ -69,9 +69,9 @@ def compute_replica_set_preset(spec: ReplicaSetSpec) -> dict[str, Any]:
     """
     values = identify_replica_set_software(spec).compute_settings(spec.software_options, cores=1)
     return {
-        key.removeprefix(_PRESET_PREFIX): value
+        key.removeprefix(_REPLICA_SET_KEY_PREFIX): value
         for key, value in values.items()
-        if key.startswith(_PRESET_PREFIX)
+        if key.startswith(_REPLICA_SET_KEY_PREFIX)
     }
 
 
@@ -134,7 +134,7 @@ def find_calls_that_bypass_replica_sets(scenario: Scenario) -> Iterator[Finding]
     for name, spec in scenario.replica_sets.items():
         for path, source, client in iter_clients(scenario):
             member = resolve_target_to_endpoint(scenario, client.to)
-            is_direct = member in spec.members and not isinstance(client.to, GroupTarget)
+            is_direct = member in spec.members and not isinstance(client.to, MultiServiceTarget)
             if is_direct and find_replica_set_of(scenario, source) != name:
                 detail = message(
                     "scenario.replica_set_bypassed", caller=source, service=member, replica_set=name

@@ -27,7 +27,7 @@ from netsim.scenario.call_graph import (
     transform_endpoints,
 )
 from netsim.scenario.programs import identify_endpoint
-from netsim.scenario.queues import compute_delivery_preset
+from netsim.scenario.queues import compute_consumer_queue_defaults
 from netsim.scenario.replica_sets import (
     add_sentinels_as_voters,
     apply_replica_set_preset,
@@ -40,7 +40,7 @@ from netsim.scenario.schema.software import (
     AppliedPreset,
     PresetValue,
 )
-from netsim.scenario.schema.targets import GroupTarget
+from netsim.scenario.schema.targets import MultiServiceTarget
 from netsim.scenario.schema.types import SchemaModel
 from netsim.scenario.schema.work import TASKS_DNS_PREFIX, CallSpec
 
@@ -113,7 +113,9 @@ def _apply_preset(
     if getattr(spec, "consume", None):
         # Only shown here. A simulation resolves them anew, so that it follows changed options.
         completed = scenario.model_copy(update={"services": scenario.services | {name: spec}})
-        used |= {f"queue.{k}": v for k, v in compute_delivery_preset(completed, name).items()}
+        used |= {
+            f"queue.{k}": v for k, v in compute_consumer_queue_defaults(completed, name).items()
+        }
     if used:
         shown = tuple(describe_preset_entry(k, facts[k], used[k]) for k in facts if k in used)
         applied.append(AppliedPreset(name, facts["description"], bool(spec.software), shown))
@@ -205,7 +207,7 @@ def _apply_to_call(scenario: Scenario, caller: str, call: CallSpec, used: _Value
     bypasses_vip = entries.pop("tasks", False)
     sees_tasks = service is not None and (bypasses_vip or service.endpoint_mode == "dnsrr")
     has_many_addresses = sees_tasks or call.to.startswith(TASKS_DNS_PREFIX)
-    if isinstance(call.to, GroupTarget):  # These settings follow the tasks of one service.
+    if isinstance(call.to, MultiServiceTarget):  # These settings follow the tasks of one service.
         sees_tasks = has_many_addresses = False
     values = {
         key: value

@@ -18,7 +18,7 @@ SimpyProcessGenerator = Generator[simpy.Event, object, None]
 #: The priority of an event that waits for all ordinary events at the same time.
 AFTER_OTHER_EVENTS = EventPriority(NORMAL + 1)
 #: Samples come before all other events of an instant, so that all processes see the same values.
-SAMPLE_PRIORITY = EventPriority(-2)
+SAMPLING_EVENT_PRIORITY = EventPriority(-2)
 
 
 class PicosecondEnvironment(simpy.Environment):
@@ -71,7 +71,7 @@ class PicosecondEnvironment(simpy.Environment):
 
         It is processed before the other events at that time, so that it can be used for sampling.
         """
-        return self.timeout_ps(interval_ps - self.now_ps % interval_ps, SAMPLE_PRIORITY)
+        return self.timeout_ps(interval_ps - self.now_ps % interval_ps, SAMPLING_EVENT_PRIORITY)
 
     def call_later(
         self, delay_ps: int, callback: Callable[[], None], priority: EventPriority = NORMAL

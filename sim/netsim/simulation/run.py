@@ -49,7 +49,7 @@ from netsim.simulation.environment import PicosecondEnvironment, SimpyProcessGen
 #: The number of intervals in the time series of a run without a data plane.
 TIME_SERIES_INTERVALS_PER_RUN = 60
 #: The latency of only some requests is split by cause if each workload has this rate and count.
-MIN_RPS_TO_SAMPLE_BREAKDOWNS, MIN_REQUESTS_TO_SAMPLE_BREAKDOWNS = 2000, 4000
+MIN_RPS_FOR_LATENCY_SAMPLING, MIN_REQUESTS_FOR_LATENCY_SAMPLING = 2000, 4000
 
 
 class SimulationRun:
@@ -110,8 +110,8 @@ class SimulationRun:
             interpreter = create_interpreter(engine)
             self.data_plane = DataPlane(topology, self._progress, interpreter)
             is_trial = ideal_swarm or is_finished is not None
-            if not keep_requests and _can_sample_breakdowns(scenario, is_trial=is_trial):
-                self.data_plane.sample_latency_breakdowns()
+            if not keep_requests and _can_sample_latency_breakdowns(scenario, is_trial=is_trial):
+                self.data_plane.enable_latency_breakdown_sampling()
             self.env.process(self._advance_data_plane(self.data_plane))
             if not ideal_swarm:
                 self._start_monitors(self.data_plane)
@@ -183,14 +183,14 @@ class SimulationRun:
         if self._is_catching_up:
             if command.kind != CommandKind.BACKGROUND_TRAFFIC:  # Idle gossip is already there.
                 self.data_plane.apply([command])
-        elif self._key_that_prevents_changes is None:
+        elif self._setting_that_forbids_task_changes is None:
             self.data_plane.apply([command])
         else:
-            key = self._key_that_prevents_changes
+            key = self._setting_that_forbids_task_changes
             self._warnings = [message("swarm.false_failures_ignored", key=key)]
 
     @cached_property
-    def _key_that_prevents_changes(self) -> str | None:
+    def _setting_that_forbids_task_changes(self) -> str | None:
         """The path of a scenario setting that cannot be simulated if tasks start or stop.
 
         It is None if the scenario has no such setting.
@@ -281,7 +281,7 @@ class SimulationRun:
         self.env.call_later(0, self.env.end)
 
 
-def _can_sample_breakdowns(scenario: Scenario, *, is_trial: bool) -> bool:
+def _can_sample_latency_breakdowns(scenario: Scenario, *, is_trial: bool) -> bool:
     """Return whether the latency breakdown may be recorded for only a sample of the requests.
 
     The breakdown splits the latency by cause, such as queueing. A sample is enough if every
@@ -289,8 +289,8 @@ def _can_sample_breakdowns(scenario: Scenario, *, is_trial: bool) -> bool:
     search for the maximum load. Runs with bulk transfers or datagrams are never sampled.
     """
     min_rps = max(
-        MIN_RPS_TO_SAMPLE_BREAKDOWNS,
-        MIN_REQUESTS_TO_SAMPLE_BREAKDOWNS * PS_PER_S / scenario.duration,
+        MIN_RPS_FOR_LATENCY_SAMPLING,
+        MIN_REQUESTS_FOR_LATENCY_SAMPLING * PS_PER_S / scenario.duration,
     )
     return all(
         load.bulk is None

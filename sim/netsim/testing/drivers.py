@@ -19,11 +19,11 @@ from typing import Any, ClassVar
 from netsim.analysis.loading import loads
 from netsim.network.build import build_model
 from netsim.network.devices import Device, Direction, Ipvs
-from netsim.network.devices.base import Devices, Stages, list_chain_stages
+from netsim.network.devices.base import Devices, Stages, list_stage_names_of_devices
 from netsim.network.devices.subinterface import Vlan
 from netsim.network.drivers import registry
 from netsim.network.drivers.base import Driver
-from netsim.network.linux.host_profile import INSERTED_STAGE_RULES, STAGE_DESCRIPTIONS
+from netsim.network.linux.host_profile import EXTRA_STAGE_INSERTION_RULES, STAGE_DESCRIPTIONS
 from netsim.network.model.entities import Model
 from netsim.network.path.reachability import UnreachableError, determine_how_target_is_reached
 from netsim.network.path.routes import build_reply_packet_path, build_request_packet_path
@@ -44,7 +44,7 @@ STAGES_FORBIDDEN_TO_DRIVERS = {
     "ip.reassemble",
     "rps",
     "rps.backlog",
-    *INSERTED_STAGE_RULES,
+    *EXTRA_STAGE_INSERTION_RULES,
 }
 #: The methods of a driver that return a chain of devices.
 DEVICE_PATH_METHOD_NAMES = tuple(name for name in vars(Driver) if name.endswith("_devices"))
@@ -88,7 +88,7 @@ class DriverContract:
     def _parse_network(self, settings: Mapping[str, Any]) -> NetworkSpec:
         return NetworkSpec.model_validate({"driver": self.driver.name, **settings})
 
-    def _chains(self, network: NetworkSpec) -> dict[str, Devices]:
+    def _devices_by_packet_path(self, network: NetworkSpec) -> dict[str, Devices]:
         """Return the devices on each of the driver's packet paths, by driver method name."""
         return {name: getattr(self.driver, name)(network) for name in DEVICE_PATH_METHOD_NAMES}
 
@@ -101,8 +101,10 @@ class DriverContract:
         its connection.
         """
         return {
-            (name, direction, is_new): list_chain_stages(devices, direction, is_new=is_new)
-            for name, devices in self._chains(network).items()
+            (name, direction, is_new): list_stage_names_of_devices(
+                devices, direction, is_new=is_new
+            )
+            for name, devices in self._devices_by_packet_path(network).items()
             for direction in Direction
             for is_new in (True, False)
         }
@@ -121,7 +123,7 @@ class DriverContract:
             f"netsim never calls {unused}; override one of {DEVICE_PATH_METHOD_NAMES}"
         )
         for network in self._network_specs():
-            for name, devices in self._chains(network).items():
+            for name, devices in self._devices_by_packet_path(network).items():
                 assert all(isinstance(device, Device) for device in devices), name
 
     def test_name_scope_and_keys_are_valid(self) -> None:
@@ -180,7 +182,7 @@ class DriverContract:
     def test_receiver_removes_added_headers(self) -> None:
         """Check that headers are added only between nodes and are removed again on arrival."""
         for network in self._network_specs():
-            for name, devices in self._chains(network).items():
+            for name, devices in self._devices_by_packet_path(network).items():
                 for device in (device for device in devices if device.header_bytes):
                     assert name in ("underlay_devices", "egress_devices", "published_port_devices")
                     assert device.header_bytes > 0
@@ -211,8 +213,8 @@ class DriverContract:
     def test_replies_undo_nat(self) -> None:
         """Check that a reply passes the same NAT stages as its request."""
         for network in self._network_specs():
-            for name, devices in self._chains(network).items():
-                outbound, inbound = (list_chain_stages(devices, way) for way in Direction)
+            for name, devices in self._devices_by_packet_path(network).items():
+                outbound, inbound = (list_stage_names_of_devices(devices, way) for way in Direction)
                 assert _nat_stages(outbound) == _nat_stages(inbound), name
             assert not self.driver.publishes_ports or self.driver.published_port_devices(network)
 

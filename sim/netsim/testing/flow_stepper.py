@@ -51,8 +51,8 @@ def _begin_connection(
 
 
 @entry_point
-def _run_conntrack_step(
-    memory: Int64Array, step: int, record_id: int, now_ps: int, option: int, nat_space: int
+def _run_conntrack_operation(
+    memory: Int64Array, step: int, record_id: int, now_ps: int, option: int, nat_port_pool_id: int
 ) -> int:
     """Run one conntrack or IPVS operation, which the `_STEP_*` constant in `step` selects.
 
@@ -64,11 +64,15 @@ def _run_conntrack_step(
     if step == _STEP_CHOOSE_DESTINATION:
         return steps.choose_destination(tables, record_id, now_ps)
     if step == _STEP_TRACK_CONNECTION:
-        return steps.create_conntrack_entries_for_syn(tables, record_id, option, nat_space, now_ps)
+        return steps.create_conntrack_entries_for_syn(
+            tables, record_id, option, nat_port_pool_id, now_ps
+        )
     if step == _STEP_MATCH_DATAGRAM:
         return datagrams.look_up_and_refresh_udp_flow(tables, record_id, now_ps)
     if step == _STEP_TRACK_DATAGRAM:
-        return datagrams.create_udp_flow_entries(tables, record_id, option, nat_space, now_ps)
+        return datagrams.create_udp_flow_entries(
+            tables, record_id, option, nat_port_pool_id, now_ps
+        )
     if step == _STEP_SEND_REQUEST:
         return 1 if steps.send_request_on_connection(tables, record_id, now_ps) else 0
     if step == _STEP_ESTABLISH_CONNECTION:
@@ -91,13 +95,15 @@ class ConntrackTestHarness(FlowTable):
     """Conntrack and IPVS state whose operations a test can run one at a time from Python."""
 
     def _step(
-        self, step: int, record_id: int, now_ps: int, option: int = 0, nat_space: int = 0
+        self, step: int, record_id: int, now_ps: int, option: int = 0, nat_port_pool_id: int = 0
     ) -> int:
         """Run the conntrack or IPVS operation that the `_STEP_*` constant in `step` selects.
 
-        See `_run_conntrack_step` for the other arguments and the result.
+        See `_run_conntrack_operation` for the other arguments and the result.
         """
-        return int(_run_conntrack_step(self.memory, step, record_id, now_ps, option, nat_space))
+        return int(
+            _run_conntrack_operation(self.memory, step, record_id, now_ps, option, nat_port_pool_id)
+        )
 
     def begin_connection(
         self,
@@ -131,23 +137,25 @@ class ConntrackTestHarness(FlowTable):
         self.reserve_records(1)
         return self._step(_STEP_CHOOSE_DESTINATION, flow_id, now_ps)
 
-    def track_connection(self, flow_id: int, namespaces: int, nat_space: int, now_ps: int) -> int:
+    def track_connection(
+        self, flow_id: int, namespaces: int, nat_port_pool_id: int, now_ps: int
+    ) -> int:
         """Create the conntrack entries for a connection's SYN.
 
         Args:
             flow_id: The connection, from `begin_connection`.
             namespaces: The network namespaces that the SYN passes, as returned by
                 `get_or_store_namespace_id_list`.
-            nat_space: The ID of the set of flows that must have distinct NAT source ports, or 0
-                without NAT.
+            nat_port_pool_id: The ID of the set of flows that must have distinct NAT source ports,
+                or 0 without NAT.
             now_ps: The current time.
 
         Returns:
             `RESULT_ACCEPTED`, `RESULT_TABLE_FULL` or `RESULT_NO_NAT_PORT`.
         """
-        return self._step(_STEP_TRACK_CONNECTION, flow_id, now_ps, namespaces, nat_space)
+        return self._step(_STEP_TRACK_CONNECTION, flow_id, now_ps, namespaces, nat_port_pool_id)
 
-    def match_datagram(self, flow_id: int, now_ps: int) -> int:
+    def look_up_udp_flow(self, flow_id: int, now_ps: int) -> int:
         """Look up the conntrack and IPVS entries for a UDP datagram, and restart their timeouts.
 
         Returns:
@@ -157,18 +165,20 @@ class ConntrackTestHarness(FlowTable):
         """
         return self._step(_STEP_MATCH_DATAGRAM, flow_id, now_ps)
 
-    def track_datagram(self, flow_id: int, namespaces: int, nat_space: int, now_ps: int) -> int:
+    def track_datagram(
+        self, flow_id: int, namespaces: int, nat_port_pool_id: int, now_ps: int
+    ) -> int:
         """Create the conntrack and IPVS entries for the first datagram of a UDP flow.
 
         The arguments and the result codes are the same as for `track_connection`.
         """
-        return self._step(_STEP_TRACK_DATAGRAM, flow_id, now_ps, namespaces, nat_space)
+        return self._step(_STEP_TRACK_DATAGRAM, flow_id, now_ps, namespaces, nat_port_pool_id)
 
     def establish_connection(self, flow_id: int, now_ps: int) -> None:
         """Mark a tracked connection as established, as when its TCP handshake completes."""
         self._step(_STEP_ESTABLISH_CONNECTION, flow_id, now_ps)
 
-    def use_connection(self, flow_id: int, now_ps: int) -> bool:
+    def send_request_through_ipvs(self, flow_id: int, now_ps: int) -> bool:
         """Send a request on a connection, and return whether IPVS still knows the connection."""
         return bool(self._step(_STEP_SEND_REQUEST, flow_id, now_ps))
 

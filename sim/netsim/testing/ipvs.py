@@ -28,7 +28,7 @@ from netsim.network.linux.ipvs.dispatch import SCHEDULER_NAMES
 from netsim.network.linux.ipvs.layout import SCHEDULER_FLAG_FALLBACK, SCHEDULER_FLAG_HASH_PORT
 from netsim.testing.ipvs_service import SchedulerHarness
 from netsim.testing.ipvs_tables import (
-    TimedTraceReplayer,
+    IpvsTraceReplayerWithClock,
     is_time_dependent_trace,
     matches_kernel_result,
     parse_trace_address,
@@ -83,7 +83,7 @@ def _add_backend(
 
 
 @dataclass(slots=True)
-class _PossibleKernelState:
+class _KernelIpvsStateHypothesis:
     """One hypothesis about the real kernel's IPVS state while a recorded trace is replayed.
 
     A trace does not record when a retransmitted FIN reaches IPVS. The replay therefore keeps one
@@ -100,15 +100,15 @@ class _PossibleKernelState:
     open_connections: dict[Any, int]
     closes_not_yet_seen_by_ipvs: tuple[int, ...] = ()
 
-    def copy(self) -> _PossibleKernelState:
-        return _PossibleKernelState(
+    def copy(self) -> _KernelIpvsStateHypothesis:
+        return _KernelIpvsStateHypothesis(
             self.service.copy(), dict(self.open_connections), self.closes_not_yet_seen_by_ipvs
         )
 
 
-def _add_states_after_delayed_fins(
-    states: list[_PossibleKernelState],
-) -> list[_PossibleKernelState]:
+def _add_hypotheses_for_delayed_fins(
+    states: list[_KernelIpvsStateHypothesis],
+) -> list[_KernelIpvsStateHypothesis]:
     """Return the possible kernel states, plus those in which delayed FINs have reached IPVS.
 
     IPVS silently drops packets for a removed backend, including the client's FIN. TCP retransmits
@@ -142,13 +142,13 @@ def replay(trace: Trace) -> ReplayResult:
     if is_time_dependent_trace(trace):
         return _replay_time_dependent_trace(trace)
     target = int(ipaddress.IPv4Address(trace["vip"].rpartition(":")[0]))
-    states = [_PossibleKernelState(create_service(trace), {})]
+    states = [_KernelIpvsStateHypothesis(create_service(trace), {})]
     choices = 0
     matched = 0
     first_difference = ""
     for step, (op, seen) in enumerate(zip(trace["ops"], trace["results"], strict=True)):
         if any(state.closes_not_yet_seen_by_ipvs for state in states):
-            states = _add_states_after_delayed_fins(states)
+            states = _add_hypotheses_for_delayed_fins(states)
         if op[0] != "open":
             for state in states:
                 _apply_operation(state, trace, step, op)
@@ -171,14 +171,16 @@ def replay(trace: Trace) -> ReplayResult:
                 state.service.bind(seen, is_active=not trace.get("udp"))
                 state.open_connections[op[1]] = seen
     final = {int(number): tuple(row) for number, row in trace["final"].items()}
-    final_counters = [state.service.counters() for state in _add_states_after_delayed_fins(states)]
+    final_counters = [
+        state.service.counters() for state in _add_hypotheses_for_delayed_fins(states)
+    ]
     if not first_difference and final not in final_counters:
         first_difference = f"final counters: the kernel has {final}, netsim {final_counters[0]}"
     return ReplayResult(choices, matched, first_difference)
 
 
 def _replay_time_dependent_trace(trace: Trace) -> ReplayResult:
-    node = TimedTraceReplayer(trace, _scheduler_flags(trace))
+    node = IpvsTraceReplayerWithClock(trace, _scheduler_flags(trace))
     choices = 0
     matched = 0
     first_difference = ""
@@ -204,7 +206,9 @@ def _scheduler_flags(trace: Trace) -> int:
     return sum(_SCHEDULER_FLAGS.get(flag.strip().rpartition("-")[2], 0) for flag in flags)
 
 
-def _apply_operation(state: _PossibleKernelState, trace: Trace, step: int, op: list[Any]) -> None:
+def _apply_operation(
+    state: _KernelIpvsStateHypothesis, trace: Trace, step: int, op: list[Any]
+) -> None:
     """Update the simulated IPVS `state` for a recorded connection close or ipvsadm command.
 
     `op` is the operation's name followed by its arguments. `step` is its position in the trace, for

@@ -41,7 +41,7 @@ SCHEDULER_DATA_OFFSET = FirstPacket.WIDTH + Row.WIDTH
 
 
 @entry_point
-def _dispatch_operation(
+def _dispatch_ipvs_operation(
     memory: Any, operation: Any, dest_id: Any, weight_or_active: Any, upper: Any, lower: Any
 ) -> Any:
     """Run the IPVS operation that the `_OP_*` constant in `operation` selects.
@@ -118,7 +118,9 @@ class SchedulerHarness:
         lower: int = 0,
     ) -> int:
         return int(
-            _dispatch_operation(self.memory, operation, dest_id, weight_or_active, upper, lower)
+            _dispatch_ipvs_operation(
+                self.memory, operation, dest_id, weight_or_active, upper, lower
+            )
         )
 
     def add(

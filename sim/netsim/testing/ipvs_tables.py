@@ -18,7 +18,7 @@ from typing import Any
 
 from netsim.core.time_units import PS_PER_S
 from netsim.network.linux.conntrack import layout as y
-from netsim.network.linux.conntrack.names import get_destination_at
+from netsim.network.linux.conntrack.names import get_backend_at_dns_position
 from netsim.network.linux.conntrack.table import PersistenceSettings
 from netsim.network.linux.ipvs.layout import dest_at
 from netsim.network.linux.sysctl import IPVS_DROP_ENTRY_ALWAYS
@@ -56,7 +56,7 @@ def parse_trace_address(pattern: str, **number: int) -> int:
     return int(ipaddress.IPv4Address(pattern.format(**number)))
 
 
-class TimedTraceReplayer:
+class IpvsTraceReplayerWithClock:
     """Replays a recorded kernel IPVS trace, including its timeouts, on one simulated node."""
 
     def __init__(self, trace: Mapping[str, Any], flags: int = 0, seed: int = 0) -> None:
@@ -98,7 +98,7 @@ class TimedTraceReplayer:
             parse_trace_address(trace["vip"].rpartition(":")[0]),
             dests,
             reuse_mode=sysctls["conn_reuse_mode"],
-            drops_reused_syn=False,
+            drops_syn_with_reused_port=False,
             expire_nodest=bool(sysctls["expire_nodest_conn"]),
             persistence=persistence,
             drops_entries_at_random=sysctls["drop_entry"] == IPVS_DROP_ENTRY_ALWAYS,
@@ -196,7 +196,8 @@ class TimedTraceReplayer:
         memory = self.table.memory
         balancer = y.balancer_at(memory, self.balancer)
         dests = {
-            n: get_destination_at(self.table.tables, balancer, i) for n, i in self.indexes.items()
+            n: get_backend_at_dns_position(self.table.tables, balancer, i)
+            for n, i in self.indexes.items()
         }
         return {n: (dest.weight, dest.activeconns, dest.inactconns) for n, dest in dests.items()}
 

@@ -350,7 +350,7 @@ def test_search_does_not_go_far_beyond_port_exhaustion() -> None:
 
 def test_curve_omits_loads_that_are_too_expensive_to_simulate(monkeypatch) -> None:
     # The search may always try twice the current load.
-    monkeypatch.setattr(steady_state, "MAX_TRIAL_EVENTS_AT_HIGHEST_LOAD", 1.0)
+    monkeypatch.setattr(steady_state, "MAX_SIM_EVENTS_PER_TESTED_LOAD", 1.0)
 
     summary = summarize_at(20, NEW_CONNECTION_PER_CALL)
 

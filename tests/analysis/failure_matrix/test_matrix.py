@@ -13,7 +13,7 @@ from netsim.analysis.loading import loads
 from netsim.results.schema.base import SampledEstimate
 from netsim.results.schema.failure_matrix import FailureImpact
 from netsim.results.schema.summary import Summary
-from netsim.results.thresholds.failure_matrix import evaluate_matrix_threshold
+from netsim.results.thresholds.failure_matrix import evaluate_failure_matrix_threshold
 from netsim.scenario.problems import ScenarioError
 from netsim.scenario.thresholds import parse_threshold
 from tests.analysis.failure_matrix.scenarios import PINNED_DB, RPS, SHOP, simulate_matrix
@@ -23,7 +23,7 @@ from tools.validate_failure_matrix import check_scenario, generate_scenario, sim
 
 @pytest.fixture(autouse=True)
 def skip_further_runs(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(build, "MIN_WORK_FOR_FURTHER_RUNS", 0)
+    monkeypatch.setattr(build, "MIN_EVENT_BUDGET_FOR_REPEAT_RUNS", 0)
 
 
 @cache
@@ -37,7 +37,7 @@ def get_row(summary: Summary, target: str) -> FailureImpact:
 
 
 def judge(text: str, summary: Summary) -> str:
-    return evaluate_matrix_threshold(parse_threshold(text, [], []), summary).status
+    return evaluate_failure_matrix_threshold(parse_threshold(text, [], []), summary).status
 
 
 def test_pinned_service_never_recovers_and_is_the_worst_row() -> None:
@@ -106,7 +106,7 @@ def test_threshold_on_an_unknown_case_or_metric_is_rejected(metric: str) -> None
 def test_cases_beyond_the_budget_are_listed_and_keep_thresholds_from_passing(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    monkeypatch.setattr(build, "MIN_WORK_FOR_FIRST_RUNS", 200_000)
+    monkeypatch.setattr(build, "MIN_EVENT_BUDGET_FOR_FIRST_RUNS", 200_000)
 
     summary = simulate_matrix()
 
@@ -128,7 +128,7 @@ def test_long_update_is_scaled_up_from_its_busiest_tasks(monkeypatch: pytest.Mon
         "load.users.rate": "60/s",
     }
     whole = get_row(simulate_matrix(overrides), "web")
-    monkeypatch.setattr(build, "MIN_WORK_FOR_FIRST_RUNS", 0)
+    monkeypatch.setattr(build, "MIN_EVENT_BUDGET_FOR_FIRST_RUNS", 0)
 
     sampled = get_row(simulate_matrix(overrides), "web")
 

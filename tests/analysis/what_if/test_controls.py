@@ -7,8 +7,12 @@ import math
 import pytest
 
 import netsim
-from netsim.analysis.what_if.controls import InvalidChangeError, build_overrides, list_controls
-from netsim.analysis.what_if.stages import Action, add_action
+from netsim.analysis.what_if.controls import (
+    InvalidChangeError,
+    build_overrides,
+    list_adjustable_settings,
+)
+from netsim.analysis.what_if.stages import Action, add_what_if_fault_or_operation
 from netsim.core.time_units import PS_PER_S
 from netsim.scenario.instance_types import load_machine_catalog
 from netsim.scenario.overrides import Overrides
@@ -22,10 +26,16 @@ def change_quickstart(values: dict[str, float | str | None]) -> netsim.Scenario:
 
 
 def test_every_number_is_read_back_from_the_changed_scenario() -> None:
-    values = {each.path: 7 for each in list_controls(netsim.load(QUICKSTART)) if not each.choices}
+    values = {
+        each.path: 7
+        for each in list_adjustable_settings(netsim.load(QUICKSTART))
+        if not each.choices
+    }
     values["load"] = 480
 
-    changed = {each.path: each.value for each in list_controls(change_quickstart(values))}
+    changed = {
+        each.path: each.value for each in list_adjustable_settings(change_quickstart(values))
+    }
 
     assert {path: changed[path] for path in values} == values
 
@@ -65,12 +75,14 @@ def test_value_outside_the_controls_is_refused(values: dict[str, float | str | N
 
 def test_action_on_an_unknown_node_is_refused() -> None:
     with pytest.raises(InvalidChangeError):
-        add_action(QUICKSTART, Overrides(), Action("crash", "worker-9"))
+        add_what_if_fault_or_operation(QUICKSTART, Overrides(), Action("crash", "worker-9"))
 
 
 @pytest.mark.slow
 def test_run_with_a_deploy_lasts_until_every_task_is_replaced() -> None:
-    overrides = add_action(QUICKSTART, Overrides(load=0.1), Action("deploy", "web"))
+    overrides = add_what_if_fault_or_operation(
+        QUICKSTART, Overrides(load=0.1), Action("deploy", "web")
+    )
 
     result = netsim.run(netsim.load(QUICKSTART, overrides), runs=1)
 

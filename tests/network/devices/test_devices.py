@@ -10,16 +10,16 @@ import pytest
 import netsim
 from netsim.core.errors import NetsimError
 from netsim.network.devices import Bridge, Direction, IpsecTunnel, Nat, Veth
-from netsim.network.devices.base import list_chain_stages
+from netsim.network.devices.base import list_stage_names_of_devices
 
 REPOSITORY = Path(__file__).parents[3]
 
 
 def test_reply_passes_the_devices_in_reverse_but_not_their_stages() -> None:
     chain = (Veth(), Bridge(), Nat("snat"))
-    request = list_chain_stages(chain, Direction.OUTBOUND, is_new=True)
+    request = list_stage_names_of_devices(chain, Direction.OUTBOUND, is_new=True)
     assert request == ("veth", "bridge", "conntrack.new", "nat.snat", "ip.forward")
-    reply = list_chain_stages(chain, Direction.INBOUND)
+    reply = list_stage_names_of_devices(chain, Direction.INBOUND)
     assert reply == ("conntrack.hit", "nat.snat", "ip.forward", "bridge", "veth")
 
 

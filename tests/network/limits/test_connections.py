@@ -4,7 +4,7 @@ import pytest
 
 import netsim
 from netsim.analysis.loading import loads
-from netsim.network.limits.connections import estimate_connection_demands
+from netsim.network.limits.connections import estimate_connection_usage
 from tests.network.limits.helpers import find_limit, find_limits, model_of, usage
 
 SCENARIO = """nodes:
@@ -38,7 +38,7 @@ WEB_RPS = 400 + 60 / 30 + 1 / 60
 
 
 def test_connection_rates_follow_the_call_graph() -> None:
-    demands = estimate_connection_demands(model_of(SCENARIO))
+    demands = estimate_connection_usage(model_of(SCENARIO))
 
     assert {
         demand.key_path[1]: demand.new_connections_per_s for demand in demands

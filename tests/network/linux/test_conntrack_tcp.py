@@ -7,7 +7,7 @@ import math
 import pytest
 
 from netsim.network.linux.conntrack import layout
-from netsim.network.linux.conntrack.names import get_destination_at
+from netsim.network.linux.conntrack.names import get_backend_at_dns_position
 from netsim.network.linux.conntrack.table import PersistenceSettings
 from netsim.testing.flow_stepper import ConntrackTestHarness
 
@@ -24,8 +24,8 @@ class TcpBalancerNode:
         tasks: int = 2,
         max_entries: int = 1 << 20,
         reuse_mode: int = 0,
-        drops_reused_syn: bool = False,
-        can_evict_nat: bool = False,
+        drops_syn_with_reused_port: bool = False,
+        can_reuse_time_wait_nat_ports: bool = False,
         persistence: PersistenceSettings | None = None,
         drops_entries_at_random: bool = False,
     ) -> None:
@@ -34,7 +34,10 @@ class TcpBalancerNode:
         self.namespaces = self.stepper.get_or_store_namespace_id_list(
             [
                 self.stepper.add_namespace(
-                    self.node, max_entries, has_ipvs=sandbox, can_evict_nat=can_evict_nat
+                    self.node,
+                    max_entries,
+                    has_ipvs=sandbox,
+                    can_reuse_time_wait_nat_ports=can_reuse_time_wait_nat_ports,
                 )
                 for sandbox in (False, True, False)
             ]
@@ -46,7 +49,7 @@ class TcpBalancerNode:
             1,
             [(task, 1) for task in range(tasks)],
             reuse_mode=reuse_mode,
-            drops_reused_syn=drops_reused_syn,
+            drops_syn_with_reused_port=drops_syn_with_reused_port,
             expire_nodest=True,
             persistence=persistence,
             drops_entries_at_random=drops_entries_at_random,
@@ -83,16 +86,19 @@ class TcpBalancerNode:
     def read_counters(self, name: str) -> list[int]:
         """Return the value of an IPVS destination counter for each of the two backends."""
         balancer = layout.balancer_at(self.stepper.memory, self.balancer)
-        dests = [get_destination_at(self.stepper.tables, balancer, backend) for backend in range(2)]
+        dests = [
+            get_backend_at_dns_position(self.stepper.tables, balancer, backend)
+            for backend in range(2)
+        ]
         return [getattr(dest, name) for dest in dests]
 
 
 def test_connection_expires_after_900_s_idle_unless_it_is_used() -> None:
     node = TcpBalancerNode()
     idle, used = node.open_connection(1, 0), node.open_connection(2, 0)
-    assert node.stepper.use_connection(used, 899 * SECOND_PS)
-    assert node.stepper.use_connection(used, 1700 * SECOND_PS)
-    assert not node.stepper.use_connection(idle, 1701 * SECOND_PS)
+    assert node.stepper.send_request_through_ipvs(used, 899 * SECOND_PS)
+    assert node.stepper.send_request_through_ipvs(used, 1700 * SECOND_PS)
+    assert not node.stepper.send_request_through_ipvs(idle, 1701 * SECOND_PS)
     assert node.stepper.tables.idle_timeout_count == 1
     assert node.stepper.tables.packets_without_ipvs_entry_count == 1
 
@@ -155,19 +161,23 @@ def test_table_at_limit_evicts_unanswered_entry_for_new_syn() -> None:
 
 def test_reused_port_keeps_its_backend_only_with_conn_reuse_mode_0() -> None:
     one_port = (40000, 1)
-    for reuse_mode, drops_reused_syn, expected in (
+    for reuse_mode, drops_syn_with_reused_port, expected in (
         (0, False, 0),
         (1, False, 1),
         (1, True, layout.RESULT_SYN_DELAYED),
     ):
-        node = TcpBalancerNode(reuse_mode=reuse_mode, drops_reused_syn=drops_reused_syn)
+        node = TcpBalancerNode(
+            reuse_mode=reuse_mode, drops_syn_with_reused_port=drops_syn_with_reused_port
+        )
         flow_id = node.begin_connection(1, 0, one_port)
         assert node.send_syn(flow_id, 0) == 0
         node.stepper.establish_connection(flow_id, 0)
         node.stepper.end_connection(flow_id, 0)
         again = node.begin_connection(1, 70 * SECOND_PS, one_port)
         assert node.send_syn(again, 70 * SECOND_PS) == expected
-        if drops_reused_syn:  # The SYN that is retransmitted one second later gets a backend.
+        if (
+            drops_syn_with_reused_port
+        ):  # The SYN that is retransmitted one second later gets a backend.
             assert node.send_syn(again, 71 * SECOND_PS) == 1
 
 
@@ -185,12 +195,12 @@ def test_weight_0_stops_new_connections_and_removal_breaks_existing_ones() -> No
         1,
         1,
     ]
-    assert node.stepper.use_connection(first, 7 * SECOND_PS)
+    assert node.stepper.send_request_through_ipvs(first, 7 * SECOND_PS)
     node.stepper.schedule_backend_change(
         node.balancer, 0, layout.CHANGE_REMOVE_DESTINATION, 0, 8 * SECOND_PS
     )
-    assert not node.stepper.use_connection(first, 9 * SECOND_PS)
-    assert node.stepper.use_connection(second, 9 * SECOND_PS)
+    assert not node.stepper.send_request_through_ipvs(first, 9 * SECOND_PS)
+    assert node.stepper.send_request_through_ipvs(second, 9 * SECOND_PS)
     waiting = node.begin_connection(6, 9 * SECOND_PS)
     assert node.send_syn(waiting, 9 * SECOND_PS) == 1
     node.stepper.schedule_backend_change(
@@ -205,7 +215,9 @@ def test_weight_0_stops_new_connections_and_removal_breaks_existing_ones() -> No
 def test_entries_survive_table_growth() -> None:
     node = TcpBalancerNode()
     flow_ids = {client: node.open_connection(client, 0) for client in range(20_000)}
-    assert all(node.stepper.use_connection(flow_id, SECOND_PS) for flow_id in flow_ids.values())
+    assert all(
+        node.stepper.send_request_through_ipvs(flow_id, SECOND_PS) for flow_id in flow_ids.values()
+    )
     for flow_id in flow_ids.values():
         node.stepper.end_connection(flow_id, SECOND_PS)
     node.open_connection(30_000, 200 * SECOND_PS)
@@ -296,7 +308,7 @@ def test_scan_after_drop_evicts_closing_entries_from_nearly_full_table() -> None
 
 @pytest.mark.slow
 def test_kernels_since_6_5_reuse_nat_ports_of_closed_connections() -> None:
-    node = TcpBalancerNode(tasks=1, can_evict_nat=True)
+    node = TcpBalancerNode(tasks=1, can_reuse_time_wait_nat_ports=True)
     for i in range(65_000):  # within 16 s
         flow_id, now_ps = node.begin_connection(i % 4, i * SECOND_PS // 4000), i * SECOND_PS // 4000
         assert node.send_syn(flow_id, now_ps) >= 0
@@ -404,11 +416,11 @@ def test_reboot_clears_connections_of_the_node() -> None:
     for name in ("activeconns", "inactconns", "persistconns"):
         assert node.read_counters(name) == [0, 0]
     assert node.count_entries() == 0
-    assert not node.stepper.use_connection(opened, 2 * SECOND_PS)
+    assert not node.stepper.send_request_through_ipvs(opened, 2 * SECOND_PS)
     for flow_id in (half_open, waiting):
         assert node.send_syn(flow_id, 3 * SECOND_PS) >= 0
         node.stepper.establish_connection(flow_id, 3 * SECOND_PS)
-        assert node.stepper.use_connection(flow_id, 4 * SECOND_PS)
+        assert node.stepper.send_request_through_ipvs(flow_id, 4 * SECOND_PS)
         node.stepper.end_connection(flow_id, 5 * SECOND_PS)
     node.stepper.end_connection(opened, 5 * SECOND_PS)
     node.stepper.expire_entries(1000 * SECOND_PS, node.balancer)
@@ -429,10 +441,12 @@ def test_reboot_leaves_entries_on_other_nodes() -> None:
     node.stepper.remove_entries_of_node(other, [], SECOND_PS)
     assert node.count_entries() == 3
     assert layout.conntrack_node_at(node.stepper.memory, other).count == 0
-    assert all(node.stepper.use_connection(flow_id, SECOND_PS) for flow_id in flow_ids)
+    assert all(node.stepper.send_request_through_ipvs(flow_id, SECOND_PS) for flow_id in flow_ids)
     node.stepper.remove_entries_of_node(node.node, [node.balancer], 2 * SECOND_PS)
     assert node.count_entries() == 0
-    assert not any(node.stepper.use_connection(flow_id, 2 * SECOND_PS) for flow_id in flow_ids)
+    assert not any(
+        node.stepper.send_request_through_ipvs(flow_id, 2 * SECOND_PS) for flow_id in flow_ids
+    )
 
 
 def test_syn_retransmitted_after_backend_removal_is_rescheduled_without_corruption() -> None:
@@ -443,11 +457,11 @@ def test_syn_retransmitted_after_backend_removal_is_rescheduled_without_corrupti
         "hash_table_offset",
         "hash_slot_mask",
         "packet_id",
-        "port_cursors_offset",
+        "ephemeral_port_cursors_offset",
         "port_cursor_index_mask",
-        "last_node_id",
+        "last_added_node_id",
         "client_time_wait_ps",
-        "scan_interval_ps",
+        "gc_scan_interval_ps",
     ]
     before = [getattr(node.stepper.tables, name) for name in constant_fields]
     node.stepper.schedule_backend_change(

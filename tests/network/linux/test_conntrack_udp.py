@@ -35,7 +35,7 @@ class UdpBalancerNode:
             0,
             [(1, 1), (2, 1), (3, 1)],
             reuse_mode=0,
-            drops_reused_syn=False,
+            drops_syn_with_reused_port=False,
             expire_nodest=expire_nodest,
             node=self.node,
             keeps_entries_of_removed_backends=keeps_orphaned_ipvs_entries(kernel_version),
@@ -49,7 +49,7 @@ class UdpBalancerNode:
 
     def send_datagram(self, flow_id: int, now_ps: int, *, balanced: bool = True) -> int | None:
         """Send a datagram and return the index of its backend, or None if it is dropped."""
-        status = self.stepper.match_datagram(flow_id, now_ps)
+        status = self.stepper.look_up_udp_flow(flow_id, now_ps)
         if status == layout.RESULT_NO_CONNTRACK_ENTRY:
             backend = self.stepper.choose_destination(flow_id, now_ps) if balanced else 0
             if (

@@ -20,7 +20,7 @@ ORIGIN = "http://127.0.0.1:8765"
 
 @pytest.fixture
 def client(scenario_file: Path, monkeypatch: pytest.MonkeyPatch) -> TestClient:
-    monkeypatch.setattr(session, "REST_BEFORE_REFINING_S", 0)
+    monkeypatch.setattr(session, "DEBOUNCE_BEFORE_FULL_RUN_S", 0)
     return TestClient(WhatIfServer(str(scenario_file)).app, ORIGIN, headers={"Origin": ORIGIN})
 
 
@@ -50,7 +50,7 @@ def test_answer_starts_with_a_preview_and_writes_no_file(
         ({"Origin": "null"}, "{}", 403),
         ({}, '{"file": "other.yaml"}', 422),
         ({}, "[", 422),
-        ({}, " " * (app.MAX_QUESTION_BYTES + 1), 413),
+        ({}, " " * (app.MAX_REQUEST_BODY_BYTES + 1), 413),
     ],
     ids=["host", "origin", "port", "null", "unknown-key", "not-json", "too-large"],
 )
@@ -67,8 +67,8 @@ def test_value_outside_its_range_is_an_error_on_the_page(client: TestClient) -> 
 def test_question_is_stopped_at_the_time_limit(
     client: TestClient, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(app, "MAX_ANSWER_TIME_S", 0)
-    monkeypatch.setattr(session, "REST_BEFORE_REFINING_S", 60)
+    monkeypatch.setattr(app, "WHAT_IF_SIMULATION_TIMEOUT_S", 0)
+    monkeypatch.setattr(session, "DEBOUNCE_BEFORE_FULL_RUN_S", 60)
 
     assert "final" not in list_stages(ask(client))
 

@@ -94,7 +94,7 @@ def test_memberlist_counts_transmits_per_datagram_and_networkdb_per_tick() -> No
     interpreted(memberlist.gossip_to_peers)(gossip, 0, 0)
     assert gossip.queues.remaining_transmit_counts[0, gossip.belief_row_by_member[7]] == 5
     database.write_entry(1, 0)
-    database.grow_table(1)
+    database.grow_gossip_arrays(1)
     assert networkdb.run_networkdb_step(database.table, gossip, senders, 0) == 3
     assert database.table.queues.remaining_transmit_counts[0, 0] == 7
 
@@ -123,7 +123,7 @@ def test_median_propagation_takes_log4_of_cluster_size_ticks(members: int) -> No
     database = cluster.networkdb
     for entry in range(1, 31):
         database.write_entry(entry, 0)
-        database.grow_table(members)
+        database.grow_gossip_arrays(members)
         known = database.table.is_received_by_node[:, database.message_by_entry[entry]]
         received_tick = np.zeros(members)
         for tick in range(1, 40):

@@ -12,7 +12,7 @@ from netsim.core.time_units import PS_PER_S
 from netsim.network.build import build_model
 from netsim.results.metrics.failovers import compute_failover_metrics
 from netsim.results.records.run_record import RunRecord
-from netsim.scenario.queues import resolve_delivery
+from netsim.scenario.queues import resolve_consumer_queue_settings
 from netsim.simulation.run import simulate
 
 SCENARIO = """
@@ -121,7 +121,7 @@ def test_stack_file_gives_broker_acknowledgment_and_prefetch(
 
     scenario = netsim.load(tmp_path / "stack.yml")
 
-    queue = resolve_delivery(scenario, "worker")
+    queue = resolve_consumer_queue_settings(scenario, "worker")
     assert (queue.at, queue.ack, queue.prefetch) == ("mq", ack, prefetch)
     assert queue.redeliver is not None
     assert queue.redeliver.from_ == "disconnect"

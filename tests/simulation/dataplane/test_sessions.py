@@ -10,7 +10,7 @@ import netsim
 from netsim.analysis.loading import loads
 from netsim.network.build import build_model
 from netsim.network.limits import check_limits
-from netsim.results.metrics.sessions import find_peak_rate_per_s
+from netsim.results.metrics.sessions import find_peak_reconnects_per_s
 from netsim.scenario.problems import ScenarioError
 
 SCENARIO = """
@@ -147,7 +147,7 @@ def test_sessions_from_a_service_are_rejected() -> None:
 
 
 def test_peak_rate_uses_a_sliding_window() -> None:
-    assert find_peak_rate_per_s({7: 3, 12: 4, 16: 1, 17: 2}) == 8
+    assert find_peak_reconnects_per_s({7: 3, 12: 4, 16: 1, 17: 2}) == 8
 
 
 @pytest.mark.slow

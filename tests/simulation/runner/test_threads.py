@@ -11,7 +11,7 @@ import pytest
 from netsim.core.arrays import Int64Array
 from netsim.core.errors import EngineError
 from netsim.core.jit.compiled import entry_point, releases_gil
-from netsim.simulation.runner.threads import ThreadPool, resolve_job_count
+from netsim.simulation.runner.threads import ThreadPool, resolve_parallel_job_count
 
 TIMEOUT_S = 60
 
@@ -54,10 +54,10 @@ def test_exception_stops_the_other_calls() -> None:
 
 def test_job_count_comes_from_argument_then_environment(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("NETSIM_JOBS", "7")
-    assert (resolve_job_count(3), resolve_job_count(0)) == (3, 7)
+    assert (resolve_parallel_job_count(3), resolve_parallel_job_count(0)) == (3, 7)
     monkeypatch.setenv("NETSIM_JOBS", "many")
     with pytest.raises(EngineError, match="many"):
-        resolve_job_count(0)
+        resolve_parallel_job_count(0)
 
 
 @entry_point

@@ -50,7 +50,10 @@ from netsim.analysis.advice.trial_runner import TrialRunner, is_cheap_to_repeat
 from netsim.core.cause import Cause
 from netsim.core.messages import Message, message
 from netsim.network.model.entities import Model
-from netsim.results.measured_load import SAME_LOAD_FACTOR, compute_load_to_measured_ratios
+from netsim.results.measured_load import (
+    MEASURED_RATE_TOLERANCE_FACTOR,
+    compute_peak_to_measured_rate_ratios,
+)
 from netsim.results.metrics.health_checks import (
     explain_health_check_timeouts,
     is_health_check_cause,
@@ -360,7 +363,7 @@ class _SummaryBuilder:
                 failing = list_failing_workloads(outcome, user_objectives)
                 return self._analyze_without_failing_workloads(findings, failing)
             return findings
-        if self._can_afford_load_curve(search):
+        if self._can_afford_extra_chart_points(search):
             self._fill_load_curve_gaps(
                 scenario, search, LOAD_CURVE_CAPACITY_FRACTIONS, min(search.outcome_by_load_factor)
             )
@@ -477,7 +480,7 @@ class _SummaryBuilder:
             price_per_h=variant.price.per_h if variant.price else None,
         )
 
-    def _can_afford_load_curve(self, search: CapacitySearchResult) -> bool:
+    def _can_afford_extra_chart_points(self, search: CapacitySearchResult) -> bool:
         """Return whether there is time to simulate extra loads for the chart of latency by load.
 
         This is so at the advice level "full", or if each simulation is cheap.
@@ -517,7 +520,9 @@ class _SummaryBuilder:
         workload = findings.main_workload
         if search is None or workload is None:
             return
-        has_budget = self._can_afford_load_curve(search) and not self.runner.is_over_event_budget
+        has_budget = (
+            self._can_afford_extra_chart_points(search) and not self.runner.is_over_event_budget
+        )
         if search.max_load_factor.value and has_budget:
             # Points below the current load only serve the chart, so they get what budget is left.
             self._fill_load_curve_gaps(scenario, search, LOW_LOAD_CURVE_CAPACITY_FRACTIONS, 0.0)
@@ -606,8 +611,10 @@ def _list_capacity_caveats(scenario: Scenario, max_load_factor: float) -> Iterat
     A note says that the maximum load refers to the peak rate of a varying workload, or to the
     replica count before a scaling operation, or how far it lies beyond the measured load.
     """
-    ratio = max_load_factor * max(compute_load_to_measured_ratios(scenario).values(), default=0)
-    if ratio > SAME_LOAD_FACTOR:
+    ratio = max_load_factor * max(
+        compute_peak_to_measured_rate_ratios(scenario).values(), default=0
+    )
+    if ratio > MEASURED_RATE_TOLERANCE_FACTOR:
         yield message("summary.extrapolated", ratio=ratio)
     for name, peak_rps in get_peak_rates(scenario).items():
         rate = scenario.load[name].rate

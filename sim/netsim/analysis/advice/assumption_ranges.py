@@ -36,11 +36,11 @@ from netsim.scenario.schema.work import CallSpec
 CAPACITY_FRACTION_TO_FLAG_ASSUMPTION = 0.8
 MAX_INFLUENTIAL_ASSUMPTIONS = 3
 # A prediction is tested at this fraction of its load. If that fails, the load is halved.
-TEST_LOAD_FRACTION = 0.7
+TESTED_FRACTION_OF_PREDICTED_LOAD = 0.7
 MAX_TRIALS_PER_CAPACITY_ESTIMATE = 3
 # The law is applied to the trial nearest to this fraction of the maximum load. At a higher load,
 # waiting inflates the utilization of workers. At a lower one, idle overhead inflates that of CPUs.
-REFERENCE_LOAD_FRACTION = 0.5
+EXTRAPOLATION_BASE_LOAD_FRACTION = 0.5
 MAX_CLIENT_CONNECTION_IDLE_S = 60
 # A passing trial is trusted to predict a maximum load of up to this many times the load it had.
 MAX_LOAD_EXTRAPOLATION_FACTOR = 5.0
@@ -88,13 +88,15 @@ def estimate_capacity_range(
     }
     if not variable or not capacity or not trials:
         return None, {}
-    reference = trials[min(trials, key=lambda x: abs(x / capacity - REFERENCE_LOAD_FRACTION))]
+    reference = trials[
+        min(trials, key=lambda x: abs(x / capacity - EXTRAPOLATION_BASE_LOAD_FRACTION))
+    ]
 
     def vary(assumptions: Iterable[Assumption], end: int) -> Scenario:
         """Return the scenario with these inputs at their worst (`end` 0) or best (1) values."""
         values = {each: _get_worst_and_best_values(each)[end] for each in assumptions}
         variant = replace_assumed_values(scenario, values) or scenario
-        return _lift_port_limits(variant) if end else variant
+        return _add_pools_to_avoid_port_exhaustion(variant) if end else variant
 
     def predict(variant: Scenario) -> float:
         before, after = (_predict_max_utilization(reference, each) for each in (scenario, variant))
@@ -105,7 +107,9 @@ def estimate_capacity_range(
         variant = vary([assumption], 0)
         if variant is scenario or {"cpu", "cores"} & {*assumption.path}:
             return predict(variant)
-        return _test_prediction(tester, variant, capacity)  # The law does not cover this input.
+        return _simulate_to_refine_max_load(
+            tester, variant, capacity
+        )  # The law does not cover this input.
 
     worst = dict(zip(variable, tester.runner.pool.map(screen, variable), strict=True))
     ratios = {each: worst[each] / max(capacity, predict(vary([each], 1))) for each in variable}
@@ -117,7 +121,7 @@ def estimate_capacity_range(
     if len(influential) != 1:  # Even inputs that matter little leave some uncertainty.
         groups.append(influential or variable)
     ends = tester.runner.pool.map(
-        lambda variant: _test_prediction(tester, variant, predict(variant)) * load_rps,
+        lambda variant: _simulate_to_refine_max_load(tester, variant, predict(variant)) * load_rps,
         [vary(group, end) for group in groups for end in (0, 1)],
     )
     rps, effects = capacity * load_rps, {}
@@ -208,7 +212,7 @@ def _predict_max_utilization(trial: Trial, variant: Scenario) -> float:
     return max(utilizations)
 
 
-def _lift_port_limits(scenario: Scenario) -> Scenario:
+def _add_pools_to_avoid_port_exhaustion(scenario: Scenario) -> Scenario:
     """Return a copy of the scenario in which calls cannot run out of ephemeral ports.
 
     Every call that opens a new connection per request gets a connection pool instead.
@@ -241,7 +245,7 @@ def _shrink_idle_client_pools(scenario: Scenario, factor: float) -> Scenario:
     return scenario.model_copy(update={"load": load})
 
 
-def _test_prediction(tester: LoadTester, scenario: Scenario, predicted: float) -> float:
+def _simulate_to_refine_max_load(tester: LoadTester, scenario: Scenario, predicted: float) -> float:
     """Check a predicted maximum load by simulation, and return the corrected maximum.
 
     `predicted` and the result are multiples of the current load. The first simulation runs at 70%
@@ -249,7 +253,7 @@ def _test_prediction(tester: LoadTester, scenario: Scenario, predicted: float) -
     result is the last load tried, although the true maximum is lower still.
     """
     max_factor = min(MAX_LOAD_FACTOR, tester.duration_policy.max_load_factor)
-    factor, failing = min(TEST_LOAD_FRACTION * predicted, max_factor), math.inf
+    factor, failing = min(TESTED_FRACTION_OF_PREDICTED_LOAD * predicted, max_factor), math.inf
     for _ in range(MAX_TRIALS_PER_CAPACITY_ESTIMATE):
         try:
             outcome = tester.evaluate(_shrink_idle_client_pools(scenario, factor), factor)

@@ -97,13 +97,13 @@ class ScenarioChange(NamedTuple):
         return ScenarioChange(
             {**self.values_by_key_path, **other.values_by_key_path},
             {**self.cli_overrides, **other.cli_overrides},
-            tuple(map(self._keep_old_value, other.instructions))
+            tuple(map(self._restate_from_original_value, other.instructions))
             if is_superseded
             else self.instructions + other.instructions,
             self.notes + other.notes,
         )
 
-    def _keep_old_value(self, step: Message) -> Message:
+    def _restate_from_original_value(self, step: Message) -> Message:
         """Return the instruction `step`, corrected to start from the value in the user's scenario.
 
         If this change says "from 2 to 4" and `step` says "from 4 to 8" about the same kind of

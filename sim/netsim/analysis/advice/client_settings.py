@@ -78,7 +78,7 @@ def list_callers_of(scenario: Scenario, service: str) -> list[tuple[PathTuple, C
     ]
 
 
-def _propose_preset_fix(path: PathTuple, caller: Caller, fix: str) -> ScenarioChange | None:
+def _propose_client_library_fix(path: PathTuple, caller: Caller, fix: str) -> ScenarioChange | None:
     """Return a change that sets the client library options that fix a known problem.
 
     Args:
@@ -144,7 +144,7 @@ def propose_dead_connection_detection(scenario: Scenario, where: str) -> Iterato
     changes, notes = [], []
     for path, caller in list_callers_of(scenario, where) or iter_callers(scenario):
         if caller.client:
-            changes.append(_propose_preset_fix(path, caller, "dead_connection"))
+            changes.append(_propose_client_library_fix(path, caller, "dead_connection"))
         elif caller.connection.is_channel:
             changes.append(_propose_keepalive(path, caller))
         if caller.connection.is_channel and caller.connection.on_timeout == "keep":
@@ -170,7 +170,7 @@ def propose_round_robin(scenario: Scenario, service: str) -> Iterator[ScenarioCh
             target = TASKS_DNS_PREFIX + caller.to
             changes.append(ScenarioChange.from_keys_and_value([(*path, "to")], target, step))
         if caller.client:
-            changes.append(_propose_preset_fix(path, caller, "round_robin"))
+            changes.append(_propose_client_library_fix(path, caller, "round_robin"))
         elif caller.connection.balance != "round_robin":
             step = message("change.round_robin", caller=name)
             key = (*path, "connection", "balance")

@@ -15,10 +15,10 @@ from netsim.analysis.advice.outage_causes import (
 from netsim.analysis.advice.remedies import (
     REMEDY_PROPOSERS_BY_CAUSE,
     find_services_discovered_by_polling,
-    get_unguarded_startup_time_ps,
+    get_unready_traffic_period_ps,
     propose_call_timeouts,
 )
-from netsim.analysis.advice.replica_sets import explain_promotion
+from netsim.analysis.advice.replica_sets import explain_errors_by_primary_election
 from netsim.analysis.advice.steady_state import count_requests
 from netsim.analysis.advice.trial_runner import is_cheap_to_repeat
 from netsim.core.cause import Cause
@@ -41,14 +41,14 @@ MAX_FAILURES_LEFT_BY_REMEDY_FRACTION = 0.5
 # Timeouts on top of a remedy can save less, because nothing is served until the tasks are back.
 MAX_FAILURES_LEFT_BY_TIMEOUTS_FRACTION = 0.75
 # The same applies to a remedy for jobs or sessions.
-MAX_HARM_LEFT_BY_REMEDY_FRACTION = 0.75
+MAX_JOB_OR_SESSION_HARM_FRACTION = 0.75
 # The time to detect a failure is random, so figures are averaged over at least this many runs.
 MIN_RUNS_TO_AVERAGE = 3
 # Runs are extended by this much if recovery is still in progress at their end.
 RUN_EXTENSION_FOR_RECOVERY_PS = 60 * PS_PER_S
 RECOVERY_OUTCOMES_WORST_FIRST = ("not_recovered", "degraded", None, "recovered")
 #: For causes that do not show as failed requests: the figure that a remedy must reduce.
-HARM_BY_CAUSE: dict[str, Callable[[Performance], float]] = {
+JOB_OR_SESSION_METRIC_BY_CAUSE: dict[str, Callable[[Performance], float]] = {
     "jobs_lost": lambda each: each.jobs.lost if each.jobs else 0,
     "slow_redelivery": lambda each: each.jobs.longest_redelivery_s if each.jobs else 0,
     "sessions_closed": lambda each: each.sessions.still_disconnected if each.sessions else 0,
@@ -99,7 +99,7 @@ def explain_failed_requests(
     """
     if is_health_check_cause(event.cause) or (event.cause and event.cause.code == "blocked"):
         return event.cause
-    cause = explain_promotion(scenario, event, records)
+    cause = explain_errors_by_primary_election(scenario, event, records)
     cause = cause or explain_long_outage_after_crash(scenario, event)
     if cause is None or cause.code == "single_replica":
         cause = explain_slow_reconnection(event, records, waits_for_task=bool(cause)) or cause
@@ -146,7 +146,7 @@ def _explain_task_replacement(
     spec = scenario.services[service]
     is_rollout = event.kind in ("update", "rollback")
     is_alone = spec.replicas == 1 and not spec.is_global and event.kind != "scale"
-    startup_ps = get_unguarded_startup_time_ps(scenario, service)
+    startup_ps = get_unready_traffic_period_ps(scenario, service)
     if startup_ps and (is_rollout or not is_alone):
         text = message("impact.not_ready", service=service, startup_s=startup_ps / PS_PER_S)
         yield startup_ps, Cause(code="not_ready", where=service, message=text)
@@ -243,9 +243,9 @@ class FaultRemedyExperiment:
         if before is None or after is None:
             return None
         runs = min(MIN_RUNS_TO_AVERAGE, len(self.records))
-        if measure_harm := HARM_BY_CAUSE.get(cause.code):
+        if measure_harm := JOB_OR_SESSION_METRIC_BY_CAUSE.get(cause.code):
             fix = self.recommend(change, after, event_index, before)
-            limit = MAX_HARM_LEFT_BY_REMEDY_FRACTION * measure_harm(fix.before)
+            limit = MAX_JOB_OR_SESSION_HARM_FRACTION * measure_harm(fix.before)
             is_worse = fix.after.outcome == "not_recovered" != fix.before.outcome
             return fix if measure_harm(fix.after) < limit and not is_worse else None
         # The age of a polled task list at the time of the event is random, so one run is too few.

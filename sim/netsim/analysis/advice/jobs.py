@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from netsim.analysis.advice.change import ScenarioChange
 from netsim.core.messages import message
 from netsim.scenario.problems import PathTuple
-from netsim.scenario.queues import propose_job_options
+from netsim.scenario.queues import recommend_job_safety_options
 from netsim.scenario.schema.queues import RedeliverySpec
 from netsim.scenario.schema.root import Scenario
 
@@ -22,7 +22,7 @@ def propose_safer_job_delivery(scenario: Scenario, where: str) -> Iterator[Scena
     of them help. The second sets `ack` and `redeliver` on its queue.
     """
     spec, notes = scenario.services[where], (message("jobs.caveat"),)
-    options, step = propose_job_options(scenario, where)
+    options, step = recommend_job_safety_options(scenario, where)
     if step is not None:
         path: PathTuple = ("services", where, "software_options")
         overrides = {f"services.{where}.software_options.{k}": v for k, v in options.items()}

@@ -22,7 +22,7 @@ from netsim.scenario.thresholds import (
 )
 
 # Latency covers only successful requests, so a limit on errors applies even if none is given.
-IMPLIED_ERROR_THRESHOLD = "errors < 1%"
+DEFAULT_ERROR_RATE_THRESHOLD = "errors < 1%"
 # An upper limit on these metrics is not violated by adding load.
 LOAD_INDEPENDENT_METRICS = ("throughput", "goodput", "completed", "outage", "headroom")
 # Distances from a limit are logarithms of ratios, and are clipped to this magnitude.
@@ -208,7 +208,7 @@ def _add_error_threshold(
 ) -> ServiceLevelObjectives:
     if not scenario.load or any(each.metric in ("errors", "failed") for each in thresholds):
         return ServiceLevelObjectives(tuple(thresholds), 0)
-    implied = parse_scenario_threshold(scenario, f"{subject}.{IMPLIED_ERROR_THRESHOLD}")
+    implied = parse_scenario_threshold(scenario, f"{subject}.{DEFAULT_ERROR_RATE_THRESHOLD}")
     return ServiceLevelObjectives((*thresholds, implied), 1)
 
 

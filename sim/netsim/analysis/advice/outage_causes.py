@@ -4,13 +4,13 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from netsim.analysis.advice.remedies import get_unguarded_startup_time_ps
+from netsim.analysis.advice.remedies import get_unready_traffic_period_ps
 from netsim.core.cause import Cause
 from netsim.core.messages import message
 from netsim.core.time_units import PS_PER_S
 from netsim.network.build import build_model
 from netsim.results.metrics.dead_connections import find_dead_connection_used_after
-from netsim.results.metrics.outage import has_queueing
+from netsim.results.metrics.outage import has_high_latency_period
 from netsim.results.records.run_record import RunRecord
 from netsim.results.schema.failovers import FailoverMetrics
 from netsim.scenario.call_graph import (
@@ -23,7 +23,7 @@ from netsim.scenario.replica_sets import find_replica_set_of
 from netsim.scenario.schema.root import Scenario
 
 #: Errors that end within this time of a recovery step are attributed to the wait for that step.
-MAX_ERROR_DELAY_S = 5
+MAX_UNEXPLAINED_OUTAGE_S = 5
 
 
 def explain_long_outage_after_crash(scenario: Scenario, event: FailoverMetrics) -> Cause | None:
@@ -44,7 +44,7 @@ def explain_long_outage_after_crash(scenario: Scenario, event: FailoverMetrics) 
     }
     sole = [name for name in used if hosts[name] == {node} and name in required]
     replaced_s = event.replaced_s.value if sole else None
-    if outage_s > max(detected_s, replaced_s or 0.0) + MAX_ERROR_DELAY_S:
+    if outage_s > max(detected_s, replaced_s or 0.0) + MAX_UNEXPLAINED_OUTAGE_S:
         for caller in used:
             for _, call in iter_calls(scenario.endpoints[caller]):
                 callee = resolve_target_to_endpoint(scenario, call.to, caller)
@@ -77,8 +77,8 @@ def explain_slow_reconnection(
     if event.gossip_removed_s.value is None:
         return None
     replaced_s = (event.replaced_s.value or 0.0) if waits_for_task else 0.0
-    limit_s = max(event.gossip_removed_s.value, replaced_s) + MAX_ERROR_DELAY_S
-    if (event.outage_s.value or 0.0) <= limit_s or any(map(has_queueing, records)):
+    limit_s = max(event.gossip_removed_s.value, replaced_s) + MAX_UNEXPLAINED_OUTAGE_S
+    if (event.outage_s.value or 0.0) <= limit_s or any(map(has_high_latency_period, records)):
         return None
     since_ps = round((event.at_s + limit_s) * PS_PER_S)
     return next(filter(None, (find_dead_connection_used_after(r, since_ps) for r in records)), None)
@@ -94,12 +94,12 @@ def explain_overload(
     service = scenario.services.get(event.target)
     explained_s = event.gossip_removed_s.value or 0.0
     if service is not None:
-        explained_s += get_unguarded_startup_time_ps(scenario, event.target) / PS_PER_S
+        explained_s += get_unready_traffic_period_ps(scenario, event.target) / PS_PER_S
     lost_s = 60 * (event.error_budget_min.value or 0.0)
     is_alone = service is not None and service.replicas == 1 and not service.is_global
-    if is_alone or lost_s <= explained_s + MAX_ERROR_DELAY_S:
+    if is_alone or lost_s <= explained_s + MAX_UNEXPLAINED_OUTAGE_S:
         return None
-    if any(map(has_queueing, records)):
+    if any(map(has_high_latency_period, records)):
         where = event.target if service else "nodes"
         return Cause(code="overload", where=where, message=message("impact.overload"))
     return None

@@ -18,8 +18,8 @@ from netsim.analysis.advice.jobs import propose_safer_job_delivery
 from netsim.analysis.advice.replica_sets import propose_faster_failover
 from netsim.analysis.advice.sessions import (
     propose_faster_pings,
-    propose_reconnecting,
-    propose_spread_reconnections,
+    propose_reconnect_jitter,
+    propose_unlimited_reconnects,
 )
 from netsim.core.messages import message
 from netsim.core.time_units import PS_PER_S
@@ -128,22 +128,22 @@ def propose_larger_subnet(scenario: Scenario, where: str) -> Iterator[ScenarioCh
 
 def _get_longest_startup_time_ps(scenario: Scenario, service: str) -> int:
     """Return the longest startup time of a service's image and of those that updates deploy."""
-    images = [spec.image for spec in _list_updates(scenario, service)]
+    images = [spec.image for spec in _list_rolling_update_specs(scenario, service)]
     return max(image.startup_time for image in (scenario.services[service].image, *images))
 
 
-def _list_updates(scenario: Scenario, service: str) -> list[ServiceSpec]:
+def _list_rolling_update_specs(scenario: Scenario, service: str) -> list[ServiceSpec]:
     updates = ((step.update or {}).get(service) for step in scenario.operations)
     return [ServiceSpec.model_validate(update) for update in updates if update]
 
 
-def get_unguarded_startup_time_ps(scenario: Scenario, service: str) -> int:
+def get_unready_traffic_period_ps(scenario: Scenario, service: str) -> int:
     """Return how long a new task of a service receives requests before it can serve them.
 
     This is its longest startup time. It is 0 if the service has a health check, because Swarm then
     sends no traffic to a task until it is healthy.
     """
-    updates = _list_updates(scenario, service)
+    updates = _list_rolling_update_specs(scenario, service)
     changed = [spec.healthcheck for spec in updates if "healthcheck" in spec.model_fields_set]
     checks = changed or [scenario.services[service].healthcheck]
     is_guarded = all(check is not None and not check.disable for check in checks)
@@ -176,7 +176,7 @@ def _propose_start_first(
     scenario: Scenario, service: str, *, is_overloaded: bool = False
 ) -> Iterator[ScenarioChange]:
     spec = scenario.services[service]
-    is_updated = bool(_list_updates(scenario, service))
+    is_updated = bool(_list_rolling_update_specs(scenario, service))
     has_gap = (spec.replicas == 1 or is_overloaded) and spec.update_config.order == "stop-first"
     if is_updated and has_gap and not identify_endpoint(scenario, service).is_stateful:
         yield ScenarioChange.from_keys_and_value(
@@ -187,7 +187,9 @@ def _propose_start_first(
         )
 
 
-def propose_overlapping_tasks(scenario: Scenario, where: str) -> Iterator[ScenarioChange]:
+def propose_start_first_or_extra_replica(
+    scenario: Scenario, where: str
+) -> Iterator[ScenarioChange]:
     """Propose `start-first` updates or a second replica for the service named `where`.
 
     Either change lets one task serve requests while another one starts.
@@ -202,7 +204,7 @@ def propose_graceful_shutdown(scenario: Scenario, where: str) -> Iterator[Scenar
 
     The first fix keeps tasks serving for a while after SIGTERM. The second adds client retries.
     """
-    if where in scenario.services and _list_updates(scenario, where):
+    if where in scenario.services and _list_rolling_update_specs(scenario, where):
         yield _propose_serving_after_sigterm(scenario, where, PROPOSED_DRAIN_TIME_S)
     yield from propose_client_retries(scenario, where)
 
@@ -475,12 +477,12 @@ REMEDY_PROPOSERS_BY_CAUSE: dict[str, Callable[[Scenario, str], Iterator[Scenario
     "dead_connection": propose_fixes_for_dead_connections,
     "failover": propose_faster_failover,
     "not_ready": propose_healthcheck,
-    "single_replica": propose_overlapping_tasks,
+    "single_replica": propose_start_first_or_extra_replica,
     "task_stopped": propose_graceful_shutdown,
     "jobs_lost": propose_safer_job_delivery,
     "slow_redelivery": propose_safer_job_delivery,
-    "sessions_closed": propose_reconnecting,
+    "sessions_closed": propose_unlimited_reconnects,
     "dead_sessions": propose_faster_pings,
-    "reconnect_storm": propose_spread_reconnections,
+    "reconnect_storm": propose_reconnect_jitter,
     "old_list": propose_fixes_for_stale_proxy_backends,
 }

@@ -19,7 +19,7 @@ from netsim.scenario.schema.targets import get_replica_set_name
 MAX_ERRORS_AFTER_PROMOTION_S = 10
 
 
-def explain_promotion(
+def explain_errors_by_primary_election(
     scenario: Scenario, event: FailoverMetrics, records: Sequence[RunRecord]
 ) -> Cause | None:
     """Return the election of a new primary as the cause of an event's failed requests.

@@ -15,10 +15,10 @@ from netsim.results.schema.summary import Recommendation
 from netsim.scenario.schema.root import Scenario
 
 #: The part of a run, at its end, in which requests must still fail.
-FINAL_FRACTION_OF_RUN = 0.1
-MIN_FINAL_ERROR_RATE = 0.05
+RETRY_STORM_CHECK_FRACTION_OF_RUN = 0.1
+MIN_RETRY_STORM_ERROR_RATE = 0.05
 #: Without retries, at most this fraction of those errors may remain.
-MAX_ERRORS_LEFT_FRACTION = 0.25
+MAX_ERRORS_LEFT_BY_FIX_FRACTION = 0.25
 
 
 def find_retry_storm(experiment: FaultRemedyExperiment) -> tuple[Cause, Recommendation] | None:
@@ -28,12 +28,12 @@ def find_retry_storm(experiment: FaultRemedyExperiment) -> tuple[Cause, Recommen
     error_rate = _measure_final_error_rate(experiment.records[0])
     if (
         change is None
-        or error_rate < MIN_FINAL_ERROR_RATE
+        or error_rate < MIN_RETRY_STORM_ERROR_RATE
         or not _has_retry_storm_trigger(scenario)
     ):
         return None
     after = experiment.run_variant(change.apply_to(scenario))
-    limit = MAX_ERRORS_LEFT_FRACTION * error_rate
+    limit = MAX_ERRORS_LEFT_BY_FIX_FRACTION * error_rate
     if after is None or _measure_final_error_rate(after.records[0]) > limit:
         return None
     clients = list(dict.fromkeys(str(path[1]) for path in change.values_by_key_path))
@@ -54,6 +54,6 @@ def _measure_final_error_rate(record: RunRecord) -> float:
     rates = [0.0]
     for workload in record.workloads.values():
         outcomes = workload.outcome_counts_by_start_slice
-        final = outcomes[int(len(outcomes) * (1 - FINAL_FRACTION_OF_RUN)) :].sum(axis=0)
+        final = outcomes[int(len(outcomes) * (1 - RETRY_STORM_CHECK_FRACTION_OF_RUN)) :].sum(axis=0)
         rates.append(float(final[1:].sum() / max(1, final.sum())))
     return max(rates)

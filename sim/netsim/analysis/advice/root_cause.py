@@ -23,7 +23,7 @@ MIN_CANDIDATE_TO_TOP_UTILIZATION_RATIO = 0.85
 # At most this many limits are named as being reached together.
 MAX_SIMULTANEOUS_BOTTLENECKS = 4
 # Causes before symptoms: a busy CPU ties up workers, and busy workers tie up connections.
-CAUSAL_ORDER = (
+BOTTLENECKS_CAUSES_BEFORE_SYMPTOMS = (
     "blocked",
     "engine_defect",
     "cpu",
@@ -151,7 +151,9 @@ def _find_joint_bottleneck(
 
     if not passes_without(candidates):
         return None
-    needed = sorted(candidates, key=lambda each: CAUSAL_ORDER.index(each.cause_code))
+    needed = sorted(
+        candidates, key=lambda each: BOTTLENECKS_CAUSES_BEFORE_SYMPTOMS.index(each.cause_code)
+    )
     for candidate in needed[::-1]:
         others = [each for each in needed if each is not candidate]
         if others and passes_without(others):
@@ -218,7 +220,7 @@ def _rank_bottleneck_candidates(trial: Trial) -> list[BottleneckCandidate]:
         )
         return (
             tiers.index(True),
-            CAUSAL_ORDER.index(candidate.cause_code),
+            BOTTLENECKS_CAUSES_BEFORE_SYMPTOMS.index(candidate.cause_code),
             -candidate.utilization,
         )
 

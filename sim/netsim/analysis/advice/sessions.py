@@ -26,17 +26,17 @@ def propose_faster_pings(scenario: Scenario, where: str) -> Iterator[ScenarioCha
         f"{{interval: {interval_s}s, timeout: {timeout_s}s, tcp: false}}",
     )
     if scenario.sessions[where].session.stop_on != "never":
-        change = change.combine(next(propose_reconnecting(scenario, where)))
-    yield _keep_assumed_client(scenario, where, change)
+        change = change.combine(next(propose_unlimited_reconnects(scenario, where)))
+    yield _add_client_library_override(scenario, where, change)
 
 
-def propose_reconnecting(scenario: Scenario, where: str) -> Iterator[ScenarioChange]:
+def propose_unlimited_reconnects(scenario: Scenario, where: str) -> Iterator[ScenarioChange]:
     """Propose that the clients of the workload `where` never stop reconnecting."""
     step = message("sessions.keep_reconnecting", workload=where)
     yield ScenarioChange.from_keys_and_value([("load", where, "session", "stop_on")], "never", step)
 
 
-def propose_spread_reconnections(scenario: Scenario, where: str) -> Iterator[ScenarioChange]:
+def propose_reconnect_jitter(scenario: Scenario, where: str) -> Iterator[ScenarioChange]:
     """Propose a longer, random wait before the clients of the workload `where` reconnect."""
     yield from _propose_client_options(scenario, where, "reconnect_storm")
     delay_s, path = PROPOSED_MAX_RECONNECT_DELAY_S, ("load", where, "connection", "reconnect")
@@ -51,7 +51,9 @@ def propose_spread_reconnections(scenario: Scenario, where: str) -> Iterator[Sce
         yield change
 
 
-def _keep_assumed_client(scenario: Scenario, name: str, change: ScenarioChange) -> ScenarioChange:
+def _add_client_library_override(
+    scenario: Scenario, name: str, change: ScenarioChange
+) -> ScenarioChange:
     """Return `change` with a `--set` option that keeps the client library of workload `name`.
 
     The library may only be a default, which no longer applies once the user sets `keepalive`.

@@ -20,16 +20,16 @@ MIN_TRIAL_DURATION_PS = PS_PER_S // 4
 MAX_TRIAL_DURATION_PS = 3600 * PS_PER_S
 # A trial must outlast many requests, or it starts and ends with the same few.
 MIN_DURATION_TO_LATENCY_RATIO = 20
-MIN_EVENTS_OF_EXPENSIVE_TRIAL = 1e6
+MIN_SIM_EVENTS_OF_SLOW_TRIAL = 1e6
 WARMUP_FRACTION = 0.25
 # Users who start together are spread out after this many think times.
 MIN_WARMUP_TO_THINK_TIME_RATIO = 10
 # A trial simulates this fraction of the events of the original runs, within the limits below. An
 # event takes about a microsecond.
 TRIAL_TO_ORIGINAL_EVENT_COUNT_RATIO = 0.1
-MIN_TRIAL_EVENTS, MAX_TRIAL_EVENTS = 1e5, 2e6
+MIN_SIM_EVENTS_PER_TRIAL, MAX_SIM_EVENTS_PER_TRIAL = 1e5, 2e6
 # The search does not try a load at which even the shortest trial would have more events.
-MAX_TRIAL_EVENTS_AT_HIGHEST_LOAD = 4e6
+MAX_SIM_EVENTS_PER_TESTED_LOAD = 4e6
 MIN_TRIAL_REQUESTS = 2500.0
 MIN_REQUESTS_PER_WORKLOAD = 150.0
 # A request with this many events moves many megabytes. Trials have fewer such requests.
@@ -154,7 +154,7 @@ class TrialDurationPolicy:
         )
         events_per_request = record.events / max(1.0, sent)
         events = runs * record.events * TRIAL_TO_ORIGINAL_EVENT_COUNT_RATIO
-        events = min(max(events, MIN_TRIAL_EVENTS), MAX_TRIAL_EVENTS)
+        events = min(max(events, MIN_SIM_EVENTS_PER_TRIAL), MAX_SIM_EVENTS_PER_TRIAL)
         rates = {name: measure_rps(record, name) for name in names}
         latency_ps = max(
             (compute_mean_latency_ps(record.workloads[name]) or 0.0 for name in names), default=0.0
@@ -164,7 +164,7 @@ class TrialDurationPolicy:
         min_duration_ps = round(max(useful_ps, MIN_TRIAL_DURATION_PS))
         events_per_s = events_per_request * sum(rates.values())
         min_events = events_per_s * (1 + WARMUP_FRACTION) * min_duration_ps / PS_PER_S
-        max_factor = max(2.0, MAX_TRIAL_EVENTS_AT_HIGHEST_LOAD / max(1.0, min_events))
+        max_factor = max(2.0, MAX_SIM_EVENTS_PER_TESTED_LOAD / max(1.0, min_events))
         is_heavy = events_per_request >= MIN_EVENTS_TO_COUNT_REQUEST_AS_LARGE
         requests = max(
             events / max(events_per_request, 1.0),
@@ -172,7 +172,7 @@ class TrialDurationPolicy:
             if is_heavy
             else MIN_TRIAL_REQUESTS,
         )
-        is_expensive = min_events >= MIN_EVENTS_OF_EXPENSIVE_TRIAL and not is_heavy
+        is_expensive = min_events >= MIN_SIM_EVENTS_OF_SLOW_TRIAL and not is_heavy
         return cls(
             rates, requests, MIN_REQUESTS_PER_WORKLOAD, min_duration_ps, max_factor, is_expensive
         )

@@ -24,7 +24,7 @@ from netsim.results.metrics.backlog import (
     MAX_BACKLOG_GROWTH_FRACTION,
     measure_workload_backlog_growth,
 )
-from netsim.results.metrics.cpu_credits import compute_cpu_to_baseline_ratios
+from netsim.results.metrics.cpu_credits import compute_cpu_credit_burn_ratios
 from netsim.results.metrics.health_checks import list_unhealthy_services
 from netsim.results.schema.thresholds import Status, ThresholdResult
 from netsim.results.thresholds.evaluate import evaluate_thresholds
@@ -51,7 +51,7 @@ HARD_LIMITS_THAT_EXPLAIN_REQUEST_ERROR = {
         connections.check_masquerade_port_exhaustion,
         connections.check_snat_port_exhaustion,
     ),
-    "dns": (dns.check_dns_lookups,),
+    "dns": (dns.check_concurrent_dns_query_limit,),
     "refused": (max_connections.enforced_connection_limits,),
 }
 
@@ -296,7 +296,7 @@ def _detect_unhealthy_tasks(trial: Trial) -> _OverloadEvidence | None:
 
 def _detect_credit_exhaustion(trial: Trial, margin: float) -> _OverloadEvidence | None:
     """Return evidence of overload if a burstable instance exceeds its CPU baseline, or None."""
-    for node, ratio in compute_cpu_to_baseline_ratios(trial.metrics):
+    for node, ratio in compute_cpu_credit_burn_ratios(trial.metrics):
         if ratio * (1 + margin) > 1:
             reason = message("overload.cpu_credits", node=node.name, ratio=ratio)
             return _OverloadEvidence(reason, math.log(ratio * (1 + margin)))

@@ -85,7 +85,7 @@ class Trial(TrialMeasurements):
         table = ResourceTable.from_records(self.records[0].resources)
         busy_ps, servers = table.get_counter("busy_ps"), table.get_counter("servers")
         rows_by_group: dict[tuple[str, str], list[int]] = {}
-        for row in np.flatnonzero(table.has_per_slice_busy_time & (busy_ps > 0)).tolist():
+        for row in np.flatnonzero(table.has_busy_time_series & (busy_ps > 0)).tolist():
             rows_by_group.setdefault((table.nodes[row], table.kinds[row]), []).append(row)
         groups = list(rows_by_group.values())
         busy_per_server = [float(busy_ps[rows].sum() / servers[rows].sum()) for rows in groups]

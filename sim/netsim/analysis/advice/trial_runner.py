@@ -28,8 +28,12 @@ from netsim.simulation.runner.threads import ThreadPool
 MIN_RUNS_BEFORE_FIRST_THRESHOLD_CHECK = 5
 # A search can screen a point with this many runs first. They decide it if the worst metric is
 # beyond these multiples of its limit and, for a pass, no resource is close to saturation.
-SCREENING_RUNS = 2
-CLEAR_PASS_RATIO, CLEAR_FAIL_RATIO, MAX_CLEAR_PASS_UTILIZATION = 0.7, 3.0, 0.9
+RUNS_FOR_QUICK_VERDICT = 2
+CLEAR_PASS_METRIC_TO_LIMIT_RATIO, CLEAR_FAIL_METRIC_TO_LIMIT_RATIO, MAX_CLEAR_PASS_UTILIZATION = (
+    0.7,
+    3.0,
+    0.9,
+)
 # All runs of a scenario are repeated for a recommendation only if that takes a few seconds.
 MAX_RUNS_FOR_CHEAP_RERUN = 10
 MAX_EVENTS_FOR_CHEAP_RERUN = 2.5e6
@@ -56,14 +60,17 @@ def is_cheap_to_repeat(records: Sequence[RunRecord]) -> bool:
     return len(records) <= MAX_RUNS_FOR_CHEAP_RERUN and events <= MAX_EVENTS_FOR_CHEAP_RERUN
 
 
-def _is_clear(outcome: TrialOutcome) -> bool:
+def _is_clear_pass_or_fail(outcome: TrialOutcome) -> bool:
     """Return whether a simulated load passed or failed so clearly that more runs are needless."""
     if outcome.trial is None or outcome.log_ratio_to_limit is None:
         return False
     ratio = math.exp(outcome.log_ratio_to_limit)
     if outcome.status == "fail":
-        return ratio >= CLEAR_FAIL_RATIO
-    return ratio <= CLEAR_PASS_RATIO and outcome.trial.max_utilization <= MAX_CLEAR_PASS_UTILIZATION
+        return ratio >= CLEAR_FAIL_METRIC_TO_LIMIT_RATIO
+    return (
+        ratio <= CLEAR_PASS_METRIC_TO_LIMIT_RATIO
+        and outcome.trial.max_utilization <= MAX_CLEAR_PASS_UTILIZATION
+    )
 
 
 class TrialRunner:
@@ -144,7 +151,11 @@ class TrialRunner:
         use_intervals = self.checkpoints[-1] > 1
         records: list[RunRecord] = []
         outcome = TrialOutcome("inconclusive")
-        screening = [SCREENING_RUNS] if screen and self.checkpoints[0] > SCREENING_RUNS else []
+        screening = (
+            [RUNS_FOR_QUICK_VERDICT]
+            if screen and self.checkpoints[0] > RUNS_FOR_QUICK_VERDICT
+            else []
+        )
         for total in (*screening, *self.checkpoints):
             batch = simulate_replication_batch(
                 job, range(len(records), total), self.pool, self.stop
@@ -157,7 +168,9 @@ class TrialRunner:
                 scenario, model, records, skip_resource_confidence_intervals=not use_intervals
             )
             if total in screening:
-                if _is_clear(rough := judge_whether_trial_sustained_load(trial, objectives)):
+                if _is_clear_pass_or_fail(
+                    rough := judge_whether_trial_sustained_load(trial, objectives)
+                ):
                     return rough
                 continue
             outcome = judge_whether_trial_sustained_load(

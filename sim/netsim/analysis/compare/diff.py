@@ -19,7 +19,7 @@ from netsim.analysis.compare.result import (
     MetricChange,
 )
 from netsim.analysis.compare.summary_diff import (
-    CAPACITY_METRIC,
+    MAX_LOAD_METRIC_NAME,
     list_new_failures,
     list_new_findings,
     list_summary_changes,
@@ -30,7 +30,7 @@ from netsim.core.metrics import COMPARED_METRICS
 from netsim.core.stats.compare import PerRunValues, adjust_p_values_holm, compare_means
 from netsim.results.docker_releases import list_release_differences
 from netsim.results.result import ResultData
-from netsim.results.thresholds.verdict import CLEAR_FAILURE_FACTOR
+from netsim.results.thresholds.verdict import LIMIT_MULTIPLE_FOR_CERTAIN_FAILURE
 from netsim.scenario.engine_defects import load_engine_defects
 
 #: Metrics that are listed near the top even if they did not change.
@@ -39,7 +39,7 @@ HEADLINE_METRIC_SUFFIXES = (
     ".errors",
     ".throughput",
     ".completion_rate",
-    CAPACITY_METRIC,
+    MAX_LOAD_METRIC_NAME,
 )
 #: These follow the load. If the load differs, the completion rate is judged in their place.
 _LOAD_DEPENDENT_METRICS = ("throughput", "goodput")
@@ -268,7 +268,9 @@ def _is_too_large_for_noise(pair: _MetricSamplePair) -> bool:
         smaller, larger = max(low), min(high)
     else:
         smaller, larger = fmean(low), fmean(high)
-    is_large = larger > max(CLEAR_FAILURE_FACTOR * smaller, smaller + pair.clear_difference)
+    is_large = larger > max(
+        LIMIT_MULTIPLE_FOR_CERTAIN_FAILURE * smaller, smaller + pair.clear_difference
+    )
     return is_large and min(high) > max(low)
 
 

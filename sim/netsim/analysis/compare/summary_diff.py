@@ -19,17 +19,17 @@ from netsim.results.schema.failure_matrix import FailureImpact
 from netsim.results.schema.summary import Summary
 from netsim.scenario.findings import Finding, find_new_findings
 
-CAPACITY_METRIC = "capacity.rps"
+MAX_LOAD_METRIC_NAME = "capacity.rps"
 #: If the confidence intervals of the max load do not overlap, it must change by this factor...
 MIN_CAPACITY_CHANGE_FACTOR = 1.05
 #: ...and otherwise by this one.
 CONCLUSIVE_CAPACITY_CHANGE_FACTOR = 1.5
 #: The same for the impact of a failure. The time to detect a dead node varies by a factor of two.
-MIN_IMPACT_FACTOR, CLEAR_IMPACT_FACTOR = 2.0, 4.0
+MIN_OUTAGE_CHANGE_FACTOR, CONCLUSIVE_OUTAGE_CHANGE_FACTOR = 2.0, 4.0
 #: A smaller impact counts as this many seconds of errors, or as the requests of that time.
 MIN_COMPARED_OUTAGE_S = 0.25
 #: Shorter outages come from a handful of requests, so only intervals that do not overlap count.
-MIN_CLEAR_OUTAGE_S = 3.0
+MIN_OUTAGE_FOR_CONCLUSIVE_CHANGE_S = 3.0
 
 
 def list_summary_changes(a: Summary, b: Summary) -> Iterator[MetricChange]:
@@ -44,7 +44,9 @@ def list_summary_changes(a: Summary, b: Summary) -> Iterator[MetricChange]:
         verdict = _judge_metric_change(
             after, before, MIN_CAPACITY_CHANGE_FACTOR, CONCLUSIVE_CAPACITY_CHANGE_FACTOR
         )
-        yield _build_change(CAPACITY_METRIC, "/s", before, after, verdict, higher_is_worse=False)
+        yield _build_metric_change(
+            MAX_LOAD_METRIC_NAME, "/s", before, after, verdict, higher_is_worse=False
+        )
     for case, rows_a, rows_b in _pair_failure_cases(a, b):
         for metric, unit in (("errors_for", "s"), ("failed_requests", "")):
             before, after = (_get_worst_impact(rows, metric) for rows in (rows_a, rows_b))
@@ -56,11 +58,13 @@ def list_summary_changes(a: Summary, b: Summary) -> Iterator[MetricChange]:
                 verdict = _judge_metric_change(
                     _convert_impact_to_outage_seconds(before, rps_a),
                     _convert_impact_to_outage_seconds(after, rps_b),
-                    MIN_IMPACT_FACTOR,
-                    CLEAR_IMPACT_FACTOR,
-                    MIN_CLEAR_OUTAGE_S,
+                    MIN_OUTAGE_CHANGE_FACTOR,
+                    CONCLUSIVE_OUTAGE_CHANGE_FACTOR,
+                    MIN_OUTAGE_FOR_CONCLUSIVE_CHANGE_S,
                 )
-            yield _build_change(f"failure_matrix.{case}.{metric}", unit, before, after, verdict)
+            yield _build_metric_change(
+                f"failure_matrix.{case}.{metric}", unit, before, after, verdict
+            )
 
 
 def _get_capacity_bounds(rps: Estimate) -> Estimate:
@@ -131,7 +135,7 @@ def _judge_metric_change(
     return "same" if before.value == after.value else "unclear"
 
 
-def _build_change(
+def _build_metric_change(
     metric: str,
     unit: str,
     before: Estimate,

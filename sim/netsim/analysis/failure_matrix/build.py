@@ -10,7 +10,10 @@ from functools import partial
 from itertools import chain, count, groupby, islice
 
 from netsim.analysis.advice.advise import AdviceLevel, CompletedSimulation
-from netsim.analysis.advice.fault_impact import HARM_BY_CAUSE, FaultRemedyExperiment
+from netsim.analysis.advice.fault_impact import (
+    JOB_OR_SESSION_METRIC_BY_CAUSE,
+    FaultRemedyExperiment,
+)
 from netsim.analysis.advice.objectives import parse_scenario_threshold, remove_workloads
 from netsim.analysis.advice.remedies import REMEDY_PROPOSERS_BY_CAUSE
 from netsim.analysis.advice.steady_state import count_requests, to_steady_state
@@ -23,7 +26,7 @@ from netsim.core.messages import Message, message
 from netsim.core.time_units import PS_PER_S
 from netsim.network.build import build_model
 from netsim.results.metrics.recovery import find_message_backlogs
-from netsim.results.metrics.sessions import measure_session_losses
+from netsim.results.metrics.sessions import measure_session_disconnections
 from netsim.results.records.run_record import RunRecord
 from netsim.results.schema.failure_matrix import LEADER_TARGET, FailureImpact
 from netsim.results.schema.summary import Recommendation, Summary
@@ -35,16 +38,16 @@ from netsim.simulation.runner.threads import PendingCall, collect_results
 
 #: The work after which no further case is started, in events and as a multiple of the events of the
 #: original runs. The larger one applies.
-MIN_WORK_FOR_FIRST_RUNS, FIRST_RUNS_TO_ORIGINAL_EVENTS_RATIO = 25e6, 4
+MIN_EVENT_BUDGET_FOR_FIRST_RUNS, FIRST_RUNS_TO_ORIGINAL_EVENTS_RATIO = 25e6, 4
 #: The work after which no case gets a further run. Breadth matters more than narrow intervals.
-MIN_WORK_FOR_FURTHER_RUNS, FURTHER_RUNS_TO_ORIGINAL_EVENTS_RATIO = 5e6, 2
+MIN_EVENT_BUDGET_FOR_REPEAT_RUNS, FURTHER_RUNS_TO_ORIGINAL_EVENTS_RATIO = 5e6, 2
 #: A typical case simulates this long: detecting a dead node alone takes 15 to 20 s.
-TYPICAL_CASE_DURATION_S = 35
+TYPICAL_FAILURE_CASE_DURATION_S = 35
 #: The riskiest node failure and update are simulated whatever the budget, unless they need more
 #: work than this, which takes about two minutes.
-MIN_CASE_COUNT, MAX_WORK_FOR_REQUIRED_CASE = 2, 200e6
+REQUIRED_FAILURE_CASE_COUNT, MAX_SIM_EVENTS_PER_REQUIRED_CASE = 2, 200e6
 #: Cases that run at the same time share the budget, but each may take this many typical lengths.
-MIN_ALLOWANCE_IN_TYPICAL_CASES = 8
+MIN_CASE_BUDGET_TO_TYPICAL_RATIO = 8
 #: Both budgets grow by this factor with full advice, or if a threshold depends on the matrix.
 THOROUGH_BUDGET_FACTOR = 10
 #: Node failures get this many runs before an update gets a second one, because the time to detect
@@ -54,7 +57,7 @@ MIN_RUNS_PER_CASE = 3
 MAX_ROWS_WITH_FIXES = {"quick": 2, "full": 6}
 MAX_FIXES_TRIED_PER_ROW = 2
 #: A row that recovers needs a fix only if it loses the requests of this many seconds.
-MIN_LOST_SECONDS_FOR_FIX = 1
+MIN_OUTAGE_TO_SEEK_FIX_S = 1
 #: A swarm that fails with all nodes up answers less than this fraction of the requests.
 MIN_BASELINE_SUCCESS_RATE = 0.95
 MAX_BASELINE_DURATION_PS = 20 * PS_PER_S
@@ -183,7 +186,9 @@ def _create_failure_case_simulator(
         find_message_backlogs(baseline)
     ):
         return message("matrix.already_failing")
-    if any(measure_session_losses(baseline, name).is_unresolved for name in baseline.sessions):
+    if any(
+        measure_session_disconnections(baseline, name).is_unresolved for name in baseline.sessions
+    ):
         return message("matrix.already_failing")
     return FailureCaseSimulator(runner, replace(model, scenario=scenario), baseline)
 
@@ -222,23 +227,26 @@ class _FailureMatrixBuilder:
         self.first_runs_budget, self.further_runs_budget = (
             budget_factor * max(minimum, ratio * events)
             for minimum, ratio in (
-                (MIN_WORK_FOR_FIRST_RUNS, FIRST_RUNS_TO_ORIGINAL_EVENTS_RATIO),
-                (MIN_WORK_FOR_FURTHER_RUNS, FURTHER_RUNS_TO_ORIGINAL_EVENTS_RATIO),
+                (MIN_EVENT_BUDGET_FOR_FIRST_RUNS, FIRST_RUNS_TO_ORIGINAL_EVENTS_RATIO),
+                (MIN_EVENT_BUDGET_FOR_REPEAT_RUNS, FURTHER_RUNS_TO_ORIGINAL_EVENTS_RATIO),
             )
         )
         self.series = [
             _FailureCaseRuns(case, case.iter_run_indexes(observer.model, self.seed))
             for case in list_cases(observer.model, observer.baseline)
         ]
-        self.typical_work = observer.estimate_cost_in_events(TYPICAL_CASE_DURATION_S)
-        cases = min(len(self.series), max(MIN_CASE_COUNT, self._count_affordable_cases()))
+        self.typical_work = observer.estimate_cost_in_events(TYPICAL_FAILURE_CASE_DURATION_S)
+        cases = min(
+            len(self.series),
+            max(REQUIRED_FAILURE_CASE_COUNT, self._count_failure_cases_within_budget()),
+        )
         runs = min(self.further_runs_budget / self.typical_work, cases * self.max_runs)
-        expected_s, seconds = max(cases, runs) * TYPICAL_CASE_DURATION_S, count(1)
+        expected_s, seconds = max(cases, runs) * TYPICAL_FAILURE_CASE_DURATION_S, count(1)
         observer.on_second = lambda: on_progress(min(next(seconds) / expected_s, 0.95))
         self._waiting = self.series[cases:]
-        self._first_batch = self._start_first_runs(self.series[:cases], MIN_CASE_COUNT)
+        self._first_batch = self._start_first_runs(self.series[:cases], REQUIRED_FAILURE_CASE_COUNT)
 
-    def _count_affordable_cases(self) -> int:
+    def _count_failure_cases_within_budget(self) -> int:
         return max(0, int((self.first_runs_budget - self.observer.work) / self.typical_work))
 
     def _start_first_runs(
@@ -250,7 +258,7 @@ class _FailureMatrixBuilder:
         of its run in simulated events.
         """
         left = self.first_runs_budget - self.observer.work
-        share = max(left / (len(batch) or 1), MIN_ALLOWANCE_IN_TYPICAL_CASES * self.typical_work)
+        share = max(left / (len(batch) or 1), MIN_CASE_BUDGET_TO_TYPICAL_RATIO * self.typical_work)
         calls = []
         for position, series in enumerate(batch):
             allowance, last_resort = min(left, share), 0.0
@@ -258,7 +266,7 @@ class _FailureMatrixBuilder:
                 # An update can be cut down to a typical length, but a node failure cannot.
                 is_update = series.case.description.kind == "update"
                 needed = self.typical_work if is_update else math.inf
-                last_resort = MAX_WORK_FOR_REQUIRED_CASE
+                last_resort = MAX_SIM_EVENTS_PER_REQUIRED_CASE
                 allowance = max(allowance, min(needed, last_resort))
             add_run = partial(self._add_run, series, allowance, last_resort)
             calls.append(self.observer.runner.pool.start(add_run))
@@ -268,7 +276,7 @@ class _FailureMatrixBuilder:
         """Simulate each node failure and update once, then repeat them while the budget lasts."""
         observer = self.observer
         observer.work += sum(collect_results(self._first_batch))
-        while self._waiting and (cases := self._count_affordable_cases()):
+        while self._waiting and (cases := self._count_failure_cases_within_budget()):
             batch, self._waiting = self._waiting[:cases], self._waiting[cases:]
             observer.work += sum(collect_results(self._start_first_runs(batch)))
         simulated = [series for series in self.series if series.runs]
@@ -293,7 +301,7 @@ class _FailureMatrixBuilder:
         """Simulate a node failure or update once more, and return the cost in simulated events.
 
         The run is appended to `series`. `budgets` are the optional `max_work` and
-        `last_resort_work` of `FailureCaseSimulator.observe`. Any thread can call this method.
+        `fallback_event_budget` of `FailureCaseSimulator.observe`. Any thread can call this method.
         """
         observer = replace(self.observer, work=0.0)
         if not observer.runner.stop():
@@ -328,11 +336,11 @@ class _FailureMatrixBuilder:
             if (
                 cause is None
                 or cause.code not in REMEDY_PROPOSERS_BY_CAUSE
-                or cause.code in HARM_BY_CAUSE
+                or cause.code in JOB_OR_SESSION_METRIC_BY_CAUSE
                 or (cause.code, cause.where) in tried
                 or row.simulated_fraction < 1
                 or (row.outcome == "recovered" and series.work > self.first_runs_budget / 2)
-                or (row.outcome == "recovered" and lost_s < MIN_LOST_SECONDS_FOR_FIX)
+                or (row.outcome == "recovered" and lost_s < MIN_OUTAGE_TO_SEEK_FIX_S)
             ):
                 continue
             if len(tried) == max_rows or (tried and observer.work > self.first_runs_budget):
@@ -353,7 +361,11 @@ class _FailureMatrixBuilder:
             for cause in (each.cause for each in (row.jobs, row.sessions) if each):
                 if cause and row.outcome == "not_recovered" and cause != row.cause:
                     continue  # No client setting helps while the service itself is down.
-                if cause and cause.code in HARM_BY_CAUSE and (cause.code, cause.where) not in tried:
+                if (
+                    cause
+                    and cause.code in JOB_OR_SESSION_METRIC_BY_CAUSE
+                    and (cause.code, cause.where) not in tried
+                ):
                     tried.add((cause.code, cause.where))
                     yield from self._find_fix(series, cause, index)
 

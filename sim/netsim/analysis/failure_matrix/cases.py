@@ -154,7 +154,7 @@ def _group_equivalent_nodes(model: Model) -> list[tuple[list[str], Counter[str]]
             load.to.partition(TARGET_NODE_SEPARATOR)[2],
         )
     }
-    primaries = map(model.find_first_primary, scenario.replica_sets)
+    primaries = map(model.find_initial_replica_set_primary, scenario.replica_sets)
     special |= {task.node.name for task in primaries if task}
     receivers = set(entries[:1] if is_failover else entries)
     store = scenario.list_cluster_store_nodes() if scenario.cluster_store else ()

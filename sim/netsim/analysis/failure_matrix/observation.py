@@ -15,11 +15,11 @@ from netsim.core.time_units import PS_PER_S
 from netsim.network.model.entities import Model
 from netsim.results.metrics.outage import MIN_SIGNIFICANT_Z_SCORE, OUTAGE_ERROR_THRESHOLD_PERCENT
 from netsim.results.metrics.recovery import (
-    FINAL_PERIOD_PS,
-    FINAL_PERIOD_REQUESTS,
     MIN_BACKLOG_REQUESTS,
     MIN_RECOVERED_THROUGHPUT_FRACTION,
     MIN_REQUEST_BACKLOG_S,
+    RECOVERY_CHECK_WINDOW_MIN_REQUESTS,
+    RECOVERY_CHECK_WINDOW_PS,
     ClientImpact,
     measure_client_impact,
 )
@@ -33,9 +33,9 @@ CONTROL_PLANE_RUN_DURATIONS_S: tuple[float, ...] = (150, 600, 2400, 9600)
 #: Clients are observed for up to this many times as long after that, because a backlog drains more
 #: slowly than it builds up. The lower limit is above the 127 s for which Linux tries to connect.
 CLIENT_HORIZON_TO_SETTLING_TIME_RATIO = 4
-MIN_CLIENT_HORIZON_S, MAX_CLIENT_HORIZON_S = 160, 400
+MIN_CLIENT_RECOVERY_WAIT_S, MAX_CLIENT_RECOVERY_WAIT_S = 160, 400
 #: A run ends once the swarm has settled and its clients have been served as usual for this long.
-QUIET_PERIOD_S = FINAL_PERIOD_PS // PS_PER_S
+RECOVERY_CONFIRMATION_PERIOD_S = RECOVERY_CHECK_WINDOW_PS // PS_PER_S
 #: If many requests are open, their number must also have been steady for this many such periods.
 LONG_QUIET_PERIODS = 2
 #: The observation after a failure that takes down a service for good.
@@ -43,11 +43,11 @@ PERMANENT_OUTAGE_OBSERVATION_S = 60
 #: The warm-up, and the time before the event that shows the usual service, each cover this many
 #: requests, within the limits below.
 REQUESTS_BEFORE_FAULT = 300
-MIN_LEAD_IN_S, MAX_LEAD_IN_S = 1, 30
+MIN_TIME_BEFORE_FAULT_S, MAX_TIME_BEFORE_FAULT_S = 1, 30
 #: Spreads the events of successive runs evenly over the phase of periodic checks.
 GOLDEN_RATIO = (math.sqrt(5) - 1) / 2
 #: What a run costs apart from its events, in events. An event takes about a microsecond.
-WORK_PER_RUN, WORK_PER_NODE, WORK_PER_TASK = 50_000, 2_000, 500
+RUN_SETUP_COST_IN_EVENTS, NODE_SETUP_COST_IN_EVENTS, TASK_SETUP_COST_IN_EVENTS = 50_000, 2_000, 500
 
 EndOfRunTest = Callable[[SimulationRun], bool]
 
@@ -105,7 +105,12 @@ class FailureCaseSimulator:
         """Estimate the cost of simulating this many seconds, as a number of simulated events."""
         events = self._estimate_events_per_s() * simulated_s
         nodes, tasks = len(self.model.nodes), len(self.model.tasks)
-        return events + WORK_PER_RUN + WORK_PER_NODE * nodes + WORK_PER_TASK * tasks
+        return (
+            events
+            + RUN_SETUP_COST_IN_EVENTS
+            + NODE_SETUP_COST_IN_EVENTS * nodes
+            + TASK_SETUP_COST_IN_EVENTS * tasks
+        )
 
     def observe(
         self,
@@ -113,7 +118,7 @@ class FailureCaseSimulator:
         case: Case,
         run_index: int,
         max_work: float = math.inf,
-        last_resort_work: float = 0.0,
+        fallback_event_budget: float = 0.0,
     ) -> FailureCaseRun | None:
         """Simulate a node failure or update until clients have recovered or clearly cannot.
 
@@ -124,12 +129,15 @@ class FailureCaseSimulator:
             max_work: The budget for `self.work`, in simulated events. A run that is expected to
                 exceed it is not started. A run that has started is always finished. An update is
                 instead cut down to as many tasks as the budget allows.
-            last_resort_work: A larger budget for an update that cannot be cut down enough.
+            fallback_event_budget: A larger budget for an update that cannot be cut down enough.
 
         Returns:
             The run, or None if it would exceed the budget or was interrupted.
         """
-        lead_s = min(max(REQUESTS_BEFORE_FAULT / self.load_rps, MIN_LEAD_IN_S), MAX_LEAD_IN_S)
+        lead_s = min(
+            max(REQUESTS_BEFORE_FAULT / self.load_rps, MIN_TIME_BEFORE_FAULT_S),
+            MAX_TIME_BEFORE_FAULT_S,
+        )
         at_ps = round(lead_s * PS_PER_S)
         check = scenario.outside.load_balancer.healthcheck
         phase_ps = (run_index * GOLDEN_RATIO % 1) * (check.interval if check else PS_PER_S)
@@ -155,13 +163,17 @@ class FailureCaseSimulator:
 
         def sample_update(update_s: float) -> FailureCaseRun | None:
             """Simulate fewer tasks of an update that takes at least `update_s` with all."""
-            left = max_work - self.work - self.estimate_cost_in_events(2 * lead_s + QUIET_PERIOD_S)
+            left = (
+                max_work
+                - self.work
+                - self.estimate_cost_in_events(2 * lead_s + RECOVERY_CONFIRMATION_PERIOD_S)
+            )
             fraction = left / self._estimate_events_per_s() / max(update_s, 1)
-            if smaller := self._shorten_update(case, fraction):
+            if smaller := self._limit_update_to_busiest_tasks(case, fraction):
                 budget = max_work + self.work - work_before  # This attempt does not count.
-                return self.observe(scenario, smaller, run_index, budget, last_resort_work)
-            if last_resort_work > max_work:
-                return self.observe(scenario, case, run_index, last_resort_work)
+                return self.observe(scenario, smaller, run_index, budget, fallback_event_budget)
+            if fallback_event_budget > max_work:
+                return self.observe(scenario, case, run_index, fallback_event_budget)
             return None
 
         # Without load, a run costs little and shows when the last task is replaced.
@@ -183,8 +195,11 @@ class FailureCaseSimulator:
         recovered_s = swarm.impact.recovered_s
         settled_s = recovered_s or float(str(swarm.record.timeline[-1]["t_s"])) - lead_s
         horizon_s = CLIENT_HORIZON_TO_SETTLING_TIME_RATIO * settled_s
-        horizon_s = min(max(horizon_s, MIN_CLIENT_HORIZON_S), MAX_CLIENT_HORIZON_S)
-        quiet_s = min(max(QUIET_PERIOD_S, FINAL_PERIOD_REQUESTS / self.load_rps), horizon_s)
+        horizon_s = min(max(horizon_s, MIN_CLIENT_RECOVERY_WAIT_S), MAX_CLIENT_RECOVERY_WAIT_S)
+        quiet_s = min(
+            max(RECOVERY_CONFIRMATION_PERIOD_S, RECOVERY_CHECK_WINDOW_MIN_REQUESTS / self.load_rps),
+            horizon_s,
+        )
         if not is_affordable(settled_s + quiet_s):
             return sample_update(settled_s) if recovered_s else None
         watch = _ClientRecoveryDetector(
@@ -201,7 +216,7 @@ class FailureCaseSimulator:
             return simulate(settled_s + horizon_s)
         return run
 
-    def _shorten_update(self, case: Case, fraction: float) -> Case | None:
+    def _limit_update_to_busiest_tasks(self, case: Case, fraction: float) -> Case | None:
         """Return a copy of a rolling update that replaces fewer tasks, to save simulation time.
 
         The copy replaces the busiest tasks, up to `fraction` of those in `case`. The count is

@@ -41,8 +41,8 @@ from netsim.scenario.schema.targets import list_targets
 #: With a global service, counts up to this many, or four times the current one, are considered.
 MAX_NODE_COUNT = 200
 #: A type is simulated with up to this factor times the count that arithmetic asks for, or up to
-#: `MIN_HIGHEST_SIMULATED_COUNT` nodes if that is more.
-MAX_COUNT_FACTOR, MIN_HIGHEST_SIMULATED_COUNT = 4, 16
+#: `MIN_NODE_COUNT_SEARCH_LIMIT` nodes if that is more.
+MAX_COUNT_FACTOR, MIN_NODE_COUNT_SEARCH_LIMIT = 4, 16
 
 
 def compute_cpu_demand(scenario: Scenario, objectives: ServiceLevelObjectives) -> dict[str, float]:
@@ -65,7 +65,9 @@ def compute_cpu_demand(scenario: Scenario, objectives: ServiceLevelObjectives) -
     return demand
 
 
-def find_tightest_cpu_bound(scenario: Scenario, demand: dict[str, float]) -> tuple[float, Message]:
+def compute_cpu_limited_load_factor(
+    scenario: Scenario, demand: dict[str, float]
+) -> tuple[float, Message]:
     """Return an upper bound on the load that the nodes' CPUs can handle, without simulating.
 
     Services that run only on some set of nodes cannot use more than the CPUs of that set. The sets
@@ -100,7 +102,7 @@ def find_tightest_cpu_bound(scenario: Scenario, demand: dict[str, float]) -> tup
 
 
 @dataclass
-class CheapestSearch:
+class CheapestMachineSearch:
     """Finds the cheapest machine type and count for one node group.
 
     Attributes:
@@ -132,28 +134,31 @@ class CheapestSearch:
             The candidates to report, the cheapest first: the answer, the cheaper candidates that
             were ruled out, and more expensive alternatives.
         """
-        high = self._get_highest_useful_count()
+        high = self._get_max_useful_node_count()
         lowest = {
-            each.name: _find_first(partial(self._could_pass, each), 1, high) for each in types
+            each.name: _find_min_sufficient_count(
+                partial(self._passes_static_checks, each), 1, high
+            )
+            for each in types
         }
-        for machine in sorted(types, key=lambda each: _get_rank(each, lowest[each.name])):
+        for machine in sorted(types, key=lambda each: _get_cost_sort_key(each, lowest[each.name])):
             low, passes = lowest[machine.name], partial(self._passes, machine)
             top = min(high, _get_highest_simulated_count(low))
-            top = self._get_highest_cheaper_count(machine, top)
+            top = self._get_max_node_count_below_best_cost(machine, top)
             # The most promising type probably passes near `low`. The others probably fail.
             if low <= top and not self.simulated:
-                _find_first(passes, low, top)
+                _find_min_sufficient_count(passes, low, top)
             elif low <= top and (enough := next(filter(passes, (min(2 * low, top), top)), None)):
-                _find_first(passes, low, enough)
+                _find_min_sufficient_count(passes, low, enough)
         # A type that was ruled out early, at a far larger count, gets a check next to the answer.
         for machine in types if self.best else ():
-            low, top = lowest[machine.name], self._get_highest_cheaper_count(machine, high)
+            low, top = lowest[machine.name], self._get_max_node_count_below_best_cost(machine, high)
             if low <= top <= _get_highest_simulated_count(low) and self._passes(machine, top):
-                _find_first(partial(self._passes, machine), low, top)
+                _find_min_sufficient_count(partial(self._passes, machine), low, top)
         rows = (row for each in types for row in self._explain(each, lowest[each.name], high))
         return sorted(rows, key=lambda row: (row.monthly_cost, row.count, row.machine))
 
-    def _get_highest_useful_count(self) -> int:
+    def _get_max_useful_node_count(self) -> int:
         """Return the largest node count worth trying.
 
         This is one node per task, plus two for each node that may be down, but at least the
@@ -164,7 +169,7 @@ class CheapestSearch:
             return max(MAX_NODE_COUNT, MAX_COUNT_FACTOR * current)
         return max(current, sum(each.initial_task_count for each in services) + 2 * self.n_plus)
 
-    def _get_highest_cheaper_count(self, machine: MachineType, high: int) -> int:
+    def _get_max_node_count_below_best_cost(self, machine: MachineType, high: int) -> int:
         """Return the most nodes of this type, up to `high`, that cost less than the best so far.
 
         At equal cost, fewer nodes count as cheaper. Return 0 if even one node costs too much.
@@ -172,12 +177,12 @@ class CheapestSearch:
         if (best := self.best) is None:
             return high
         rank = (best.monthly_cost, best.count, best.machine)
-        return bisect_left(range(1, high + 1), rank, key=partial(_get_rank, machine))
+        return bisect_left(range(1, high + 1), rank, key=partial(_get_cost_sort_key, machine))
 
-    def _could_pass(self, machine: MachineType, count: int) -> bool:
-        return self._check_by_arithmetic(machine, count).status != "fail"
+    def _passes_static_checks(self, machine: MachineType, count: int) -> bool:
+        return self._check_without_simulating(machine, count).status != "fail"
 
-    def _check_by_arithmetic(self, machine: MachineType, count: int) -> PlanCandidate:
+    def _check_without_simulating(self, machine: MachineType, count: int) -> PlanCandidate:
         """Check task placement, Raft quorum and CPU demand for `count` nodes, without simulating.
 
         The returned candidate has the status "fail" if a check fails, and otherwise "skipped".
@@ -196,7 +201,7 @@ class CheapestSearch:
             variant, _ = build_runnable_variant(scenario, down)
             if isinstance(variant, Message):
                 return candidate(status="fail", reason=variant, nodes_down=down)
-            factor, reason = find_tightest_cpu_bound(variant, self.demand)
+            factor, reason = compute_cpu_limited_load_factor(variant, self.demand)
             if factor < 1:
                 return candidate(
                     status="fail", reason=reason, nodes_down=down, max_headroom=factor - 1
@@ -212,7 +217,7 @@ class CheapestSearch:
         key = (machine.name, count)
         if key not in self.simulated and not self.stop():
             point = self.simulate(machine.apply_to(self.scenario, self.group), count)
-            bound = self._check_by_arithmetic(machine, count).max_headroom
+            bound = self._check_without_simulating(machine, count).max_headroom
             candidate = self.simulated[key] = PlanCandidate(
                 **dict(point),
                 **_describe(machine, count),
@@ -235,32 +240,34 @@ class CheapestSearch:
             low: The smallest node count that passes the checks that need no simulation.
             high: The largest node count that the search considers.
         """
-        cheaper = self._get_highest_cheaper_count(machine, high)
+        cheaper = self._get_max_node_count_below_best_cost(machine, high)
         tried = [each for (name, _), each in sorted(self.simulated.items()) if name == machine.name]
         if 0 < cheaper < low:
-            yield self._check_by_arithmetic(machine, cheaper)
+            yield self._check_without_simulating(machine, cheaper)
         elif cheaper and (failed := [each for each in tried if each.status != "pass"]):
             yield next((each for each in failed if each.count >= cheaper), failed[-1])
         if passed := [each for each in tried if each.status == "pass"]:
             yield passed[0]
         elif cheaper < low <= high and not tried:
-            yield self._check_by_arithmetic(machine, low)
+            yield self._check_without_simulating(machine, low)
 
 
 def _get_highest_simulated_count(low: int) -> int:
-    return max(MAX_COUNT_FACTOR * low, MIN_HIGHEST_SIMULATED_COUNT)
+    return max(MAX_COUNT_FACTOR * low, MIN_NODE_COUNT_SEARCH_LIMIT)
 
 
-def _get_rank(machine: MachineType, count: int) -> tuple[float, int, str]:
+def _get_cost_sort_key(machine: MachineType, count: int) -> tuple[float, int, str]:
     """Return the monthly cost, count and name. At equal cost, fewer nodes are better."""
     return round(machine.price.per_h * HOURS_PER_MONTH * count, 6), count, machine.name
 
 
 def _describe(machine: MachineType, count: int) -> dict[str, Any]:
-    return dict(zip(("monthly_cost", "count", "machine"), _get_rank(machine, count), strict=True))
+    return dict(
+        zip(("monthly_cost", "count", "machine"), _get_cost_sort_key(machine, count), strict=True)
+    )
 
 
-def _find_first(is_enough: Callable[[int], bool], low: int, high: int) -> int:
+def _find_min_sufficient_count(is_enough: Callable[[int], bool], low: int, high: int) -> int:
     """Return the smallest integer from `low` to `high` for which `is_enough` is true.
 
     Return `high + 1` if there is none. This is an exponential search from `low`, because the answer

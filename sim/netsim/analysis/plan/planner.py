@@ -91,17 +91,17 @@ class CapacityPlanner:
     non_monotonic_pairs: list[tuple[float, float]] = field(default_factory=list)
     notes: list[Message] = field(default_factory=list)
     #: The notes about pending tasks, by load or node count and by service.
-    pending_notes: dict[float | None, dict[str, Message]] = field(default_factory=dict)
+    unschedulable_task_notes: dict[float | None, dict[str, Message]] = field(default_factory=dict)
 
     #: The simulations of the latest point: one for each set of failed nodes.
     latest_trials: list[Trial] = field(default_factory=list)
     #: Whether points far from the answer get fewer runs. Node counts are too coarse for that.
-    screens_points: bool = False
+    allows_quick_verdicts: bool = False
 
     def find_max_load(self, scenario: Scenario, name: str) -> PlanSummary:
         """Find the highest rate or user count of workload `name` that meets all thresholds."""
         workload, tolerance = scenario.load[name], self.options.tolerance
-        length, self.screens_points = None, workload.rate is not None
+        length, self.allows_quick_verdicts = None, workload.rate is not None
         if workload.rate is not None:
             current = max(rate for _, rate in workload.rate.points)
             low, high = current / MAX_LOAD_FACTOR, min(current * MAX_LOAD_FACTOR, 1e9)
@@ -242,7 +242,7 @@ class CapacityPlanner:
 
         `answer` is the load or node count that the search found, if it found one.
         """
-        self.notes += self.pending_notes.get(answer, {}).values()
+        self.notes += self.unschedulable_task_notes.get(answer, {}).values()
         for point in self.evaluated_points:
             reason, threshold = point.reason, point.worst_threshold
             if reason is None and threshold is not None:
@@ -266,7 +266,7 @@ class CapacityPlanner:
         outcomes = {}
         for nodes_down in cases:
             variant, notes = build_runnable_variant(scenario, nodes_down)
-            self.pending_notes[at] = notes | self.pending_notes.get(at, {})
+            self.unschedulable_task_notes[at] = notes | self.unschedulable_task_notes.get(at, {})
             if isinstance(variant, Message):
                 variants, outcomes = {}, {nodes_down: TrialOutcome("fail", reason=variant)}
                 break
@@ -334,7 +334,7 @@ class CapacityPlanner:
             return TrialOutcome("inconclusive", reason=describe_invalid_scenario(error))
         if reason is not None:
             return TrialOutcome("fail", reason=reason)
-        outcome = self.runner.evaluate(scenario, self.objectives, screen=self.screens_points)
+        outcome = self.runner.evaluate(scenario, self.objectives, screen=self.allows_quick_verdicts)
         # Burst credit and ports take longer to run out than a run lasts.
         for each in outcome.trial.bottleneck_candidates if outcome.trial else ():
             is_exhausted = each.is_utilization_analytical_estimate and each.utilization > 1

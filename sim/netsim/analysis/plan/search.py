@@ -19,7 +19,7 @@ from netsim.analysis.advice.trial_runner import (
 )
 from netsim.analysis.loading import load
 from netsim.analysis.plan.catalog import MachineType, load_machine_types
-from netsim.analysis.plan.cheapest import CheapestSearch, compute_cpu_demand
+from netsim.analysis.plan.cheapest import CheapestMachineSearch, compute_cpu_demand
 from netsim.analysis.plan.planner import CapacityPlanner, SearchOptions
 from netsim.analysis.plan.result import (
     GrowthForecast,
@@ -47,7 +47,7 @@ from netsim.scenario.problems import suggest_valid_names
 from netsim.scenario.schema.root import Scenario
 from netsim.simulation.runner.precompile import precompile_engine
 from netsim.simulation.runner.run import catch_first_ctrl_c, resolve_engine
-from netsim.simulation.runner.threads import resolve_job_count
+from netsim.simulation.runner.threads import resolve_parallel_job_count
 
 
 def plan(
@@ -63,7 +63,7 @@ def plan(
     catalog: str | os.PathLike[str] | None = None,
 ) -> PlanData:
     """Answer a capacity question. `netsim.plan` documents the arguments."""
-    _check_question(question, has_growth=growth is not None, has_catalog=catalog is not None)
+    _validate_plan_goal(question, has_growth=growth is not None, has_catalog=catalog is not None)
     group = question.min_nodes if question.cheapest is None else question.cheapest
     engine, original = resolve_engine(search.engine), load(file, overrides)
     _require_known_name("workload", question.max_load, original.load)
@@ -87,7 +87,7 @@ def plan(
     run_counts = plan_run_counts_for_threshold_checks(
         MIN_RUNS_BEFORE_FIRST_THRESHOLD_CHECK, search.max_runs
     )
-    started_at_s, threads = time.perf_counter(), resolve_job_count(execution.jobs)
+    started_at_s, threads = time.perf_counter(), resolve_parallel_job_count(execution.jobs)
     with (
         catch_first_ctrl_c() as interrupt,
         TrialRunner(engine, seed, run_counts, threads, interrupt.is_set) as runner,
@@ -95,7 +95,7 @@ def plan(
         planner = CapacityPlanner(runner, objectives, question.n_plus, search)
         candidates: list[PlanCandidate] = []
         if question.cheapest is not None:
-            candidates = _find_cheapest(planner, scenario, question.cheapest, types)
+            candidates = _find_cheapest_machines(planner, scenario, question.cheapest, types)
             summary = PlanSummary(unit="nodes", current=scenario.nodes[question.cheapest].count)
         elif question.max_load is not None:
             summary = planner.find_max_load(scenario, question.max_load)
@@ -132,10 +132,10 @@ def plan(
             interrupted=is_interrupted,
         ),
     )
-    return _add_cheapest_answer(result, candidates, types, growth) if types else result
+    return _add_cheapest_machine_to_plan(result, candidates, types, growth) if types else result
 
 
-def _check_question(question: PlanQuestion, *, has_growth: bool, has_catalog: bool) -> None:
+def _validate_plan_goal(question: PlanQuestion, *, has_growth: bool, has_catalog: bool) -> None:
     goals = 3 - (question.max_load, question.min_nodes, question.cheapest).count(None)
     if goals > 1:
         raise EngineError("--max-load, --min-nodes and --cheapest cannot be used together")
@@ -150,23 +150,23 @@ def _check_question(question: PlanQuestion, *, has_growth: bool, has_catalog: bo
         raise EngineError("--catalog requires --cheapest GROUP")
 
 
-def _find_cheapest(
+def _find_cheapest_machines(
     planner: CapacityPlanner, scenario: Scenario, group: str, types: Sequence[MachineType]
 ) -> list[PlanCandidate]:
     """Search for the cheapest machines, and update the status and notes of `planner`."""
     runner, objectives, n_plus = planner.runner, planner.objectives, planner.tolerated_node_failures
-    worst_cases, pending_notes = [], []
+    worst_cases, unschedulable_task_notes = [], []
 
     def simulate(variant: Scenario, count: int) -> PlanPoint:
         own = CapacityPlanner(runner, objectives, n_plus, SearchOptions())
         own.evaluate_node_count(variant, group, count)
         trial = max(own.latest_trials, key=lambda each: each.max_utilization, default=None)
         worst_cases.append(trial.scenario if trial else variant)
-        pending_notes.append(own.pending_notes.get(count, {}))
+        unschedulable_task_notes.append(own.unschedulable_task_notes.get(count, {}))
         return own.evaluated_points[0]
 
     demand, on_point = compute_cpu_demand(scenario, objectives), planner.options.on_point
-    search = CheapestSearch(scenario, group, n_plus, demand, simulate, runner.stop, on_point)
+    search = CheapestMachineSearch(scenario, group, n_plus, demand, simulate, runner.stop, on_point)
     candidates, order = search.run(types), list(search.simulated.values())
     runner.checkpoints = [1]  # The headroom is a quick estimate, as in `netsim run`.
     for row, each in enumerate(candidates):
@@ -180,13 +180,13 @@ def _find_cheapest(
         planner.notes.append(message("analysis.undecided_machines", candidates=undecided))
     planner.status = "found" if search.best else "inconclusive" if undecided else "impossible"
     if search.best:
-        planner.notes += pending_notes[order.index(search.best)].values()
+        planner.notes += unschedulable_task_notes[order.index(search.best)].values()
         unsized = [n for n, s in scenario.services.items() if not s.resources.reservations.memory]
         planner.notes.append(message("analysis.machine_assumptions", services=unsized))
     return candidates
 
 
-def _add_cheapest_answer(
+def _add_cheapest_machine_to_plan(
     result: PlanData,
     candidates: Sequence[PlanCandidate],
     types: Sequence[MachineType],

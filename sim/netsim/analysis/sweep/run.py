@@ -34,7 +34,7 @@ from netsim.simulation.runner.executor import (
     WorkerPool,
 )
 from netsim.simulation.runner.run import catch_first_ctrl_c, resolve_engine
-from netsim.simulation.runner.threads import resolve_job_count
+from netsim.simulation.runner.threads import resolve_parallel_job_count
 
 
 class _PointSimulationArgs(NamedTuple):
@@ -89,7 +89,7 @@ def sweep(
 
     with catch_first_ctrl_c() as interrupt:
         execution = execution or Execution(jobs=1)
-        execution = replace(execution, jobs=resolve_job_count(execution.jobs))
+        execution = replace(execution, jobs=resolve_parallel_job_count(execution.jobs))
         finished = _simulate_points(tasks, execution, interrupt.is_set)
         for count, point in enumerate(finished, 1):
             points[point.point] = point

@@ -26,8 +26,9 @@ ControlKind = Literal[
 ]
 #: The load can be divided or multiplied by up to this factor. The page's slider has the same range.
 MAX_LOAD_FACTOR = 32
-#: Node and replica counts can grow by this factor, or up to `MIN_UPPER_COUNT` if that is more.
-MAX_COUNT_FACTOR, MIN_UPPER_COUNT = 4, 50
+#: Node and replica counts can grow by this factor, or up to `MIN_NODE_OR_REPLICA_SLIDER_LIMIT` if
+#: that is more.
+MAX_COUNT_FACTOR, MIN_NODE_OR_REPLICA_SLIDER_LIMIT = 4, 50
 MAX_CORES, MAX_CPU_TIME_MS = 256, 10_000
 _INTEGER_KINDS = ("count", "cores", "replicas", "workers")
 #: These node group keys take precedence over a machine type, so choosing a type removes them.
@@ -84,7 +85,7 @@ class Control:
         return self.template.replace("VALUE", value if isinstance(value, str) else f"{value:.9g}")
 
 
-def list_controls(scenario: Scenario) -> Iterator[Control]:
+def list_adjustable_settings(scenario: Scenario) -> Iterator[Control]:
     """Yield the settings that a user can change on the `netsim serve` page.
 
     The load comes first, then the settings of node groups, and then those of services.
@@ -97,21 +98,28 @@ def list_controls(scenario: Scenario) -> Iterator[Control]:
         yield load
     for name, group in scenario.nodes.items():
         path, machines = f"nodes.{name}", tuple(load_machine_catalog())
-        yield Control("count", name, f"{path}.count", group.count, 1, _get_upper_count(group.count))
+        yield Control(
+            "count",
+            name,
+            f"{path}.count",
+            group.count,
+            1,
+            _get_node_or_replica_slider_limit(group.count),
+        )
         yield Control("cores", name, f"{path}.cores", group.cores, 1, max(MAX_CORES, group.cores))
         yield Control("machine", name, f"{path}.machine", group.machine, choices=machines)
     for name, service in scenario.services.items():
-        yield from _list_service_controls(name, service)
+        yield from _list_adjustable_service_settings(name, service)
 
 
-def _get_upper_count(count: int) -> int:
-    return max(MIN_UPPER_COUNT, MAX_COUNT_FACTOR * count)
+def _get_node_or_replica_slider_limit(count: int) -> int:
+    return max(MIN_NODE_OR_REPLICA_SLIDER_LIMIT, MAX_COUNT_FACTOR * count)
 
 
-def _list_service_controls(name: str, service: ServiceSpec) -> Iterator[Control]:
+def _list_adjustable_service_settings(name: str, service: ServiceSpec) -> Iterator[Control]:
     path, work = f"services.{name}", service.work
     if not service.is_global and service.autoscale is None:
-        high = _get_upper_count(service.replicas)
+        high = _get_node_or_replica_slider_limit(service.replicas)
         yield Control("replicas", name, f"{path}.replicas", service.replicas, 0, high)
     cpus = service.resources.limits.cpus
     yield Control("cpus", name, f"{path}.resources.limits.cpus", cpus, 0.01, MAX_CORES)
@@ -138,7 +146,7 @@ def build_overrides(scenario: Scenario, values: Mapping[str, float | str | None]
     Raises:
         InvalidChangeError: A control is unknown, or does not allow its value.
     """
-    controls = {control.path: control for control in list_controls(scenario)}
+    controls = {control.path: control for control in list_adjustable_settings(scenario)}
     texts: dict[str, str] = {}
     load, load_rps = 1.0, None
     for path, value in values.items():

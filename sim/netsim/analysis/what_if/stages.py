@@ -18,12 +18,12 @@ from netsim.scenario.schema.root import Scenario
 from netsim.simulation.runner.workload_size import estimate_workload_size
 
 #: A preview simulates about this many events, which takes less than a tenth of a second.
-PREVIEW_EVENTS = 40_000
+SIM_EVENTS_PER_PREVIEW = 40_000
 MIN_PREVIEW_DURATION_PS = PS_PER_S // 2
 PREVIEW_WARMUP_FRACTION = 0.25
 #: The time of an action, and how long the run goes on after the swarm has settled.
-ACTION_AT_S, OBSERVATION_AFTER_SETTLING_S = 5, 20
-MAX_ACTION_RUN_S = 600
+WHAT_IF_FAULT_START_S, OBSERVATION_AFTER_SETTLING_S = 5, 20
+MAX_WHAT_IF_FAULT_RUN_S = 600
 
 
 class Action(NamedTuple):
@@ -37,13 +37,13 @@ def simulate_preview(scenario: Scenario) -> ResultData:
     """Simulate one short run at the peak load, without faults, thresholds or a capacity search."""
     steady = to_steady_state(scenario).model_copy(update={"thresholds": (), "precision": None})
     events = estimate_workload_size(build_model(steady))["event"]
-    span_ps = (scenario.duration + scenario.warmup_ps) * PREVIEW_EVENTS / max(1.0, events)
+    span_ps = (scenario.duration + scenario.warmup_ps) * SIM_EVENTS_PER_PREVIEW / max(1.0, events)
     duration_ps = min(scenario.duration, max(MIN_PREVIEW_DURATION_PS, round(span_ps)))
     length = {"duration": duration_ps, "warmup": round(PREVIEW_WARMUP_FRACTION * duration_ps)}
     return run(steady.model_copy(update=length), runs=1, advice="none")
 
 
-def add_action(file: str, overrides: Overrides, action: Action) -> Overrides:
+def add_what_if_fault_or_operation(file: str, overrides: Overrides, action: Action) -> Overrides:
     """Extend `overrides` so that a crash, drain or deploy is the only event in the scenario `file`.
 
     The action replaces all faults and operations. The new overrides also set a duration that is
@@ -70,12 +70,14 @@ def add_action(file: str, overrides: Overrides, action: Action) -> Overrides:
         event = f"update: {json.dumps({action.target: {'image': image}})}"
     values = {key: "[]" for key in ("faults", "operations") if getattr(scenario, key)}
     values["faults" if action.verb == "crash" else "operations"] = (
-        f"[{{at: {ACTION_AT_S}s, {event}}}]"
+        f"[{{at: {WHAT_IF_FAULT_START_S}s, {event}}}]"
     )
-    longest = load(file, overrides.with_values(values | {"duration": f"{MAX_ACTION_RUN_S}s"}))
+    longest = load(
+        file, overrides.with_values(values | {"duration": f"{MAX_WHAT_IF_FAULT_RUN_S}s"})
+    )
     idle = longest.model_copy(update={"load": {}, "thresholds": (), "precision": None})
     settled_s = run(idle, runs=1, advice="none").timeline[-1].t_s
     duration_s = min(
-        MAX_ACTION_RUN_S, 10 * math.ceil((settled_s + OBSERVATION_AFTER_SETTLING_S) / 10)
+        MAX_WHAT_IF_FAULT_RUN_S, 10 * math.ceil((settled_s + OBSERVATION_AFTER_SETTLING_S) / 10)
     )
     return overrides.with_values(values | {"duration": f"{duration_s}s"})

@@ -389,7 +389,7 @@ class ExpressionEmitter:
         """Emit the address that is `index` elements of the LLVM type `item` after a pointer."""
         return self.emit(f"getelementptr {item}, ptr {pointer}, i64 {index}")
 
-    def emit_access(self, pointer: str) -> str:
+    def emit_pointer_for_load_or_store(self, pointer: str) -> str:
         """Return the pointer operand to use for a load or store, which here is `pointer` itself.
 
         A subclass overrides this to insert bounds checks.
@@ -400,7 +400,7 @@ class ExpressionEmitter:
         """Emit a load of the number that a pointer points to, and return the loaded value."""
         assert isinstance(pointer.kind, jit_types.PointerType)
         item = "i8" if pointer.kind.item == "i1" else pointer.kind.item
-        result = self.emit(f"load {item}, ptr {self.emit_access(pointer.text)}")
+        result = self.emit(f"load {item}, ptr {self.emit_pointer_for_load_or_store(pointer.text)}")
         if item in _NARROW_INT_TYPES:
             return IrValue(INT, self.emit(f"sext {item} {result} to i64"))
         return IrValue(FLOAT if item == "double" else INT, result)
@@ -415,7 +415,9 @@ class ExpressionEmitter:
         text = (self.cast(value, FLOAT) if item == "double" else self.to_int(value)).text
         if item in _NARROW_INT_TYPES:
             text = self.emit(f"trunc i64 {text} to {item}")
-        self.lines.append(f"store {item} {text}, ptr {self.emit_access(pointer.text)}")
+        self.lines.append(
+            f"store {item} {text}, ptr {self.emit_pointer_for_load_or_store(pointer.text)}"
+        )
 
     def _emit_subscript(self, node: ast.Subscript) -> IrValue:
         table = self.match_table_field_expression(node.value)

@@ -21,7 +21,7 @@ from llvmlite import binding as llvm
 
 #: llvmlite's memory manager reserves no room for the addresses of external functions, and aborts if
 #: it then needs some. Any writable variable makes it reserve a page, which holds hundreds of them.
-WRITABLE_DATA_IR = "\n@writable_data = global i64 0\n"
+WRITABLE_DATA_SECTION_LLVM_IR = "\n@writable_data = global i64 0\n"
 
 
 def create_target_machine() -> Any:
@@ -63,7 +63,7 @@ def compile_ir(ir: str) -> bytes:
         RuntimeError: The IR is invalid. Without verification, LLVM might crash or miscompile it.
     """
     machine = create_target_machine()
-    module = llvm.parse_assembly(ir + WRITABLE_DATA_IR)
+    module = llvm.parse_assembly(ir + WRITABLE_DATA_SECTION_LLVM_IR)
     module.triple, module.data_layout = machine.triple, str(machine.target_data)
     module.verify()
     options = llvm.create_pipeline_tuning_options(speed_level=1)

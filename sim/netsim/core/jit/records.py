@@ -427,6 +427,6 @@ def _emit_view_int64s_after_row(body: ExpressionEmitter, args: list[IrValue]) ->
 @register_intrinsic(clear_row)
 def _emit_clear_row(body: ExpressionEmitter, args: list[IrValue]) -> IrValue:
     body.declare("llvm.memset.p0.i64", "void", "ptr", "i8", "i64", "i1")
-    size, row = 8 * _get_row_class(args[0]).WIDTH, body.emit_access(args[0].text)
+    size, row = 8 * _get_row_class(args[0]).WIDTH, body.emit_pointer_for_load_or_store(args[0].text)
     body.lines.append(f"call void @llvm.memset.p0.i64(ptr {row}, i8 0, i64 {size}, i1 false)")
     return IrValue(jit_types.VOID, "")

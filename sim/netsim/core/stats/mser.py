@@ -74,8 +74,7 @@ def detect_initial_transient(replications: Sequence[Sequence[float]]) -> int:
         return 0
     return (
         cut
-        if count < MIN_REPLICATIONS_FOR_T_TEST
-        or _is_consistent_across_replications(replications, cut)
+        if count < MIN_REPLICATIONS_FOR_T_TEST or _is_mean_shift_significant(replications, cut)
         else 0
     )
 
@@ -100,7 +99,7 @@ def _standard_error_of_difference(series: Sequence[float], cut: int) -> float:
     return math.sqrt(variance * (1 / cut + 1 / len(remainder)))
 
 
-def _is_consistent_across_replications(replications: Sequence[Sequence[float]], cut: int) -> bool:
+def _is_mean_shift_significant(replications: Sequence[Sequence[float]], cut: int) -> bool:
     """Return whether the mean of a time series differs before and after the index `cut`.
 
     This is a t-test with one difference from each replication. Replications are independent, so

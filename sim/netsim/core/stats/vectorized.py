@@ -89,7 +89,7 @@ def make_unknown_estimates(count: int, reason: Message | None = None) -> Estimat
     )
 
 
-def _compensated_sum(rows: Float64Array) -> Float64Array:
+def _sum_columns_compensated(rows: Float64Array) -> Float64Array:
     """Sum over the first axis as accurately as `math.fsum`, using Knuth's TwoSum."""
     total, error, next_total, added, scratch = np.zeros((5, *rows.shape[1:]))
     for row in np.ascontiguousarray(rows):  # In-place operations keep the rows in the CPU cache.
@@ -114,7 +114,7 @@ def estimate_column_means(samples: Float64Array) -> EstimateArray:
     for count in sorted({*counts[counts > 0].tolist()}):
         columns = np.flatnonzero(counts == count)
         rows = samples[:, columns].T[known[:, columns].T].reshape(len(columns), count).T
-        mean = _compensated_sum(rows) / count
+        mean = _sum_columns_compensated(rows) / count
         half_width = (
             None
             if count == 1
@@ -143,12 +143,12 @@ def estimate_columns_by_batch_means(values: Float64Array, batches: Float64Array)
         if is_merged:
             rows = np.array(
                 [
-                    _compensated_sum(rows[group]) / len(rows[group])
+                    _sum_columns_compensated(rows[group]) / len(rows[group])
                     for group in list_batch_groups_to_merge(len(rows))
                 ]
             )
-        squares = _sum_squared_deviations(rows, _compensated_sum(rows) / len(rows))
-        steps = _compensated_sum(np.diff(rows, axis=0) ** 2)
+        squares = _sum_squared_deviations(rows, _sum_columns_compensated(rows) / len(rows))
+        steps = _sum_columns_compensated(np.diff(rows, axis=0) ** 2)
         dependent = steps < squares * von_neumann_critical_ratio(len(rows))
         independent = columns[~dependent]
         estimates = _replace_column_estimates(
@@ -186,7 +186,7 @@ def _replace_column_estimates(
 
 
 def _sum_squared_deviations(rows: Float64Array, mean: Float64Array) -> Float64Array:
-    return _compensated_sum((rows - mean) ** 2)
+    return _sum_columns_compensated((rows - mean) ** 2)
 
 
 def _compute_ci_half_widths(squares: Float64Array, count: int) -> Float64Array:

@@ -20,7 +20,7 @@ from netsim.importers.live.redact import (
     extract_service_addresses,
     select_routing_labels,
 )
-from netsim.scenario.health_commands import is_request_command
+from netsim.scenario.health_commands import health_command_sends_request
 from netsim.scenario.programs import identify_program
 
 _STACK_NAMESPACE_LABEL = "com.docker.stack.namespace"
@@ -407,7 +407,7 @@ def _convert_healthcheck(values: Mapping[str, Any]) -> dict[str, Any]:
         return {"disable": True}
     times = {"interval": "Interval", "timeout": "Timeout", "start_period": "StartPeriod"}
     durations = {word: _format_docker_duration(values.get(key)) for word, key in times.items()}
-    placeholder = "check" if is_request_command(tuple(test)) else "true"
+    placeholder = "check" if health_command_sends_request(tuple(test)) else "true"
     return _drop_empty_settings(
         {"test": ["CMD", placeholder], **durations, "retries": values.get("Retries")}
     )

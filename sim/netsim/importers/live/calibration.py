@@ -23,12 +23,12 @@ from netsim.importers.live.service_times import (
 from netsim.importers.stack.draft import ScenarioDraft
 
 #: How many fits to the response times are simulated, and by how much each corrects the next one.
-LATENCY_SIMULATIONS, MAX_LATENCY_CORRECTION = 3, 2.0
+LATENCY_FIT_SIMULATION_COUNT, MAX_LATENCY_CORRECTION_FACTOR = 3, 2.0
 #: Above this utilization, response times are mostly queueing and say little about service times.
 MAX_UTILIZATION_TO_CORRECT_LATENCY = 0.6
 
 
-class SimulatedLoad(NamedTuple):
+class CalibrationRunResult(NamedTuple):
     """What a short simulation of a draft scenario shows.
 
     Attributes:
@@ -42,7 +42,7 @@ class SimulatedLoad(NamedTuple):
 
 
 #: Simulates a draft at a total external rate in req/s. It returns None if that is not possible.
-DraftSimulator = Callable[[float], SimulatedLoad | None]
+DraftSimulator = Callable[[float], CalibrationRunResult | None]
 
 
 @dataclass(slots=True)
@@ -74,28 +74,28 @@ class Calibration:
         The values are corrected with short simulations. `simulate` runs the draft at a given total
         request rate in req/s.
         """
-        self._choose_routes()
+        self._find_entry_point_and_routes()
         # Nearly constant CPU times keep sampling noise out of the overhead.
-        self._write_work(MIN_COEFFICIENT_OF_VARIATION)
+        self._write_cpu_time_and_io_wait(MIN_COEFFICIENT_OF_VARIATION)
         rps = self.recordings[-1].compute_peak_rps()
         if rps and (simulated := simulate(rps)):
             self._subtract_simulated_overhead(simulated)
-        self._write_work(None)
+        self._write_cpu_time_and_io_wait(None)
         traffic = self.recordings[0].traffic
         if traffic and traffic.is_client_side:
-            self._add_remark(
+            self._add_header_comment(
                 "I/O wait is not simulated, because the response times were measured by clients"
             )
         elif self.entry_point and (wait_s := self._fit_response_times(simulate)):
-            self._add_remark(
+            self._add_header_comment(
                 f"At low load, responses take {format_seconds(wait_s)} longer than their CPU time. "
                 f"This is simulated as I/O wait in {self.entry_point}"
             )
 
-    def _add_remark(self, sentence: str) -> None:
+    def _add_header_comment(self, sentence: str) -> None:
         self.draft.header_comment_sentences.append(sentence)
 
-    def _choose_routes(self) -> None:
+    def _find_entry_point_and_routes(self) -> None:
         """Set `entry_point`, `application` and `routes` from the workloads and the access log.
 
         The entry point answers some URL routes itself, such as static files. The CPU usage of its
@@ -117,18 +117,20 @@ class Calibration:
             traffic, sum(each.cost.cpu_s * each.calls_per_request for each in backends.values())
         )
         if self.routes:
-            self._add_remark(
+            self._add_header_comment(
                 "The CPU time of each route is in proportion to its median response time"
             )
         for key, service in backends.items():
-            self.measured[key] = service.spread_over_fewer_calls(self._dynamic_share)
+            self.measured[key] = service.assign_cpu_to_fewer_calls(self._backend_request_fraction)
 
     @property
-    def _dynamic_share(self) -> float:
+    def _backend_request_fraction(self) -> float:
         """The fraction of requests that the entry point passes on instead of answering itself."""
         return 1 - sum(route.share for route in self.routes.values() if not route.weight)
 
-    def _write_work(self, cv: float | None, wait_s: float = 0.0, wait_cv: float = 1.0) -> None:
+    def _write_cpu_time_and_io_wait(
+        self, cv: float | None, wait_s: float = 0.0, wait_cv: float = 1.0
+    ) -> None:
         for name, service in self.measured.items():
             write_cpu_time(self.draft, name, service, cv)
         if self.routes:
@@ -138,7 +140,7 @@ class Calibration:
             work: Any = self.draft.services[self.entry_point]["work"]
             work["io_wait"] = build_distribution(wait_s, wait_cv)
 
-    def _subtract_simulated_overhead(self, simulated: SimulatedLoad) -> None:
+    def _subtract_simulated_overhead(self, simulated: CalibrationRunResult) -> None:
         """Subtract network overhead from the measured CPU times, so that it is not counted twice.
 
         The overhead is the amount by which a call's CPU time in the trial simulation `simulated`
@@ -169,7 +171,7 @@ class Calibration:
             name: each for name, each in self.routes.items() if each.weight and each.latency_s
         }
         dynamic = dynamic or {"": LoggedRoute(1.0, traffic.latency_s, 1.0)}
-        keys = recording.list_reliable_percentiles(self._dynamic_share / len(dynamic))
+        keys = recording.list_reliable_percentiles(self._backend_request_fraction / len(dynamic))
 
         def average(latency_s: Mapping[str, Mapping[str, float]]) -> Any:
             """The percentiles for a route of weight 1, as a geometric mean over the routes."""
@@ -192,8 +194,8 @@ class Calibration:
         can_correct = is_light and recording.compute_peak_rps() == rps
         fit = self._fit_without_queueing(dict(zip(keys, target_s, strict=True)))
         error_by_fit = {}
-        for _ in range(LATENCY_SIMULATIONS * can_correct):
-            self._write_work(*fit)
+        for _ in range(LATENCY_FIT_SIMULATION_COUNT * can_correct):
+            self._write_cpu_time_and_io_wait(*fit)
             simulated = simulate(rps) if rps else None
             if simulated is None or not dynamic.keys() <= simulated.latency_s.keys():
                 break
@@ -203,12 +205,14 @@ class Calibration:
             if not wait_s and ratio.max() < 1:  # Only less variation can still shorten the queues.
                 fit = max(MIN_COEFFICIENT_OF_VARIATION, round(cv / 2, 2)), 0.0, wait_cv
                 continue
-            target_s = target_s * np.clip(ratio, 1 / MAX_LATENCY_CORRECTION, MAX_LATENCY_CORRECTION)
+            target_s = target_s * np.clip(
+                ratio, 1 / MAX_LATENCY_CORRECTION_FACTOR, MAX_LATENCY_CORRECTION_FACTOR
+            )
             fit = self._fit_without_queueing(
                 dict(zip(keys, np.maximum.accumulate(target_s), strict=True))
             )
         fit = min(error_by_fit, key=error_by_fit.__getitem__, default=fit)
-        self._write_work(*fit)
+        self._write_cpu_time_and_io_wait(*fit)
         return fit[1]
 
     def _fit_without_queueing(self, latency_s: Mapping[str, float]) -> tuple[float, float, float]:
@@ -225,7 +229,7 @@ class Calibration:
         cpu_times_s = [
             each.compute_cpu_s_per_call(each.lightest)
             * each.calls_per_request
-            / (1 if is_proxied and name == self.entry_point else self._dynamic_share)
+            / (1 if is_proxied and name == self.entry_point else self._backend_request_fraction)
             for name, each in self.measured.items()
         ]
         limits = [each.cpu_limit or 1.0 for each in self.measured.values()]

@@ -19,14 +19,14 @@ from netsim.importers.live.recording import SwarmRecording, label_load_levels
 
 SATURATED_UTILIZATION = 0.95
 #: The number of values that are tried for the idle CPU usage and for the wake-up cost.
-GRID_SIZE = 40
+CPU_FIT_GRID_SIZE = 40
 MAX_WAKEUP_CPU_S = 0.01
 #: Idle usage or a wake-up cost below this fraction of the CPU usage counts as part of the request.
-MIN_SIGNIFICANT_FRACTION = 0.05
+MIN_SIGNIFICANT_CPU_FRACTION = 0.05
 
 
 @dataclass(frozen=True, slots=True)
-class LoadLevel:
+class CpuUsageAtLoad:
     """The CPU usage of a service's average task at one request rate.
 
     The arrays have one item for each sampling interval that had about this rate.
@@ -55,17 +55,18 @@ class LoadLevel:
         """The mean number of CPUs that a task used."""
         return float(self.cpu_s.sum() / self.duration_s.sum())
 
-    def compute_cold_fraction(self, task_requests_per_request: float) -> float:
+    def compute_wakeup_cost_fraction(self, calls_per_external_request: float) -> float:
         """Return the fraction of the wake-up cost that an average call pays at this load.
 
         The wake-up cost is the extra CPU time of a call that finds the task idle. Arrivals are
-        assumed to be Poisson. `task_requests_per_request` is the number of calls that the service
+        assumed to be Poisson. `calls_per_external_request` is the number of calls that the service
         receives per external request.
         """
         if self.has_backlog:
             return 0.0
         arrivals = max(
-            1e-9, self.rps * task_requests_per_request * get_constant("cold_after_idle_s")
+            1e-9,
+            self.rps * calls_per_external_request * get_calibration_constant("cold_after_idle_s"),
         )
         return max(0.0, 1 - self.cpus) * float(-np.expm1(-arrivals)) / arrivals
 
@@ -91,14 +92,14 @@ class CpuCost:
     utilization: float
 
 
-def get_constant(name: str) -> float:
+def get_calibration_constant(name: str) -> float:
     """Return a parameter of the CPU usage fit by its key in `data/calibration.yaml`."""
     return float(load_data_table("calibration.yaml")[name]["value"])
 
 
 def split_into_load_levels(
     recording: SwarmRecording, service: str, available_cpus: float
-) -> Iterator[LoadLevel]:
+) -> Iterator[CpuUsageAtLoad]:
     """Group the CPU samples of a service by the load at which they were taken.
 
     A steady load gives one level, and a ramp test or a day in Prometheus gives several. Nothing is
@@ -140,7 +141,7 @@ def split_into_load_levels(
     tasks = max(len(series), recording.swarm.running_tasks.get(service, 0))
     for label in np.unique(labels):
         mine = labels == label
-        yield LoadLevel(
+        yield CpuUsageAtLoad(
             duration_s[mine],
             requests[mine] / tasks,
             cpu_s[mine],
@@ -149,7 +150,7 @@ def split_into_load_levels(
         )
 
 
-def fit_cpu_cost(levels: Sequence[LoadLevel], calls_per_request: float) -> CpuCost:
+def fit_cpu_cost(levels: Sequence[CpuUsageAtLoad], calls_per_request: float) -> CpuCost:
     """Fit a service's idle CPU usage, CPU time per call and wake-up cost to its measured usage.
 
     The wake-up cost is the extra CPU time of a call that finds the task idle.
@@ -161,10 +162,12 @@ def fit_cpu_cost(levels: Sequence[LoadLevel], calls_per_request: float) -> CpuCo
     """
     rps, cpus = (np.array([getattr(each, key) for each in levels]) for key in ("rps", "cpus"))
     rps, cpus = rps * calls_per_request, np.maximum(cpus, 1e-9)
-    cold = np.array([each.compute_cold_fraction(calls_per_request) for each in levels])
+    cold = np.array([each.compute_wakeup_cost_fraction(calls_per_request) for each in levels])
     lightest = int(np.where(rps > 0, rps, np.inf).argmin())
     light_cost_s = cpus[lightest] / rps[lightest]
-    max_wakeup_s = get_constant("max_wakeup_fraction") * light_cost_s / max(cold[lightest], 0.5)
+    max_wakeup_s = (
+        get_calibration_constant("max_wakeup_fraction") * light_cost_s / max(cold[lightest], 0.5)
+    )
     idle, idle_prior = _build_prior("idle_cpus_median", "idle_cpus_log_sd", cpus.min())
     wakeup, wakeup_prior = _build_prior(
         "wakeup_cpu_median_s", "wakeup_cpu_log_sd", min(max_wakeup_s, MAX_WAKEUP_CPU_S)
@@ -185,14 +188,14 @@ def fit_cpu_cost(levels: Sequence[LoadLevel], calls_per_request: float) -> CpuCo
     log_weight += np.log(np.outer(idle_prior, wakeup_prior) + 1e-300)
     # Requests that cost next to nothing at saturation are ruled out.
     busy_cost_s = (cpus[lightest] - idle_grid) / rps[lightest]
-    is_too_cheap = cpu_grid < (1 - get_constant("max_wakeup_fraction")) * busy_cost_s
+    is_too_cheap = cpu_grid < (1 - get_calibration_constant("max_wakeup_fraction")) * busy_cost_s
     log_weight -= 1e3 * is_too_cheap[..., 0]
     weight = np.exp(log_weight - log_weight.max())
 
     idle_low, idle_cpus = _compute_quantiles(idle, weight.sum(axis=1), (0.025, 0.5))
-    idle_cpus *= idle_low > MIN_SIGNIFICANT_FRACTION * cpus.min()
+    idle_cpus *= idle_low > MIN_SIGNIFICANT_CPU_FRACTION * cpus.min()
     (wakeup_s,) = _compute_quantiles(wakeup, weight.sum(axis=0), (0.5,))
-    wakeup_s *= wakeup_s > MIN_SIGNIFICANT_FRACTION * light_cost_s
+    wakeup_s *= wakeup_s > MIN_SIGNIFICANT_CPU_FRACTION * light_cost_s
     cpu_s = max(solve(np.array(idle_cpus), np.array(wakeup_s)).item(), light_cost_s / 100)
     free_fraction = np.maximum(0.1, 1 - idle_grid / levels[0].available_cpus)
     low_s, high_s = _compute_quantiles(
@@ -200,8 +203,8 @@ def fit_cpu_cost(levels: Sequence[LoadLevel], calls_per_request: float) -> CpuCo
     )
     utilization = min(1.0, max(each.cpus / each.available_cpus for each in levels))
     margin = 1 + np.hypot(
-        2 * get_constant("run_to_run_log_sd"),
-        get_constant("extrapolation_error") * (1 - utilization),
+        2 * get_calibration_constant("run_to_run_log_sd"),
+        get_calibration_constant("extrapolation_error") * (1 - utilization),
     )
     low_s, high_s = np.clip(low_s, cpu_s / 10, cpu_s) / margin, max(high_s, cpu_s) * margin
     return CpuCost(cpu_s, low_s, high_s, wakeup_s, idle_cpus, utilization)
@@ -214,13 +217,15 @@ def _build_prior(median: str, log_sd: str, highest: float) -> tuple[Float64Array
     """
     from scipy.special import ndtr
 
-    edges = np.linspace(0, highest, GRID_SIZE + 1)[1:]
-    below = ndtr(np.log(edges / get_constant(median)) / get_constant(log_sd))
+    edges = np.linspace(0, highest, CPU_FIT_GRID_SIZE + 1)[1:]
+    below = ndtr(
+        np.log(edges / get_calibration_constant(median)) / get_calibration_constant(log_sd)
+    )
     return edges - edges[0] / 2, np.diff(below, prepend=0)
 
 
 def _compute_log_likelihood(
-    levels: Sequence[LoadLevel], idle_cpus: Float64Array, request_cpu_s: Float64Array
+    levels: Sequence[CpuUsageAtLoad], idle_cpus: Float64Array, request_cpu_s: Float64Array
 ) -> Float64Array:
     """Return the log-likelihood of the measured CPU usage for a grid of candidate parameters.
 
@@ -242,7 +247,9 @@ def _compute_log_likelihood(
         cpu_s = np.maximum(request_cpu_s[..., index, None], 0)
         predicted = idle_cpus * level.duration_s + cpu_s * level.requests
         predicted_cpus = predicted.sum(axis=-1) / level.duration_s.sum()
-        noise_cpus = get_constant("run_to_run_log_sd") * max(level.cpus, noise_floor_cpus)
+        noise_cpus = get_calibration_constant("run_to_run_log_sd") * max(
+            level.cpus, noise_floor_cpus
+        )
         total -= ((predicted_cpus - level.cpus) / noise_cpus) ** 2 / 2
         residuals = level.cpu_s - predicted * (level.cpus / predicted_cpus)[..., None]
         squares = (residuals**2).sum(axis=-1) + (1e-3 * level.cpu_s.sum()) ** 2 / len(level.cpu_s)

@@ -10,7 +10,12 @@ import numpy as np
 
 from netsim.core.time_units import PS_PER_S
 from netsim.core.units import format_exact_duration, parse_duration
-from netsim.importers.live.cost_fit import CpuCost, LoadLevel, fit_cpu_cost, split_into_load_levels
+from netsim.importers.live.cost_fit import (
+    CpuCost,
+    CpuUsageAtLoad,
+    fit_cpu_cost,
+    split_into_load_levels,
+)
 from netsim.importers.live.recording import SwarmRecording
 from netsim.importers.live.usage import measure_service_usage
 from netsim.importers.stack.assumed_load import compute_request_rate_by_service
@@ -18,7 +23,7 @@ from netsim.importers.stack.draft import ScenarioDraft
 from netsim.scenario.programs import Program
 
 #: The simulated network and connection costs replace at most this part of a measured CPU time.
-MAX_OVERHEAD_FRACTION = 0.7
+MAX_NETWORK_CPU_FRACTION = 0.7
 
 
 @dataclass(frozen=True, slots=True)
@@ -37,19 +42,19 @@ class MeasuredService:
     cost: CpuCost
     calls_per_request: float
     cpu_limit: float | None
-    lightest: LoadLevel
-    heaviest: LoadLevel
+    lightest: CpuUsageAtLoad
+    heaviest: CpuUsageAtLoad
     basis: str
 
-    def compute_cpu_s_per_call(self, level: LoadLevel) -> float:
+    def compute_cpu_s_per_call(self, level: CpuUsageAtLoad) -> float:
         """Return the mean CPU seconds per call at the request rate of `level`.
 
         This includes the extra CPU time of calls that find the task idle.
         """
-        cold = level.compute_cold_fraction(self.calls_per_request)
+        cold = level.compute_wakeup_cost_fraction(self.calls_per_request)
         return self.cost.cpu_s + self.cost.wakeup_s * cold
 
-    def spread_over_fewer_calls(self, fraction: float) -> MeasuredService:
+    def assign_cpu_to_fewer_calls(self, fraction: float) -> MeasuredService:
         """Return a copy that explains the same CPU usage with only `fraction` of the calls.
 
         The CPU time per call grows accordingly. This applies if a proxy answers the other requests.
@@ -67,12 +72,12 @@ class MeasuredService:
         """Return a copy whose CPU time per call is lower by `overhead_s` seconds.
 
         Measured CPU usage includes system calls, new connections and health checks, which the
-        simulation adds separately. At most `MAX_OVERHEAD_FRACTION` of the time is removed.
+        simulation adds separately. At most `MAX_NETWORK_CPU_FRACTION` of the time is removed.
         """
         cost = self.cost
-        fraction = 1 - min(max(0.0, overhead_s / cost.cpu_s), MAX_OVERHEAD_FRACTION)
+        fraction = 1 - min(max(0.0, overhead_s / cost.cpu_s), MAX_NETWORK_CPU_FRACTION)
         cpu_s = cost.cpu_s * fraction
-        low_s = max(cost.low_s - cost.cpu_s + cpu_s, cost.low_s * (1 - MAX_OVERHEAD_FRACTION))
+        low_s = max(cost.low_s - cost.cpu_s + cpu_s, cost.low_s * (1 - MAX_NETWORK_CPU_FRACTION))
         high_s = cost.high_s - cost.cpu_s + cpu_s
         return replace(self, cost=replace(cost, cpu_s=cpu_s, low_s=low_s, high_s=high_s))
 
@@ -108,7 +113,7 @@ def measure_services(
         levels = [
             level
             for each in recordings
-            for level in split_into_load_levels(each, full, each.count_task_cpus(full))
+            for level in split_into_load_levels(each, full, each.get_max_cpus_per_task(full))
             if total_rps
         ]
         tasks = max(usage.containers, swarm.running_tasks.get(full, 0))
@@ -119,11 +124,13 @@ def measure_services(
             rps = rates[name] / calls
             totals = np.array([[1], [rps / tasks], [usage.cores / tasks]]) * usage.seconds
             levels = [
-                LoadLevel(totals[0], totals[1], totals[2], recordings[-1].count_task_cpus(full))
+                CpuUsageAtLoad(
+                    totals[0], totals[1], totals[2], recordings[-1].get_max_cpus_per_task(full)
+                )
             ]
             basis = f"{usage.cores:.3g} CPUs used over {usage.seconds:.0f} s at {rps:.4g} req/s"
             basis += "" if is_load_known else " (assumed)"
-        cost = _allow_for_new_connections(fit_cpu_cost(levels, calls), program, calls)
+        cost = _add_connect_cpu_to_upper_bound(fit_cpu_cost(levels, calls), program, calls)
         if not any(loads) and not is_load_known:  # Nothing can be said about a range.
             cpu_s = usage.cores / rates[name]
             cost = CpuCost(cpu_s, cpu_s, cpu_s, 0.0, 0.0, cost.utilization)
@@ -139,7 +146,7 @@ def measure_services(
     return measured
 
 
-def _allow_for_new_connections(
+def _add_connect_cpu_to_upper_bound(
     cost: CpuCost, program: Program, calls_per_request: float
 ) -> CpuCost:
     """Raise the upper bound of a service's CPU time per call by the cost of opening connections.

@@ -10,7 +10,7 @@ from typing import Any
 from netsim.core.messages import MessageRenderer
 from netsim.importers.live.api_models import RecordedSwarm
 from netsim.importers.live.as_stack import convert_swarm_to_stack, strip_stack_prefixes
-from netsim.importers.live.calibration import Calibration, SimulatedLoad
+from netsim.importers.live.calibration import Calibration, CalibrationRunResult
 from netsim.importers.live.connections import assume_connection_reuse
 from netsim.importers.live.costs import measure_services
 from netsim.importers.live.errors import SwarmReadError
@@ -81,7 +81,7 @@ def import_swarm(
     size: tuple[int, int] | None = None,
     load: float | None = None,
     env_files: Sequence[str | os.PathLike[str]] = (),
-    simulate: Callable[[str, float], SimulatedLoad | None] = lambda text, rps: None,
+    simulate: Callable[[str, float], CalibrationRunResult | None] = lambda text, rps: None,
 ) -> ImportedSwarm:
     """Build a scenario from the recorded state of a swarm.
 

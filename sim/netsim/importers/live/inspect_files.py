@@ -49,7 +49,7 @@ def read_inspect_files(paths: Sequence[Path]) -> RecordedSwarm:
         SwarmReadError: A file is damaged, or the files describe neither services nor nodes.
     """
     try:
-        items = [item for path in paths for item in _iter_objects(path)]
+        items = [item for path in paths for item in _iter_inspect_json_objects(path)]
         services = [item for item in items if "TaskTemplate" in item.get("Spec", ())]
         networks = parse_networks_response(item for item in items if "Scope" in item)
         attached = dict.fromkeys(
@@ -120,7 +120,7 @@ def import_inspect_files(
     )
 
 
-def _iter_objects(path: Path) -> Iterator[Any]:
+def _iter_inspect_json_objects(path: Path) -> Iterator[Any]:
     """Yield each service, node or network in a file with the output of `docker inspect`.
 
     The file can hold several JSON lists, or single objects as `--format '{{json .}}'` prints.

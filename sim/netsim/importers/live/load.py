@@ -9,7 +9,7 @@ from netsim.core.time_units import PS_PER_S
 from netsim.core.units import parse_duration, parse_events_per_second
 from netsim.importers.live.api_models import RecordedSwarm
 from netsim.importers.live.costs import format_seconds
-from netsim.importers.live.recording import MAX_UNFILTERED_FRACTION, SwarmRecording
+from netsim.importers.live.recording import MAX_FRACTION_OUTSIDE_PERIOD, SwarmRecording
 from netsim.importers.logs.traffic import SECONDS_PER_HOUR, Traffic
 from netsim.importers.stack.assumed_load import compute_request_rate_by_service
 from netsim.importers.stack.draft import ScenarioDraft
@@ -17,7 +17,7 @@ from netsim.importers.stack.draft import ScenarioDraft
 #: A run at a measured rate lasts long enough for this many requests, up to a limit.
 MIN_REQUESTS_PER_RUN, MAX_DURATION_S = 500, 600
 #: The capacity lies within these multiples of a saturated test's rate, which includes its ramp-up.
-SATURATED_CAPACITY_RANGE = (0.9, 2.0)
+CAPACITY_TO_TEST_RATE_RANGE = (0.9, 2.0)
 _IGNORED_REQUEST_PHRASES = {
     "earlier": "from before the recording",
     "later": "from after the recording",
@@ -120,8 +120,8 @@ def _report_ignored_requests(
     if parts:
         draft.header_comment_sentences.append(f"Ignored requests: {join_with_conjunction(parts)}")
     if (
-        count := recording.count_unfiltered_requests()
-    ) > MAX_UNFILTERED_FRACTION * traffic.requests:
+        count := recording.count_requests_outside_period()
+    ) > MAX_FRACTION_OUTSIDE_PERIOD * traffic.requests:
         draft.header_comment_sentences.append(
             f"Ignored requests: {count:,} from before or after the recording. The log's p99 is "
             "ignored too, because it includes them and may be that of a cold start"
@@ -163,7 +163,7 @@ def _fit_cpu_time_to_capacity(draft: ScenarioDraft, capacity_rps: float) -> None
         bounds, reason = None, old.reason
         if name == busiest:
             cpu_s = max_cpu_s[name]
-            lowest, highest = SATURATED_CAPACITY_RANGE
+            lowest, highest = CAPACITY_TO_TEST_RATE_RANGE
             bounds = format_seconds(cpu_s / highest), format_seconds(cpu_s / lowest)
             reason = f"chosen so that the capacity is the load test's {capacity_rps:.3g} req/s"
         work: Any = draft.services[name]["work"]

@@ -30,7 +30,7 @@ MAX_STEADY_LOAD_CV = 0.2
 LOAD_LEVEL_RATIO = 1.5
 INTERVALS_TO_FIND_PEAK = 20
 #: A p99 needs five slower requests, and a log that has few requests from outside the recording.
-MIN_REQUESTS_FOR_P99, MAX_UNFILTERED_FRACTION = 500, 0.25
+MIN_REQUESTS_FOR_P99, MAX_FRACTION_OUTSIDE_PERIOD = 500, 0.25
 
 
 @dataclass(frozen=True, slots=True)
@@ -79,7 +79,7 @@ class SwarmRecording:
             else float(requests[peak].sum() / duration_s[peak].sum())
         )
 
-    def count_unfiltered_requests(self) -> int:
+    def count_requests_outside_period(self) -> int:
         """Return how many logged requests arrived before or after CPU usage was sampled.
 
         Such requests can distort the response time percentiles. The result is 0 if `netsim record`
@@ -100,7 +100,7 @@ class SwarmRecording:
         requests that the percentiles describe, such as that of one URL route.
         """
         requests = self.traffic.requests if self.traffic else 0
-        is_filtered = self.count_unfiltered_requests() <= MAX_UNFILTERED_FRACTION * requests
+        is_filtered = self.count_requests_outside_period() <= MAX_FRACTION_OUTSIDE_PERIOD * requests
         has_tail = is_filtered and share * requests >= MIN_REQUESTS_FOR_P99
         return ["p50", "p90", "p99"] if has_tail else ["p50", "p90"]
 
@@ -109,7 +109,7 @@ class SwarmRecording:
         resources = self.swarm.services.get(service, {}).get("deploy", {}).get("resources", {})
         return float(resources.get("limits", {}).get("cpus") or 0) or None
 
-    def count_task_cpus(self, service: str) -> float:
+    def get_max_cpus_per_task(self, service: str) -> float:
         """Return the most CPUs that a task of a service can use: its limit or a whole node."""
         return self.get_cpu_limit(service) or max(
             (node.cores for node in self.swarm.nodes), default=1

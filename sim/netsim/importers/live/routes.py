@@ -15,9 +15,9 @@ from netsim.importers.stack.draft import ScenarioDraft
 MIN_REQUESTS_PER_ROUTE = 10
 OTHER_ROUTES_NAME = "/(other)"
 #: Routes are kept apart if their median response times differ by more than this factor.
-MIN_LATENCY_RATIO = 2.0
+MIN_DISTINCT_ROUTE_LATENCY_RATIO = 2.0
 #: A route cannot reach the backends if it takes less than this part of their mean CPU time.
-MAX_STATIC_TIME_FRACTION = 0.25
+MAX_STATIC_ROUTE_TIME_FRACTION = 0.25
 #: Many servers log whole milliseconds, so a time of 0 stands for about this much.
 MIN_LATENCY_S = 0.0005
 
@@ -58,7 +58,7 @@ def find_distinct_routes(traffic: Traffic, backend_cpu_s: float) -> dict[str, Lo
         and re.fullmatch(r"/[^\s?#]{0,199}", name)
     }
     weights = [route.weight for route in known.values()]
-    if not known or max(weights) <= MIN_LATENCY_RATIO * min(weights):
+    if not known or max(weights) <= MIN_DISTINCT_ROUTE_LATENCY_RATIO * min(weights):
         return {}
     rest = 1 - sum(route.share for route in known.values())
     if rest * traffic.requests >= 0.5 and traffic.latency_s:
@@ -66,7 +66,7 @@ def find_distinct_routes(traffic: Traffic, backend_cpu_s: float) -> dict[str, Lo
         known_s = sum(route.share * route.latency_s["mean"] for route in known.values())
         mean_s = min(max((traffic.latency_s["mean"] - known_s) / rest, min(weights)), max(weights))
         known[OTHER_ROUTES_NAME] = LoggedRoute(rest, {}, mean_s)
-    static_s = MAX_STATIC_TIME_FRACTION * backend_cpu_s
+    static_s = MAX_STATIC_ROUTE_TIME_FRACTION * backend_cpu_s
     dynamic = {
         name: route
         for name, route in known.items()

@@ -60,7 +60,7 @@ def read_k6_summary(path: Path) -> Traffic:
     users = known.get("vus", {}).get("max") or known.get("vus_max", {}).get("max", 0)
     _detect_saturation(traffic, users, times.get("min", 0) / 1000)
     if not traffic.is_saturated and latency:
-        traffic.span_s = _estimate_sending_time_s(seconds, max(latency.values()))
+        traffic.span_s = _estimate_test_duration_s(seconds, max(latency.values()))
     # If the failed requests were slow, they timed out and received nothing.
     successful_ms = known.get("http_req_duration{expected_response:true}", times).get("avg", 0)
     failed_ms = times.get("avg", 0) * count - successful_ms * (count - failed)
@@ -106,7 +106,7 @@ def _add_dropped_requests(traffic: Traffic, dropped_iterations: int, iterations:
         )
 
 
-def _estimate_sending_time_s(total_s: float, slow_response_s: float) -> float:
+def _estimate_test_duration_s(total_s: float, slow_response_s: float) -> float:
     """Estimate for how many seconds a k6 load test sent requests.
 
     `total_s` is the time until the last response, so it includes a final wait. Tests are configured

@@ -37,7 +37,7 @@ DEFAULT_RPS, DEFAULT_LLM_RPS = 50.0, 1.0
 #: Assumed client timeout, for ordinary stacks and for stacks that serve a language model.
 DEFAULT_CLIENT_TIMEOUT, DEFAULT_LLM_CLIENT_TIMEOUT = "10s", "2m"
 #: Assumed connections of all external clients, and of each task of a background worker.
-EXTERNAL_CLIENT_POOL_SIZE, WORKER_POOL_SIZE = 1000, 10
+EXTERNAL_CLIENT_POOL_SIZE, WORKER_CONNECTION_POOL_SIZE = 1000, 10
 #: All simulated nodes report this platform.
 _ASSUMED_NODE_PLATFORM = {"node.platform.os": "linux", "node.platform.arch": "x86_64"}
 #: Name of the service that stands for a reverse proxy in another stack.
@@ -166,12 +166,12 @@ def build_scenario_draft(
     if models:
         for settings in draft.load.values():
             settings["timeout"] = DEFAULT_LLM_CLIENT_TIMEOUT
-    _spread_load_over_replica_sets(draft)
+    _apply_replica_sets_to_draft(draft)
     _add_header_remarks(draft, stack, tree)
     return draft
 
 
-def _spread_load_over_replica_sets(draft: ScenarioDraft) -> None:
+def _apply_replica_sets_to_draft(draft: ScenarioDraft) -> None:
     """Adapt a draft scenario to its replica sets (database services with one elected primary).
 
     Internal workloads that target a member are sent to its replica set instead. The estimates for
@@ -456,7 +456,9 @@ def _add_workload(
         "to": target,
         "rate": value,
         "connection": {
-            "pool": EXTERNAL_CLIENT_POOL_SIZE if source == "outside" else WORKER_POOL_SIZE
+            "pool": EXTERNAL_CLIENT_POOL_SIZE
+            if source == "outside"
+            else WORKER_CONNECTION_POOL_SIZE
         },
         "timeout": DEFAULT_CLIENT_TIMEOUT,
     }

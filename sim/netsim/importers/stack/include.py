@@ -206,7 +206,7 @@ def _merge_replica_sets(
         if isinstance(member.value, str)
     }
     entries = {
-        name: _convert_to_entry(settings, services[settings["members"][0]])
+        name: _convert_to_yaml_entry(settings, services[settings["members"][0]])
         for name, settings in sets.items()
         if all(owners.get(member, name) == name for member in settings["members"])
     }
@@ -214,12 +214,12 @@ def _merge_replica_sets(
         _merge_section(tree, "replica_sets", entries, findings)
 
 
-def _convert_to_entry(value: Any, place: YamlEntry) -> YamlEntry:
+def _convert_to_yaml_entry(value: Any, place: YamlEntry) -> YamlEntry:
     """Convert nested dicts and lists to YAML nodes that have the file position of `place`."""
     if isinstance(value, dict):
-        value = {key: _convert_to_entry(item, place) for key, item in value.items()}
+        value = {key: _convert_to_yaml_entry(item, place) for key, item in value.items()}
     elif isinstance(value, list):
-        value = [_convert_to_entry(item, place).value for item in value]
+        value = [_convert_to_yaml_entry(item, place).value for item in value]
     return replace(place, value=YamlNode(place.value.file, place.line, place.col, value))
 
 

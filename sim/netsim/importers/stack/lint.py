@@ -36,7 +36,7 @@ from netsim.scenario.ignore_rules import IgnoreRule, drop_ignored_findings
 from netsim.scenario.programs import DATA_STORE_ROLES, MONITORING_ROLES
 from netsim.scenario.schema.services import parse_constraint
 
-_CODES_SOLVED_BY_REPLICATION = (
+_FINDINGS_SOLVED_BY_REPLICATION = (
     "single-replica",
     "update-downtime",
     "unreplicated-data",
@@ -125,7 +125,7 @@ def lint_stack(stack: Stack, calls: Sequence[StackCall]) -> list[Finding]:
                 IgnoreRule(code, name)
                 for each in list_replica_sets(stack)
                 for name in (*each.members, *each.voters)
-                for code in _CODES_SOLVED_BY_REPLICATION
+                for code in _FINDINGS_SOLVED_BY_REPLICATION
             ),
         ],
     )

@@ -20,11 +20,11 @@ from netsim.importers.stack.programs import (
     read_service_options,
 )
 from netsim.importers.stack.service import StackService
-from netsim.scenario.programs import OPTION_UNKNOWN, Program
+from netsim.scenario.programs import OPTION_VALUE_UNKNOWN, Program
 from netsim.scenario.schema.client_presets import load_client_preset
 from netsim.scenario.schema.types import NAME_REGEX
 
-_LINKING_OPTIONS = ("replica_set", "primary")
+_REPLICA_SET_MEMBERSHIP_OPTIONS = ("replica_set", "primary")
 _URI_VALUE_PATTERN_BY_TYPE = {"count": r"[1-9]\d{0,5}", "flag": "true|false"}
 #: Returns the service that a host name refers to in the settings of a service, or None.
 HostResolver = Callable[[str, str], str | None]
@@ -71,9 +71,9 @@ def find_replica_sets(stack: Stack, resolve: HostResolver) -> list[StackReplicaS
     service that a host name in another service's settings refers to.
     """
     sets: list[StackReplicaSet] = []
-    for group in _group_services(stack, resolve):
+    for group in _group_replicating_services(stack, resolve):
         taken = {*stack.services, *(each.name for each in sets)}
-        sets += filter(None, [_describe_group(stack, group, resolve, taken)])
+        sets += filter(None, [_build_replica_set(stack, group, resolve, taken)])
     return [_add_external_voters(stack, each, sets) for each in sets]
 
 
@@ -108,20 +108,23 @@ def _get_data_store_name(service: StackService) -> str:
 def _read_option(stack: Stack, service: StackService, key: str) -> str:
     default = identify_service(service).facts["options"].get(key, {}).get("default", "")
     value = read_service_options(stack, service).values.get(key, default)
-    return "" if value == OPTION_UNKNOWN else str(value)
+    return "" if value == OPTION_VALUE_UNKNOWN else str(value)
 
 
-def _group_services(stack: Stack, resolve: HostResolver) -> list[list[StackService]]:
+def _group_replicating_services(stack: Stack, resolve: HostResolver) -> list[list[StackService]]:
     """Return the groups of services that replicate each other, with the services in file order."""
     services = {
         name: service
         for name, service in stack.services.items()
         if service.has_tasks
         and not service.mode.endswith("-job")
-        and not identify_service(service).facts["options"].keys().isdisjoint(_LINKING_OPTIONS)
+        and not identify_service(service)
+        .facts["options"]
+        .keys()
+        .isdisjoint(_REPLICA_SET_MEMBERSHIP_OPTIONS)
     }
     groups: dict[str, set[str]] = {}
-    for first, second in _iter_links(stack, services, resolve):
+    for first, second in _iter_replica_set_peer_pairs(stack, services, resolve):
         if (
             second in services
             and len({_get_data_store_name(services[n]) for n in (first, second)}) == 1
@@ -132,7 +135,7 @@ def _group_services(stack: Stack, resolve: HostResolver) -> list[list[StackServi
     return [[services[name] for name in services if name in group] for group in distinct]
 
 
-def _iter_links(
+def _iter_replica_set_peer_pairs(
     stack: Stack, services: dict[str, StackService], resolve: HostResolver
 ) -> Iterator[tuple[str, str | None]]:
     """Yield pairs of service names whose settings suggest that they are in one replica set.
@@ -164,7 +167,7 @@ def _iter_links(
                 yield from [(name, listed[0])] if marker and marker in text else []
 
 
-def _describe_group(
+def _build_replica_set(
     stack: Stack, group: list[StackService], resolve: HostResolver, taken: set[str]
 ) -> StackReplicaSet | None:
     """Build a replica set from services that replicate each other.
@@ -187,7 +190,9 @@ def _describe_group(
         name += "-set"
     names = tuple(each.name for each in members)
     voters = helpers if "replica_set.voters" in program.facts else (*names, *helpers)
-    return StackReplicaSet(name, program, names, helpers, voters, _read_timings(stack, electors))
+    return StackReplicaSet(
+        name, program, names, helpers, voters, _read_failover_options(stack, electors)
+    )
 
 
 def _can_be_primary(stack: Stack, service: StackService) -> bool:
@@ -198,7 +203,7 @@ def _can_be_primary(stack: Stack, service: StackService) -> bool:
     )
 
 
-def _read_timings(stack: Stack, electors: list[StackService]) -> dict[str, int | str]:
+def _read_failover_options(stack: Stack, electors: list[StackService]) -> dict[str, int | str]:
     """Return the software options, such as an election timeout, that affect a set's failover.
 
     They are read from `electors`, the services that elect the primary, and from any service that
@@ -221,7 +226,7 @@ def _read_timings(stack: Stack, electors: list[StackService]) -> dict[str, int |
         key: value
         for values in reversed(sources)
         for key, value in values.items()
-        if key in re.findall(r"\w+", formulas) and value != OPTION_UNKNOWN
+        if key in re.findall(r"\w+", formulas) and value != OPTION_VALUE_UNKNOWN
     }
 
 

@@ -58,18 +58,24 @@ def _rename_service(prefix: str, stack: Stack, service: StackService) -> StackSe
         aliases = get_list_items(entry.value.get_child("aliases"))
         short_name = copy_node_with_value(entry.value, service.name)
         settings = get_mapping_entries(entry.value) | {
-            "aliases": _with_value(entry, [*aliases, short_name])
+            "aliases": _copy_entry_with_value(entry, [*aliases, short_name])
         }
-        networks[_get_network_name(prefix, stack, key)] = _with_value(entry, settings)
-    entries = get_mapping_entries(service.node) | {"networks": _with_value(service.entry, networks)}
+        networks[_get_network_name(prefix, stack, key)] = _copy_entry_with_value(entry, settings)
+    entries = get_mapping_entries(service.node) | {
+        "networks": _copy_entry_with_value(service.entry, networks)
+    }
     for key in entries.keys() & {"depends_on", "links"}:
         names = service.get_scalars_at_path(key)
         prefixed = [copy_node_with_value(node, f"{prefix}_{node.value}") for node in names]
-        entries[key] = _with_value(entries[key], prefixed)
-    renamed = StackService(f"{prefix}_{service.name}", _with_value(service.entry, entries))
+        entries[key] = _copy_entry_with_value(entries[key], prefixed)
+    renamed = StackService(
+        f"{prefix}_{service.name}", _copy_entry_with_value(service.entry, entries)
+    )
     renamed.program_cache.append(identify_service(service))  # The prefix says nothing about it.
     return renamed
 
 
-def _with_value(entry: YamlEntry, value: list[YamlNode] | dict[str, YamlEntry]) -> YamlEntry:
+def _copy_entry_with_value(
+    entry: YamlEntry, value: list[YamlNode] | dict[str, YamlEntry]
+) -> YamlEntry:
     return replace(entry, value=copy_node_with_value(entry.value, value))

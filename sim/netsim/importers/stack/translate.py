@@ -31,7 +31,7 @@ from netsim.importers.stack.programs import (
 from netsim.importers.stack.scalars import format_scalar
 from netsim.importers.stack.service import StackService
 from netsim.importers.stack.traefik import read_proxy_options
-from netsim.scenario.health_commands import is_request_command
+from netsim.scenario.health_commands import health_command_sends_request
 from netsim.scenario.schema.services import MAX_OPEN_FILES, MIN_OPEN_FILES, parse_constraint
 from netsim.scenario.schema.types import NAME_REGEX
 from netsim.scenario.yaml_tree import Scalar, YamlEntry, YamlNode
@@ -332,7 +332,7 @@ class StackTranslator:
                         check.line, check.col, copy_node_with_value(check, value=True)
                     )
                 }
-            elif test and not is_request_command(tuple(test)):
+            elif test and not health_command_sends_request(tuple(test)):
                 # The command itself is left out, because it can contain a password.
                 no = copy_node_with_value(check, value=False)
                 settings["calls_service"] = YamlEntry(check.line, check.col, no)

@@ -11,22 +11,22 @@ from pathlib import Path
 
 from netsim.core.errors import NetsimError
 from netsim.core.messages import Message, message
-from netsim.importers.traces.callees import CalleeDirectory, ServiceNamer
+from netsim.importers.traces.callees import CallTargetResolver, ServiceNamer
 from netsim.importers.traces.files import TraceFile
 from netsim.importers.traces.requests import Endpoint, find_requests
 from netsim.importers.traces.spans import Span, SpanKind
 from netsim.importers.traces.statistics import RouteStatistics, TraceStatistics
-from netsim.importers.traces.store import GroupedRows
-from netsim.importers.traces.timing import NS_PER_S, OwnTime, ServiceTimer
+from netsim.importers.traces.store import DiskBackedRowGroups
+from netsim.importers.traces.timing import NS_PER_S, OwnTime, RequestTimingAnalyzer
 from netsim.scenario.problems import Problem, ScenarioError
 
 #: The targets of addresses are learned from this many spans before any call is counted. Traces are
 #: sorted by their random IDs, so these are a random sample.
-LEARNING_SPAN_COUNT = 30_000
+SPANS_TO_LEARN_CALL_TARGETS = 30_000
 #: The most containers that are counted for one service.
-MAX_INSTANCES = 1000
+MAX_COUNTED_INSTANCES = 1000
 #: The default limits of a search in Jaeger's UI and API, and in Zipkin's.
-DEFAULT_SEARCH_LIMITS = (10, 20, 100)
+TRACE_SEARCH_RESULT_LIMITS = (10, 20, 100)
 
 
 @dataclass(slots=True)
@@ -80,7 +80,7 @@ class TracedApplication:
         Every trace must state its sampling probability. The number of traces must not be 1 or a
         default search limit of Jaeger or Zipkin, which suggests an incomplete export.
         """
-        return self.is_sampling_known and self.trace_count not in (1, *DEFAULT_SEARCH_LIMITS)
+        return self.is_sampling_known and self.trace_count not in (1, *TRACE_SEARCH_RESULT_LIMITS)
 
     def list_notes(self) -> Iterator[Message]:
         """Yield a message about each way in which the traces are damaged or incomplete."""
@@ -95,9 +95,9 @@ class TracedApplication:
                 )
         if not self.is_sampling_known:
             yield message("traces.unknown_sampling")
-        if self.trace_count in DEFAULT_SEARCH_LIMITS:
+        if self.trace_count in TRACE_SEARCH_RESULT_LIMITS:
             yield message("traces.search_limit", traces=self.trace_count)
-        lost = +self.statistics.lost_request_counts
+        lost = +self.statistics.missing_server_span_counts
         entering = sum(r.orphan_count for r in self.routes.values() if r.has_untraced_caller)
         orphan_count = max(0, self.orphan_span_count - entering)
         if lost or orphan_count:
@@ -134,8 +134,8 @@ def read_traces(paths: Sequence[Path], name_service: ServiceNamer) -> TracedAppl
         for file in sorted(filter(Path.is_file, path.rglob("*"))) or [path]
     ]
     try:
-        with closing(GroupedRows()) as spans, closing(GroupedRows()) as visits:
-            return _analyze(files, name_service, spans, ServiceTimer(visits))
+        with closing(DiskBackedRowGroups()) as spans, closing(DiskBackedRowGroups()) as visits:
+            return _analyze(files, name_service, spans, RequestTimingAnalyzer(visits))
     except sqlite3.OperationalError as error:
         raise NetsimError(
             f"cannot sort the spans in a temporary file ({error}): set TMPDIR to a directory with "
@@ -144,19 +144,22 @@ def read_traces(paths: Sequence[Path], name_service: ServiceNamer) -> TracedAppl
 
 
 def _analyze(
-    files: list[TraceFile], name_service: ServiceNamer, spans: GroupedRows, timer: ServiceTimer
+    files: list[TraceFile],
+    name_service: ServiceNamer,
+    spans: DiskBackedRowGroups,
+    timer: RequestTimingAnalyzer,
 ) -> TracedApplication:
-    directory = CalleeDirectory(name_service)
+    directory = CallTargetResolver(name_service)
     instances: dict[str, set[str]] = defaultdict(set)
 
     def iter_spans() -> Iterator[Span]:
         for span in (span for file in files for span in file.iter_spans()):
             if (service := name_service(span.service, "")) != span.service:
                 span = span._replace(service=service)
-            if len(instances[service]) < MAX_INSTANCES:
+            if len(instances[service]) < MAX_COUNTED_INSTANCES:
                 instances[service].add(span.instance)
             if not span.route and span.kind != SpanKind.CLIENT:
-                directory.observe_path(span)
+                directory.record_url_path(span)
             if span.link and not span.parent_id and span.kind == SpanKind.CONSUMER:
                 trace_id, parent_id = span.link
                 yield span._replace(trace_id=trace_id, parent_id=parent_id, kind=SpanKind.LINK)
@@ -164,31 +167,33 @@ def _analyze(
 
     for span in iter_spans():
         spans.add(span.trace_id, span)
-    _learn_targets(spans, directory)
+    _learn_call_targets_from_sample(spans, directory)
     statistics, orphan_count = TraceStatistics(directory, timer), 0
     for rows in spans:
         trace = list(map(Span._make, rows))
         requests, orphans = find_requests(trace)
         orphan_count += orphans
         if requests:
-            directory.name_requests(requests)
+            directory.assign_request_routes(requests)
             statistics.add_trace(requests, max(span.sampling_probability for span in trace))
     if not statistics.routes:
         raise ScenarioError(list(map(_describe_unusable_file, files)))
-    statistics.restore_dropped_calls()
+    statistics.correct_for_dropped_spans()
     counts = {service: len(names - {""}) or 1 for service, names in instances.items()}
     return TracedApplication(
         files, statistics, *timer.evaluate(), counts, directory.systems, orphan_count
     )
 
 
-def _learn_targets(spans: GroupedRows, directory: CalleeDirectory) -> None:
+def _learn_call_targets_from_sample(
+    spans: DiskBackedRowGroups, directory: CallTargetResolver
+) -> None:
     span_count = 0
     for rows in spans:
         requests, _ = find_requests(list(map(Span._make, rows)))
-        directory.name_requests(requests)
-        directory.learn_targets(requests)
-        if (span_count := span_count + len(rows)) > LEARNING_SPAN_COUNT:
+        directory.assign_request_routes(requests)
+        directory.learn_call_targets(requests)
+        if (span_count := span_count + len(rows)) > SPANS_TO_LEARN_CALL_TARGETS:
             return
 
 

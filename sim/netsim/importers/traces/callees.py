@@ -39,7 +39,7 @@ class Callee(NamedTuple):
     broker: str = ""
 
 
-class CalleeDirectory:
+class CallTargetResolver:
     """Determines the route of each request in a trace and the service that each call went to.
 
     If a call's server span is missing, its target is taken from other calls to the same address.
@@ -54,16 +54,16 @@ class CalleeDirectory:
         self._name_service = name_service
         self._learned: dict[tuple[object, ...], list[Endpoint]] = {}
         self._names_by_address: dict[tuple[str, str, str], str] = {}
-        self._find_peer = lru_cache(maxsize=4096)(self._name_peer)
+        self._find_peer = lru_cache(maxsize=4096)(self._name_untraced_service)
 
-    def observe_path(self, span: Span) -> None:
+    def record_url_path(self, span: Span) -> None:
         """Record the URL path of a span that has no route template, so that one can be inferred.
 
-        Call this for all such spans before calling `name_requests`.
+        Call this for all such spans before calling `assign_request_routes`.
         """
         self._routes[span.service, span.kind].observe(span.path)
 
-    def name_requests(self, requests: Sequence[Request]) -> None:
+    def assign_request_routes(self, requests: Sequence[Request]) -> None:
         """Set `endpoint` (the service, route and HTTP method) on each request of one trace.
 
         In `requests`, each request must come after the request that caused it.
@@ -71,15 +71,15 @@ class CalleeDirectory:
         for request in reversed(requests):
             request.endpoint = self._find_endpoint(request)
 
-    def learn_targets(self, requests: Sequence[Request]) -> None:
+    def learn_call_targets(self, requests: Sequence[Request]) -> None:
         """Remember which service and route answered the calls to each address.
 
         This later identifies the target of calls whose server span is missing. `requests` must have
-        been passed to `name_requests`.
+        been passed to `assign_request_routes`.
         """
         for call in (call for request in requests for call in request.calls if call.callees):
             endpoints = list(dict.fromkeys(each.endpoint for each in call.callees))
-            exact, address = _list_lookup_keys(call.span)
+            exact, address = _build_call_target_keys(call.span)
             # A message can have several consumers, of which only some may be present.
             if len(endpoints) >= len(self._learned.get(exact, ())):
                 self._learned[exact] = endpoints
@@ -97,7 +97,7 @@ class CalleeDirectory:
             endpoints = {each.endpoint: None for each in call.callees}
             is_message |= call.callees[0].span.kind in (SpanKind.CONSUMER, SpanKind.LINK)
         elif is_message or not span.system:
-            exact, address = _list_lookup_keys(span)
+            exact, address = _build_call_target_keys(span)
             is_addressed = exact not in self._learned and span.host and not is_message
             endpoints = self._learned.get(address if is_addressed else exact, ())
         if endpoints and not is_message:
@@ -124,7 +124,9 @@ class CalleeDirectory:
         ]
         return Endpoint(span.service, routes.find_route(span.path), span.method)
 
-    def _name_peer(self, caller: Endpoint, given: str, address: tuple[str, str, str]) -> Callee:
+    def _name_untraced_service(
+        self, caller: Endpoint, given: str, address: tuple[str, str, str]
+    ) -> Callee:
         """Choose a name and route for a called service that records no spans, such as a database.
 
         Args:
@@ -147,7 +149,7 @@ class CalleeDirectory:
         return Callee(Endpoint(name, route, caller.method), is_traced=False)
 
 
-def _list_lookup_keys(span: Span) -> tuple[tuple[object, ...], tuple[object, ...]]:
+def _build_call_target_keys(span: Span) -> tuple[tuple[object, ...], tuple[object, ...]]:
     """Return two dictionary keys for the target of a client span: an exact one and a coarse one.
 
     The coarse key is the host, port and queue name. The exact key adds the HTTP method and route.

@@ -6,7 +6,7 @@ import math
 from collections.abc import Callable, Iterator
 from typing import Any
 
-from netsim.importers.traces.statistics import RouteStatistics, Step, StepStatistics
+from netsim.importers.traces.statistics import OutgoingCallStatistics, RouteStatistics, Step
 from netsim.importers.traces.work import format_seconds
 
 #: The largest `count` that the scenario language allows.
@@ -31,13 +31,17 @@ def build_calls(route: RouteStatistics, describe_target: Callable[[Step], Settin
     """
     groups: dict[int, list[Step]] = {}
     steps = route.steps
-    for step in sorted(steps, key=lambda s: (steps[s].position_sum / steps[s].request_count, s)):
+    for step in sorted(
+        steps, key=lambda s: (steps[s].call_position_sum / steps[s].request_count, s)
+    ):
         is_always_made = steps[step].request_count == route.request_count
-        groups.setdefault(id(step) if is_always_made else steps[step].request_checksum, []).append(
+        groups.setdefault(id(step) if is_always_made else steps[step].request_ids_hash, []).append(
             step
         )
     order = [step for group in groups.values() for step in group]
-    entries_by_step = dict(zip(order, _iter_entries(route, order, describe_target), strict=True))
+    entries_by_step = dict(
+        zip(order, _iter_call_settings(route, order, describe_target), strict=True)
+    )
     calls: list[Settings] = []
     for group in groups.values():
         entries = [entry for step in group for entry in entries_by_step[step]]
@@ -51,7 +55,7 @@ def build_calls(route: RouteStatistics, describe_target: Callable[[Step], Settin
     return calls
 
 
-def _iter_entries(
+def _iter_call_settings(
     route: RouteStatistics, order: list[Step], describe_target: Callable[[Step], Settings]
 ) -> Iterator[list[Settings]]:
     """Yield the entries of a scenario's `calls` list for each kind of call (`Step`) in `order`.
@@ -69,7 +73,7 @@ def _iter_entries(
         # A limited concurrency, such as 10 calls with 3 at a time, keeps its number of rounds.
         sequential = math.ceil(count / totals.concurrency) - 1
         is_parallel = totals.is_awaited and (totals.concurrency > 1 or joins_earlier or joins_later)
-        settings = target | _describe_outcomes(totals)
+        settings = target | _infer_wait_and_timeout_settings(totals)
         together = settings | ({"parallel": True} if is_parallel else {})
         first = _repeat(together, count - sequential if is_parallel else count)
         if remainder:
@@ -88,12 +92,12 @@ def _repeat(settings: Settings, count: int) -> list[Settings]:
     return [settings | ({"count": each} if each > 1 else {}) for each in counts]
 
 
-def _describe_outcomes(totals: StepStatistics) -> Settings:
+def _infer_wait_and_timeout_settings(totals: OutgoingCallStatistics) -> Settings:
     """Return the scenario keys `wait`, `optional` and `timeout` that traced calls imply, if any."""
     settings: Settings = {}
     if not totals.is_awaited:
         settings["wait"] = False
-    elif totals.tolerated_count > totals.fatal_count:
+    elif totals.tolerated_failure_count > totals.fatal_failure_count:
         settings["optional"] = True
     if totals.timeout_s is not None:
         settings["timeout"] = format_seconds(totals.timeout_s)

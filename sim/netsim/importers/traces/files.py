@@ -22,7 +22,7 @@ from netsim.scenario.problems import Problem, ScenarioError
 _GZIP_MAGIC, _ZSTD_MAGIC = b"\x1f\x8b", b"\x28\xb5\x2f\xfd"
 _UTF8_BOM = b"\xef\xbb\xbf"
 #: The format is detected from this many bytes at the start of a file.
-_HEAD_BYTES = 1 << 16
+_FORMAT_DETECTION_BYTES = 1 << 16
 #: A longer first line is parsed incrementally instead of being loaded as a whole.
 _MAX_LINE_BYTES = 1 << 23
 #: A larger length before a batch is damage. The Collector accepts 4 MiB by default.
@@ -94,7 +94,7 @@ class TraceFile:
         """
         try:
             with _open_decompressed(self.path) as stream:
-                head = stream.peek(_HEAD_BYTES)
+                head = stream.peek(_FORMAT_DETECTION_BYTES)
                 if head[:1] < b"\t":
                     yield from _iter_length_prefixed_batches(stream)
                 elif head.startswith(b"\n") and not _JSON_START_PATTERN.match(head):
@@ -116,7 +116,7 @@ def is_trace_file(path: Path) -> bool:
         if not path.is_file():
             return False
         with _open_decompressed(path) as stream:
-            head = stream.read(_HEAD_BYTES)
+            head = stream.read(_FORMAT_DETECTION_BYTES)
     except (OSError, EOFError, zlib.error):
         return False
     is_data = head[:1] < b"\t" or b"\x12" in head or _JSON_START_PATTERN.match(head)

@@ -7,7 +7,7 @@ from collections.abc import Callable, Iterable, Iterator, Mapping
 from functools import partial
 from typing import Any
 
-from netsim.importers.traces.spans import FACT_BY_ATTRIBUTE, Span, build_span
+from netsim.importers.traces.spans import CANONICAL_SPAN_ATTRIBUTE_NAMES, Span, build_span
 
 #: Decodes one span when it is called, so that a malformed span does not affect its neighbors.
 SpanDecoder = Callable[[], Span]
@@ -80,7 +80,7 @@ def _read_otlp_attributes(attributes: Iterable[Json] | None) -> dict[str, Any]:
     return {
         fact: value
         for item in attributes or ()
-        if (fact := FACT_BY_ATTRIBUTE.get(item["key"]))
+        if (fact := CANONICAL_SPAN_ATTRIBUTE_NAMES.get(item["key"]))
         for value in item.get("value", {}).values()
         if type(value) is not dict  # An array or a map.
     }
@@ -109,7 +109,7 @@ def _read_protobuf_attributes(attributes: Iterable[Any]) -> dict[str, Any]:
     return {
         fact: (value := item.value).string_value or value.int_value or value.double_value or ""
         for item in attributes
-        if (fact := FACT_BY_ATTRIBUTE.get(item.key))
+        if (fact := CANONICAL_SPAN_ATTRIBUTE_NAMES.get(item.key))
     }
 
 
@@ -133,7 +133,11 @@ def _decode_protobuf_span(span: Any, shared: Json) -> Span:
 
 
 def _read_jaeger_tags(tags: Iterable[Json] | None) -> dict[str, Any]:
-    return {fact: tag["value"] for tag in tags or () if (fact := FACT_BY_ATTRIBUTE.get(tag["key"]))}
+    return {
+        fact: tag["value"]
+        for tag in tags or ()
+        if (fact := CANONICAL_SPAN_ATTRIBUTE_NAMES.get(tag["key"]))
+    }
 
 
 def _decode_jaeger_span(span: Json, processes: Mapping[str, Json]) -> Span:
@@ -158,7 +162,11 @@ def _decode_zipkin_span(span: Json) -> Span:
         "peer_service": remote.get("serviceName") or "",
         "peer_ip": remote.get("ipv4") or remote.get("ipv6") or "",
         "peer_port": remote.get("port"),
-        **{fact: value for key, value in tags.items() if (fact := FACT_BY_ATTRIBUTE.get(key))},
+        **{
+            fact: value
+            for key, value in tags.items()
+            if (fact := CANONICAL_SPAN_ATTRIBUTE_NAMES.get(key))
+        },
         "kind": span.get("kind"),
         "service": span["localEndpoint"]["serviceName"],
     }

@@ -28,7 +28,7 @@ from netsim.scenario.programs import identify_program
 from netsim.scenario.schema.types import NAME_REGEX
 
 #: The network that joins a caller and a callee that share none in the stack.
-ADDED_NETWORK_NAME = "traced"
+TRACED_CALLS_NETWORK_NAME = "traced"
 
 
 def import_traces(
@@ -58,7 +58,9 @@ def import_traces(
     """
     app = read_traces(paths, build_service_namer(base))
     imported = base or _import_services(app, nodes)
-    editor = _DraftEditor(imported, app, load_rps or load.find_known_rate(imported.draft))
+    editor = _TraceDraftEditor(
+        imported, app, load_rps or load.find_known_external_rps(imported.draft)
+    )
     notes = [render(note) for note in (*app.list_notes(), *editor.apply())]
     imported.draft.header_comment_sentences += [note.removesuffix(".") for note in notes]
     imported.traces = {
@@ -66,7 +68,7 @@ def import_traces(
         "traces": app.trace_count,
         "skipped_records": sum(file.skipped_count + file.is_truncated for file in app.files),
         "spans_without_parent": app.orphan_span_count,
-        "calls_without_server_span": app.statistics.lost_request_counts.total(),
+        "calls_without_server_span": app.statistics.missing_server_span_counts.total(),
         "is_sampling_known": app.is_sampling_known,
         "notes": notes,
     }
@@ -101,7 +103,7 @@ def _import_services(app: TracedApplication, nodes: str | None) -> ImportedStack
     return imported
 
 
-class _DraftEditor:
+class _TraceDraftEditor:
     """Replaces the assumed calls, times and load of a draft scenario with those in the traces."""
 
     def __init__(
@@ -110,8 +112,8 @@ class _DraftEditor:
         self._imported, self._draft, self._app = imported, imported.draft, app
         self._routes, self._load_rps = app.routes, load_rps
         self._names = name_routes(app.own_times)
-        self._external_rates = load.compute_external_rates(app, load_rps)
-        self._rates = load.propagate_rates(app, self._external_rates)
+        self._external_rates = load.compute_external_rps_by_route(app, load_rps)
+        self._rates = load.compute_total_rps_by_route(app, self._external_rates)
         self._assumed_rates = compute_request_rate_by_service(self._draft)
         self._traced = {key.service for key in self._routes}
         self._queue_by_consumer: dict[str, str] = {}
@@ -129,14 +131,14 @@ class _DraftEditor:
             link
             for key, route in self._routes.items()
             for callee, _ in route.steps
-            for link in self._link_services(key.service, callee)
+            for link in self._add_queue_and_list_service_pairs(key.service, callee)
         ]
         draft.services |= {name: {} for _, name in links if name not in draft.services}
         added = sorted(draft.services.keys() - known)
         self._replace_load()
         for name, keys in endpoints.items():
             self._replace_routes(name, keys)
-        joined = self._join_networks(links, added)
+        joined = self._attach_to_shared_network(links, added)
         self._imported.service_calls = [
             *(call for call in self._imported.service_calls if call.source not in self._traced),
             *(
@@ -146,8 +148,10 @@ class _DraftEditor:
         ]
         notes = [message("traces.not_in_stack", services=added)] if added else []
         if names := sorted(joined - set(added)):
-            notes.append(message("traces.joined", services=names, network=ADDED_NETWORK_NAME))
-        return [*notes, *self._limit_workers()]
+            notes.append(
+                message("traces.joined", services=names, network=TRACED_CALLS_NETWORK_NAME)
+            )
+        return [*notes, *self._apply_inferred_worker_limits()]
 
     def describe_routes(self) -> dict[str, dict[str, Any]]:
         """Return the routes of each traced service, for `netsim import --format json`."""
@@ -168,7 +172,9 @@ class _DraftEditor:
             }
         return dict(services)
 
-    def _link_services(self, caller: str, target: Callee) -> list[tuple[str, str]]:
+    def _add_queue_and_list_service_pairs(
+        self, caller: str, target: Callee
+    ) -> list[tuple[str, str]]:
         """Return the pairs of services that need a common network for a call from `caller`.
 
         A direct call gives the caller and the callee. A published message gives the caller and the
@@ -210,17 +216,20 @@ class _DraftEditor:
         if name in self._traced:
             draft.remove_comments(f"services.{name}.calls")
             draft.calls.pop(name, None)
-        works, shares = self._split_own_times(name, keys), self._compute_shares(name, keys)
+        works, shares = (
+            self._split_into_cpu_and_io_wait(name, keys),
+            self._compute_route_percentages(name, keys),
+        )
         routes: dict[str, dict[str, Any]] = {}
         for key in keys:
             route: dict[str, Any] = {"share": shares.get(key), "work": works[self._names[key]]}
             if key in self._routes:
-                describe = partial(self._describe_target, key)
+                describe = partial(self._build_call_target_settings, key)
                 route["calls"] = build_calls(self._routes[key], describe)
             routes[self._names[key]] = {word: value for word, value in route.items() if value}
         settings["routes"] = routes
 
-    def _limit_workers(self) -> Iterator[Message]:
+    def _apply_inferred_worker_limits(self) -> Iterator[Message]:
         """Yield a note for each service whose traces show requests queueing for a worker.
 
         The inferred limit is written to `work.workers` only if the import has no stack or swarm.
@@ -232,7 +241,9 @@ class _DraftEditor:
                 settings["work"]["workers"] = math.ceil(workers / self._app.instance_counts[name])
             yield message("traces.workers", service=name, workers=workers, is_applied=is_applied)
 
-    def _split_own_times(self, name: str, keys: Sequence[Endpoint]) -> dict[str, dict[str, Any]]:
+    def _split_into_cpu_and_io_wait(
+        self, name: str, keys: Sequence[Endpoint]
+    ) -> dict[str, dict[str, Any]]:
         """Split each route's traced time, excluding calls, into CPU time and I/O wait.
 
         Also sets the CPU time of the service `name` in the draft. `keys` are its routes.
@@ -264,11 +275,13 @@ class _DraftEditor:
         service_work: Any = settings.get("work", {})
         service_work.pop("io_wait", None)
         return {
-            key: work.describe_route_work(own, cpu_times_s[key], cpu_s)
+            key: work.build_route_work_settings(own, cpu_times_s[key], cpu_s)
             for key, own in times.items()
         }
 
-    def _compute_shares(self, name: str, keys: Sequence[Endpoint]) -> dict[Endpoint, str]:
+    def _compute_route_percentages(
+        self, name: str, keys: Sequence[Endpoint]
+    ) -> dict[Endpoint, str]:
         """Return each route's percentage of the requests to the service `name`, such as "25%".
 
         `keys` are its routes. The busiest is omitted, because a scenario gives it the remainder.
@@ -287,7 +300,7 @@ class _DraftEditor:
         is_known = callee in self._routes or callee.service not in self._traced
         return callee.service + (self._names.get(callee, "") if is_known else "")
 
-    def _describe_target(self, caller: Endpoint, step: Step) -> dict[str, Any]:
+    def _build_call_target_settings(self, caller: Endpoint, step: Step) -> dict[str, Any]:
         (callee, _, broker), _ = step
         if broker:
             return {"publish": self._queue_by_consumer[callee.service]}
@@ -299,7 +312,9 @@ class _DraftEditor:
         )
         return {"to": self._format_target(callee)} | ({"connection": "new"} if is_new else {})
 
-    def _join_networks(self, links: Sequence[tuple[str, str]], added: Collection[str]) -> set[str]:
+    def _attach_to_shared_network(
+        self, links: Sequence[tuple[str, str]], added: Collection[str]
+    ) -> set[str]:
         """Attach services to an extra network, `traced`, so that the traced calls can connect.
 
         Args:
@@ -322,6 +337,6 @@ class _DraftEditor:
         for name in joined:
             own = services[name].get("networks", ())
             own = own if isinstance(own, dict) else dict.fromkeys(own)
-            services[name]["networks"] = own | {ADDED_NETWORK_NAME: None}
-            self._draft.networks[ADDED_NETWORK_NAME] = {}
+            services[name]["networks"] = own | {TRACED_CALLS_NETWORK_NAME: None}
+            self._draft.networks[TRACED_CALLS_NETWORK_NAME] = {}
         return joined

@@ -23,26 +23,28 @@ FIRST_ASSUMED_PORT = 8080
 MAX_CALL_LEVELS = 100
 
 
-def find_known_rate(draft: ScenarioDraft) -> float | None:
+def find_known_external_rps(draft: ScenarioDraft) -> float | None:
     """Return the total external load of a draft in req/s, or None if it is only assumed."""
     if any(each.path[0] == "load" for each in draft.assumptions):
         return None
     return draft.external_rps or None
 
 
-def compute_external_rates(app: TracedApplication, total: float | None) -> dict[Endpoint, float]:
+def compute_external_rps_by_route(
+    app: TracedApplication, total: float | None
+) -> dict[Endpoint, float]:
     """Return the rate of external requests to each traced route, in req/s.
 
     If `total` is given, the rates are scaled so that they add up to that many req/s.
     """
-    weights = {key: route.external_weight for key, route in app.routes.items()}
+    weights = {key: route.estimated_external_requests for key, route in app.routes.items()}
     if not any(weights.values()):  # Every root span is lost.
-        weights = {key: route.orphan_weight for key, route in app.routes.items()}
+        weights = {key: route.estimated_orphan_requests for key, route in app.routes.items()}
     factor = total / sum(weights.values()) if total else 1 / app.duration_s
     return {key: weight * factor for key, weight in weights.items() if weight}
 
 
-def propagate_rates(
+def compute_total_rps_by_route(
     app: TracedApplication, external: Mapping[Endpoint, float]
 ) -> Counter[Endpoint]:
     """Return the req/s of every route, from the external rates and the calls per request."""
@@ -96,7 +98,7 @@ def replace_workloads(
         if entry not in old:
             old[entry] = {
                 "from": "outside",
-                "to": f"{entry}:{_publish_port(imported, entry)}",
+                "to": f"{entry}:{_get_or_add_published_port(imported, entry)}",
                 "rate": "",
                 "connection": {"pool": EXTERNAL_CLIENT_POOL_SIZE},
                 "timeout": DEFAULT_CLIENT_TIMEOUT,
@@ -115,7 +117,7 @@ def _list_backends(draft: ScenarioDraft, proxy: str) -> list[str]:
     return [target.partition("/")[0] for target in targets]
 
 
-def _publish_port(imported: ImportedStack, name: str) -> int:
+def _get_or_add_published_port(imported: ImportedStack, name: str) -> int:
     """Return the port at which external clients reach the service `name`.
 
     If the service publishes none, a free port is published in the draft scenario.

@@ -25,7 +25,7 @@ def build_service_namer(imported: ImportedStack | None) -> ServiceNamer:
     services = imported.stack.services if imported else {}
     aliases = map_aliases_to_services(imported.stack) if imported else {}
     for name, service in services.items():
-        aliases.setdefault(_simplify(name), name)
+        aliases.setdefault(_normalize_service_name(name), name)
         if declared := service.get_text_at_path("environment", "OTEL_SERVICE_NAME"):
             aliases.setdefault(declared.lower(), name)
     programs = {name: identify_service(service) for name, service in services.items()}
@@ -33,7 +33,11 @@ def build_service_namer(imported: ImportedStack | None) -> ServiceNamer:
     @lru_cache(maxsize=4096)
     def name_service(given: str, system: str) -> str:
         host = given.lower().removeprefix("tasks.")
-        spellings = host, _simplify(host), host.partition("_")[2]  # The last has no stack name.
+        spellings = (
+            host,
+            _normalize_service_name(host),
+            host.partition("_")[2],
+        )  # The last has no stack name.
         match = next((aliases[each] for each in spellings if each in aliases), None)
         if match is None and given == system:
             wanted = identify_program(system)
@@ -49,7 +53,7 @@ def build_service_namer(imported: ImportedStack | None) -> ServiceNamer:
     return name_service
 
 
-def _simplify(name: str) -> str:
+def _normalize_service_name(name: str) -> str:
     """Reduce names such as `cart-service`, `CartService` and `cart` to the same text."""
     return re.sub(r"[^a-z0-9]|service$|svc$", "", name.lower()) or name
 

@@ -13,12 +13,12 @@ from typing import NamedTuple
 from netsim.importers.traces.spans import Span, SpanKind
 
 #: Node.js rounds the start of a span down to a whole millisecond. Other times are exact to 1 us.
-COARSE_CLOCK_NS, FINE_CLOCK_NS = 1_000_000, 2000
+COARSE_CLOCK_RESOLUTION_NS, FINE_CLOCK_RESOLUTION_NS = 1_000_000, 2000
 #: The commands of one Redis pipeline or transaction have separate spans with these operations.
 _PIPELINE_OPERATIONS = ("pipeline", "multi")
-_HANDLER_KINDS = (SpanKind.SERVER, SpanKind.CONSUMER, SpanKind.LINK)
+_REQUEST_HANDLER_SPAN_KINDS = (SpanKind.SERVER, SpanKind.CONSUMER, SpanKind.LINK)
 #: A span of these kinds handles a request if its parent is in another service.
-_UNCERTAIN_KINDS = (SpanKind.INTERNAL, SpanKind.PRODUCER)
+_POSSIBLE_HANDLER_SPAN_KINDS = (SpanKind.INTERNAL, SpanKind.PRODUCER)
 
 
 class Endpoint(NamedTuple):
@@ -65,7 +65,8 @@ class Request:
         calls: The outgoing calls, sorted by start time.
         connection_spans: The spans of connection setup, waits for a connection pool, and
             housekeeping statements of database drivers.
-        endpoint: The service and route. Empty until `CalleeDirectory.name_requests` sets it.
+        endpoint: The service and route. Empty until `CallTargetResolver.assign_request_routes` sets
+            it.
     """
 
     span: Span
@@ -78,7 +79,11 @@ class Request:
 
 def get_clock_resolution_ns(span: Span) -> int:
     """Return by how much a span's times can be off, compared with other spans of its process."""
-    return FINE_CLOCK_NS if span.start_ns % COARSE_CLOCK_NS else COARSE_CLOCK_NS
+    return (
+        FINE_CLOCK_RESOLUTION_NS
+        if span.start_ns % COARSE_CLOCK_RESOLUTION_NS
+        else COARSE_CLOCK_RESOLUTION_NS
+    )
 
 
 def find_requests(spans: Sequence[Span]) -> tuple[list[Request], int]:
@@ -87,7 +92,7 @@ def find_requests(spans: Sequence[Span]) -> tuple[list[Request], int]:
     Returns:
         The requests, each after its caller, and the number of spans whose parent is missing.
     """
-    children = _map_children(spans)
+    children = _group_spans_by_parent(spans)
     requests: list[Request] = []
     roots = children.pop(None, [])
     pending: list[tuple[Span, Request | None, Call | None, bool]] = [
@@ -96,7 +101,9 @@ def find_requests(spans: Sequence[Span]) -> tuple[list[Request], int]:
     while pending:
         span, request, call, is_orphan = pending.pop()
         is_remote = request is not None and span.service != request.span.service
-        if span.kind in _HANDLER_KINDS or (is_remote and span.kind in _UNCERTAIN_KINDS):
+        if span.kind in _REQUEST_HANDLER_SPAN_KINDS or (
+            is_remote and span.kind in _POSSIBLE_HANDLER_SPAN_KINDS
+        ):
             if request is None or call or is_remote or span.kind != request.span.kind:
                 request = _start_request(span, request, call, is_orphan=is_orphan)
                 requests.append(request)
@@ -116,7 +123,7 @@ def find_requests(spans: Sequence[Span]) -> tuple[list[Request], int]:
     return requests, sum(bool(span.parent_id) for span in roots)
 
 
-def _map_children(spans: Sequence[Span]) -> dict[tuple[str, int] | None, list[Span]]:
+def _group_spans_by_parent(spans: Sequence[Span]) -> dict[tuple[str, int] | None, list[Span]]:
     """Map the ID and kind of each span to its children, and None to the spans without a parent.
 
     Repeated spans are dropped. If a client and a server span share an ID, as in Zipkin, the server

@@ -9,13 +9,13 @@ from functools import lru_cache
 from statistics import median
 
 #: Stands for a path segment that varies.
-VARIABLE_SEGMENT = "{id}"
+ID_SEGMENT_PLACEHOLDER = "{id}"
 #: The distinct paths of one service from which its templates are inferred.
 MAX_OBSERVED_PATHS = 5000
 #: More distinct values than this make a segment a variable: the first segment, and later ones.
-MAX_FIRST_SEGMENTS, MAX_LATER_SEGMENTS = 40, 12
+MAX_DISTINCT_FIRST_SEGMENTS, MAX_DISTINCT_LATER_SEGMENTS = 40, 12
 #: A later segment is also a variable if it has this many values, and half of them occur only once.
-MIN_RARE_SEGMENTS = 4
+MIN_RARE_VALUES_FOR_ID_SEGMENT = 4
 #: A value of a variable segment stays a route of its own if it is this many times as frequent as
 #: the median value, such as `/users/me`.
 FREQUENT_SEGMENT_FACTOR = 10
@@ -40,7 +40,7 @@ def normalize_route_template(template: str) -> str:
 def mask_identifiers(path: str) -> tuple[str, ...]:
     """Split a URL path into its segments, and replace those that look like identifiers."""
     return tuple(
-        VARIABLE_SEGMENT if _IDENTIFIER_PATTERN.search(segment) else segment
+        ID_SEGMENT_PLACEHOLDER if _IDENTIFIER_PATTERN.search(segment) else segment
         for segment in path.removeprefix("/").split("/")[:_MAX_SEGMENTS]
     )
 
@@ -66,7 +66,9 @@ class RouteInference:
         self._prefixes = self._prefixes or set(_iter_template_prefixes(self._counts, ()))
         template: tuple[str, ...] = ()
         for segment in mask_identifiers(path):
-            template += (segment if (*template, segment) in self._prefixes else VARIABLE_SEGMENT,)
+            template += (
+                segment if (*template, segment) in self._prefixes else ID_SEGMENT_PLACEHOLDER,
+            )
         return normalize_route_template("/".join(template))
 
 
@@ -82,16 +84,18 @@ def _iter_template_prefixes(
     totals: Counter[str] = Counter()
     for segments, count in counts.items():
         totals.update(dict.fromkeys(segments[:1], count))
-    is_rare = len(totals) >= MIN_RARE_SEGMENTS and median(totals.values()) < 2
+    is_rare = len(totals) >= MIN_RARE_VALUES_FOR_ID_SEGMENT and median(totals.values()) < 2
     is_variable = (
-        is_rare or len(totals) > MAX_LATER_SEGMENTS if prefix else len(totals) > MAX_FIRST_SEGMENTS
+        is_rare or len(totals) > MAX_DISTINCT_LATER_SEGMENTS
+        if prefix
+        else len(totals) > MAX_DISTINCT_FIRST_SEGMENTS
     )
     min_count = FREQUENT_SEGMENT_FACTOR * median(totals.values()) if is_variable else 0
     branches: dict[str, Counter[tuple[str, ...]]] = defaultdict(Counter)
     for segments, count in counts.items():
         for first in segments[:1]:
-            branches[first if totals[first] >= min_count else VARIABLE_SEGMENT][segments[1:]] += (
-                count
-            )
+            branches[first if totals[first] >= min_count else ID_SEGMENT_PLACEHOLDER][
+                segments[1:]
+            ] += count
     for segment, rest in branches.items():
         yield from _iter_template_prefixes(rest, (*prefix, segment))

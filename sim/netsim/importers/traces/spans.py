@@ -11,10 +11,15 @@ from netsim.core.data_files import load_data_table
 
 _RULES = load_data_table("traces.yaml")
 #: The fact, such as "method", that each known attribute holds.
-FACT_BY_ATTRIBUTE = {
+CANONICAL_SPAN_ATTRIBUTE_NAMES = {
     attribute: fact for fact, names in _RULES["attributes"]["names"].items() for attribute in names
 }
-_CONNECTION_SPAN, _HOUSEKEEPING_STATEMENT, _SESSION_STATEMENT, _IN_PROCESS_DATABASE = (
+(
+    _CONNECTION_SPAN_NAME_PATTERN,
+    _HOUSEKEEPING_STATEMENT_PATTERN,
+    _SESSION_SETUP_STATEMENT_PATTERN,
+    _IN_PROCESS_DATABASE_PATTERN,
+) = (
     re.compile("|".join(_RULES[name]["patterns"]), re.IGNORECASE)
     for name in (
         "connection_spans",
@@ -121,7 +126,8 @@ def build_span(
         ids: The IDs of the trace, the span and its parent.
         times_ns: The start and the end in Unix time.
         name: The span's name.
-        facts: Its attributes and those of its process, under their names in `FACT_BY_ATTRIBUTE`.
+        facts: Its attributes and those of its process, under their names in
+            `CANONICAL_SPAN_ATTRIBUTE_NAMES`.
         link: The trace ID and span ID of the first span that it links to.
 
     Raises:
@@ -130,12 +136,12 @@ def build_span(
     if not (ids[0] and ids[1] and 0 < times_ns[0] <= times_ns[1] < 1 << 63):
         raise ValueError("a span needs IDs and times")
     return Span._make(
-        (*ids, *times_ns, *_interpret(name, not ids[2], *facts, *facts.values()), link)
+        (*ids, *times_ns, *_derive_span_fields(name, not ids[2], *facts, *facts.values()), link)
     )
 
 
 @lru_cache(maxsize=512)  # Most spans, such as those of queries, differ only in IDs and times.
-def _interpret(name: str, is_root: bool, *keys_and_values: Any) -> tuple[Any, ...]:  # noqa: FBT001
+def _derive_span_fields(name: str, is_root: bool, *keys_and_values: Any) -> tuple[Any, ...]:  # noqa: FBT001
     """Derive the fields of a `Span` from `kind` to `sampling_probability` from span attributes.
 
     `keys_and_values` holds all attribute names followed by all their values, so that the result can
@@ -195,18 +201,18 @@ def _find_kind(name: str, facts: Mapping[str, Any], *, is_root: bool) -> int:
         return SpanKind.CONSUMER if operation in ("process", "run") else SpanKind.INTERNAL
     if "system" in facts and "destination" not in facts:
         statement = str(facts.get("statement") or name).lstrip()
-        if _IN_PROCESS_DATABASE.fullmatch(str(facts["system"])):
+        if _IN_PROCESS_DATABASE_PATTERN.fullmatch(str(facts["system"])):
             return SpanKind.INTERNAL
-        if _SESSION_STATEMENT.match(statement):
+        if _SESSION_SETUP_STATEMENT_PATTERN.match(statement):
             return SpanKind.SESSION
-        if _HOUSEKEEPING_STATEMENT.match(statement):
+        if _HOUSEKEEPING_STATEMENT_PATTERN.match(statement):
             return SpanKind.CONNECTION
         kind = SpanKind.CLIENT
     if kind == SpanKind.INTERNAL and "destination" in facts and not is_root:
         return SpanKind.PRODUCER  # Or a consumer, if its parent is in another service.
     if kind == SpanKind.INTERNAL:
         return SpanKind.SERVER if is_root and "method" in facts else kind
-    return SpanKind.CONNECTION if _CONNECTION_SPAN.fullmatch(name) else kind
+    return SpanKind.CONNECTION if _CONNECTION_SPAN_NAME_PATTERN.fullmatch(name) else kind
 
 
 def _find_sampling_probability(facts: Mapping[str, Any]) -> float:

@@ -7,22 +7,22 @@ from collections import Counter, defaultdict
 from collections.abc import Sequence
 from dataclasses import dataclass, field
 
-from netsim.importers.traces.callees import Callee, CalleeDirectory
+from netsim.importers.traces.callees import Callee, CallTargetResolver
 from netsim.importers.traces.requests import Call, Endpoint, Request, get_clock_resolution_ns
 from netsim.importers.traces.spans import SpanKind
-from netsim.importers.traces.timing import NS_PER_S, ServiceTimer, Visit
+from netsim.importers.traces.timing import NS_PER_S, RequestTimingAnalyzer, Visit
 
 #: Calls are parallel if they overlap in this fraction of the requests. On a busy machine, threads
 #: start so late that parallel calls often miss each other, while a sequence never overlaps.
-MIN_OVERLAP_FRACTION = 0.25
+MIN_PARALLEL_OVERLAP_FRACTION = 0.25
 #: Connection reuse is judged from the source ports of this many calls: at least, and at most.
 MIN_PORT_SAMPLES, MAX_PORT_SAMPLES = 10, 200
 #: A caller opens a connection for each call if this fraction of its calls has a port of its own.
 MIN_DISTINCT_PORT_FRACTION = 0.95
 #: A call that more than this fraction of the requests lack is optional, even if spans were dropped.
-MAX_RESTORED_FRACTION = 0.2
+MAX_DROPPED_CALL_FRACTION = 0.2
 #: Failures are timeouts if no successful call took more than this multiple of their duration.
-TIMEOUT_TOLERANCE = 1.1
+TIMEOUT_TOLERANCE_FACTOR = 1.1
 
 #: A kind of call that a route makes: its target, and an operation that separates, say, the reads of
 #: a cache from its writes.
@@ -30,22 +30,22 @@ Step = tuple[Callee, str]
 
 
 @dataclass(slots=True, eq=False)
-class StepStatistics:
+class OutgoingCallStatistics:
     """Totals for one kind of outgoing call (a `Step`: target and operation) of a traced route.
 
     Attributes:
         request_count: The number of the route's requests that made at least one such call.
-        request_checksum: A hash of those requests' IDs, to find calls that always occur together.
+        request_ids_hash: A hash of those requests' IDs, to find calls that always occur together.
         call_count: The number of calls.
         retry_count: The number of attempts after the first one.
         request_counts: A histogram of the number of such calls per request.
-        position_sum: The sum over requests of where the first such call comes among the request's
-            calls, from 0 (first) to 1 (last).
+        call_position_sum: The sum over requests of where the first such call comes among the
+            request's calls, from 0 (first) to 1 (last).
         concurrency_counts: A histogram of the most such calls that a request had open at once. Only
             requests with overlapping calls count.
         unawaited_count: The calls that ran mostly after their request had ended.
-        tolerated_count: The calls that failed while their request succeeded.
-        fatal_count: The calls that failed together with their request.
+        tolerated_failure_count: The calls that failed while their request succeeded.
+        fatal_failure_count: The calls that failed together with their request.
         unanswered_count: The calls that failed without a response.
         shortest_unanswered_ns: The duration of the shortest call without a response.
         longest_success_ns: The duration of the longest call that succeeded at its first attempt.
@@ -53,15 +53,15 @@ class StepStatistics:
     """
 
     request_count: int = 0
-    request_checksum: int = 0
+    request_ids_hash: int = 0
     call_count: int = 0
     retry_count: int = 0
     request_counts: Counter[int] = field(default_factory=Counter)
-    position_sum: float = 0.0
+    call_position_sum: float = 0.0
     concurrency_counts: Counter[int] = field(default_factory=Counter)
     unawaited_count: int = 0
-    tolerated_count: int = 0
-    fatal_count: int = 0
+    tolerated_failure_count: int = 0
+    fatal_failure_count: int = 0
     unanswered_count: int = 0
     shortest_unanswered_ns: int = 1 << 63
     longest_success_ns: int = 0
@@ -76,10 +76,10 @@ class StepStatistics:
     def concurrency(self) -> int:
         """The number of these calls that one request makes in parallel. It is 1 for a sequence.
 
-        This is the highest concurrency that `MIN_OVERLAP_FRACTION` of the requests reach.
+        This is the highest concurrency that `MIN_PARALLEL_OVERLAP_FRACTION` of the requests reach.
         """
         levels = sorted(self.concurrency_counts, reverse=True)
-        remaining = MIN_OVERLAP_FRACTION * self.request_count
+        remaining = MIN_PARALLEL_OVERLAP_FRACTION * self.request_count
         for level in levels:
             if (remaining := remaining - self.concurrency_counts[level]) <= 0:
                 return level
@@ -88,7 +88,7 @@ class StepStatistics:
     @property
     def timeout_s(self) -> float | None:
         """The time after which the caller gives up, or None if the failures do not show one."""
-        is_limit = self.longest_success_ns <= TIMEOUT_TOLERANCE * self.shortest_unanswered_ns
+        is_limit = self.longest_success_ns <= TIMEOUT_TOLERANCE_FACTOR * self.shortest_unanswered_ns
         has_timeout = self.unanswered_count > 1 and self.shortest_unanswered_ns and is_limit
         return self.shortest_unanswered_ns / NS_PER_S if has_timeout else None
 
@@ -99,9 +99,12 @@ class RouteStatistics:
 
     Attributes:
         request_count: The number of requests in the traces.
-        called_count: The traced calls to the route, including those whose server span is missing.
-        root_weight: The requests at the root of a trace, each divided by its sampling probability.
-        orphan_weight: The requests whose caller's span is missing, weighted in the same way.
+        incoming_call_count: The traced calls to the route, including those whose server span is
+            missing.
+        estimated_root_requests: The requests at the root of a trace, each divided by its sampling
+            probability.
+        estimated_orphan_requests: The requests whose caller's span is missing, weighted in the same
+            way.
         orphan_count: The unweighted number of requests whose caller's span is missing.
         is_consumer: Whether the route consumes messages that traced requests publish.
         steps: The totals for each kind of outgoing call (target and operation).
@@ -109,13 +112,15 @@ class RouteStatistics:
     """
 
     request_count: int = 0
-    called_count: int = 0
-    root_weight: float = 0.0
-    orphan_weight: float = 0.0
+    incoming_call_count: int = 0
+    estimated_root_requests: float = 0.0
+    estimated_orphan_requests: float = 0.0
     orphan_count: int = 0
     is_consumer: bool = False
-    steps: dict[Step, StepStatistics] = field(default_factory=lambda: defaultdict(StepStatistics))
-    overlap_counts: Counter[frozenset[StepStatistics]] = field(default_factory=Counter)
+    steps: dict[Step, OutgoingCallStatistics] = field(
+        default_factory=lambda: defaultdict(OutgoingCallStatistics)
+    )
+    overlap_counts: Counter[frozenset[OutgoingCallStatistics]] = field(default_factory=Counter)
 
     @property
     def has_untraced_caller(self) -> bool:
@@ -123,21 +128,24 @@ class RouteStatistics:
 
         That is assumed if requests with a missing parent span outnumber the traced calls to it.
         """
-        return self.orphan_count > self.called_count
+        return self.orphan_count > self.incoming_call_count
 
     @property
-    def external_weight(self) -> float:
+    def estimated_external_requests(self) -> float:
         """The estimated number of requests from outside the traced services, before sampling."""
-        return self.root_weight + self.orphan_weight * self.has_untraced_caller
+        return (
+            self.estimated_root_requests + self.estimated_orphan_requests * self.has_untraced_caller
+        )
 
     def are_parallel(self, first: Step, second: Step) -> bool:
         """Return whether the route's requests make two kinds of outgoing calls in parallel.
 
-        The calls must overlap in `MIN_OVERLAP_FRACTION` of the requests that make the rarer one.
+        The calls must overlap in `MIN_PARALLEL_OVERLAP_FRACTION` of the requests that make the
+        rarer one.
         """
         pair = frozenset((self.steps[first], self.steps[second]))
         rarer_count = min(totals.request_count for totals in pair)
-        return self.overlap_counts[pair] >= MIN_OVERLAP_FRACTION * rarer_count
+        return self.overlap_counts[pair] >= MIN_PARALLEL_OVERLAP_FRACTION * rarer_count
 
 
 class TraceStatistics:
@@ -146,17 +154,17 @@ class TraceStatistics:
     Attributes:
         routes: The totals for each route of the services that record spans.
         timer: Receives the start, end and processing time of every request.
-        lost_request_counts: The calls to each traced service whose server span is missing.
+        missing_server_span_counts: The calls to each traced service whose server span is missing.
         queue_names: The queue or topic that each consuming service reads.
         sampling_probabilities: The number of traces by sampling probability (0 if not stated).
         first_start_ns: The start of the earliest trace that has a request, in Unix time.
         last_start_ns: The start of the latest such trace.
     """
 
-    def __init__(self, directory: CalleeDirectory, timer: ServiceTimer) -> None:
+    def __init__(self, directory: CallTargetResolver, timer: RequestTimingAnalyzer) -> None:
         self.routes: dict[Endpoint, RouteStatistics] = defaultdict(RouteStatistics)
         self.timer = timer
-        self.lost_request_counts: Counter[str] = Counter()
+        self.missing_server_span_counts: Counter[str] = Counter()
         self.queue_names: dict[str, str] = {}
         self.sampling_probabilities: Counter[float] = Counter()
         self.first_start_ns, self.last_start_ns = 1 << 63, 0
@@ -181,12 +189,12 @@ class TraceStatistics:
                 self.queue_names.setdefault(request.span.service, request.span.destination)
             if request.caller is None and request.is_orphan:
                 route.orphan_count += 1
-                route.orphan_weight += weight
+                route.estimated_orphan_requests += weight
             elif request.caller is None:
-                route.root_weight += weight
+                route.estimated_root_requests += weight
             self._add_request(request, route)
 
-    def restore_dropped_calls(self) -> None:
+    def correct_for_dropped_spans(self) -> None:
         """Correct the call counts for spans that an overloaded trace exporter dropped.
 
         If only a few of a route's requests lack a call, and span loss can explain that, the call is
@@ -195,14 +203,14 @@ class TraceStatistics:
         """
         called_counts: Counter[str] = Counter()
         for key, route in self.routes.items():
-            called_counts[key.service] += route.called_count
+            called_counts[key.service] += route.incoming_call_count
         for key, route in self.routes.items():
-            loss = self.lost_request_counts[key.service] / max(1, called_counts[key.service])
+            loss = self.missing_server_span_counts[key.service] / max(1, called_counts[key.service])
             for totals in route.steps.values():
                 most = max(totals.request_counts)
                 exceptions = route.request_count - totals.request_counts[most]
-                if exceptions <= min(2 * loss, MAX_RESTORED_FRACTION) * route.request_count:
-                    totals.position_sum *= route.request_count / totals.request_count
+                if exceptions <= min(2 * loss, MAX_DROPPED_CALL_FRACTION) * route.request_count:
+                    totals.call_position_sum *= route.request_count / totals.request_count
                     totals.request_count = route.request_count
                     totals.call_count = most * route.request_count
 
@@ -220,8 +228,8 @@ class TraceStatistics:
         end_ns = span.end_ns
         if is_cut:  # Node.js ends a span when its client disconnects, but the handler continues.
             end_ns = max([end_ns, *(call.end_ns for call in request.calls)])
-        awaited: list[tuple[StepStatistics, Call]] = []
-        counts: dict[StepStatistics, int] = {}
+        awaited: list[tuple[OutgoingCallStatistics, Call]] = []
+        counts: dict[OutgoingCallStatistics, int] = {}
         for position, call in enumerate(request.calls):
             is_awaited = (
                 call.start_ns + call.end_ns <= 2 * end_ns + get_clock_resolution_ns(span)
@@ -230,7 +238,7 @@ class TraceStatistics:
             for callee in self._directory.find_callees(request.endpoint, call):
                 totals = route.steps[callee, "" if callee.is_traced else call.span.operation]
                 if totals not in counts:
-                    totals.position_sum += (position + 0.5) / len(request.calls)
+                    totals.call_position_sum += (position + 0.5) / len(request.calls)
                     for each in request.connection_spans:
                         is_session = each.kind == SpanKind.SESSION
                         totals.session_count += is_session and each.host == call.span.host
@@ -243,13 +251,15 @@ class TraceStatistics:
         for totals, count in counts.items():
             totals.request_count += 1
             totals.request_counts[count] += 1
-            totals.request_checksum ^= hash((span.trace_id, span.id))
+            totals.request_ids_hash ^= hash((span.trace_id, span.id))
         if len(awaited) > 1:
             _count_overlaps(awaited, route)
-        self.timer.add(request.endpoint, _time_request(request, awaited, end_ns, is_cut=is_cut))
+        self.timer.add(
+            request.endpoint, _measure_request_timing(request, awaited, end_ns, is_cut=is_cut)
+        )
 
     def _add_call(
-        self, request: Request, call: Call, callee: Callee, totals: StepStatistics
+        self, request: Request, call: Call, callee: Callee, totals: OutgoingCallStatistics
     ) -> None:
         span, duration_ns = call.span, call.end_ns - call.start_ns
         reached = call.callees
@@ -259,8 +269,8 @@ class TraceStatistics:
         totals.call_count += 1
         totals.retry_count += retry_count
         if span.has_failed:
-            totals.fatal_count += request.span.has_failed
-            totals.tolerated_count += not request.span.has_failed
+            totals.fatal_failure_count += request.span.has_failed
+            totals.tolerated_failure_count += not request.span.has_failed
             if not span.status and (reached or not callee.is_traced):
                 totals.unanswered_count += 1
                 last_attempt_ns = span.end_ns - span.start_ns
@@ -271,23 +281,25 @@ class TraceStatistics:
             self.timer.add(callee.endpoint, Visit(call.start_ns, call.end_ns, duration_ns))
             return
         route = self.routes[callee.endpoint]
-        route.called_count += 1
+        route.incoming_call_count += 1
         route.is_consumer |= bool(callee.broker)
         ports = self._source_ports[request.span.service, callee.endpoint.service]
         if not reached:
-            self.lost_request_counts[callee.endpoint.service] += not span.has_failed
+            self.missing_server_span_counts[callee.endpoint.service] += not span.has_failed
         elif len(ports) < MAX_PORT_SAMPLES and reached[0].span.peer_port:
             ports.append(reached[0].span.peer_port)
 
 
-def _count_overlaps(calls: Sequence[tuple[StepStatistics, Call]], route: RouteStatistics) -> None:
+def _count_overlaps(
+    calls: Sequence[tuple[OutgoingCallStatistics, Call]], route: RouteStatistics
+) -> None:
     """Add the overlaps between one request's outgoing calls to the totals of its route.
 
     `calls` is sorted by start time, and pairs each call with the totals for its kind of call.
     """
-    open_calls: list[tuple[StepStatistics, Call]] = []
-    peaks: dict[StepStatistics, int] = {}
-    pairs: set[frozenset[StepStatistics]] = set()
+    open_calls: list[tuple[OutgoingCallStatistics, Call]] = []
+    peaks: dict[OutgoingCallStatistics, int] = {}
+    pairs: set[frozenset[OutgoingCallStatistics]] = set()
     for totals, call in calls:
         now_ns = call.start_ns + get_clock_resolution_ns(call.span)
         open_calls = [each for each in open_calls if each[1].end_ns > now_ns]
@@ -302,8 +314,12 @@ def _count_overlaps(calls: Sequence[tuple[StepStatistics, Call]], route: RouteSt
         totals.concurrency_counts[peak] += 1
 
 
-def _time_request(
-    request: Request, awaited: Sequence[tuple[StepStatistics, Call]], end_ns: int, *, is_cut: bool
+def _measure_request_timing(
+    request: Request,
+    awaited: Sequence[tuple[OutgoingCallStatistics, Call]],
+    end_ns: int,
+    *,
+    is_cut: bool,
 ) -> Visit:
     """Return a traced request's start, end and time spent outside of calls and connection waits.
 

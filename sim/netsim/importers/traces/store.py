@@ -14,7 +14,7 @@ from typing import Any
 _BUFFER_ROWS = 10_000
 
 
-class GroupedRows:
+class DiskBackedRowGroups:
     """Tuples that are added in any order and read back in groups, sorted by their key.
 
     The spans of one trace can lie anywhere in the input, so all must be read before any is used.

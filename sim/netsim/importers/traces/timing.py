@@ -14,20 +14,20 @@ from itertools import chain
 from typing import NamedTuple
 
 from netsim.importers.traces.requests import Endpoint
-from netsim.importers.traces.store import GroupedRows
+from netsim.importers.traces.store import DiskBackedRowGroups
 
 NS_PER_S = 10**9
 #: A route's own time comes from at least this many requests and this fraction of its requests.
-MIN_QUIET_REQUESTS, MIN_QUIET_FRACTION = 5, 0.1
+MIN_LOW_LOAD_REQUESTS, MIN_LOW_LOAD_REQUEST_FRACTION = 5, 0.1
 #: Requests that started with more than this many in progress are counted together.
 MAX_CONCURRENCY_LEVEL = 1000
 #: A worker limit needs this many queued requests, and this fraction of them must have started at
 #: the highest concurrency that the service ever reached.
-MIN_QUEUED_REQUESTS, MIN_FRACTION_AT_PEAK = 10, 0.8
+MIN_QUEUED_REQUESTS, MIN_QUEUED_FRACTION_AT_PEAK = 10, 0.8
 #: A shorter wait within spans is not worth a note.
 MIN_REPORTED_WAIT_S = 0.01
 #: Visits are stored in groups by their start, and each group is sorted in memory.
-_GROUP_NS = NS_PER_S // 10
+_SORT_BUCKET_DURATION_NS = NS_PER_S // 10
 
 
 class OwnTime(NamedTuple):
@@ -71,7 +71,7 @@ class Visit(NamedTuple):
 
 
 @dataclass(slots=True)
-class _ServiceState:
+class _ServiceConcurrencyState:
     """The concurrency of one service while its traced requests are replayed in time order.
 
     Attributes:
@@ -87,13 +87,13 @@ class _ServiceState:
     queued: Counter[int] = field(default_factory=Counter)
 
 
-class ServiceTimer:
+class RequestTimingAnalyzer:
     """Infers processing times and worker limits from the timings of traced requests.
 
     Requests can be added in any order. `evaluate` replays them in time order.
     """
 
-    def __init__(self, rows: GroupedRows) -> None:
+    def __init__(self, rows: DiskBackedRowGroups) -> None:
         self._rows = rows
         self._indexes: dict[Endpoint, int] = {}
         # The shortest delay between two services is taken to be their clock offset.
@@ -105,7 +105,7 @@ class ServiceTimer:
         if visit.caller:
             pair = visit.caller, endpoint.service
             self._offsets_ns[pair] = min(self._offsets_ns.get(pair, visit.delay_ns), visit.delay_ns)
-        self._rows.add(visit.start_ns // _GROUP_NS, (*visit, index))
+        self._rows.add(visit.start_ns // _SORT_BUCKET_DURATION_NS, (*visit, index))
 
     def evaluate(self) -> tuple[dict[Endpoint, OwnTime], dict[str, int]]:
         """Replay the stored requests in time order to infer processing times and worker limits.
@@ -115,7 +115,7 @@ class ServiceTimer:
             of workers of each service at which requests queued for a worker.
         """
         endpoints = list(self._indexes)
-        services: dict[str, _ServiceState] = defaultdict(_ServiceState)
+        services: dict[str, _ServiceConcurrencyState] = defaultdict(_ServiceConcurrencyState)
         # For each route and concurrency: the count, sum and sum of squares of the own times.
         sums: list[dict[int, list[int]]] = [defaultdict(lambda: [0, 0, 0]) for _ in endpoints]
         visits = chain.from_iterable(map(sorted, self._rows))
@@ -138,17 +138,17 @@ class ServiceTimer:
             name: state.peak
             for name, state in services.items()
             if state.queued[state.peak]
-            >= max(MIN_QUEUED_REQUESTS, MIN_FRACTION_AT_PEAK * state.queued.total())
+            >= max(MIN_QUEUED_REQUESTS, MIN_QUEUED_FRACTION_AT_PEAK * state.queued.total())
         }
-        return dict(zip(endpoints, map(_summarize_quiet_requests, sums), strict=True)), workers
+        return dict(zip(endpoints, map(_compute_low_load_own_time, sums), strict=True)), workers
 
 
-def _summarize_quiet_requests(sums_by_level: dict[int, list[int]]) -> OwnTime:
+def _compute_low_load_own_time(sums_by_level: dict[int, list[int]]) -> OwnTime:
     request_count, overall_ns, _ = map(sum, zip(*sums_by_level.values(), strict=True))
     count = total = squares = 0
     for _, moments in sorted(sums_by_level.items()):
         count, total, squares = count + moments[0], total + moments[1], squares + moments[2]
-        if count >= max(MIN_QUIET_REQUESTS, MIN_QUIET_FRACTION * request_count):
+        if count >= max(MIN_LOW_LOAD_REQUESTS, MIN_LOW_LOAD_REQUEST_FRACTION * request_count):
             break
     cv = math.sqrt(count * squares - total**2) / total if total else 0.0
     return OwnTime(total / count / NS_PER_S, cv, overall_ns / request_count / NS_PER_S)

@@ -105,7 +105,7 @@ def set_measured_cpu_time(draft: ScenarioDraft, name: str, cpus: float, rate: fl
     return cpus / rate
 
 
-def describe_route_work(own: OwnTime, cpu_s: float, service_cpu_s: float) -> dict[str, Any]:
+def build_route_work_settings(own: OwnTime, cpu_s: float, service_cpu_s: float) -> dict[str, Any]:
     """Return the `work` settings of a route: its CPU time and I/O wait.
 
     Args:

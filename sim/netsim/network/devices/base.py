@@ -168,7 +168,7 @@ class DeviceCrossing(NamedTuple):
                         device.counter_name, self.network, self.direction, outer_bytes
                     )
             device._add_stage(path, name, **fields)
-            path.add_follow_up_stages(name)
+            path.add_extra_stages_after(name)
 
 
 DeviceCrossings = tuple[DeviceCrossing, ...]
@@ -199,7 +199,9 @@ def cross(
     )
 
 
-def list_chain_stages(devices: Devices, direction: Direction, *, is_new: bool = False) -> Stages:
+def list_stage_names_of_devices(
+    devices: Devices, direction: Direction, *, is_new: bool = False
+) -> Stages:
     """Return the names of a packet's processing steps in a sequence of network devices.
 
     `is_new` says whether the packet is the first of its connection.

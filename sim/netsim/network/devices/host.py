@@ -104,7 +104,7 @@ class Host:
         steps run in the sender's thread.
         """
         self._socket.write(path, is_new=is_new)
-        _add_crossings(path, crossings)
+        _add_stages_of_devices(path, crossings)
         self.nic.transmit(path)
 
     def send_locally(self, path: PathBuilder, crossings: DeviceCrossings, *, is_new: bool) -> None:
@@ -118,7 +118,7 @@ class Host:
             is_new: Whether the packet is the first of its connection.
         """
         self._socket.write(path, is_new=is_new)
-        _add_crossings(path, crossings)
+        _add_stages_of_devices(path, crossings)
         self._socket.enqueue(path)
         self._socket.read(path)
 
@@ -150,7 +150,7 @@ class Host:
             # Forwarding turns off LRO (dev_disable_lro in net/core/dev.c).
             has_lro = not stages and "lro" in self.node.nic.offloads
             self.nic.receive(path, uses_lro=has_lro and not self._is_forwarding(self.node))
-        _add_crossings(path, crossings)
+        _add_stages_of_devices(path, crossings)
         self._socket.enqueue(path)
         self._socket.acknowledge(path, stages if balancer else ("nic.xmit", *stages))
         self._socket.read(path)
@@ -162,9 +162,9 @@ class Host:
         """
         path.set_cpu_context(self.node, StageExecutionContext.SOFTIRQ)
         self.nic.receive(path, uses_lro=False)
-        _add_crossings(path, crossings)
+        _add_stages_of_devices(path, crossings)
 
 
-def _add_crossings(path: PathBuilder, crossings: DeviceCrossings) -> None:
+def _add_stages_of_devices(path: PathBuilder, crossings: DeviceCrossings) -> None:
     for crossing in crossings:
         crossing.add_to(path)

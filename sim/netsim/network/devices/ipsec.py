@@ -12,7 +12,7 @@ from netsim.network.traffic import TrafficKind
 
 ESP_ALIGNMENT_BYTES = 4
 #: ESP pads a packet's payload together with its own 2-byte trailer, but not the IP header.
-UNPADDED_BYTES = IP_HEADER_BYTES - 2
+BYTES_EXCLUDED_FROM_ESP_PADDING = IP_HEADER_BYTES - 2
 
 
 class IpsecTunnel(Tunnel):
@@ -33,13 +33,15 @@ class IpsecTunnel(Tunnel):
     @override
     def outer_size_bytes(self, inner_bytes: int) -> int:
         return (
-            inner_bytes + (UNPADDED_BYTES - inner_bytes) % ESP_ALIGNMENT_BYTES + self.header_bytes
+            inner_bytes
+            + (BYTES_EXCLUDED_FROM_ESP_PADDING - inner_bytes) % ESP_ALIGNMENT_BYTES
+            + self.header_bytes
         )
 
     @override
     def inner_mtu_bytes(self, outer_mtu_bytes: int) -> int:
         inner_bytes = outer_mtu_bytes - self.header_bytes
-        return inner_bytes - (inner_bytes - UNPADDED_BYTES) % ESP_ALIGNMENT_BYTES
+        return inner_bytes - (inner_bytes - BYTES_EXCLUDED_FROM_ESP_PADDING) % ESP_ALIGNMENT_BYTES
 
     @staticmethod
     def drops_gso_packets(node: SwarmNode) -> bool:

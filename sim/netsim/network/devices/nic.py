@@ -57,44 +57,44 @@ class Nic:
     @property
     def tx_bytes(self) -> int:
         """The number of bytes that the NIC has sent on all its links."""
-        return sum(link.bytes for link in self._read_queues())
+        return sum(link.bytes for link in self._read_tx_queue_counters())
 
     @property
     def tx_packets(self) -> int:
         """The number of Ethernet frames that the NIC has sent on all its links."""
-        return sum(link.packets for link in self._read_queues())
+        return sum(link.packets for link in self._read_tx_queue_counters())
 
     @property
     def tx_drops(self) -> int:
         """The packet buffers (skbs) dropped because the transmit queue was full or down."""
-        return sum(link.drops for link in self._read_queues())
+        return sum(link.drops for link in self._read_tx_queue_counters())
 
     @property
     def queue_delay_s(self) -> float:
         """The time needed to send the current backlog. For a bond, that of its busiest link."""
-        return max(link.queue_delay_s for link in self._read_queues())
+        return max(link.queue_delay_s for link in self._read_tx_queue_counters())
 
     @property
     def rx_bytes(self) -> int:
         """The number of bytes that the NIC has received on all its links."""
-        return sum(link.bytes for link in self._read_ports())
+        return sum(link.bytes for link in self._read_switch_port_counters())
 
     @property
     def rx_packets(self) -> int:
         """The number of Ethernet frames that the NIC has received on all its links."""
-        return sum(link.packets for link in self._read_ports())
+        return sum(link.packets for link in self._read_switch_port_counters())
 
     @property
     def rx_drops(self) -> int:
         """The number of packet buffers (skbs) dropped by a full receive queue or as too large."""
         return require_counter_source(self._source).read_receive_drops(self.node.name)
 
-    def _read_queues(self) -> list[LinkCounters]:
+    def _read_tx_queue_counters(self) -> list[LinkCounters]:
         return list(
             map(require_counter_source(self._source).read_link, self.node.tx_queue_names_per_link)
         )
 
-    def _read_ports(self) -> list[LinkCounters]:
+    def _read_switch_port_counters(self) -> list[LinkCounters]:
         source = require_counter_source(self._source)
         return list(map(source.read_link, self.node.switch_port_names_per_link))
 
@@ -113,7 +113,7 @@ class Nic:
         ):
             self._segment(path)
         path.add_cpu_stage("nic.xmit")
-        path.add_follow_up_stages("nic.xmit")
+        path.add_extra_stages_after("nic.xmit")
         path.packets_per_rx_batch = 0  # The receiver's offloads set this again.
         self._apply_tcp_small_queues(path)
         path.add_link(node.name, "nic.tx", node.tx_resource, self.header_bytes, node.link_count)
@@ -134,9 +134,9 @@ class Nic:
         path.add_delay(node.name, "irq.moderation", node.profile.cost("irq.moderation").fixed_ps)
         path.uses_lro = uses_lro
         cost = path.with_cross_core_penalty(node.profile.cost("lro" if uses_lro else "nic.rx"))
-        if path.is_between_guests and not was_segmented and has_gro:
+        if path.is_between_vms_on_same_hypervisor and not was_segmented and has_gro:
             cost = replace(cost, fixed_ps=cost.fixed_ps + cost.per_packet_ps, per_packet_ps=0)
-        limit_bytes = self._take_payload_limit_bytes(path)
+        limit_bytes = self._consume_max_payload_bytes(path)
         path.add_cpu_stage(
             "nic.rx", cost, bytes_added=-self.header_bytes, max_payload_bytes=limit_bytes
         )
@@ -147,15 +147,17 @@ class Nic:
             self._add_per_fragment_stage(path, "ip.reassemble")
             path.unfragmented_bytes, path.fragments = -1, 1
         if node.hypervisor_nic is None:
-            self._steer(path)
-        for name in path.list_follow_up_stages("nic.rx"):
-            is_per_packet = name == "vhost" and path.is_between_guests and was_segmented
+            self._add_rps_stages(path)
+        for name in path.list_extra_stages_after("nic.rx"):
+            is_per_packet = (
+                name == "vhost" and path.is_between_vms_on_same_hypervisor and was_segmented
+            )
             cost = path.get_cost(name)
             path.add_cpu_stage(name, convert_to_per_packet_cost(cost) if is_per_packet else cost)
             if name == "vhost":
-                self._steer(path)
+                self._add_rps_stages(path)
 
-    def _take_payload_limit_bytes(self, path: PathBuilder) -> int | None:
+    def _consume_max_payload_bytes(self, path: PathBuilder) -> int | None:
         """Return the largest payload in bytes that can reach this NIC, or None if unlimited.
 
         The limit follows from the MTU. It is lower if the tunnel that sent the packet silently
@@ -170,7 +172,7 @@ class Nic:
             path.black_hole_bytes = -1
         return min(limits, default=None)
 
-    def _steer(self, path: PathBuilder) -> None:
+    def _add_rps_stages(self, path: PathBuilder) -> None:
         """Add the stages of Receive Packet Steering (RPS), if the node has it enabled.
 
         RPS hands a received packet to another CPU after GRO (netif_receive_skb_list_internal).
@@ -196,7 +198,7 @@ class Nic:
         """
         mtu_bytes = self.node.max_unfragmented_bytes + self.node.vpn_header_bytes
         payload_bytes = path.mss_bytes
-        black_hole_bytes = None if path.udp else path.find_black_hole_bytes(self.node)
+        black_hole_bytes = None if path.udp else path.find_pmtu_black_hole_bytes(self.node)
         if black_hole_bytes is not None:
             payload_bytes = path.black_hole_bytes = min(
                 payload_bytes, black_hole_bytes - path.transport_header_bytes
@@ -218,7 +220,7 @@ class Nic:
             0,
             cost.per_packet_ps * path.fragments,
             cost.per_byte_fs,
-            free_up_to_bytes=path.unfragmented_bytes,
+            skip_up_to_payload_bytes=path.unfragmented_bytes,
         )
 
     def _segment(self, path: PathBuilder) -> None:

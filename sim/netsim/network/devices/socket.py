@@ -26,15 +26,15 @@ class Socket:
         path.set_cpu_context(self.node, StageExecutionContext.THREAD)
         name = "udp.send" if path.udp else "tcp.send"
         path.add_cpu_stage(name, bytes_added=path.transport_header_bytes)
-        path.add_follow_up_stages(name)
+        path.add_extra_stages_after(name)
         if is_new and not path.udp and self.node.profile.cost("tcp.socket").has_cost:
             path.add_cpu_stage("tcp.socket")
-            path.add_follow_up_stages("tcp.socket")
+            path.add_extra_stages_after("tcp.socket")
 
     def enqueue(self, path: PathBuilder) -> None:
         """Add the protocol processing that puts a packet in the socket's receive queue."""
         path.add_cpu_stage("ip.recv")
-        path.add_follow_up_stages("ip.recv")
+        path.add_extra_stages_after("ip.recv")
 
     def acknowledge(self, path: PathBuilder, return_stages: Stages) -> None:
         """Append the CPU time of acknowledging a received TCP packet to its path.
@@ -52,7 +52,9 @@ class Socket:
         per_packet_ps = cost.per_packet_ps
         if path.is_segmented:
             fixed_ps, per_packet_ps = 0, per_packet_ps + fixed_ps // SEGMENTS_PER_ACK
-        path.add_cpu_time("tcp.ack", fixed_ps, per_packet_ps, free_up_to_bytes=path.mss_bytes)
+        path.add_cpu_time(
+            "tcp.ack", fixed_ps, per_packet_ps, skip_up_to_payload_bytes=path.mss_bytes
+        )
 
     def read(self, path: PathBuilder) -> None:
         """Add the wakeup of the receiving thread and its read system call."""
@@ -65,4 +67,4 @@ class Socket:
             # LRO fills complete pages, so there is no page fragment to free per packet.
             cost = replace(cost, per_packet_ps=0)
         path.add_cpu_stage(name, cost)
-        path.add_follow_up_stages(name)
+        path.add_extra_stages_after(name)

@@ -72,21 +72,25 @@ class Switch:
         if sender is None:
             headers = path.transport_header_bytes + Nic.header_bytes
             path.add_delay(OUTSIDE_ENDPOINT, OUTSIDE_ENDPOINT, self.external_rtt_ps // 2, headers)
-        path.is_between_guests = (
+        path.is_between_vms_on_same_hypervisor = (
             sender is not None
             and target is not None
             and sender.hypervisor_nic is not None
             and sender.machine == target.machine
         )
-        if not path.is_between_guests:  # Otherwise the hypervisor's virtual switch connects them.
-            self._cross_fabric(path, sender, target)
+        if (
+            not path.is_between_vms_on_same_hypervisor
+        ):  # Otherwise the hypervisor's virtual switch connects them.
+            self._add_switch_fabric_stages(path, sender, target)
         if target is None:
-            self._add_port(path, OUTSIDE_ENDPOINT, f"switch/{OUTSIDE_ENDPOINT}")
+            self._add_switch_port_stages(path, OUTSIDE_ENDPOINT, f"switch/{OUTSIDE_ENDPOINT}")
             path.add_delay(OUTSIDE_ENDPOINT, OUTSIDE_ENDPOINT, self.external_rtt_ps // 2)
         else:
-            self._add_port(path, target.name, target.switch_port_name, target.link_count)
+            self._add_switch_port_stages(
+                path, target.name, target.switch_port_name, target.link_count
+            )
 
-    def _cross_fabric(
+    def _add_switch_fabric_stages(
         self, path: PathBuilder, sender: SwarmNode | None, target: SwarmNode | None
     ) -> None:
         """Append the links between the sender's NIC and the target's switch port to `path`.
@@ -104,18 +108,20 @@ class Switch:
         )
         spines = fabric.leaf_spine.spines if fabric.leaf_spine and sender_rack != target_rack else 0
         if spines and sender_rack is not None:
-            self._add_fabric_port(path, sender_rack, DIRECTION_UPLINK, spines)
+            self._add_rack_or_wan_port_stages(path, sender_rack, DIRECTION_UPLINK, spines)
         if fabric.wan is not None and sender is not None and target is not None:
             site, target_site = self.site_of(sender), self.site_of(target)
             if site != target_site:
-                self._add_fabric_port(path, site, DIRECTION_WAN, 1)
+                self._add_rack_or_wan_port_stages(path, site, DIRECTION_WAN, 1)
                 path.add_delay(site, "wire", fabric.wan.get_one_way_latency_ps(site, target_site))
         if spines and target_rack is not None:
-            self._add_fabric_port(path, target_rack, DIRECTION_DOWNLINK, spines)
+            self._add_rack_or_wan_port_stages(path, target_rack, DIRECTION_DOWNLINK, spines)
         if target is not None and target.hypervisor_nic is not None:
-            self._add_port(path, target.machine, f"switch/{target.machine}")
+            self._add_switch_port_stages(path, target.machine, f"switch/{target.machine}")
 
-    def _add_port(self, path: PathBuilder, owner: str, resource: str, link_count: int = 1) -> None:
+    def _add_switch_port_stages(
+        self, path: PathBuilder, owner: str, resource: str, link_count: int = 1
+    ) -> None:
         """Append a switch port and the delay of its cable to a packet's path.
 
         `resource` names the port, and `owner` is the machine that it leads to. `link_count` is the
@@ -124,7 +130,9 @@ class Switch:
         path.add_link(owner, "switch", resource, link_count=link_count)
         path.add_delay(owner, "wire", self.spec.latency)
 
-    def _add_fabric_port(self, path: PathBuilder, place: str, direction: str, links: int) -> None:
+    def _add_rack_or_wan_port_stages(
+        self, path: PathBuilder, place: str, direction: str, links: int
+    ) -> None:
         suffix = "1" if direction != DIRECTION_WAN and links == 1 else ""
         resource = fabric_port_name(place, direction) + suffix
         path.add_link(f"{place}.{direction}", "switch", resource, link_count=links)

@@ -24,7 +24,7 @@ def check_network_attachments(collector: ProblemCollector) -> None:
                 continue  # Unknown names are reported elsewhere.
             _check_attachable(collector, (*path, index), name, is_service=is_service)
             if not driver.has_addresses and len(networks) > 1:
-                _report_exclusive_network(collector, (*path, index), name)
+                _report_uncombinable_network(collector, (*path, index), name)
             if is_service and get_static_address(name) is not None:
                 collector.report(
                     (*path, str(name), "ipv4_address"),
@@ -71,7 +71,7 @@ def _check_attachable(
         collector.report(path, "NOT_ATTACHABLE", problem, f"set networks.{name}.attachable: true")
 
 
-def _report_exclusive_network(collector: ProblemCollector, path: PathTuple, name: str) -> None:
+def _report_uncombinable_network(collector: ProblemCollector, path: PathTuple, name: str) -> None:
     problem = f'network "{name}" cannot be combined with other networks'
     collector.report(
         path, "EXCLUSIVE_NETWORK", problem, f'use either "{name}" or the other networks'
@@ -115,7 +115,7 @@ def _check_connect_operations(collector: ProblemCollector) -> None:
                 help = "disconnect it first, or remove this operation"
                 collector.report(path, "ALREADY_CONNECTED", problem, help)
             elif exclusive := connected[name] & {"host", "none"}:
-                _report_exclusive_network(collector, path, min(exclusive))
+                _report_uncombinable_network(collector, path, min(exclusive))
             else:
                 _check_attachable(collector, path, network, is_service=False)
 

@@ -147,6 +147,6 @@ def drops_replies_from_other_hosts(network: NetworkSpec, release: str) -> bool:
     )
 
 
-def has_gateway_options(network: NetworkSpec) -> bool:
+def sets_gateway_mode_or_masquerade(network: NetworkSpec) -> bool:
     """Return whether a bridge's driver options set its gateway mode or IP masquerading."""
     return GATEWAY_MODE_OPTION in network.options or MASQUERADE_OPTION in network.options

@@ -40,7 +40,7 @@ BOOLEAN_OPTIONS = {
     "encrypted",
 }
 #: Boolean options that Docker treats as true if they have no value.
-VALUELESS_OPTIONS = {DIRECT_SERVER_RETURN_OPTION, "encrypted"}
+OPTIONS_TRUE_WITHOUT_VALUE = {DIRECT_SERVER_RETURN_OPTION, "encrypted"}
 #: Docker's driver options that are network keys in a scenario, each with an example.
 SCENARIO_KEY_BY_DOCKER_OPTION = {
     "parent": "parent: eth0",
@@ -163,7 +163,7 @@ def _check_driver_options(
             collector.report_mismatch(path, "BAD_VALUE", "an MTU from 576 to 65535 bytes", value)
         is_boolean = str(value).lower() in ("true", "false", "1", "0")
         if key in BOOLEAN_OPTIONS and not (
-            is_boolean or (key in VALUELESS_OPTIONS and value == "")
+            is_boolean or (key in OPTIONS_TRUE_WITHOUT_VALUE and value == "")
         ):
             collector.report_mismatch(path, "BAD_VALUE", "true or false", value)
 

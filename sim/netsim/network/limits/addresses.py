@@ -94,7 +94,7 @@ def check_free_addresses_after_scaling(model: Model) -> Iterator[Limit]:
     the subnet, because autoscaling may never reach its maximum and new tasks may land on nodes that
     already have a load balancer.
     """
-    steps = _extra_tasks_per_operation(model)
+    steps = _added_replicas_after_each_operation(model)
     autoscaled = {
         name: spec.autoscale.max - len(model.services[name])
         for name, spec in model.scenario.services.items()
@@ -224,7 +224,7 @@ def _find_failed_nodes(model: Model) -> tuple[dict[str, int], bool]:
     return fault_by_node, is_permanent
 
 
-def _extra_tasks_per_operation(model: Model) -> list[dict[str, int]]:
+def _added_replicas_after_each_operation(model: Model) -> list[dict[str, int]]:
     """Return how many tasks each service runs beyond its initial count, as scaling proceeds.
 
     The list has one item for the start of the simulation, and then one for each of the scenario's

@@ -7,18 +7,18 @@ from collections.abc import Iterator
 from netsim.core.messages import message
 from netsim.network.limits.base import Limit, limit_rule, make_limit
 from netsim.network.model.entities import Model
-from netsim.network.path.blockages import list_blockages
+from netsim.network.path.blockages import list_traffic_blockages
 from netsim.network.path.unreachable_tasks import FINDING_UNREACHABLE_TASKS, list_unreachable_tasks
 from netsim.scenario.call_graph import format_target_for_display
 
 
 @limit_rule
-def check_blockages(model: Model) -> Iterator[Limit]:
+def check_config_that_blocks_traffic(model: Model) -> Iterator[Limit]:
     """Report node and network settings that block the scenario's traffic for the whole run.
 
     An example is a node without IPVS. Each result includes the most practical fix.
     """
-    for cause, key_path, repairs, _, is_in_use in list_blockages(model):
+    for cause, key_path, repairs, _, is_in_use in list_traffic_blockages(model):
         if is_in_use:
             detail = message("limit.sentence", clause=cause.message)
             fix = message("limit.sentence", clause=repairs[0].instruction)

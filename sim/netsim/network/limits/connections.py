@@ -45,7 +45,7 @@ MIN_CONNECTIONS_TO_REPORT_PORT_USAGE = 1_000
 USAGE_RATIO_FOR_CERTAIN_EXHAUSTION = 1.1
 
 
-class ConnectionDemand(NamedTuple):
+class ConnectionUsageEstimate(NamedTuple):
     """The connections that one workload or call opens to its destination.
 
     Attributes:
@@ -65,7 +65,7 @@ class ConnectionDemand(NamedTuple):
     key_path: PathTuple
 
 
-def estimate_connection_demands(model: Model) -> list[ConnectionDemand]:
+def estimate_connection_usage(model: Model) -> list[ConnectionUsageEstimate]:
     """Estimate the connections of every workload and of the calls that its requests cause."""
     scenario = model.scenario
     call_rates: dict[tuple[str, PathTuple], tuple[CallSpec, float]] = {}
@@ -86,7 +86,7 @@ def estimate_connection_demands(model: Model) -> list[ConnectionDemand]:
                 load.connection, rate, 1
             )
         demands.append(
-            ConnectionDemand(
+            ConnectionUsageEstimate(
                 source, load.to, new_connections_per_s, keep_alive, max(1, clients), key_path
             )
         )
@@ -103,14 +103,14 @@ def estimate_connection_demands(model: Model) -> list[ConnectionDemand]:
         )
         full_path = (*scenario_key_path_of_endpoint(model, caller), *call_path)
         demands.append(
-            ConnectionDemand(
+            ConnectionUsageEstimate(
                 caller, call.to, new_connections_per_s, keep_alive, max(1, tasks), full_path
             )
         )
-    return [*demands, *estimate_session_demands(model)]
+    return [*demands, *estimate_session_connections(model)]
 
 
-def estimate_session_demands(model: Model) -> Iterator[ConnectionDemand]:
+def estimate_session_connections(model: Model) -> Iterator[ConnectionUsageEstimate]:
     """Estimate the connections that long-lived client sessions keep open.
 
     For each session workload, the first item is the clients' connections to their target. The other
@@ -119,11 +119,13 @@ def estimate_session_demands(model: Model) -> Iterator[ConnectionDemand]:
     scenario = model.scenario
     for name, load in scenario.sessions.items():
         count, key_path = load.sessions or 0, ("load", name)
-        yield ConnectionDemand(load.from_, load.to, 0.0, count, scenario.outside.clients, key_path)
+        yield ConnectionUsageEstimate(
+            load.from_, load.to, 0.0, count, scenario.outside.clients, key_path
+        )
         for made in list_session_calls(scenario, load):
             proxied = round(count * made.expected_calls_per_request)
             tasks = max(1, len(_task_names(model, made.caller)))
-            yield ConnectionDemand(made.caller, made.call.to, 0.0, proxied, tasks, key_path)
+            yield ConnectionUsageEstimate(made.caller, made.call.to, 0.0, proxied, tasks, key_path)
 
 
 def peak_request_rate(load: WorkloadSpec) -> float:
@@ -214,7 +216,7 @@ def check_conntrack_table_capacity(model: Model) -> Iterator[Limit]:
     hold_s = load_conntrack_timeouts_ps()["time_wait"] / PS_PER_S
     entries = {
         demand.key_path: demand.new_connections_per_s * hold_s + demand.keep_alive_connection_count
-        for demand in estimate_connection_demands(model)
+        for demand in estimate_connection_usage(model)
         if find_service_behind_routing_mesh(model, demand.source, demand.destination)
     }
     if not entries or not nodes:
@@ -240,7 +242,7 @@ def check_conntrack_table_capacity(model: Model) -> Iterator[Limit]:
     )
 
 
-def _nat_keeps_closed_ports(model: Model, node: str) -> bool:
+def _closed_connections_hold_nat_ports(model: Model, node: str) -> bool:
     """Return whether closed connections can use up a node's source NAT ports (before Linux 6.5)."""
     return not can_evict_closing_nat_entries(model.get_kernel_settings(node)["version"])
 
@@ -249,9 +251,9 @@ def _nat_keeps_closed_ports(model: Model, node: str) -> bool:
 def check_snat_port_exhaustion(model: Model) -> Iterator[Limit]:
     """Check that the routing mesh has enough source NAT ports for connections to each task."""
     nodes = nodes_receiving_external_traffic(model)
-    affected = [node for node in nodes if _nat_keeps_closed_ports(model, node)]
+    affected = [node for node in nodes if _closed_connections_hold_nat_ports(model, node)]
     hold_s = load_conntrack_timeouts_ps()["time_wait"] / PS_PER_S
-    for demand in estimate_connection_demands(model):
+    for demand in estimate_connection_usage(model):
         service = find_service_behind_routing_mesh(model, demand.source, demand.destination)
         if (
             service is None
@@ -291,7 +293,7 @@ def check_ephemeral_port_exhaustion(model: Model) -> Iterator[Limit]:
     slow.
     """
     hold_s = load_conntrack_timeouts_ps()["client_time_wait"] / PS_PER_S
-    for demand in estimate_connection_demands(model):
+    for demand in estimate_connection_usage(model):
         keep_alive = demand.keep_alive_connection_count / demand.client_count
         tasks = model.tasks_of(demand.source)
         kernel = max(
@@ -335,11 +337,11 @@ def check_masquerade_port_exhaustion(model: Model) -> Iterator[Limit]:
     hold_s = load_conntrack_timeouts_ps()["time_wait"] / PS_PER_S
     ports: dict[tuple[str, str], float] = defaultdict(float)
     key_paths: dict[tuple[str, str], PathTuple] = {}
-    for demand in estimate_connection_demands(model):
+    for demand in estimate_connection_usage(model):
         for task in model.tasks_of(demand.source):
             if is_masqueraded(model, task.name, demand.destination):
                 used: float = demand.keep_alive_connection_count
-                if _nat_keeps_closed_ports(model, task.node.name):
+                if _closed_connections_hold_nat_ports(model, task.node.name):
                     used += demand.new_connections_per_s * hold_s
                 ports[task.node.name, demand.destination] += used / demand.client_count
                 key_paths.setdefault((task.node.name, demand.destination), demand.key_path)
@@ -434,7 +436,7 @@ def check_tasks_without_connections(model: Model) -> Iterator[Limit]:
 
 
 @limit_rule
-def check_tasks_without_channel_connections(model: Model) -> Iterator[Limit]:
+def check_multiplexed_connection_spread(model: Model) -> Iterator[Limit]:
     """Find services in which some tasks get no requests from a multiplexing caller.
 
     A caller that multiplexes requests, as gRPC does, keeps only a few connections open. Each

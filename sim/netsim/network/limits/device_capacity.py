@@ -19,7 +19,7 @@ from netsim.network.limits.base import (
 from netsim.network.model.entities import Model
 from netsim.network.model.mtu_checks import (
     LargestPacket,
-    find_mesh_path_mtu_bytes,
+    find_routing_mesh_path_mtu_bytes,
     iter_largest_packet_per_network,
     iter_packets_needing_fragmentation,
     largest_fitting_mtu,
@@ -27,7 +27,7 @@ from netsim.network.model.mtu_checks import (
 )
 
 
-def _count_endpoints(model: Model) -> dict[str, Counter[str]]:
+def _count_endpoints_by_network_and_node(model: Model) -> dict[str, Counter[str]]:
     """Count the containers and load-balancer sandboxes on each network and node.
 
     Networks without any are left out.
@@ -45,7 +45,7 @@ def check_bridge_port_limit(model: Model) -> Iterator[Limit]:
 
     Each attached container needs one port, and an overlay's VXLAN device needs another.
     """
-    for name, by_node in _count_endpoints(model).items():
+    for name, by_node in _count_endpoints_by_network_and_node(model).items():
         driver = model.networks[name].driver
         if model.networks[name].has_bridge:
             node, count = by_node.most_common(1)[0]
@@ -97,7 +97,7 @@ def check_encrypted_overlay_gso_bug(model: Model) -> Iterator[Limit]:
 @limit_rule
 def check_arp_flooding(model: Model) -> Iterator[Limit]:
     """Find bridges with so many containers that an ARP broadcast does not reach them all."""
-    for name, by_node in _count_endpoints(model).items():
+    for name, by_node in _count_endpoints_by_network_and_node(model).items():
         node, count = by_node.most_common(1)[0]
         maximum = Bridge.max_flooded_ports(model.nodes[node])
         if model.networks[name].has_bridge and count > NEAR_LIMIT_USAGE_FRACTION * maximum:
@@ -119,7 +119,7 @@ def check_neighbor_and_fdb_table_sizes(model: Model) -> Iterator[Limit]:
     A node keeps one entry in each table for every endpoint on another node.
     """
     fdb_entries: Counter[str] = Counter()
-    for name, by_node in _count_endpoints(model).items():
+    for name, by_node in _count_endpoints_by_network_and_node(model).items():
         if model.networks[name].driver.scope == "swarm":
             total = by_node.total()
             remote = Counter({node: total - local for node, local in by_node.items()})
@@ -200,13 +200,13 @@ def check_fragmentation(model: Model) -> Iterator[Limit]:
 
 
 @limit_rule
-def check_mesh_needs_no_icmp(model: Model) -> Iterator[Limit]:
+def check_routing_mesh_path_mtu(model: Model) -> Iterator[Limit]:
     """Report a routing mesh whose large requests depend on path MTU discovery.
 
     Full-size packets from external clients then do not fit in the ingress network's tunnel. Large
     requests hang if a firewall drops the ICMP errors that tell clients to send smaller packets.
     """
-    if (mtu_bytes := find_mesh_path_mtu_bytes(model)) is not None:
+    if (mtu_bytes := find_routing_mesh_path_mtu_bytes(model)) is not None:
         network = model.ingress_network
         yield make_limit(
             "path-mtu",
@@ -232,7 +232,7 @@ def _suggest_mtu(packet: LargestPacket) -> Message:
 @limit_rule
 def check_one_passthru_endpoint_per_node(model: Model) -> Iterator[Limit]:
     """Check that a macvlan network in passthru mode has only one endpoint per node."""
-    for name, by_node in _count_endpoints(model).items():
+    for name, by_node in _count_endpoints_by_network_and_node(model).items():
         if is_macvlan_passthru_mode(model.networks[name].spec):
             node, used = by_node.most_common(1)[0]
             yield make_limit(

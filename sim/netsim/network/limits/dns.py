@@ -8,7 +8,7 @@ from netsim.core.messages import message
 from netsim.core.time_units import PS_PER_S
 from netsim.network.limits.base import Limit, limit_rule, make_limit
 from netsim.network.limits.connections import (
-    estimate_connection_demands,
+    estimate_connection_usage,
     find_service_behind_routing_mesh,
     is_masqueraded,
 )
@@ -19,17 +19,17 @@ from netsim.network.path.reachability import determine_how_target_is_reached
 from netsim.scenario.call_graph import format_target_for_display
 
 #: A response of this size has enough packets that some are likely to arrive late.
-LATE_PACKET_RISK_RESPONSE_BYTES = 1_000_000
+MIN_RESPONSE_BYTES_FOR_NAT_RESET = 1_000_000
 
 
 @limit_rule
-def check_dns_lookups(model: Model) -> Iterator[Limit]:
+def check_concurrent_dns_query_limit(model: Model) -> Iterator[Limit]:
     """Count the external DNS queries that dockerd forwards at the same time for one container.
 
     The limit is maxConcurrent in moby's daemon/libnetwork/resolver.go.
     """
     maximum, rtt_s = load_dns_constants().max_forwarded_queries, model.outside.rtt / PS_PER_S
-    for demand in estimate_connection_demands(model):
+    for demand in estimate_connection_usage(model):
         tasks = model.tasks_of(demand.source)
         if demand.destination != OUTSIDE_ENDPOINT or not tasks or demand.new_connections_per_s == 0:
             continue
@@ -84,7 +84,7 @@ def check_nat_resets_on_late_packets(model: Model) -> Iterator[Limit]:
     """Find large downloads through NAT, which older kernels reset if a packet arrives late."""
     for name, load in model.scenario.load.items():
         tasks = model.tasks_of(load.from_) if load.to == OUTSIDE_ENDPOINT else []
-        is_large = max(load.response_size, load.bulk or 0) >= LATE_PACKET_RISK_RESPONSE_BYTES
+        is_large = max(load.response_size, load.bulk or 0) >= MIN_RESPONSE_BYTES_FOR_NAT_RESET
         if tasks and is_large and is_masqueraded(model, tasks[0].name, OUTSIDE_ENDPOINT):
             node = tasks[0].node
             kernel = node.profile.kernel["version"]

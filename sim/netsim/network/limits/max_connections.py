@@ -7,7 +7,7 @@ from typing import Literal, NamedTuple
 
 from netsim.core.messages import message
 from netsim.network.limits.base import Limit, limit_rule, make_limit, scenario_key_path_of_endpoint
-from netsim.network.limits.connections import estimate_session_demands
+from netsim.network.limits.connections import estimate_session_connections
 from netsim.network.limits.open_files import check_open_files, open_file_limit
 from netsim.network.model.entities import Model, Task, cached_per_model
 from netsim.scenario.call_graph import iter_calls, resolve_target_to_endpoint
@@ -22,7 +22,7 @@ ASSUMED_CONNECTION_POOL_SIZE = 10
 #: Standard input, output and error, and the listening socket.
 RESERVED_FILE_DESCRIPTORS = 4
 #: Higher limits are not enforced, which saves counting the connections of every task.
-MAX_ENFORCED_OPEN_FILES = 500_000
+HIGHEST_ENFORCED_OPEN_FILE_LIMIT = 500_000
 
 
 def _max_connections(scenario: Scenario, name: str) -> int | None:
@@ -76,7 +76,7 @@ def check_max_connections(model: Model) -> Iterator[Limit]:
                 connections += count * max(pools, default=default)
         sessions = sum(
             demand.keep_alive_connection_count
-            for demand in estimate_session_demands(model)
+            for demand in estimate_session_connections(model)
             if resolve_target_to_endpoint(scenario, demand.destination) == server
         )
         if sessions:  # Idle pooled connections are negligible next to them.
@@ -135,7 +135,7 @@ def find_connection_cap(model: Model, task: Task) -> ConnectionCap | None:
     )
     files = _find_open_file_limit(model, task)
     caps = [ConnectionCap(maximum, "connections") for maximum in [own or default] if maximum]
-    if 0 < files < MAX_ENFORCED_OPEN_FILES:
+    if 0 < files < HIGHEST_ENFORCED_OPEN_FILE_LIMIT:
         scenario, available = model.scenario, files - RESERVED_FILE_DESCRIPTORS
         if scenario.sessions and identify_endpoint(scenario, task.endpoint).role == "proxy":
             available //= 2  # Each session also has a connection to its backend.

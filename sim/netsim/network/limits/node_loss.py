@@ -15,7 +15,7 @@ from netsim.network.model.ranking import TaskPlacementRanker
 from netsim.scenario.replica_sets import find_replica_set_of
 
 #: To bound the run time, only this many classes of equivalent nodes are checked.
-MAX_EQUIVALENT_NODE_GROUPS = 50
+MAX_NODE_FAILURES_TO_CHECK = 50
 
 
 class UnreschedulableTasks(NamedTuple):
@@ -150,7 +150,7 @@ def _find_unreschedulable_tasks(
     placement = {
         name: Counter(task.node.name for task in tasks) for name, tasks in model.services.items()
     }
-    for nodes in _group_equivalent_nodes(model)[:MAX_EQUIVALENT_NODE_GROUPS]:
+    for nodes in _group_equivalent_nodes(model)[:MAX_NODE_FAILURES_TO_CHECK]:
         yield from (
             (nodes, tasks) for tasks in _reschedule_failed_node_tasks(model, placement, nodes[0])
         )

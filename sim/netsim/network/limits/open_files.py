@@ -14,7 +14,7 @@ from netsim.network.limits.base import (
     make_limit,
     scenario_key_path_of_endpoint,
 )
-from netsim.network.limits.connections import estimate_connection_demands
+from netsim.network.limits.connections import estimate_connection_usage
 from netsim.network.model.entities import Model
 from netsim.scenario.call_graph import get_endpoint_spec, resolve_target_to_endpoint
 from netsim.scenario.engine_versions import get_engine_behavior_value
@@ -31,7 +31,7 @@ def open_connections_per_task(model: Model) -> dict[str, float]:
         The mean number of connections per task, by service or container name.
     """
     counts: dict[str, float] = defaultdict(float)
-    for demand in estimate_connection_demands(model):
+    for demand in estimate_connection_usage(model):
         server = resolve_target_to_endpoint(model.scenario, demand.destination, demand.source)
         spec, tasks = get_endpoint_spec(model.scenario, server), len(model.tasks_of(server))
         if spec is not None and tasks:

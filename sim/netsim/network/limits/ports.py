@@ -82,7 +82,7 @@ def check_reserved_ports(model: Model) -> Iterator[Limit]:
 
 
 @limit_rule
-def check_dynamic_ports(model: Model) -> Iterator[Limit]:
+def check_auto_assigned_port_range(model: Model) -> Iterator[Limit]:
     """Count the published ports in the range from which the swarm assigns ports."""
     dynamic = range(FIRST_DYNAMIC_PORT, LAST_DYNAMIC_PORT + 1)
     ports = [

@@ -83,7 +83,7 @@ def check_replica_set_placement(model: Model) -> Iterator[Limit]:
             Counter(task.node.name for service in services for task in model.services[service])
             for services in (spec.members, spec.voting_services)
         )
-        voters = model.count_voters(name)
+        voters = model.count_replica_set_voters(name)
         required = spec.count_required_votes(voters)
         for node in votes + members:
             remaining = votes.total() - votes[node]

@@ -12,7 +12,7 @@ from functools import cache
 from netsim.core.data_files import extract_data_table_values, load_data_table
 
 #: Hash slots for counting the flows that are interleaved at a transmitter.
-FLOW_COUNTING_BUCKETS = 64
+CONCURRENT_FLOW_HASH_BUCKETS = 64
 
 
 @cache
@@ -27,7 +27,7 @@ def hash_to_concurrent_flow_bucket(flow_hash: int) -> int:
     That count limits how many packets generic receive offload (GRO) can merge. The bucket uses
     other bits of the hash than the choice of the receiving CPU, so the two are independent.
     """
-    return (flow_hash >> 24) % FLOW_COUNTING_BUCKETS
+    return (flow_hash >> 24) % CONCURRENT_FLOW_HASH_BUCKETS
 
 
 def count_merged_packets(poll_budget: int, gap_ps: int, window_ps: int, flows: int) -> int:

@@ -19,7 +19,7 @@ from netsim.network.linux.sysctl import (
     VALID_RANGE_BY_KERNEL_SETTING,
     KernelVersion,
     change_kernel_version,
-    load_default_settings,
+    load_default_kernel_settings,
     parse_kernel_version,
 )
 from netsim.scenario.problems import (
@@ -36,7 +36,7 @@ FS_PER_PS = 1000
 DEFAULT_CPU_TIME_SLICE_PS = 3 * PS_PER_TIME_UNIT["ms"]
 
 BUILT_IN_PROFILES = ("stock", "tuned", "lab")
-INHERITABLE_PROFILE_NAMES = (*BUILT_IN_PROFILES, "zero")
+BASE_PROFILE_NAMES = (*BUILT_IN_PROFILES, "zero")
 #: Profiles that describe the reference CPU of `data/generations.yaml` and scale with `cpu_model`.
 PROFILES_SCALED_BY_CPU_MODEL = ("stock", "tuned")
 CONFIDENCE_LEVELS = ("high", "medium", "low")
@@ -52,7 +52,7 @@ OPTIONAL_STAGES = tuple(
 )
 #: Stages that are inserted after other stages on any network. Each value holds the names of those
 #: stages, and whether this applies only to virtual machines that share a NIC.
-INSERTED_STAGE_RULES: dict[str, tuple[list[str], bool]] = {
+EXTRA_STAGE_INSERTION_RULES: dict[str, tuple[list[str], bool]] = {
     name: (row["after"], row.get("guests", False))
     for name, row in _PACKET_STAGE_DEFINITIONS.items()
     if "after" in row
@@ -114,7 +114,7 @@ class HostProfile:
     description: str
     quantum_ps: int
     stages: Mapping[str, StageCost]
-    kernel: Mapping[str, float] = field(default_factory=load_default_settings)
+    kernel: Mapping[str, float] = field(default_factory=load_default_kernel_settings)
     speed: float = 1.0
 
     def cost(self, stage: str) -> StageCost:
@@ -226,7 +226,7 @@ class _ProfileParser:
                 ("base",),
                 "BAD_VALUE",
                 problem,
-                suggest_valid_names(base_name, INHERITABLE_PROFILE_NAMES),
+                suggest_valid_names(base_name, BASE_PROFILE_NAMES),
             )
         stages = dict(base.stages)
         given = data.get("stages", {})

@@ -18,9 +18,9 @@ MAX_PORT_SEARCH_ATTEMPTS, MIN_PORT_SEARCH_ATTEMPTS = 128, 16
 PORT_SEARCH_ATTEMPTS_WITH_EVICTION = 32
 HIGHEST_PORT_NUMBER = 65_535
 #: The bit of a random number that serves as a coin flip. Bit 0 of `draw_random` is always set.
-RANDOM_BOOLEAN_BIT_MASK = 1 << 1
+COIN_FLIP_BIT_MASK = 1 << 1
 #: The low bits of a random number, including those two, are not used to pick a port.
-DISCARDED_RANDOM_BITS = 8
+PORT_CHOICE_RANDOM_SHIFT_BITS = 8
 
 
 def try_evict_closing_flow(tables: ConntrackState, flow_id: int, port: int) -> bool:
@@ -34,7 +34,7 @@ def try_evict_closing_flow(tables: ConntrackState, flow_id: int, port: int) -> b
         True if the connection was evicted and the port is now free.
     """
     random_bits, state = draw_random(tables, port), tracked_flow_at(tables, flow_id).state
-    if (state != STATE_TIME_WAIT and state != STATE_CLOSE) or random_bits & RANDOM_BOOLEAN_BIT_MASK:
+    if (state != STATE_TIME_WAIT and state != STATE_CLOSE) or random_bits & COIN_FLIP_BIT_MASK:
         return False
     tables.nat_eviction_count += 1
     remove_all_flow_entries(tables, flow_id)
@@ -48,7 +48,9 @@ def get_nat_port_range(port: int) -> tuple[int, int]:
     return (600, 1023) if port < 1024 else (1024, HIGHEST_PORT_NUMBER)
 
 
-def choose_nat_port(tables: ConntrackState, nat_space: int, port: int, can_evict: int) -> int:
+def choose_nat_port(
+    tables: ConntrackState, nat_port_pool_id: int, port: int, can_evict: int
+) -> int:
     """Choose a free source port for a connection that is translated by source NAT.
 
     The original port is kept if it is free. Otherwise, up to 128 ports are tried from a random
@@ -56,23 +58,24 @@ def choose_nat_port(tables: ConntrackState, nat_space: int, port: int, can_evict
 
     Args:
         tables: The conntrack state.
-        nat_space: Identifies the group of NAT connections within which the port must be unique.
+        nat_port_pool_id: Identifies the group of NAT connections within which the port must be
+            unique.
         port: The original source port.
         can_evict: Nonzero if closing connections can be evicted, as they can since Linux 6.5.
 
     Returns:
         The port, or 0 if the search failed and the packet is dropped.
     """
-    if find_flow_by_nat_tuple(tables, nat_space, port) == NULL_ROW_INDEX:
+    if find_flow_by_nat_tuple(tables, nat_port_pool_id, port) == NULL_ROW_INDEX:
         return port
     low, high = get_nat_port_range(port)
     size = high - low + 1
     attempts = min(size, MAX_PORT_SEARCH_ATTEMPTS)
     while True:
-        start = draw_random(tables, port) >> DISCARDED_RANDOM_BITS
+        start = draw_random(tables, port) >> PORT_CHOICE_RANDOM_SHIFT_BITS
         for i in range(attempts):
             candidate = low + (start + i) % size
-            flow_id = find_flow_by_nat_tuple(tables, nat_space, candidate)
+            flow_id = find_flow_by_nat_tuple(tables, nat_port_pool_id, candidate)
             if flow_id == NULL_ROW_INDEX or (
                 can_evict
                 and attempts - i <= PORT_SEARCH_ATTEMPTS_WITH_EVICTION

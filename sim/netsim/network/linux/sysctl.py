@@ -60,12 +60,12 @@ def _load_sysctls() -> Mapping[str, Mapping[str, Any]]:
 
 
 @cache
-def load_default_settings() -> Mapping[str, float]:
+def load_default_kernel_settings() -> Mapping[str, float]:
     """Return the default kernel version and sysctl values, for host profiles that set none."""
-    return _get_version_defaults(KernelVersion(_load_sysctls()["version"]["value"]))
+    return _get_kernel_version_defaults(KernelVersion(_load_sysctls()["version"]["value"]))
 
 
-def _get_version_defaults(version: KernelVersion) -> Mapping[str, float]:
+def _get_kernel_version_defaults(version: KernelVersion) -> Mapping[str, float]:
     """Return the default settings of a kernel version."""
     older = {
         name: change["value"]
@@ -81,19 +81,19 @@ def change_kernel_version(kernel: Mapping[str, float], version: KernelVersion) -
 
     Settings that had the old version's default value get the new version's default.
     """
-    old = _get_version_defaults(KernelVersion(kernel["version"]))
-    new = _get_version_defaults(version)
+    old = _get_kernel_version_defaults(KernelVersion(kernel["version"]))
+    new = _get_kernel_version_defaults(version)
     return {name: new[name] if kernel[name] == old[name] else kernel[name] for name in kernel}
 
 
-def scale_to_memory(kernel: Mapping[str, float], memory_bytes: int) -> dict[str, float]:
+def scale_sysctls_to_memory(kernel: Mapping[str, float], memory_bytes: int) -> dict[str, float]:
     """Return a copy of the kernel settings, adjusted to a machine with `memory_bytes` of RAM.
 
     Linux derives the defaults of some limits, such as tcp_max_tw_buckets, from the memory size.
     These are lowered on a small machine. Settings that differ from the kernel version's default are
     kept.
     """
-    defaults, scaled = _get_version_defaults(KernelVersion(kernel["version"])), dict(kernel)
+    defaults, scaled = _get_kernel_version_defaults(KernelVersion(kernel["version"])), dict(kernel)
     for name, row in _load_sysctls().items():
         if "memory" in row and kernel[name] == defaults[name]:
             limit = memory_bytes // row["memory"]["bytes_per_unit"]

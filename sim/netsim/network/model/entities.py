@@ -18,7 +18,7 @@ from netsim.network.drivers.registry import (
     INGRESS_NETWORK_NAME,
     get_network_driver,
 )
-from netsim.network.linux.sysctl import load_default_settings
+from netsim.network.linux.sysctl import load_default_kernel_settings
 from netsim.network.node import OUTSIDE_ENDPOINT, SwarmNode, nic_tx_queue_name, parallel_link_names
 from netsim.network.traffic import TrafficKind
 from netsim.scenario.schema.networks import NetworkSpec
@@ -194,7 +194,11 @@ class Model:
 
     def get_kernel_settings(self, node: str | None) -> Mapping[str, float]:
         """Return a node's kernel version and sysctls. Hosts outside the swarm have the defaults."""
-        return self.nodes[node].profile.kernel if node in self.nodes else load_default_settings()
+        return (
+            self.nodes[node].profile.kernel
+            if node in self.nodes
+            else load_default_kernel_settings()
+        )
 
     def tasks_of(self, name: str) -> list[Task]:
         """Return the tasks of a service or container, or an empty list for any other name."""
@@ -202,7 +206,7 @@ class Model:
             return self.services[name]
         return [self.containers[name]] if name in self.containers else []
 
-    def count_voters(self, replica_set: str) -> int:
+    def count_replica_set_voters(self, replica_set: str) -> int:
         """Return how many tasks can vote for a replica set's primary when none has failed.
 
         `replica_set` is a name in the scenario's `replica_sets`, such as a replicated database.
@@ -213,7 +217,7 @@ class Model:
             for name in self.scenario.replica_sets[replica_set].voting_services
         )
 
-    def find_first_primary(self, replica_set: str) -> Task | None:
+    def find_initial_replica_set_primary(self, replica_set: str) -> Task | None:
         """Return the task that starts as a replica set's primary, or None if it has no task."""
         members = self.scenario.replica_sets[replica_set].members
         return next((task for name in members for task in self.services[name]), None)

@@ -58,7 +58,7 @@ def pmtu_black_hole_threshold_bytes(
     return max_bytes if driver.mtu(network, node.nic.mtu) > max_bytes else None
 
 
-def find_mesh_path_mtu_bytes(model: Model, entry: SwarmNode | None = None) -> int | None:
+def find_routing_mesh_path_mtu_bytes(model: Model, entry: SwarmNode | None = None) -> int | None:
     """Return the MTU that external clients must discover by ICMP to send through the routing mesh.
 
     Args:
@@ -86,7 +86,7 @@ def find_mesh_path_mtu_bytes(model: Model, entry: SwarmNode | None = None) -> in
 
 def iter_packets_needing_fragmentation(model: Model) -> Iterator[LargestPacket]:
     """Yield the largest packet of each network whose full-size packets the sender must fragment."""
-    for deployed_network, nodes in _iter_networks_with_sample_nodes(model):
+    for deployed_network, nodes in _iter_networks_with_one_node_per_nic(model):
         driver, network, packets = deployed_network.driver, deployed_network.spec, []
         if not driver.can_fragment(network):
             continue
@@ -105,7 +105,7 @@ def iter_packets_needing_fragmentation(model: Model) -> Iterator[LargestPacket]:
             )
 
 
-def _iter_networks_with_sample_nodes(
+def _iter_networks_with_one_node_per_nic(
     model: Model,
 ) -> Iterator[tuple[DeployedNetwork, list[SwarmNode]]]:
     """Yield each network that sends packets between nodes, with a list of its nodes.
@@ -122,7 +122,9 @@ def _iter_networks_with_sample_nodes(
                 kinds.setdefault((node.group, node.is_virtual_machine), node)
             samples = list(kinds.values())
             if deployed_network.driver.has_parent:  # It is bound to the NIC, and bypasses a VPN.
-                samples = [replace(node, vpn=None, private_mtu_bytes=None) for node in samples]
+                samples = [
+                    replace(node, vpn=None, inter_node_interface_mtu_bytes=None) for node in samples
+                ]
             yield deployed_network, samples
 
 
@@ -131,7 +133,7 @@ def iter_largest_packet_per_network(model: Model) -> Iterator[LargestPacket]:
 
     Path MTU discovery and fragmentation limit a packet to the MTU of its sender's NIC.
     """
-    for deployed_network, nodes in _iter_networks_with_sample_nodes(model):
+    for deployed_network, nodes in _iter_networks_with_one_node_per_nic(model):
         sizes = [
             (deployed_network.driver.underlay_mtu(deployed_network.spec, node.nic.mtu), node)
             for node in nodes

@@ -14,7 +14,11 @@ from netsim.network.linux.host_profile import (
     StageCost,
     load_profile,
 )
-from netsim.network.linux.sysctl import KernelVersion, change_kernel_version, scale_to_memory
+from netsim.network.linux.sysctl import (
+    KernelVersion,
+    change_kernel_version,
+    scale_sysctls_to_memory,
+)
 from netsim.network.model.entities import SwarmNode
 from netsim.network.model.fabric import check_rack_and_site_labels
 from netsim.network.model.problems import ModelProblems
@@ -40,10 +44,12 @@ def build_nodes(scenario: Scenario, problems: ModelProblems) -> dict[str, SwarmN
         profile = profiles[spec.profile]
         if profile is None:
             continue
-        private_mtu_bytes = scenario.underlay.mtu
+        inter_node_interface_mtu_bytes = scenario.underlay.mtu
         if vpn is not None:
             profile = _add_vpn_cost(profile, vpn)
-            private_mtu_bytes = private_mtu_bytes or vpn.get_default_mtu_bytes(spec.nic.mtu)
+            inter_node_interface_mtu_bytes = (
+                inter_node_interface_mtu_bytes or vpn.get_default_mtu_bytes(spec.nic.mtu)
+            )
         if spec.cpu_model is not None and spec.profile in PROFILES_SCALED_BY_CPU_MODEL:
             profile = scale_to_cpu_generation(profile, spec.cpu_model)
         if spec.kernel is not None:
@@ -51,7 +57,7 @@ def build_nodes(scenario: Scenario, problems: ModelProblems) -> dict[str, SwarmN
                 profile, kernel=change_kernel_version(profile.kernel, KernelVersion(spec.kernel))
             )
         if spec.memory is not None:
-            profile = replace(profile, kernel=scale_to_memory(profile.kernel, spec.memory))
+            profile = replace(profile, kernel=scale_sysctls_to_memory(profile.kernel, spec.memory))
         for i in range(spec.count):
             labels = {
                 key: value for key in spec.labels if (value := spec.label(key, i)) is not None
@@ -79,7 +85,7 @@ def build_nodes(scenario: Scenario, problems: ModelProblems) -> dict[str, SwarmN
                 hostname=spec.hostname(group, i),
                 engine_labels=spec.engine_labels,
                 vpn=vpn,
-                private_mtu_bytes=private_mtu_bytes,
+                inter_node_interface_mtu_bytes=inter_node_interface_mtu_bytes,
                 hypervisor_nic=scenario.hypervisors[machine].nic
                 if name in hypervisor_by_node
                 else None,

@@ -7,7 +7,7 @@ from typing import Literal
 from pydantic import BaseModel, ConfigDict, Field
 
 from netsim.network.model.entities import Model
-from netsim.network.model.mtu_checks import find_mesh_path_mtu_bytes
+from netsim.network.model.mtu_checks import find_routing_mesh_path_mtu_bytes
 from netsim.network.traffic import TrafficKind
 
 CLUSTER_MANAGEMENT_PORT = 2377
@@ -44,16 +44,16 @@ def list_required_ports(model: Model) -> list[RequiredPort]:
     if scenario.cluster_store is None:
         add("control", "tcp", CLUSTER_MANAGEMENT_PORT, scope="managers")
     add("gossip", "tcp udp", GOSSIP_PORT)
-    if overlays := list_networks_with_traffic(model, TrafficKind.OVERLAY):
+    if overlays := list_networks_by_traffic_kind(model, TrafficKind.OVERLAY):
         add("vxlan", "udp", scenario.swarm.data_path_port, networks=overlays)
-    if encrypted := list_networks_with_traffic(model, TrafficKind.ESP):
+    if encrypted := list_networks_by_traffic_kind(model, TrafficKind.ESP):
         add("esp", "esp", None, networks=encrypted)
-    if find_mesh_path_mtu_bytes(model) is not None:
+    if find_routing_mesh_path_mtu_bytes(model) is not None:
         add("icmp", "icmp", None, scope="clients", networks=[model.ingress_network])
     return ports
 
 
-def list_networks_with_traffic(model: Model, traffic: int) -> list[str]:
+def list_networks_by_traffic_kind(model: Model, traffic: int) -> list[str]:
     """Return the names of the networks that send a given kind of traffic between nodes.
 
     `traffic` is a `TrafficKind` mask, such as VXLAN or ESP. Networks without tasks are left out.

@@ -2,7 +2,8 @@
 
 A `Blockage` needs no fault: the swarm deploys and looks healthy, but some connections fail. The
 simulation applies its rules from the start, `check` reports it, and the advice simulates its
-repairs. To add a kind, write a function that yields blockages and call it in `list_blockages`.
+repairs. To add a kind, write a function that yields blockages and call it in
+`list_traffic_blockages`.
 """
 
 from __future__ import annotations
@@ -12,11 +13,11 @@ from typing import Any, NamedTuple
 
 from netsim.core.cause import Cause
 from netsim.core.messages import Message, message
-from netsim.network.drivers.bridge import GATEWAY_MODE_OPTION, has_gateway_options
+from netsim.network.drivers.bridge import GATEWAY_MODE_OPTION, sets_gateway_mode_or_masquerade
 from netsim.network.model.entities import Model, cached_per_model
-from netsim.network.model.required_ports import list_networks_with_traffic
+from netsim.network.model.required_ports import list_networks_by_traffic_kind
 from netsim.network.path.reachability import HOST_NETWORK_NAME, Reachability
-from netsim.network.path.reachability_checks import iter_reachabilities
+from netsim.network.path.reachability_checks import iter_reachability_by_sender_node
 from netsim.network.traffic import TRAFFIC_BY_FIREWALL_RULE, DropRule, TrafficKind
 from netsim.scenario.engine_defects import load_engine_defects
 from netsim.scenario.engine_versions import get_release_sort_key
@@ -60,7 +61,7 @@ class Blockage(NamedTuple):
 
 
 @cached_per_model
-def list_blockages(model: Model) -> list[Blockage]:
+def list_traffic_blockages(model: Model) -> list[Blockage]:
     """Return the node and network settings that drop or refuse traffic for the whole run.
 
     The scenario's injected faults are not included.
@@ -68,7 +69,7 @@ def list_blockages(model: Model) -> list[Blockage]:
     return [
         *_find_nodes_without_ipvs(model),
         *_find_broken_checksum_offloads(model),
-        *_find_closed_bridges(model),
+        *_find_bridges_blocking_traffic(model),
         *_find_incompatible_engine_releases(model),
     ]
 
@@ -78,7 +79,7 @@ def list_permanent_drop_rules(model: Model) -> tuple[DropRule, ...]:
 
     They result from node settings and Docker Engine defects, not from injected faults.
     """
-    return tuple(rule for blockage in list_blockages(model) for rule in blockage.rules)
+    return tuple(rule for blockage in list_traffic_blockages(model) for rule in blockage.rules)
 
 
 def _find_nodes_without_ipvs(model: Model) -> Iterator[Blockage]:
@@ -93,7 +94,7 @@ def _find_nodes_without_ipvs(model: Model) -> Iterator[Blockage]:
     nodes = {name: node.index for name, node in model.nodes.items() if node.group in groups}
     targets = {
         model.tasks[reach.candidates[0]].endpoint: None
-        for source_node, reach in iter_reachabilities(model)
+        for source_node, reach in iter_reachability_by_sender_node(model)
         if reach.balancer and reach.candidates
         if nodes.keys() & (reach.entry_nodes or (source_node,))
     }
@@ -135,7 +136,7 @@ def _find_broken_checksum_offloads(model: Model) -> Iterator[Blockage]:
         return
     groups = list(offloads_by_group)
     senders = frozenset(node.index for node in model.nodes.values() if node.group in groups)
-    networks = list_networks_with_traffic(model, TrafficKind.VXLAN)
+    networks = list_networks_by_traffic_kind(model, TrafficKind.VXLAN)
     values: dict[PathTuple, Any] = {
         ("nodes", group, "nic", "offloads"): tuple(o for o in offloads if o != CHECKSUM_OFFLOAD)
         for group, offloads in offloads_by_group.items()
@@ -154,17 +155,17 @@ def _find_incompatible_engine_releases(model: Model) -> Iterator[Blockage]:
     """Yield each known defect that drops traffic between the nodes' Docker Engine releases."""
     releases = {group: model.scenario.release(group) for group in model.scenario.nodes}
     for defect in load_engine_defects():
-        if defect.drops is None or not defect.occurs_with(releases.values()):
+        if defect.drops is None or not defect.affects_swarm_with_releases(releases.values()):
             continue
         fixes = {
             group: fixed
             for group, release in releases.items()
-            if (fixed := defect.find_fixed_release(release))
+            if (fixed := defect.find_release_with_fix(release))
         }
         others = {release for group, release in releases.items() if group not in fixes}
         affected = frozenset(node.index for node in model.nodes.values() if node.group in fixes)
         traffic = TRAFFIC_BY_FIREWALL_RULE[defect.drops]
-        networks = list_networks_with_traffic(model, traffic)
+        networks = list_networks_by_traffic_kind(model, traffic)
         text = message(
             "docker_release.mixed",
             affected=sorted({releases[group] for group in fixes}),
@@ -183,10 +184,10 @@ def _find_incompatible_engine_releases(model: Model) -> Iterator[Blockage]:
         )
 
 
-def _find_closed_bridges(model: Model) -> Iterator[Blockage]:
+def _find_bridges_blocking_traffic(model: Model) -> Iterator[Blockage]:
     """Report each bridge network whose gateway mode or masquerading makes connections fail."""
-    if any(map(has_gateway_options, model.scenario.networks.values())):
-        failing = (reach for _, reach in iter_reachabilities(model) if reach.failure)
+    if any(map(sets_gateway_mode_or_masquerade, model.scenario.networks.values())):
+        failing = (reach for _, reach in iter_reachability_by_sender_node(model) if reach.failure)
         blockages = (_explain_bridge_failure(model, reach) for reach in failing)
         yield from {blockage.cause: blockage for blockage in blockages}.values()
 

@@ -46,7 +46,7 @@ class DeviceChain(NamedTuple):
         return self._replace(direction=OUTBOUND if is_outbound else INBOUND)
 
 
-class NodeVisit(NamedTuple):
+class DevicesPassedOnNode(NamedTuple):
     """The devices that a packet passes on one node.
 
     Attributes:
@@ -60,22 +60,24 @@ class NodeVisit(NamedTuple):
     balancer: tuple[DeviceChain, ...] = ()
 
 
-class DeviceRoute(NamedTuple):
+class PacketRouteThroughDevices(NamedTuple):
     """The nodes that a packet visits in order, each with the devices that it passes there.
 
     `entry` is the node at which the packet enters the routing mesh, if it does.
     """
 
-    visits: tuple[NodeVisit, ...]
+    visits: tuple[DevicesPassedOnNode, ...]
     entry: SwarmNode | None
 
-    def reverse(self) -> DeviceRoute:
+    def reverse(self) -> PacketRouteThroughDevices:
         """Return the nodes and devices that the reply passes, in the opposite order."""
         visits = (
-            NodeVisit(node, tuple(chain.reverse() for chain in reversed(balancer + chains)))
+            DevicesPassedOnNode(
+                node, tuple(chain.reverse() for chain in reversed(balancer + chains))
+            )
             for node, chains, balancer in reversed(self.visits)
         )
-        return DeviceRoute(tuple(visits), self.entry)
+        return PacketRouteThroughDevices(tuple(visits), self.entry)
 
 
 def list_device_crossings(chains: tuple[DeviceChain, ...], *, is_new: bool) -> DeviceCrossings:
@@ -84,19 +86,19 @@ def list_device_crossings(chains: tuple[DeviceChain, ...], *, is_new: bool) -> D
     `is_new` says whether the packet is the first of its connection.
     """
     return tuple(
-        crossing if chain.is_forwarded else _remove_forwarding(crossing)
+        crossing if chain.is_forwarded else _without_ip_forwarding_stage(crossing)
         for chain in chains
         for crossing in cross(chain.devices, chain.direction, chain.network, is_new=is_new)
     )
 
 
-def _remove_forwarding(crossing: DeviceCrossing) -> DeviceCrossing:
+def _without_ip_forwarding_stage(crossing: DeviceCrossing) -> DeviceCrossing:
     return crossing._replace(stages=tuple(s for s in crossing.stages if s != FORWARDING_STAGE))
 
 
-def plan_device_route(
+def plan_route_through_devices(
     model: Model, reachability: Reachability, src: str, dst: str, entry_node: str | None
-) -> DeviceRoute:
+) -> PacketRouteThroughDevices:
     """Work out which nodes and network devices a request passes from `src` to `dst`.
 
     Args:
@@ -118,38 +120,45 @@ def plan_device_route(
     # These take a container to a port of a remote or local node. Nodes need no such devices.
     to_remote_port = DeviceChain(egress.name, egress.driver.egress_devices(egress.spec), OUTBOUND)
     to_local_port = DeviceChain(egress.name, egress.driver.host_devices(egress.spec), OUTBOUND)
-    visits: tuple[NodeVisit, ...]
+    visits: tuple[DevicesPassedOnNode, ...]
     if kind in ("ingress", "vip") and isinstance(driver, IngressDriver):
         sandbox = DeviceChain(
             name, driver.sandbox_devices(spec), INBOUND, is_forwarded=kind == "ingress"
         )
         in_task = (DeviceChain(name, driver.task_devices(spec), INBOUND),)
         if kind == "vip":  # The client enters the mesh on its own node.
-            visits = _plan_visits_across_network(
+            visits = _plan_devices_between_endpoints(
                 network, client, server, (to_local_port, sandbox), in_task
             )
         else:
-            visits = _plan_visits_across_network(network, entry, server, (sandbox,), in_task)
+            visits = _plan_devices_between_endpoints(network, entry, server, (sandbox,), in_task)
             if len(visits) == 1:
-                visits = (NodeVisit(server, visits[0].chains[1:], balancer=(sandbox,)),)
-            visits = (NodeVisit(client, (to_remote_port,)), *visits)
+                visits = (DevicesPassedOnNode(server, visits[0].chains[1:], balancer=(sandbox,)),)
+            visits = (DevicesPassedOnNode(client, (to_remote_port,)), *visits)
     elif kind == "host":
         published = DeviceChain(name, driver.published_port_devices(spec), INBOUND)
-        visits = NodeVisit(client, (to_remote_port,)), NodeVisit(server, (published,))
+        visits = (
+            DevicesPassedOnNode(client, (to_remote_port,)),
+            DevicesPassedOnNode(server, (published,)),
+        )
     elif kind in ("vip", "direct"):
         to_ipvs = (DeviceChain(name, driver.vip_devices(spec), OUTBOUND),) if kind == "vip" else ()
-        visits = _plan_visits_across_network(network, client, server, to_ipvs, ())
+        visits = _plan_devices_between_endpoints(network, client, server, to_ipvs, ())
     elif client is not None and client is server:
         leaving = to_remote_port if reachability.uses_container_address else to_local_port
-        visits = (NodeVisit(client, (leaving, _plan_same_node_chain(network, kind))),)
+        visits = (
+            DevicesPassedOnNode(client, (leaving, _plan_node_to_container_devices(network, kind))),
+        )
     else:
         to_nic = DeviceChain(name, driver.egress_devices(spec), OUTBOUND)
-        visits = NodeVisit(client, (to_nic,)), NodeVisit(server, ())
+        visits = DevicesPassedOnNode(client, (to_nic,)), DevicesPassedOnNode(server, ())
     is_between_node_addresses = not (driver.has_parent or egress.driver.has_parent)
-    return DeviceRoute(_add_vpn(visits) if is_between_node_addresses else visits, entry)
+    return PacketRouteThroughDevices(
+        _add_vpn_devices(visits) if is_between_node_addresses else visits, entry
+    )
 
 
-def _add_vpn(visits: tuple[NodeVisit, ...]) -> tuple[NodeVisit, ...]:
+def _add_vpn_devices(visits: tuple[DevicesPassedOnNode, ...]) -> tuple[DevicesPassedOnNode, ...]:
     """Add the nodes' VPN, if they have one, wherever a packet goes from one node to another."""
     result = list(visits)
     for index in range(1, len(visits)):
@@ -166,13 +175,13 @@ def _add_vpn(visits: tuple[NodeVisit, ...]) -> tuple[NodeVisit, ...]:
     return tuple(result)
 
 
-def _plan_visits_across_network(
+def _plan_devices_between_endpoints(
     network: DeployedNetwork,
     sender: SwarmNode | None,
     receiver: SwarmNode | None,
     before: tuple[DeviceChain, ...],
     after: tuple[DeviceChain, ...],
-) -> tuple[NodeVisit, ...]:
+) -> tuple[DevicesPassedOnNode, ...]:
     """Return the devices that a packet passes on each node between two endpoints of a network.
 
     `before` are additional devices on the sender's node, and `after` on the receiver's.
@@ -180,15 +189,15 @@ def _plan_visits_across_network(
     name, driver, spec = network.name, network.driver, network.spec
     if sender is not None and sender is receiver and not driver.needs_hairpin(spec):
         local = DeviceChain(name, driver.local_devices(spec), OUTBOUND, is_symmetric=True)
-        return (NodeVisit(sender, (*before, local, *after)),)
+        return (DevicesPassedOnNode(sender, (*before, local, *after)),)
     devices = driver.underlay_devices(spec)
     return (
-        NodeVisit(sender, (*before, DeviceChain(name, devices, OUTBOUND))),
-        NodeVisit(receiver, (DeviceChain(name, devices, INBOUND), *after)),
+        DevicesPassedOnNode(sender, (*before, DeviceChain(name, devices, OUTBOUND))),
+        DevicesPassedOnNode(receiver, (DeviceChain(name, devices, INBOUND), *after)),
     )
 
 
-def _plan_same_node_chain(network: DeployedNetwork, kind: str) -> DeviceChain:
+def _plan_node_to_container_devices(network: DeployedNetwork, kind: str) -> DeviceChain:
     """Return the devices between a process on a node and a container on the same node.
 
     `kind` is the `Reachability.kind` of the connection, which determines the direction.

@@ -169,11 +169,11 @@ def _resolve_node_port(
         (),
         network,
         egress_network=egress_network,
-        failure=failure or _get_host_port_failure(model, network),
+        failure=failure or _refused_if_bridge_is_routed(model, network),
     )
 
 
-def _get_host_port_failure(model: Model, network: str) -> Literal["refused"] | None:
+def _refused_if_bridge_is_routed(model: Model, network: str) -> Literal["refused"] | None:
     """Return "refused" if a network's published ports are not open at the node's addresses."""
     return "refused" if get_bridge_gateway_mode(model.networks[network].spec) == "routed" else None
 
@@ -434,7 +434,7 @@ def _resolve_node_to_localhost(model: Model, src: str, port: str) -> Reachabilit
         if network is not None and model.networks[network].driver.publishes_ports:
             names, failure = (
                 tuple(task.name for task in tasks),
-                _get_host_port_failure(model, network),
+                _refused_if_bridge_is_routed(model, network),
             )
             return Reachability("proxy", None, names, (), network, failure=failure)
     raise UnreachableError(
@@ -559,7 +559,7 @@ def update_cached_reachability(model: Model, task: Task) -> None:
         _networks_of_services(model)[task.service].update(task.networks)
 
 
-def depends_on_source_node(model: Model, network: str) -> bool:
+def reachability_depends_on_source_node(model: Model, network: str) -> bool:
     """Return whether the containers that a source can reach on a network depend on its node."""
     near, far = (
         _isolation_reason(model, model.networks[network], same_node=same) for same in (True, False)

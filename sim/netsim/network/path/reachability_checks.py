@@ -20,8 +20,8 @@ from netsim.scenario.schema.targets import list_targets
 
 def check_reachability(model: Model, problems: ModelProblems) -> None:
     """Report each workload or call that has no network path to its target."""
-    for path, source, target in _connections_to_check(model):
-        for name in _representative_sources(model, source):
+    for path, source, target in _connections_to_check_reachability(model):
+        for name in _sample_sender_per_node(model, source):
             try:
                 determine_how_target_is_reached(model, name, target)
             except UnreachableError as error:
@@ -30,7 +30,7 @@ def check_reachability(model: Model, problems: ModelProblems) -> None:
                 break
 
 
-def iter_reachabilities(model: Model) -> Iterator[tuple[str, Reachability]]:
+def iter_reachability_by_sender_node(model: Model) -> Iterator[tuple[str, Reachability]]:
     """Yield each node (or "outside") that sends requests, with how it reaches their target."""
     for _, source, client in iter_clients(model.scenario):
         senders = {task.node.name: task.name for task in model.tasks_of(source)} or {source: source}
@@ -39,7 +39,7 @@ def iter_reachabilities(model: Model) -> Iterator[tuple[str, Reachability]]:
                 yield node, determine_how_target_is_reached(model, sender, target)
 
 
-def _connections_to_check(model: Model) -> Iterator[tuple[PathTuple, str, str]]:
+def _connections_to_check_reachability(model: Model) -> Iterator[tuple[PathTuple, str, str]]:
     """Yield the scenario path, source and target of each connection whose reachability is in doubt.
 
     Calls between services that have VIPs and use only overlay networks need no check and are
@@ -62,7 +62,7 @@ def _is_overlay_vip_service(model: Model, endpoint: str) -> bool:
     return all(model.networks[name].driver.has_load_balancer for name in spec.networks)
 
 
-def _representative_sources(model: Model, source: str) -> list[str]:
+def _sample_sender_per_node(model: Model, source: str) -> list[str]:
     """Return the names of the senders from which to test that `source` can reach a target.
 
     For a service, this is one task per node, because reachability can depend on the node. A single

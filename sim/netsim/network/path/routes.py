@@ -17,10 +17,14 @@ from netsim.network.model.entities import (
 )
 from netsim.network.model.mtu_checks import (
     INTERNET_MTU_BYTES,
-    find_mesh_path_mtu_bytes,
+    find_routing_mesh_path_mtu_bytes,
     pmtu_black_hole_threshold_bytes,
 )
-from netsim.network.path.device_route import DeviceRoute, list_device_crossings, plan_device_route
+from netsim.network.path.device_route import (
+    PacketRouteThroughDevices,
+    list_device_crossings,
+    plan_route_through_devices,
+)
 from netsim.network.path.reachability import HOST_NETWORK_NAME, Reachability
 from netsim.network.path_builder import TCP_IP_HEADER_BYTES, PathBuilder
 from netsim.network.stage import LinkSpec, PacketPath
@@ -48,7 +52,7 @@ def build_request_packet_path(
         is_new: Build the path of a connection's first packet.
         udp: Build the path of a datagram.
     """
-    route = plan_device_route(model, reachability, src, dst, entry_node)
+    route = plan_route_through_devices(model, reachability, src, dst, entry_node)
     return _build_path(model, reachability, route, is_new=is_new, udp=udp)
 
 
@@ -60,14 +64,14 @@ def build_reply_packet_path(
     `reachability` says how the request reached the backend. `entry_node` is the node at which it
     entered the routing mesh, or None if it did not.
     """
-    route = plan_device_route(model, reachability, src, dst, entry_node)
+    route = plan_route_through_devices(model, reachability, src, dst, entry_node)
     return _build_path(model, reachability, route.reverse())
 
 
 def _build_path(
     model: Model,
     reachability: Reachability,
-    route: DeviceRoute,
+    route: PacketRouteThroughDevices,
     *,
     is_new: bool = False,
     udp: bool = False,
@@ -81,7 +85,7 @@ def _build_path(
         _path_mtu_bytes(model, reachability, visits[0].node, visits[-1].node, route.entry, udp=udp),
         udp=udp,
         can_fragment=network.driver.can_fragment(network.spec),
-        find_black_hole_bytes=partial(pmtu_black_hole_threshold_bytes, network),
+        find_pmtu_black_hole_bytes=partial(pmtu_black_hole_threshold_bytes, network),
     )
     for index, visit in enumerate(visits):
         if index:
@@ -96,7 +100,7 @@ def _build_path(
             host.send(path, crossings, is_new=is_new)
         elif index < len(visits) - 1:
             host.forward(path, crossings)
-            if visits[0].node is None and find_mesh_path_mtu_bytes(model, visit.node):
+            if visits[0].node is None and find_routing_mesh_path_mtu_bytes(model, visit.node):
                 link = path.stages[-1]
                 path.stages[-1] = link._replace(traffic_kind=link.traffic_kind | TrafficKind.ICMP)
         else:
@@ -142,7 +146,7 @@ def _path_mtu_bytes(
         mtus += [node.nic.mtu for node in nodes]
     is_tunneled = entry is None and driver.can_fragment(network)
     if sender and receiver and sender is not receiver and not (is_tunneled or driver.has_parent):
-        mtus += filter(None, (node.private_mtu_bytes for node in nodes))
+        mtus += filter(None, (node.inter_node_interface_mtu_bytes for node in nodes))
     if reachability.egress_network != HOST_NETWORK_NAME and sender is not None:
         egress = model.networks[reachability.egress_network]
         mtus.append(egress.driver.mtu(egress.spec, sender.nic.mtu))

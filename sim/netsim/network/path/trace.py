@@ -117,7 +117,7 @@ def _build_packet_path_trace_rows(
     packets = max(1, -(-payload_bytes // path.mss_bytes))
     for stage in path.stages:
         overhead += stage.bytes_added
-        if payload_bytes <= stage.free_up_to_bytes:
+        if payload_bytes <= stage.skip_up_to_payload_bytes:
             continue
         ps = (
             stage.fixed_ps

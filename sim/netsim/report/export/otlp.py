@@ -11,7 +11,7 @@ from typing import Any
 
 from netsim.report.html.network_layers import find_network_layer_of_packet_stage
 from netsim.results.records.attempt_trace import (
-    SAMPLING_BITS,
+    TRACE_SAMPLING_RANDOM_BITS,
     AttemptTrace,
     RequestTrace,
     TraceLocation,
@@ -37,7 +37,7 @@ def format_otlp_lines(traces: Sequence[RequestTrace], scenario: str, start_unix_
     lines = []
     for trace in traces:
         if all(attempt.end_ps is not None for attempt in _iter_attempts(trace.attempts)):
-            digits = SAMPLING_BITS // 4
+            digits = TRACE_SAMPLING_RANDOM_BITS // 4
             trace_id = f"{prefix[: 32 - digits]}{trace.randomness:0{digits}x}"
             state = f"ot=th:{f'{trace.threshold:0{digits}x}'.rstrip('0') or 0}"
             writer = _TraceWriter(trace_id, state, start_unix_s * 10**9)
@@ -62,7 +62,7 @@ def _format_attributes(attributes: Mapping[str, str | int | None]) -> list[dict[
 
 
 @dataclass(frozen=True, slots=True)
-class _Parent:
+class _ParentSpan:
     """The parent of new spans in a trace: its span ID, and the task that records the spans."""
 
     span_id: str
@@ -85,7 +85,7 @@ class _TraceWriter:
         """Add a root span for a workload's request, and the spans of all attempts below it."""
         first, last = trace.attempts[0], trace.attempts[-1]
         root = self._add_span(
-            _Parent("", first.client),
+            _ParentSpan("", first.client),
             (_INTERNAL, f"{trace.workload} {first.route}".strip()),
             (first.start_ps, last.end_ps or 0),
             {"error.type": _get_error(last)},
@@ -122,25 +122,25 @@ class _TraceWriter:
 
         Return the ID of the span under which the calls that this attempt makes belong.
         """
-        parent = _Parent(parent_id, attempt.client)
+        parent = _ParentSpan(parent_id, attempt.client)
         if not attempt.is_delivery:
             parent = self._add_client_span(attempt, parent)
             self._add_layer_spans(parent, attempt.start_ps, attempt.request_breakdown_ps)
             self._add_layer_spans(parent, attempt.server_end_ps or 0, attempt.response_breakdown_ps)
         if attempt.server_start_ps is not None:
             if attempt.is_delivery or not attempt.queue:  # A broker records no spans.
-                parent = self._add_server_span(attempt, _Parent(parent.span_id, attempt.server))
+                parent = self._add_server_span(attempt, _ParentSpan(parent.span_id, attempt.server))
             self._add_layer_spans(parent, attempt.server_start_ps, attempt.work_breakdown_ps or {})
         return parent.span_id
 
-    def _add_client_span(self, attempt: AttemptTrace, parent: _Parent) -> _Parent:
+    def _add_client_span(self, attempt: AttemptTrace, parent: _ParentSpan) -> _ParentSpan:
         attributes: dict[str, str | int | None] = {
             "server.address": attempt.server.service,
             "error.type": _get_error(attempt),
         }
         if attempt.queue:
             kind_and_name = _PRODUCER, f"send {attempt.queue}"
-            attributes |= _describe_message(attempt, "send")
+            attributes |= _build_messaging_span_attributes(attempt, "send")
         else:
             kind_and_name = _CLIENT, f"GET {attempt.route or '/'}"
             has_error_response = attempt.has_server_failed and attempt.response_breakdown_ps
@@ -154,7 +154,7 @@ class _TraceWriter:
         times_ps = attempt.start_ps, attempt.end_ps or 0
         return self._add_span(parent, kind_and_name, times_ps, attributes)
 
-    def _add_server_span(self, attempt: AttemptTrace, parent: _Parent) -> _Parent:
+    def _add_server_span(self, attempt: AttemptTrace, parent: _ParentSpan) -> _ParentSpan:
         start_ps, end_ps = attempt.server_start_ps or 0, attempt.server_end_ps
         has_failed = attempt.has_server_failed or end_ps is None  # Then its task has died.
         attributes: dict[str, str | int | None] = {
@@ -163,7 +163,7 @@ class _TraceWriter:
         }
         if attempt.is_delivery:
             kind_and_name = _CONSUMER, f"process {attempt.queue}"
-            attributes |= _describe_message(attempt, "process")
+            attributes |= _build_messaging_span_attributes(attempt, "process")
         else:
             kind_and_name = _SERVER, f"GET {attempt.route or '/'}"
             attributes["http.request.method"] = "GET"
@@ -171,7 +171,7 @@ class _TraceWriter:
         return self._add_span(parent, kind_and_name, times_ps, attributes)
 
     def _add_layer_spans(
-        self, parent: _Parent, start_ps: int, stages_ps: Mapping[str, int]
+        self, parent: _ParentSpan, start_ps: int, stages_ps: Mapping[str, int]
     ) -> None:
         """Add one child span to `parent` for each network layer, such as VXLAN.
 
@@ -187,11 +187,11 @@ class _TraceWriter:
 
     def _add_span(
         self,
-        parent: _Parent,
+        parent: _ParentSpan,
         kind_and_name: tuple[int, str],
         times_ps: tuple[int, int],
         attributes: Mapping[str, str | int | None],
-    ) -> _Parent:
+    ) -> _ParentSpan:
         self.span_count += 1
         span_id = f"{self.trace_id[-8:]}{self.span_count:08x}"
         start_ns, end_ns = (self.origin_ns + time_ps // _PS_PER_NS for time_ps in times_ps)
@@ -208,12 +208,12 @@ class _TraceWriter:
             "status": {"code": _STATUS_CODE_ERROR} if attributes.get("error.type") else None,
         }
         self.spans[parent.location].append({key: value for key, value in span.items() if value})
-        return _Parent(span_id, parent.location)
+        return _ParentSpan(span_id, parent.location)
 
 
 def _get_error(attempt: AttemptTrace) -> str | None:
     return None if attempt.outcome == "completed" else attempt.outcome
 
 
-def _describe_message(attempt: AttemptTrace, operation: str) -> dict[str, str]:
+def _build_messaging_span_attributes(attempt: AttemptTrace, operation: str) -> dict[str, str]:
     return {"messaging.destination.name": attempt.queue, "messaging.operation.type": operation}

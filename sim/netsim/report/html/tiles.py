@@ -22,7 +22,7 @@ from netsim.report.presentation.failure_matrix import (
     describe_failed_requests,
     find_worst_node_failure,
     format_failure_case_name,
-    name_fatal_nodes,
+    name_single_points_of_failure,
 )
 from netsim.report.presentation.verdict import MIN_ERROR_RATE_IN_VERDICT
 from netsim.report.presentation.view import EventsView, RunView
@@ -155,7 +155,9 @@ def _build_node_failure_tile(result: ResultData) -> StatTile:
     failed = describe_failed_requests(row)
     detail = row.outcome.replace("_", " ") if row.outcome != "recovered" else failed
     case = (
-        f"losing {nodes}" if (nodes := name_fatal_nodes(result)) else format_failure_case_name(row)
+        f"losing {nodes}"
+        if (nodes := name_single_points_of_failure(result))
+        else format_failure_case_name(row)
     )
     tone = "bad" if row.is_ongoing else "good" if row.outcome == "unaffected" else "warning"
     return StatTile(label, describe_client_impact(row), f"{case}: {detail}", tone)

@@ -63,7 +63,7 @@ def build_run_view(result: ResultData) -> RunView:
         current_load=None if summary.load_rps is None else KeyFigure(load_label, load),
         max_load=capacity.describe_max_load(result),
         bottleneck=capacity.describe_bottleneck(result),
-        network_range_notes=list(capacity.list_network_range_notes(result)),
+        network_range_notes=list(capacity.list_network_uncertainty_notes(result)),
         capacity_notes=list(capacity.list_capacity_notes(result)),
         events=describe_events(result),
         matrix=describe_failure_matrix(result),

@@ -25,7 +25,7 @@ from netsim.results.schema.workloads import WorkloadMetrics
 # Throttling is reported if it occurs in at least this fraction of the quota periods.
 MIN_THROTTLED_FRACTION_SHOWN = 0.01
 # A range from uncertain network costs is shown if its ends differ by more than this factor.
-MIN_RANGE_WIDTH_SHOWN = 1.25
+MIN_HIGH_TO_LOW_RATIO_TO_SHOW_RANGE = 1.25
 MAX_NETWORK_RANGES_SHOWN = 8
 MEASURED_OVERLOAD_MESSAGE_CODES = ("overload.threshold", "overload.errors")
 # The effect of exceeding a limit that is calculated, because trials are too short to reach it.
@@ -122,32 +122,35 @@ def describe_bottleneck(result: ResultData) -> KeyFigure | None:
     return KeyFigure("Busiest resource", render(resource_label(busiest.resource)), detail)
 
 
-def list_network_range_notes(result: ResultData) -> Iterator[str]:
+def list_network_uncertainty_notes(result: ResultData) -> Iterator[str]:
     """Yield a sentence for each workload whose results vary widely with the kernel and machine.
 
     The sentence gives the plausible range of its latency or throughput. At most
     `MAX_NETWORK_RANGES_SHOWN` workloads are listed.
     """
     clauses = {
-        name: list(_list_wide_ranges(workload))
+        name: list(_describe_uncertain_metric_ranges(workload))
         for name, workload in result.workload_metrics.items()
     }
     for name in [name for name in clauses if clauses[name]][:MAX_NETWORK_RANGES_SHOWN]:
         yield f'Depending on the kernel and machine, "{name}" may have {", ".join(clauses[name])}.'
 
 
-def _list_wide_ranges(workload: WorkloadMetrics) -> Iterator[str]:
+def _describe_uncertain_metric_ranges(workload: WorkloadMetrics) -> Iterator[str]:
     """Yield phrases such as `p50 1 ms to 2 ms` for a workload's uncertain latency and throughput.
 
     The uncertainty comes from the cost of the network stack. Narrow ranges are left out.
     """
     latencies = workload.latency_range_s
-    if "p50" in latencies and latencies["p50"].high > MIN_RANGE_WIDTH_SHOWN * latencies["p50"].low:
+    if (
+        "p50" in latencies
+        and latencies["p50"].high > MIN_HIGH_TO_LOW_RATIO_TO_SHOW_RANGE * latencies["p50"].low
+    ):
         for name, each in latencies.items():
             if (low := format_duration(each.low)) != (high := format_duration(each.high)):
                 yield f"{name} {low} to {high}"
     rate, goodput = workload.throughput_range_per_s, workload.goodput_range_bps
-    if rate and goodput and goodput.high > MIN_RANGE_WIDTH_SHOWN * goodput.low:
+    if rate and goodput and goodput.high > MIN_HIGH_TO_LOW_RATIO_TO_SHOW_RANGE * goodput.low:
         if workload.speed_bps is None:
             yield f"throughput {format_rps_range(rate.low, rate.high, 2)}"
         elif workload.speed_bps.value and workload.goodput_bps.value:

@@ -80,7 +80,7 @@ def _describe_recovery(
     return format_recovery_outcome(outcome, recovered_s)
 
 
-def describe_other_effects(impact: FailoverMetrics | FailureImpact) -> str:
+def describe_job_and_session_effects(impact: FailoverMetrics | FailureImpact) -> str:
     """Describe what a fault or operation did to jobs and sessions. Return "" if it did nothing."""
     parts = []
     if jobs := impact.jobs:
@@ -136,7 +136,7 @@ def describe_events(result: ResultData) -> EventsView | None:
     notes += [
         f"After {format_event(event)}: {effects}."
         for event in events
-        if (effects := describe_other_effects(event))
+        if (effects := describe_job_and_session_effects(event))
     ]
     notes += map(render, list_bugs_fixed_in_later_releases(result.setup.docker))
     runs = result.manifest.runs

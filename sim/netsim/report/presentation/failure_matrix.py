@@ -12,7 +12,7 @@ from netsim.core.formatting import (
 )
 from netsim.core.messages import Message
 from netsim.report.messages import render
-from netsim.report.presentation.events import describe_other_effects
+from netsim.report.presentation.events import describe_job_and_session_effects
 from netsim.report.presentation.phrases import format_seconds, to_sentence
 from netsim.report.presentation.view import FailureMatrixRow, FailureMatrixView, Tone
 from netsim.results.result import ResultData
@@ -89,16 +89,16 @@ def describe_worst_case(result: ResultData) -> str | None:
             (
                 each
                 for each in _list_distinct_rows(result)
-                if each.cause and describe_other_effects(each)
+                if each.cause and describe_job_and_session_effects(each)
             ),
             None,
         )
         if row is None:
             return None
-        return f"After {format_failure_case_name(row)}: {describe_other_effects(row)}."
+        return f"After {format_failure_case_name(row)}: {describe_job_and_session_effects(row)}."
     if not row.is_ongoing:
         return to_sentence(f"{format_failure_case_name(row)} causes {describe_client_impact(row)}")
-    if nodes := name_fatal_nodes(result):
+    if nodes := name_single_points_of_failure(result):
         return f"After losing {nodes}, requests keep failing."
     consequence = row.cause.message.params.get("consequence") if row.cause else None
     if isinstance(consequence, Message) and consequence.code == "cause.services_not_replaced":
@@ -106,7 +106,7 @@ def describe_worst_case(result: ResultData) -> str | None:
     return f"After {format_failure_case_name(row)}, requests keep failing."
 
 
-def name_fatal_nodes(result: ResultData) -> str:
+def name_single_points_of_failure(result: ResultData) -> str:
     """Name the nodes whose failure causes lasting errors, such as `worker-1 or worker-2`.
 
     Return "any one node" if this is true of all nodes, and "" if it is true of fewer than two.
@@ -127,7 +127,7 @@ def name_fatal_nodes(result: ResultData) -> str:
     return join_with_conjunction(sorted(fatal), "or", limit=MAX_NODES_NAMED)
 
 
-def _is_rough(row: FailureImpact) -> bool:
+def _has_too_few_runs_for_interval(row: FailureImpact) -> bool:
     """Return whether a simulated failure or update has too few runs for confidence intervals.
 
     Return False if requests still failed at the end of a run, because the results are then shown as
@@ -140,9 +140,9 @@ def round_to_row_precision(row: FailureImpact, value: float) -> float:
     """Round `value`, a result of the simulated failure or update `row`, for display.
 
     It is rounded to two significant digits if there were too few runs for a confidence interval
-    (see `_is_rough`). Otherwise it is returned unchanged.
+    (see `_has_too_few_runs_for_interval`). Otherwise it is returned unchanged.
     """
-    return float(f"{value:.2g}") if _is_rough(row) else value
+    return float(f"{value:.2g}") if _has_too_few_runs_for_interval(row) else value
 
 
 def _rank_by_client_impact(row: FailureImpact) -> tuple[bool, float]:
@@ -155,7 +155,7 @@ def describe_client_impact(row: FailureImpact) -> str:
         return "no recovery"
     if row.errors_for_s.value:
         duration = format_seconds(round_to_row_precision(row, row.errors_for_s.value))
-        return f"{'about ' * _is_rough(row)}{duration} of errors"
+        return f"{'about ' * _has_too_few_runs_for_interval(row)}{duration} of errors"
     return describe_failed_requests(row)
 
 
@@ -238,7 +238,7 @@ def _describe_row(row: FailureImpact) -> FailureMatrixRow:
         tone=_TONE_BY_OUTCOME[row.outcome],
         error_rates=row.error_rates,
         observed=format_seconds(row.observed_s),
-        other_effects=describe_other_effects(row),
+        other_effects=describe_job_and_session_effects(row),
     )
 
 
@@ -255,7 +255,7 @@ def _format_impact_with_interval(row: FailureImpact, estimate: SampledEstimate, 
     )
     if row.is_ongoing:
         return f"over {value}{unit}"
-    if estimate.value and _is_rough(row):
+    if estimate.value and _has_too_few_runs_for_interval(row):
         return f"about {value}{unit}"
     return f"{value}{unit} ({low}-{high})" if estimate.value else f"0{unit}"
 

@@ -24,7 +24,7 @@ MIN_WORSENING_FACTOR_FOR_TRADE_OFF = 1.05
 # A remedy for a fault mentions latency only if it multiplies the p99 by this much.
 MIN_REPORTED_P99_SLOWDOWN_FACTOR = 1.5
 # The effects on jobs and sessions: the section of `Performance`, its field, a caption and a format.
-_OTHER_EFFECTS: tuple[tuple[str, str, str, Callable[[float], str]], ...] = (
+_JOB_AND_SESSION_EFFECT_FORMATS: tuple[tuple[str, str, str, Callable[[float], str]], ...] = (
     ("jobs", "lost", "Jobs lost", format_number),
     ("jobs", "longest_redelivery_s", "Longest redelivery", format_duration),
     ("sessions", "still_disconnected", "Sessions that stay disconnected", format_number),
@@ -116,7 +116,7 @@ def _iter_recommendation_effects(
         yield RecommendationEffect(
             label, old, new, _is_clearly_higher(after.failed_requests, before.failed_requests)
         )
-    for section, field, caption, format_value in _OTHER_EFFECTS:
+    for section, field, caption, format_value in _JOB_AND_SESSION_EFFECT_FORMATS:
         old_value, new_value = (
             getattr(getattr(each, section), field, 0.0) for each in (before, after)
         )

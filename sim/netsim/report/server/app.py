@@ -27,9 +27,9 @@ from netsim.report.server.session import Question, WhatIfSession
 
 #: Other names are refused, so that a website cannot reach the page by rebinding its own DNS name.
 ALLOWED_HOSTS = ("127.0.0.1", "localhost")
-MAX_QUESTION_BYTES = 65_536
+MAX_REQUEST_BODY_BYTES = 65_536
 #: The simulations for one question are stopped after this time.
-MAX_ANSWER_TIME_S = 300
+WHAT_IF_SIMULATION_TIMEOUT_S = 300
 _PAGE_HEADERS = {"Cache-Control": "no-store", "X-Frame-Options": "DENY"}
 
 
@@ -69,7 +69,7 @@ class WhatIfServer:
         return HTMLResponse(await asyncio.wrap_future(page), headers=_PAGE_HEADERS)
 
     async def _get_revision(self, _: Request) -> Response:
-        return PlainTextResponse(self._session.read_revision(), headers=_PAGE_HEADERS)
+        return PlainTextResponse(self._session.read_file_change_token(), headers=_PAGE_HEADERS)
 
     async def _post_question(self, request: Request) -> Response:
         if request.headers.get("origin") != f"http://{request.headers['host']}":
@@ -77,7 +77,7 @@ class WhatIfServer:
         body = b""
         async for chunk in request.stream():
             body += chunk
-            if len(body) > MAX_QUESTION_BYTES:
+            if len(body) > MAX_REQUEST_BODY_BYTES:
                 raise HTTPException(413, "The question is too large.")
         try:
             question = Question.model_validate_json(body)
@@ -98,7 +98,7 @@ class WhatIfServer:
             self._simulation_thread.submit(self._session.answer, question, cancel, publish)
         )
         job.add_done_callback(lambda _: updates.put_nowait(None))
-        deadline = loop.call_later(MAX_ANSWER_TIME_S, cancel.set)
+        deadline = loop.call_later(WHAT_IF_SIMULATION_TIMEOUT_S, cancel.set)
         try:
             while (update := await updates.get()) is not None:
                 yield json.dumps(update) + "\n"

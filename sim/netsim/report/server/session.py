@@ -17,8 +17,8 @@ from netsim.analysis.plan.planner import SearchOptions
 from netsim.analysis.plan.result import PlanQuestion
 from netsim.analysis.plan.search import plan
 from netsim.analysis.run import Execution, ProgressCallbacks, run
-from netsim.analysis.what_if.controls import build_overrides, list_controls
-from netsim.analysis.what_if.stages import Action, add_action, simulate_preview
+from netsim.analysis.what_if.controls import build_overrides, list_adjustable_settings
+from netsim.analysis.what_if.stages import Action, add_what_if_fault_or_operation, simulate_preview
 from netsim.core.errors import Interrupted, NetsimError
 from netsim.importers.stack.include import read_scenario_stack
 from netsim.importers.stack.override import build_override_file
@@ -34,10 +34,10 @@ from netsim.results.versions import get_versions
 from netsim.scenario.overrides import Overrides
 from netsim.scenario.problems import ScenarioError
 from netsim.scenario.schema.root import Scenario
-from netsim.simulation.runner.run import interrupt_on
+from netsim.simulation.runner.run import stop_simulations_on_event
 
 #: The full simulation starts once no new question has arrived for this long.
-REST_BEFORE_REFINING_S = 0.25
+DEBOUNCE_BEFORE_FULL_RUN_S = 0.25
 #: `preview` is one short run, `partial` lacks some sections, and `final` equals `netsim run`.
 Stage = Literal["preview", "partial", "final"]
 #: Receives new HTML by the ID of the element to put it in, and the `stage` of the answer.
@@ -81,7 +81,7 @@ class WhatIfSession:
     """Simulates the changes that a user tries on the `netsim serve` page, and renders the HTML.
 
     It keeps the unchanged scenario and its result as the baseline for comparison. Only
-    `read_revision` may be called while another method is running.
+    `read_file_change_token` may be called while another method is running.
     """
 
     def __init__(self, file: str) -> None:
@@ -90,7 +90,7 @@ class WhatIfSession:
         self._original: Scenario | None = None
         self._baseline: _Summary | None = None
 
-    def read_revision(self) -> str:
+    def read_file_change_token(self) -> str:
         """Return a text that changes whenever the file, or a file that it names, is saved."""
         times_ns = []
         for file in self._watched_files:
@@ -101,19 +101,19 @@ class WhatIfSession:
     def render_page(self) -> str:
         """Return the page with its controls, or with the problems of the file if it is invalid."""
         try:
-            scenario, error = self._load_original(), ""
+            scenario, error = self._load_unmodified_scenario(), ""
         except ScenarioError as problem:
             scenario, error = None, str(problem)
             named = {each.file for each in problem.problems if os.path.isfile(each.file)}
             self._watched_files = list({*self._watched_files, *named})
         return load_template("what_if/page.html.j2").render(
             title=os.path.basename(self._file),
-            controls=list(list_controls(scenario)) if scenario else [],
+            controls=list(list_adjustable_settings(scenario)) if scenario else [],
             assumed={".".join(map(str, each.path)) for each in scenario.assumptions}
             if scenario
             else set(),
             error=error,
-            revision=self.read_revision(),
+            revision=self.read_file_change_token(),
             version=get_versions()["netsim"],
         )
 
@@ -126,23 +126,23 @@ class WhatIfSession:
         if cancel.is_set():
             return
         try:
-            with interrupt_on(cancel), suppress(Interrupted):
+            with stop_simulations_on_event(cancel), suppress(Interrupted):
                 self._answer(question, cancel, publish)
         except NetsimError as error:
             publish({"stage": "error", **_render("problem", text=str(error))})
 
-    def _load_original(self) -> Scenario:
-        if self._original is None or self._revision != self.read_revision():
+    def _load_unmodified_scenario(self) -> Scenario:
+        if self._original is None or self._revision != self.read_file_change_token():
             self._original = self._baseline = None
             scenario = load(self._file)
             folder = os.path.dirname(self._file)
             named = (os.path.join(folder, name) for name in (*scenario.stack, *scenario.env_file))
             self._watched_files = [self._file, *named]
-            self._revision, self._original = self.read_revision(), scenario
+            self._revision, self._original = self.read_file_change_token(), scenario
         return self._original
 
     def _answer(self, question: Question, cancel: threading.Event, publish: Publish) -> None:
-        original = self._load_original()
+        original = self._load_unmodified_scenario()
         overrides = build_overrides(original, question.values)
         scenario = load(self._file, overrides)
 
@@ -162,18 +162,18 @@ class WhatIfSession:
             publish(self._render_changes(overrides))
             show(simulate_preview(scenario), "preview", "map", "playback")
         else:
-            overrides = add_action(self._file, overrides, question.action)
+            overrides = add_what_if_fault_or_operation(self._file, overrides, question.action)
             publish(self._render_changes(overrides))
             scenario = load(self._file, overrides)
             show(run(scenario, runs=1, advice="none"), "preview", "map", "playback")
         if self._baseline is None and not cancel.is_set():
             self._set_baseline(simulate_preview(original), "preview", cancel)
             publish(self._render_baseline(overrides))
-        if cancel.wait(REST_BEFORE_REFINING_S):
+        if cancel.wait(DEBOUNCE_BEFORE_FULL_RUN_S):
             return
         gc.collect()  # Finished runs are reference cycles that hold large arrays.
         if question.size_group is not None:
-            publish(self._find_minimum_size(question, question.size_group))
+            publish(self._render_min_node_count(question, question.size_group))
         parts = () if question.action else ("map",)
         progress = ProgressCallbacks(on_partial_result=lambda each: show(each, "partial", *parts))
         show(run(scenario, progress=progress), "final", *parts)
@@ -201,7 +201,7 @@ class WhatIfSession:
         for path, text in overrides.set.items():
             flags += ["--set", f"{path}={text}"]
         override = None
-        if overrides.set and (stack := read_scenario_stack(self._load_original())):
+        if overrides.set and (stack := read_scenario_stack(self._load_unmodified_scenario())):
             changes = [
                 {"set": {path: text}, "text": f"{path}={text}"}
                 for path, text in overrides.set.items()
@@ -211,13 +211,13 @@ class WhatIfSession:
             "changes", file=shlex.quote(self._file), flags=shlex.join(flags), override=override
         )
 
-    def _find_minimum_size(self, question: Question, group: str) -> dict[str, str]:
+    def _render_min_node_count(self, question: Question, group: str) -> dict[str, str]:
         found = plan(
             self._file,
             PlanQuestion(max_load=None, min_nodes=group, n_plus=1),
             thresholds=(),
             growth=None,
-            overrides=build_overrides(self._load_original(), question.values),
+            overrides=build_overrides(self._load_unmodified_scenario(), question.values),
             search=SearchOptions(),
             execution=Execution(),
             progress=ProgressCallbacks(),

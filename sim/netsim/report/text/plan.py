@@ -46,7 +46,7 @@ def render_plan_text(
     )
     facts = [
         (label, f"{value} ({detail})" if detail else value)
-        for label, value, detail in list_facts(plan)
+        for label, value, detail in list_plan_key_figures(plan)
     ]
     manifest = plan.manifest
     search = (
@@ -124,7 +124,7 @@ def describe_verdict(plan: PlanData) -> tuple[str, str]:
         return (
             "FAIL",
             "The scenario "
-            f"fails{_describe_point_size_and_nodes_down(plan, plan.points[0]) or ' as it is'}.",
+            f"fails{_describe_tested_load_or_nodes(plan, plan.points[0]) or ' as it is'}.",
         )
     if plan.status == "impossible":
         ends = (format_load_or_node_count(plan, plan.points[index].at) for index in (0, -1))
@@ -153,7 +153,7 @@ def _compare_to_current_scenario(plan: PlanData) -> str:
     return f"{abs(change)} {'more' if change > 0 else 'fewer'} than now" if change else "unchanged"
 
 
-def list_facts(plan: PlanData) -> Iterator[tuple[str, str, str]]:
+def list_plan_key_figures(plan: PlanData) -> Iterator[tuple[str, str, str]]:
     """Yield a (label, value, detail) row for each key figure of a capacity plan."""
     summary, is_load = plan.summary, plan.question.max_load is not None
     if summary.current is not None:
@@ -181,7 +181,7 @@ def list_facts(plan: PlanData) -> Iterator[tuple[str, str, str]]:
     if (point := plan.limited_by) is not None:
         label = "Worst case" if plan.status == "pass" else "Limited by"
         cause, measured = _explain_plan_point_pass_or_fail(plan, point)
-        yield label, cause, (measured + _describe_point_size_and_nodes_down(plan, point)).strip()
+        yield label, cause, (measured + _describe_tested_load_or_nodes(plan, point)).strip()
         if point.bottleneck and (point.utilization or 0.0) >= MIN_BOTTLENECK_UTILIZATION:
             resource = replace_node_names(
                 render(resource_label(point.bottleneck)), plan.hostnames | point.hostnames
@@ -263,7 +263,7 @@ def _explain_plan_point_pass_or_fail(plan: PlanData, point: PlanPoint) -> tuple[
     return threshold.text, f"measured {format_quantity(threshold.value, threshold.unit)}"
 
 
-def _describe_point_size_and_nodes_down(plan: PlanData, point: PlanPoint) -> str:
+def _describe_tested_load_or_nodes(plan: PlanData, point: PlanPoint) -> str:
     position = "" if point.at is None else f" at {format_load_or_node_count(plan, point.at)}"
     return position + _describe_nodes_down(plan, point)
 

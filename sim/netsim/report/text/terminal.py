@@ -60,7 +60,7 @@ class IncrementalRunText:
         self._verbose = verbose
         self._shown: list[str] = []
 
-    def render_known_sections(self, result: ResultData) -> str:
+    def render_finished_sections(self, result: ResultData) -> str:
         """Return the terminal text that can already be printed for an unfinished result.
 
         It consists of the sections at the top of the report that are final and were not returned by
@@ -78,7 +78,7 @@ class IncrementalRunText:
         parts = _render_parts(result, None, verbose=self._verbose)
         return self._join_new_parts(parts[key] for key in takewhile(titles.__contains__, parts))
 
-    def render_rest(self, result: ResultData, report_path: str | None) -> str:
+    def render_remaining_sections(self, result: ResultData, report_path: str | None) -> str:
         """Return the sections of the final result that have not been returned yet."""
         parts = _render_parts(result, report_path, verbose=self._verbose)
         return self._join_new_parts(parts.values())

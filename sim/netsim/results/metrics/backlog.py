@@ -17,8 +17,8 @@ MAX_BACKLOG_GROWTH_FRACTION = 0.02
 # In a stable system, the number of requests in flight varies at least like a Poisson variable.
 # Growth must exceed this many standard deviations. Less is enough if a resource is saturated,
 # because growth is expected then.
-MIN_GROWTH_Z_SCORE = 3.0
-MIN_GROWTH_Z_SCORE_IF_SATURATED = 1.0
+MIN_BACKLOG_GROWTH_Z_SCORE = 3.0
+MIN_BACKLOG_Z_SCORE_IF_SATURATED = 1.0
 
 
 def measure_workload_backlog_growth(
@@ -71,7 +71,7 @@ def measure_backlog_growth(
     second, third, last = (
         float(in_flight[k * quarter : (k + 1) * quarter].mean()) for k in (1, 2, 3)
     )
-    deviations = MIN_GROWTH_Z_SCORE_IF_SATURATED if is_saturated else MIN_GROWTH_Z_SCORE
+    deviations = MIN_BACKLOG_Z_SCORE_IF_SATURATED if is_saturated else MIN_BACKLOG_GROWTH_Z_SCORE
     if not second < third < last or last - second < deviations * math.sqrt((second + 1) / runs):
         return 0.0
     return (last - second) / (2 * quarter * float(started.mean()))
@@ -101,7 +101,7 @@ def measure_overload_fraction(
     if is_saturated:
         return growth
     # A queue just below its capacity drifts like a random walk of its arrivals and departures.
-    if growth**2 * started.sum() < 4 * MIN_GROWTH_Z_SCORE**2:
+    if growth**2 * started.sum() < 4 * MIN_BACKLOG_GROWTH_Z_SCORE**2:
         return 0.0
     earlier_ps, later_ps = (
         [compute_mean_latency_ps(run, k * quarter, (k + 1) * quarter) for run in records]

@@ -43,7 +43,7 @@ def add_response_time_to_think_time(
     return replace(model, scenario=replace_values(model.scenario, think_times))
 
 
-def find_tighter_connection_limit(model: Model, busiest: Bottleneck) -> Bottleneck | None:
+def find_connection_limit_bottleneck(model: Model, busiest: Bottleneck) -> Bottleneck | None:
     """Return the fullest connection limit if its utilization is higher than that of `busiest`.
 
     `busiest` is the most utilized resource in the simulation, such as a CPU. The limits are SNAT

@@ -20,16 +20,18 @@ from netsim.results.schema.workloads import ValueRange, WorkloadMetrics
 from netsim.scenario.call_graph import count_requests_by_endpoint
 from netsim.scenario.schema.load import WorkloadSpec
 
-_CPU_COMPONENTS = frozenset({*STAGE_DESCRIPTIONS, "app.work"}).difference(STAGES_WITHOUT_CPU_TIME)
-_CPU_QUEUES = ("queue:cpu", "queue:threads", "queue:nic_rx")
-_LINK_QUEUES = ("queue:nic_tx", "queue:switch")
+_LATENCY_COMPONENTS_USING_CPU = frozenset({*STAGE_DESCRIPTIONS, "app.work"}).difference(
+    STAGES_WITHOUT_CPU_TIME
+)
+_CPU_WAIT_LATENCY_COMPONENTS = ("queue:cpu", "queue:threads", "queue:nic_rx")
+_LINK_WAIT_LATENCY_COMPONENTS = ("queue:nic_tx", "queue:switch")
 #: Flows share CPUs unevenly, so a CPU that is this busy on average can limit the throughput.
 MIN_UTILIZATION_OF_LIMITING_CPU = 0.5
 #: Above this utilization, a link or the offered load is what limits the throughput.
 SATURATED_UTILIZATION = 0.95
 
 
-class CostSpread(NamedTuple):
+class NetworkStackTimeUncertainty(NamedTuple):
     """The uncertainty of the simulated network stack's processing times, as factors.
 
     A stage is one step of packet processing, such as `tcp.send`. Its cost is the time that the host
@@ -49,16 +51,18 @@ class CostSpread(NamedTuple):
 
 
 @cache
-def load_cost_spread() -> CostSpread:
+def load_network_stack_uncertainty() -> NetworkStackTimeUncertainty:
     """Load the uncertainty factors of packet processing times from `data/cost_spread.yaml`."""
-    return CostSpread(**extract_data_table_values(load_data_table("cost_spread.yaml")))
+    return NetworkStackTimeUncertainty(
+        **extract_data_table_values(load_data_table("cost_spread.yaml"))
+    )
 
 
-def add_network_ranges(
+def add_latency_and_throughput_ranges(
     model: Model,
     workloads: Mapping[str, WorkloadMetrics],
     resources: Mapping[str, ResourceMetrics],
-    spread: CostSpread,
+    spread: NetworkStackTimeUncertainty,
 ) -> dict[str, WorkloadMetrics]:
     """Return copies of the workloads' metrics with plausible ranges of latency and throughput.
 
@@ -80,9 +84,9 @@ def add_network_ranges(
     updated = {}
     for name, workload in workloads.items():
         load = model.scenario.load[name]
-        cpu, link = _find_highest_utilization(model, load, resources)
+        cpu, link = _find_max_cpu_and_link_utilization(model, load, resources)
         low, high = (
-            _compute_throughput_ratio(load, workload, factors, cpu, link)
+            _compute_throughput_scale_factor(load, workload, factors, cpu, link)
             for factors in (expensive, cheap)
         )
         rate, goodput = workload.throughput_per_s.value or 0.0, workload.goodput_bps.value or 0.0
@@ -95,11 +99,13 @@ def add_network_ranges(
     return updated
 
 
-def _get_breakdown_s(workload: WorkloadMetrics, percentile: str) -> dict[str, float]:
+def _get_latency_breakdown_s(workload: WorkloadMetrics, percentile: str) -> dict[str, float]:
     return {name: each.value or 0.0 for name, each in workload.attribution[percentile].items()}
 
 
-def _average_factor(times_s: Mapping[str, float], factors: Mapping[str, float]) -> float:
+def _compute_time_weighted_mean_factor(
+    times_s: Mapping[str, float], factors: Mapping[str, float]
+) -> float:
     """Return the mean of `factors`, weighted by the times in `times_s`.
 
     Both are keyed by latency component, such as `tcp.send`. A missing factor counts as 1.
@@ -109,16 +115,22 @@ def _average_factor(times_s: Mapping[str, float], factors: Mapping[str, float]) 
     return scaled_s / total_s if total_s else 1.0
 
 
-def _compute_cpu_ratio(times_s: Mapping[str, float], factors: Mapping[str, float]) -> float:
+def _compute_cpu_time_scale_factor(
+    times_s: Mapping[str, float], factors: Mapping[str, float]
+) -> float:
     """Return the factor by which a request's CPU time changes if its components are scaled.
 
     `times_s` has the time of each latency component, such as `tcp.send`. `factors` has the number
     by which each is multiplied.
     """
-    return _average_factor({n: s for n, s in times_s.items() if n in _CPU_COMPONENTS}, factors)
+    return _compute_time_weighted_mean_factor(
+        {n: s for n, s in times_s.items() if n in _LATENCY_COMPONENTS_USING_CPU}, factors
+    )
 
 
-def _compute_latency_ratio(times_s: Mapping[str, float], factors: Mapping[str, float]) -> float:
+def _compute_latency_scale_factor(
+    times_s: Mapping[str, float], factors: Mapping[str, float]
+) -> float:
     """Return the factor by which a request's latency changes if its components are scaled.
 
     `times_s` has the time of each latency component, such as `tcp.send`. `factors` has the number
@@ -126,13 +138,19 @@ def _compute_latency_ratio(times_s: Mapping[str, float], factors: Mapping[str, f
     a worker, a connection or the TCP window grows with the rest of the latency. Waiting for a link
     does not change.
     """
-    factors = {**factors, **dict.fromkeys(_CPU_QUEUES, _compute_cpu_ratio(times_s, factors))}
+    factors = {
+        **factors,
+        **dict.fromkeys(
+            _CPU_WAIT_LATENCY_COMPONENTS, _compute_cpu_time_scale_factor(times_s, factors)
+        ),
+    }
     direct_s = {
         name: time_s
         for name, time_s in times_s.items()
-        if not name.startswith("queue:") or name in (*_CPU_QUEUES, *_LINK_QUEUES)
+        if not name.startswith("queue:")
+        or name in (*_CPU_WAIT_LATENCY_COMPONENTS, *_LINK_WAIT_LATENCY_COMPONENTS)
     }
-    return _average_factor(direct_s, factors)
+    return _compute_time_weighted_mean_factor(direct_s, factors)
 
 
 def _compute_latency_ranges(
@@ -149,7 +167,9 @@ def _compute_latency_ranges(
     """
 
     def scale_s(percentile: str, factors: Mapping[str, float]) -> float:
-        ratio = _compute_latency_ratio(_get_breakdown_s(workload, percentile), factors)
+        ratio = _compute_latency_scale_factor(
+            _get_latency_breakdown_s(workload, percentile), factors
+        )
         return ratio * (workload.latency_s[percentile].value or 0.0)
 
     # A typical request that meets a slow moment of the stack can outlast the simulated tail.
@@ -166,7 +186,7 @@ def _compute_latency_ranges(
     }
 
 
-def _find_highest_utilization(
+def _find_max_cpu_and_link_utilization(
     model: Model, load: WorkloadSpec, resources: Mapping[str, ResourceMetrics]
 ) -> tuple[float, float]:
     """Return the utilization of the busiest CPU and link on the machines that a workload uses."""
@@ -182,7 +202,7 @@ def _find_highest_utilization(
     return find_highest("cpu"), find_highest("nic_tx", "switch")
 
 
-def _compute_throughput_ratio(
+def _compute_throughput_scale_factor(
     load: WorkloadSpec,
     workload: WorkloadMetrics,
     factors: Mapping[str, float],
@@ -194,7 +214,7 @@ def _compute_throughput_ratio(
     `factors` multiplies the time of each processing stage, such as `tcp.send`. `cpu` and `link` are
     the utilization of the busiest CPU and link that the workload uses.
     """
-    times_s = _get_breakdown_s(workload, "p50")
+    times_s = _get_latency_breakdown_s(workload, "p50")
     if load.bulk is not None:
         cpu_ratio, other_limit = factors["tcp.send"], link
     elif not times_s:
@@ -203,11 +223,16 @@ def _compute_throughput_ratio(
         # Each user's cycle is a response time and a think time.
         response_s = workload.latency_s["mean"].value or 0.0
         cycle_s = {"response": response_s, "think": load.think_time.mean / PS_PER_S}
-        slowdown = _average_factor(cycle_s, {"response": _compute_latency_ratio(times_s, factors)})
+        slowdown = _compute_time_weighted_mean_factor(
+            cycle_s, {"response": _compute_latency_scale_factor(times_s, factors)}
+        )
         return 1 / max(slowdown, link)
     else:
         served = (workload.throughput_per_s.value or 0.0) / (workload.offered_per_s.value or 1.0)
-        cpu_ratio, other_limit = _compute_cpu_ratio(times_s, factors), max(link, min(served, 1.0))
+        cpu_ratio, other_limit = (
+            _compute_cpu_time_scale_factor(times_s, factors),
+            max(link, min(served, 1.0)),
+        )
     if cpu >= MIN_UTILIZATION_OF_LIMITING_CPU and other_limit < SATURATED_UTILIZATION:
         return 1 / max(cpu_ratio, other_limit)
     return 1 / max(cpu * cpu_ratio, 1.0)

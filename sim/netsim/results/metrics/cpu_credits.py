@@ -8,7 +8,7 @@ from netsim.network.model.entities import SwarmNode
 from netsim.results.metrics.run_metrics import RunMetrics
 
 
-def compute_cpu_to_baseline_ratios(metrics: RunMetrics) -> Iterator[tuple[SwarmNode, float]]:
+def compute_cpu_credit_burn_ratios(metrics: RunMetrics) -> Iterator[tuple[SwarmNode, float]]:
     """Yield (node, ratio) for the busiest node of each group of burstable cloud instances.
 
     The ratio is the node's CPU utilization divided by the baseline utilization that its instance

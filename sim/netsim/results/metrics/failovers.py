@@ -11,14 +11,14 @@ import numpy as np
 
 from netsim.core.time_units import PS_PER_S
 from netsim.results.metrics.outage import ServedRequestHistory
-from netsim.results.metrics.queues import summarize_job_impact
+from netsim.results.metrics.queues import summarize_fault_impact_on_jobs
 from netsim.results.metrics.recovery import (
     ClientImpact,
     get_fault_and_next_fault_times_ps,
     measure_client_impact,
     merge_recovery_outcomes,
 )
-from netsim.results.metrics.sessions import summarize_session_impact
+from netsim.results.metrics.sessions import summarize_fault_impact_on_sessions
 from netsim.results.records.run_record import FAILOVER_MILESTONES, RunRecord
 from netsim.results.schema.base import SampledEstimate
 from netsim.results.schema.failovers import FailoverMetrics
@@ -76,8 +76,8 @@ def _compute_metrics_of_one_failover(records: Sequence[RunRecord], index: int) -
         # A cause that cost neither the recovery nor a request is not worth reporting.
         cause=None if outcome == "recovered" and not failed_requests else cause,
         failed_requests=failed_requests,
-        jobs=summarize_job_impact([impact.job_interruptions for impact in impacts]),
-        sessions=summarize_session_impact([impact.session_losses for impact in impacts]),
+        jobs=summarize_fault_impact_on_jobs([impact.job_interruptions for impact in impacts]),
+        sessions=summarize_fault_impact_on_sessions([impact.session_losses for impact in impacts]),
         total_failures=sum(failures),
         error_budget_min=SampledEstimate.from_samples(budgets_min),
         removed_by_node_s=_downsample_per_node_removal_times(views[index])

@@ -28,7 +28,7 @@ MIN_STALL_TO_LATENCY_RATIO = 10
 #: A count differs significantly from its expected value by this many standard deviations.
 MIN_SIGNIFICANT_Z_SCORE = 3.0
 #: Requests were queueing if even the successful ones took this many times as long as usual.
-MIN_SLOWDOWN_FOR_OVERLOAD = 3
+MIN_LATENCY_RATIO_FOR_OVERLOAD = 3
 
 
 class ServedRequestHistory(NamedTuple):
@@ -53,7 +53,7 @@ class ServedRequestHistory(NamedTuple):
         """Count a workload's wanted and unserved requests per time bucket from a run's record."""
         bucket_ps = record.outage_bucket_duration_ps
         started, failed = record.started_and_failed_by_outage_bucket.T.astype(np.float64)
-        usual_ps = min(list_mean_latencies_ps(record), default=None)
+        usual_ps = min(list_mean_latency_per_interval_ps(record), default=None)
         # Without any response, a stalled request cannot be told from a long transfer.
         min_stall_ps = MIN_STALL_TO_LATENCY_RATIO * (math.inf if usual_ps is None else usual_ps)
         in_flight, stall_changes = record.stalls_by_outage_bucket.T
@@ -86,7 +86,7 @@ class ServedRequestHistory(NamedTuple):
         Consecutive buckets are merged into windows of at least 20 requests. A window is an outage
         if its error rate exceeds `usual_error_rate` and its sampling noise by more than 1%.
         """
-        edges = np.array(_list_window_edges(self.demand.tolist()))
+        edges = np.array(_list_error_rate_window_edges(self.demand.tolist()))
         demand, unserved = (
             np.add.reduceat(each, edges[:-1]) for each in (self.demand, self.unserved)
         )
@@ -109,7 +109,7 @@ def compute_outage_s(record: WorkloadRecord, duration_ps: int) -> float:
     return sum(end_ps - start_ps for start_ps, end_ps in outages) / PS_PER_S
 
 
-def list_mean_latencies_ps(record: WorkloadRecord) -> list[float]:
+def list_mean_latency_per_interval_ps(record: WorkloadRecord) -> list[float]:
     """Return the mean latency of each time slice that has enough successful requests."""
     counts = record.outcome_counts_by_start_slice[:, RequestOutcome.COMPLETED]
     seconds, remainders_ps, _ = record.latency_sum_and_max_by_start_slice.T
@@ -118,7 +118,7 @@ def list_mean_latencies_ps(record: WorkloadRecord) -> list[float]:
     return list(sums_ps[is_used] / counts[is_used])
 
 
-def _list_window_edges(demand: list[float]) -> list[int]:
+def _list_error_rate_window_edges(demand: list[float]) -> list[int]:
     """Merge consecutive time buckets into windows with enough requests for an error rate.
 
     Return the first bucket of each window, and the end. Leftover buckets join the last window.
@@ -132,11 +132,13 @@ def _list_window_edges(demand: list[float]) -> list[int]:
     return [0, *ends[:-1], len(demand)]
 
 
-def has_queueing(record: RunRecord) -> bool:
+def has_high_latency_period(record: RunRecord) -> bool:
     """Return whether successful requests were much slower in one part of a run than in another.
 
     That is so if a workload's highest mean latency in a time slice is at least
-    `MIN_SLOWDOWN_FOR_OVERLOAD` times its lowest.
+    `MIN_LATENCY_RATIO_FOR_OVERLOAD` times its lowest.
     """
-    latencies = map(list_mean_latencies_ps, record.workloads.values())
-    return any(each and max(each) >= MIN_SLOWDOWN_FOR_OVERLOAD * min(each) for each in latencies)
+    latencies = map(list_mean_latency_per_interval_ps, record.workloads.values())
+    return any(
+        each and max(each) >= MIN_LATENCY_RATIO_FOR_OVERLOAD * min(each) for each in latencies
+    )

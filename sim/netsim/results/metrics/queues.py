@@ -57,7 +57,7 @@ def find_longest_redelivery_s(interruptions: Iterable[JobInterruption]) -> float
     return max(delays_ps, default=0) / PS_PER_S
 
 
-def summarize_job_impact(runs: Sequence[Sequence[JobInterruption]]) -> JobImpact | None:
+def summarize_fault_impact_on_jobs(runs: Sequence[Sequence[JobInterruption]]) -> JobImpact | None:
     """Return the mean number of queued jobs that a fault lost or caused to be redelivered.
 
     The result includes the redelivery time and the cause. `runs` has, for each run, the exits of

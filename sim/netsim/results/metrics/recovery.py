@@ -24,14 +24,14 @@ from netsim.results.metrics.outage import (
     MIN_STALL_TO_LATENCY_RATIO,
     OUTAGE_ERROR_THRESHOLD_PERCENT,
     ServedRequestHistory,
-    has_queueing,
+    has_high_latency_period,
 )
 from netsim.results.metrics.queues import explain_job_interruptions
 from netsim.results.metrics.sessions import (
-    MAX_DISCONNECTED_FRACTION,
-    SessionLosses,
-    explain_session_losses,
-    measure_session_losses,
+    MAX_DISCONNECTED_SESSION_FRACTION,
+    SessionDisconnections,
+    explain_session_disconnections,
+    measure_session_disconnections,
 )
 from netsim.results.records.run_record import (
     JobInterruption,
@@ -45,8 +45,8 @@ from netsim.results.schema.failovers import RecoveryState
 RECOVERY_STATES_WORST_FIRST = ("not_recovered", "degraded", "recovered", None)
 #: The state of the clients is judged from the end of the observation: from this much time, or from
 #: this many requests if that is longer. Outages that are this far apart count as separate.
-FINAL_PERIOD_PS = 10 * PS_PER_S
-FINAL_PERIOD_REQUESTS = 100
+RECOVERY_CHECK_WINDOW_PS = 10 * PS_PER_S
+RECOVERY_CHECK_WINDOW_MIN_REQUESTS = 100
 #: Clients have not recovered if, this long after all tasks run, most of their requests are unserved
 #: or users still wait for a request that the event interrupted.
 MIN_TIME_TO_DECLARE_NOT_RECOVERED_PS = 60 * PS_PER_S
@@ -79,7 +79,7 @@ class ClientImpact(NamedTuple):
     outages_s: list[float] | None
     problem: Cause | None
     job_interruptions: Sequence[JobInterruption] = ()
-    session_losses: Sequence[SessionLosses] = ()
+    session_losses: Sequence[SessionDisconnections] = ()
 
 
 def get_fault_and_next_fault_times_ps(record: RunRecord, index: int) -> tuple[int, int | None]:
@@ -142,7 +142,7 @@ def measure_client_impact(record: RunRecord, index: int) -> ClientImpact:
     outcome = record.outcomes[index] if index < len(record.outcomes) else RecoveryOutcome(None)
     recovered_ps = swarm_ps
     for begin_ps, end_ps in sorted(outage for each in outages for outage in each):
-        if begin_ps < recovered_ps + FINAL_PERIOD_PS:
+        if begin_ps < recovered_ps + RECOVERY_CHECK_WINDOW_PS:
             recovered_ps = max(recovered_ps, end_ps)
     recovered_s = None if swarm_s is None else float(swarm_s) + (recovered_ps - swarm_ps) / PS_PER_S
     is_blocked = outcome.cause is not None and outcome.cause.code == "blocked"
@@ -153,7 +153,7 @@ def measure_client_impact(record: RunRecord, index: int) -> ClientImpact:
         is_lasting = until_ps - swarm_ps >= MIN_TIME_TO_DECLARE_NOT_RECOVERED_PS
         is_unserved = problem.code == "unserved"
         dead = None
-        if is_unserved and not has_queueing(record):
+        if is_unserved and not has_high_latency_period(record):
             dead = find_dead_connection_used_after(record, final_ps)
         is_severe = _get_success_rate(problem) < 0.5 or (
             is_unserved and (dead or any(each.has_stuck_users(swarm_ps) for each in clients))
@@ -165,21 +165,25 @@ def measure_client_impact(record: RunRecord, index: int) -> ClientImpact:
         cause = outcome.cause if is_explained else dead or problem
         outcome = replace(outcome, state=state, cause=cause, missed_milestones=missed)
         recovered_s = None
-    losses = [measure_session_losses(record, name, start_ps, next_ps) for name in record.sessions]
+    losses = [
+        measure_session_disconnections(record, name, start_ps, next_ps) for name in record.sessions
+    ]
     for each in losses if outcome.state == "recovered" else ():
         if each.is_unresolved:
-            is_permanent = each.permanent > MAX_DISCONNECTED_FRACTION * each.session_count
+            is_permanent = each.permanent > MAX_DISCONNECTED_SESSION_FRACTION * each.session_count
             outcome = replace(
                 outcome,
                 state="not_recovered" if is_permanent else "degraded",
-                cause=explain_session_losses(each),
+                cause=explain_session_disconnections(each),
                 missed_milestones=outcome.missed_milestones | {"recovered_s"},
             )
             recovered_s = None
         elif recovered_s is not None:
             recovered_s = max(recovered_s, (each.last_end_ps - start_ps) / PS_PER_S)
     jobs = [each for each in record.job_interruptions if start_ps <= each.at_ps < until_ps]
-    if outcome.state == "recovered" and (cause_of_jobs := _find_lasting_job_problem(record, jobs)):
+    if outcome.state == "recovered" and (
+        cause_of_jobs := _explain_lost_or_delayed_jobs(record, jobs)
+    ):
         missed = outcome.missed_milestones | {"recovered_s"}
         outcome = replace(outcome, state="degraded", cause=cause_of_jobs, missed_milestones=missed)
         recovered_s = None
@@ -190,7 +194,9 @@ def measure_client_impact(record: RunRecord, index: int) -> ClientImpact:
     )
 
 
-def _find_lasting_job_problem(record: RunRecord, jobs: Sequence[JobInterruption]) -> Cause | None:
+def _explain_lost_or_delayed_jobs(
+    record: RunRecord, jobs: Sequence[JobInterruption]
+) -> Cause | None:
     """Return why queued jobs are lost or still delayed at the end of a run, or None.
 
     `jobs` are the exits of consumers and brokers. Queues without a publisher are ignored, because
@@ -259,8 +265,8 @@ class _ClientRecoveryChecker:
         demand, _ = history.count_demand_and_unserved(since_ps, until_ps)
         if not demand:
             return None
-        period_ps = round((until_ps - since_ps) * FINAL_PERIOD_REQUESTS / demand)
-        since_ps = max(since_ps, until_ps - max(FINAL_PERIOD_PS, period_ps))
+        period_ps = round((until_ps - since_ps) * RECOVERY_CHECK_WINDOW_MIN_REQUESTS / demand)
+        since_ps = max(since_ps, until_ps - max(RECOVERY_CHECK_WINDOW_PS, period_ps))
         demand, unserved = history.count_demand_and_unserved(since_ps, until_ps)
         allowed = demand * (self.usual_error_rate + OUTAGE_ERROR_THRESHOLD_PERCENT / 100)
         if unserved > allowed + MIN_SIGNIFICANT_Z_SCORE * math.sqrt(allowed):

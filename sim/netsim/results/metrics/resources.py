@@ -30,7 +30,7 @@ from netsim.network.model.entities import Model
 from netsim.network.path.routes import build_link_specs_by_resource_name
 from netsim.results.metrics.latency import ps_to_seconds
 from netsim.results.metrics.resource_columns import ValuesByColumn
-from netsim.results.metrics.task_limits import add_task_limit_resources
+from netsim.results.metrics.task_limits import add_cpu_limit_and_pool_resources
 from netsim.results.records.histogram import compute_sparse_quantile
 from netsim.results.records.resource_table import ResourceTable
 from netsim.results.records.run_record import RunRecord
@@ -87,7 +87,8 @@ class ResourceStatistics(Mapping[str, ResourceMetrics]):
             brief: Whether to skip the confidence intervals of utilization and the p99 of waiting.
         """
         tables = [
-            _add_node_cpu_totals(add_task_limit_resources(run), brief=brief) for run in records
+            _add_node_cpu_totals(add_cpu_limit_and_pool_resources(run), brief=brief)
+            for run in records
         ]
         names = tables[0].names
         if any(table.names != names for table in tables):
@@ -141,12 +142,12 @@ class ResourceStatistics(Mapping[str, ResourceMetrics]):
             return across_columns(by_run)
         table = self._tables[0]
         estimates = batch_means_columns(by_run[0], _compute_batch_utilization(table, records[0]))
-        if not table.has_per_slice_busy_time.all():
+        if not table.has_busy_time_series.all():
             unbatched = batch_means_columns(by_run[0], np.zeros((0, 0)))
-            estimates.low = np.where(table.has_per_slice_busy_time, estimates.low, unbatched.low)
-            estimates.high = np.where(table.has_per_slice_busy_time, estimates.high, unbatched.high)
+            estimates.low = np.where(table.has_busy_time_series, estimates.low, unbatched.low)
+            estimates.high = np.where(table.has_busy_time_series, estimates.high, unbatched.high)
             estimates.reason = np.where(
-                table.has_per_slice_busy_time, estimates.reason, unbatched.reason
+                table.has_busy_time_series, estimates.reason, unbatched.reason
             )
         return estimates
 
@@ -336,8 +337,8 @@ def _add_node_cpu_totals(table: ResourceTable, *, brief: bool) -> ResourceTable:
     np.add.at(slices, node_of_core, table.busy_by_slice_ps[cores])
     merged.busy_by_slice_ps = np.vstack([table.busy_by_slice_ps, slices])
     has_slices = np.zeros(len(nodes), np.bool_)
-    np.logical_or.at(has_slices, node_of_core, table.has_per_slice_busy_time[cores])
-    merged.has_per_slice_busy_time = np.append(table.has_per_slice_busy_time, has_slices)
+    np.logical_or.at(has_slices, node_of_core, table.has_busy_time_series[cores])
+    merged.has_busy_time_series = np.append(table.has_busy_time_series, has_slices)
     node_row = np.full(len(table.names), -1)
     node_row[cores] = len(table.names) + node_of_core
     waits = table.wait_histograms[node_row[table.wait_histograms[:, 0]] >= 0]

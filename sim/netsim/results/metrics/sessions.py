@@ -21,15 +21,15 @@ from netsim.results.records.run_record import (
 from netsim.results.schema.sessions import SessionImpact, SessionMetrics
 
 #: Sessions are not served as they should be if more than this fraction is disconnected.
-MAX_DISCONNECTED_FRACTION = 0.01
+MAX_DISCONNECTED_SESSION_FRACTION = 0.01
 #: Clients are slow to notice a dead server if they need this long on average. Swarm has replaced
 #: the task by then.
-SLOW_DETECTION_S = 20
+SLOW_DISCONNECT_DETECTION_S = 20
 #: Reconnections are a storm from this rate on, at which TLS handshakes alone keep a CPU busy.
 MIN_RECONNECT_STORM_PER_S = 1000
 
 
-class SessionLosses(NamedTuple):
+class SessionDisconnections(NamedTuple):
     """The disconnections of one workload's long-lived connections (sessions) in part of a run.
 
     Attributes:
@@ -57,12 +57,12 @@ class SessionLosses(NamedTuple):
     @property
     def is_unresolved(self) -> bool:
         """Whether a significant part of the sessions is still disconnected at the end."""
-        return self.ongoing > MAX_DISCONNECTED_FRACTION * self.session_count
+        return self.ongoing > MAX_DISCONNECTED_SESSION_FRACTION * self.session_count
 
 
-def measure_session_losses(
+def measure_session_disconnections(
     record: RunRecord, name: str, since_ps: int | None = None, until_ps: int | None = None
-) -> SessionLosses:
+) -> SessionDisconnections:
     """Collect the disconnections of the long-lived connections of the workload `name`.
 
     Only those that began between `since_ps` and `until_ps` count. None means no limit.
@@ -77,7 +77,7 @@ def measure_session_losses(
         np.where(noticed_ps < 0, over_ps * (lost_ps > 0), noticed_ps), lost_ps, end_ps
     )
     buckets = range((since_ps or 0) // RECONNECT_BUCKET_PS, -(-until_ps // RECONNECT_BUCKET_PS))
-    return SessionLosses(
+    return SessionDisconnections(
         name,
         ((over_ps - lost_ps) / PS_PER_S).tolist(),
         ((noticed_ps - lost_ps) / PS_PER_S).tolist(),
@@ -90,7 +90,7 @@ def measure_session_losses(
     )
 
 
-def find_peak_rate_per_s(counts_by_bucket: Mapping[int, int]) -> int:
+def find_peak_reconnects_per_s(counts_by_bucket: Mapping[int, int]) -> int:
     """Return the most reconnection attempts in any one second, given their counts per 100 ms."""
     window = range(PS_PER_S // RECONNECT_BUCKET_PS)
     sums = (sum(counts_by_bucket.get(at + step, 0) for step in window) for at in counts_by_bucket)
@@ -102,7 +102,7 @@ def compute_session_metrics(name: str, records: Sequence[RunRecord]) -> SessionM
 
     `name` is the name of the workload. The metrics are averaged over the runs in `records`.
     """
-    runs = [measure_session_losses(record, name) for record in records]
+    runs = [measure_session_disconnections(record, name) for record in records]
     return SessionMetrics(
         sessions=runs[0].session_count,
         connected=estimate_mean(1 - run.ongoing / run.session_count for run in runs).clip(0, 1),
@@ -112,13 +112,15 @@ def compute_session_metrics(name: str, records: Sequence[RunRecord]) -> SessionM
             "max": estimate_mean(max(run.lengths_s, default=0) for run in runs).clip(0),
         },
         peak_reconnects_per_s=estimate_mean(
-            find_peak_rate_per_s(run.attempts_by_bucket) for run in runs
+            find_peak_reconnects_per_s(run.attempts_by_bucket) for run in runs
         ).clip(0),
         connections_by_task=records[0].sessions[name].connections_by_task,
     )
 
 
-def summarize_session_impact(runs: Sequence[Sequence[SessionLosses]]) -> SessionImpact | None:
+def summarize_fault_impact_on_sessions(
+    runs: Sequence[Sequence[SessionDisconnections]],
+) -> SessionImpact | None:
     """Return how many long-lived connections a fault broke and for how long, averaged over runs.
 
     `runs` has, for each run, the disconnections of each workload. Returns None if there were none.
@@ -134,13 +136,13 @@ def summarize_session_impact(runs: Sequence[Sequence[SessionLosses]]) -> Session
         disconnections=fmean(map(len, lengths_s)),
         mean_disconnected_s=fmean(length for run in lengths_s for length in run),
         max_disconnected_s=fmean(max(run, default=0) for run in lengths_s),
-        peak_reconnects_per_s=fmean(map(find_peak_rate_per_s, attempts)),
+        peak_reconnects_per_s=fmean(map(find_peak_reconnects_per_s, attempts)),
         still_disconnected=fmean(sum(each.ongoing for each in run) for run in runs),
-        cause=next(filter(None, map(explain_session_losses, losses)), None),
+        cause=next(filter(None, map(explain_session_disconnections, losses)), None),
     )
 
 
-def explain_session_losses(losses: SessionLosses) -> Cause | None:
+def explain_session_disconnections(losses: SessionDisconnections) -> Cause | None:
     """Return the main problem that a workload's long-lived connections had, or None.
 
     The problems are clients that gave up, were slow to notice a dead server, are still
@@ -149,13 +151,13 @@ def explain_session_losses(losses: SessionLosses) -> Cause | None:
     name, unnoticed_s = losses.workload, fmean(losses.unnoticed_s or [0])
     if losses.permanent and losses.has_stopped:
         code, text = "sessions_closed", message("sessions.stopped", workload=name)
-    elif losses.permanent or unnoticed_s >= SLOW_DETECTION_S:
+    elif losses.permanent or unnoticed_s >= SLOW_DISCONNECT_DETECTION_S:
         # Rounded, so that runs which differ only by noise share one cause.
         delay_s = None if losses.permanent else float(f"{unnoticed_s:.2g}")
         code, text = "dead_sessions", message("sessions.unnoticed", workload=name, delay_s=delay_s)
     elif losses.is_unresolved:
         code, text = "sessions_down", message("sessions.disconnected", workload=name)
-    elif find_peak_rate_per_s(losses.attempts_by_bucket) >= MIN_RECONNECT_STORM_PER_S:
+    elif find_peak_reconnects_per_s(losses.attempts_by_bucket) >= MIN_RECONNECT_STORM_PER_S:
         code, text = "reconnect_storm", message("sessions.storm", workload=name)
     else:
         return None

@@ -10,7 +10,7 @@ from netsim.results.records.resource_table import RESOURCE_COUNTERS, ResourceTab
 from netsim.results.records.run_record import RunRecord
 
 
-def add_task_limit_resources(record: RunRecord) -> ResourceTable:
+def add_cpu_limit_and_pool_resources(record: RunRecord) -> ResourceTable:
     """Return a run's resource table with rows added for CPU limits and connection pools.
 
     The rows are named `TASK/cpu_limit` and `TASK/pool`, which is the task's busiest pool. Tasks
@@ -41,5 +41,5 @@ def add_task_limit_resources(record: RunRecord) -> ResourceTable:
         nodes=[*table.nodes, *nodes],
         counts=np.hstack([table.counts, counts]),
         busy_by_slice_ps=np.pad(table.busy_by_slice_ps, ((0, len(rows)), (0, 0))),
-        has_per_slice_busy_time=np.pad(table.has_per_slice_busy_time, (0, len(rows))),
+        has_busy_time_series=np.pad(table.has_busy_time_series, (0, len(rows))),
     )

@@ -48,8 +48,8 @@ from netsim.scenario.schema.load import WorkloadSpec
 LATENCY_BREAKDOWN_PERCENTILES = ("p50", "p99")
 MIN_REQUESTS_PER_BATCH = 10
 #: The range of this many independent values contains their median with a probability of 97%.
-SHORT_RUN_PARTS = 6
-MIN_REQUESTS_PER_PART = 3
+SEGMENTS_PER_SHORT_RUN = 6
+MIN_REQUESTS_PER_RUN_SEGMENT = 3
 
 
 def compute_workload_metrics(
@@ -115,14 +115,14 @@ def compute_per_run_workload_metrics(
     return samples
 
 
-def bound_by_parts_of_run(
+def add_interval_from_run_segments(
     estimate: Estimate, path: str, run: WorkloadRecord, duration_ps: int
 ) -> Estimate:
     """Add a rough uncertainty interval to an error rate or latency from a single short run.
 
-    Such a run is too short for a confidence interval. The run is instead cut into `SHORT_RUN_PARTS`
-    equal parts, and the interval spans their values. It is wide, but it is enough to decide a
-    threshold that all parts pass or all parts fail.
+    Such a run is too short for a confidence interval. The run is instead cut into
+    `SEGMENTS_PER_SHORT_RUN` equal parts, and the interval spans their values. It is wide, but it is
+    enough to decide a threshold that all parts pass or all parts fail.
 
     Args:
         estimate: The value for the whole run.
@@ -135,14 +135,14 @@ def bound_by_parts_of_run(
         requests.
     """
     slices = min(len(run.histogram), duration_ps // run.slice_ps)
-    edges = np.linspace(0, slices, SHORT_RUN_PARTS + 1).astype(int).tolist()
-    values = [_measure_part(path, run, slice(*each)) for each in pairwise(edges)]
+    edges = np.linspace(0, slices, SEGMENTS_PER_SHORT_RUN + 1).astype(int).tolist()
+    values = [_compute_metric_for_run_segment(path, run, slice(*each)) for each in pairwise(edges)]
     known = [value for value in (estimate.value, *values) if value is not None]
-    is_complete = len(known) > SHORT_RUN_PARTS
+    is_complete = len(known) > SEGMENTS_PER_SHORT_RUN
     return Estimate(estimate.value, min(known), max(known)) if is_complete else estimate
 
 
-def _measure_part(path: str, run: WorkloadRecord, part: slice) -> float | None:
+def _compute_metric_for_run_segment(path: str, run: WorkloadRecord, part: slice) -> float | None:
     """Return the metric `path`, such as `error_rate` or `latency_s.p50`, for part of a run.
 
     `part` is a range of the run's time slices. Returns None if it has too few requests, or if the
@@ -150,13 +150,15 @@ def _measure_part(path: str, run: WorkloadRecord, part: slice) -> float | None:
     """
     outcomes = run.outcome_counts_by_start_slice[part]
     if path == "error_rate":
-        is_enough = outcomes[:, :-1].sum() >= MIN_REQUESTS_PER_PART
+        is_enough = outcomes[:, :-1].sum() >= MIN_REQUESTS_PER_RUN_SEGMENT
         return _compute_error_rate(outcomes) if is_enough else None
     counts = run.histogram[part].sum(axis=0)
-    if path == "latency_s.mean" and counts.sum() >= MIN_REQUESTS_PER_PART:
+    if path == "latency_s.mean" and counts.sum() >= MIN_REQUESTS_PER_RUN_SEGMENT:
         return ps_to_seconds(compute_mean_latency_ps(run, part.start, part.stop))
     quantile = LATENCY_QUANTILES.get(path.removeprefix("latency_s."), 1)
-    if quantile >= 1 or counts.sum() < MIN_REQUESTS_PER_PART * min_samples_for_quantile(quantile):
+    if quantile >= 1 or counts.sum() < MIN_REQUESTS_PER_RUN_SEGMENT * min_samples_for_quantile(
+        quantile
+    ):
         return None
     return ps_to_seconds(get_bucket_midpoint(find_quantile_bucket(counts, quantile)))
 

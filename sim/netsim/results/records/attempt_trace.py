@@ -59,7 +59,7 @@ class AttemptTrace:
 
 
 #: The sampling decision uses this many random bits, as OpenTelemetry's probability sampling does.
-SAMPLING_BITS = 56
+TRACE_SAMPLING_RANDOM_BITS = 56
 
 
 class RequestTrace(NamedTuple):
@@ -67,7 +67,8 @@ class RequestTrace(NamedTuple):
 
     Attributes:
         workload: The name of the workload.
-        randomness: The random number of `SAMPLING_BITS` bits that was drawn for the request.
+        randomness: The random number of `TRACE_SAMPLING_RANDOM_BITS` bits that was drawn for the
+            request.
         threshold: The smallest random number with which a request is sampled, as in OpenTelemetry's
             probability sampling.
         attempts: The first attempt and the retries.

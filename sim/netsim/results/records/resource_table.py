@@ -44,7 +44,7 @@ class ResourceTable(Mapping[str, ResourceRecord]):
         nodes: The node of each resource.
         counts: A row for each of `RESOURCE_COUNTERS`, and a column for each resource.
         busy_by_slice_ps: A row for each resource, and a column for each time slice.
-        has_per_slice_busy_time: Whether each resource's row of `busy_by_slice_ps` was recorded.
+        has_busy_time_series: Whether each resource's row of `busy_by_slice_ps` was recorded.
         wait_histograms: Rows of resource index, histogram bucket and count, sorted by resource.
             Bucket 0 is left out, because the counter `zero_waits` holds it.
         burst_credit: `burst_credit_left_bytes` and `credit_exhausted_at_ps` by link, if it has
@@ -56,7 +56,7 @@ class ResourceTable(Mapping[str, ResourceRecord]):
     nodes: list[str]
     counts: Int64Array
     busy_by_slice_ps: Int64Array
-    has_per_slice_busy_time: npt.NDArray[np.bool_]
+    has_busy_time_series: npt.NDArray[np.bool_]
     wait_histograms: Int64Array
     burst_credit: dict[str, tuple[int | None, int | None]] = field(default_factory=dict)
     _cache: dict[str, ResourceRecord] = field(default_factory=dict, repr=False)
@@ -139,7 +139,7 @@ class ResourceTable(Mapping[str, ResourceRecord]):
                 burst_credit_left_bytes=left_bytes,
                 credit_exhausted_at_ps=exhausted_at_ps,
                 busy_by_slice_ps=self.busy_by_slice_ps[index].tolist()
-                if self.has_per_slice_busy_time[index]
+                if self.has_busy_time_series[index]
                 else [],
             )
         return self._cache[name]
@@ -171,7 +171,7 @@ class ResourceTable(Mapping[str, ResourceRecord]):
             [self.nodes[index] for index in retained],
             self.counts[:, rows],
             self.busy_by_slice_ps[rows],
-            self.has_per_slice_busy_time[rows],
+            self.has_busy_time_series[rows],
             waits,
             self.burst_credit,
         )

@@ -53,7 +53,7 @@ def evaluate_threshold_against_baseline(
             reason = message("threshold_reason.no_samples", metric=path)
             verdicts.append(build_verdict(threshold, "inconclusive", reason, match=name))
         else:
-            verdicts.append(_evaluate_change(threshold, metric_change, runs, name))
+            verdicts.append(_evaluate_change_from_baseline(threshold, metric_change, runs, name))
     return select_worst_verdict(threshold, verdicts)
 
 
@@ -65,7 +65,7 @@ def evaluate_largest_regression(
     It fails if any compared metric of any workload is worse than the baseline by more than that.
     """
     verdicts = [
-        _evaluate_change(
+        _evaluate_change_from_baseline(
             threshold,
             metric_change,
             runs,
@@ -92,7 +92,7 @@ def _get_metric_path_in_result(threshold: Threshold, name: str) -> str:
     return f"resources.{name}.{'wait_s.mean' if threshold.metric == 'wait' else threshold.metric}"
 
 
-def _evaluate_change(
+def _evaluate_change_from_baseline(
     threshold: Threshold,
     metric_change: MeanComparison,
     runs: int,

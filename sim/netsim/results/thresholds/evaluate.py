@@ -18,7 +18,7 @@ from netsim.results.metrics.queues import compute_queue_metrics
 from netsim.results.metrics.resources import list_resource_names
 from netsim.results.metrics.run_metrics import RunMetrics
 from netsim.results.metrics.sessions import compute_session_metrics
-from netsim.results.metrics.workloads import bound_by_parts_of_run
+from netsim.results.metrics.workloads import add_interval_from_run_segments
 from netsim.results.schema.failure_matrix import LEADER_TARGET
 from netsim.results.schema.summary import Summary
 from netsim.results.schema.thresholds import ThresholdResult
@@ -28,7 +28,10 @@ from netsim.results.thresholds.baseline import (
     evaluate_largest_regression,
     evaluate_threshold_against_baseline,
 )
-from netsim.results.thresholds.failure_matrix import evaluate_matrix_threshold, matches_any_target
+from netsim.results.thresholds.failure_matrix import (
+    evaluate_failure_matrix_threshold,
+    threshold_covers_node_or_service,
+)
 from netsim.results.thresholds.missed_milestones import evaluate_missed_milestone
 from netsim.results.thresholds.verdict import (
     QUANTILE_ACROSS_RUNS_BY_SUFFIX,
@@ -75,7 +78,7 @@ def reevaluate_matrix_thresholds(
     for index, threshold in enumerate(_parse_thresholds(scenario)):
         if threshold.kind == "failure_matrix":
             position = {"line": verdicts[index].line, "column": verdicts[index].column}
-            verdict = evaluate_matrix_threshold(threshold, summary)
+            verdict = evaluate_failure_matrix_threshold(threshold, summary)
             verdicts[index] = verdict.model_copy(update=position)
     return verdicts
 
@@ -102,7 +105,7 @@ def check_threshold_resources(model: Model) -> None:
             kind, _, name = threshold.name.partition(".")
             nodes = [LEADER_TARGET, *model.nodes] if kind != "update" else []
             noun, names = "case", nodes + (list(model.services) if kind != "node" else [])
-            is_known = matches_any_target(threshold, names)
+            is_known = threshold_covers_node_or_service(threshold, names)
         else:
             continue
         if not is_known:
@@ -133,7 +136,7 @@ def _evaluate_threshold(
     if threshold.kind == "failover":
         return _evaluate_failover_threshold(threshold, metrics)
     if threshold.kind == "failure_matrix":  # The matrix is simulated after these runs.
-        return evaluate_matrix_threshold(threshold, Summary())
+        return evaluate_failure_matrix_threshold(threshold, Summary())
     candidates: dict[str, Mapping[str, object]] = {
         "workload": metrics.workloads,
         "resource": metrics.resources,
@@ -178,7 +181,7 @@ def _get_estimate(threshold: Threshold, name: str, metrics: RunMetrics) -> Estim
         if estimate.reason != REASON_TOO_FEW_BATCHES:
             return estimate
         run, path = metrics.records[0], get_workload_metric(threshold).path
-        return bound_by_parts_of_run(estimate, path, run.workloads[name], run.duration_ps)
+        return add_interval_from_run_segments(estimate, path, run.workloads[name], run.duration_ps)
     if threshold.kind == "queue":
         if name not in metrics.records[0].queues:
             return Estimate(reason=REASON_NO_DATA)

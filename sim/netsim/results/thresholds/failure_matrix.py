@@ -18,7 +18,7 @@ from netsim.results.thresholds.verdict import (
 from netsim.scenario.thresholds import Threshold
 
 #: The metrics that have no confidence interval, with the section of a row and the field in it.
-_FIELD_BY_METRIC = {
+_MATRIX_ROW_FIELD_BY_METRIC = {
     "jobs_lost": ("jobs", "lost"),
     "redelivery": ("jobs", "longest_redelivery_s"),
     "disconnected": ("sessions", "max_disconnected_s"),
@@ -26,7 +26,7 @@ _FIELD_BY_METRIC = {
 }
 
 
-def evaluate_matrix_threshold(threshold: Threshold, summary: Summary) -> ThresholdResult:
+def evaluate_failure_matrix_threshold(threshold: Threshold, summary: Summary) -> ThresholdResult:
     """Evaluate a threshold on the worst simulated node failure or service update that it covers.
 
     These cases are the rows of `summary.failure_matrix`. The threshold cannot pass if any case that
@@ -47,7 +47,7 @@ def evaluate_matrix_threshold(threshold: Threshold, summary: Summary) -> Thresho
     return select_worst_verdict(threshold, verdicts)
 
 
-def matches_any_target(threshold: Threshold, names: Iterable[str]) -> bool:
+def threshold_covers_node_or_service(threshold: Threshold, names: Iterable[str]) -> bool:
     """Return whether a threshold on node failures or service updates applies to any of `names`.
 
     `names` are nodes or services. A threshold that names no node or service applies to all of them.
@@ -57,14 +57,14 @@ def matches_any_target(threshold: Threshold, names: Iterable[str]) -> bool:
 
 
 def _does_threshold_cover_case(threshold: Threshold, case: FailureCase) -> bool:
-    return fnmatchcase(case.kind, threshold.name.partition(".")[0]) and matches_any_target(
-        threshold, (case.target, *case.equivalent)
-    )
+    return fnmatchcase(
+        case.kind, threshold.name.partition(".")[0]
+    ) and threshold_covers_node_or_service(threshold, (case.target, *case.equivalent))
 
 
 def _judge_failure_matrix_row(threshold: Threshold, row: FailureImpact) -> ThresholdResult:
-    if threshold.metric in _FIELD_BY_METRIC:
-        section, field = _FIELD_BY_METRIC[threshold.metric]
+    if threshold.metric in _MATRIX_ROW_FIELD_BY_METRIC:
+        section, field = _MATRIX_ROW_FIELD_BY_METRIC[threshold.metric]
         value = getattr(getattr(row, section), field, 0.0)
         if threshold.metric == "disconnected" and row.sessions and row.sessions.still_disconnected:
             reason = message("matrix.errors_continue", target=row.target, observed_s=row.observed_s)

@@ -20,9 +20,9 @@ from netsim.network.model.entities import Model
 from netsim.network.path.unreachable_tasks import FINDING_UNREACHABLE_TASKS
 from netsim.results.measured_load import explain_possible_overload
 from netsim.results.metrics.backlog import MAX_BACKLOG_GROWTH_FRACTION, measure_overload_fraction
-from netsim.results.metrics.cpu_credits import compute_cpu_to_baseline_ratios
+from netsim.results.metrics.cpu_credits import compute_cpu_credit_burn_ratios
 from netsim.results.metrics.run_metrics import RunMetrics
-from netsim.results.metrics.sessions import MAX_DISCONNECTED_FRACTION
+from netsim.results.metrics.sessions import MAX_DISCONNECTED_SESSION_FRACTION
 from netsim.results.records.run_record import RecoveryOutcome, RunRecord, WorkloadRecord
 from netsim.results.schema.failovers import FailoverMetrics
 from netsim.results.schema.thresholds import Status, ThresholdResult
@@ -33,9 +33,9 @@ from netsim.scenario.thresholds import Threshold, parse_threshold
 
 MAX_IMPLICIT_ERROR_RATE = 0.01
 #: Recovery is judged by this last part of the time that follows the last fault or operation.
-FINAL_PERIOD_FRACTION = 0.25
+RECOVERY_CHECK_TIME_FRACTION = 0.25
 #: If no request started in that period, this many of the last requests of each run are judged.
-LAST_REQUEST_COUNT = 10
+MIN_REQUESTS_FOR_RECOVERY_CHECK = 10
 #: A backlog needs less evidence if the bottleneck is at least this busy.
 SATURATED_UTILIZATION = 0.98
 #: A message queue must grow by this many standard deviations of a Poisson count.
@@ -67,18 +67,20 @@ def evaluate_implicit_thresholds(
     if not scenario.is_load_assumed:
         for name in scenario.load:
             verdicts += _judge_workload(name, metrics, events)
-        verdicts += (_judge_sessions(name, metrics, events) for name in scenario.sessions)
+        verdicts += (
+            _judge_sessions_stay_connected(name, metrics, events) for name in scenario.sessions
+        )
         if (risk := explain_possible_overload(metrics)) and all(
             each.status != "fail" for each in verdicts
         ):
             condition = message("implicit.headroom")
             verdicts.append(_build_condition_verdict("headroom", condition, risk, "inconclusive"))
-        verdicts += _judge_queues(scenario, metrics.records)
+        verdicts += _judge_message_queue_growth(scenario, metrics.records)
         verdicts += _judge_cpu_credits(metrics)
         verdicts += _list_exceeded_limits(metrics.model, findings)
         if all(each.status != "fail" for each in verdicts):
             verdicts += _judge_reachability(scenario, findings)
-    verdicts += _judge_updates(scenario, metrics.records)
+    verdicts += _judge_rolling_updates(scenario, metrics.records)
     return [each for each in verdicts if each.status != "pass" or not scenario.thresholds]
 
 
@@ -121,7 +123,11 @@ def _judge_workload(
             yield from _judge_recovery(name, metrics, events)
     # Requests without a timeout wait instead of failing, so a strict limit on errors misses them.
     accepts_overload = min(error_limits, default=0) > MAX_IMPLICIT_ERROR_RATE
-    if scenario.load[name].rate and not accepts_overload and _get_first_event_ps(scenario):
+    if (
+        scenario.load[name].rate
+        and not accepts_overload
+        and _get_first_fault_or_operation_ps(scenario)
+    ):
         yield _judge_backlog(name, metrics)
 
 
@@ -184,16 +190,16 @@ def _measure_undisturbed_error_rate(
 ) -> float | None:
     workload = record.workloads[name]
     before = workload.request_totals_by_end_slice[
-        : _get_first_event_ps(scenario) // workload.slice_ps
+        : _get_first_fault_or_operation_ps(scenario) // workload.slice_ps
     ]
     completed, failed = before[:, :2].sum(axis=0).tolist()
     if has_recovered:
-        last_completed, last_failed = _count_final_requests(scenario, record, workload)
+        last_completed, last_failed = _count_outcomes_after_recovery(scenario, record, workload)
         completed, failed = completed + last_completed, failed + last_failed
     return failed / (completed + failed) if completed + failed else None
 
 
-def _count_final_requests(
+def _count_outcomes_after_recovery(
     scenario: Scenario, record: RunRecord, workload: WorkloadRecord
 ) -> tuple[int, int]:
     """Return the numbers of successful and of failed or unfinished requests at the end of a run.
@@ -207,20 +213,22 @@ def _count_final_requests(
     ] + [(fault.at + (fault.for_ or 0)) / PS_PER_S for fault in scenario.faults]
     remaining_ps = record.duration_ps - max(settled_s, default=0) * PS_PER_S
     first = math.ceil(
-        (record.duration_ps - FINAL_PERIOD_FRACTION * remaining_ps) / workload.slice_ps
+        (record.duration_ps - RECOVERY_CHECK_TIME_FRACTION * remaining_ps) / workload.slice_ps
     )
     outcomes = workload.outcome_counts_by_start_slice[first:].sum(axis=0)
     return int(outcomes[0]), int(outcomes[1:].sum())
 
 
-def _count_last_requests(workload: WorkloadRecord) -> tuple[int, int]:
+def _count_outcomes_of_last_requests(workload: WorkloadRecord) -> tuple[int, int]:
     """Return (successful, failed or unfinished) counts for the last requests of a run.
 
     Whole time slices are counted, from the end of the run, until they hold at least
-    `LAST_REQUEST_COUNT` requests.
+    `MIN_REQUESTS_FOR_RECOVERY_CHECK` requests.
     """
     totals = workload.outcome_counts_by_start_slice[::-1].cumsum(axis=0)
-    outcomes = totals[min(totals.sum(axis=1).searchsorted(LAST_REQUEST_COUNT), len(totals) - 1)]
+    outcomes = totals[
+        min(totals.sum(axis=1).searchsorted(MIN_REQUESTS_FOR_RECOVERY_CHECK), len(totals) - 1)
+    ]
     return int(outcomes[0]), int(outcomes[1:].sum())
 
 
@@ -240,14 +248,19 @@ def _judge_recovery(
         if event.outcome != "recovered" and not (event.cause and event.cause.code == "fault_lasts")
     ]
     lasting = [event for event in unresolved if event.outcome]
-    counts = [_count_final_requests(scenario, run, run.workloads[name]) for run in metrics.records]
+    counts = [
+        _count_outcomes_after_recovery(scenario, run, run.workloads[name])
+        for run in metrics.records
+    ]
     completed, failed = map(sum, zip(*counts, strict=True))
     # Users who all wait for a response send nothing more, so no request of theirs fails.
     is_waiting = any(each.outcome_counts_by_start_slice[:, -1].any() for each in workloads)
     if scenario.load[name].users is not None and is_waiting and not completed:
         failed = 1
     elif not completed + failed:  # The last event leaves no final period.
-        completed, failed = map(sum, zip(*map(_count_last_requests, workloads), strict=True))
+        completed, failed = map(
+            sum, zip(*map(_count_outcomes_of_last_requests, workloads), strict=True)
+        )
         lasting = [each for each in lasting if each.outcome == "not_recovered" and not completed]
     error_rate = failed / max(1, completed + failed)
     if error_rate >= MAX_IMPLICIT_ERROR_RATE and scenario.load[name].bulk is None:
@@ -269,7 +282,7 @@ def _judge_backlog(name: str, metrics: RunMetrics) -> ThresholdResult:
     scenario = metrics.model.scenario
     growth = measure_overload_fraction(
         [record.workloads[name] for record in metrics.records],
-        _get_first_event_ps(scenario),
+        _get_first_fault_or_operation_ps(scenario),
         is_saturated=(metrics.bottleneck.utilization.value or 0) >= SATURATED_UTILIZATION,
     )
     violation = message("overload.backlog", workload=name, growth=growth)
@@ -280,7 +293,7 @@ def _judge_backlog(name: str, metrics: RunMetrics) -> ThresholdResult:
     )
 
 
-def _judge_sessions(
+def _judge_sessions_stay_connected(
     name: str, metrics: RunMetrics, events: Sequence[FailoverMetrics]
 ) -> ThresholdResult:
     """Check that the long-lived connections (sessions) of the workload `name` stay connected.
@@ -290,12 +303,12 @@ def _judge_sessions(
     """
     scenario, violation, is_final = metrics.model.scenario, None, True
     runs = [record.sessions[name] for record in metrics.records]
-    for at_ps in (scenario.duration, _get_first_event_ps(scenario)):
+    for at_ps in (scenario.duration, _get_first_fault_or_operation_ps(scenario)):
         fraction = fmean(
             np.sum((run.outages_ps[:, 0] < at_ps) & (run.outages_ps[:, 2] >= at_ps)) / run.count
             for run in runs
         )
-        if fraction > MAX_DISCONNECTED_FRACTION:
+        if fraction > MAX_DISCONNECTED_SESSION_FRACTION:
             is_before = at_ps < scenario.duration
             is_final = is_before or not events or any(e.outcome == "not_recovered" for e in events)
             violation = message(
@@ -306,7 +319,9 @@ def _judge_sessions(
     return _build_condition_verdict(f"sessions.{name}.connected", condition, violation, status)
 
 
-def _judge_queues(scenario: Scenario, records: Sequence[RunRecord]) -> Iterator[ThresholdResult]:
+def _judge_message_queue_growth(
+    scenario: Scenario, records: Sequence[RunRecord]
+) -> Iterator[ThresholdResult]:
     """Fail for each message queue that ends a run much deeper than it was on average."""
     for name in () if scenario.faults or scenario.operations else scenario.queues:
         queues = [record.queues[name] for record in records]
@@ -326,7 +341,7 @@ def _judge_cpu_credits(metrics: RunMetrics) -> Iterator[ThresholdResult]:
 
     A group fails if a node's CPU utilization exceeds the baseline that its instance type sustains.
     """
-    for node, ratio in compute_cpu_to_baseline_ratios(metrics):
+    for node, ratio in compute_cpu_credit_burn_ratios(metrics):
         violation = message("overload.cpu_credits", node=node.name, ratio=ratio)
         condition = message("implicit.cpu_credits", group=node.group)
         name = f"nodes.{node.group}.cpu_credits"
@@ -350,7 +365,9 @@ def _list_exceeded_limits(model: Model, findings: Sequence[Finding]) -> Iterator
         yield _build_condition_verdict(f"limits.{code}", condition, finding.detail)
 
 
-def _judge_updates(scenario: Scenario, records: Sequence[RunRecord]) -> Iterator[ThresholdResult]:
+def _judge_rolling_updates(
+    scenario: Scenario, records: Sequence[RunRecord]
+) -> Iterator[ThresholdResult]:
     """Judge whether the rolling updates of each service completed in every run."""
     for service in dict.fromkeys(name for op in scenario.operations for name in op.update or ()):
         outcomes = [
@@ -377,7 +394,7 @@ def _has_update_failed(outcome: RecoveryOutcome) -> bool:
     return outcome.state == "not_recovered" or was_rolled_back
 
 
-def _get_first_event_ps(scenario: Scenario) -> int:
+def _get_first_fault_or_operation_ps(scenario: Scenario) -> int:
     """Return the time of the first fault or operation, or the duration if there is none."""
     events = (*scenario.faults, *scenario.operations)
     return min([scenario.duration, *(event.at for event in events)])

@@ -24,7 +24,7 @@ from netsim.scenario.thresholds import DURATION_METRICS, Threshold
 MAX_SUGGESTED_RUNS = 10_000
 #: A value that misses its limit by this factor fails, however wide its confidence interval is. The
 #: interval of two runs is 13 standard errors wide on each side, and would excuse almost anything.
-CLEAR_FAILURE_FACTOR = 2.0
+LIMIT_MULTIPLE_FOR_CERTAIN_FAILURE = 2.0
 #: The quantile across runs for each suffix of an outage or failover threshold. The default is p95.
 QUANTILE_ACROSS_RUNS_BY_SUFFIX = {"": 0.95, "p50": 0.5, "p95": 0.95, "max": 1.0}
 
@@ -111,7 +111,7 @@ def _is_far_beyond_limit(value: float | None, threshold: Threshold) -> bool:
     if value is None or threshold.relative or meets_limit(value, threshold.op, threshold.limit):
         return False
     smaller, larger = sorted((value, threshold.limit))
-    return larger >= CLEAR_FAILURE_FACTOR * smaller
+    return larger >= LIMIT_MULTIPLE_FOR_CERTAIN_FAILURE * smaller
 
 
 def select_worst_verdict(

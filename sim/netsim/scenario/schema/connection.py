@@ -265,7 +265,7 @@ class ConnectionPolicy:
         return closing_timeout_ps or _CHANNEL_CONNECT_TIMEOUT_PS
 
     @property
-    def needs_manager(self) -> bool:
+    def needs_connection_manager(self) -> bool:
         """Whether the client checks or replaces connections, beyond lending them to requests."""
         return (
             self.is_channel

@@ -198,7 +198,7 @@ class SessionSpec(SchemaModel):
     )
 
 
-def assumes_session_client(workload: Any) -> bool:
+def needs_default_session_client(workload: Any) -> bool:
     """Return whether a workload, as written in YAML, has sessions but no settings for them."""
     if not isinstance(workload, dict) or not workload.get("sessions") or "client" in workload:
         return False
@@ -314,7 +314,7 @@ class WorkloadSpec(SchemaModel):
     @classmethod
     def expand_short_form(cls, value: Any) -> Any:
         """Expand `to: web:8080/search` to `to` and `route`, and apply the `client` preset."""
-        if assumes_session_client(value):
+        if needs_default_session_client(value):
             value = {**value, "client": DEFAULT_SESSION_CLIENT}
         return split_url_route_from_target(expand_client_preset(value))
 

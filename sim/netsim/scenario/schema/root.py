@@ -69,7 +69,7 @@ def _list_files_of_all_stacks(value: Any) -> Any:
     return [file for files in value.values() for file in wrap_in_list(files)]
 
 
-_PATHS_SCHEMAS = (
+_PATH_OR_PATH_LIST_SCHEMAS = (
     NONEMPTY_STRING_SCHEMA,
     {"type": "array", "items": NONEMPTY_STRING_SCHEMA, "minItems": 1},
 )
@@ -77,7 +77,7 @@ _PATHS_SCHEMAS = (
 FilePathList = Annotated[
     tuple[NonEmptyText, ...],
     BeforeValidator(wrap_in_list),
-    WithJsonSchema(build_any_of_json_schema(*_PATHS_SCHEMAS)),
+    WithJsonSchema(build_any_of_json_schema(*_PATH_OR_PATH_LIST_SCHEMAS)),
 ]
 #: The files of one stack, or of several stacks by name. The model keeps only the paths.
 StackFiles = Annotated[
@@ -85,8 +85,11 @@ StackFiles = Annotated[
     BeforeValidator(_list_files_of_all_stacks),
     WithJsonSchema(
         build_any_of_json_schema(
-            *_PATHS_SCHEMAS,
-            {"type": "object", "additionalProperties": build_any_of_json_schema(*_PATHS_SCHEMAS)},
+            *_PATH_OR_PATH_LIST_SCHEMAS,
+            {
+                "type": "object",
+                "additionalProperties": build_any_of_json_schema(*_PATH_OR_PATH_LIST_SCHEMAS),
+            },
         )
     ),
 ]

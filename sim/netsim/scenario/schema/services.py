@@ -7,7 +7,7 @@ from pydantic import Field
 
 from netsim.core.time_units import PS_PER_S
 from netsim.core.units import UnitError
-from netsim.scenario.health_commands import is_request_command
+from netsim.scenario.health_commands import health_command_sends_request
 from netsim.scenario.schema.attachments import NetworkAttachmentList
 from netsim.scenario.schema.distributions import RandomDuration
 from netsim.scenario.schema.networks import PublishedPortSpec
@@ -243,7 +243,7 @@ class Healthcheck(SchemaModel):
         """Whether a check needs a reply from the service."""
         if self.calls_service is not None:
             return self.calls_service
-        return not self.test or is_request_command(self.test)
+        return not self.test or health_command_sends_request(self.test)
 
 
 #: The IPVS schedulers in the Linux kernel. Docker uses only `rr`.

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 
-class GroupTarget(str):
+class MultiServiceTarget(str):
     """The `to` of a call or workload that names a replica set, or a name that services share.
 
     Its value is the target that the first of the services would have, such as `mongo1:27017`, so
@@ -21,7 +21,7 @@ class GroupTarget(str):
     is_replica_set: bool
 
     @classmethod
-    def create(cls, name: str, targets: list[str], *, is_replica_set: bool) -> GroupTarget:
+    def create(cls, name: str, targets: list[str], *, is_replica_set: bool) -> MultiServiceTarget:
         """Create a target from the values of its attributes."""
         group = cls(targets[0])
         group.name, group.targets, group.is_replica_set = name, tuple(targets), is_replica_set
@@ -30,9 +30,9 @@ class GroupTarget(str):
 
 def list_targets(target: str) -> tuple[str, ...]:
     """Return one target for each service that can serve a call or workload with this `to`."""
-    return target.targets if isinstance(target, GroupTarget) else (target,)
+    return target.targets if isinstance(target, MultiServiceTarget) else (target,)
 
 
 def get_replica_set_name(target: str) -> str | None:
     """Return the replica set that the `to` of a call or workload names, or None."""
-    return target.name if isinstance(target, GroupTarget) and target.is_replica_set else None
+    return target.name if isinstance(target, MultiServiceTarget) and target.is_replica_set else None

@@ -8,7 +8,7 @@ from netsim.scenario.programs import load_program_files
 from netsim.scenario.replica_sets import identify_replica_set_software
 from netsim.scenario.schema.load import WorkloadSpec
 from netsim.scenario.schema.replica_sets import ReplicaSetSpec
-from netsim.scenario.schema.targets import GroupTarget
+from netsim.scenario.schema.targets import MultiServiceTarget
 from netsim.scenario.validation.collector import ProblemCollector
 from netsim.scenario.validation.networks import check_shared_network
 
@@ -55,7 +55,7 @@ def _check_replica_set_software(
             collector.report_mismatch(here, "BAD_VALUE", f"a valid value for {key}", value)
 
 
-def check_group_targets(collector: ProblemCollector) -> None:
+def check_multi_service_targets(collector: ProblemCollector) -> None:
     """Validate the calls and workloads that target a replica set or an alias of several services.
 
     The sender must be able to reach every one of these services. The general checks of calls and
@@ -63,7 +63,7 @@ def check_group_targets(collector: ProblemCollector) -> None:
     """
     scenario = collector.scenario
     for path, source, client in iter_clients(scenario):
-        if not isinstance(group := client.to, GroupTarget):
+        if not isinstance(group := client.to, MultiServiceTarget):
             continue
         sender = resolve_target_to_endpoint(scenario, source)
         names = [resolve_target_to_endpoint(scenario, target) for target in group.targets]

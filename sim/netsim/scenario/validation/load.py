@@ -56,7 +56,10 @@ def _check_proxies_can_pass_sessions(collector: ProblemCollector) -> None:
     scenario = collector.scenario
     for name, spec in scenario.endpoints.items():
         for path, call in iter_calls(spec):
-            if call.connection.needs_manager and identify_endpoint(scenario, name).role == "proxy":
+            if (
+                call.connection.needs_connection_manager
+                and identify_endpoint(scenario, name).role == "proxy"
+            ):
                 text = "a proxy cannot pass sessions on with these connection settings"
                 help = "use connection: new, or a pool without streams, keepalive and reconnect"
                 collector.report(

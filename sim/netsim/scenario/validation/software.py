@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from netsim.scenario.problems import suggest_valid_names
 from netsim.scenario.programs import (
-    OPTION_PER_CORE,
-    OPTION_UNKNOWN,
+    OPTION_VALUE_ONE_PER_CORE,
+    OPTION_VALUE_UNKNOWN,
     identify_endpoint,
     load_program_files,
 )
@@ -37,7 +37,7 @@ def check_software_options(collector: ProblemCollector) -> None:
                 collector.report(path, "UNKNOWN_KEY", problem, help, of_key=True)
             elif (
                 key in known
-                and text not in (OPTION_PER_CORE, OPTION_UNKNOWN)
+                and text not in (OPTION_VALUE_ONE_PER_CORE, OPTION_VALUE_UNKNOWN)
                 and program.parse_option(key, text) is None
             ):
                 collector.report_mismatch(path, "BAD_VALUE", f"a valid value for {key}", text)

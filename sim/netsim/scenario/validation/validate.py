@@ -16,7 +16,7 @@ from netsim.scenario.validation.collector import DriverCheckerFactory, ProblemCo
 from netsim.scenario.validation.endpoints import check_endpoints, check_published_ports
 from netsim.scenario.validation.engine_versions import check_engine_versions
 from netsim.scenario.validation.events import check_events
-from netsim.scenario.validation.groups import check_group_targets, check_replica_sets
+from netsim.scenario.validation.groups import check_multi_service_targets, check_replica_sets
 from netsim.scenario.validation.ingress import check_load_balancer
 from netsim.scenario.validation.load import check_workloads
 from netsim.scenario.validation.networks import check_networks
@@ -50,7 +50,7 @@ def validate_scenario(
         check_calls,
         check_queues,
         check_workloads,
-        check_group_targets,
+        check_multi_service_targets,
         check_events,
         _check_thresholds,
         report_unsupported_features,

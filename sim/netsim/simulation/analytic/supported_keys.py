@@ -92,7 +92,10 @@ def find_unsupported_scenario_setting(scenario: Scenario) -> str | None:
         if group.nic.qdisc in FAIR_QDISCS
     ]
     releases = [scenario.release(group) for group in scenario.nodes]
-    if any(defect.drops and defect.occurs_with(releases) for defect in load_engine_defects()):
+    if any(
+        defect.drops and defect.affects_swarm_with_releases(releases)
+        for defect in load_engine_defects()
+    ):
         keys.append("nodes.*.engine")
     if (
         scenario.has_task_changes

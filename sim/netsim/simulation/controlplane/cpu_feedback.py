@@ -31,13 +31,13 @@ class CpuLoad(NamedTuple):
     Attributes:
         busy_cores: The mean number of cores that requests used.
         runnable_threads: The number of request threads that wanted a core at the end.
-        background_thread_cpu_ps: The CPU time that CPU-bound container threads got; None if it was
-            not counted.
+        cpu_bound_threads_cpu_time_ps: The CPU time that CPU-bound container threads got; None if it
+            was not counted.
     """
 
     busy_cores: float = 0.0
     runnable_threads: int = 0
-    background_thread_cpu_ps: int | None = None
+    cpu_bound_threads_cpu_time_ps: int | None = None
 
     def get_granted_cpu_fraction(self, demand_cores: float, total_cores: float) -> float:
         """Return the fraction of its CPU demand that background work gets while requests run.

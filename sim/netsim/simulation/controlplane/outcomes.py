@@ -43,7 +43,7 @@ def evaluate_recovery_outcomes(swarm: SwarmCluster) -> list[RecoveryOutcome]:
             ),
             "leader_elected_s": is_leaderless,
             "replaced_s": incomplete,
-            "promoted_s": _list_sets_without_primary(swarm, record),
+            "promoted_s": _list_replica_sets_without_primary(swarm, record),
         }
         missed = {name for name, is_due in due.items() if is_due} - record.milestone_times_s.keys()
         state, cause = _classify_recovery(
@@ -69,7 +69,7 @@ def _classify_recovery(
     """
     if record.is_operation_refused:
         return "not_recovered", record.cause
-    for replica_set in _list_sets_without_primary(swarm, record):
+    for replica_set in _list_replica_sets_without_primary(swarm, record):
         if cause := replica_set.explain_missing_primary():
             return "not_recovered", cause
         reason = message("cause.run_ended_in_election", replica_set=replica_set.name)
@@ -110,7 +110,9 @@ def _classify_recovery(
     return "recovered", None
 
 
-def _list_sets_without_primary(swarm: SwarmCluster, record: FailoverRecord) -> list[ReplicaSet]:
+def _list_replica_sets_without_primary(
+    swarm: SwarmCluster, record: FailoverRecord
+) -> list[ReplicaSet]:
     """Return the database replica sets that still have no primary after a fault or operation.
 
     `record` is that fault or operation. Sets that lost their primary to another one are left out.

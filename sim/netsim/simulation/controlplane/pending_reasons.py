@@ -46,7 +46,7 @@ def prepend_consequence_to_cause_message(cause: Cause, consequence: Message) -> 
     return Cause(code=cause.code, where=cause.where, message=combined)
 
 
-class RecoveryBlockerTracker(SwarmComponent):
+class MissingTaskCauseTracker(SwarmComponent):
     """Records why a service lacks tasks, such as a lost quorum, no free IP address or crashes.
 
     Attributes:

@@ -44,9 +44,9 @@ class ReplicaSet(SwarmComponent):
             for task, name in self.channel.task_names.items()
             if task.service in self._services
         }
-        self._voter_count = self.model.count_voters(name)
+        self._voter_count = self.model.count_replica_set_voters(name)
         self._required_votes = self.spec.count_required_votes(self._voter_count)
-        self.primary = next(iter(self._list_listening(self.spec.members)), None)
+        self.primary = next(iter(self._list_listening_tasks(self.spec.members)), None)
         self.affected_by: FailoverRecord | None = None
         self._failover = self.spec.failover
         self._has_changed_primary = self._has_stepped_down = self._was_stopped = False
@@ -65,7 +65,7 @@ class ReplicaSet(SwarmComponent):
 
     def _on_task_start(self, task: StoredTask, _: object) -> None:
         if self._has_changed_primary:
-            self._direct_clients()  # The new task may be a client.
+            self._direct_clients_to_primary()  # The new task may be a client.
         if task.service in self._services:
             startup_ps = task.spec.image.startup_time
             self._running[self.channel.task_names[task]] = task, self.env.now_ps + startup_ps
@@ -88,7 +88,7 @@ class ReplicaSet(SwarmComponent):
         self._running = {name: each for name, each in self._running.items() if each[0].node != node}
         self._wake()
 
-    def _list_listening(self, services: tuple[str, ...]) -> list[StoredTask]:
+    def _list_listening_tasks(self, services: tuple[str, ...]) -> list[StoredTask]:
         """Return the tasks of `services` that accept connections, in the order of `services`."""
         tasks = [task for task, at_ps in self._running.values() if at_ps <= self.env.now_ps]
         return [task for service in services for task in tasks if task.service == service]
@@ -105,22 +105,24 @@ class ReplicaSet(SwarmComponent):
         traffic = TrafficKind.ESP if is_encrypted else TrafficKind.VXLAN
         votes = {
             (voter.service, voter.slot)
-            for voter in self._list_listening(self.spec.voting_services)
+            for voter in self._list_listening_tasks(self.spec.voting_services)
             if voter.node is not None
             and underlay.can_deliver(node, voter.node, traffic)
             and underlay.can_deliver(voter.node, node, traffic)
         }
         return len(votes) >= self._required_votes
 
-    def _list_electable(self) -> list[StoredTask]:
-        return list(filter(self._has_quorum, self._list_listening(self.spec.members)))
+    def _list_electable_members(self) -> list[StoredTask]:
+        return list(filter(self._has_quorum, self._list_listening_tasks(self.spec.members)))
 
     @property
     def has_primary(self) -> bool:
         """Whether the database has a working primary that is not about to be replaced."""
-        if self._has_stepped_down or self.primary not in self._list_listening(self.spec.members):
+        if self._has_stepped_down or self.primary not in self._list_listening_tasks(
+            self.spec.members
+        ):
             return False
-        electable = self._list_electable()
+        electable = self._list_electable_members()
         return self.primary in electable or not (electable or self.spec.steps_down)
 
     def _replace_lost_primaries(self) -> SimpyProcessGenerator:
@@ -147,11 +149,11 @@ class ReplicaSet(SwarmComponent):
             if self.has_primary:  # An unreachable primary has come back in time.
                 self.log("primary back", self.name)
                 return
-            if successor := self._find_successor_behind_vip():
+            if successor := self._find_primary_replacement_task():
                 self._set_primary(successor)
                 self.log("primary back", self.name)
                 return
-        if electable := self._list_electable():
+        if electable := self._list_electable_members():
             # A task that has just started is still catching up.
             ready_ps = dict(self._running.values())
             self._promote(min(electable, key=ready_ps.__getitem__))
@@ -159,15 +161,15 @@ class ReplicaSet(SwarmComponent):
         self.log("no primary", self.name, self._explain_missing_quorum().message)
         if self.spec.steps_down and self.primary is not None:
             self._step_down()
-        while not (self.has_primary or self._list_electable()):
+        while not (self.has_primary or self._list_electable_members()):
             yield self._changed
 
     def _step_down(self) -> None:
         """Demote the database's primary, so that connections fail until the next promotion."""
         self._has_stepped_down = self._has_changed_primary = True
-        self._direct_clients()
+        self._direct_clients_to_primary()
 
-    def _find_successor_behind_vip(self) -> StoredTask | None:
+    def _find_primary_replacement_task(self) -> StoredTask | None:
         """Return the task that has replaced the database's primary in an update and keeps its role.
 
         The other members know the original primary by its service's virtual IP, so they take the
@@ -177,14 +179,14 @@ class ReplicaSet(SwarmComponent):
         old = self.primary
         if not (self.spec.resumes_after_update and self._was_stopped and old):
             return None
-        tasks = self._list_listening(self.spec.members[:1])
+        tasks = self._list_listening_tasks(self.spec.members[:1])
         has_vip = old.spec.endpoint_mode == "vip" and self._promotion_count == 0
         return next((task for task in tasks if has_vip and task.name == old.name), None)
 
     def _set_primary(self, task: StoredTask) -> None:
         self.primary, self._failover = task, self.spec.failover
         self._has_stepped_down, self._has_changed_primary, self._was_stopped = False, True, False
-        self._direct_clients()
+        self._direct_clients_to_primary()
 
     def _promote(self, task: StoredTask) -> None:
         self._promotion_count += 1
@@ -195,7 +197,7 @@ class ReplicaSet(SwarmComponent):
         self._announced_at_ps = self.env.now_ps + delay_ps
         self._set_primary(task)
 
-    def _direct_clients(self) -> None:
+    def _direct_clients_to_primary(self) -> None:
         assert self.primary is not None
         self.channel.send(
             DataPlaneCommand(
@@ -213,7 +215,7 @@ class ReplicaSet(SwarmComponent):
         text = message(
             "cause.no_primary",
             replica_set=self.name,
-            has_members=bool(self._list_listening(self.spec.members)),
+            has_members=bool(self._list_listening_tasks(self.spec.members)),
             required=self._required_votes,
             voters=self._voter_count,
         )
@@ -221,5 +223,5 @@ class ReplicaSet(SwarmComponent):
 
     def explain_missing_primary(self) -> Cause | None:
         """Return why the database cannot elect a primary. None if it has one or can elect one."""
-        is_stuck = not self.has_primary and not self._list_electable()
+        is_stuck = not self.has_primary and not self._list_electable_members()
         return self._explain_missing_quorum() if is_stuck else None

@@ -34,7 +34,7 @@ from netsim.simulation.controlplane.managers.scheduler import TaskScheduler
 from netsim.simulation.controlplane.managers.store import StoredService, StoredTask, TaskState
 from netsim.simulation.controlplane.managers.tasks import TaskLifecycle
 from netsim.simulation.controlplane.managers.updates import ServiceUpdater
-from netsim.simulation.controlplane.pending_reasons import RecoveryBlockerTracker
+from netsim.simulation.controlplane.pending_reasons import MissingTaskCauseTracker
 from netsim.simulation.controlplane.proxy_checks import ProxyHealthChecks
 from netsim.simulation.controlplane.replica_sets import ReplicaSet
 from netsim.simulation.dataplane.engine import DataPlane
@@ -76,7 +76,7 @@ class SwarmCluster(SwarmComponent):
 
         self.allocator = AddressAllocator(context)
         self.scheduler = TaskScheduler(context, self.raft, self.allocator, self.on_task_scheduled)
-        self.blockers = RecoveryBlockerTracker(context, self.raft, self.allocator, self.scheduler)
+        self.blockers = MissingTaskCauseTracker(context, self.raft, self.allocator, self.scheduler)
         self.tasks = TaskLifecycle(
             context,
             self.sessions,
@@ -327,8 +327,8 @@ class SwarmCluster(SwarmComponent):
         return (
             self.members.has_consistent_membership(nodes)
             and not self.networkdb.has_undelivered_entries(nodes)
-            and not self.bindings.has_unprogrammed_services()
-            and not self.networkdb.has_lost_backends(nodes)
+            and not self.bindings.has_pending_vip_setup()
+            and not self.networkdb.has_any_node_lost_backends(nodes)
         )
 
     def poll_failover_recovery(self) -> SimpyProcessGenerator:

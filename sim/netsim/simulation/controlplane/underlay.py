@@ -14,7 +14,7 @@ from netsim.core.arrays import Float64Array, Int64Array
 from netsim.network.model.entities import Model
 from netsim.network.model.fabric import rack_of, site_of
 from netsim.network.path.blockages import list_permanent_drop_rules
-from netsim.network.traffic import DropRule, TrafficKind, encode_drop_rules
+from netsim.network.traffic import DropRule, TrafficKind, encode_drop_rules_as_node_masks
 from netsim.simulation.controlplane import reachability
 from netsim.simulation.controlplane.reachability import Bools, FabricState, UnderlayArrays
 from netsim.simulation.controlplane.transmitters import ParallelLinkGroups, assign_ids_to_names
@@ -123,7 +123,7 @@ class Underlay:
         self.drop_rules += add
         for rule in remove:
             self.drop_rules.remove(rule)
-        self._drop_rule_masks[:] = encode_drop_rules(self.drop_rules, len(self.names))
+        self._drop_rule_masks[:] = encode_drop_rules_as_node_masks(self.drop_rules, len(self.names))
         self.recompute_delay_and_loss_flags()
 
     def set_node_state(self, node: int, **states: bool) -> None:

@@ -69,15 +69,15 @@ class ReusedAddressTracker(SwarmComponent):
         self._addresses: dict[str, dict[str, str]] = {}  # Of runtime tasks, by name and network.
         self._leases: dict[tuple[str, str], list[AddressLease]] = {}  # Oldest first.
         self._cached_services: set[str | None] = set()  # Those that clients keep in a DNS cache.
-        self._note_dns_caches(self.scenario.load.values())
+        self._record_dns_cached_services(self.scenario.load.values())
         for spec in self.scenario.endpoints.values():
-            self._note_dns_caches(call for _, call in iter_calls(spec))
+            self._record_dns_cached_services(call for _, call in iter_calls(spec))
         views.on_backend_change.append(self._on_backend_change)
         self.channel.on_task_start.append(self._on_task_start)
         self.channel.subscribe(self._on_sandbox_removed, CommandKind.SANDBOX_REMOVED)
 
     @cached_property
-    def _latest_owners(self) -> dict[tuple[str, str], StoredTask]:
+    def _latest_task_by_address(self) -> dict[tuple[str, str], StoredTask]:
         """The task that last got each address, by network and address."""
         return {
             key: task
@@ -93,11 +93,14 @@ class ReusedAddressTracker(SwarmComponent):
 
     def _on_task_start(self, task: StoredTask, added: TaskAddedDuringRun) -> None:
         self._addresses[added.name] = added.addresses
-        self._note_dns_caches(call for _, call in iter_calls(task.spec))
+        self._record_dns_cached_services(call for _, call in iter_calls(task.spec))
         for key in added.addresses.items():
             if self.model.networks[key[0]].driver.scope != "swarm":
                 continue
-            previous, self._latest_owners[key] = self._latest_owners.get(key), task
+            previous, self._latest_task_by_address[key] = (
+                self._latest_task_by_address.get(key),
+                task,
+            )
             if previous is not None and (
                 key in self._leases or self._may_address_be_in_use(previous)
             ):
@@ -114,7 +117,7 @@ class ReusedAddressTracker(SwarmComponent):
         is_known = bool(self.views.find_nodes_with_backend(task).any())
         return is_known or task.service in self._cached_services
 
-    def _note_dns_caches(self, clients: Iterable[WorkloadSpec | CallSpec]) -> None:
+    def _record_dns_cached_services(self, clients: Iterable[WorkloadSpec | CallSpec]) -> None:
         """Remember the services whose addresses any of these clients keeps in a DNS cache."""
         self._cached_services.update(
             resolve_target_to_endpoint(self.scenario, c.to) for c in clients if c.dns.cache

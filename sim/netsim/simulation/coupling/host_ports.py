@@ -115,14 +115,14 @@ class ExternalHostPortRouter(SwarmComponent):
         self._update_host_port_backends(key)
         if name in self._live_task_keys:
             port.listeners.add(name)
-            self._update_listening(port)
+            self._update_port_listening_status(port)
 
     def _on_task_stop(self, command: DataPlaneCommand) -> None:
         if key := self._live_task_keys.pop(command.subject, None):
             self._ports[key].listeners.discard(command.subject)
-            self._update_listening(self._ports[key])
+            self._update_port_listening_status(self._ports[key])
 
-    def _update_listening(self, port: HostPort) -> None:
+    def _update_port_listening_status(self, port: HostPort) -> None:
         port.target.is_listening = bool(port.listeners)
         self.checks.resume_checks(port.target)
 

@@ -86,13 +86,13 @@ class LoadBalancerHealthChecks(SwarmComponent):
         causes = self._outage_causes[node]
         (causes.add if is_broken else causes.discard)(cause)
         if node not in self._ingress_targets and self.scenario.outside.load_balancer.vrrp is None:
-            send = partial(self._send_ingress_rotation, node)
+            send = partial(self._send_node_lb_rotation_status, node)
             self._ingress_targets[node] = HealthCheckTarget(node, send, is_healthy=True)
             self.add_target(self._ingress_targets[node])
         for target in self._targets.get(node, ()):
             self.resume_checks(target)
 
-    def _send_ingress_rotation(self, node: str) -> None:
+    def _send_node_lb_rotation_status(self, node: str) -> None:
         is_added = self._ingress_targets[node].is_in_rotation
         kind = CommandKind.EXTERNAL_LB_ADD if is_added else CommandKind.EXTERNAL_LB_REMOVE
         self.channel.send(DataPlaneCommand(kind, node, self.env.now_ps))

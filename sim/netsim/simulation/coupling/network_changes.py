@@ -81,7 +81,7 @@ class ClientNetworkSelector(SwarmComponent):
         self._tasks_by_name: dict[str, list[StoredTask]] = {}  # By service and by task name.
         self._choices: dict[tuple[str, str], NetworkChoice] = {}
         self._changed_names: set[str] = set()
-        self._detach_later_networks()
+        self._disconnect_networks_joined_later()
         self.channel.on_task_start.append(self._on_task_start)
         self.channel.subscribe(
             self._on_attachment, CommandKind.NETWORK_CONNECT, CommandKind.NETWORK_DISCONNECT
@@ -91,7 +91,7 @@ class ClientNetworkSelector(SwarmComponent):
         )
         views.on_backend_change.append(self._on_backend_change)
 
-    def _detach_later_networks(self) -> None:
+    def _disconnect_networks_joined_later(self) -> None:
         """Disconnect containers at the start from networks that they join only later in the run."""
         for name, task in self.model.containers.items():
             for network in task.networks:

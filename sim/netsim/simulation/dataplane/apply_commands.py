@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from netsim.core.jit.records import NULL_ROW_INDEX
-from netsim.network.traffic import TrafficKind, encode_drop_rules
+from netsim.network.traffic import TrafficKind, encode_drop_rules_as_node_masks
 from netsim.simulation.dataplane import tables
 from netsim.simulation.dataplane.command_registry import register_handler
 from netsim.simulation.dataplane.commands import CommandKind, DataPlaneCommand, LinkState
@@ -340,7 +340,7 @@ def sync_link_conditions_to_tables(plane: DataPlane, changed_node: str | None = 
     """
     memory, conditions = plane.memory, plane.link_conditions
     if changed_node is None:
-        masks = encode_drop_rules(conditions.drop_rules, len(conditions.nodes))
+        masks = encode_drop_rules_as_node_masks(conditions.drop_rules, len(conditions.nodes))
         for name, as_sender, as_receiver in zip(conditions.nodes, *masks, strict=True):
             row = get_node_row(memory, name)
             row.partition_index = conditions.partition_by_node.get(name, NULL_ROW_INDEX)
@@ -361,8 +361,12 @@ def sync_link_conditions_to_tables(plane: DataPlane, changed_node: str | None = 
             round(state.loss * PROBABILITY_FIXED_POINT_SCALE),
             state.delay_ps,
         )
-        link.filters_by_sender = is_switch_port and node in conditions.nodes and has_filter
-        is_faulty = link.is_down or state.loss or link.fault_delay_ps or link.filters_by_sender
+        link.has_partition_or_drop_rules = (
+            is_switch_port and node in conditions.nodes and has_filter
+        )
+        is_faulty = (
+            link.is_down or state.loss or link.fault_delay_ps or link.has_partition_or_drop_rules
+        )
         (conditions.faulty_links.add if is_faulty else conditions.faulty_links.discard)(resource)
     run = memory.run
     run.link_fault_count = (

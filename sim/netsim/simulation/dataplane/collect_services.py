@@ -30,10 +30,10 @@ def collect_endpoint_records(
     cpu_ps, quota_ids = servers["cpu_ps"].tolist(), servers["quota_id"].tolist()
     accepted = servers["accepted_connection_count"].tolist()
     wakeup_ps = servers["total_wakeup_cpu_ps"].tolist()
-    fallbacks = servers["fallback_count"].tolist()
+    fallbacks = servers["failed_optional_call_count"].tolist()
     dead_use_ps = _find_last_uses_of_dead_connections_ps(memory)
     counters = memory.view_table("resources", tables.ResourceCounters)
-    requests = counters["wait_count"][servers["counters_id"]].tolist()
+    requests = counters["wait_count"][servers["resource_counters_id"]].tolist()
     pool_utilization = _measure_max_connection_pool_utilization(memory, len(servers)).tolist()
     checks = memory.view_table("health_checks", tables.HealthCheckRow)[list(_HEALTH_CHECK_COUNTERS)]
     checks_by_task = dict(zip(memory.builder.health_check_ids, checks.tolist(), strict=True))

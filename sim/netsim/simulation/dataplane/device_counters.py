@@ -107,7 +107,7 @@ class DataPlaneCounters:
         """Return the traffic, drops and current queueing delay of a NIC queue or switch port."""
         run = self._memory.run
         link = run.links[self._memory.builder.link_ids[resource]]
-        row = run.resources[link.counters_id]
+        row = run.resources[link.resource_counters_id]
         packets, size_bytes = row.sent_packet_count, row.sent_bytes
         # The row counts an skb when it is queued. Each one starts when its predecessor has left.
         for (start_ps, _, _), (_, skb_bytes, skb_packets) in pairwise(self._iter_queued_skbs(link)):
@@ -136,7 +136,7 @@ class DataPlaneCounters:
         run, node_id = self._memory.run, self._memory.builder.node_ids[node]
         cores = [get_core(run, node_id, index) for index in range(run.nodes[node_id].core_count)]
         elapsed_ps = min(max(0, run.now_ps), run.duration_ps)
-        busy_ps = sum(run.resources[core.counters_id].busy_ps for core in cores)
+        busy_ps = sum(run.resources[core.resource_counters_id].busy_ps for core in cores)
         if (
             run.now_ps < run.duration_ps
         ):  # From then on, `update_utilization_counters_to_now` may have added this.

@@ -158,7 +158,7 @@ class DataPlane:
     def _run_command(self, command: DataPlaneCommand) -> None:
         COMMAND_HANDLERS[command.kind](self, command)
         if self._has_sessions and command.kind in session_control.COMMANDS_THAT_AFFECT_SESSIONS:
-            session_control.check_sessions(self)
+            session_control.update_all_sessions_connectivity(self)
 
     def get_command_target_nodes(self, command: DataPlaneCommand) -> set[str]:
         """Return the names of the nodes to which a command applies."""
@@ -200,12 +200,12 @@ class DataPlane:
         self.memory.call(meters.write_core_usage_samples, samples)
         return np.add.reduceat(samples, self._first_core_by_machine)
 
-    def sample_latency_breakdowns(self) -> None:
+    def enable_latency_breakdown_sampling(self) -> None:
         """Speed up the run by recording latency by cause for only one in eight requests.
 
         The simulated behavior and all other statistics stay the same.
         """
-        self.memory.run.breakdown_sample_mask = 0b111
+        self.memory.run.latency_breakdown_sampling_mask = 0b111
 
     def end_measured_period(self) -> None:
         """Stop recording statistics now instead of at the scenario's end. The load goes on."""
@@ -241,7 +241,7 @@ class DataPlane:
     def collect_run_statistics(self, *, complete: bool) -> RunRecord:
         """Return all statistics up to now. `complete` is False for a run that was stopped early."""
         record = collect_run_record(self.memory, complete=complete)
-        record.job_interruptions = self.redelivery.list_interruptions()
+        record.job_interruptions = self.redelivery.list_job_interruptions()
         record.sessions = session_control.collect_session_records(self.memory)
         return record
 

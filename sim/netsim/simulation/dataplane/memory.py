@@ -21,7 +21,7 @@ from netsim.core.jit.records import (
 )
 from netsim.network.linux.gro import load_napi_poll_budget
 from netsim.network.linux.qdisc import get_nic_ring_backlog_skbs
-from netsim.network.linux.sysctl import get_tcp_window_limits, load_default_settings
+from netsim.network.linux.sysctl import get_tcp_window_limits, load_default_kernel_settings
 from netsim.network.model.entities import OUTSIDE_ENDPOINT
 from netsim.network.path.dns import load_dns_constants
 from netsim.results.records.histogram import BUCKET_COUNT
@@ -107,7 +107,8 @@ class DataPlaneMemory:
         cells: The array. It is replaced when a table outgrows its space.
         run: The root row at the start of the array.
         reserve_rows: The most rows of any table that one event can allocate.
-        pool_capacities: The capacity in rows of each table in `FREE_LIST_LINK_OFFSET_BY_TABLE`.
+        row_capacity_by_table: The capacity in rows of each table in
+            `FREE_LIST_LINK_OFFSET_BY_TABLE`.
     """
 
     def __init__(
@@ -121,7 +122,7 @@ class DataPlaneMemory:
         self.builder = builder = TableBuilder(topology, streams)
         self.reserve_rows = builder.count_max_rows_per_event()
         first = max(1024, 4 * self.reserve_rows)
-        self.pool_capacities = dict.fromkeys(FREE_LIST_LINK_OFFSET_BY_TABLE, 2 * first)
+        self.row_capacity_by_table = dict.fromkeys(FREE_LIST_LINK_OFFSET_BY_TABLE, 2 * first)
         self.max_finished = FINISHED_REQUEST_BUFFER_ROWS + self.reserve_rows
         #: The tables that both the builder and compiled code append to during the run.
         self.route_tables = {
@@ -220,7 +221,7 @@ class DataPlaneMemory:
         run.initial_cwnd_packets, run.max_skb_bytes = tcp.initial_window_packets, tcp.unit_bytes
         run.send_buffer_bytes = tcp.send_buffer_bytes
         run.external_send_window_bytes, run.external_receive_window_bytes = get_tcp_window_limits(
-            load_default_settings()
+            load_default_kernel_settings()
         )
         run.rto_min_ps, run.rto_max_ps, run.tlp_min_ps = (
             tcp.rto_min_ps,
@@ -294,14 +295,14 @@ class DataPlaneMemory:
         """
         return {
             **{name: len(rows) for name, rows in contents.items()},
-            **self.pool_capacities,
+            **self.row_capacity_by_table,
             **{
-                name: self.pool_capacities[owner]
+                name: self.row_capacity_by_table[owner]
                 for name, owner in PARENT_TABLE_BY_LATENCY_TABLE.items()
             },
             "busy_ps_by_time_slice": len(self.builder.resources.rows)
             * self.run.timeline_slice_count,
-            "event_heap": self.pool_capacities["events"],
+            "event_heap": self.row_capacity_by_table["events"],
             "timing_wheel_buckets": tables.TIMING_WHEEL_BUCKET_COUNT,
             "occupied_wheel_buckets_bitmap": tables.TIMING_WHEEL_BUCKET_COUNT >> 6,
             "simultaneous_events_buffer": 4 * tables.MAX_SIMULTANEOUS_EVENTS
@@ -584,7 +585,7 @@ class DataPlaneMemory:
         """Make sure that a handler can add `count` events and as many linked queue entries."""
         for name in ("events", "queue_entries"):
             while getattr(self.run, name).left < count + self.reserve_rows:
-                self.pool_capacities[name] *= 2
+                self.row_capacity_by_table[name] *= 2
                 self._resize_tables()
 
     def grow_tables(self) -> None:
@@ -596,7 +597,7 @@ class DataPlaneMemory:
                 else loop.count_free_event_rows(self.run)
             )
             if left < 2 * self.reserve_rows:
-                self.pool_capacities[name] *= 2
+                self.row_capacity_by_table[name] *= 2
         self.topology.flow_tables.table.reserve_records(2 * self.reserve_rows)
         self._resize_tables()
 
@@ -607,7 +608,7 @@ class DataPlaneMemory:
         """
         events = self.run.events
         if events.left < events.rows - events.left + self.reserve_rows:
-            self.pool_capacities["events"] *= 2
+            self.row_capacity_by_table["events"] *= 2
             self._resize_tables()
 
     def update_external_array_addresses(self) -> None:

@@ -37,17 +37,19 @@ def _change_primary(plane: DataPlane, command: DataPlaneCommand) -> None:
         )
     for client in topology.clients_by_replica_set.get(name, ()):
         if primary is None or client.settings.connection.on_promotion != "close":
-            _follow_primary(plane, client, primary)
+            _point_client_at_primary(plane, client, primary)
 
 
 @register_handler(CommandKind.PRIMARY_ANNOUNCED)
 def _announce_primary(plane: DataPlane, command: DataPlaneCommand) -> None:
     """Announce a replica set's current primary task, so that all its clients now connect to it."""
     for client in plane.topology.clients_by_replica_set.get(command.subject, ()):
-        _follow_primary(plane, client, plane.topology.primaries[command.subject])
+        _point_client_at_primary(plane, client, plane.topology.primaries[command.subject])
 
 
-def _follow_primary(plane: DataPlane, client: SimulatedClient, primary: str | None) -> None:
+def _point_client_at_primary(
+    plane: DataPlane, client: SimulatedClient, primary: str | None
+) -> None:
     """Send a client's new connections to the task `primary`, or refuse them if it is None.
 
     The client's `on_promotion` setting decides whether its connections to the old primary close.
@@ -60,7 +62,9 @@ def _follow_primary(plane: DataPlane, client: SimulatedClient, primary: str | No
     if primary is None:
         memory.run.clients[old_id].backend_count = 0
         return
-    new_id = memory.builder.add_alternative_target(client, client.get_member_target(primary))
+    new_id = memory.builder.add_alternative_target(
+        client, client.get_replica_set_member_target(primary)
+    )
     copy_new_clients_to_tables(plane)
     pool = memory.run.clients[pool_id]
     pool.client_row_id_for_current_network = pool.client_row_id_after_next_dns_lookup = new_id

@@ -27,7 +27,7 @@ if TYPE_CHECKING:
 
 #: The publish time, number and delivery time of a message. The number is None for a job that is
 #: only assumed, because nothing publishes to its queue.
-HeldMessage = tuple[int, int | None, int]
+UnackedMessage = tuple[int, int | None, int]
 
 
 @dataclass
@@ -47,7 +47,7 @@ class _DeadConsumer:
     client: SimulatedClient
     rule: RedeliverySpec
     interruption: JobInterruption
-    expiring: list[tuple[int, HeldMessage | None]]
+    expiring: list[tuple[int, UnackedMessage | None]]
     published_count: int
     messages_per_ps: float | None = field(default=None, init=False)
 
@@ -70,19 +70,19 @@ class Redelivery:
         failure. A new consumer may find expired messages and return them to their queue.
         """
         self._started_at_ps[task] = self._plane.now_ps
-        for client in self._iter_deliveries():
+        for client in self._iter_broker_to_consumer_clients():
             if client.source == task and client.settings.target in self._connects_at_ps:
                 at_ps = self._connects_at_ps[client.settings.target]
                 self._memory.run.clients[self._get_id(client)].consumer_connects_at_ps = at_ps
-                self._wake_at(at_ps)
+                self._schedule_redelivery_check(at_ps)
         self.redeliver_due_messages()
 
     def on_task_stopping(self, task: str) -> None:
         """Return the prefetched messages of a consumer that shuts down gracefully."""
         self._stopping.add(task)
-        for client in self._iter_deliveries():
+        for client in self._iter_broker_to_consumer_clients():
             if client.settings.target == task:
-                self._return_messages(client, self._take_prefetched(client))
+                self._requeue_messages(client, self._pop_prefetched_messages(client))
         self.redeliver_due_messages()
 
     def on_task_exited(self, task: str, *, is_silent: bool) -> None:
@@ -91,11 +91,11 @@ class Redelivery:
         `is_silent` is True if its connections were not closed, as after a power failure, so that
         the other side does not notice the exit at once.
         """
-        for client in self._iter_deliveries():
+        for client in self._iter_broker_to_consumer_clients():
             if client.source == task:
-                self._lose_broker(client, is_silent=is_silent)
+                self._handle_broker_exit(client, is_silent=is_silent)
             elif client.settings.target == task and self._is_listening(client.source):
-                self._lose_consumer(client, is_silent=is_silent)
+                self._handle_consumer_exit(client, is_silent=is_silent)
         self.redeliver_due_messages()
 
     def redeliver_due_messages(self) -> None:
@@ -106,19 +106,23 @@ class Redelivery:
         now_ps = self._plane.now_ps
         for dead in self._dead:
             if dead.messages_per_ps is None and now_ps >= dead.expiring[0][0]:
-                dead.messages_per_ps = self._measure_messages_per_ps(dead)
-            while dead.expiring and self._find_sweep_ps(dead, dead.expiring[0][0]) <= now_ps:
-                messages = [dead.expiring.pop(0)[1], *self._take_prefetched(dead.client)]
+                dead.messages_per_ps = self._measure_publish_rate_per_ps(dead)
+            while (
+                dead.expiring and self._find_redelivery_time_ps(dead, dead.expiring[0][0]) <= now_ps
+            ):
+                messages = [dead.expiring.pop(0)[1], *self._pop_prefetched_messages(dead.client)]
                 self._memory.run.clients[self._get_id(dead.client)].is_consumer_presumed_alive = 0
-                self._count_redelivery(dead, [each for each in messages if each], now_ps)
-                self._return_messages(dead.client, [each for each in messages if each])
+                self._record_redelivered_messages(dead, [each for each in messages if each], now_ps)
+                self._requeue_messages(dead.client, [each for each in messages if each])
         self._dead = [dead for dead in self._dead if dead.expiring]
         for dead in self._dead:
             expiry_ps = dead.expiring[0][0]
-            self._wake_at(expiry_ps if expiry_ps > now_ps else self._find_sweep_ps(dead, expiry_ps))
+            self._schedule_redelivery_check(
+                expiry_ps if expiry_ps > now_ps else self._find_redelivery_time_ps(dead, expiry_ps)
+            )
         self._memory.deliver_queued_messages()
 
-    def list_interruptions(self) -> list[JobInterruption]:
+    def list_job_interruptions(self) -> list[JobInterruption]:
         """Return a record of each broker or consumer exit that lost or delayed queue messages.
 
         Call this once, at the end of the run. Messages that still await redelivery are counted with
@@ -126,14 +130,16 @@ class Redelivery:
         """
         for dead in self._dead:
             expiry_ps = dead.expiring[-1][0]
-            due_ps = self._find_sweep_ps(dead, expiry_ps)
-            held = [each for _, each in dead.expiring if each] + self._take_prefetched(dead.client)
-            self._count_redelivery(dead, held, expiry_ps if due_ps == NEVER else due_ps)
+            due_ps = self._find_redelivery_time_ps(dead, expiry_ps)
+            held = [each for _, each in dead.expiring if each] + self._pop_prefetched_messages(
+                dead.client
+            )
+            self._record_redelivered_messages(dead, held, expiry_ps if due_ps == NEVER else due_ps)
         return [
             each for each in self._interruptions if each.lost or each.redelivered or each.is_broker
         ]
 
-    def _iter_deliveries(self) -> Iterator[SimulatedClient]:
+    def _iter_broker_to_consumer_clients(self) -> Iterator[SimulatedClient]:
         """Yield every connection pool over which a broker delivers messages to a consumer."""
         for clients in self._topology.deliveries.values():
             yield from clients
@@ -148,7 +154,7 @@ class Redelivery:
         run = self._memory.run
         return run.message_queues[run.clients[self._get_id(client)].message_queue_id]
 
-    def _wake_at(self, at_ps: int) -> None:
+    def _schedule_redelivery_check(self, at_ps: int) -> None:
         """Schedule a call of `redeliver_due_messages`, if `at_ps` is in the future."""
         if self._plane.now_ps < at_ps < NEVER:
             self._plane.apply([DataPlaneCommand(CommandKind.REDELIVERY_TIMER, "", at_ps)])
@@ -169,24 +175,26 @@ class Redelivery:
         self._interruptions.append(interruption)
         return interruption
 
-    def _count_lost(self, client: SimulatedClient, messages: Iterable[HeldMessage | None]) -> None:
+    def _record_lost_messages(
+        self, client: SimulatedClient, messages: Iterable[UnackedMessage | None]
+    ) -> None:
         """Add `messages` to the lost count of the queue that the pool `client` delivers from."""
         if 0 <= self._plane.now_ps < self._memory.run.duration_ps:
             lost = sum(each is not None and each[1] is not None for each in messages)
             self._get_queue(client).lost_count += lost
 
-    def _lose_broker(self, client: SimulatedClient, *, is_silent: bool) -> None:
+    def _handle_broker_exit(self, client: SimulatedClient, *, is_silent: bool) -> None:
         """Handle a broker's exit for the consumer to which the connection pool `client` delivers.
 
         The consumer's prefetched messages and those that await redelivery are lost. If the broker
         closed no connections (`is_silent`) and has no VIP, the consumer reconnects only after its
         `broker_timeout`.
         """
-        self._count_lost(client, self._take_prefetched(client))
+        self._record_lost_messages(client, self._pop_prefetched_messages(client))
         for dead in [each for each in self._dead if each.client is client]:
-            self._count_lost(client, (each for _, each in dead.expiring))
+            self._record_lost_messages(client, (each for _, each in dead.expiring))
             self._dead.remove(dead)
-        consumer, queue = client.settings.target, self._topology.get_delivery(client)
+        consumer, queue = client.settings.target, self._topology.get_consumer_queue_spec(client)
         is_direct = self._topology.scenario.services[queue.at].endpoint_mode == "dnsrr"
         if is_silent and is_direct and self._is_listening(consumer):
             delay_ps = None
@@ -200,36 +208,36 @@ class Redelivery:
             if delay_ps != 0:
                 self._record_interruption(client, is_broker=True, delay_ps=delay_ps)
 
-    def _lose_consumer(self, client: SimulatedClient, *, is_silent: bool) -> None:
+    def _handle_consumer_exit(self, client: SimulatedClient, *, is_silent: bool) -> None:
         """Handle the exit of the consumer to which the broker's connection pool `client` delivers.
 
         Jobs that it acknowledged before finishing them are lost. Its unacknowledged messages return
         to the queue, at once or after a timeout. `is_silent` is True if the consumer's connection
         was not closed, as after a power failure.
         """
-        queue, now_ps = self._topology.get_delivery(client), self._plane.now_ps
+        queue, now_ps = self._topology.get_consumer_queue_spec(client), self._plane.now_ps
         running, held = self._list_jobs_in_progress(client)
         if (rule := queue.redeliver) is None:
-            self._count_lost(client, running if is_silent else ())
+            self._record_lost_messages(client, running if is_silent else ())
             return
         self._memory.call_handler_until_done(changes.stop_client, self._get_id(client))
-        held += self._take_prefetched(client)
+        held += self._pop_prefetched_messages(client)
         interruption = self._record_interruption(client)
         if interruption.is_assumed and client.settings.target not in self._stopping:
             running = [(now_ps, None, now_ps)] * client.max_connections
             held = [(now_ps, None, now_ps)] * queue.prefetch
         if queue.ack == "early":
             interruption.lost = len(running)
-            self._count_lost(client, running)
+            self._record_lost_messages(client, running)
         else:
             held += running
-        expiring: list[tuple[int, HeldMessage | None]] = sorted(
-            ((self._compute_expiry_ps(client, rule, each[2]), each) for each in held),
+        expiring: list[tuple[int, UnackedMessage | None]] = sorted(
+            ((self._compute_ack_deadline_ps(client, rule, each[2]), each) for each in held),
             key=lambda pair: pair[0],
         )
         if rule.from_ == "disconnect" and not is_silent:
             interruption.redelivered = len(held)
-            self._return_messages(client, held)
+            self._requeue_messages(client, held)
             return
         if rule.from_ == "disconnect":
             # The broker goes on filling the consumer's window until it closes the connection.
@@ -237,22 +245,22 @@ class Redelivery:
             window = queue.prefetch + client.max_connections * (queue.ack == "late")
             row.free_consumer_workers, row.free_prefetch_slots = 0, window - len(held)
             row.is_consumer_presumed_alive = 1
-            expiring.append((self._compute_expiry_ps(client, rule, now_ps), None))
+            expiring.append((self._compute_ack_deadline_ps(client, rule, now_ps), None))
         if expiring:
             count = self._get_queue(client).next_message_number
             self._dead.append(_DeadConsumer(client, rule, interruption, expiring, count))
 
     def _list_jobs_in_progress(
         self, client: SimulatedClient
-    ) -> tuple[list[HeldMessage], list[HeldMessage]]:
+    ) -> tuple[list[UnackedMessage], list[UnackedMessage]]:
         """Return two lists of a consumer's messages: those being processed and those in transit.
 
         `client` is the broker's connection pool to that consumer.
         """
         attempts = self._memory.view_table("attempts", RequestAttempt)
         is_open = (attempts["reference_count"] > 0) & (attempts["is_finished"] == 0)
-        running: list[HeldMessage] = []
-        sent: list[HeldMessage] = []
+        running: list[UnackedMessage] = []
+        sent: list[UnackedMessage] = []
         for attempt in attempts[is_open & (attempts["client_id"] == self._get_id(client))]:
             request = self._memory.run.requests[int(attempt["request_id"])]
             has_started = attempt["worker_id"] != NULL_ROW_INDEX or attempt["next_call_index"]
@@ -261,7 +269,7 @@ class Redelivery:
             )
         return running, sent
 
-    def _take_prefetched(self, client: SimulatedClient) -> list[HeldMessage]:
+    def _pop_prefetched_messages(self, client: SimulatedClient) -> list[UnackedMessage]:
         """Remove and return the messages that the consumer of the pool `client` has prefetched."""
         memory, client_id = self._memory, self._get_id(client)
         messages = memory.list_queue_entries(memory.run.clients[client_id].prefetched_messages.head)
@@ -269,21 +277,27 @@ class Redelivery:
             memory.call(message_queues.clear_prefetched_messages, client_id)
         return list(messages)
 
-    def _return_messages(self, client: SimulatedClient, messages: Iterable[HeldMessage]) -> None:
+    def _requeue_messages(
+        self, client: SimulatedClient, messages: Iterable[UnackedMessage]
+    ) -> None:
         """Put a consumer's messages back at the front of their queue, oldest first."""
         memory = self._memory
         queue_id = memory.run.clients[self._get_id(client)].message_queue_id
         for published_at_ps, number, _ in sorted(messages, key=lambda each: -each[0]):
             if number is not None:
                 memory.reserve_events_and_queue_entries(1)
-                memory.call(message_queues.return_message, queue_id, published_at_ps, number)
+                memory.call(
+                    message_queues.requeue_unacked_message, queue_id, published_at_ps, number
+                )
 
-    def _count_redelivery(self, dead: _DeadConsumer, messages: Sized, at_ps: int) -> None:
+    def _record_redelivered_messages(
+        self, dead: _DeadConsumer, messages: Sized, at_ps: int
+    ) -> None:
         if messages:
             dead.interruption.redelivered += len(messages)
             dead.interruption.delay_ps = at_ps - dead.interruption.at_ps
 
-    def _compute_expiry_ps(
+    def _compute_ack_deadline_ps(
         self, client: SimulatedClient, rule: RedeliverySpec, delivered_at_ps: int
     ) -> int:
         """Return when an unacknowledged message may be redelivered if its consumer exits now.
@@ -299,13 +313,13 @@ class Redelivery:
             age_ps = (now_ps - delivered_at_ps) % rule.heartbeat  # Each job has its own.
         return max(now_ps, now_ps - age_ps + rule.after)
 
-    def _measure_messages_per_ps(self, dead: _DeadConsumer) -> float:
+    def _measure_publish_rate_per_ps(self, dead: _DeadConsumer) -> float:
         """Return the rate at which a dead consumer's queue has received messages since the exit."""
         elapsed_ps = min(self._plane.now_ps, self._memory.run.duration_ps) - dead.interruption.at_ps
         published = self._get_queue(dead.client).next_message_number - dead.published_count
         return published / elapsed_ps if elapsed_ps > 0 else 0.0
 
-    def _find_sweep_ps(self, dead: _DeadConsumer, expiry_ps: int) -> int:
+    def _find_redelivery_time_ps(self, dead: _DeadConsumer, expiry_ps: int) -> int:
         """Return when a dead consumer's message that times out at `expiry_ps` is redelivered.
 
         That is the time of the next scan (sweep) for expired messages by the broker or another
@@ -317,13 +331,13 @@ class Redelivery:
         if rule.from_ == "disconnect":
             task = dead.client.settings.target  # The broker's checks start with its connection.
             started_ps = self._started_at_ps.get(task)
-            return self._find_periodic_sweep_ps(task, rule.sweep, expiry_ps, started_ps)
+            return self._find_next_expiry_scan_time_ps(task, rule.sweep, expiry_ps, started_ps)
         clients = self._topology.deliveries[dead.interruption.queue, broker]
         tasks = [*filter(self._is_listening, (client.settings.target for client in clients))]
         tasks.sort(key=lambda task: self._started_at_ps.get(task, -NEVER))
         messages_per_ps = dead.messages_per_ps
         if messages_per_ps is None:
-            messages_per_ps = self._measure_messages_per_ps(dead)
+            messages_per_ps = self._measure_publish_rate_per_ps(dead)
         wakeups_per_ps = (1 / rule.poll if rule.poll else 0) + messages_per_ps / max(1, len(tasks))
         times_ps = []
         for task in tasks[:1] if rule.shared_sweep else tasks:
@@ -339,11 +353,11 @@ class Redelivery:
                         math.ceil(round(period_ps * wakeups_per_ps, 6) or 1) / wakeups_per_ps
                     )
                 times_ps.append(
-                    self._find_periodic_sweep_ps(task, period_ps, expiry_ps, started_ps)
+                    self._find_next_expiry_scan_time_ps(task, period_ps, expiry_ps, started_ps)
                 )
         return min([*times_ps, NEVER])
 
-    def _find_periodic_sweep_ps(
+    def _find_next_expiry_scan_time_ps(
         self, task: str, period_ps: int, expiry_ps: int, started_ps: int | None
     ) -> int:
         """Return when a task next scans for expired messages, at or after `expiry_ps`.

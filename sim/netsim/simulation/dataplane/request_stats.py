@@ -38,7 +38,7 @@ FIRST_LATENCY_COMPONENT_COLUMN = 8
 REQUEST_ROW_COLUMN_COUNT = FIRST_LATENCY_COMPONENT_COLUMN + COMPONENT_COUNT
 #: Requests without a breakdown get that of the sampled requests within this many latency buckets,
 #: which is about 6%. The p99 then rests on as many requests as its own bucket has in all.
-BREAKDOWN_NEIGHBOR_BUCKETS = 4
+BREAKDOWN_ESTIMATE_RADIUS_BUCKETS = 4
 
 
 def choose_time_slice_ps(duration_ps: int) -> int:
@@ -174,7 +174,7 @@ class RequestAggregator:
                 self.finished[i],
                 self.latency[i],
                 self.histogram[i],
-                _extend_sampled_breakdowns(self.breakdowns[i]),
+                _extrapolate_latency_breakdowns(self.breakdowns[i]),
                 self.outage[i, :buckets, :2],
                 self.outage[i, :buckets, 2:],
                 int(completed[i]),
@@ -201,7 +201,7 @@ class RequestAggregator:
         )
 
 
-def _extend_sampled_breakdowns(sums_ps: Float64Array) -> Float64Array:
+def _extrapolate_latency_breakdowns(sums_ps: Float64Array) -> Float64Array:
     """Estimate the latency by cause of all requests from the sample for which it was recorded.
 
     `sums_ps` has a row for each latency histogram bucket and a column for each cause. Its last
@@ -219,9 +219,9 @@ def _extend_sampled_breakdowns(sums_ps: Float64Array) -> Float64Array:
     samples_ps = known_ps[sampled]
     for bucket in buckets.tolist() if len(sampled) else ():
         distances = np.abs(sampled - bucket)
-        split_ps = samples_ps[distances <= max(BREAKDOWN_NEIGHBOR_BUCKETS, distances.min())].sum(
-            axis=0
-        )
+        split_ps = samples_ps[
+            distances <= max(BREAKDOWN_ESTIMATE_RADIUS_BUCKETS, distances.min())
+        ].sum(axis=0)
         known_ps[bucket] += split_ps * (unknown_ps[bucket] / split_ps.sum())
     unknown_ps[buckets] = 0
     return known_ps

@@ -7,7 +7,7 @@ from typing import Any
 
 from netsim.core.jit.records import NULL_ROW_INDEX
 from netsim.results.records.attempt_trace import (
-    SAMPLING_BITS,
+    TRACE_SAMPLING_RANDOM_BITS,
     AttemptTrace,
     RequestTrace,
     TraceLocation,
@@ -24,7 +24,7 @@ from netsim.simulation.dataplane.handlers.opcodes import Opcode
 from netsim.simulation.dataplane.memory import DataPlaneMemory
 from netsim.simulation.dataplane.tables import AttemptKind
 
-_OBSERVER_TYPE = ctypes.CFUNCTYPE(ctypes.c_int64, ctypes.c_void_p, *[ctypes.c_int64] * 3)
+_TRACER_CALLBACK_CTYPE = ctypes.CFUNCTYPE(ctypes.c_int64, ctypes.c_void_p, *[ctypes.c_int64] * 3)
 
 
 class RequestTracer:
@@ -46,7 +46,7 @@ class RequestTracer:
         self.traces: list[RequestTrace] = []
         self.error: BaseException | None = None
         self._memory = memory
-        self._threshold = int((1 - probability) * (1 << SAMPLING_BITS))
+        self._threshold = int((1 - probability) * (1 << TRACE_SAMPLING_RANDOM_BITS))
         self._attempts: dict[int, AttemptTrace] = {}  # By entity key, like the next two.
         self._breakdowns_ps: dict[int, list[int]] = {}  # At the start of the current phase.
         self._lists_by_request: dict[int, list[AttemptTrace]] = {}
@@ -55,14 +55,16 @@ class RequestTracer:
         self._handlers = {
             Opcode.SEND_REQUEST: lambda *_: None,
             Opcode.START_REQUEST_PROCESSING: self._on_worker_start,
-            Opcode.START_NEXT_DOWNSTREAM_CALLS: self._on_work_end,
-            Opcode.DOWNSTREAM_CALLS_FINISHED: self._on_server_end,
-            Opcode.RETRY_OR_FINISH_REQUEST: self._on_client_end,
-            Opcode.START_ATTEMPT: self._on_call,
+            Opcode.START_NEXT_DOWNSTREAM_CALLS: self._on_server_work_finished,
+            Opcode.DOWNSTREAM_CALLS_FINISHED: self._on_server_finished_request,
+            Opcode.RETRY_OR_FINISH_REQUEST: self._on_client_finished_attempt,
+            Opcode.START_ATTEMPT: self._on_downstream_call,
         }
-        memory.run.breakdown_sample_mask = 0  # Any request may need its latency breakdown.
-        self._callback = _OBSERVER_TYPE(self._observe)
-        memory.run.request_observer_address = (
+        memory.run.latency_breakdown_sampling_mask = (
+            0  # Any request may need its latency breakdown.
+        )
+        self._callback = _TRACER_CALLBACK_CTYPE(self._observe)
+        memory.run.request_tracer_callback_address = (
             ctypes.cast(self._callback, ctypes.c_void_p).value or 0
         )
 
@@ -98,7 +100,7 @@ class RequestTracer:
             siblings = None if publisher is None else publisher.children
         elif request.workload_id != NULL_ROW_INDEX and request.is_measured:
             workload = topology.request_stats.names[request.workload_id]
-            randomness = request.entity_key % (1 << SAMPLING_BITS)
+            randomness = request.entity_key % (1 << TRACE_SAMPLING_RANDOM_BITS)
             if siblings is None and randomness >= self._threshold:
                 siblings = self._lists_by_request[request.entity_key] = []
                 self.traces.append(RequestTrace(workload, randomness, self._threshold, siblings))
@@ -126,7 +128,9 @@ class RequestTracer:
         server = self._memory.topology.servers.get(task)
         return None if server is None else TraceLocation(server.task.endpoint, task, server.node)
 
-    def _end_phase(self, attempt_id: int, worker_wait_ps: int = 0) -> dict[str, int]:
+    def _take_latency_since_last_phase(
+        self, attempt_id: int, worker_wait_ps: int = 0
+    ) -> dict[str, int]:
         """Return the latency (ps) that a request attempt has gained since the last call, by cause.
 
         `worker_wait_ps` is a wait for a worker thread that the attempt has not recorded yet.
@@ -147,25 +151,31 @@ class RequestTracer:
         task = self._task_names.get(get_server_id(run, attempt_id), "")
         trace.server, trace.server_start_ps = self._locate(task) or trace.server, run.now_ps
         wait_ps = run.now_ps - run.attempts[attempt_id].latency_recorded_until_ps
-        trace.request_breakdown_ps = self._end_phase(attempt_id, wait_ps)
+        trace.request_breakdown_ps = self._take_latency_since_last_phase(attempt_id, wait_ps)
 
-    def _on_work_end(self, trace: AttemptTrace, attempt_id: int, _operand: int) -> None:
+    def _on_server_work_finished(self, trace: AttemptTrace, attempt_id: int, _operand: int) -> None:
         if trace.work_breakdown_ps is None:
-            trace.work_breakdown_ps = self._end_phase(attempt_id)
+            trace.work_breakdown_ps = self._take_latency_since_last_phase(attempt_id)
 
-    def _on_call(self, trace: AttemptTrace, _attempt_id: int, request_id: int) -> None:
+    def _on_downstream_call(self, trace: AttemptTrace, _attempt_id: int, request_id: int) -> None:
         self._lists_by_request[self._memory.run.requests[request_id].entity_key] = trace.children
 
-    def _on_server_end(self, trace: AttemptTrace, attempt_id: int, _operand: int) -> None:
+    def _on_server_finished_request(
+        self, trace: AttemptTrace, attempt_id: int, _operand: int
+    ) -> None:
         run = self._memory.run
-        self._end_phase(attempt_id)  # This phase belongs to the calls, which have their own traces.
+        self._take_latency_since_last_phase(
+            attempt_id
+        )  # This phase belongs to the calls, which have their own traces.
         trace.server_end_ps = run.now_ps
         outcome = run.attempts[attempt_id].downstream_calls_outcome
         trace.has_server_failed = outcome != RequestOutcome.COMPLETED
         if trace.queue and not trace.is_delivery:
             self._publishers[trace.queue, run.now_ps] = trace
 
-    def _on_client_end(self, trace: AttemptTrace, attempt_id: int, outcome: int) -> None:
+    def _on_client_finished_attempt(
+        self, trace: AttemptTrace, attempt_id: int, outcome: int
+    ) -> None:
         trace.end_ps, trace.outcome = self._memory.run.now_ps, REQUEST_OUTCOMES[outcome]
         if trace.server_end_ps is not None:
-            trace.response_breakdown_ps = self._end_phase(attempt_id)
+            trace.response_breakdown_ps = self._take_latency_since_last_phase(attempt_id)

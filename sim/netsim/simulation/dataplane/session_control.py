@@ -40,14 +40,14 @@ def start_sessions(memory: DataPlaneMemory) -> None:
     memory.call(sessions.start_sessions)
 
 
-def check_sessions(plane: DataPlane) -> None:
+def update_all_sessions_connectivity(plane: DataPlane) -> None:
     """Check which long-lived sessions have failed or recovered after a change in the cluster."""
     memory = plane.memory
     for node, states in plane.link_conditions.states.items():
         is_cut_off = any(not state.up or state.loss == 1 for state in states)
         memory.run.nodes[memory.builder.node_ids[node]].is_cut_off = is_cut_off
     memory.reserve_events_and_queue_entries(memory.run.sessions.rows)
-    memory.call(sessions.check_sessions)
+    memory.call(sessions.update_all_sessions_connectivity)
 
 
 @register_handler(CommandKind.CLOSE_SESSIONS)
@@ -62,10 +62,10 @@ def _close_sessions(plane: DataPlane, command: DataPlaneCommand) -> None:
 def has_recovering_sessions(memory: DataPlaneMemory) -> bool:
     """Return whether any long-lived session, such as a WebSocket, is down but may reconnect."""
     rows = memory.view_table("sessions", SessionRow)
-    return bool(np.any((rows["state"] != SessionState.OPEN) & ~_is_lost_for_good(rows)))
+    return bool(np.any((rows["state"] != SessionState.OPEN) & ~_is_session_permanently_down(rows)))
 
 
-def _is_lost_for_good(rows: np.ndarray) -> np.ndarray:
+def _is_session_permanently_down(rows: np.ndarray) -> np.ndarray:
     """Return a mask of the sessions whose client has given up or will never notice a failure."""
     is_unnoticed = (rows["state"] == SessionState.BROKEN) & (rows["deadline_ps"] == NEVER)
     return np.asarray(is_unnoticed | (rows["state"] == SessionState.STOPPED))
@@ -87,7 +87,7 @@ def collect_session_records(memory: DataPlaneMemory) -> dict[str, SessionRecord]
             [
                 lost_at_ps,
                 np.where(down["state"] == SessionState.BROKEN, UNSET, down["detected_at_ps"]),
-                np.where(_is_lost_for_good(down), OUTAGE_IS_PERMANENT, OUTAGE_CONTINUES),
+                np.where(_is_session_permanently_down(down), OUTAGE_IS_PERMANENT, OUTAGE_CONTINUES),
             ]
         )
         ended = np.array(memory.list_queue_entries(group.outages.head), np.int64).reshape(-1, 3)

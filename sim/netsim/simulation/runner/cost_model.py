@@ -18,12 +18,15 @@ from netsim.core.errors import EngineError
 from netsim.core.formatting import format_bytes, format_percent, join_with_conjunction
 from netsim.core.units import UnitError, parse_memory
 from netsim.network.model.entities import Model
-from netsim.simulation.runner.workload_size import CountsByCostItem, load_unit_costs
+from netsim.simulation.runner.workload_size import (
+    CountsByWorkUnit,
+    load_time_and_memory_per_work_unit,
+)
 
 #: The cost items of setting up a data plane.
-SETUP_COST_ITEM_NAMES = ("dataplane", "resource", "client", "backend_change")
+SETUP_WORK_UNIT_NAMES = ("dataplane", "resource", "client", "backend_change")
 #: The cost items of the control plane. Under load it runs first, so it counts as setup.
-CONTROL_PLANE_COST_ITEM_NAMES = (
+CONTROL_PLANE_WORK_UNIT_NAMES = (
     "control_plane",
     "managed_task",
     "node_second",
@@ -32,7 +35,7 @@ CONTROL_PLANE_COST_ITEM_NAMES = (
     "task_notification",
 )
 #: The cost items of simulating traffic event by event.
-TRAFFIC_COST_ITEM_NAMES = (
+TRAFFIC_WORK_UNIT_NAMES = (
     "simulated_second",
     "request",
     "event",
@@ -76,7 +79,7 @@ class RunTimeAndMemoryEstimate(NamedTuple):
 
         `jobs` is the number of local threads, or 0 if Dask workers run the simulation.
         """
-        shared_bytes = load_unit_costs()["startup_bytes"]
+        shared_bytes = load_time_and_memory_per_work_unit()["startup_bytes"]
         return (
             shared_bytes
             + min(jobs, replications) * (self.process_memory_bytes - shared_bytes)
@@ -99,23 +102,23 @@ class RunTimeAndMemoryEstimate(NamedTuple):
         return self.setup_time_s / (self.setup_time_s + self.simulation_time_s or 1)
 
 
-def estimate_run_time_and_memory(size: CountsByCostItem, engine: str) -> RunTimeAndMemoryEstimate:
+def estimate_run_time_and_memory(size: CountsByWorkUnit, engine: str) -> RunTimeAndMemoryEstimate:
     """Estimate the wall-clock time and memory that an engine needs for a scenario.
 
     Args:
         size: The counts from `estimate_workload_size`.
         engine: `fast`, `reference`, `flow`, or `swarm` for the control plane alone.
     """
-    unit_costs = load_unit_costs()
+    unit_costs = load_time_and_memory_per_work_unit()
 
     def total(items: Iterable[str], unit: str) -> float:
         return sum(size[item] * unit_costs.get(f"{item}_{unit}", 0.0) for item in items)
 
-    setup_items = (*SETUP_COST_ITEM_NAMES, *CONTROL_PLANE_COST_ITEM_NAMES)
-    traffic_items = TRAFFIC_COST_ITEM_NAMES if engine in ("fast", "checked", "reference") else ()
+    setup_items = (*SETUP_WORK_UNIT_NAMES, *CONTROL_PLANE_WORK_UNIT_NAMES)
+    traffic_items = TRAFFIC_WORK_UNIT_NAMES if engine in ("fast", "checked", "reference") else ()
     setup_s, simulation_s = total(setup_items, "s"), total(traffic_items, "s")
     if engine == "swarm":
-        setup_s, simulation_s = 0.0, total(CONTROL_PLANE_COST_ITEM_NAMES, "s")
+        setup_s, simulation_s = 0.0, total(CONTROL_PLANE_WORK_UNIT_NAMES, "s")
     elif engine == "reference":
         simulation_s = size["event"] * unit_costs["interpreted_event_s"]
     return RunTimeAndMemoryEstimate(
@@ -178,7 +181,7 @@ def check_fits_in_memory(
     suggestions = [
         flags for flags, *size in smaller_runs if cost.total_memory_bytes(*size) <= limit_bytes
     ][:1]
-    startup_bytes = load_unit_costs()["startup_bytes"]
+    startup_bytes = load_time_and_memory_per_work_unit()["startup_bytes"]
     model_bytes = cost.total_memory_bytes(replications, one_job) - startup_bytes
     scale = (limit_bytes - startup_bytes) / max(1, model_bytes)
     if 1 <= scale * len(model.nodes) < len(model.nodes):

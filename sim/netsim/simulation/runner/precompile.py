@@ -59,7 +59,7 @@ ALWAYS_PRECOMPILED_FUNCTIONS = (
 )
 #: The entry points that most scenarios call, including the failure matrix.
 USUALLY_PRECOMPILED_FUNCTIONS = (
-    table._find_balancer_with_short_state_array,
+    table._find_balancer_lacking_backend_slot,
     table._change_destinations,
     table._rehash_records,
     meters.write_link_queue_samples,
@@ -130,12 +130,12 @@ def precompile_engine(
     start_s = time.perf_counter()
     functions, units = list(ALWAYS_PRECOMPILED_FUNCTIONS), []
     if everything:
-        functions += _list_entry_points(*ENTRY_POINT_MODULES)
+        functions += _list_compiled_entry_points(*ENTRY_POINT_MODULES)
         units = list(lazy_units.ALL_LAZILY_COMPILED_HANDLERS)
     elif scenario is not None:
         functions += USUALLY_PRECOMPILED_FUNCTIONS
-        functions += _list_entry_points(message_queues) if scenario.queues else []
-        functions += _list_entry_points(sessions) if scenario.sessions else []
+        functions += _list_compiled_entry_points(message_queues) if scenario.queues else []
+        functions += _list_compiled_entry_points(sessions) if scenario.sessions else []
         units = lazy_units.list_lazy_handlers_to_precompile(scenario)
     jobs = [*map(_create_compile_job, dict.fromkeys(functions)), *(unit.job for unit in units)]
     precompile_uncached_functions(jobs, on_progress)
@@ -153,7 +153,7 @@ def _compile_control_plane() -> None:
     simulate(scenario, build_model(scenario), 1, 0)
 
 
-def _list_entry_points(*modules: ModuleType) -> list[CompiledFunction]:
+def _list_compiled_entry_points(*modules: ModuleType) -> list[CompiledFunction]:
     """Return the functions in these modules that are compiled to be called from Python."""
     return [
         value

@@ -29,7 +29,7 @@ from netsim.simulation.runner.cost_model import (
 from netsim.simulation.runner.executor import WorkerPool
 from netsim.simulation.runner.precompile import precompile_engine
 from netsim.simulation.runner.stopping import StoppingRule
-from netsim.simulation.runner.threads import ThreadPool, resolve_job_count
+from netsim.simulation.runner.threads import ThreadPool, resolve_parallel_job_count
 from netsim.simulation.runner.workload_size import estimate_workload_size
 
 #: Receives the fraction of the work that is done, from 0 to 1.
@@ -155,7 +155,7 @@ def select_and_compile_engine(
         engine = "flow"
     engine = check_engine(resolve_engine(engine), scenario)
     cost = estimate_run_time_and_memory(size, engine)
-    threads = resolve_job_count(local_jobs or 0)
+    threads = resolve_parallel_job_count(local_jobs or 0)
     if not local_jobs:
         threads = min(threads, cost.count_jobs_that_fit_in_memory(runs))
     check_fits_in_memory(model, cost, runs, 0 if local_jobs is None else threads)
@@ -207,7 +207,7 @@ def run_replications(
             )
             if len(records) < rule.planned_runs:
                 break
-            if not rule.plan_next_batch(scenario, records):
+            if not rule.plan_more_runs_if_needed(scenario, records):
                 return records, False
     if not records:
         raise Interrupted
@@ -318,20 +318,20 @@ def _free_previous_control_plane() -> None:
         _next_gc_time_s = start_s + (time.perf_counter() - start_s) / MAX_GC_TIME_FRACTION
 
 
-_caller_interrupt: ContextVar[threading.Event | None] = ContextVar("interrupt", default=None)
+_caller_stop_event: ContextVar[threading.Event | None] = ContextVar("interrupt", default=None)
 
 
 @contextmanager
-def interrupt_on(event: threading.Event) -> Iterator[None]:
+def stop_simulations_on_event(event: threading.Event) -> Iterator[None]:
     """Stop the simulations that this thread starts in the `with` block when `event` is set.
 
     Setting the event has the same effect as pressing Ctrl-C.
     """
-    token = _caller_interrupt.set(event)
+    token = _caller_stop_event.set(event)
     try:
         yield
     finally:
-        _caller_interrupt.reset(token)
+        _caller_stop_event.reset(token)
 
 
 @contextmanager
@@ -339,9 +339,9 @@ def catch_first_ctrl_c() -> Iterator[threading.Event]:
     """Turn the first Ctrl-C into an event. The second one raises `KeyboardInterrupt` as usual.
 
     The previous signal handler is restored on exit. Outside the main thread, which cannot
-    handle signals, only the event of an enclosing `interrupt_on` can be set.
+    handle signals, only the event of an enclosing `stop_simulations_on_event` can be set.
     """
-    interrupt = _caller_interrupt.get() or threading.Event()
+    interrupt = _caller_stop_event.get() or threading.Event()
     if threading.current_thread() is not threading.main_thread():
         yield interrupt
         return

@@ -69,7 +69,7 @@ class StoppingRule:
             and time.perf_counter() - self.started_at_s >= self.max_time_s
         )
 
-    def plan_next_batch(self, scenario: Scenario, records: Sequence[RunRecord]) -> bool:
+    def plan_more_runs_if_needed(self, scenario: Scenario, records: Sequence[RunRecord]) -> bool:
         """Decide whether more replications are needed to reach the target precision.
 
         If so, increase `planned_runs` and return True. Return False if the target is reached, a

@@ -19,7 +19,7 @@ Item = TypeVar("Item")
 Value = TypeVar("Value")
 
 
-def resolve_job_count(jobs: int) -> int:
+def resolve_parallel_job_count(jobs: int) -> int:
     """Return the number of parallel jobs to use.
 
     If `jobs` is 0, it is the environment variable `NETSIM_JOBS`, or else the number of cores.

@@ -33,10 +33,10 @@ NS_PER_S = 1_000_000_000
 MSS_BYTES = 1448
 
 #: The count of each cost item in `data/run_costs.yaml`. Missing items read as 0.
-CountsByCostItem = dict[str, float]
+CountsByWorkUnit = dict[str, float]
 
 
-def load_unit_costs() -> dict[str, float]:
+def load_time_and_memory_per_work_unit() -> dict[str, float]:
     """Load the simulator's run time and memory per request, event or other unit of work.
 
     The values come from `data/run_costs.yaml`.
@@ -55,7 +55,7 @@ class _EndpointPairTraffic(NamedTuple):
     is_datagram: bool = False
 
 
-def estimate_workload_size(model: Model) -> CountsByCostItem:
+def estimate_workload_size(model: Model) -> CountsByWorkUnit:
     """Estimate how many requests, events, connections and tasks one run of a scenario involves.
 
     The counts are used to predict run time and memory before anything is simulated.
@@ -87,8 +87,8 @@ def estimate_workload_size(model: Model) -> CountsByCostItem:
     backend_lists = {name: min(len(model.nodes), count) for name, count in clients.items()}
     counts["backend_change"] = sum(count * started[name] for name, count in backend_lists.items())
     # The cache miss rate is assumed to grow with the logarithm of the model's size.
-    cached = load_unit_costs()["max_cached_resources"]
-    uncached = load_unit_costs()["min_uncached_resources"]
+    cached = load_time_and_memory_per_work_unit()["max_cached_resources"]
+    uncached = load_time_and_memory_per_work_unit()["min_uncached_resources"]
     miss_rate = min(
         1.0, math.log(max(1.0, counts["resource"] / cached)) / math.log(uncached / cached)
     )
@@ -100,7 +100,7 @@ def estimate_workload_size(model: Model) -> CountsByCostItem:
     return counts
 
 
-def _add_counts(counts: CountsByCostItem, extra: CountsByCostItem) -> None:
+def _add_counts(counts: CountsByWorkUnit, extra: CountsByWorkUnit) -> None:
     for name, count in extra.items():
         counts[name] += count
 
@@ -138,7 +138,7 @@ def _list_endpoint_pair_traffic(
         )
 
 
-def _count_connections(model: Model, calls: _EndpointPairTraffic) -> CountsByCostItem:
+def _count_connections(model: Model, calls: _EndpointPairTraffic) -> CountsByWorkUnit:
     """Estimate the connection state that the traffic between two endpoints creates.
 
     Returns the numbers of clients, of connections that conntrack holds at one time, and of distinct
@@ -181,7 +181,7 @@ def _count_connections(model: Model, calls: _EndpointPairTraffic) -> CountsByCos
     }
 
 
-def _estimate_control_plane_work_counts(model: Model, started: float) -> CountsByCostItem:
+def _estimate_control_plane_work_counts(model: Model, started: float) -> CountsByWorkUnit:
     """Estimate the amount of control plane work in a run, such as gossip updates and task starts.
 
     `started` is the number of tasks that start during the run. The result is empty if no task ever
@@ -201,7 +201,7 @@ def _estimate_control_plane_work_counts(model: Model, started: float) -> CountsB
     }
 
 
-def _count_started_tasks(model: Model) -> CountsByCostItem:
+def _count_started_tasks(model: Model) -> CountsByWorkUnit:
     """Estimate how many tasks start during the run, by service or container name.
 
     A fault that does not take a node down is assumed to restart one task. These restarts are
@@ -222,7 +222,8 @@ def _count_started_tasks(model: Model) -> CountsByCostItem:
             parallelism = scenario.services[name].update_config.parallelism or math.inf
             started[name] += min(
                 len(model.services.get(name, ())),
-                parallelism * (1 + remaining_s / load_unit_costs()["task_update_s"]),
+                parallelism
+                * (1 + remaining_s / load_time_and_memory_per_work_unit()["task_update_s"]),
             )
     for name in scenario.endpoints:
         started[name] += emptied_nodes * len(model.tasks_of(name)) / len(model.nodes)
@@ -293,7 +294,9 @@ def _count_events_per_request(model: Model, calls: _EndpointPairTraffic) -> floa
     hops = [_count_hops(traced["request"]), _count_hops(traced["reply"])]
     full_skbs = [bytes_ / load_tcp_constants().unit_bytes for bytes_ in sizes_bytes]
     skbs = [
-        1 if count <= 1 else math.ceil(count * load_unit_costs()["skbs_per_full_skb"])
+        1
+        if count <= 1
+        else math.ceil(count * load_time_and_memory_per_work_unit()["skbs_per_full_skb"])
         for count in full_skbs
     ]
     if connection.kind == "new":  # Slow start sends at least one skb in each round trip.

@@ -15,7 +15,7 @@ import numpy as np
 import pytest
 
 from netsim.testing.ipvs import main, replay
-from netsim.testing.ipvs_tables import TimedTraceReplayer
+from netsim.testing.ipvs_tables import IpvsTraceReplayerWithClock
 from tests.network.linux.conformance import uml
 
 HERE = Path(__file__).parent
@@ -49,7 +49,7 @@ def test_drop_entry_removes_entries_at_same_rate_as_kernel() -> None:
     count_steps = [i for i, op in enumerate(trace["ops"]) if op[0] == "entries"]
     runs = []
     for seed in range(40):
-        results = list(TimedTraceReplayer(trace, seed=seed).run())
+        results = list(IpvsTraceReplayerWithClock(trace, seed=seed).run())
         runs.append([results[i] for i in count_steps])
     for i, counts in zip(count_steps, np.transpose(runs), strict=True):
         assert abs(trace["results"][i] - counts.mean()) <= 4 * counts.std(ddof=1) + 400 / 64, i

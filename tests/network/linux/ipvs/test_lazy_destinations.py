@@ -39,7 +39,7 @@ def list_chosen_backends(
     # A last round reaches the drained backends, which have reserved a record until then.
     steps = [*steps, ("choose", len(weights) + 1, 0)]
     balancer = stepper.add_balancer(
-        1, "rr", 0, 1, dests, reuse_mode=0, drops_reused_syn=False, expire_nodest=True
+        1, "rr", 0, 1, dests, reuse_mode=0, drops_syn_with_reused_port=False, expire_nodest=True
     )
     initially_free = stepper.tables.free_record_count
     for now, (action, number, weight) in enumerate(steps, 1):

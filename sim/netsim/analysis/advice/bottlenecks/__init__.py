@@ -1,7 +1,8 @@
 """Finds the resources that could limit the load, with a relief and possible changes for each.
 
 `base` defines a candidate. Each other module covers one kind of resource. To add a kind, write a
-finder, list it in `FINDERS` and add its cause code to `root_cause.CAUSAL_ORDER`.
+finder, list it in `BOTTLENECK_FINDERS` and add its cause code to
+`root_cause.BOTTLENECKS_CAUSES_BEFORE_SYMPTOMS`.
 """
 
 from __future__ import annotations
@@ -19,8 +20,8 @@ from netsim.analysis.advice.bottlenecks import (
 )
 from netsim.analysis.advice.bottlenecks.base import BottleneckCandidate, TrialMeasurements
 
-FINDERS = (
-    blockages.find_blockage_bottlenecks,
+BOTTLENECK_FINDERS = (
+    blockages.find_blocked_traffic_bottlenecks,
     connections.find_client_pool_bottlenecks,
     connections.find_service_pool_bottlenecks,
     connections.find_connection_cap_bottlenecks,
@@ -45,8 +46,8 @@ FINDERS = (
 
 def find_bottleneck_candidates(trial: TrialMeasurements) -> list[BottleneckCandidate]:
     """Return the resources and settings that could limit a simulated load, the busiest first."""
-    candidates = [candidate for find in FINDERS for candidate in find(trial)]
-    candidates = imbalance.add_balancing_proposals(trial, candidates)
+    candidates = [candidate for find in BOTTLENECK_FINDERS for candidate in find(trial)]
+    candidates = imbalance.add_round_robin_proposals(trial, candidates)
     return sorted(
         candidates, key=lambda each: (-each.utilization, each.cause_code, each.owner_name)
     )

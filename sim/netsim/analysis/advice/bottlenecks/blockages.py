@@ -7,17 +7,17 @@ from collections.abc import Iterator
 from netsim.analysis.advice.bottlenecks.base import BottleneckCandidate, TrialMeasurements
 from netsim.analysis.advice.change import ScenarioChange
 from netsim.core.messages import message
-from netsim.network.path.blockages import list_blockages
+from netsim.network.path.blockages import list_traffic_blockages
 from netsim.scenario.overrides import to_yaml_text
 from netsim.scenario.problems import format_key_path
 
 
-def find_blockage_bottlenecks(trial: TrialMeasurements) -> Iterator[BottleneckCandidate]:
+def find_blocked_traffic_bottlenecks(trial: TrialMeasurements) -> Iterator[BottleneckCandidate]:
     """Yield a bottleneck candidate for each configuration problem that blocks traffic.
 
     An example is a node without IPVS. Problems that affect no traffic in the scenario are left out.
     """
-    for cause, _, repairs, _, is_in_use in list_blockages(trial.model):
+    for cause, _, repairs, _, is_in_use in list_traffic_blockages(trial.model):
         changes = [
             ScenarioChange(
                 values,

@@ -19,7 +19,7 @@ from netsim.core.messages import message
 from netsim.core.time_units import PS_PER_S
 from netsim.network.linux.cpu_speed import compute_smt_throughput
 from netsim.network.model.entities import SwarmNode, Task
-from netsim.results.metrics.cpu_credits import compute_cpu_to_baseline_ratios
+from netsim.results.metrics.cpu_credits import compute_cpu_credit_burn_ratios
 from netsim.scenario.problems import PathTuple
 from netsim.scenario.schema.root import Scenario
 
@@ -61,7 +61,7 @@ def find_cpu_credit_bottlenecks(trial: TrialMeasurements) -> Iterator[Bottleneck
 
     CPU credits last for hours, so no simulation sees them run out.
     """
-    for node, ratio in compute_cpu_to_baseline_ratios(trial.metrics):
+    for node, ratio in compute_cpu_credit_burn_ratios(trial.metrics):
         top_service, _ = _find_top_cpu_consumers(trial, node)
         baseline = trial.scenario.nodes[node.group].cpu_baseline
         scale = ratio / TARGET_UTILIZATION  # The ratio can exceed 1, so it includes any overload.

@@ -10,10 +10,10 @@ from netsim.core.messages import message
 from netsim.scenario.call_graph import iter_callers
 
 #: A service is unbalanced if its busiest task gets this many times its fair share.
-MIN_IMBALANCE_FACTOR = 1.3
+MIN_TASK_LOAD_IMBALANCE_RATIO = 1.3
 
 
-def add_balancing_proposals(
+def add_round_robin_proposals(
     trial: TrialMeasurements, candidates: list[BottleneckCandidate]
 ) -> list[BottleneckCandidate]:
     """Add client-side round robin as the first fix for bottlenecks caused by uneven balancing.
@@ -32,7 +32,7 @@ def add_balancing_proposals(
             continue
         busiest = max(tasks, key=lambda task: endpoint.tasks[task.name].requests)  # noqa: B023
         share = endpoint.tasks[busiest.name].requests / total
-        if share * len(tasks) < MIN_IMBALANCE_FACTOR:
+        if share * len(tasks) < MIN_TASK_LOAD_IMBALANCE_RATIO:
             continue
         note = message("change.imbalance", service=service, tasks=len(tasks), share=share)
         fixes = [

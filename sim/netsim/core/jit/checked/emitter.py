@@ -128,7 +128,7 @@ class BoundsCheckingEmitter(FunctionEmitter):
             self.root_fields.add(pointer.text)
         return pointer
 
-    def emit_access(self, pointer: str) -> str:
+    def emit_pointer_for_load_or_store(self, pointer: str) -> str:
         """Emit bounds and use-after-free checks of a pointer, and return the pointer to use."""
         if pointer in self.root_fields:
             address = self.emit(f"and i64 {self.to_address(pointer).text}, {runtime.ADDRESS_MASK}")
@@ -243,7 +243,7 @@ class BoundsCheckingEmitter(FunctionEmitter):
                 runtime.mark_row_free_or_in_use, header, args[1], function is mark_row_freed
             )
         if function is call_at:  # Code without checks ignores the extra argument.
-            memory = self.emit_access(args[1].text)
+            memory = self.emit_pointer_for_load_or_store(args[1].text)
             self.emit_error_if(f"icmp eq i64 {args[0].text}, 0", Violation.DANGLING_POINTER)
             self.emit_return_if_check_failed()
             args = [args[0], args[1]._replace(text=memory), *args[2:], self.to_address(_FRAME.text)]

@@ -120,7 +120,9 @@ def report(frame: Frame, kind: int, name: int, index: int, size: int) -> None:
     checker.frame_count = count
 
 
-def _report_row(frame: Frame, kind: int, extent: MemoryExtent, offset_bytes: int) -> None:
+def _report_table_row_violation(
+    frame: Frame, kind: int, extent: MemoryExtent, offset_bytes: int
+) -> None:
     row, rows = offset_bytes // extent.row_bytes, extent.size_bytes // extent.row_bytes
     report(frame, kind, extent.name_address, row, rows)
 
@@ -148,9 +150,9 @@ def check_access(frame: Frame, pointer: int, allows_free_rows: int) -> int:
         extent = extent_at(checker.extents_address, tag)
         offset_bytes, flags = address - extent.start_address, extent.free_flags_address
         if not 0 <= offset_bytes < extent.size_bytes:
-            _report_row(frame, Violation.OUT_OF_BOUNDS, extent, offset_bytes)
+            _report_table_row_violation(frame, Violation.OUT_OF_BOUNDS, extent, offset_bytes)
         elif flags and not allows_free_rows and int32_view_at(flags)[offset_bytes >> 3]:
-            _report_row(frame, Violation.USE_AFTER_FREE, extent, offset_bytes)
+            _report_table_row_violation(frame, Violation.USE_AFTER_FREE, extent, offset_bytes)
     return checker.scratch_address if checker.violation else address
 
 
@@ -217,7 +219,7 @@ def mark_row_free_or_in_use(frame: Frame, header: int, row: int, is_free: int) -
     flags, width = int32_view_at(extent.free_flags_address), extent.row_bytes >> 3
     if flags[row * width] == is_free:
         kind = Violation.DOUBLE_FREE if is_free else Violation.ROW_ALREADY_IN_USE
-        _report_row(frame, kind, extent, row * extent.row_bytes)
+        _report_table_row_violation(frame, kind, extent, row * extent.row_bytes)
     for cell in range(row * width, (row + 1) * width):
         flags[cell] = is_free
 

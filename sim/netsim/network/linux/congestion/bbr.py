@@ -10,7 +10,7 @@ from __future__ import annotations
 from netsim.network.linux.congestion.bbr_model import (
     GAIN_FIXED_POINT_SCALE,
     RATE_FIXED_POINT_BITS,
-    compute_aggregation_cwnd,
+    compute_ack_aggregation_extra_cwnd,
     compute_tso_packets_per_skb,
     reset_bbr_measurements,
     update_bandwidth,
@@ -46,7 +46,7 @@ def reset_state(flow: CongestionState) -> None:
     flow.bbr.rounds_without_rate_growth = 0
     flow.bbr.is_pipe_full = 0
     flow.bbr.cwnd_to_restore = 0
-    flow.bbr.is_conserving_packets = 0
+    flow.bbr.is_in_packet_conservation_phase = 0
     flow.bbr.is_idle_restart = 0
     flow.bbr.random_draw_count = 0
 
@@ -107,7 +107,7 @@ def add_cwnd_headroom(flow: CongestionState, packets: int) -> int:
     )
 
 
-def predict_in_flight(flow: CongestionState, now_ps: int, in_flight: int) -> int:
+def predict_in_flight_at_next_send(flow: CongestionState, now_ps: int, in_flight: int) -> int:
     """Predict how many packets will still be in flight when pacing allows the next send.
 
     The kernel's function is bbr_packets_in_net_at_edt.
@@ -153,7 +153,7 @@ def on_ack(
     """
     update_bandwidth(flow, now_ps, packets, sent_ps)
     if flow.bbr.is_round_start:
-        flow.bbr.is_conserving_packets = 0
+        flow.bbr.is_in_packet_conservation_phase = 0
     update_cycle_phase(flow, now_ps, in_flight)
     update_pipe_full_flag(flow)
     update_drain_mode(flow, now_ps, in_flight - packets)
@@ -178,13 +178,13 @@ def update_cycle_phase(flow: CongestionState, now_ps: int, in_flight: int) -> No
         lossy = flow.loss_recovery_state != CA_STATE_OPEN
         is_over = is_over and (
             lossy
-            or predict_in_flight(flow, now_ps, in_flight)
+            or predict_in_flight_at_next_send(flow, now_ps, in_flight)
             >= add_cwnd_headroom(flow, compute_bdp(flow, gain))
         )
     elif phase == 1:
-        is_over = is_over or predict_in_flight(flow, now_ps, in_flight) <= add_cwnd_headroom(
-            flow, compute_bdp(flow, GAIN_FIXED_POINT_SCALE)
-        )
+        is_over = is_over or predict_in_flight_at_next_send(
+            flow, now_ps, in_flight
+        ) <= add_cwnd_headroom(flow, compute_bdp(flow, GAIN_FIXED_POINT_SCALE))
     if is_over:
         flow.bbr.gain_cycle_phase = (phase + 1) % GAIN_CYCLE_PHASE_COUNT
         flow.bbr.gain_phase_start_ps = now_ps
@@ -232,7 +232,7 @@ def update_drain_mode(flow: CongestionState, now_ps: int, in_flight: int) -> Non
     """
     if flow.bbr.mode == MODE_STARTUP and flow.bbr.is_pipe_full:
         flow.bbr.mode = MODE_DRAIN
-    if flow.bbr.mode == MODE_DRAIN and predict_in_flight(
+    if flow.bbr.mode == MODE_DRAIN and predict_in_flight_at_next_send(
         flow, now_ps, in_flight
     ) <= add_cwnd_headroom(flow, compute_bdp(flow, GAIN_FIXED_POINT_SCALE)):
         enter_probe_bw(flow, now_ps)
@@ -303,12 +303,12 @@ def set_cwnd(flow: CongestionState, packets: int, in_flight: int) -> None:
     recovery, it only allows one new packet for each acknowledged packet.
     """
     window = flow.cwnd
-    if flow.bbr.is_conserving_packets:
+    if flow.bbr.is_in_packet_conservation_phase:
         window = max(window, in_flight + packets)
     else:
         target = compute_bdp(flow, get_cwnd_gain(flow))
         if flow.bbr.is_pipe_full:
-            target += compute_aggregation_cwnd(flow)
+            target += compute_ack_aggregation_extra_cwnd(flow)
         target = add_cwnd_headroom(flow, target)
         if flow.bbr.is_pipe_full:
             window = min(window + packets, target)
@@ -331,14 +331,14 @@ def on_recovery_start(flow: CongestionState, in_flight: int) -> None:
     The kernel's function is bbr_set_cwnd_to_recover_or_restore.
     """
     save_cwnd(flow)
-    flow.bbr.is_conserving_packets = 1
+    flow.bbr.is_in_packet_conservation_phase = 1
     flow.bbr.next_round_start_packet = flow.bbr.delivered_packets
     flow.cwnd = max(in_flight + 1, 1)
 
 
 def on_recovery_end(flow: CongestionState) -> None:
     """Restore the congestion window to the size it had before loss recovery began."""
-    flow.bbr.is_conserving_packets = 0
+    flow.bbr.is_in_packet_conservation_phase = 0
     flow.cwnd = max(flow.cwnd, flow.bbr.cwnd_to_restore)
 
 
@@ -349,7 +349,7 @@ def on_timeout(flow: CongestionState) -> None:
     """
     save_cwnd(flow)
     flow.bbr.startup_baseline_rate = 0
-    flow.bbr.is_conserving_packets = 0
+    flow.bbr.is_in_packet_conservation_phase = 0
 
 
 def on_idle_restart(flow: CongestionState, now_ps: int) -> None:

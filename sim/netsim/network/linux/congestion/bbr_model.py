@@ -77,7 +77,7 @@ def update_bandwidth(flow: CongestionState, now_ps: int, packets: int, sent_ps: 
     prior, limited = unpack_delivery_snapshot(flow.delivered_packets_at_skb_send)
     flow.bbr.last_acked_skb_sent_ps = sent_ps
     interval = max(
-        sent_ps - flow.rate_sample_send_start_ps, now_ps - flow.last_delivery_at_skb_send_ps
+        sent_ps - flow.rate_sample_send_start_ps, now_ps - flow.last_delivery_before_skb_sent_ps
     )
     if interval < flow.min_rtt_ps:
         return  # Both ends of the interval were in one aggregated ACK.
@@ -165,7 +165,7 @@ def update_ack_aggregation(flow: CongestionState, now_ps: int, packets: int) -> 
     flow.bbr.max_excess_acked_packets = max(flow.bbr.max_excess_acked_packets, extra)
 
 
-def compute_aggregation_cwnd(flow: CongestionState) -> int:
+def compute_ack_aggregation_extra_cwnd(flow: CongestionState) -> int:
     """Return how many packets BBR adds to its window to keep sending between bursts of ACKs.
 
     The kernel's function is bbr_ack_aggregation_cwnd.

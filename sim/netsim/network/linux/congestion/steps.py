@@ -131,7 +131,7 @@ def on_send(flow: CongestionState, now_ps: int, is_only_skb: int) -> int:
             flow.bbr.last_acked_skb_sent_ps = flow.last_sent_ps
             flow.bbr.last_delivery_at_ps = flow.last_sent_ps
         flow.delivered_packets_at_skb_send = pack_delivery_snapshot(flow)
-        flow.last_delivery_at_skb_send_ps = flow.bbr.last_delivery_at_ps
+        flow.last_delivery_before_skb_sent_ps = flow.bbr.last_delivery_at_ps
         flow.rate_sample_send_start_ps = flow.bbr.last_acked_skb_sent_ps
     return flow.last_sent_ps
 

@@ -68,7 +68,7 @@ class BbrState(Row, line=False):
     rounds_without_rate_growth: int  # The rounds in which it did not.
     is_pipe_full: int
     cwnd_to_restore: int  # The window to restore after recovery or PROBE_RTT.
-    is_conserving_packets: int
+    is_in_packet_conservation_phase: int
     is_idle_restart: int
     random_draw_count: int  # The number of random numbers drawn.
 
@@ -94,7 +94,7 @@ class CongestionState(Row):
     next_send_ps: int  # With pacing, the earliest time for the next skb.
     # The delivery snapshot of the skb being acknowledged, or NO_RATE_SAMPLE.
     delivered_packets_at_skb_send: int
-    last_delivery_at_skb_send_ps: int  # `bbr.last_delivery_at_ps` when that skb was sent.
+    last_delivery_before_skb_sent_ps: int  # `bbr.last_delivery_at_ps` when that skb was sent.
     rate_sample_send_start_ps: int  # `bbr.last_acked_skb_sent_ps` when that skb was sent.
     in_flight_delivery_snapshots: LinkedQueueHeadAndTail  # The snapshots of the skbs in flight.
     cubic: CubicState

@@ -13,7 +13,7 @@ from netsim.network.linux.conntrack.layout import (
     STATE_UDP_ACTIVE,
     STATE_UDP_IPVS_ONLY,
     STATE_UNTRACKED,
-    STATE_WITH_TIMEOUT_COUNT,
+    TIMED_STATE_COUNT,
     UNASSURED_STATES,
     ConntrackState,
     TrackedFlow,
@@ -36,7 +36,7 @@ INTEGERS_PER_FLOW_RECORD = TrackedFlow.WIDTH
 def clear_node_flows_with_timers(tables: ConntrackState, node_id: int, now_ps: int) -> None:
     """Remove a rebooted node's conntrack and IPVS entries from flows that have a timer running."""
     tables.now_ps = now_ps
-    for state in range(STATE_WITH_TIMEOUT_COUNT):
+    for state in range(TIMED_STATE_COUNT):
         flow_id = flow_expiry_queue_at(tables, state).flows.head
         while flow_id != NULL_ROW_INDEX:
             after_id = tracked_flow_at(tables, flow_id).next

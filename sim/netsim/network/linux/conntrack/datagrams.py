@@ -69,7 +69,7 @@ def look_up_and_refresh_udp_flow(tables: ConntrackState, flow_id: int, now_ps: i
 
 
 def create_udp_flow_entries(
-    tables: ConntrackState, flow_id: int, namespaces: int, nat_space: int, now_ps: int
+    tables: ConntrackState, flow_id: int, namespaces: int, nat_port_pool_id: int, now_ps: int
 ) -> int:
     """Create the conntrack and IPVS entries for the first datagram of a UDP flow.
 
@@ -79,14 +79,14 @@ def create_udp_flow_entries(
         tables: The conntrack state.
         flow_id: The ID of the flow's record.
         namespaces: The memory offset of the list of network namespaces that the datagram passes.
-        nat_space: The group of flows within which the translated source port must be unique, or 0
-            without source NAT.
+        nat_port_pool_id: The group of flows within which the translated source port must be unique,
+            or 0 without source NAT.
         now_ps: The current time.
 
     Returns:
         `RESULT_ACCEPTED`, `RESULT_TABLE_FULL` or `RESULT_NO_NAT_PORT`.
     """
-    result = create_conntrack_entries_for_syn(tables, flow_id, namespaces, nat_space, now_ps)
+    result = create_conntrack_entries_for_syn(tables, flow_id, namespaces, nat_port_pool_id, now_ps)
     if result == RESULT_ACCEPTED:
         move_flow_to_inactive_state(tables, flow_id, STATE_UDP_ACTIVE, now_ps)
         tracked_flow_at(tables, flow_id).client_packet_count = 1

@@ -27,7 +27,7 @@ from netsim.network.linux.ipvs.service import (
 from netsim.network.linux.linked_list import remove_from_list
 
 #: A change to a lazy list can allocate or reserve the record of its destination.
-RECORDS_PER_DESTINATION_CHANGE = 1
+RECORDS_RESERVED_PER_BACKEND_CHANGE = 1
 
 
 def get_destination_id(tables: ConntrackState, balancer: IpvsBalancer, number: int) -> int:
@@ -36,7 +36,7 @@ def get_destination_id(tables: ConntrackState, balancer: IpvsBalancer, number: i
     This works only for balancers whose backend records are all allocated in advance.
     """
     # In most lists, the position of a destination is its number.
-    dest_ids, position = view_ints_at(tables, balancer.dest_list_offset), number
+    dest_ids, position = view_ints_at(tables, balancer.backend_id_list_offset), number
     while dest_at(tables, dest_ids[position]).number != number:
         position = (position + 1) % balancer.dest_count
     return dest_ids[position]
@@ -54,11 +54,11 @@ def change_destination(
     balancer = balancer_at(tables, balancer_id)
     service_id = balancer.virtual_service_id
     service = virtual_service_at(tables, service_id)
-    if balancer.dest_list_offset != NULL_ROW_INDEX:
+    if balancer.backend_id_list_offset != NULL_ROW_INDEX:
         dest_id = get_destination_id(tables, balancer, number)
     else:
         state = lazy.get_state(tables, service, number)
-        if state == lazy.STATE_HAS_RECORD:
+        if state == lazy.STATE_RECORD_ALLOCATED:
             dest_id = lazy.find_destination(tables, service, number)
         elif state == lazy.STATE_ABSENT and kind == CHANGE_ADD_DESTINATION:
             dest_id = lazy.create_destination(tables, service, number)
@@ -79,7 +79,7 @@ def change_destination(
         update_destination(tables, service_id, dest_id, weight, upper, lower)
     elif kind == CHANGE_REMOVE_DESTINATION:
         remove_destination(tables, service_id, dest_id)
-        if balancer.dest_list_offset == NULL_ROW_INDEX:
+        if balancer.backend_id_list_offset == NULL_ROW_INDEX:
             lazy.release_removed_destination(tables, service, dest_id)
 
 
@@ -91,7 +91,7 @@ def schedule_destination_change(
     `number` identifies the backend, and `kind` is the `CHANGE_*` constant that selects the action.
     """
     change_id = allocate_record(tables)
-    tables.free_record_count -= RECORDS_PER_DESTINATION_CHANGE
+    tables.free_record_count -= RECORDS_RESERVED_PER_BACKEND_CHANGE
     change = destination_change_at(tables, change_id)
     change.kind = kind
     change.dest_number = number
@@ -109,6 +109,6 @@ def apply_due_destination_changes(tables: ConntrackState, balancer_id: int, now_
         change_id = changes.head
         remove_from_list(tables, changes, change_id)
         change = destination_change_at(tables, change_id)
-        tables.free_record_count += RECORDS_PER_DESTINATION_CHANGE
+        tables.free_record_count += RECORDS_RESERVED_PER_BACKEND_CHANGE
         change_destination(tables, balancer_id, change.dest_number, change.kind, change.weight)
         free_record(tables, change_id)

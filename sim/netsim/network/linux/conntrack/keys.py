@@ -40,12 +40,12 @@ def make_client_port_key(client: int, server: int, port: int) -> int:
     return hash_pair(hash_pair(client, server), (port << 2) | KEY_KIND_CLIENT_PORT)
 
 
-def make_nat_tuple_key(nat_space: int, port: int) -> int:
+def make_nat_tuple_key(nat_port_pool_id: int, port: int) -> int:
     """Return the hash table key that finds the connection to which NAT gave a source port.
 
-    `nat_space` identifies the group of connections within which the port must be unique.
+    `nat_port_pool_id` identifies the group of connections within which the port must be unique.
     """
-    return hash_pair(nat_space, (port << 2) | KEY_KIND_NAT_TUPLE)
+    return hash_pair(nat_port_pool_id, (port << 2) | KEY_KIND_NAT_TUPLE)
 
 
 def make_persistence_template_key(balancer_id: int, network: int) -> int:
@@ -67,7 +67,7 @@ def _matches_key(
         return flow.client == first_part and flow.server == second_part and flow.port == port
     if kind == KEY_KIND_NAT_TUPLE:
         return (
-            tracked_flow_at(tables, entry_id).nat_space == first_part
+            tracked_flow_at(tables, entry_id).nat_port_pool_id == first_part
             and tracked_flow_at(tables, entry_id).nat_source_port == port
         )
     entry = hashed_record_at(tables, entry_id)
@@ -115,13 +115,18 @@ def find_flow_by_port(tables: ConntrackState, client: int, server: int, port: in
     )
 
 
-def find_flow_by_nat_tuple(tables: ConntrackState, nat_space: int, port: int) -> int:
+def find_flow_by_nat_tuple(tables: ConntrackState, nat_port_pool_id: int, port: int) -> int:
     """Return the ID of the flow to which NAT has assigned a source port, or -1 if none.
 
-    `nat_space` identifies the group of connections within which the port is unique.
+    `nat_port_pool_id` identifies the group of connections within which the port is unique.
     """
     return _find_record(
-        tables, make_nat_tuple_key(nat_space, port), KEY_KIND_NAT_TUPLE, nat_space, 0, port
+        tables,
+        make_nat_tuple_key(nat_port_pool_id, port),
+        KEY_KIND_NAT_TUPLE,
+        nat_port_pool_id,
+        0,
+        port,
     )
 
 

@@ -33,17 +33,19 @@ class ConntrackState(Row, line=False):
     hash_slot_mask: int  # The number of hash slots minus one.
     random_draw_count: int  # The number of random numbers drawn.
     packet_id: int  # The ID of the record that describes a packet to a scheduler.
-    port_cursors_offset: int  # The offset of the clients' ephemeral port cursors.
+    ephemeral_port_cursors_offset: int  # The offset of the clients' ephemeral port cursors.
     port_cursor_index_mask: int  # The number of cursors minus one.
     #: The offset of each client's cached result of a failed port search.
     failed_port_search_cache_offset: int
     #: Incremented when a port becomes free, which invalidates those results.
     port_search_cache_version: int
-    busy_ports_probed: int  # The ports that the latest search for a source port found in use.
-    last_node_id: int  # The most recently added node, or 0.
+    busy_ports_in_last_port_search: (
+        int  # The ports that the latest search for a source port found in use.
+    )
+    last_added_node_id: int  # The most recently added node, or 0.
     drop_entry_counters_offset: int  # The offset of the nine counters of drop_entry.
     client_time_wait_ps: int  # The duration of TIME_WAIT at a client.
-    scan_interval_ps: int  # The time between garbage collector scans.
+    gc_scan_interval_ps: int  # The time between garbage collector scans.
     idle_timeout_count: int  # IPVS entries that reached the idle timeout.
     packets_without_ipvs_entry_count: int  # Packets of open connections that had no IPVS entry.
     drop: int  # SYNs dropped because the table was full.
@@ -91,7 +93,9 @@ class TrackedFlow(HashIndexedRecord, line=False):
     """A TCP connection or UDP flow with its conntrack entries, IPVS entry and NAT tuple."""
 
     server: int  # Identifies the server. A port is unique for each client and server.
-    nat_space: int  # Identifies the tuples among which `nat_source_port` is unique. 0 without NAT.
+    nat_port_pool_id: (
+        int  # Identifies the tuples among which `nat_source_port` is unique. 0 without NAT.
+    )
     closed_by: int  # NOT_CLOSED, CLOSED_BY_CLIENT or CLOSED_BY_SERVER.
     active: int  # 1 if IPVS counts it as active. RESULT_SYN_DELAYED if its SYN is dropped.
     # One bit for each namespace of its set in which it has an entry.
@@ -101,7 +105,7 @@ class TrackedFlow(HashIndexedRecord, line=False):
     source: int  # The client's address, 32 bits in host order.
     client_packet_count: int  # The packets from the client that IPVS has counted.
     #: The destination that still counts the entry that this flow replaced, or 0.
-    replaced_entry_dest_id: int
+    backend_id_of_replaced_ipvs_entry: int
 
 
 class PersistenceTemplate(HashIndexedRecord, line=False):
@@ -129,7 +133,9 @@ class ConntrackNamespace(Row, line=False):
     has_ipvs: int  # 1 if IPVS runs in this namespace.
     unassured_entry_count: int  # The entries that are not assured, which a full table can evict.
     node_id: int
-    can_evict_nat: int  # 1 if NAT can evict a connection in TIME_WAIT to reuse its port.
+    can_reuse_time_wait_nat_ports: (
+        int  # 1 if NAT can evict a connection in TIME_WAIT to reuse its port.
+    )
 
 
 class TimeWaitCounter(Row, line=False):
@@ -139,7 +145,9 @@ class TimeWaitCounter(Row, line=False):
     max_count: int
     slot_index: int  # The slot for the sockets that close now.
     slot_end_ps: int
-    slots_offset: int  # The offset of a ring of `TIME_WAIT_SLOT_COUNT` counts, by closing time.
+    slots_offset: (
+        int  # The offset of a ring of `TIME_WAIT_TIME_BUCKET_COUNT` counts, by closing time.
+    )
 
 
 class ConntrackNode(Row, line=False):
@@ -159,11 +167,11 @@ class IpvsBalancer(Row, line=False):
     virtual_service_id: int
     #: The offset of the IDs of its destinations, in the order of DNS answers. It includes those
     #: that are not in the virtual service now. -1 if destinations are allocated on first use.
-    dest_list_offset: int
+    backend_id_list_offset: int
     dest_count: int  # The length of that list.
     vip: int  # 32 bits in host order.
     conn_reuse_mode: int
-    drops_reused_syn: int  # 1 if the kernel drops a SYN that matches an old entry.
+    drops_syn_with_reused_port: int  # 1 if the kernel drops a SYN that matches an old entry.
     expire_nodest_conn: int
     expire_quiescent_template: int
     drop_entry: int  # 1 if the sysctl is 3, so that entries are always dropped at random.
@@ -195,7 +203,7 @@ MAX_NAMESPACES_PER_FLOW = 4
 #: How a flow's connection was closed. With a negative value, the client's port is free at once.
 NOT_CLOSED, CLOSED_BY_CLIENT, CLOSED_BY_SERVER, CLOSED_WITHOUT_TIME_WAIT = 1, 0, -1, -2
 #: The number of intervals into which a `TimeWaitCounter` divides the duration of TIME_WAIT.
-TIME_WAIT_SLOT_COUNT = 60
+TIME_WAIT_TIME_BUCKET_COUNT = 60
 #: The kinds of `DestinationChange`.
 CHANGE_ADD_DESTINATION, CHANGE_SET_WEIGHT, CHANGE_REMOVE_DESTINATION = range(3)
 
@@ -210,7 +218,7 @@ STATE_CLOSE = 5
 STATE_UDP_ACTIVE = 6  # A UDP flow.
 #: A UDP flow whose conntrack entries have expired while its IPVS entry remains.
 STATE_UDP_IPVS_ONLY = 7
-STATE_WITH_TIMEOUT_COUNT = 8
+TIMED_STATE_COUNT = 8
 # The states without a timer list.
 #: Established without IPVS. Conntrack's timeout of five days is not modeled.
 STATE_ESTABLISHED_NO_TIMEOUT = 8
@@ -226,7 +234,7 @@ RESULT_ACCEPTED, RESULT_NO_DESTINATION, RESULT_TABLE_FULL = 0, -1, -2
 RESULT_NO_NAT_PORT, RESULT_NO_EPHEMERAL_PORT, RESULT_SYN_DELAYED = -3, -4, -5
 #: Further results for a datagram.
 RESULT_DESTINATION_REMOVED, RESULT_NO_CONNTRACK_ENTRY = -6, 1
-#: The value of `nat_space` that selects the tuples of the flow's IPVS destination.
-NAT_SPACE_PER_DESTINATION = 1
+#: The value of `nat_port_pool_id` that selects the tuples of the flow's IPVS destination.
+NAT_PORT_POOL_PER_BACKEND = 1
 #: A time later than any in a simulation.
 NEVER_PS = 1 << 62

@@ -22,11 +22,11 @@ from netsim.network.linux.ipvs.layout import (
 )
 
 
-def get_destination_at(
+def get_backend_at_dns_position(
     tables: ConntrackState, balancer: IpvsBalancer, position: int
 ) -> Destination:
     """Return a load balancer's backend at index `position`, in the order of DNS responses."""
-    return dest_at(tables, view_ints_at(tables, balancer.dest_list_offset)[position])
+    return dest_at(tables, view_ints_at(tables, balancer.backend_id_list_offset)[position])
 
 
 def has_dns_record(dest: Destination) -> bool:
@@ -42,19 +42,19 @@ def count_dns_records(tables: ConntrackState, balancer_id: int, now_ps: int) -> 
     apply_due_destination_changes(tables, balancer_id, now_ps)
     balancer, count = balancer_at(tables, balancer_id), 0
     for position in range(balancer.dest_count):
-        if has_dns_record(get_destination_at(tables, balancer, position)):
+        if has_dns_record(get_backend_at_dns_position(tables, balancer, position)):
             count += 1
     return count
 
 
-def find_nth_dns_record(tables: ConntrackState, balancer_id: int, which: int) -> int:
+def find_backend_of_nth_dns_record(tables: ConntrackState, balancer_id: int, which: int) -> int:
     """Return the number of the backend at position `which` in a service's DNS response.
 
     Positions start at 0. Returns -1 if the response has too few addresses.
     """
     balancer = balancer_at(tables, balancer_id)
     for position in range(balancer.dest_count):
-        dest = get_destination_at(tables, balancer, position)
+        dest = get_backend_at_dns_position(tables, balancer, position)
         if has_dns_record(dest):
             if which == 0:
                 return dest.number

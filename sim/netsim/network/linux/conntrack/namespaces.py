@@ -30,7 +30,7 @@ from netsim.network.linux.conntrack.layout import (
 #: The number of buckets that early_drop searches (NF_CT_EVICTION_RANGE).
 EARLY_DROP_BUCKETS_SEARCHED = 8
 #: The fill level at which the garbage collector evicts entries (nf_conntrack_max95).
-GC_THRESHOLD_PERCENT = 95
+GC_EVICTION_FILL_PERCENT = 95
 
 
 def get_flow_namespace(tables: ConntrackState, flow: TrackedFlow, i: int) -> ConntrackNamespace:
@@ -40,7 +40,7 @@ def get_flow_namespace(tables: ConntrackState, flow: TrackedFlow, i: int) -> Con
 
 def is_almost_full(namespace: ConntrackNamespace) -> bool:
     """Return whether a namespace's conntrack table is 95% full, which triggers eviction."""
-    return namespace.count >= namespace.max_entries // 100 * GC_THRESHOLD_PERCENT
+    return namespace.count >= namespace.max_entries // 100 * GC_EVICTION_FILL_PERCENT
 
 
 def has_entry_in_namespace(tables: ConntrackState, flow: TrackedFlow, namespace_id: int) -> int:
@@ -83,7 +83,9 @@ def schedule_gc_scan(tables: ConntrackState, namespace: ConntrackNamespace, now_
     """
     node = conntrack_node_at(tables, namespace.node_id)
     if node.next_gc_scan_ps == NEVER_PS:
-        node.next_gc_scan_ps = (now_ps // tables.scan_interval_ps + 1) * tables.scan_interval_ps
+        node.next_gc_scan_ps = (
+            now_ps // tables.gc_scan_interval_ps + 1
+        ) * tables.gc_scan_interval_ps
         tables.next_gc_scan_ps = min(tables.next_gc_scan_ps, node.next_gc_scan_ps)
         tables.next_timeout_or_scan_ps = min(tables.next_timeout_or_scan_ps, node.next_gc_scan_ps)
 

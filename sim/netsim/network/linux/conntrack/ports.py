@@ -6,7 +6,7 @@ from netsim.core.jit.records import NULL_ROW_INDEX, view_ints_at
 from netsim.network.linux.conntrack.keys import find_flow_by_port, hash_pair
 from netsim.network.linux.conntrack.layout import (
     STATE_TIME_WAIT,
-    TIME_WAIT_SLOT_COUNT,
+    TIME_WAIT_TIME_BUCKET_COUNT,
     ConntrackState,
     TrackedFlow,
     flow_expiry_queue_at,
@@ -16,7 +16,7 @@ from netsim.network.linux.conntrack.layout import (
 
 #: The next search starts a random 1 to 8 ports of the same parity further on (ca7af0402550, which
 #: all maintained kernels have). This scatters the free ports, and so lengthens later searches.
-MAX_RANDOM_PORT_STEP = 8
+MAX_EPHEMERAL_PORT_SEARCH_STEP = 8
 
 
 def _is_port_reusable(tables: ConntrackState, flow: TrackedFlow, now_ps: int) -> bool:
@@ -39,13 +39,13 @@ def find_ephemeral_port(
     """Find a source port for a client's new connection, among `ports` ports starting at `first`.
 
     Even ports are tried first, then odd ones (__inet_hash_connect in net/ipv4/inet_hashtables.c). A
-    failed search is not repeated until a port is freed. `tables.busy_ports_probed` receives the
-    number of ports that the kernel would have tried in vain.
+    failed search is not repeated until a port is freed. `tables.busy_ports_in_last_port_search`
+    receives the number of ports that the kernel would have tried in vain.
 
     Returns the port, or 0 if none is free, and the ID of the closed flow that last used the port.
     That ID is -1 if there is no such flow.
     """
-    cursors = view_ints_at(tables, tables.port_cursors_offset)
+    cursors = view_ints_at(tables, tables.ephemeral_port_cursors_offset)
     cursor = client & tables.port_cursor_index_mask
     full = view_ints_at(tables, tables.failed_port_search_cache_offset)
     pair = hash_pair(hash_pair(client, server), tables.port_search_cache_version)
@@ -62,9 +62,11 @@ def find_ephemeral_port(
             if old_id == NULL_ROW_INDEX or _is_port_reusable(
                 tables, tracked_flow_at(tables, old_id), now_ps
             ):
-                step = (hash_pair(cursors[cursor], client) >> 8) & (MAX_RANDOM_PORT_STEP - 1)
+                step = (hash_pair(cursors[cursor], client) >> 8) & (
+                    MAX_EPHEMERAL_PORT_SEARCH_STEP - 1
+                )
                 cursors[cursor] += max(i, 2 * step) + 2
-                tables.busy_ports_probed = (parity * ports + i) // 2
+                tables.busy_ports_in_last_port_search = (parity * ports + i) // 2
                 return port, old_id
             if tracked_flow_at(tables, old_id).state == STATE_TIME_WAIT:
                 closing_ports += 1
@@ -84,9 +86,9 @@ def try_enter_time_wait(tables: ConntrackState, counter_id: int, now_ps: int) ->
     """
     counter = time_wait_counter_at(tables, counter_id)
     slots = view_ints_at(tables, counter.slots_offset)
-    slot_ps = tables.client_time_wait_ps // TIME_WAIT_SLOT_COUNT
+    slot_ps = tables.client_time_wait_ps // TIME_WAIT_TIME_BUCKET_COUNT
     while counter.count > 0 and counter.slot_end_ps <= now_ps:
-        counter.slot_index = (counter.slot_index + 1) % TIME_WAIT_SLOT_COUNT
+        counter.slot_index = (counter.slot_index + 1) % TIME_WAIT_TIME_BUCKET_COUNT
         counter.slot_end_ps += slot_ps
         counter.count -= slots[counter.slot_index]
         slots[counter.slot_index] = 0

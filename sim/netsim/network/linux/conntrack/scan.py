@@ -44,7 +44,7 @@ RANDOM_DROP_MIN_IDLE_PS, RANDOM_DROP_MAX_PACKETS = 60 * PS_PER_S, 8
 def run_gc_scan(tables: ConntrackState) -> None:
     """Run conntrack's garbage collector on every node whose scheduled scan time has come."""
     due_ps, tables.next_gc_scan_ps = tables.next_gc_scan_ps, NEVER_PS
-    node_id = tables.last_node_id
+    node_id = tables.last_added_node_id
     while node_id:
         node = conntrack_node_at(tables, node_id)
         if node.next_gc_scan_ps <= due_ps:
@@ -105,7 +105,7 @@ def drop_random_ipvs_entries(tables: ConntrackState) -> None:
         ):
             flow = tracked_flow_at(tables, flow_id)
             after_id = flow.next
-            if _is_visited_by_random_drop(tables, flow) and (
+            if _is_sampled_by_drop_entry_scan(tables, flow) and (
                 state == STATE_SYN_RECV or _should_drop_idle_entry(tables, flow.client_packet_count)
             ):
                 tables.randomly_dropped_ipvs_entry_count += 1
@@ -116,7 +116,7 @@ def drop_random_ipvs_entries(tables: ConntrackState) -> None:
             flow_id = after_id
 
 
-def _is_visited_by_random_drop(tables: ConntrackState, flow: TrackedFlow) -> bool:
+def _is_sampled_by_drop_entry_scan(tables: ConntrackState, flow: TrackedFlow) -> bool:
     """Decide at random whether the IPVS `drop_entry` overload defense examines a flow now."""
     balancer = balancer_at(tables, flow.balancer_id)
     return (

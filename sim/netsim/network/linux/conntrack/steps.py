@@ -13,7 +13,7 @@ from netsim.network.linux.conntrack.keys import (
 )
 from netsim.network.linux.conntrack.layout import (
     MAX_NAMESPACES_PER_FLOW,
-    NAT_SPACE_PER_DESTINATION,
+    NAT_PORT_POOL_PER_BACKEND,
     NOT_CLOSED,
     RESULT_ACCEPTED,
     RESULT_NO_DESTINATION,
@@ -134,12 +134,12 @@ def begin_connection(
     flow.balancer_id = balancer_id
     flow.dest_id = NULL_ROW_INDEX
     flow.active = 0
-    flow.nat_space = 0
+    flow.nat_port_pool_id = 0
     flow.nat_source_port = 0
     flow.namespaces_with_entry_bitmask = 0
     flow.template_id = NULL_ROW_INDEX
     flow.client_packet_count = 0
-    flow.replaced_entry_dest_id = 0
+    flow.backend_id_of_replaced_ipvs_entry = 0
     if old_id != NULL_ROW_INDEX:
         _handle_port_reuse(tables, flow, old_id)
     flow.port = port
@@ -160,7 +160,7 @@ def _handle_port_reuse(tables: ConntrackState, flow: TrackedFlow, old_id: int) -
         apply_due_destination_changes(tables, flow.balancer_id, tables.now_ps)
         balancer, dest = balancer_at(tables, flow.balancer_id), dest_at(tables, old.dest_id)
         if balancer.conn_reuse_mode:
-            flow.active = RESULT_SYN_DELAYED if balancer.drops_reused_syn else 0
+            flow.active = RESULT_SYN_DELAYED if balancer.drops_syn_with_reused_port else 0
         elif dest.flags & DEST_FLAG_AVAILABLE and (
             dest.weight > 0 or not balancer.expire_nodest_conn
         ):
@@ -171,7 +171,7 @@ def _handle_port_reuse(tables: ConntrackState, flow: TrackedFlow, old_id: int) -
         if flow.dest_id == NULL_ROW_INDEX:
             # The old entry is counted until the next jiffy (ip_vs_conn_expire_now).
             dest.inactconns += 1
-            flow.replaced_entry_dest_id = old.dest_id
+            flow.backend_id_of_replaced_ipvs_entry = old.dest_id
     remove_all_flow_entries(tables, old_id)
 
 
@@ -187,9 +187,9 @@ def _unbind_replaced_ipvs_entry(tables: ConntrackState, flow: TrackedFlow) -> No
 
     Until this call, IPVS counts it as an inactive connection. Does nothing if there is none.
     """
-    if flow.replaced_entry_dest_id:
-        unbind_connection(dest_at(tables, flow.replaced_entry_dest_id), 0)
-        flow.replaced_entry_dest_id = 0
+    if flow.backend_id_of_replaced_ipvs_entry:
+        unbind_connection(dest_at(tables, flow.backend_id_of_replaced_ipvs_entry), 0)
+        flow.backend_id_of_replaced_ipvs_entry = 0
 
 
 def choose_destination(tables: ConntrackState, flow_id: int, now_ps: int) -> int:
@@ -255,7 +255,7 @@ def _choose_persistent_destination(tables: ConntrackState, flow_id: int, now_ps:
 
 
 def create_conntrack_entries_for_syn(
-    tables: ConntrackState, flow_id: int, namespaces: int, nat_space: int, now_ps: int
+    tables: ConntrackState, flow_id: int, namespaces: int, nat_port_pool_id: int, now_ps: int
 ) -> int:
     """Create the conntrack entries for a TCP SYN, and choose its source NAT port if it needs one.
 
@@ -263,8 +263,9 @@ def create_conntrack_entries_for_syn(
         tables: The conntrack state.
         flow_id: The ID of the connection's record.
         namespaces: The memory offset of the list of network namespaces that the SYN passes.
-        nat_space: The group of connections within which the translated source port must be unique.
-            `NAT_SPACE_PER_DESTINATION` means those to the same backend, and 0 means no source NAT.
+        nat_port_pool_id: The group of connections within which the translated source port must be
+            unique. `NAT_PORT_POOL_PER_BACKEND` means those to the same backend, and 0 means no
+            source NAT.
         now_ps: The current time.
 
     Returns:
@@ -280,12 +281,12 @@ def create_conntrack_entries_for_syn(
         cancel_flow_timeout(tables, flow_id)
         remove_conntrack_entries(tables, flow, unassured=1)
         flow.state = STATE_UNTRACKED
-    can_evict_nat, ids = 0, view_ints_at(tables, namespaces)
+    can_reuse_time_wait_nat_ports, ids = 0, view_ints_at(tables, namespaces)
     for i in range(MAX_NAMESPACES_PER_FLOW):
         if ids[i] == 0:
             continue
         namespace = namespace_at(tables, ids[i])
-        can_evict_nat |= namespace.can_evict_nat
+        can_reuse_time_wait_nat_ports |= namespace.can_reuse_time_wait_nat_ports
         if namespace.count >= namespace.max_entries:
             victim_id = find_early_drop_victim(tables, ids[i])
             if victim_id == NULL_ROW_INDEX:
@@ -294,14 +295,18 @@ def create_conntrack_entries_for_syn(
                 return RESULT_TABLE_FULL
             tables.early_drop_eviction_count += 1
             evict_flow(tables, victim_id)
-    if nat_space:
-        flow.nat_space = flow.dest_id if nat_space == NAT_SPACE_PER_DESTINATION else nat_space
-        port = choose_nat_port(tables, flow.nat_space, flow.port, can_evict_nat)
+    if nat_port_pool_id:
+        flow.nat_port_pool_id = (
+            flow.dest_id if nat_port_pool_id == NAT_PORT_POOL_PER_BACKEND else nat_port_pool_id
+        )
+        port = choose_nat_port(
+            tables, flow.nat_port_pool_id, flow.port, can_reuse_time_wait_nat_ports
+        )
         if port == 0:
             tables.nat_port_exhaustion_count += 1
             return RESULT_NO_NAT_PORT
         flow.nat_source_port = port
-        insert_into_hash_table(tables, make_nat_tuple_key(flow.nat_space, port), flow_id)
+        insert_into_hash_table(tables, make_nat_tuple_key(flow.nat_port_pool_id, port), flow_id)
     flow.namespaces = namespaces
     flow.client_packet_count = HANDSHAKE_PACKETS
     add_conntrack_entries(tables, flow)

@@ -87,7 +87,7 @@ def _clear_node_connections(
 
 
 @entry_point
-def _find_balancer_with_short_state_array(
+def _find_balancer_lacking_backend_slot(
     table: Int64Array, balancers: Int64Array, number: int
 ) -> int:
     """Return the first load balancer whose array of backend states is too short, or -1 if none.
@@ -98,8 +98,10 @@ def _find_balancer_with_short_state_array(
     tables = layout.conntrack_state_at(table)
     for i in range(len(balancers)):
         balancer = layout.balancer_at(tables, balancers[i])
-        state_count = virtual_service_at(tables, balancer.virtual_service_id).state_count
-        if balancer.dest_list_offset == NULL_ROW_INDEX and state_count <= number:
+        backend_state_capacity = virtual_service_at(
+            tables, balancer.virtual_service_id
+        ).backend_state_capacity
+        if balancer.backend_id_list_offset == NULL_ROW_INDEX and backend_state_capacity <= number:
             return int(balancers[i])
     return -1
 
@@ -153,7 +155,7 @@ def _rehash_records(table: Int64Array, first: int, rows: int) -> None:
             )
         if flow.nat_source_port:
             insert_into_hash_table(
-                tables, make_nat_tuple_key(flow.nat_space, flow.nat_source_port), flow_id
+                tables, make_nat_tuple_key(flow.nat_port_pool_id, flow.nat_source_port), flow_id
             )
 
 
@@ -197,8 +199,7 @@ class FlowTable:
         cursors = _round_up_to_power_of_two(min(clients, MAX_EPHEMERAL_PORT_CURSORS))
         self.memory: Int64Array = np.zeros(INITIAL_TABLE_MEMORY_INTEGERS, np.int64)
         self._used = (
-            layout.ConntrackState.WIDTH
-            + layout.STATE_WITH_TIMEOUT_COUNT * layout.FlowExpiryQueue.WIDTH
+            layout.ConntrackState.WIDTH + layout.TIMED_STATE_COUNT * layout.FlowExpiryQueue.WIDTH
         )
         self._chunks: list[int] = []
         self._sets: dict[tuple[int, ...], int] = {}
@@ -217,7 +218,7 @@ class FlowTable:
         (
             tables.packet_id,
             tables.drop_entry_counters_offset,
-            tables.port_cursors_offset,
+            tables.ephemeral_port_cursors_offset,
             tables.port_cursor_index_mask,
         ) = (
             packet,
@@ -227,7 +228,7 @@ class FlowTable:
         )
         tables.failed_port_search_cache_offset = full
         times = load_conntrack_timeouts_ps()
-        tables.client_time_wait_ps, tables.scan_interval_ps = (
+        tables.client_time_wait_ps, tables.gc_scan_interval_ps = (
             times["client_time_wait"],
             times["scan"],
         )
@@ -289,44 +290,58 @@ class FlowTable:
         if count < min(clients, MAX_EPHEMERAL_PORT_CURSORS):
             first = self._allocate_zeroed_integers(4 * count)
             tables = self.tables
-            old = self.memory[tables.port_cursors_offset :][:count]
+            old = self.memory[tables.ephemeral_port_cursors_offset :][:count]
             self.memory[first : first + 2 * count] = np.tile(old, 2)
-            tables.port_cursors_offset, tables.port_cursor_index_mask = first, 2 * count - 1
+            tables.ephemeral_port_cursors_offset, tables.port_cursor_index_mask = (
+                first,
+                2 * count - 1,
+            )
             tables.failed_port_search_cache_offset = first + 2 * count
 
     def add_node(self) -> int:
         """Create the record that counts a node's conntrack entries, and return its ID."""
         node_id = self._allocate_zeroed_integers(layout.ConntrackNode.WIDTH)
         node, tables = layout.conntrack_node_at(self.memory, node_id), self.tables
-        node.previously_added_node_id, node.next_gc_scan_ps, tables.last_node_id = (
-            tables.last_node_id,
+        node.previously_added_node_id, node.next_gc_scan_ps, tables.last_added_node_id = (
+            tables.last_added_node_id,
             layout.NEVER_PS,
             node_id,
         )
         return node_id
 
     def add_namespace(
-        self, node: int, max_entries: int, *, has_ipvs: bool, can_evict_nat: bool = False
+        self,
+        node: int,
+        max_entries: int,
+        *,
+        has_ipvs: bool,
+        can_reuse_time_wait_nat_ports: bool = False,
     ) -> int:
         """Create the conntrack counters of a network namespace on a node, and return their ID.
 
         `max_entries` is nf_conntrack_max, and `has_ipvs` says whether IPVS runs in the namespace.
-        With `can_evict_nat`, NAT may evict a connection in TIME_WAIT to reuse its source port.
+        With `can_reuse_time_wait_nat_ports`, NAT may evict a connection in TIME_WAIT to reuse its
+        source port.
         """
         namespace_id = self._allocate_zeroed_integers(layout.ConntrackNamespace.WIDTH)
         namespace = layout.namespace_at(self.memory, namespace_id)
-        namespace.max_entries, namespace.node_id, namespace.has_ipvs, namespace.can_evict_nat = (
+        (
+            namespace.max_entries,
+            namespace.node_id,
+            namespace.has_ipvs,
+            namespace.can_reuse_time_wait_nat_ports,
+        ) = (
             max_entries,
             node,
             has_ipvs,
-            can_evict_nat,
+            can_reuse_time_wait_nat_ports,
         )
         return namespace_id
 
     def add_time_wait_counter(self, max_count: int) -> int:
         """Create the counter for a client's sockets in TIME_WAIT, and return its ID."""
         width = layout.TimeWaitCounter.WIDTH
-        counter_id = self._allocate_zeroed_integers(width + layout.TIME_WAIT_SLOT_COUNT)
+        counter_id = self._allocate_zeroed_integers(width + layout.TIME_WAIT_TIME_BUCKET_COUNT)
         counter = layout.time_wait_counter_at(self.memory, counter_id)
         counter.max_count, counter.slots_offset = max_count, counter_id + width
         return counter_id
@@ -354,7 +369,7 @@ class FlowTable:
         dests: Sequence[tuple[int, int]] | Int64Array | int,
         *,
         reuse_mode: int,
-        drops_reused_syn: bool,
+        drops_syn_with_reused_port: bool,
         expire_nodest: bool,
         persistence: PersistenceSettings | None = None,
         drops_entries_at_random: bool = False,
@@ -373,7 +388,7 @@ class FlowTable:
                 means that it is not added yet. With round robin, this can instead be a count of
                 lazily allocated destinations of weight 1.
             reuse_mode: The conn_reuse_mode sysctl.
-            drops_reused_syn: Whether the kernel drops a SYN that matches an old entry.
+            drops_syn_with_reused_port: Whether the kernel drops a SYN that matches an old entry.
             expire_nodest: The expire_nodest_conn sysctl.
             persistence: The persistence settings, if the service is persistent.
             drops_entries_at_random: Whether the drop_entry sysctl is 3.
@@ -397,7 +412,10 @@ class FlowTable:
         balancer = layout.balancer_at(self.memory, balancer_id)
         balancer.random_key, balancer.vip = key, target
         balancer.virtual_service_id = virtual_service_id
-        balancer.conn_reuse_mode, balancer.drops_reused_syn = reuse_mode, drops_reused_syn
+        balancer.conn_reuse_mode, balancer.drops_syn_with_reused_port = (
+            reuse_mode,
+            drops_syn_with_reused_port,
+        )
         (
             balancer.expire_nodest_conn,
             balancer.node_id,
@@ -428,9 +446,9 @@ class FlowTable:
         if isinstance(dests, int):
             service = virtual_service_at(self.memory, virtual_service_id)
             service.initial_count = service.num_dests = dests
-            balancer.dest_list_offset = NULL_ROW_INDEX
+            balancer.backend_id_list_offset = NULL_ROW_INDEX
             return balancer_id
-        balancer.dest_list_offset, balancer.dest_count = dest_list, len(listed)
+        balancer.backend_id_list_offset, balancer.dest_count = dest_list, len(listed)
         numbers = np.arange(len(listed)) if order is None else np.array(order, np.int64)
         self.memory[dest_list:][: len(listed)] = first + numbers * DESTINATION_RECORD_WIDTH
         rows = self.memory[first : first + len(listed) * DESTINATION_RECORD_WIDTH].view(
@@ -477,7 +495,9 @@ class FlowTable:
         fields = layout.IpvsBalancer.PLACES
         count = int(layout.balancer_at(self.memory, int(balancers[0])).dest_count)
         if count == _round_up_to_power_of_two(count):  # The lists are full.
-            self._enlarge_memory_blocks(balancers + fields["dest_list_offset"], count, 2 * count)
+            self._enlarge_memory_blocks(
+                balancers + fields["backend_id_list_offset"], count, 2 * count
+            )
             size, new_size = (count_scheduler_state_integers(scheduler, n * count) for n in (1, 2))
             if new_size > size:
                 services = self.memory[balancers + fields["virtual_service_id"]]
@@ -487,7 +507,7 @@ class FlowTable:
         dest_ids = self._allocate_blocks(len(balancers), DESTINATION_RECORD_WIDTH)
         self.memory[dest_ids + Destination.PLACES["number"]] = count
         self.memory[dest_ids + Destination.PLACES["addr"]] = address
-        lists = self.memory[balancers + fields["dest_list_offset"]]
+        lists = self.memory[balancers + fields["backend_id_list_offset"]]
         later = lists[:, None] + np.arange(position, count)
         self.memory[later + 1] = self.memory[later]
         self.memory[lists + position] = dest_ids
@@ -526,7 +546,7 @@ class FlowTable:
         Only balancers that allocate their backend records on first use have such an array.
         """
         while (
-            balancer_id := _find_balancer_with_short_state_array(self.memory, balancers, number)
+            balancer_id := _find_balancer_lacking_backend_slot(self.memory, balancers, number)
         ) >= 0:
             service_id = layout.balancer_at(self.memory, balancer_id).virtual_service_id
             old = virtual_service_at(self.memory, service_id)
@@ -534,12 +554,15 @@ class FlowTable:
                 max(2 * number - old.initial_count, old.initial_count) // DEST_STATES_PER_INT64 + 1
             )
             states = self.memory[old.dest_states_offset :][
-                : old.state_count // DEST_STATES_PER_INT64
+                : old.backend_state_capacity // DEST_STATES_PER_INT64
             ]
             offset = self._allocate_zeroed_integers(size)
             self.memory[offset : offset + len(states)] = states
             new = virtual_service_at(self.memory, service_id)
-            new.dest_states_offset, new.state_count = offset, size * DEST_STATES_PER_INT64
+            new.dest_states_offset, new.backend_state_capacity = (
+                offset,
+                size * DEST_STATES_PER_INT64,
+            )
             balancers = balancers[int((balancers == balancer_id).argmax()) + 1 :]
 
     def change_backends(
@@ -549,7 +572,7 @@ class FlowTable:
 
         Each change consists of the backend's number, a `CHANGE_*` constant and a weight.
         """
-        records = destinations.RECORDS_PER_DESTINATION_CHANGE * len(changes)
+        records = destinations.RECORDS_RESERVED_PER_BACKEND_CHANGE * len(changes)
         self.reserve_records(records * len(balancers))
         self._grow_backend_state_arrays(balancers, max(changes)[0])
         _change_destinations(self.memory, balancers, np.array(changes, np.int64).ravel())
@@ -573,7 +596,9 @@ class FlowTable:
         """
         lists = np.atleast_1d(np.asarray(balancers, np.int64))
         dues = np.atleast_1d(np.asarray(due_ps, np.int64))
-        self.reserve_records(8 + (1 + destinations.RECORDS_PER_DESTINATION_CHANGE) * len(lists))
+        self.reserve_records(
+            8 + (1 + destinations.RECORDS_RESERVED_PER_BACKEND_CHANGE) * len(lists)
+        )
         self._grow_backend_state_arrays(lists, number)
         _schedule_destination_changes(self.memory, lists, dues, number, kind, weight)
 

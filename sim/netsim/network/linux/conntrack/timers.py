@@ -24,7 +24,7 @@ from netsim.network.linux.conntrack.layout import (
     STATE_UDP_ACTIVE,
     STATE_UDP_IPVS_ONLY,
     STATE_UNTRACKED,
-    STATE_WITH_TIMEOUT_COUNT,
+    TIMED_STATE_COUNT,
     UNASSURED_STATES,
     ConntrackState,
     TrackedFlow,
@@ -55,13 +55,13 @@ def set_flow_state_and_start_timeout(
 def cancel_flow_timeout(tables: ConntrackState, flow_id: int) -> None:
     """Cancel the timeout of a flow's current conntrack state, if that state has one."""
     state = tracked_flow_at(tables, flow_id).state
-    if state < STATE_WITH_TIMEOUT_COUNT:
+    if state < TIMED_STATE_COUNT:
         remove_from_list(tables, flow_expiry_queue_at(tables, state).flows, flow_id)
 
 
 def expire_flows(tables: ConntrackState, now_ps: int) -> None:
     """Remove the conntrack and IPVS entries whose timeout has passed by `now_ps`."""
-    for state in range(STATE_WITH_TIMEOUT_COUNT):
+    for state in range(TIMED_STATE_COUNT):
         flows = flow_expiry_queue_at(tables, state).flows
         while flows.head != NULL_ROW_INDEX and tracked_flow_at(tables, flows.head).due_ps <= now_ps:
             flow_id = flows.head
@@ -83,7 +83,7 @@ def update_next_due_time(tables: ConntrackState) -> None:
     tables.next_timeout_or_scan_ps = min(
         tables.next_gc_scan_ps, tables.next_ipvs_drop_entry_scan_ps
     )
-    for state in range(STATE_WITH_TIMEOUT_COUNT):
+    for state in range(TIMED_STATE_COUNT):
         flow_id = flow_expiry_queue_at(tables, state).flows.head
         if flow_id != NULL_ROW_INDEX:
             tables.next_timeout_or_scan_ps = min(
@@ -108,7 +108,7 @@ def free_nat_tuple(tables: ConntrackState, flow_id: int) -> None:
     flow = tracked_flow_at(tables, flow_id)
     if flow.nat_source_port:
         remove_from_hash_table(
-            tables, make_nat_tuple_key(flow.nat_space, flow.nat_source_port), flow_id
+            tables, make_nat_tuple_key(flow.nat_port_pool_id, flow.nat_source_port), flow_id
         )
         flow.nat_source_port = 0
 
@@ -191,7 +191,7 @@ def remove_all_flow_entries(tables: ConntrackState, flow_id: int) -> None:
     remove_conntrack_entries(tables, flow, unassured=1 if flow.state in UNASSURED_STATES else 0)
     flow.state = STATE_UNTRACKED
     flow.client_packet_count = 0
-    flow.replaced_entry_dest_id = 0
+    flow.backend_id_of_replaced_ipvs_entry = 0
     if flow.closed_by != NOT_CLOSED:
         tables.port_search_cache_version += 1
         if flow.port:

@@ -34,8 +34,10 @@ class VirtualService(Row, line=False):
     initial_count: int  # The destinations below this number were in the list at the start.
     next_unallocated_dest_number: int  # The first of them that round robin has not reached yet.
     dest_states_offset: int  # The offset of the destinations' states.
-    state_count: int  # The number of states that fit there.
-    last_removed_id: int  # The most recently removed destination. `next_removed` links the others.
+    backend_state_capacity: int  # The number of states that fit there.
+    last_removed_backend_id: (
+        int  # The most recently removed destination. `next_removed_backend_id` links the others.
+    )
 
 
 class Destination(ListNode, line=False):
@@ -63,7 +65,7 @@ class Destination(ListNode, line=False):
     offset: int  # mh: the next cell in its preference list.
     skip: int  # mh: the step between the cells in that list.
     turns: int  # mh: the number of cells that it takes in each round.
-    next_removed: int  # The next entry in the service's list of removed destinations.
+    next_removed_backend_id: int  # The next entry in the service's list of removed destinations.
 
 
 class FirstPacket(Row, line=False):

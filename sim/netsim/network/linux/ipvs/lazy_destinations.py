@@ -21,7 +21,7 @@ from netsim.network.linux.linked_list import insert_after
 
 # The states of a destination. Without a record, it has a positive weight, has weight 0, or is not
 # in the list. An unchanged destination has the state that its number implies; see `get_state`.
-STATE_UNCHANGED, STATE_DRAINED, STATE_ABSENT, STATE_HAS_RECORD = range(4)
+STATE_UNCHANGED, STATE_DRAINED, STATE_ABSENT, STATE_RECORD_ALLOCATED = range(4)
 DEST_STATES_PER_INT64 = 31
 
 
@@ -29,17 +29,17 @@ def get_state(tables: MemoryBlockReference, service: VirtualService, number: int
     """Return the state of a service's backend `number`, whose record is allocated on first use.
 
     Returns:
-        `STATE_HAS_RECORD` if the record exists. Otherwise, `STATE_UNCHANGED` if the backend accepts
-        connections, `STATE_DRAINED` if its weight is 0, or `STATE_ABSENT` if it is not in the
-        service.
+        `STATE_RECORD_ALLOCATED` if the record exists. Otherwise, `STATE_UNCHANGED` if the backend
+        accepts connections, `STATE_DRAINED` if its weight is 0, or `STATE_ABSENT` if it is not in
+        the service.
     """
-    if number < service.state_count:
+    if number < service.backend_state_capacity:
         cell = view_ints_at(tables, service.dest_states_offset)[number // DEST_STATES_PER_INT64]
         state = cell >> 2 * (number % DEST_STATES_PER_INT64) & 3
         if state != STATE_UNCHANGED:
             return state
     if number < service.next_unallocated_dest_number:
-        return STATE_HAS_RECORD
+        return STATE_RECORD_ALLOCATED
     return STATE_UNCHANGED if number < service.initial_count else STATE_ABSENT
 
 
@@ -49,7 +49,7 @@ def set_state(
     """Store the state of a service's backend `number`, whose record is allocated on first use.
 
     `state` is a `STATE_*` constant, such as `STATE_DRAINED` (weight 0) or `STATE_ABSENT` (not in
-    the service). `number` must be below `service.state_count`.
+    the service). `number` must be below `service.backend_state_capacity`.
     """
     # One scheduling decision can pass many drained destinations, so each reserves a record.
     was_drained = get_state(tables, service, number) == STATE_DRAINED
@@ -61,8 +61,8 @@ def set_state(
 
 def create_destination(tables: MemoryBlockReference, service: VirtualService, number: int) -> int:
     """Allocate an empty record for the backend with the given number, and return its ID."""
-    if number < service.state_count:
-        set_state(tables, service, number, STATE_HAS_RECORD)
+    if number < service.backend_state_capacity:
+        set_state(tables, service, number, STATE_RECORD_ALLOCATED)
     dest_id = allocate_record(conntrack_state_at(tables))
     dest = dest_at(tables, dest_id)
     clear_row(dest)
@@ -70,7 +70,7 @@ def create_destination(tables: MemoryBlockReference, service: VirtualService, nu
     return dest_id
 
 
-def append_next_destination(tables: MemoryBlockReference, service: VirtualService) -> int:
+def allocate_next_backend_record(tables: MemoryBlockReference, service: VirtualService) -> int:
     """Create the record of a service's next backend that has none yet, and append it to the list.
 
     Records are created only when round robin reaches them, to save memory. Returns the record's ID,
@@ -101,9 +101,9 @@ def find_destination(tables: MemoryBlockReference, service: VirtualService, numb
     while dest_id != NULL_ROW_INDEX and dest_at(tables, dest_id).number != number:
         dest_id = dest_at(tables, dest_id).next
     if dest_id == NULL_ROW_INDEX:
-        dest_id = service.last_removed_id
+        dest_id = service.last_removed_backend_id
         while dest_at(tables, dest_id).number != number:
-            dest_id = dest_at(tables, dest_id).next_removed
+            dest_id = dest_at(tables, dest_id).next_removed_backend_id
     return dest_id
 
 
@@ -123,5 +123,5 @@ def release_removed_destination(
         free_record(conntrack_state_at(tables), dest_id)
     else:
         dest.flags |= DEST_FLAG_IN_REMOVED_LIST
-        dest.next_removed = service.last_removed_id
-        service.last_removed_id = dest_id
+        dest.next_removed_backend_id = service.last_removed_backend_id
+        service.last_removed_backend_id = dest_id

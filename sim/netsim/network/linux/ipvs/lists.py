@@ -12,7 +12,7 @@ from netsim.network.linux.ipvs.layout import (
     VirtualService,
     dest_at,
 )
-from netsim.network.linux.ipvs.lazy_destinations import append_next_destination
+from netsim.network.linux.ipvs.lazy_destinations import allocate_next_backend_record
 
 
 def accepts_new_connections(dest: Destination) -> bool:
@@ -38,7 +38,7 @@ def get_next_destination(
     next_id = (
         service.destinations.head if dest_id == NULL_ROW_INDEX else dest_at(tables, dest_id).next
     )
-    return append_next_destination(tables, service) if next_id == NULL_ROW_INDEX else next_id
+    return allocate_next_backend_record(tables, service) if next_id == NULL_ROW_INDEX else next_id
 
 
 def compute_weight_gcd_and_max(

@@ -28,16 +28,16 @@ class PluginScheduler(NamedTuple):
     Attributes:
         function_addresses: The address of each of its functions, by name.
         compile_error: Why a function was not compiled. Empty if all were.
-        code_owners: The objects that own the code, which must stay alive.
+        keep_alive_objects: The objects that own the code, which must stay alive.
     """
 
     function_addresses: dict[str, int]
     compile_error: str
-    code_owners: tuple[Any, ...]
+    keep_alive_objects: tuple[Any, ...]
 
 
 #: The first exception of each scheduler. A ctypes callback cannot propagate it.
-FIRST_ERROR_BY_SCHEDULER: dict[str, BaseException] = {}
+FIRST_EXCEPTION_BY_PLUGIN_SCHEDULER: dict[str, BaseException] = {}
 
 
 @cache
@@ -50,12 +50,12 @@ def load_plugin_scheduler(name: str) -> PluginScheduler:
     for function_name in dispatch.SCHEDULER_CALL_ADAPTERS:
         if hasattr(module, function_name):
             scheduler_function = getattr(module, function_name)
-            callables[function_name], reason = _compile_or_make_callback(
+            callables[function_name], reason = _compile_or_wrap_in_ctypes_callback(
                 name, function_name, getattr(scheduler_function, "__wrapped__", scheduler_function)
             )
             compile_error = compile_error or reason
     return PluginScheduler(
-        {function_name: _get_code_address(call) for function_name, call in callables.items()},
+        {function_name: _get_function_pointer(call) for function_name, call in callables.items()},
         compile_error,
         tuple(callables.values()),
     )
@@ -84,7 +84,7 @@ def init_virtual_service(
     service = virtual_service_at(memory, virtual_service_id)
     service.flags = flags
     service.destinations.head = service.destinations.tail = service.last_dest_id = (
-        service.last_removed_id
+        service.last_removed_backend_id
     ) = -1
     service.sched_data, service.sched_data_size = sched_data, cells
     if scheduler in dispatch.BUILT_IN_SCHEDULERS:
@@ -98,12 +98,12 @@ def init_virtual_service(
     service.schedule, service.changed = addresses.get("schedule", 0), addresses.get("changed", 0)
 
 
-def _get_code_address(call: Any) -> int:
+def _get_function_pointer(call: Any) -> int:
     address = getattr(call, "address", None)
     return int(ctypes.cast(call, ctypes.c_void_p).value or 0) if address is None else int(address)
 
 
-def _compile_or_make_callback(
+def _compile_or_wrap_in_ctypes_callback(
     name: str, function_name: str, function: FunctionType
 ) -> tuple[Any, str]:
     """Compile a plug-in scheduler's function, and return it with an empty error message.
@@ -127,7 +127,7 @@ def _catch_errors(name: str, function: Callable[..., Any]) -> Callable[..., int]
         try:
             return int(function(*numbers))
         except Exception as error:  # Reported after the run.
-            FIRST_ERROR_BY_SCHEDULER.setdefault(name, error)
+            FIRST_EXCEPTION_BY_PLUGIN_SCHEDULER.setdefault(name, error)
             return -1
 
     return call
@@ -146,7 +146,7 @@ def collect_plugin_warnings(names: set[str]) -> list[Message]:
             warnings.append(
                 message("run_warning.scheduler_interpreted", scheduler=name, reason=compile_error)
             )
-        error = FIRST_ERROR_BY_SCHEDULER.pop(name, None)
+        error = FIRST_EXCEPTION_BY_PLUGIN_SCHEDULER.pop(name, None)
         if error is not None:
             warnings.append(
                 message(

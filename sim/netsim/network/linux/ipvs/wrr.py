@@ -27,7 +27,7 @@ class WrrCyclePosition(Row, line=False):
 CELLS = WrrCyclePosition.WIDTH
 cycle_position_at = make_row_accessor(WrrCyclePosition)
 #: Matches neither a destination nor the list head.
-_NO_STOP_DESTINATION = -2
+_NO_SEARCH_END_BACKEND = -2
 
 
 def changed(
@@ -54,7 +54,7 @@ def schedule(tables: MemoryBlockReference, service: VirtualService, packet: Firs
     mark, last = cycle_position_at(tables, service.sched_data), service.last_dest_id
     if mark.max_weight == 0:
         return NULL_ROW_INDEX
-    dest_id, stop, last_pass, has_wrapped = last, _NO_STOP_DESTINATION, False, False
+    dest_id, stop, last_pass, has_wrapped = last, _NO_SEARCH_END_BACKEND, False, False
     while True:
         dest_id = get_next_destination(tables, service, dest_id)
         while dest_id != NULL_ROW_INDEX:

@@ -64,7 +64,7 @@ class Agents(SwarmComponent):
         for task in tasks:
             container = self._add_container(task)
             container.is_alive = container.is_attached_to_networks = (
-                container.is_unchanged_since_start
+                container.is_undisturbed_initial_container
             ) = True
             self.images[container.node].add(task.spec.image.name)
             self.health.monitor_initial_container(container)
@@ -169,8 +169,8 @@ class Agents(SwarmComponent):
         return container
 
     def _wake_container_controller(self, container: TaskContainer) -> None:
-        if container.is_unchanged_since_start:
-            container.is_unchanged_since_start = False
+        if container.is_undisturbed_initial_container:
+            container.is_undisturbed_initial_container = False
             container.controller_process = self.env.process(self._supervise_container(container))
         else:
             container.notify_change()
@@ -178,7 +178,7 @@ class Agents(SwarmComponent):
     def _interrupt_container_controller(self, container: TaskContainer) -> None:
         if container.controller_process is not None and container.controller_process.is_alive:
             container.controller_process.interrupt()
-        container.is_unchanged_since_start, container.controller_process = False, None
+        container.is_undisturbed_initial_container, container.controller_process = False, None
 
     def _on_process_start(self, container: TaskContainer, startup_ps: int = 0) -> None:
         """Account for the memory and CPU-bound threads of a container process that has started.

@@ -21,8 +21,8 @@ class TaskContainer:
         is_alive: Whether the container's process is running.
         is_attached_to_networks: Whether the container has endpoints on its networks.
         is_unhealthy: Whether enough consecutive health checks have failed.
-        is_unchanged_since_start: Whether the container has been running since the start without any
-            event. It needs no controller until then.
+        is_undisturbed_initial_container: Whether the container has been running since the start
+            without any event. It needs no controller until then.
         exit_state: The state in which the process exited by itself or was killed.
         controller_process: The SimPy process that manages the container.
         health_check_process: The SimPy process that runs the health checks while they fail.
@@ -38,7 +38,7 @@ class TaskContainer:
     is_alive: bool = False
     is_attached_to_networks: bool = False
     is_unhealthy: bool = False
-    is_unchanged_since_start: bool = False
+    is_undisturbed_initial_container: bool = False
     exit_state: TaskState | None = None
     controller_process: simpy.Process | None = None
     health_check_process: simpy.Process | None = None

@@ -90,7 +90,7 @@ class CpuBoundThreadScheduler(MachineCpu):
             on_done()
 
     @property
-    def has_recent_work(self) -> bool:
+    def have_threads_run_recently(self) -> bool:
         """Whether CPU-bound threads ran in the current or the previous CPU sampling interval."""
         return bool(self._demanded_ps) or self._measured_fraction is not None
 
@@ -102,7 +102,7 @@ class CpuBoundThreadScheduler(MachineCpu):
         they ask for.
         """
         self._update_remaining_work()
-        received_ps, self._measured_fraction = self.get_load().background_thread_cpu_ps, None
+        received_ps, self._measured_fraction = self.get_load().cpu_bound_threads_cpu_time_ps, None
         if received_ps is not None and self._credited_ps:
             received = min(self._demanded_ps, received_ps)
             for job in self.jobs.values():

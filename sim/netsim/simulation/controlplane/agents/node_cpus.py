@@ -80,7 +80,7 @@ class NodeCpus(SwarmComponent):
         for dockerd, threads in self.machines:
             if dockerd.jobs:
                 dockerd.on_cpu_usage_sample()
-            if threads.jobs or threads.has_recent_work:
+            if threads.jobs or threads.have_threads_run_recently:
                 threads.on_cpu_usage_sample()
 
     def draw_cpu_time_ps(self, node: int, purpose: str, mean_ps: int) -> int:

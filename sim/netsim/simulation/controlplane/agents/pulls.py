@@ -58,9 +58,9 @@ class ImagePulls(FairShareResource):
     def observe_load(self, monitor: LinkMonitor) -> None:
         """Limit image pulls to the bandwidth that application traffic leaves, from now on."""
         self._get_received_bps = monitor.get_received_bps
-        monitor.on_rates_measured = self._on_rates_measured
+        monitor.on_rates_measured = self._on_link_traffic_sampled
 
-    def _on_rates_measured(self) -> None:
+    def _on_link_traffic_sampled(self) -> None:
         if self.jobs and any(
             self._get_available_bps(node) != bps for node, bps in self._available_bps.items()
         ):
@@ -70,7 +70,7 @@ class ImagePulls(FairShareResource):
         limit_bps = int(self.underlay.rate_limit_bps[DIRECTION_RX, node])
         return min(self.nic_rates_bps[node], limit_bps) if limit_bps else self.nic_rates_bps[node]
 
-    def _get_guaranteed_bps(self, node: int) -> int:
+    def _get_min_pull_bandwidth_bps(self, node: int) -> int:
         """Return the bandwidth that image pulls keep when application traffic fills a link."""
         return max(1, round(self._get_link_bps(node) * self.constants.pull_link_fraction))
 
@@ -78,7 +78,7 @@ class ImagePulls(FairShareResource):
         link_bps, load_bps = self._get_link_bps(node), int(self._get_received_bps(node))
         if load_bps < link_bps * self.constants.min_link_fraction:
             return link_bps
-        return max(link_bps - load_bps, self._get_guaranteed_bps(node))
+        return max(link_bps - load_bps, self._get_min_pull_bandwidth_bps(node))
 
     def allocate_rates(self) -> None:
         """Divide the registry's bandwidth fairly among the image downloads in progress."""
@@ -108,7 +108,7 @@ class ImagePulls(FairShareResource):
         if new_bps == old_bps or (new_bps and old_bps and abs(new_bps - old_bps) < threshold_bps):
             return
         # The load keeps its own fair share of the link, whatever the pulls would like to use.
-        cap_bps = self._get_guaranteed_bps(node)
+        cap_bps = self._get_min_pull_bandwidth_bps(node)
         if min(new_bps, cap_bps) != min(old_bps, cap_bps):
             switch_port = len(self.nic_rates_bps) + node
             self.channel.record_background_traffic_rate("pulls", switch_port, min(new_bps, cap_bps))

@@ -47,7 +47,7 @@ class ServiceBindings(SwarmComponent):
         # The services that each node has yet to program, with their number of networks.
         self._queues: dict[int, deque[tuple[str, int]]] = {}
 
-    def has_unprogrammed_services(self) -> bool:
+    def has_pending_vip_setup(self) -> bool:
         """Return whether any live node is still setting up the VIP rules of a service."""
         return any(self.underlay.is_daemon_active_in_swarm(node) for node, _ in self._held_tasks)
 
@@ -61,7 +61,7 @@ class ServiceBindings(SwarmComponent):
             yield from self.cpus.run_dockerd_operation(
                 node, "network", self.context.engines[node].overlay_setup_cpu_ps
             )
-            for service, backends in self._find_new_services(network, node):
+            for service, backends in self._find_services_gained_by_joining(network, node):
                 for backend in backends:
                     self.views.withhold_backend_from_node(node, backend)
                 self._enqueue_service_binding(node, service, backends, 1)
@@ -99,7 +99,9 @@ class ServiceBindings(SwarmComponent):
         members = self.traffic.tables.nodes
         return sum(node in members.get(network, ()) for network in task.spec.networks)
 
-    def _find_new_services(self, network: str, node: int) -> Iterator[tuple[str, list[StoredTask]]]:
+    def _find_services_gained_by_joining(
+        self, network: str, node: int
+    ) -> Iterator[tuple[str, list[StoredTask]]]:
         """Yield the VIP services that a node gains access to by joining `network`.
 
         Each item is the name of a service and the list of its backend tasks.

@@ -43,7 +43,7 @@ class NetworkAttachments:
         Observers whose Docker version keeps the entries of dead nodes are not affected.
         """
         if not self.is_lossless:
-            self.members.get_beliefs_about_members(member)["has_forgotten_attachments"][
+            self.members.get_beliefs_about_members(member)["forgot_member_network_attachments"][
                 observers[~self.keeps_entries[observers]]
             ] = 1
             self.mark_member_entries_lost(observers, member)
@@ -67,28 +67,28 @@ class NetworkAttachments:
             self.members.get_beliefs_about_members(node),
             self.members.state.beliefs[:, node],
         ):
-            beliefs["has_forgotten_attachments"] = beliefs["lacks_networkdb_entries"] = 0
+            beliefs["forgot_member_network_attachments"] = beliefs["lacks_networkdb_entries"] = 0
 
     def find_members_with_recoverable_entries(self, receiver: int, sender: int) -> list[int]:
         """Return the nodes whose NetworkDB entries `receiver` lacks and can get from `sender`."""
         members, beliefs = self._get_tracked_members_and_beliefs()
         lacks = beliefs["lacks_networkdb_entries"]
-        accepts = beliefs["has_forgotten_attachments"][:, receiver] == 0
+        accepts = beliefs["forgot_member_network_attachments"][:, receiver] == 0
         recoverable: list[int] = members[(lacks[:, receiver] > lacks[:, sender]) & accepts].tolist()
         return recoverable
 
     def find_members_with_forgotten_attachments(self, node: int) -> Int64Array:
         """Return the nodes for which `node` no longer knows which networks they are attached to."""
         members, beliefs = self._get_tracked_members_and_beliefs()
-        forgotten: Int64Array = members[beliefs["has_forgotten_attachments"][:, node] != 0]
+        forgotten: Int64Array = members[beliefs["forgot_member_network_attachments"][:, node] != 0]
         return forgotten
 
     def find_members_with_lost_networkdb_state(self, nodes: Bools, flag: str) -> list[int]:
         """Return the nodes whose NetworkDB state at least one other node has lost.
 
-        `flag` selects the kind of loss. It is the `MemberBelief` field `has_forgotten_attachments`
-        or `lacks_networkdb_entries`. Only nodes in the boolean mask `nodes` are considered, on both
-        sides.
+        `flag` selects the kind of loss. It is the `MemberBelief` field
+        `forgot_member_network_attachments` or `lacks_networkdb_entries`. Only nodes in the boolean
+        mask `nodes` are considered, on both sides.
         """
         if self.is_lossless:
             return []
@@ -96,14 +96,14 @@ class NetworkAttachments:
         flagged: list[int] = members[nodes[members] & beliefs[flag][:, nodes].any(axis=1)].tolist()
         return flagged
 
-    def has_missing_attachments_or_entries(self, nodes: Bools) -> bool:
+    def has_any_node_lost_networkdb_state(self, nodes: Bools) -> bool:
         """Return whether any node lacks the network attachments or NetworkDB entries of another.
 
         Only nodes in the boolean mask `nodes` are considered.
         """
         return any(
             self.find_members_with_lost_networkdb_state(nodes, flag)
-            for flag in ("has_forgotten_attachments", "lacks_networkdb_entries")
+            for flag in ("forgot_member_network_attachments", "lacks_networkdb_entries")
         )
 
     def _get_tracked_members_and_beliefs(self) -> tuple[Int64Array, Any]:

@@ -18,7 +18,7 @@ from netsim.core.arrays import Float64Array, Int64Array
 from netsim.core.jit.compiled import entry_point
 from netsim.core.jit.records import Row
 from netsim.network.model.gossip_load import BITS_PER_BYTE
-from netsim.simulation.controlplane.gossip.draws import GossipRng, draw_integer_below
+from netsim.simulation.controlplane.gossip.draws import GossipRandomGenerator, draw_integer_below
 
 
 @cache
@@ -41,7 +41,7 @@ class DelayedMessage(Row, line=False):
     accuser: int  # Only for memberlist.
 
 
-class QueueCounters(Row, line=False):
+class BroadcastQueueCounters(Row, line=False):
     """Counters that the gossip queues of all nodes share, and the size of one message."""
 
     message_count: int  # All message indices in use are below this.
@@ -52,8 +52,8 @@ class QueueCounters(Row, line=False):
 class BroadcastQueues(NamedTuple):
     """Each node's queue of outgoing gossip messages, for either memberlist or NetworkDB."""
 
-    counters: QueueCounters
-    rng: GossipRng
+    counters: BroadcastQueueCounters
+    rng: GossipRandomGenerator
     remaining_transmit_counts: npt.NDArray[np.int8]  # By node and message.
     # By node and n: the number of messages with n transmissions left.
     message_count_by_transmits_left: Int64Array
@@ -78,8 +78,8 @@ def create_broadcast_queues(
     """
     node_count, messages_per_packet = len(sent_bits) - 1, max(1, packet_bytes // message_bytes)
     return BroadcastQueues(
-        QueueCounters.one(message_bytes=message_bytes),
-        GossipRng.one(stream_key=rng_key),
+        BroadcastQueueCounters.one(message_bytes=message_bytes),
+        GossipRandomGenerator.one(stream_key=rng_key),
         np.zeros((node_count, 0), np.int8),
         np.zeros((node_count, max_transmits + 1), np.int64),
         np.zeros(node_count, np.int64),

@@ -8,7 +8,7 @@ from netsim.simulation.controlplane.reachability import can_reach_daemon, get_de
 from netsim.simulation.dataplane.random_streams import uniform
 
 
-class GossipRng(Row, line=False):
+class GossipRandomGenerator(Row, line=False):
     """A counter-based random number generator: a stream key and the number of draws so far."""
 
     stream_key: int

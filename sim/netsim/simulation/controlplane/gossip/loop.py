@@ -70,7 +70,7 @@ class MembershipLoop(SwarmComponent):
         resumed since that period began.
         """
         live, push_pull_ps = self.underlay.live, self.members.nodes["push_pull"]["next_start_ps"]
-        while self.networkdb.attachments.has_missing_attachments_or_entries(live):
+        while self.networkdb.attachments.has_any_node_lost_networkdb_state(live):
             due_ps = int(min(push_pull_ps[live].min(), self.networkdb.next_sync_ps[live].min()))
             yield self.env.timeout_ps(max(1, due_ps - self.env.now_ps))
             if self.is_running or self._sleep_count != sleep_count:
@@ -85,11 +85,11 @@ class MembershipLoop(SwarmComponent):
         flags = self.members.run_step(due_nodes)
         self.networkdb.traffic.on_packets_sent()
         if flags & STEP_HAS_STATE_CHANGES:
-            for member, declared_dead_by, revived_by in self.members.pop_state_changes():
+            for member, declared_dead_by, revived_by in self.members.pop_member_liveness_changes():
                 if len(declared_dead_by):
                     self.on_member_dead(declared_dead_by, member)
                 for observer in revived_by.tolist():
                     self.networkdb.on_member_alive(observer, member)
         if flags & STEP_HAS_SYNC_REQUESTS:
-            for node, peer in self.members.pop_sync_requests():
+            for node, peer in self.members.pop_bulk_sync_requests():
                 self.networkdb.recover_lost_entries(node, peer)

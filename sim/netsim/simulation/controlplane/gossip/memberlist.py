@@ -107,7 +107,7 @@ def run_memberlist_step(state, due_nodes, now_ps):
             probe = nodes[due_nodes[index]].probe
             if probe.next_start_ps <= now_ps and probe.target == NO_NODE:
                 probes.start_probe(state, due_nodes[index], now_ps)
-            push_pull.start_due_state_exchanges(state, due_nodes[index], now_ps)
+            push_pull.start_due_push_pull_syncs(state, due_nodes[index], now_ps)
     return run_due_timers(state, now_ps)
 
 
@@ -123,10 +123,10 @@ def run_due_timers(state, now_ps):
         if local.next_suspicion_expiry_ps <= now_ps and state.links.live[node]:
             suspicion.expire_suspicions(state, node, now_ps)
         if local.reconnect.next_stage_at_ps <= now_ps:
-            push_pull.run_next_state_exchange_stage(state, node, local.reconnect, True, now_ps)  # noqa: FBT003
+            push_pull.run_next_push_pull_stage(state, node, local.reconnect, True, now_ps)  # noqa: FBT003
             flags |= STEP_HAS_SYNC_REQUESTS if local.bulk_sync_peer != NO_NODE else 0
         if local.push_pull.next_stage_at_ps <= now_ps:
-            push_pull.run_next_state_exchange_stage(state, node, local.push_pull, False, now_ps)  # noqa: FBT003
+            push_pull.run_next_push_pull_stage(state, node, local.push_pull, False, now_ps)  # noqa: FBT003
     for slot in range(state.queues.counters.message_count):
         flags |= STEP_HAS_STATE_CHANGES if state.has_unprocessed_belief_changes[slot] else 0
     return flags
@@ -139,8 +139,8 @@ def is_quiescent(state):
         local = state.nodes[node]
         if (
             (state.links.live[node] and state.queues.queue_length[node] > 0)
-            or push_pull.is_exchange_in_progress(state, node, local.reconnect)
-            or push_pull.is_exchange_in_progress(state, node, local.push_pull)
+            or push_pull.is_push_pull_in_progress(state, node, local.reconnect)
+            or push_pull.is_push_pull_in_progress(state, node, local.push_pull)
         ):
             return False
     return state.queues.counters.delayed_message_count == 0 and views.has_consistent_membership(
@@ -317,7 +317,7 @@ class Memberlist(SwarmComponent):
         """Advance memberlist by one time step, in which the nodes in `due_nodes` gossip.
 
         Returns a combination of `STEP_*` bit flags, which tell the caller whether to call
-        `pop_state_changes` and `pop_sync_requests`.
+        `pop_member_liveness_changes` and `pop_bulk_sync_requests`.
         """
         while (
             flags := run_memberlist_step(self.state, due_nodes, self.env.now_ps)
@@ -325,7 +325,7 @@ class Memberlist(SwarmComponent):
             self._grow_arrays(len(due_nodes))
         return int(flags)
 
-    def pop_state_changes(self) -> Iterator[tuple[int, Int64Array, Int64Array]]:
+    def pop_member_liveness_changes(self) -> Iterator[tuple[int, Int64Array, Int64Array]]:
         """Yield and clear the changes in which nodes are considered dead or alive.
 
         Each item holds a member, the nodes that have newly declared it dead, and the nodes that now
@@ -339,7 +339,7 @@ class Memberlist(SwarmComponent):
             changes[:] = state.has_unprocessed_belief_changes[slot] = 0
             yield int(state.member_by_belief_row[slot]), dead, alive
 
-    def pop_sync_requests(self) -> list[tuple[int, int]]:
+    def pop_bulk_sync_requests(self) -> list[tuple[int, int]]:
         """Return and clear the pending requests for a NetworkDB bulk sync.
 
         Each request is a pair of a node and the peer to which it has just reconnected.

@@ -63,7 +63,7 @@ def receive_gossiped_entry_update(table, members, node, message, delivery_count)
         table.is_received_by_node[node, message]
         or views.get_belief_about_member(
             members, node, table.updates[message].owner_node
-        ).has_forgotten_attachments
+        ).forgot_member_network_attachments
     ):
         return delivery_count
     table.is_received_by_node[node, message] = True
@@ -162,7 +162,7 @@ def has_undelivered_updates(table, members, nodes):
                 is_missing
                 and not views.get_belief_about_member(
                     members, node, owner
-                ).has_forgotten_attachments
+                ).forgot_member_network_attachments
             ):
                 return True
     return False
@@ -259,7 +259,7 @@ class NetworkDB(SwarmComponent):
             self._free_messages.append(counters.message_count)
             counters.message_count += 1
             if counters.message_count > len(self.table.updates):
-                self.grow_table(0)
+                self.grow_gossip_arrays(0)
         message = self.message_by_entry[entry_id] = self._free_messages.pop()
         self._write_count += 1
         self.table.updates[message] = entry_id, owner, self._write_count
@@ -274,7 +274,7 @@ class NetworkDB(SwarmComponent):
             self._free_messages.append(self.message_by_entry.pop(entry_id))
             remove_message_from_all_nodes(self.table, self._free_messages[-1])
 
-    def grow_table(self, due_node_count: int) -> None:
+    def grow_gossip_arrays(self, due_node_count: int) -> None:
         """Enlarge the NetworkDB arrays so that they can hold all current messages.
 
         Room is also reserved for the packets that `due_node_count` nodes send in one step.
@@ -295,7 +295,7 @@ class NetworkDB(SwarmComponent):
         """Return whether an update by one of the given nodes has not yet reached all of them."""
         return bool(has_undelivered_updates(self.table, self.members.state, nodes))
 
-    def has_lost_backends(self, nodes: Bools) -> bool:
+    def has_any_node_lost_backends(self, nodes: Bools) -> bool:
         """Return whether a node lacks the NetworkDB entries of tasks that run on another node.
 
         This happens after it has declared that node dead. Only nodes in the boolean mask `nodes`
@@ -335,7 +335,7 @@ class NetworkDB(SwarmComponent):
         while (
             count := run_networkdb_step(self.table, self.members.state, due_nodes, self.env.now_ps)
         ) == STEP_NEEDS_LARGER_ARRAYS:
-            self.grow_table(len(due_nodes))
+            self.grow_gossip_arrays(len(due_nodes))
         self.traffic.on_packets_sent()
         if count:
             deliveries = self.table.new_deliveries[:count]
@@ -382,7 +382,9 @@ class NetworkDB(SwarmComponent):
         """
         if (
             self.attachments.is_lossless
-            or self.members.get_beliefs_about_members(peer)["has_forgotten_attachments"][node]
+            or self.members.get_beliefs_about_members(peer)["forgot_member_network_attachments"][
+                node
+            ]
         ):
             return
         for receiver, sender in ((node, peer), (peer, node)):
@@ -403,7 +405,9 @@ class NetworkDB(SwarmComponent):
         reachable[self.attachments.find_members_with_forgotten_attachments(source)] = False
         for owner in owners:
             beliefs = self.members.get_beliefs_about_members(owner)
-            accepts = beliefs["lacks_networkdb_entries"] > beliefs["has_forgotten_attachments"]
+            accepts = (
+                beliefs["lacks_networkdb_entries"] > beliefs["forgot_member_network_attachments"]
+            )
             for node in np.flatnonzero(reachable & accepts).tolist():
                 self._restore_networkdb_entries(node, owner)
 

@@ -30,7 +30,7 @@ from netsim.simulation.controlplane.reachability import can_connect, get_round_t
 STAGE_DIALING, STAGE_STREAMING_STATE, STAGE_ANNOUNCING_JOIN = range(3)
 
 
-def start_due_state_exchanges(state, node, now_ps):
+def start_due_push_pull_syncs(state, node, now_ps):
     """Start a node's periodic TCP connections for exchanging membership state, if they are due.
 
     One timer makes the node try to reconnect to a member that it considers dead. Another makes it
@@ -61,7 +61,7 @@ def dial_peer(connection, peer, now_ps, deadline_ps):
         connection.next_stage_at_ps, connection.deadline_ps = now_ps, deadline_ps
 
 
-def run_next_state_exchange_stage(state, node, connection, is_reconnect, now_ps):
+def run_next_push_pull_stage(state, node, connection, is_reconnect, now_ps):
     """Run the next stage of a node's TCP exchange of membership state with a peer.
 
     The node first connects. Two round trips after the SYN, both sides merge each other's state.
@@ -123,11 +123,11 @@ def merge_remote_state(state, node, peer, now_ps):
             and theirs.incarnation >= mine.incarnation
         ):
             suspect_member(state, node, member, mine.incarnation, node, now_ps)
-        if not theirs.has_forgotten_attachments and mine.state != MEMBER_DEAD:
-            mine.has_forgotten_attachments = 0
+        if not theirs.forgot_member_network_attachments and mine.state != MEMBER_DEAD:
+            mine.forgot_member_network_attachments = 0
 
 
-def is_exchange_in_progress(state, node, connection):
+def is_push_pull_in_progress(state, node, connection):
     """Return whether a node's TCP connection for exchanging membership state is active.
 
     A connection that is still being dialed counts only if the peer is reachable.

@@ -41,7 +41,7 @@ class MemberBelief(Row, line=False):
     packed_accuser_ids: int  # Packed; see `suspicion.BITS_PER_ACCUSER_ID`.
     unprocessed_change_flags: int  # Flags that Python code has not processed yet.
     # Whether the node has forgotten the member's network attachments.
-    has_forgotten_attachments: int
+    forgot_member_network_attachments: int
     lacks_networkdb_entries: int  # Whether the node has lost the member's NetworkDB entries.
 
 
@@ -62,7 +62,7 @@ class ProbeState(Row, line=False):
     deadline_ps: int
 
 
-class StateExchangeConnection(Row, line=False):
+class PushPullSyncConnection(Row, line=False):
     """The state of a node's periodic TCP connection for exchanging its member list with a peer."""
 
     next_start_ps: int
@@ -83,8 +83,8 @@ class MemberlistNodeState(Row, line=False):
     # The peer with which it wants a bulk sync after reconnecting, or `NO_NODE`.
     bulk_sync_peer: int
     probe: ProbeState
-    reconnect: StateExchangeConnection
-    push_pull: StateExchangeConnection
+    reconnect: PushPullSyncConnection
+    push_pull: PushPullSyncConnection
 
 
 class MemberlistConfig(Row, line=False):
@@ -151,7 +151,7 @@ def allocate_belief_row_for_member(state, member):
 def is_networkdb_peer(state, node, member):
     """Return whether a node exchanges NetworkDB entries with a member."""
     belief = get_belief_about_member(state, node, member)
-    return belief.state != MEMBER_DEAD and belief.has_forgotten_attachments == 0
+    return belief.state != MEMBER_DEAD and belief.forgot_member_network_attachments == 0
 
 
 def can_pick_member(state, node, member, member_set, picked_count, now_ps):

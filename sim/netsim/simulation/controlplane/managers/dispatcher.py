@@ -13,7 +13,7 @@ from netsim.simulation.controlplane.managers.raft import RaftGroup
 from netsim.simulation.environment import SimpyProcessGenerator
 
 #: The weight of one good or bad experience with a manager (SwarmKit remotes/remotes.go).
-MANAGER_PREFERENCE_STEP = 10
+MANAGER_SELECTION_WEIGHT_STEP = 10
 
 
 @dataclass(eq=False, slots=True)
@@ -208,7 +208,7 @@ class Dispatcher(SwarmComponent):
                 unreachable_since_ps, wait_ps = self.env.now_ps, self.constants.redial_ps
             elif self.env.now_ps - unreachable_since_ps >= self.constants.rpc_timeout_ps:
                 break
-        self._update_manager_selection_weight(session, -MANAGER_PREFERENCE_STEP)
+        self._update_manager_selection_weight(session, -MANAGER_SELECTION_WEIGHT_STEP)
         self._reconnect(session, session.reconnect_backoff_ps)
 
     def _send_heartbeat(self, session: AgentSession) -> Generator[simpy.Event, object, int | None]:
@@ -293,10 +293,10 @@ class Dispatcher(SwarmComponent):
                 or not self.is_connected(node)
                 or self._is_registration_rate_limited(session)
             ):
-                self._update_manager_selection_weight(session, -MANAGER_PREFERENCE_STEP)
+                self._update_manager_selection_weight(session, -MANAGER_SELECTION_WEIGHT_STEP)
                 session.manager = None
                 continue
-            self._update_manager_selection_weight(session, MANAGER_PREFERENCE_STEP)
+            self._update_manager_selection_weight(session, MANAGER_SELECTION_WEIGHT_STEP)
             yield self.env.timeout_ps(handshake_ps)
             yield from self.raft.commit()
             if session.connection_generation != epoch or not self.is_connected(node):

@@ -10,7 +10,7 @@ from netsim.simulation.controlplane.context import SwarmComponent, SwarmContext
 from netsim.simulation.controlplane.managers.raft import RaftGroup
 from netsim.simulation.controlplane.managers.store import StoredService, StoredTask, TaskState
 from netsim.simulation.controlplane.managers.tasks import TaskLifecycle
-from netsim.simulation.controlplane.pending_reasons import RecoveryBlockerTracker
+from netsim.simulation.controlplane.pending_reasons import MissingTaskCauseTracker
 from netsim.simulation.environment import SimpyProcessGenerator
 
 
@@ -22,7 +22,7 @@ class Orchestrator(SwarmComponent):
         context: SwarmContext,
         raft: RaftGroup,
         tasks: TaskLifecycle,
-        blockers: RecoveryBlockerTracker,
+        blockers: MissingTaskCauseTracker,
     ) -> None:
         super().__init__(context)
         self.raft = raft

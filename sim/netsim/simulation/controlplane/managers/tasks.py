@@ -10,11 +10,11 @@ from netsim.simulation.controlplane.failover_timeline import FailoverTimeline
 from netsim.simulation.controlplane.managers.dispatcher import SessionTracker
 from netsim.simulation.controlplane.managers.scheduler import TaskScheduler
 from netsim.simulation.controlplane.managers.store import StoredService, StoredTask, TaskState
-from netsim.simulation.controlplane.pending_reasons import RecoveryBlockerTracker
+from netsim.simulation.controlplane.pending_reasons import MissingTaskCauseTracker
 from netsim.simulation.environment import SimpyProcessGenerator
 
 #: How many tasks a service may have beyond twice its replicas before ended ones are pruned.
-TASK_HISTORY_PRUNING_MARGIN = 64
+EXTRA_TASKS_KEPT_BEFORE_PRUNING = 64
 
 
 class TaskLifecycle(SwarmComponent):
@@ -29,7 +29,7 @@ class TaskLifecycle(SwarmComponent):
         context: SwarmContext,
         sessions: SessionTracker,
         scheduler: TaskScheduler,
-        blockers: RecoveryBlockerTracker,
+        blockers: MissingTaskCauseTracker,
         failovers: FailoverTimeline,
         *,
         on_assignment: Callable[[StoredTask], None],
@@ -179,7 +179,7 @@ class TaskLifecycle(SwarmComponent):
         self.failovers.on_task_exit(task)
         self._on_task_end(task)
         self.scheduler.request_scheduling_pass()
-        if len(service.tasks) > 2 * service.replicas + TASK_HISTORY_PRUNING_MARGIN:
+        if len(service.tasks) > 2 * service.replicas + EXTRA_TASKS_KEPT_BEFORE_PRUNING:
             service.tasks = [t for t in service.tasks if t.desired_state <= TaskState.RUNNING]
 
     def _remove_from_running_tasks(self, task: StoredTask) -> None:

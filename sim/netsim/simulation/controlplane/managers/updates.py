@@ -12,7 +12,7 @@ from netsim.simulation.controlplane.failover_timeline import FailoverTimeline
 from netsim.simulation.controlplane.managers.jobs import JobOrchestrator
 from netsim.simulation.controlplane.managers.store import StoredService, StoredTask, TaskState
 from netsim.simulation.controlplane.pending_reasons import (
-    RecoveryBlockerTracker,
+    MissingTaskCauseTracker,
     prepend_consequence_to_cause_message,
 )
 from netsim.simulation.environment import SimpyProcessGenerator
@@ -20,7 +20,7 @@ from netsim.simulation.environment import SimpyProcessGenerator
 #: How often an update checks its new task (20 ms). SwarmKit uses store events instead.
 TASK_POLL_INTERVAL_PS = 20_000_000_000
 #: How often an update checks for failures during its final monitoring period.
-MONITOR_POLL_INTERVAL_PS = 5 * TASK_POLL_INTERVAL_PS
+UPDATE_MONITOR_POLL_INTERVAL_PS = 5 * TASK_POLL_INTERVAL_PS
 
 
 class ServiceUpdater(SwarmComponent):
@@ -30,7 +30,7 @@ class ServiceUpdater(SwarmComponent):
         self,
         context: SwarmContext,
         jobs: JobOrchestrator,
-        blockers: RecoveryBlockerTracker,
+        blockers: MissingTaskCauseTracker,
         failovers: FailoverTimeline,
     ) -> None:
         super().__init__(context)
@@ -116,7 +116,9 @@ class ServiceUpdater(SwarmComponent):
             yield self.env.all_of([self.env.process(update_slots()) for _ in range(parallelism)])
         end_ps = self.env.now_ps + monitor_ps
         while self.env.now_ps < end_ps and not should_stop():
-            yield self.env.timeout_ps(min(MONITOR_POLL_INTERVAL_PS, end_ps - self.env.now_ps))
+            yield self.env.timeout_ps(
+                min(UPDATE_MONITOR_POLL_INTERVAL_PS, end_ps - self.env.now_ps)
+            )
         if service.spec_version != version:
             return
         operation = "rollback" if is_rollback else "update"

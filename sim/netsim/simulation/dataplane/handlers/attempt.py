@@ -73,12 +73,12 @@ def create_attempt(run: RunState, request_id: int, client_id: int, key: int) -> 
     attempt.abandoned_pool_slot_id = NULL_ROW_INDEX
     attempt.client_id = client_id
     attempt.reference_count = 1  # The waiting client holds the first reference.
-    attempt.outcome_awaiting_caller_thread = UNSET
+    attempt.deferred_outcome = UNSET
     if request_id != NULL_ROW_INDEX:
         attempt.url_route_index = run.requests[request_id].url_route_index
         attempt.call_depth = run.requests[request_id].call_depth
-        attempt.skips_breakdown = run.requests[request_id].skips_breakdown
-    if not attempt.skips_breakdown:
+        attempt.skips_latency_breakdown = run.requests[request_id].skips_latency_breakdown
+    if not attempt.skips_latency_breakdown:
         clear_latency_breakdown(run.attempt_breakdowns[attempt_id])
     return attempt_id
 

@@ -24,7 +24,7 @@ def cancel_if_client_left(run: RunState, attempt_id: int) -> bool:
     return False
 
 
-def limit_turn_or_cancel_work_ps(run: RunState, thread: CpuThread) -> int:
+def check_disconnect_and_limit_run_ps(run: RunState, thread: CpuThread) -> int:
     """Return how long a server thread may run before it checks whether its client has disconnected.
 
     The result is at most 10 ms. If the thread's work started at least 10 ms ago and the client has

@@ -76,14 +76,16 @@ def stop_workers(run: RunState, server_id: int) -> None:
     while worker_id != NULL_ROW_INDEX:
         worker = run.workers[worker_id]
         if worker.busy_since_ps != NEVER:
-            primitives.record_busy_time(run, server.counters_id, worker.busy_since_ps, now_ps)
-            primitives.count_drop_at_resource(run, server.counters_id)
+            primitives.record_busy_time(
+                run, server.resource_counters_id, worker.busy_since_ps, now_ps
+            )
+            primitives.count_drop_at_resource(run, server.resource_counters_id)
             worker.busy_since_ps = NEVER
         worker_id = worker.previously_created_worker_id
     server.first_idle_worker_id = NULL_ROW_INDEX
     while server.waiting_attempts.head != NULL_ROW_INDEX:
         _, row_id, op = primitives.pop_linked_queue_front(run, server.waiting_attempts)
-        primitives.count_drop_at_resource(run, server.counters_id)
+        primitives.count_drop_at_resource(run, server.resource_counters_id)
         if op == Opcode.START_REQUEST_PROCESSING:
             leave_accept_queue(run, run.connections[run.attempts[row_id].connection_id])
         primitives.release_operation_attempt_or_transfer(run, op, row_id)
@@ -364,7 +366,7 @@ def power_off_node(run: RunState, node_id: int) -> None:
         dequeue_processed_skbs(run, ring)
         while ring.waiting_skbs.head != NULL_ROW_INDEX:
             primitives.pop_linked_queue_front(run, ring.waiting_skbs)
-            primitives.count_drop_at_resource(run, ring.counters_id)
+            primitives.count_drop_at_resource(run, ring.resource_counters_id)
         ring.backlog_packets = 0
 
 
@@ -375,9 +377,9 @@ def drop_link_backlog(run: RunState, link_id: int) -> None:
     dequeue_transmitted_skbs(run, link_id)
     while link.older_queued_skbs.head != NULL_ROW_INDEX:
         primitives.pop_linked_queue_front(run, link.older_queued_skbs)
-        primitives.count_drop_at_resource(run, link.counters_id)
+        primitives.count_drop_at_resource(run, link.resource_counters_id)
     if link.newest_skb_packet_count:
-        primitives.count_drop_at_resource(run, link.counters_id)
+        primitives.count_drop_at_resource(run, link.resource_counters_id)
         link.newest_skb_packet_count = 0
     if link.switch_buffer_id != NULL_ROW_INDEX:
         run.switch_buffers[link.switch_buffer_id].used_bytes -= link.backlog_bytes

@@ -4,7 +4,7 @@ from netsim.core.jit.compiled import call_at
 from netsim.core.jit.records import NULL_ROW_INDEX
 from netsim.network.linux.conntrack import steps
 from netsim.network.linux.conntrack.layout import conntrack_state_at
-from netsim.network.linux.conntrack.names import count_dns_records, find_nth_dns_record
+from netsim.network.linux.conntrack.names import count_dns_records, find_backend_of_nth_dns_record
 from netsim.network.traffic import TrafficKind
 from netsim.results.records.latency_components import LatencyComponent
 from netsim.results.records.run_record import RequestOutcome
@@ -77,7 +77,7 @@ def choose_ingress_node(
             nodes_offset,
             i
             if dns_address_list_id == NULL_ROW_INDEX
-            else find_nth_dns_record(tables, dns_address_list_id, i),
+            else find_backend_of_nth_dns_record(tables, dns_address_list_id, i),
         )
     remaining = (
         pick_node_index_by_lb_policy(run, available_count, machine_index) if available_count else 0
@@ -86,7 +86,7 @@ def choose_ingress_node(
         index = (
             i
             if dns_address_list_id == NULL_ROW_INDEX
-            else find_nth_dns_record(tables, dns_address_list_id, i)
+            else find_backend_of_nth_dns_record(tables, dns_address_list_id, i)
         )
         remaining -= is_node_in_external_lb_rotation(run, nodes_offset, index)
         if remaining < 0:
@@ -159,7 +159,7 @@ def send_or_connect_on_pool_slot(run: RunState, attempt_id: int, slot_id: int) -
         conn = run.connections[conn_id]
         conn.attempt_id = attempt_id
         conn.reference_count += 1
-        if send_on_open_connection(run, attempt_id):
+        if try_forward_on_open_connection(run, attempt_id):
             push_operation(run, Opcode.SEND_REQUEST, attempt_id)
         return True
     attempt.is_connecting = 1
@@ -173,7 +173,7 @@ def send_or_connect_on_pool_slot(run: RunState, attempt_id: int, slot_id: int) -
     return True
 
 
-def send_on_open_connection(run: RunState, attempt_id: int) -> bool:
+def try_forward_on_open_connection(run: RunState, attempt_id: int) -> bool:
     """Pass a request on an established connection through conntrack and IPVS.
 
     Return False if IPVS no longer forwards the connection. The client then receives an RST one
@@ -206,8 +206,8 @@ def handle_dns_answer(run: RunState, attempt_id: int) -> bool:
     """
     add_cpu_wait_to_latency(run, attempt_id)
     attempt, client = run.attempts[attempt_id], get_sending_client(run, attempt_id)
-    if attempt.is_query_forwarded:
-        attempt.is_query_forwarded = 0
+    if attempt.is_dns_query_forwarded:
+        attempt.is_dns_query_forwarded = 0
         run.task_limits[
             run.servers[client.server_id].connection_and_dns_limits_id
         ].forwarded_dns_query_count -= 1
@@ -216,7 +216,7 @@ def handle_dns_answer(run: RunState, attempt_id: int) -> bool:
     attempt.is_resolving = 0
     disconnect_flags = run.clients[client.client_row_id_after_next_dns_lookup].disconnect_flags
     if (
-        attempt.is_query_refused
+        attempt.is_dns_query_refused
         or disconnect_flags & DisconnectFlag.DNS_BLOCKING_MASK
         or draw_lost_dns_queries(run, attempt_id) == run.max_dns_attempts
         or not pick_dns_address(run, attempt_id)
@@ -304,9 +304,9 @@ def open_connection(run: RunState, attempt_id: int) -> bool:
     conn.backend_index = backend_index
     conn.client_id = client.client_row_id_for_current_network
     conn.flow_id = flow_id
-    busy_ports = conntrack_state_at(run.conntrack_tables_address).busy_ports_probed
+    busy_ports = conntrack_state_at(run.conntrack_tables_address).busy_ports_in_last_port_search
     if busy_ports > 0 and client.node_id != NULL_ROW_INDEX:
-        conn.port_search_cpu_ps = busy_ports * run.nodes[client.node_id].port_probe_cpu_ps
+        conn.port_search_cpu_ps = busy_ports * run.nodes[client.node_id].cpu_per_used_port_tried_ps
     conn.entity_key = derive_key(
         client.flow_hash_random_seed, RandomKeyPurpose.RESET, client.opened_connection_count
     )
@@ -371,7 +371,7 @@ def allocate_source_port_and_flow(
         The ID of the connection's record in the conntrack and IPVS tables, or
         `RESULT_NO_EPHEMERAL_PORT` if all ports are in use.
     """
-    owner_key = client.port_allocator_key
+    owner_key = client.ephemeral_port_range_key
     balancer_id = NULL_ROW_INDEX
     destination_hash = run.connection_routes_table[connection_routes_id].destination_hash
     source_address = client.source_address

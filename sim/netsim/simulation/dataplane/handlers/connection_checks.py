@@ -9,34 +9,37 @@ from netsim.simulation.dataplane.handlers.attempt import (
     get_connection_manager,
     get_sending_client,
 )
-from netsim.simulation.dataplane.handlers.connect import send_on_open_connection
+from netsim.simulation.dataplane.handlers.connect import try_forward_on_open_connection
 from netsim.simulation.dataplane.handlers.messages import create_and_start_message_transfer
 from netsim.simulation.dataplane.handlers.opcodes import MessageKind, Opcode
 from netsim.simulation.dataplane.handlers.requests import cancel_timeout, start_timeout
 from netsim.simulation.dataplane.handlers.subchannels import (
     CHANNEL_RANDOM_KEY,
-    make_channel_key,
+    make_channel_random_key,
     schedule_channel_event,
 )
-from netsim.simulation.dataplane.handlers.tcp_send import close_gracefully, is_stalled
+from netsim.simulation.dataplane.handlers.tcp_send import (
+    close_gracefully,
+    is_waiting_for_tcp_retransmit,
+)
 from netsim.simulation.dataplane.keys import RandomKeyPurpose
 from netsim.simulation.dataplane.tables import NEVER, AttemptKind, ConnectionManager, RunState
 
 PING_BYTES = 17  # An HTTP/2 PING frame (RFC 9113, 6.7).
 #: A gRPC server varies each connection's maximum age by this fraction (gRFC A9).
-MAX_AGE_JITTER = 0.1
+MAX_CONNECTION_AGE_JITTER_FRACTION = 0.1
 #: No probe is scheduled later than this after the measured period, when the run has ended.
-LAST_PROBE_AFTER_END_PS = 60 * 10**12
+MAX_KEEPALIVE_TIME_AFTER_RUN_PS = 60 * 10**12
 
 
 def start_connection_timers(run: RunState, conn_id: int) -> None:
     """Set the maximum age and the first keepalive probe of a connection that has just opened."""
     conn = run.connections[conn_id]
     manager = get_connection_manager(run, conn.client_id)
-    sample = draw_uniform(run, make_channel_key(run, manager), CHANNEL_RANDOM_KEY)
+    sample = draw_uniform(run, make_channel_random_key(run, manager), CHANNEL_RANDOM_KEY)
     conn.opened_at_ps, conn.expires_at_ps = run.now_ps, NEVER
     if manager.max_age_ps != NEVER:
-        jitter = MAX_AGE_JITTER * (2 * sample - 1) * manager.is_channel
+        jitter = MAX_CONNECTION_AGE_JITTER_FRACTION * (2 * sample - 1) * manager.is_channel
         conn.expires_at_ps = run.now_ps + int(manager.max_age_ps * (1 + jitter))
     if manager.keepalive_interval_ps != NEVER:
         # A connection from the warm-up stands for an old one, whose pings have a random phase.
@@ -50,9 +53,9 @@ def schedule_ping(run: RunState, manager: ConnectionManager, conn_id: int, wait_
 
     The probe is tracked as a `RequestAttempt` of the kind `PING`.
     """
-    if run.now_ps + wait_ps > run.duration_ps + LAST_PROBE_AFTER_END_PS:
+    if run.now_ps + wait_ps > run.duration_ps + MAX_KEEPALIVE_TIME_AFTER_RUN_PS:
         return
-    key = make_channel_key(run, manager)
+    key = make_channel_random_key(run, manager)
     attempt_id = create_internal_attempt(run, manager.client_id, key, AttemptKind.PING)
     run.attempts[attempt_id].connection_id = conn_id
     run.connections[conn_id].reference_count += 1
@@ -78,20 +81,20 @@ def send_ping(run: RunState, attempt_id: int) -> None:
         return
     timeout_ps = manager.keepalive_timeout_ps
     schedule_channel_event(run, manager, timeout_ps, Opcode.PING_TIMEOUT, attempt_id)
-    write_ping(run, attempt_id)
+    transmit_ping_or_defer(run, attempt_id)
 
 
-def write_ping(run: RunState, attempt_id: int) -> None:
+def transmit_ping_or_defer(run: RunState, attempt_id: int) -> None:
     """Put a keepalive probe on the wire, or hold it while TCP waits to retransmit earlier data."""
     attempt = run.attempts[attempt_id]
     conn = run.connections[attempt.connection_id]
     if conn.is_closed:
         return
-    if is_stalled(run, conn):
+    if is_waiting_for_tcp_retransmit(run, conn):
         manager = get_connection_manager(run, attempt.client_id)
         wait_ps = conn.retransmit_at_ps + 2 * conn.handshake_rtt_ps - run.now_ps
         schedule_channel_event(run, manager, wait_ps, Opcode.WRITE_PING, attempt_id)
-    elif send_on_open_connection(run, attempt_id):
+    elif try_forward_on_open_connection(run, attempt_id):
         create_and_start_message_transfer(
             run, attempt_id, PING_BYTES, RandomKeyPurpose.REQUEST, MessageKind.PING
         )
@@ -122,7 +125,7 @@ def suspend_timeout(run: RunState, attempt_id: int) -> None:
     attempt = run.attempts[attempt_id]
     if (
         attempt.has_deadline
-        and get_connection_manager(run, attempt.client_id).times_only_after_send
+        and get_connection_manager(run, attempt.client_id).timeout_starts_after_send
     ):
         attempt.has_deadline, attempt.deadline_ps = 0, NEVER
         cancel_timeout(run, get_sending_client(run, attempt_id).timeout_queue_id, attempt_id)
@@ -150,7 +153,7 @@ def check_pooled_connection(run: RunState, attempt_id: int) -> bool:
             get_sending_client(run, attempt_id).idle_timeout_ps,
         )
         if (
-            conn.opened_at_ps <= pool.discarded_at_ps
+            conn.opened_at_ps <= pool.connections_discarded_at_ps
             or run.now_ps >= conn.expires_at_ps
             or 0 <= idle_ps < run.now_ps - conn.last_used_ps
         ):

@@ -47,10 +47,10 @@ def dispatch_channel_event(run: RunState, op: int, client_id: int) -> None:
         streams.stop_channel(run, channel)
         return
     if op == Opcode.CHANNEL_LOOKUP:
-        channel.is_lookup_scheduled = 0
+        channel.is_dns_lookup_scheduled = 0
         if not has_exited(run.clients[client_id].process_epoch):
-            subchannels.handle_scheduled_lookup(run, channel)
-    streams.serve_queue(run, channel)
+            subchannels.run_channel_dns_lookup(run, channel)
+    streams.send_next_queued_request(run, channel)
 
 
 def dispatch_attempt_step(run: RunState, op: int, attempt_id: int, operand: int) -> None:
@@ -95,7 +95,7 @@ def dispatch_ping_step(run: RunState, op: int, attempt_id: int, operand: int) ->
     if op == Opcode.SEND_PING:
         connection_checks.send_ping(run, attempt_id)
     elif op == Opcode.WRITE_PING:
-        connection_checks.write_ping(run, attempt_id)
+        connection_checks.transmit_ping_or_defer(run, attempt_id)
     elif op == Opcode.PING_ARRIVED:
         connection_checks.handle_arrived_ping(run, attempt_id, kind=operand)
     elif not run.attempts[attempt_id].is_ping_answered:

@@ -19,7 +19,7 @@ from netsim.simulation.dataplane.handlers.primitives import (
 from netsim.simulation.dataplane.handlers.tcp_send import (
     close_connection,
     close_gracefully,
-    is_stalled,
+    is_waiting_for_tcp_retransmit,
 )
 from netsim.simulation.dataplane.keys import RandomKeyPurpose, derive_key
 from netsim.simulation.dataplane.tables import (
@@ -125,7 +125,7 @@ def return_attempt_slot_to_pool(run: RunState, attempt_id: int, *, has_response:
     is_stream = (
         conn_id == NULL_ROW_INDEX
         and attempt.connection_id != NULL_ROW_INDEX
-        and not client.carries_sessions  # Its connection has moved to a session.
+        and not client.opens_or_proxies_sessions  # Its connection has moved to a session.
     )
     keep_alive = (
         has_response and conn_id != NULL_ROW_INDEX and not run.connections[conn_id].is_closed
@@ -150,14 +150,14 @@ def record_connection_error(run: RunState, attempt: RequestAttempt) -> None:
     manager_id = run.clients[attempt.client_id].connection_manager_id
     if manager_id != NULL_ROW_INDEX and not attempt.is_connecting:
         pool = run.connection_managers[manager_id]
-        if pool.discards_all_on_error:
-            pool.discarded_at_ps = run.now_ps
+        if pool.discards_all_connections_on_error:
+            pool.connections_discarded_at_ps = run.now_ps
     if attempt.connection_id == NULL_ROW_INDEX:
         return
     conn = run.connections[attempt.connection_id]
     if conn.server_id != NULL_ROW_INDEX and (
         conn.server_socket_state == ServerSocketState.SILENT
-        or (is_stalled(run, conn) and not conn.exceeded_mtu)
+        or (is_waiting_for_tcp_retransmit(run, conn) and not conn.exceeded_mtu)
     ):
         run.servers[conn.server_id].dead_connection_used_at_ps = run.now_ps
 

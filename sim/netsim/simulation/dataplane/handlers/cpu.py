@@ -24,7 +24,7 @@ from netsim.simulation.dataplane.handlers import (
     thread_limit,
 )
 from netsim.simulation.dataplane.handlers.attempt import get_blocked_caller_thread_id
-from netsim.simulation.dataplane.handlers.cancellation import limit_turn_or_cancel_work_ps
+from netsim.simulation.dataplane.handlers.cancellation import check_disconnect_and_limit_run_ps
 from netsim.simulation.dataplane.handlers.opcodes import FIRST_REQUEST_ATTEMPT_OPCODE, Opcode
 from netsim.simulation.dataplane.keys import (
     RandomKeyPurpose,
@@ -55,7 +55,7 @@ def add_softirq_work(run: RunState, node_id: int, core_index: int, cost_ps: int)
     )
     if core.running_thread_id != NULL_ROW_INDEX:
         core.running_thread_stop_at_ps += cost_ps
-    primitives.record_busy_time(run, core.counters_id, start_ps, start_ps + cost_ps)
+    primitives.record_busy_time(run, core.resource_counters_id, start_ps, start_ps + cost_ps)
     return start_ps
 
 
@@ -193,7 +193,7 @@ def wake_thread_on_core(run: RunState, thread_id: int, core_index: int) -> None:
     thread = run.threads[thread_id]
     thread.core_index = core_index
     core_id = run_queue.get_core_id(run, thread.node_id, core_index)
-    primitives.count_arrival_at_resource(run, run.cores[core_id].counters_id)
+    primitives.count_arrival_at_resource(run, run.cores[core_id].resource_counters_id)
     enqueue_thread(run, core_id, thread_id)
 
 
@@ -215,7 +215,7 @@ def try_keep_thread_on_core(run: RunState, thread_id: int) -> bool:
             run, run.threads[core.running_thread_id], core.running_thread_allotted_cpu_ps
         )
         eevdf.enqueue_before_equal_deadlines(run, core, core.running_thread_id)
-    primitives.count_arrival_at_resource(run, core.counters_id)
+    primitives.count_arrival_at_resource(run, core.resource_counters_id)
     eevdf.add_thread_to_mean_vruntime(core, thread)
     eevdf.enqueue_after_equal_deadlines(run, core, thread_id)
     run_next_thread(run, core_id, thread_id)
@@ -232,14 +232,14 @@ def unthrottle_task(run: RunState, server_id: int) -> None:
     server = run.servers[server_id]
     quota, node_id = run.cpu_quotas[server.quota_id], server.node_id
     count, quota.throttled_thread_count = quota.throttled_thread_count, 0
-    threads_per_core = run_queue.compute_even_share_of_threads(run, node_id, count)
+    threads_per_core = run_queue.compute_mean_threads_per_core(run, node_id, count)
     for _ in range(count):  # A thread that is throttled again joins the end of the queue.
         thread_id = run_queue.pop_thread(run, quota.throttled_threads)
         thread = run.threads[thread_id]
         core_id = run_queue.get_core_id(run, node_id, thread.core_index)
         core = run.cores[core_id]
         if has_exited(server.process_epoch):
-            primitives.count_drop_at_resource(run, core.counters_id)
+            primitives.count_drop_at_resource(run, core.resource_counters_id)
             discard_cpu_work(run, thread_id)
         elif (
             core.runnable_thread_count < threads_per_core
@@ -247,7 +247,7 @@ def unthrottle_task(run: RunState, server_id: int) -> None:
         ):
             enqueue_thread(run, core_id, thread_id)
         else:
-            run.resources[core.counters_id].served_count += 1
+            run.resources[core.resource_counters_id].served_count += 1
             wake_thread_on_core(run, thread_id, run_queue.choose_core(run, node_id, NULL_ROW_INDEX))
     start_waiting_threads(run, server_id)
 
@@ -273,11 +273,13 @@ def remove_killed_thread_from_core(run: RunState, core_id: int, thread_id: int) 
     """Remove a killed thread from a core's scheduler and discard its work."""
     core = run.cores[core_id]
     eevdf.remove_thread_from_mean_vruntime(core, run.threads[thread_id])
-    primitives.count_drop_at_resource(run, core.counters_id)
+    primitives.count_drop_at_resource(run, core.resource_counters_id)
     discard_cpu_work(run, thread_id)
 
 
-def belongs_to_killed_process(run: RunState, thread_id: int, node_id: int, server_id: int) -> int:
+def is_thread_of_killed_task_or_node(
+    run: RunState, thread_id: int, node_id: int, server_id: int
+) -> int:
     """Return whether a thread belongs to the task `server_id`, which is being killed.
 
     If `server_id` is `NULL_ROW_INDEX`, the whole node is being killed, and every thread on
@@ -301,12 +303,12 @@ def kill_threads(run: RunState, node_id: int, server_id: int) -> None:
         core_id = run_queue.get_core_id(run, node_id, core_index)
         core = run.cores[core_id]
         thread_id = core.running_thread_id
-        if thread_id != NULL_ROW_INDEX and belongs_to_killed_process(
+        if thread_id != NULL_ROW_INDEX and is_thread_of_killed_task_or_node(
             run, thread_id, node_id, server_id
         ):
             primitives.record_busy_time(
                 run,
-                core.counters_id,
+                core.resource_counters_id,
                 now_ps - eevdf.compute_cpu_time_since_dispatch_ps(run, core),
                 now_ps,
             )
@@ -322,7 +324,7 @@ def kill_threads(run: RunState, node_id: int, server_id: int) -> None:
         for _ in range(waiting):
             thread_id = following
             following = run.threads[thread_id].next_waiting_thread_id
-            if belongs_to_killed_process(run, thread_id, node_id, server_id):
+            if is_thread_of_killed_task_or_node(run, thread_id, node_id, server_id):
                 remove_killed_thread_from_core(run, core_id, thread_id)
             else:
                 eevdf.enqueue_after_equal_deadlines(run, core, thread_id)
@@ -370,7 +372,7 @@ def should_preempt(run: RunState, core: CpuCore, thread_id: int, ran_ps: int) ->
 def preempt_running_thread(run: RunState, core: CpuCore, ran_ps: int) -> None:
     """Interrupt a core's running thread after `ran_ps` of CPU time, and put it in the run queue."""
     thread_id, now_ps = core.running_thread_id, run.now_ps
-    primitives.record_busy_time(run, core.counters_id, now_ps - ran_ps, now_ps)
+    primitives.record_busy_time(run, core.resource_counters_id, now_ps - ran_ps, now_ps)
     cpu_quota.refund_unused_cpu_quota(
         run, run.threads[thread_id], core.running_thread_allotted_cpu_ps - ran_ps
     )
@@ -434,7 +436,7 @@ def run_next_thread(run: RunState, core_id: int, thread_id: int = NULL_ROW_INDEX
             thread.completion_opcode == Opcode.APP_WORK_DONE
             and run.servers[thread.server_id].cancels_on_disconnect
         ):
-            running_thread_allotted_cpu_ps = limit_turn_or_cancel_work_ps(run, thread)
+            running_thread_allotted_cpu_ps = check_disconnect_and_limit_run_ps(run, thread)
         if core.runnable_thread_count > 1:
             running_thread_allotted_cpu_ps = min(
                 running_thread_allotted_cpu_ps, thread.deadline_ps - thread.vruntime_ps
@@ -480,7 +482,7 @@ def try_migrate_starved_thread(run: RunState, core_id: int) -> bool:
     ):
         return False
     preempt_running_thread(run, core, eevdf.compute_cpu_time_since_dispatch_ps(run, core))
-    run.resources[core.counters_id].served_count += 1
+    run.resources[core.resource_counters_id].served_count += 1
     eevdf.dequeue_thread(run, core, thread_id)
     eevdf.put_to_sleep(core, thread)
     run_next_thread(run, core_id)
@@ -509,7 +511,7 @@ def handle_running_thread_stop(run: RunState, core_id: int, scheduling_decision_
     thread_id = core.running_thread_id
     thread = run.threads[thread_id]
     primitives.record_busy_time(
-        run, core.counters_id, now_ps - core.running_thread_allotted_cpu_ps, now_ps
+        run, core.resource_counters_id, now_ps - core.running_thread_allotted_cpu_ps, now_ps
     )
     is_slice_used = thread.vruntime_ps + core.running_thread_allotted_cpu_ps >= thread.deadline_ps
     run_queue.record_cpu_usage(run, core, thread_id, core.running_thread_allotted_cpu_ps)
@@ -524,10 +526,14 @@ def handle_running_thread_stop(run: RunState, core_id: int, scheduling_decision_
         now_ps,
     )
     run_next_thread(run, core_id)
-    cost_ps, started_ps, counters_id = thread.work_ps, thread.work_started_ps, core.counters_id
+    cost_ps, started_ps, resource_counters_id = (
+        thread.work_ps,
+        thread.work_started_ps,
+        core.resource_counters_id,
+    )
     wait_ps = now_ps - started_ps - cost_ps
-    primitives.record_queueing_delay(run, counters_id, started_ps, wait_ps)
-    run.resources[counters_id].served_count += 1
+    primitives.record_queueing_delay(run, resource_counters_id, started_ps, wait_ps)
+    run.resources[resource_counters_id].served_count += 1
     run.handled_resource_event_count += 1
     if thread_limit.applies_to(run, thread):
         thread_limit.release(run, thread)
@@ -554,10 +560,8 @@ def end_attempt_with_deferred_outcome(run: RunState, attempt_id: int, thread_id:
     """
     attempt = run.attempts[attempt_id]
     if (
-        attempt.outcome_awaiting_caller_thread != UNSET
+        attempt.deferred_outcome != UNSET
         and get_blocked_caller_thread_id(run, attempt_id) == thread_id
     ):
-        primitives.push_operation(
-            run, Opcode.END_ATTEMPT, attempt_id, attempt.outcome_awaiting_caller_thread
-        )
-        attempt.outcome_awaiting_caller_thread = UNSET
+        primitives.push_operation(run, Opcode.END_ATTEMPT, attempt_id, attempt.deferred_outcome)
+        attempt.deferred_outcome = UNSET

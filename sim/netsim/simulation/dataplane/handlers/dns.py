@@ -5,7 +5,7 @@ from netsim.core.jit.records import NULL_ROW_INDEX
 from netsim.network.linux.conntrack.layout import conntrack_state_at
 from netsim.network.linux.conntrack.names import (
     count_dns_records,
-    find_nth_dns_record,
+    find_backend_of_nth_dns_record,
     has_vip_record,
 )
 from netsim.results.records.latency_components import LatencyComponent
@@ -168,12 +168,12 @@ def reserve_upstream_dns_query_slot(
     queries_ahead = max(0, limits.forwarded_dns_query_count + 1 - dns_cost.max_forwarded_queries)
     wait_ps = queries_ahead * upstream_ps // dns_cost.max_forwarded_queries
     if wait_ps > dns_cost.max_upstream_queue_wait_ps:
-        run.attempts[attempt_id].is_query_refused = 1
+        run.attempts[attempt_id].is_dns_query_refused = 1
         return add_cpu_time_to_latency(
             run, attempt_id, LatencyComponent.DNS_RETRY, dns_cost.max_upstream_queue_wait_ps
         )
     limits.forwarded_dns_query_count += 1
-    run.attempts[attempt_id].is_query_forwarded = 1
+    run.attempts[attempt_id].is_dns_query_forwarded = 1
     return add_cpu_time_to_latency(run, attempt_id, LatencyComponent.DNS_RETRY, wait_ps)
 
 
@@ -184,8 +184,8 @@ def pick_service_with_shared_name(run: RunState, client: ClientRow, key: int) ->
     one for each task. It is stored in `client`. `key` seeds the draws.
     """
     chosen_id, total = client.client_row_id_after_next_dns_lookup, 0
-    for index in range(client.shared_name_row_count):
-        row_id = run.int_lists[client.shared_name_rows_offset + index]
+    for index in range(client.same_dns_name_service_count):
+        row_id = run.int_lists[client.same_dns_name_clients_offset + index]
         client.client_row_id_after_next_dns_lookup = row_id
         count = count_dns_answer_addresses(run, client)
         total += count
@@ -200,7 +200,7 @@ def pick_dns_address(run: RunState, attempt_id: int) -> bool:
     Return False if the answer contains no addresses.
     """
     attempt, client = run.attempts[attempt_id], get_sending_client(run, attempt_id)
-    if client.shared_name_row_count:
+    if client.same_dns_name_service_count:
         pick_service_with_shared_name(run, client, attempt.entity_key)
     client.client_row_id_for_current_network = client.client_row_id_after_next_dns_lookup
     network_row = run.clients[client.client_row_id_for_current_network]
@@ -217,7 +217,7 @@ def pick_dns_address(run: RunState, attempt_id: int) -> bool:
                     attempt_id,
                     index,
                 )
-            index = find_nth_dns_record(
+            index = find_backend_of_nth_dns_record(
                 conntrack_state_at(run.conntrack_tables_address),
                 network_row.dns_address_list_id,
                 index,

@@ -67,13 +67,15 @@ def handle_health_check_op(run: RunState, op: int, check_id: int, worker_id: int
         return
     if op == Opcode.HEALTH_CHECK_TIMER and check.timer_at_ps == run.now_ps:
         if check.step == HealthCheckStep.INTERVAL:
-            start_exec(run, check_id)
+            start_health_check_exec(run, check_id)
         else:
             finish_check(run, check_id, has_passed=False)
     elif op == Opcode.HEALTH_CHECK_EXEC_DONE and check.step == HealthCheckStep.EXEC:
         start_timer(run, check_id, HealthCheckStep.COMMAND, check.timeout_ps)
         done = Opcode.HEALTH_CHECK_COMMAND_DONE
-        run_unless_busy(run, check.command_thread_id, check.command_cpu_ps, done, check_id)
+        start_check_cpu_work_if_idle(
+            run, check.command_thread_id, check.command_cpu_ps, done, check_id
+        )
     elif op == Opcode.HEALTH_CHECK_COMMAND_DONE and check.step == HealthCheckStep.COMMAND:
         if check.calls_service:
             send_request_to_task(run, check_id)
@@ -88,7 +90,7 @@ def handle_health_check_op(run: RunState, op: int, check_id: int, worker_id: int
             finish_check(run, check_id, has_passed=True)
 
 
-def start_exec(run: RunState, check_id: int) -> None:
+def start_health_check_exec(run: RunState, check_id: int) -> None:
     """Begin a health check with the CPU work that dockerd, containerd and runc need to launch it.
 
     This work runs on the task's node, and does not count toward the task's CPU limit.
@@ -103,10 +105,12 @@ def start_exec(run: RunState, check_id: int) -> None:
         )
     check.step, check.timer_at_ps = HealthCheckStep.EXEC, NEVER
     done = Opcode.HEALTH_CHECK_EXEC_DONE
-    run_unless_busy(run, check.exec_thread_id, check.exec_cpu_ps, done, check_id)
+    start_check_cpu_work_if_idle(run, check.exec_thread_id, check.exec_cpu_ps, done, check_id)
 
 
-def run_unless_busy(run: RunState, thread_id: int, cost_ps: int, op: int, check_id: int) -> None:
+def start_check_cpu_work_if_idle(
+    run: RunState, thread_id: int, cost_ps: int, op: int, check_id: int
+) -> None:
     """Start `cost_ps` of CPU work for a health check on a thread, unless the thread is busy.
 
     The handler for the `Opcode` `op` runs when the work is done. A busy thread is still working for
@@ -124,7 +128,7 @@ def send_request_to_task(run: RunState, check_id: int) -> None:
     check = run.health_checks[check_id]
     server = run.servers[check.server_id]
     check.step = HealthCheckStep.REQUEST
-    primitives.count_arrival_at_resource(run, server.counters_id)
+    primitives.count_arrival_at_resource(run, server.resource_counters_id)
     worker_id = take_idle_worker(run, check.server_id)
     if worker_id == NULL_ROW_INDEX:
         op = Opcode.START_HEALTH_CHECK_REQUEST

@@ -1,7 +1,7 @@
 """Attributes every picosecond of a request's latency to exactly one latency component.
 
 This takes about a quarter of the event loop's time, so a busy run does it for only a sample of its
-requests. The breakdown of a request with `skips_breakdown` holds arbitrary values.
+requests. The breakdown of a request with `skips_latency_breakdown` holds arbitrary values.
 """
 
 from netsim.core.jit.compiled import always_inline
@@ -19,7 +19,7 @@ def add_elapsed_time_to_latency(run: RunState, attempt_id: int, component: int) 
     attempt = run.attempts[attempt_id]
     now_ps = run.now_ps
     if now_ps > attempt.latency_recorded_until_ps:
-        if not attempt.skips_breakdown:
+        if not attempt.skips_latency_breakdown:
             elapsed_ps = now_ps - attempt.latency_recorded_until_ps
             run.attempt_breakdowns[attempt_id][component] += elapsed_ps
         attempt.latency_recorded_until_ps = now_ps
@@ -51,7 +51,7 @@ def merge_latency_breakdown(
     `owner` is the request or attempt that `breakdown` belongs to. Any time since its last update
     that `source` does not explain is added to the cause `rest_component`.
     """
-    if not owner.skips_breakdown:
+    if not owner.skips_latency_breakdown:
         total_ps = 0
         for component in range(COMPONENT_COUNT):
             time_ps = source[component]
@@ -67,7 +67,7 @@ def add_cpu_wait_to_latency(run: RunState, attempt_id: int) -> None:
     The wait is the elapsed time minus the CPU time, and becomes part of the request's latency.
     """
     attempt, now_ps = run.attempts[attempt_id], run.now_ps
-    if not attempt.skips_breakdown:
+    if not attempt.skips_latency_breakdown:
         run.attempt_breakdowns[attempt_id][LatencyComponent.QUEUE_CPU] += (
             now_ps - attempt.latency_recorded_until_ps - attempt.pending_cpu_work_ps
         )
@@ -81,7 +81,7 @@ def add_cpu_time_to_latency(run: RunState, attempt_id: int, component: int, time
     `component` is a `LatencyComponent`, such as TLS. Return `time_ps`, so that callers can sum it.
     """
     attempt = run.attempts[attempt_id]
-    if not attempt.skips_breakdown:
+    if not attempt.skips_latency_breakdown:
         run.attempt_breakdowns[attempt_id][component] += time_ps
     attempt.pending_cpu_work_ps += time_ps
     return time_ps

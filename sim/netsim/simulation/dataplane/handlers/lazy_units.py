@@ -27,7 +27,7 @@ from netsim.simulation.dataplane.handlers.bulk import (
 )
 from netsim.simulation.dataplane.handlers.link_faults import (
     is_entering_node_without_floating_vip,
-    reset_or_drop_misdirected_skb,
+    reset_or_drop_skb_after_vip_move,
     transmit_with_faults,
 )
 from netsim.simulation.dataplane.handlers.opcodes import Opcode, RequestDecision
@@ -72,7 +72,7 @@ def run_transmit_with_link_faults(
     if run.floating_vip_node_id != NO_FLOATING_VIP and is_entering_node_without_floating_vip(
         run, skb_id
     ):
-        return reset_or_drop_misdirected_skb(run, skb_id)
+        return reset_or_drop_skb_after_vip_move(run, skb_id)
     return transmit_with_faults(run, skb_id, hop_id)
 
 
@@ -161,14 +161,14 @@ def dispatch_session_operation(
     if op == Opcode.SESSION_TIMER:
         sessions.handle_timer(run, session_id=operated_on_row_id)
     elif op == Opcode.END_ATTEMPT:
-        sessions.keep_connection(run, attempt_id=operated_on_row_id, outcome=outcome)
+        sessions.move_connection_to_session(run, attempt_id=operated_on_row_id, outcome=outcome)
     else:
-        sessions.finish_connecting(run, request_id=operated_on_row_id, outcome=outcome)
+        sessions.finish_session_connect_attempt(run, request_id=operated_on_row_id, outcome=outcome)
     return 0
 
 
 @LazilyCompiledFunction
-def run_health_check_op(
+def dispatch_health_check_event(
     memory: MemoryBlockReference, op: int, check_id: int, worker_id: int
 ) -> int:
     """Advance a Docker health check after the event with the `Opcode` `op`, such as a timeout.
@@ -218,7 +218,7 @@ ALL_LAZILY_COMPILED_HANDLERS = (
     dispatch_udp_operation,
     run_transmit_with_link_faults,
     dispatch_per_request_decision,
-    run_health_check_op,
+    dispatch_health_check_event,
     dispatch_connection_manager_operation,
     run_prefetch,
     *LAZILY_COMPILED_IPVS_SCHEDULERS,
@@ -252,7 +252,7 @@ def select_lazy_handlers_needed_at_start(scenario: Scenario) -> dict[str, Lazily
         (
             "connection_manager_handler_address",
             dispatch_connection_manager_operation,
-            any(caller.connection.needs_manager for _, caller in iter_callers(scenario)),
+            any(caller.connection.needs_connection_manager for _, caller in iter_callers(scenario)),
         ),
         (
             "prefetch_handler_address",
@@ -277,7 +277,7 @@ def list_lazy_handlers_to_precompile(scenario: Scenario) -> list[LazilyCompiledF
     ) and scenario.workloads:
         units.append(run_transmit_with_link_faults)
     if any(service.enabled_healthcheck for service in scenario.services.values()):
-        units.append(run_health_check_op)
+        units.append(dispatch_health_check_event)
     for scheduler in {service.ipvs.scheduler for service in scenario.services.values()} & set(
         dispatch.SCHEDULER_NAMES
     ):

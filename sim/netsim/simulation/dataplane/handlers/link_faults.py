@@ -86,7 +86,7 @@ def is_external_skb_entering_first_node(run: RunState, skb_id: int) -> bool:
     return True
 
 
-def reset_or_drop_misdirected_skb(run: RunState, skb_id: int) -> int:
+def reset_or_drop_skb_after_vip_move(run: RunState, skb_id: int) -> int:
     """Discard a packet for a node that has lost the swarm's floating (VRRP) address.
 
     If another node has the address, it does not know the connection, and its RST reaches the client
@@ -115,7 +115,7 @@ def reset_or_drop_misdirected_skb(run: RunState, skb_id: int) -> int:
 def can_cross_link(run: RunState, skb_id: int) -> bool:
     """Return whether an skb's next link is up, and no partition or drop rule stops the skb."""
     link = run.links[get_next_link_id(run, skb_id)]
-    origin = find_origin_node(run, skb_id) if link.filters_by_sender else NULL_ROW_INDEX
+    origin = find_origin_node(run, skb_id) if link.has_partition_or_drop_rules else NULL_ROW_INDEX
     if link.is_down or origin < 0:
         return not link.is_down
     traffic_kind = get_next_hop(run, run.skbs[skb_id]).traffic_kind
@@ -134,9 +134,9 @@ def transmit_with_faults(run: RunState, skb_id: int, hop_id: int) -> int:
     link_id = get_next_link_id(run, skb_id)
     if not can_cross_link(run, skb_id):
         run.handled_resource_event_count += 1
-        count_arrival_at_resource(run, run.links[link_id].counters_id)
+        count_arrival_at_resource(run, run.links[link_id].resource_counters_id)
         dequeue_transmitted_skbs(run, link_id)
-        count_drop_at_resource(run, run.links[link_id].counters_id)
+        count_drop_at_resource(run, run.links[link_id].resource_counters_id)
         return DropCause.SILENT
     if run.path_mtu_cache_size and run.hops[hop_id].traffic_kind & TrafficKind.ICMP:
         cause = discover_path_mtu(run, skb_id, hop_id, run.links[link_id].node_id)
@@ -171,7 +171,9 @@ def maybe_reset_on_late_duplicate_packet(run: RunState, skb_id: int, node_id: in
     if (
         conn.is_closed
         or conn.flow_id < 0
-        or tracked_flow_at(conntrack_state_at(run.conntrack_tables_address), conn.flow_id).nat_space
+        or tracked_flow_at(
+            conntrack_state_at(run.conntrack_tables_address), conn.flow_id
+        ).nat_port_pool_id
         == 0
     ):
         return

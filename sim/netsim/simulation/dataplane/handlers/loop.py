@@ -171,8 +171,8 @@ def dispatch_request_step(
         True normally, or False if the packets' route to the backend has not been computed yet.
         The event loop then pauses until the route is built, and handles the same event again.
     """
-    if run.request_observer_address:
-        call_at(run.request_observer_address, run, op, attempt_id, first_operand)
+    if run.request_tracer_callback_address:
+        call_at(run.request_tracer_callback_address, run, op, attempt_id, first_operand)
     if op == Opcode.SEND_OR_CONNECT_ON_POOL_SLOT:
         return send_or_connect_on_pool_slot(run, attempt_id, slot_id=first_operand)
     if (
@@ -361,7 +361,7 @@ def dispatch_infrequent_event(
     elif op == Opcode.SESSION_TIMER:
         call_at(run.session_handler_address, run, op, operated_on_row_id, 0)
     elif op >= Opcode.HEALTH_CHECK_TIMER and op <= Opcode.HEALTH_CHECK_REQUEST_DONE:
-        call_at(run.health_check_code_address, run, op, operated_on_row_id, first_operand)
+        call_at(run.health_check_handler_address, run, op, operated_on_row_id, first_operand)
 
 
 def deliver_skb(run: RunState, skb_id: int) -> None:

@@ -58,7 +58,7 @@ def append_message(run: RunState, queue: MessageQueue) -> None:
 
 def increment_queue_depth(run: RunState, queue: MessageQueue) -> None:
     """Add one to a message queue's length, and update its arrival count and peak length."""
-    primitives.count_arrival_at_resource(run, queue.counters_id)
+    primitives.count_arrival_at_resource(run, queue.resource_counters_id)
     queue.depth += 1
     queue.peak_depth = max(queue.peak_depth, queue.depth * primitives.is_in_measured_period(run))
 
@@ -67,8 +67,8 @@ def drop_oldest_message(run: RunState, queue: MessageQueue) -> None:
     """Discard the oldest message of a queue."""
     published_at_ps, _, _ = primitives.pop_linked_queue_front(run, queue.messages)
     queue.depth -= 1
-    primitives.record_busy_time(run, queue.counters_id, published_at_ps, run.now_ps)
-    primitives.count_drop_at_resource(run, queue.counters_id)
+    primitives.record_busy_time(run, queue.resource_counters_id, published_at_ps, run.now_ps)
+    primitives.count_drop_at_resource(run, queue.resource_counters_id)
 
 
 def try_unblock_publisher_or_deliver(run: RunState, queue_id: int) -> bool:
@@ -98,7 +98,7 @@ def pick_free_consumer(run: RunState, queue: MessageQueue) -> int:
     """
     for step in range(queue.consumer_count):
         index = (queue.next_consumer_index + step) % queue.consumer_count
-        client_id = run.int_lists[queue.consumer_list_offset + index]
+        client_id = run.int_lists[queue.consumer_client_ids_offset + index]
         client = run.clients[client_id]
         if (
             client.free_consumer_workers + client.free_prefetch_slots > 0
@@ -124,8 +124,8 @@ def deliver_message(run: RunState, queue_id: int, client_id: int) -> None:
         run, queue.messages
     )
     queue.depth -= 1
-    run.resources[queue.counters_id].served_count += 1
-    primitives.record_busy_time(run, queue.counters_id, published_at_ps, run.now_ps)
+    run.resources[queue.resource_counters_id].served_count += 1
+    primitives.record_busy_time(run, queue.resource_counters_id, published_at_ps, run.now_ps)
     if client.free_consumer_workers > 0:
         start_job(run, client_id, published_at_ps, number, redelivery_count, run.now_ps)
     else:
@@ -154,7 +154,7 @@ def start_job(
     if primitives.is_in_measured_period(run):
         queue.max_wait_ps = max(queue.max_wait_ps, run.now_ps - published_at_ps)
     primitives.record_queueing_delay(
-        run, queue.counters_id, published_at_ps, run.now_ps - published_at_ps
+        run, queue.resource_counters_id, published_at_ps, run.now_ps - published_at_ps
     )
     key = derive_key(
         derive_key(queue.entity_key, RandomKeyPurpose.MESSAGE, message_number),
@@ -219,7 +219,9 @@ def requeue_message(
 
 
 @entry_point
-def return_message(run: RunState, queue_id: int, published_at_ps: int, message_number: int) -> None:
+def requeue_unacked_message(
+    run: RunState, queue_id: int, published_at_ps: int, message_number: int
+) -> None:
     """Put a consumer's unacknowledged message at the front of its queue for redelivery."""
     requeue_message(run, run.message_queues[queue_id], published_at_ps, message_number, 1)
 

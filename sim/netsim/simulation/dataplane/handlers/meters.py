@@ -40,7 +40,9 @@ def write_link_queue_samples(run: RunState, wire_bytes: int, samples: Int64Array
         link = run.links[link_id]
         samples[link_id, 0] = max(0, get_earliest_new_flow_send_time_ps(run, link_id) - run.now_ps)
         samples[link_id, 1] = is_buffer_full(run, link, wire_bytes) or is_tx_ring_full(link, 1)
-        samples[link_id, 2] = run.resources[link.counters_id].sent_bytes - link.backlog_bytes
+        samples[link_id, 2] = (
+            run.resources[link.resource_counters_id].sent_bytes - link.backlog_bytes
+        )
 
 
 @entry_point
@@ -52,7 +54,7 @@ def write_core_usage_samples(run: RunState, samples: Int64Array) -> None:
     """
     for core_id in range(run.cores.rows):
         core = run.cores[core_id]
-        resource = run.resources[core.counters_id]
+        resource = run.resources[core.resource_counters_id]
         ran_ps = compute_cpu_time_since_dispatch_ps(run, core)
         completion_opcode = (
             run.threads[core.running_thread_id].completion_opcode
@@ -83,7 +85,7 @@ def update_utilization_counters_to_now(run: RunState) -> None:
         core = run.cores[core_id]
         record_busy_time(
             run,
-            core.counters_id,
+            core.resource_counters_id,
             run.now_ps - compute_cpu_time_since_dispatch_ps(run, core),
             run.now_ps,
         )
@@ -92,7 +94,7 @@ def update_utilization_counters_to_now(run: RunState) -> None:
         worker_id = server.newest_worker_id
         while worker_id != NULL_ROW_INDEX:
             record_busy_time(
-                run, server.counters_id, run.workers[worker_id].busy_since_ps, run.now_ps
+                run, server.resource_counters_id, run.workers[worker_id].busy_since_ps, run.now_ps
             )
             worker_id = run.workers[worker_id].previously_created_worker_id
     flush_busy_time_to_time_series(run)

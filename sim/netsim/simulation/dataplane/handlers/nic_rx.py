@@ -60,7 +60,7 @@ def count_other_softirq_cores(run: RunState, node_id: int, core_index: int) -> i
 
 def dequeue_processed_skbs(run: RunState, ring: ReceiveRing) -> None:
     """Remove already processed packets from a NIC receive ring, which frees their space."""
-    resource = run.resources[ring.counters_id]
+    resource = run.resources[ring.resource_counters_id]
     while (
         ring.waiting_skbs.head != NULL_ROW_INDEX
         and run.queue_entries[ring.waiting_skbs.head].first <= run.now_ps
@@ -97,7 +97,7 @@ def raise_interrupt_and_get_cost_ps(
     now_ps = run.now_ps
     if (
         get_core(run, node_id, core_index).softirq_until_ps > now_ps
-        or now_ps < ring.last_interrupt_ps + ring.moderation_ps
+        or now_ps < ring.last_interrupt_ps + ring.interrupt_moderation_ps
     ):
         return 0
     ring.last_interrupt_ps = now_ps
@@ -148,7 +148,7 @@ def compute_unmerged_gro_extra_cost_ps(
                     flows = min(flows, count_flows_in_next_poll(run, ring, skb.flow_hash))
             else:
                 per_skb_ps += hop.interrupt_ps
-            merge_window_ps = max(ring.moderation_ps, backlog_ps)
+            merge_window_ps = max(ring.interrupt_moderation_ps, backlog_ps)
             packets_per_skb = count_merged_packets(
                 run.napi_budget_packets,
                 skb.interleaving >> INTERLEAVED_FLOW_COUNT_BITS,
@@ -179,16 +179,16 @@ def receive_skb(run: RunState, skb_id: int, hop: HopRow) -> bool:
             + select_rps_core(skb.flow_hash, node.core_count)
         ]
         ring_slots = 1 if hop.rps_mode == 1 else packets
-    counters_id = ring.counters_id
-    count_arrival_at_resource(run, counters_id)
+    resource_counters_id = ring.resource_counters_id
+    count_arrival_at_resource(run, resource_counters_id)
     dequeue_processed_skbs(run, ring)
     if payload_bytes > hop.max_payload_bytes:  # Its packets exceed the NIC's MTU.
         if skb.kind == PacketKind.DATA:
             run.connections[run.transfers[skb.owner_id].connection_id].exceeded_mtu = 1
-        count_drop_at_resource(run, counters_id)
+        count_drop_at_resource(run, resource_counters_id)
         return False
     if ring.backlog_packets > 0 and ring.backlog_packets + ring_slots > ring.size_packets:
-        count_drop_at_resource(run, counters_id)
+        count_drop_at_resource(run, resource_counters_id)
         return False
     merged_packets = (
         packets if payload_bytes else 1
@@ -223,8 +223,8 @@ def receive_skb(run: RunState, skb_id: int, hop: HopRow) -> bool:
     )
     ring.backlog_packets += ring_slots
     add_skb_to_hop_traffic_counters(run, hop, skb)
-    record_busy_time(run, counters_id, start_ps, start_ps + cost_ps)
-    record_queueing_delay(run, counters_id, now_ps, start_ps - now_ps)
+    record_busy_time(run, resource_counters_id, start_ps, start_ps + cost_ps)
+    record_queueing_delay(run, resource_counters_id, now_ps, start_ps - now_ps)
     if skb.accounting:
         add_elapsed_time_to_skb_latency(run, skb_id, LatencyComponent.QUEUE_NIC_RX, start_ps)
         add_hop_processing_to_skb_latency(run, skb_id, hop, start_ps, extra_ps, other_cores)

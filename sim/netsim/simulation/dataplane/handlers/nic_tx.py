@@ -9,7 +9,7 @@ from netsim.core.jit.compiled import always_inline
 from netsim.core.jit.records import NULL_ROW_INDEX, view_as_int64_array
 from netsim.network.linux import shaping
 from netsim.network.linux.gro import (
-    FLOW_COUNTING_BUCKETS,
+    CONCURRENT_FLOW_HASH_BUCKETS,
     hash_to_concurrent_flow_bucket,
 )
 from netsim.network.linux.qdisc import select_flow_queue
@@ -71,7 +71,7 @@ def dequeue_transmitted_skbs(run: RunState, link_id: int) -> None:
         link.backlog_packets = 0
         link.newest_skb_packet_count = 0
         served += 1
-    run.resources[link.counters_id].served_count += served
+    run.resources[link.resource_counters_id].served_count += served
     if link.feature_flags & tables.HAS_SHARED_BUFFER:
         run.switch_buffers[link.switch_buffer_id].used_bytes += link.backlog_bytes - previous_bytes
 
@@ -177,8 +177,8 @@ def drop_tail_packets(run: RunState, skb: Skb, link: LinkTransmitQueue, overhead
     )
     if 0 < fitting_packets < packets:
         shrink_skb_by_packets(skb, packets - fitting_packets, mss_bytes)
-        count_arrival_at_resource(run, link.counters_id)
-        count_drop_at_resource(run, link.counters_id)
+        count_arrival_at_resource(run, link.resource_counters_id)
+        count_drop_at_resource(run, link.resource_counters_id)
     return packets - fitting_packets
 
 
@@ -199,7 +199,7 @@ def record_flows_sharing_link_in_skb(
     """
     departures_ps, flows = run.flow_departures_ps[link.flow_departure_times_id], 0
     departures_ps[hash_to_concurrent_flow_bucket(skb.flow_hash)] = until_ps
-    for slot in range(FLOW_COUNTING_BUCKETS):
+    for slot in range(CONCURRENT_FLOW_HASH_BUCKETS):
         flows += departures_ps[slot] > run.now_ps
     flows = min(flows, link.max_interleaved_flows)
     skb.interleaving = max(
@@ -232,12 +232,14 @@ def send_sparse_flow_skb_ahead_of_backlog(
     The fq_codel queueing discipline gives such flows priority. Sending starts at the time
     `start_ps` and takes `transmit_ps`, and the link stays busy for that much longer.
     """
-    counters_id = link.counters_id
-    record_busy_time(run, counters_id, link.busy_until_ps, link.busy_until_ps + transmit_ps)
-    record_queueing_delay(run, counters_id, run.now_ps, start_ps - run.now_ps)
+    resource_counters_id = link.resource_counters_id
+    record_busy_time(
+        run, resource_counters_id, link.busy_until_ps, link.busy_until_ps + transmit_ps
+    )
+    record_queueing_delay(run, resource_counters_id, run.now_ps, start_ps - run.now_ps)
     link.fq_codel_new_flows_sent_at_ps = start_ps + transmit_ps
     link.busy_until_ps += transmit_ps
-    run.resources[counters_id].served_count += 1
+    run.resources[resource_counters_id].served_count += 1
 
 
 def transmit_skb_over_link(run: RunState, skb_id: int, hop_id: int, loss_probability: int) -> int:
@@ -274,8 +276,8 @@ def enqueue_at_link(
     now_ps, packets = run.now_ps, skb.packet_count
     link_id = select_link_id(run, skb_id, hop)
     link = run.links[link_id]
-    counters_id = link.counters_id
-    count_arrival_at_resource(run, counters_id)
+    resource_counters_id = link.resource_counters_id
+    count_arrival_at_resource(run, resource_counters_id)
     dequeue_transmitted_skbs(run, link_id)
     fragments = count_fragments_per_packet(skb, hop)
     overhead_bytes = hop.overhead_bytes + (fragments - 1) * FRAGMENT_OVERHEAD_BYTES
@@ -295,7 +297,7 @@ def enqueue_at_link(
         packets = skb.packet_count
         wire_bytes = max(skb.payload_bytes + packets * overhead_bytes, MIN_FRAME_BYTES * packets)
     if is_overflow or is_ring_overflow:
-        count_drop_at_resource(run, counters_id)
+        count_drop_at_resource(run, resource_counters_id)
         return DropCause.RESOURCE, 0, 0
     # Sizes repeat, and the division costs as much as the rest of this function.
     if wire_bytes != link.last_skb_wire_bytes:
@@ -344,8 +346,10 @@ def enqueue_at_link(
             skb.last_packet_arrival_ps
             + shaping.compute_last_packet_transmit_ps(transmit_ps, first_packet_ps, packets),
         )
-        record_busy_time(run, counters_id, start_ps, start_ps + credit_wait_ps + transmit_ps)
-        record_queueing_delay(run, counters_id, now_ps, start_ps - now_ps)
+        record_busy_time(
+            run, resource_counters_id, start_ps, start_ps + credit_wait_ps + transmit_ps
+        )
+        record_queueing_delay(run, resource_counters_id, now_ps, start_ps - now_ps)
         if link.newest_skb_packet_count:
             append_queue_entry(
                 run,
@@ -363,7 +367,7 @@ def enqueue_at_link(
             run.switch_buffers[link.switch_buffer_id].used_bytes += wire_bytes
     if flow_queue_cell > 0:
         memory[flow_queue_cell] = finish_ps
-    resource = run.resources[counters_id]
+    resource = run.resources[resource_counters_id]
     if 0 <= start_ps < run.duration_ps:
         resource.sent_bytes += wire_bytes
         resource.sent_packet_count += packets * fragments

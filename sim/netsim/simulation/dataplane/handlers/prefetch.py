@@ -140,7 +140,7 @@ def prefetch_packet_route_rows(run: RunState, step: int, row_id: int) -> None:
                 else PrefetchRowKind.NEXT_HOP,
                 operated_on_row_id if op == Opcode.SKB_DELIVERED else row_id,
             )
-            if not run.breakdown_sample_mask:
+            if not run.latency_breakdown_sampling_mask:
                 prefetch(run.skb_breakdowns[operated_on_row_id], CACHE_LINES_PER_LATENCY_BREAKDOWN)
             prefetch(run.hops[event.first_operand], 2)
         elif op == Opcode.RUNNING_THREAD_STOP:
@@ -181,14 +181,14 @@ def prefetch_packet_route_rows(run: RunState, step: int, row_id: int) -> None:
         core_id = node.first_core_id + min(queue, node.core_count - 1)  # Usually the right core.
         prefetch_row(run, run.cores[core_id], 1, PrefetchRowKind.CORE, core_id)
     elif step == PrefetchRowKind.RING:
-        prefetch(run.resources[run.rings[row_id].counters_id], 1)
+        prefetch(run.resources[run.rings[row_id].resource_counters_id], 1)
         prefetch(run.queue_entries[run.rings[row_id].waiting_skbs.head], 1)
     else:
         prefetch(
             run.resources[
-                run.links[row_id].counters_id
+                run.links[row_id].resource_counters_id
                 if step == PrefetchRowKind.LINK
-                else run.cores[row_id].counters_id
+                else run.cores[row_id].resource_counters_id
             ],
             1,
         )
@@ -209,7 +209,7 @@ def prefetch_attempt_rows(run: RunState, step: int, row_id: int, op: int) -> Non
             PrefetchRowKind.BUSY_THREAD,
             run.cores[row_id].running_thread_id,
         )
-        prefetch(run.resources[run.cores[row_id].counters_id], 2)
+        prefetch(run.resources[run.cores[row_id].resource_counters_id], 2)
     elif (
         step == PrefetchRowKind.BUSY_THREAD
         and run.threads[row_id].completion_opcode >= FIRST_REQUEST_ATTEMPT_OPCODE
@@ -240,7 +240,7 @@ def prefetch_attempt_rows(run: RunState, step: int, row_id: int, op: int) -> Non
         prefetch_row(run, run.attempts[attempt_id], 3, PrefetchRowKind.ATTEMPT, attempt_id, op)
     elif step == PrefetchRowKind.ATTEMPT:
         attempt = run.attempts[row_id]
-        if not attempt.skips_breakdown:
+        if not attempt.skips_latency_breakdown:
             prefetch(run.attempt_breakdowns[row_id], CACHE_LINES_PER_LATENCY_BREAKDOWN)
         prefetch(run.clients[attempt.client_id], 3)
         prefetch_connection_and_cwnd(run, attempt.connection_id, op)
@@ -265,7 +265,7 @@ def prefetch_attempt_rows(run: RunState, step: int, row_id: int, op: int) -> Non
             Opcode.DOWNSTREAM_CALLS_FINISHED,
         )
         is_breakdown_needed = parent < 0 or op == Opcode.RESPONSE_READ_DONE
-        if is_breakdown_needed and not run.requests[row_id].skips_breakdown:
+        if is_breakdown_needed and not run.requests[row_id].skips_latency_breakdown:
             prefetch(run.request_breakdowns[row_id], CACHE_LINES_PER_LATENCY_BREAKDOWN)
     elif step == PrefetchRowKind.CALLER:
         prefetch_row(
@@ -363,7 +363,7 @@ def prefetch_connection_rows(run: RunState, step: int, row_id: int, op: int) -> 
     elif step == PrefetchRowKind.SERVER:
         server = run.servers[row_id]
         work = run.url_route_handlers[run.servers[row_id].first_url_route_handler_id]
-        prefetch(run.resources[server.counters_id], 1)
+        prefetch(run.resources[server.resource_counters_id], 1)
         prefetch_row(
             run,
             run.workers[server.first_idle_worker_id],

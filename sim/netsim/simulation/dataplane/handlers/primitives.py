@@ -261,32 +261,33 @@ def is_in_measured_period(run: RunState) -> bool:
     return 0 <= run.now_ps < run.duration_ps
 
 
-def record_busy_time(run: RunState, counters_id: int, start_ps: int, end_ps: int) -> None:
+def record_busy_time(run: RunState, resource_counters_id: int, start_ps: int, end_ps: int) -> None:
     """Record that a resource, such as a core or link, is busy from `start_ps` to `end_ps`.
 
-    `counters_id` identifies the resource. Time in the warm-up or after the run's end is left out.
+    `resource_counters_id` identifies the resource. Time in the warm-up or after the run's end is
+    left out.
     """
     start_ps = max(start_ps, 0)
     end_ps = min(end_ps, run.duration_ps)
     if end_ps <= start_ps:
         return
-    run.resources[counters_id].busy_ps += end_ps - start_ps
+    run.resources[resource_counters_id].busy_ps += end_ps - start_ps
     if start_ps < run.timeline_slice_start_ps or end_ps > run.timeline_slice_end_ps:
-        spread_busy_time_over_time_slices(run, counters_id, start_ps, end_ps, 1)
+        spread_busy_time_over_time_slices(run, resource_counters_id, start_ps, end_ps, 1)
 
 
 def spread_busy_time_over_time_slices(
-    run: RunState, counters_id: int, start_ps: int, end_ps: int, sign: int
+    run: RunState, resource_counters_id: int, start_ps: int, end_ps: int, sign: int
 ) -> None:
     """Add an interval in which a resource was busy to its utilization time series.
 
     The interval is split among the time slices that it overlaps. If `sign` is -1, it is subtracted
     instead.
     """
-    run.resources[counters_id].busy_ps_already_in_time_series += sign * (end_ps - start_ps)
+    run.resources[resource_counters_id].busy_ps_already_in_time_series += sign * (end_ps - start_ps)
     slice_ps, busy_ps = (
         run.slice_ps,
-        run.busy_ps_by_time_slice[counters_id * run.timeline_slice_count],
+        run.busy_ps_by_time_slice[resource_counters_id * run.timeline_slice_count],
     )
     for slice_index in range(start_ps // slice_ps, (end_ps - 1) // slice_ps + 1):
         busy_ps[slice_index] += sign * (
@@ -294,27 +295,27 @@ def spread_busy_time_over_time_slices(
         )
 
 
-def cancel_busy_time(run: RunState, counters_id: int, start_ps: int, end_ps: int) -> None:
+def cancel_busy_time(run: RunState, resource_counters_id: int, start_ps: int, end_ps: int) -> None:
     """Take back busy time that was recorded in advance for a core, link or NIC ring.
 
-    This is needed when a change of speed ends its work early. `counters_id` identifies the
+    This is needed when a change of speed ends its work early. `resource_counters_id` identifies the
     resource.
     """
     start_ps, end_ps = max(start_ps, 0), min(end_ps, run.duration_ps)
     if end_ps <= start_ps:
         return
-    run.resources[counters_id].busy_ps -= end_ps - start_ps
+    run.resources[resource_counters_id].busy_ps -= end_ps - start_ps
     if end_ps > run.timeline_slice_end_ps:
-        spread_busy_time_over_time_slices(run, counters_id, start_ps, end_ps, -1)
+        spread_busy_time_over_time_slices(run, resource_counters_id, start_ps, end_ps, -1)
 
 
 def flush_busy_time_to_time_series(run: RunState) -> None:
     """Add each resource's busy time since the last call to its utilization time series."""
-    for counters_id in range(run.resources.rows):
-        resource = run.resources[counters_id]
+    for resource_counters_id in range(run.resources.rows):
+        resource = run.resources[resource_counters_id]
         if resource.busy_ps != resource.busy_ps_already_in_time_series:
             run.busy_ps_by_time_slice[
-                counters_id * run.timeline_slice_count + run.current_timeline_slice_index
+                resource_counters_id * run.timeline_slice_count + run.current_timeline_slice_index
             ][0] += resource.busy_ps - resource.busy_ps_already_in_time_series
             resource.busy_ps_already_in_time_series = resource.busy_ps
 
@@ -334,42 +335,42 @@ def advance_utilization_time_slice(run: RunState) -> None:
 
 
 def record_queueing_delay(
-    run: RunState, counters_id: int, arrived_at_ps: int, wait_ps: int
+    run: RunState, resource_counters_id: int, arrived_at_ps: int, wait_ps: int
 ) -> None:
     """Add a wait to the statistics of a resource, such as a core, a link or a worker pool.
 
-    `counters_id` identifies the resource. Arrivals in the warm-up or after the run's end are
-    ignored.
+    `resource_counters_id` identifies the resource. Arrivals in the warm-up or after the run's end
+    are ignored.
     """
     if 0 <= arrived_at_ps < run.duration_ps:
-        resource = run.resources[counters_id]
+        resource = run.resources[resource_counters_id]
         resource.wait_count += 1
         if (
             wait_ps > 0
         ):  # Waits of 0 are the difference between the count and the histogram's total.
             resource.wait_sum_ps += wait_ps
             int32_view_at(run.wait_histograms_address)[
-                counters_id * BUCKET_COUNT + get_bucket_index(wait_ps)
+                resource_counters_id * BUCKET_COUNT + get_bucket_index(wait_ps)
             ] += 1
 
 
-def count_drop_at_resource(run: RunState, counters_id: int) -> None:
+def count_drop_at_resource(run: RunState, resource_counters_id: int) -> None:
     """Count a packet or job that a resource, such as a link or a worker pool, has dropped.
 
-    `counters_id` identifies the resource.
+    `resource_counters_id` identifies the resource.
     """
-    resource = run.resources[counters_id]
+    resource = run.resources[resource_counters_id]
     resource.total_drop_count += 1
     if is_in_measured_period(run):
         resource.drop_count_after_warmup += 1
 
 
-def count_arrival_at_resource(run: RunState, counters_id: int) -> None:
+def count_arrival_at_resource(run: RunState, resource_counters_id: int) -> None:
     """Count a packet or job that has arrived at a resource, such as a link or a core.
 
-    `counters_id` identifies the resource.
+    `resource_counters_id` identifies the resource.
     """
-    run.resources[counters_id].arrival_count += 1
+    run.resources[resource_counters_id].arrival_count += 1
 
 
 def is_traffic_blocked(run: RunState, sender_id: int, receiver_id: int, traffic_kind: int) -> bool:

@@ -54,7 +54,7 @@ def change_cpu_speed(run: RunState, node_id: int, time_factor: float) -> None:
             previous_ps = core.softirq_until_ps
             core.softirq_until_ps = rescale_future_event_time_ps(run, previous_ps, time_factor)
             node.softirq_until_ps = max(node.softirq_until_ps, core.softirq_until_ps)
-            cancel_busy_time(run, core.counters_id, core.softirq_until_ps, previous_ps)
+            cancel_busy_time(run, core.resource_counters_id, core.softirq_until_ps, previous_ps)
         if core.running_thread_id != NULL_ROW_INDEX:
             preempt_running_thread(run, core, compute_cpu_time_since_dispatch_ps(run, core))
             core.running_thread_id = NULL_ROW_INDEX
@@ -71,7 +71,7 @@ def change_cpu_speed(run: RunState, node_id: int, time_factor: float) -> None:
                 rescale_skb_departure_times(run, ring.waiting_skbs, time_factor)
                 cancel_busy_time(
                     run,
-                    ring.counters_id,
+                    ring.resource_counters_id,
                     run.queue_entries[ring.waiting_skbs.tail].first,
                     previous_ps,
                 )
@@ -115,7 +115,7 @@ def change_link_rate(run: RunState, link_id: int, time_factor: float) -> None:
         return
     previous_ps = link.busy_until_ps
     link.busy_until_ps = rescale_future_event_time_ps(run, previous_ps, time_factor)
-    cancel_busy_time(run, link.counters_id, link.busy_until_ps, previous_ps)
+    cancel_busy_time(run, link.resource_counters_id, link.busy_until_ps, previous_ps)
     rescale_skb_departure_times(run, link.older_queued_skbs, time_factor)
     reschedule_skbs_after_speed_change(run, NULL_ROW_INDEX, link_id, time_factor)
     for transfer_id in range(run.transfers.rows):

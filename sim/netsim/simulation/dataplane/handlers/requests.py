@@ -82,8 +82,10 @@ def create_request(
     request_id = primitives.allocate_row(run, run.requests)
     request, client = run.requests[request_id], run.clients[client_id]
     clear_row(request)
-    request.skips_breakdown = run.breakdown_sample_mask & (key if workload_id >= 0 else 1)
-    if not request.skips_breakdown:
+    request.skips_latency_breakdown = run.latency_breakdown_sampling_mask & (
+        key if workload_id >= 0 else 1
+    )
+    if not request.skips_latency_breakdown:
         primitives.clear_latency_breakdown(run.request_breakdowns[request_id])
     request.client_id = client_id
     request.entity_key = key
@@ -138,11 +140,13 @@ def start_downstream_call(
         attempt.entity_key, RandomKeyPurpose.CALL, call_index * 1024 + call_repetition_index
     )
     request_id = start_request(run, client_id, key, -1, 0)
-    if run.request_observer_address:
-        call_at(run.request_observer_address, run, Opcode.START_ATTEMPT, attempt_id, request_id)
+    if run.request_tracer_callback_address:
+        call_at(
+            run.request_tracer_callback_address, run, Opcode.START_ATTEMPT, attempt_id, request_id
+        )
     request = run.requests[request_id]
-    if request.skips_breakdown and not attempt.skips_breakdown:
-        request.skips_breakdown = 0
+    if request.skips_latency_breakdown and not attempt.skips_latency_breakdown:
+        request.skips_latency_breakdown = 0
         primitives.clear_latency_breakdown(run.request_breakdowns[request_id])
     request.call_index, request.call_repetition_index, request.call_depth = (
         call_index,
@@ -315,9 +319,7 @@ def end_attempt(
         cancel_timeout(run, get_sending_client(run, attempt_id).timeout_queue_id, attempt_id)
     caller_thread_id = get_blocked_caller_thread_id(run, attempt_id)
     if caller_thread_id != NULL_ROW_INDEX and run.threads[caller_thread_id].remaining_ps > 0:
-        attempt.outcome_awaiting_caller_thread = (
-            outcome  # The thread notices only after its current work.
-        )
+        attempt.deferred_outcome = outcome  # The thread notices only after its current work.
         return
     if run.session_handler_address and has_response:
         call_at(run.session_handler_address, run, Opcode.END_ATTEMPT, attempt_id, outcome)
@@ -471,9 +473,9 @@ def record_finished_request(
     row[COLUMN_OUTCOME] = outcome
     row[COLUMN_ATTEMPT_COUNT] = request.attempt_count
     row[COLUMN_BYTES] = size_bytes if outcome == RequestOutcome.COMPLETED else 0
-    row[COLUMN_SKIPS_BREAKDOWN] = request.skips_breakdown
+    row[COLUMN_SKIPS_BREAKDOWN] = request.skips_latency_breakdown
     breakdown = run.request_breakdowns[request_id]
-    for component in range(0 if request.skips_breakdown else COMPONENT_COUNT):
+    for component in range(0 if request.skips_latency_breakdown else COMPONENT_COUNT):
         row[FIRST_LATENCY_COMPONENT_COLUMN + component] = breakdown[component]
 
 
@@ -490,7 +492,9 @@ def resume_caller_after_downstream_call(run: RunState, request_id: int, outcome:
     client = run.clients[request.client_id]
     has_failed = outcome != RequestOutcome.COMPLETED
     if has_failed and client.is_optional_call:
-        run.servers[client.server_id].fallback_count += primitives.is_in_measured_period(run)
+        run.servers[
+            client.server_id
+        ].failed_optional_call_count += primitives.is_in_measured_period(run)
         has_failed = False
     if has_failed:
         attempt.downstream_calls_outcome = outcome

@@ -344,11 +344,11 @@ def instantiate_connection_routes(
     route_set.conntrack_namespace_list_id = store_syn_conntrack_namespaces(
         run, template, client.node_id, entry_node_id, target
     )
-    route_set.nat_space = template.nat_space
-    if template.nat_space >= FIRST_PER_NODE_SNAT_POOL_CODE:
-        route_set.nat_space = hash_pair(
+    route_set.nat_port_pool_id = template.nat_port_pool_id
+    if template.nat_port_pool_id >= FIRST_PER_NODE_SNAT_POOL_CODE:
+        route_set.nat_port_pool_id = hash_pair(
             resolve_template_node_placeholder(
-                template.nat_space - FIRST_PER_NODE_SNAT_POOL_CODE,
+                template.nat_port_pool_id - FIRST_PER_NODE_SNAT_POOL_CODE,
                 client.node_id,
                 entry_node_id,
                 target_node_id,
@@ -474,7 +474,7 @@ def get_or_create_conntrack_namespace_id(
         clear_row(row)
         row.max_entries = node.conntrack_max
         row.node_id = node.conntrack_node_id
-        row.can_evict_nat = node.can_evict_nat
+        row.can_reuse_time_wait_nat_ports = node.can_reuse_time_wait_nat_ports
         row.has_ipvs = 1 if kind > TASK_NAMESPACE else 0
         insert_into_route_cache(run, key_high, key_low, namespace_id)
     return namespace_id

@@ -8,8 +8,8 @@ from netsim.core.jit.records import NULL_ROW_INDEX
 from netsim.network.linux.conntrack.layout import balancer_at, conntrack_state_at
 from netsim.network.linux.conntrack.names import (
     count_dns_records,
-    find_nth_dns_record,
-    get_destination_at,
+    find_backend_of_nth_dns_record,
+    get_backend_at_dns_position,
     has_dns_record,
 )
 from netsim.results.records.run_record import RequestOutcome
@@ -76,7 +76,7 @@ def select_discovered_backend(run: RunState, request_id: int) -> int:
     listed_count = count_dns_records(tables, client.dns_address_list_id, run.now_ps)
     for _ in range(listed_count):
         client.round_robin_counter += 1
-        index = find_nth_dns_record(
+        index = find_backend_of_nth_dns_record(
             tables,
             client.dns_address_list_id,
             client.round_robin_counter % listed_count,
@@ -183,7 +183,7 @@ def select_nearest_address(run: RunState, attempt_id: int, default_index: int) -
                 // PROBABILITY_FIXED_POINT_SCALE
             )
         for position in range(records.dest_count):
-            dest = get_destination_at(tables, records, position)
+            dest = get_backend_at_dns_position(tables, records, position)
             if not has_dns_record(dest):
                 continue
             bits = (dest.addr ^ network_row.source_address).bit_length()

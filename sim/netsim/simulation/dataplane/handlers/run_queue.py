@@ -85,7 +85,7 @@ def choose_core_for_background_thread(run: RunState, node_id: int) -> int:
     return best
 
 
-def compute_even_share_of_threads(run: RunState, node_id: int, waking_count: int) -> int:
+def compute_mean_threads_per_core(run: RunState, node_id: int, waking_count: int) -> int:
     """Return the average number of runnable threads per core of a node, rounded up.
 
     `waking_count` threads that are about to become runnable are included.
@@ -131,7 +131,7 @@ def record_cpu_usage(run: RunState, core: CpuCore, thread_id: int, cpu_ps: int) 
         measured_ps = min(run.now_ps, run.duration_ps) - max(run.now_ps - cpu_ps, 0)
         run.servers[server_id].cpu_ps += max(0, measured_ps)
     completion_opcode = run.threads[thread_id].completion_opcode
-    resource = run.resources[core.counters_id]
+    resource = run.resources[core.resource_counters_id]
     if completion_opcode == Opcode.BACKGROUND_WORK_DONE:
         resource.background_cpu_ps += cpu_ps
     elif completion_opcode == Opcode.DOCKERD_WORK_DONE:

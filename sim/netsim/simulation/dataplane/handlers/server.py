@@ -54,7 +54,7 @@ def acquire_worker(run: RunState, attempt_id: int, op: int) -> None:
     """
     server_id = get_server_id(run, attempt_id)
     server = run.servers[server_id]
-    primitives.count_arrival_at_resource(run, server.counters_id)
+    primitives.count_arrival_at_resource(run, server.resource_counters_id)
     worker_id = take_idle_worker(run, server_id)
     if worker_id != NULL_ROW_INDEX:
         assign_worker(run, worker_id, run.now_ps, attempt_id, op)
@@ -118,7 +118,7 @@ def record_worker_wait(run: RunState, attempt_id: int) -> None:
     worker_wait_started_at_ps = run.attempts[attempt_id].worker_wait_started_at_ps
     primitives.record_queueing_delay(
         run,
-        run.servers[get_server_id(run, attempt_id)].counters_id,
+        run.servers[get_server_id(run, attempt_id)].resource_counters_id,
         worker_wait_started_at_ps,
         run.now_ps - worker_wait_started_at_ps,
     )
@@ -132,10 +132,10 @@ def release_worker(run: RunState, server_id: int, worker_id: int) -> None:
     becomes idle.
     """
     server = run.servers[server_id]
-    counters_id = server.counters_id
-    run.resources[counters_id].served_count += 1
+    resource_counters_id = server.resource_counters_id
+    run.resources[resource_counters_id].served_count += 1
     worker = run.workers[worker_id]
-    primitives.record_busy_time(run, counters_id, worker.busy_since_ps, run.now_ps)
+    primitives.record_busy_time(run, resource_counters_id, worker.busy_since_ps, run.now_ps)
     if server.waiting_attempts.head != NULL_ROW_INDEX:
         worker_wait_started_at_ps, attempt_id, op = primitives.pop_linked_queue_front(
             run, server.waiting_attempts
@@ -193,7 +193,7 @@ def start_request_processing(run: RunState, attempt_id: int, worker_id: int) -> 
     )
     if not cancel_if_client_left(run, attempt_id):
         if server.wakeup_cpu_ps:
-            work_ps += wake_up_task(run, server, work_ps)
+            work_ps += charge_idle_wakeup_cpu_ps(run, server, work_ps)
         cost_ps += add_cpu_time_to_latency(run, attempt_id, LatencyComponent.APP_WORK, work_ps)
     if client.uses_tls:
         cost_ps += compute_and_record_tls_cpu_ps(
@@ -202,18 +202,25 @@ def start_request_processing(run: RunState, attempt_id: int, worker_id: int) -> 
     start_cpu_work(run, run.workers[worker_id].thread_id, cost_ps, Opcode.APP_WORK_DONE, attempt_id)
 
 
-def wake_up_task(run: RunState, server: ServerRow, work_ps: int) -> int:
+def charge_idle_wakeup_cpu_ps(run: RunState, server: ServerRow, work_ps: int) -> int:
     """Return the extra CPU time (ps) that a request costs because its task has been idle.
 
     The cost grows with the idle time, up to the `work.wakeup_cpu` setting. It is 0 for a throttled
     task, which handles its waiting requests in one batch. The task then counts as busy for this
     cost plus `work_ps`, the request's normal CPU time.
     """
-    idle_ps = min(max(0, run.now_ps - server.warm_until_ps), server.cold_after_idle_ps)
+    idle_ps = min(
+        max(0, run.now_ps - server.last_request_work_end_ps),
+        server.idle_time_for_full_wakeup_cost_ps,
+    )
     if server.quota_id != NULL_ROW_INDEX and run.cpu_quotas[server.quota_id].throttled_thread_count:
         idle_ps = 0
-    cost_ps = server.wakeup_cpu_ps // 1000 * (1000 * idle_ps // server.cold_after_idle_ps)
-    server.warm_until_ps = max(server.warm_until_ps, run.now_ps + work_ps + cost_ps)
+    cost_ps = (
+        server.wakeup_cpu_ps // 1000 * (1000 * idle_ps // server.idle_time_for_full_wakeup_cost_ps)
+    )
+    server.last_request_work_end_ps = max(
+        server.last_request_work_end_ps, run.now_ps + work_ps + cost_ps
+    )
     server.total_wakeup_cpu_ps += cost_ps * primitives.is_in_measured_period(run)
     return cost_ps
 
@@ -223,7 +230,7 @@ def start_app_non_cpu_wait(run: RunState, attempt_id: int) -> None:
     attempt = run.attempts[attempt_id]
     server = run.servers[get_server_id(run, attempt_id)]
     work = run.url_route_handlers[server.first_url_route_handler_id + attempt.url_route_index]
-    server.warm_until_ps = max(server.warm_until_ps, run.now_ps)
+    server.last_request_work_end_ps = max(server.last_request_work_end_ps, run.now_ps)
     wait_ps = draw_duration_ps(
         run,
         work.io_wait_distribution_kind,

@@ -3,7 +3,7 @@
 A session starts with an ordinary request. When it succeeds, the session takes the request's
 connection out of its pool, and likewise that of each proxy on the way. These hops then stay in
 conntrack, IPVS and the tasks' connection counts. An open session causes no events: its pings are
-only accounted for after `check_sessions` has found it broken.
+only accounted for after `update_all_sessions_connectivity` has found it broken.
 """
 
 from netsim.core.jit.compiled import entry_point
@@ -78,13 +78,13 @@ def handle_timer(run: RunState, session_id: int) -> None:
     elif (
         session.state == SessionState.OPEN  # Its only timer is a proxy's idle timeout.
         or run.now_ps >= session.deadline_ps
-        or is_probe_reset(run, session)
+        or would_session_ping_get_rst(run, session)
     ):
         disconnect(run, session_id)
     else:
-        session.probe_at_ps += session.probe_gap_ps
-        session.probe_gap_ps *= 2
-        set_timer(run, session_id, min(session.probe_at_ps, session.deadline_ps))
+        session.next_ping_at_ps += session.ping_retransmit_interval_ps
+        session.ping_retransmit_interval_ps *= 2
+        set_timer(run, session_id, min(session.next_ping_at_ps, session.deadline_ps))
 
 
 def connect(run: RunState, session_id: int) -> None:
@@ -115,7 +115,7 @@ def find_session_of_request(run: RunState, request_id: int) -> int:
     client's behalf. Return `NULL_ROW_INDEX` if it opens no session.
     """
     request = run.requests[request_id]
-    while run.clients[request.client_id].carries_sessions:
+    while run.clients[request.client_id].opens_or_proxies_sessions:
         if run.clients[request.client_id].server_id == NULL_ROW_INDEX:
             return request.sequence_number
         parent_id = request.parent_attempt_id
@@ -125,7 +125,7 @@ def find_session_of_request(run: RunState, request_id: int) -> int:
     return NULL_ROW_INDEX
 
 
-def keep_connection(run: RunState, attempt_id: int, outcome: int) -> None:
+def move_connection_to_session(run: RunState, attempt_id: int, outcome: int) -> None:
     """Keep a connection open for a long-lived session after the opening request got a response.
 
     If the `RequestOutcome` `outcome` is a success, the connection moves from its pool to the
@@ -148,7 +148,7 @@ def keep_connection(run: RunState, attempt_id: int, outcome: int) -> None:
     slot.number += is_from_client  # The number selects the external machine that connects next.
 
 
-def finish_connecting(run: RunState, request_id: int, outcome: int) -> None:
+def finish_session_connect_attempt(run: RunState, request_id: int, outcome: int) -> None:
     """Handle the `RequestOutcome` of the request that opens a long-lived session.
 
     After a success, the session is open. After a failure, the client tries again after a backoff,
@@ -159,10 +159,10 @@ def finish_connecting(run: RunState, request_id: int, outcome: int) -> None:
     group = run.session_groups[session.group_id]
     if outcome == RequestOutcome.COMPLETED:
         session.failure_count = 0
-        mark_open(run, session_id)
-        check_session(run, session_id)
+        mark_session_open(run, session_id)
+        update_session_connectivity(run, session_id)
         return
-    close_hops(run, session)
+    close_session_connections(run, session)
     if session.lost_at_ps == NEVER:
         session.lost_at_ps = session.detected_at_ps = run.now_ps
     session.failure_count += 1
@@ -202,7 +202,7 @@ def draw_backoff_ps(run: RunState, session: SessionRow) -> int:
     return int(min(wait_ps, floats[offset + 3]))
 
 
-def mark_open(run: RunState, session_id: int) -> None:
+def mark_session_open(run: RunState, session_id: int) -> None:
     """Mark a long-lived session as connected, and record the outage that this ends, if any.
 
     If the session's pings are further apart than the read timeout of a proxy on its path, a timer
@@ -236,7 +236,7 @@ def find_proxy_read_timeout_ps(run: RunState, session: SessionRow) -> int:
     return timeout_ps
 
 
-def close_hops(run: RunState, session: SessionRow) -> None:
+def close_session_connections(run: RunState, session: SessionRow) -> None:
     """Close a long-lived session's TCP connections: the client's, and that of each proxy."""
     while session.hops.head != NULL_ROW_INDEX:
         conn_id, _, _ = primitives.pop_linked_queue_front(run, session.hops)
@@ -251,7 +251,7 @@ def disconnect(run: RunState, session_id: int) -> None:
     """
     session = run.sessions[session_id]
     group = run.session_groups[session.group_id]
-    close_hops(run, session)
+    close_session_connections(run, session)
     session.lost_at_ps, session.detected_at_ps = min(session.lost_at_ps, run.now_ps), run.now_ps
     if group.stop_condition == STOP_ON_DISCONNECT:
         session.state, session.timer_at_ps = SessionState.STOPPED, NEVER
@@ -259,8 +259,8 @@ def disconnect(run: RunState, session_id: int) -> None:
     session.state = SessionState.CONNECTING
     delay_ps = draw_duration_ps(
         run,
-        group.delay_distribution,
-        group.delay_parameters_offset,
+        group.reconnect_delay_distribution,
+        group.reconnect_delay_parameters_offset,
         session.entity_key,
         RECONNECT_RANDOM_KEY,
         session.attempt_count,
@@ -302,7 +302,7 @@ def are_nodes_separated(run: RunState, conn: ConnectionRow, first_id: int, secon
     )
 
 
-def get_hop_state(run: RunState, conn: ConnectionRow) -> int:
+def get_server_state_seen_by_client(run: RunState, conn: ConnectionRow) -> int:
     """Return how a connection's server end would react to a packet, as a `ServerSocketState`.
 
     The result is `SILENT` if a node failure, a link failure or a partition would drop the packet.
@@ -324,7 +324,7 @@ def get_hop_state(run: RunState, conn: ConnectionRow) -> int:
     return conn.server_socket_state
 
 
-def find_failed_hop(run: RunState, session: SessionRow) -> int:
+def find_failed_session_connection(run: RunState, session: SessionRow) -> int:
     """Return the ID of a session's failed TCP connection, or `NULL_ROW_INDEX` if all work.
 
     A session that passes through proxies has several connections. If more than one has failed, the
@@ -333,19 +333,22 @@ def find_failed_hop(run: RunState, session: SessionRow) -> int:
     conn_id, entry_id = NULL_ROW_INDEX, session.hops.head
     while entry_id != NULL_ROW_INDEX:
         entry = run.queue_entries[entry_id]
-        if get_hop_state(run, run.connections[entry.first]) != ServerSocketState.ALIVE:
+        if (
+            get_server_state_seen_by_client(run, run.connections[entry.first])
+            != ServerSocketState.ALIVE
+        ):
             conn_id = entry.first
         entry_id = entry.next_id
     return conn_id
 
 
-def is_probe_reset(run: RunState, session: SessionRow) -> bool:
+def would_session_ping_get_rst(run: RunState, session: SessionRow) -> bool:
     """Return whether the client's next ping on a session with a dead connection triggers an RST.
 
     IPVS causes an RST once it has removed the backend. A node that has taken over the floating IP
     address also sends one, because it does not know the connection.
     """
-    conn_id = find_failed_hop(run, session)
+    conn_id = find_failed_session_connection(run, session)
     if conn_id == NULL_ROW_INDEX:
         return False
     conn = run.connections[conn_id]
@@ -362,25 +365,25 @@ def is_probe_reset(run: RunState, session: SessionRow) -> bool:
     )
 
 
-def check_session(run: RunState, session_id: int) -> None:
+def update_session_connectivity(run: RunState, session_id: int) -> None:
     """Check whether a long-lived session still works after tasks, nodes or links have changed.
 
     If one of its connections was reset, the client disconnects at once. If packets are silently
     lost, the session is marked as broken. A broken session whose path works again is reopened.
     """
     session = run.sessions[session_id]
-    conn_id = find_failed_hop(run, session)
+    conn_id = find_failed_session_connection(run, session)
     if conn_id == NULL_ROW_INDEX:
         if session.state == SessionState.BROKEN:  # The link is back, and nobody has noticed.
             session.detected_at_ps = UNSET
-            mark_open(run, session_id)
-    elif get_hop_state(run, run.connections[conn_id]) != ServerSocketState.SILENT:
+            mark_session_open(run, session_id)
+    elif get_server_state_seen_by_client(run, run.connections[conn_id]) != ServerSocketState.SILENT:
         disconnect(run, session_id)
     elif session.state == SessionState.OPEN:
-        mark_broken(run, session_id, conn_id)
+        mark_session_broken(run, session_id, conn_id)
 
 
-def mark_broken(run: RunState, session_id: int, conn_id: int) -> None:
+def mark_session_broken(run: RunState, session_id: int, conn_id: int) -> None:
     """Mark a long-lived session as broken because its connection `conn_id` silently loses packets.
 
     A timer is set for the client's next ping, or for the timeout at which the client or a proxy
@@ -390,7 +393,7 @@ def mark_broken(run: RunState, session_id: int, conn_id: int) -> None:
     group = run.session_groups[session.group_id]
     is_behind_proxy = client.server_id != NULL_ROW_INDEX
     session.state, session.lost_at_ps = SessionState.BROKEN, run.now_ps
-    session.deadline_ps = session.probe_at_ps = NEVER
+    session.deadline_ps = session.next_ping_at_ps = NEVER
     last_data_ps = run.now_ps
     if not group.uses_tcp_keepalive:
         phase = draw_uniform(run, session.entity_key, PING_RANDOM_KEY, session.attempt_count)
@@ -399,19 +402,21 @@ def mark_broken(run: RunState, session_id: int, conn_id: int) -> None:
     if group.ping_interval_ps and not (group.uses_tcp_keepalive and is_behind_proxy):
         session.deadline_ps = last_data_ps + group.ping_interval_ps + group.ping_timeout_ps
         if group.client_sends_pings:
-            session.probe_at_ps = last_data_ps + group.ping_interval_ps
-            session.probe_gap_ps = compute_rto_ps(run, run.connections[conn_id].handshake_rtt_ps, 0)
+            session.next_ping_at_ps = last_data_ps + group.ping_interval_ps
+            session.ping_retransmit_interval_ps = compute_rto_ps(
+                run, run.connections[conn_id].handshake_rtt_ps, 0
+            )
     if is_behind_proxy:
         timeout_ps = min(client.dead_peer_timeout_ps, find_proxy_read_timeout_ps(run, session))
         if timeout_ps < NEVER:
             session.deadline_ps = min(
                 session.deadline_ps, max(run.now_ps, last_data_ps + timeout_ps)
             )
-    set_timer(run, session_id, min(session.probe_at_ps, session.deadline_ps))
+    set_timer(run, session_id, min(session.next_ping_at_ps, session.deadline_ps))
 
 
 @entry_point
-def check_sessions(run: RunState) -> None:
+def update_all_sessions_connectivity(run: RunState) -> None:
     """Check which long-lived sessions have failed or recovered after a change in the cluster.
 
     The caller must first reserve one row of the event table and one linked queue entry for each
@@ -420,14 +425,14 @@ def check_sessions(run: RunState) -> None:
     for session_id in range(run.sessions.rows):
         state = run.sessions[session_id].state
         if state in (SessionState.OPEN, SessionState.BROKEN):
-            check_session(run, session_id)
+            update_session_connectivity(run, session_id)
 
 
 @entry_point
 def reset_sessions_at_server(run: RunState, server_id: int) -> None:
     """Reset every connection of a long-lived session, such as a WebSocket, that ends at a task.
 
-    The clients notice the reset only when `check_sessions` is called afterward.
+    The clients notice the reset only when `update_all_sessions_connectivity` is called afterward.
     """
     for session_id in range(run.sessions.rows):
         entry_id = run.sessions[session_id].hops.head

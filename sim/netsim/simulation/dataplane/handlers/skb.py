@@ -93,7 +93,7 @@ def create_skb(
     # Only the packets that a request waits for contribute to its latency breakdown.
     tracks_latency = kind in (PacketKind.SYN, PacketKind.SYN_ACK, PacketKind.UDP) or (
         kind == PacketKind.DATA
-        and not run.attempts[run.transfers[owner_id].attempt_id].skips_breakdown
+        and not run.attempts[run.transfers[owner_id].attempt_id].skips_latency_breakdown
     )
     skb.accounting = SKB_TRACKS_LATENCY if tracks_latency else SKB_LATENCY_NOT_TRACKED
     skb.interleaving = 0
@@ -172,7 +172,7 @@ def compute_stage_processing_time_ps(
 ) -> int:
     """Return how long one packet processing step takes for an skb, ignoring contention."""
     stage = run.stages[stage_id]
-    if payload_bytes <= stage.free_up_to_bytes:
+    if payload_bytes <= stage.skip_up_to_payload_bytes:
         return 0
     return (
         stage.fixed_ps + stage.per_packet_ps * packets + stage.per_byte_fs * payload_bytes // 1000

@@ -9,15 +9,18 @@ from netsim.results.records.latency_components import LatencyComponent
 from netsim.results.records.run_record import RequestOutcome
 from netsim.simulation.dataplane.handlers import connection_checks, primitives, subchannels
 from netsim.simulation.dataplane.handlers.attempt import get_connection_manager
-from netsim.simulation.dataplane.handlers.connect import send_on_open_connection
+from netsim.simulation.dataplane.handlers.connect import try_forward_on_open_connection
 from netsim.simulation.dataplane.handlers.latency_breakdown import add_elapsed_time_to_latency
 from netsim.simulation.dataplane.handlers.opcodes import Opcode, ServerSocketState
 from netsim.simulation.dataplane.handlers.requests import fail_attempt_that_cannot_connect
-from netsim.simulation.dataplane.handlers.tcp_send import close_connection, is_stalled
+from netsim.simulation.dataplane.handlers.tcp_send import (
+    close_connection,
+    is_waiting_for_tcp_retransmit,
+)
 from netsim.simulation.dataplane.tables import ConnectionManager, ConnectionRow, RunState
 
 #: The results of `pick_connection` other than a connection.
-MUST_WAIT, MUST_FAIL = -1, -2
+REQUEST_MUST_WAIT_FOR_CONNECTION, REQUEST_MUST_FAIL_NO_CONNECTION = -1, -2
 
 
 def enqueue_request(run: RunState, channel: ConnectionManager, attempt_id: int) -> None:
@@ -29,11 +32,11 @@ def enqueue_request(run: RunState, channel: ConnectionManager, attempt_id: int) 
     run.attempts[attempt_id].reference_count += 1
     primitives.append_queue_entry(run, channel.waiting_attempts, attempt_id)
     if channel.subchannel_count == 0:
-        subchannels.request_lookup(run, channel)
-    serve_queue(run, channel)
+        subchannels.schedule_channel_dns_lookup(run, channel)
+    send_next_queued_request(run, channel)
 
 
-def serve_queue(run: RunState, channel: ConnectionManager) -> None:
+def send_next_queued_request(run: RunState, channel: ConnectionManager) -> None:
     """Send the oldest waiting request of a gRPC-style channel, if a connection can take it.
 
     The request fails instead if the channel cannot connect and does not queue requests while it is
@@ -46,11 +49,15 @@ def serve_queue(run: RunState, channel: ConnectionManager) -> None:
             break
         primitives.pop_linked_queue_front(run, queue)
         primitives.release_attempt(run, attempt_id)
-    conn_id = MUST_WAIT if queue.head == NULL_ROW_INDEX else pick_connection(run, channel)
-    if conn_id == MUST_WAIT:
+    conn_id = (
+        REQUEST_MUST_WAIT_FOR_CONNECTION
+        if queue.head == NULL_ROW_INDEX
+        else pick_connection(run, channel)
+    )
+    if conn_id == REQUEST_MUST_WAIT_FOR_CONNECTION:
         return
     attempt_id, _, _ = primitives.pop_linked_queue_front(run, queue)
-    if conn_id == MUST_FAIL:
+    if conn_id == REQUEST_MUST_FAIL_NO_CONNECTION:
         run.attempts[attempt_id].is_connecting = 1
         fail_attempt_that_cannot_connect(run, attempt_id, channel.last_failure_outcome)
         primitives.release_attempt(run, attempt_id)
@@ -73,31 +80,37 @@ def pick_connection(run: RunState, channel: ConnectionManager) -> int:
     """Choose the connection of a gRPC-style channel for the next request, in round-robin order.
 
     Return the ID of an established connection that is below its limit of concurrent requests. If
-    there is none, return `MUST_WAIT`, or `MUST_FAIL` if connecting has failed and the channel does
-    not queue requests while it is offline.
+    there is none, return `REQUEST_MUST_WAIT_FOR_CONNECTION`, or `REQUEST_MUST_FAIL_NO_CONNECTION`
+    if connecting has failed and the channel does not queue requests while it is offline.
     """
-    has_failed = channel.subchannel_count > 0 or channel.failed_lookup_count > 0
+    has_failed = channel.subchannel_count > 0 or channel.failed_dns_lookup_count > 0
     for _ in range(channel.subchannel_count):
         subchannel_id = channel.next_subchannel_id
         if subchannel_id == NULL_ROW_INDEX:
             subchannel_id = channel.first_subchannel_id
         subchannel = run.subchannels[subchannel_id]
         channel.next_subchannel_id = subchannel.next_id
-        has_failed = has_failed and subchannels.count_failed_rounds(channel, subchannel) > 0
+        has_failed = has_failed and subchannels.count_failed_connect_rounds(channel, subchannel) > 0
         if subchannel.connection_id != NULL_ROW_INDEX:
             conn = run.connections[subchannel.connection_id]
-            if is_going_away(run, channel, conn):
+            if should_retire_connection(run, channel, conn):
                 subchannels.replace_connection(run, channel, subchannel_id, has_failed=False)
                 subchannels.schedule_channel_event(
                     run, channel, 0, Opcode.SERVE_CHANNEL_QUEUE, channel.client_id
                 )
-                return MUST_WAIT
+                return REQUEST_MUST_WAIT_FOR_CONNECTION
             if conn.stream_count < channel.max_streams:
                 return subchannel.connection_id
-    return MUST_FAIL if has_failed and not channel.has_offline_queue else MUST_WAIT
+    return (
+        REQUEST_MUST_FAIL_NO_CONNECTION
+        if has_failed and not channel.has_offline_queue
+        else REQUEST_MUST_WAIT_FOR_CONNECTION
+    )
 
 
-def is_going_away(run: RunState, channel: ConnectionManager, conn: ConnectionRow) -> bool:
+def should_retire_connection(
+    run: RunState, channel: ConnectionManager, conn: ConnectionRow
+) -> bool:
     """Return whether a gRPC-style channel must replace a connection instead of reusing it.
 
     That is the case after the client's idle timeout, or if the server would have sent an HTTP/2
@@ -108,8 +121,10 @@ def is_going_away(run: RunState, channel: ConnectionManager, conn: ConnectionRow
     if conn.request_count == 0:  # Otherwise a very short limit would allow no request at all.
         return False
     if conn.stream_count == 0 and 0 <= client.idle_timeout_ps < run.now_ps - conn.last_used_ps:
-        return not is_stalled(run, conn)
-    if conn.server_socket_state != ServerSocketState.ALIVE or is_stalled(run, conn):
+        return not is_waiting_for_tcp_retransmit(run, conn)
+    if conn.server_socket_state != ServerSocketState.ALIVE or is_waiting_for_tcp_retransmit(
+        run, conn
+    ):
         return False
     is_stopping = conn.server_id != NULL_ROW_INDEX and not run.servers[conn.server_id].is_listening
     return (
@@ -128,13 +143,13 @@ def write_request(run: RunState, attempt_id: int) -> None:
     conn = run.connections[attempt.connection_id]
     if attempt.is_finished or conn.is_closed:
         return
-    if is_stalled(run, conn):
+    if is_waiting_for_tcp_retransmit(run, conn):
         wait_ps = conn.retransmit_at_ps + 2 * conn.handshake_rtt_ps - run.now_ps
         channel = get_connection_manager(run, attempt.client_id)
         subchannels.schedule_channel_event(run, channel, wait_ps, Opcode.WRITE_STREAM, attempt_id)
         return
     add_elapsed_time_to_latency(run, attempt_id, LatencyComponent.QUEUE_CONNECTION)
-    if send_on_open_connection(run, attempt_id):
+    if try_forward_on_open_connection(run, attempt_id):
         primitives.push_operation(run, Opcode.SEND_REQUEST, attempt_id)
 
 
@@ -162,7 +177,7 @@ def end_stream(run: RunState, attempt_id: int, *, has_response: bool) -> None:
             else:
                 primitives.append_queue_entry(run, conn.streams, other_id)
     subchannels.close_if_drained(run, attempt.connection_id)
-    serve_queue(run, channel)
+    send_next_queued_request(run, channel)
 
 
 def fail_connection(run: RunState, conn_id: int, outcome: int) -> None:
@@ -208,5 +223,5 @@ def stop_channel(run: RunState, channel: ConnectionManager) -> None:
             close_connection(run, subchannel.connection_id)
             run.connections[subchannel.connection_id].stream_count = 0
         subchannels.free_subchannel(run, channel, subchannel_id)
-    channel.discarded_at_ps = channel.next_lookup_allowed_ps = run.now_ps
-    channel.failed_lookup_count = 0
+    channel.connections_discarded_at_ps = channel.next_dns_lookup_allowed_at_ps = run.now_ps
+    channel.failed_dns_lookup_count = 0

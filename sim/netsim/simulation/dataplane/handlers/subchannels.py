@@ -8,7 +8,7 @@ requests.
 
 from netsim.core.jit.records import NULL_ROW_INDEX, clear_row, float64_view_at
 from netsim.network.linux.conntrack.layout import conntrack_state_at
-from netsim.network.linux.conntrack.names import find_nth_dns_record
+from netsim.network.linux.conntrack.names import find_backend_of_nth_dns_record
 from netsim.results.records.run_record import RequestOutcome
 from netsim.simulation.dataplane.handlers import primitives
 from netsim.simulation.dataplane.handlers.attempt import (
@@ -43,7 +43,7 @@ from netsim.simulation.dataplane.tables import (
 CHANNEL_RANDOM_KEY = hash_name("channel")
 
 
-def make_channel_key(run: RunState, channel: ConnectionManager) -> int:
+def make_channel_random_key(run: RunState, channel: ConnectionManager) -> int:
     """Return a new reproducible hash for a gRPC-style channel to seed a draw or order an event."""
     channel.draw_count += 1
     seed = run.clients[channel.client_id].flow_hash_random_seed
@@ -59,7 +59,7 @@ def schedule_channel_event(
     and `operand`. Long chains of work use one such event for each step, because a single event may
     allocate only a limited number of table rows.
     """
-    time_ps, key = run.now_ps + max(1, wait_ps), make_channel_key(run, channel)
+    time_ps, key = run.now_ps + max(1, wait_ps), make_channel_random_key(run, channel)
     primitives.schedule_event(
         run, time_ps, SimultaneousEventPriority.TIMEOUT, key, op, row_id, operand
     )
@@ -80,20 +80,20 @@ def draw_backoff_ps(run: RunState, channel: ConnectionManager, failure_count: in
         wait_ps *= floats[offset]
         if wait_ps > NEVER or floats[offset] == 1.0:
             break
-    sample = draw_uniform(run, make_channel_key(run, channel), CHANNEL_RANDOM_KEY)
+    sample = draw_uniform(run, make_channel_random_key(run, channel), CHANNEL_RANDOM_KEY)
     wait_ps *= 1 + floats[offset + 1] * (2 * sample - 1)
     return channel.max_backoff_ps if wait_ps > channel.max_backoff_ps else int(wait_ps)
 
 
-def look_up_addresses(run: RunState, channel: ConnectionManager) -> bool:
+def resolve_channel_addresses(run: RunState, channel: ConnectionManager) -> bool:
     """Resolve the target of a gRPC-style channel through DNS, and store the addresses.
 
     The stored list starts at a random record of the answer. Return False if the name does not
     resolve, in which case the channel keeps its old addresses.
     """
     client = run.clients[channel.client_id]
-    if client.shared_name_row_count:
-        pick_service_with_shared_name(run, client, make_channel_key(run, channel))
+    if client.same_dns_name_service_count:
+        pick_service_with_shared_name(run, client, make_channel_random_key(run, channel))
     network_row = run.clients[client.client_row_id_after_next_dns_lookup]
     count = 1 if client.dns_mode == DNS_MODE_NONE else count_dns_answer_addresses(run, client)
     if count == 0 or network_row.disconnect_flags & DisconnectFlag.DNS_BLOCKING_MASK:
@@ -101,47 +101,51 @@ def look_up_addresses(run: RunState, channel: ConnectionManager) -> bool:
         return False
     client.client_row_id_for_current_network = client.client_row_id_after_next_dns_lookup
     primitives.clear_queue(run, channel.addresses)
-    first = int(count * draw_uniform(run, make_channel_key(run, channel), CHANNEL_RANDOM_KEY))
+    first = int(
+        count * draw_uniform(run, make_channel_random_key(run, channel), CHANNEL_RANDOM_KEY)
+    )
     list_id = network_row.dns_address_list_id
     for position in range(first, first + count):
         index = position % count
         if network_row.dns_mode == DNS_MODE_ROUND_ROBIN and list_id != NULL_ROW_INDEX:
             tables = conntrack_state_at(run.conntrack_tables_address)
-            index = find_nth_dns_record(tables, list_id, index)
+            index = find_backend_of_nth_dns_record(tables, list_id, index)
         primitives.append_queue_entry(run, channel.addresses, index)
-    channel.address_count, channel.failed_lookup_count = count, 0
-    channel.next_lookup_allowed_ps = run.now_ps + client.dns_cache_ps
+    channel.address_count, channel.failed_dns_lookup_count = count, 0
+    channel.next_dns_lookup_allowed_at_ps = run.now_ps + client.dns_cache_ps
     return True
 
 
-def request_lookup(run: RunState, channel: ConnectionManager) -> None:
+def schedule_channel_dns_lookup(run: RunState, channel: ConnectionManager) -> None:
     """Schedule a DNS lookup for a gRPC-style channel, unless one is already scheduled.
 
     The lookup waits until the cached answer has expired, or until the backoff after a failed lookup
     has passed.
     """
-    wait_ps = max(run.now_ps, channel.next_lookup_allowed_ps) - run.now_ps
-    if not channel.is_lookup_scheduled and wait_ps < NEVER // 2:
-        channel.is_lookup_scheduled = 1
+    wait_ps = max(run.now_ps, channel.next_dns_lookup_allowed_at_ps) - run.now_ps
+    if not channel.is_dns_lookup_scheduled and wait_ps < NEVER // 2:
+        channel.is_dns_lookup_scheduled = 1
         schedule_channel_event(run, channel, wait_ps, Opcode.CHANNEL_LOOKUP, channel.client_id)
 
 
-def handle_scheduled_lookup(run: RunState, channel: ConnectionManager) -> None:
+def run_channel_dns_lookup(run: RunState, channel: ConnectionManager) -> None:
     """Run a gRPC-style channel's DNS lookup, and connect to any new addresses in the answer.
 
     A failed lookup is repeated after a backoff.
     """
-    if look_up_addresses(run, channel):
+    if resolve_channel_addresses(run, channel):
         match_subchannels_to_addresses(run, channel)
         return
-    channel.failed_lookup_count += 1
-    channel.next_lookup_allowed_ps = run.now_ps + draw_backoff_ps(
-        run, channel, channel.failed_lookup_count
+    channel.failed_dns_lookup_count += 1
+    channel.next_dns_lookup_allowed_at_ps = run.now_ps + draw_backoff_ps(
+        run, channel, channel.failed_dns_lookup_count
     )
-    request_lookup(run, channel)
+    schedule_channel_dns_lookup(run, channel)
 
 
-def is_address_listed(run: RunState, channel: ConnectionManager, backend_index: int) -> bool:
+def is_address_in_last_dns_answer(
+    run: RunState, channel: ConnectionManager, backend_index: int
+) -> bool:
     """Return whether a backend's address was in a channel's last DNS answer."""
     entry_id = channel.addresses.head
     while entry_id != NULL_ROW_INDEX and run.queue_entries[entry_id].first != backend_index:
@@ -149,7 +153,7 @@ def is_address_listed(run: RunState, channel: ConnectionManager, backend_index: 
     return entry_id != NULL_ROW_INDEX
 
 
-def take_next_address(run: RunState, channel: ConnectionManager) -> int:
+def next_address_round_robin(run: RunState, channel: ConnectionManager) -> int:
     """Return the backend index of the next address in a channel's DNS answer, round-robin."""
     backend_index, _, _ = primitives.pop_linked_queue_front(run, channel.addresses)
     primitives.append_queue_entry(run, channel.addresses, backend_index)
@@ -162,12 +166,15 @@ def match_subchannels_to_addresses(run: RunState, channel: ConnectionManager) ->
     Subchannels to addresses that are no longer listed are removed. A round-robin channel then gets
     one for each new address. Any other channel gets more only if it is below its pool size.
     """
-    remove_unlisted_subchannels(run, channel)
+    remove_subchannels_not_in_dns(run, channel)
     if not channel.connects_to_each_address:
         add_subchannel_if_pool_has_room(run, channel)
         return
     for _ in range(channel.address_count):
-        backend_index, other_id = take_next_address(run, channel), channel.first_subchannel_id
+        backend_index, other_id = (
+            next_address_round_robin(run, channel),
+            channel.first_subchannel_id,
+        )
         while (
             other_id != NULL_ROW_INDEX and run.subchannels[other_id].backend_index != backend_index
         ):
@@ -176,7 +183,7 @@ def match_subchannels_to_addresses(run: RunState, channel: ConnectionManager) ->
             add_subchannel(run, channel, backend_index)
 
 
-def remove_unlisted_subchannels(run: RunState, channel: ConnectionManager) -> None:
+def remove_subchannels_not_in_dns(run: RunState, channel: ConnectionManager) -> None:
     """Remove a channel's connections (subchannels) to addresses missing from its last DNS answer.
 
     Established connections are kept unless the channel connects to every address (round-robin).
@@ -185,7 +192,7 @@ def remove_unlisted_subchannels(run: RunState, channel: ConnectionManager) -> No
     while subchannel_id != NULL_ROW_INDEX:
         subchannel = run.subchannels[subchannel_id]
         next_id = subchannel.next_id
-        if is_address_listed(run, channel, subchannel.backend_index) or (
+        if is_address_in_last_dns_answer(run, channel, subchannel.backend_index) or (
             subchannel.connection_id != NULL_ROW_INDEX and not channel.connects_to_each_address
         ):
             previous_id = subchannel_id
@@ -220,7 +227,7 @@ def add_subchannel_if_pool_has_room(run: RunState, channel: ConnectionManager) -
     This function is called again when the new subchannel starts to connect, until the pool is full.
     """
     if channel.subchannel_count < run.clients[channel.client_id].max_connections:
-        add_subchannel(run, channel, take_next_address(run, channel))
+        add_subchannel(run, channel, next_address_round_robin(run, channel))
 
 
 def add_subchannel(run: RunState, channel: ConnectionManager, backend_index: int) -> None:
@@ -245,7 +252,7 @@ def schedule_connect(
 
     `op` is `Opcode.CONNECT_SUBCHANNEL` for the first attempt, or `Opcode.RECONNECT_SUBCHANNEL`.
     """
-    key = make_channel_key(run, channel)
+    key = make_channel_random_key(run, channel)
     attempt_id = create_internal_attempt(run, channel.client_id, key, AttemptKind.CONNECT)
     run.attempts[attempt_id].subchannel_id = subchannel_id
     run.subchannels[subchannel_id].connect_attempt_id = attempt_id
@@ -261,7 +268,7 @@ def schedule_reconnect(
     failed connection makes it refresh the answer.
     """
     if run.clients[channel.client_id].dns_cache_ps > 0:
-        request_lookup(run, channel)
+        schedule_channel_dns_lookup(run, channel)
     schedule_connect(run, channel, subchannel_id, wait_ps, Opcode.RECONNECT_SUBCHANNEL)
 
 
@@ -277,12 +284,12 @@ def start_connect(run: RunState, attempt_id: int, *, is_first: bool) -> None:
         return
     subchannel = run.subchannels[attempt.subchannel_id]
     needs_lookup = not is_first and client.dns_cache_ps == 0
-    if needs_lookup and not look_up_addresses(run, channel):
+    if needs_lookup and not resolve_channel_addresses(run, channel):
         handle_connect_failure(run, attempt_id, RequestOutcome.DNS)
         return
     if not channel.connects_to_each_address:
         if needs_lookup or subchannel.failure_count > 0:
-            subchannel.backend_index = take_next_address(run, channel)
+            subchannel.backend_index = next_address_round_robin(run, channel)
         add_subchannel_if_pool_has_room(run, channel)
     elif needs_lookup:
         match_subchannels_to_addresses(run, channel)
@@ -303,7 +310,7 @@ def abandon_connect_attempt(run: RunState, attempt_id: int) -> None:
     primitives.release_attempt(run, attempt_id)
 
 
-def count_failed_rounds(channel: ConnectionManager, subchannel: Subchannel) -> int:
+def count_failed_connect_rounds(channel: ConnectionManager, subchannel: Subchannel) -> int:
     """Return how many times a subchannel has failed to connect to all of its possible addresses.
 
     A subchannel is one connection of a gRPC-style channel. In a round-robin channel it has a single
@@ -325,10 +332,10 @@ def handle_connect_failure(run: RunState, attempt_id: int, outcome: int) -> None
         return
     subchannel = run.subchannels[subchannel_id]
     abandon_connect_attempt(run, attempt_id)
-    rounds = count_failed_rounds(channel, subchannel)
+    rounds = count_failed_connect_rounds(channel, subchannel)
     subchannel.failure_count += 1
     channel.last_failure_outcome, wait_ps = outcome, 0
-    if count_failed_rounds(channel, subchannel) > rounds:
+    if count_failed_connect_rounds(channel, subchannel) > rounds:
         wait_ps = draw_backoff_ps(run, channel, rounds + 1)
     schedule_reconnect(run, channel, subchannel_id, wait_ps)
 
@@ -382,13 +389,13 @@ def replace_connection(
             run,
             channel.reconnect_delay_distribution_kind,
             channel.reconnect_delay_distribution_offset,
-            make_channel_key(run, channel),
+            make_channel_random_key(run, channel),
             CHANNEL_RANDOM_KEY,
         )
     if not channel.connects_to_each_address:
         # After a failure, this stands for Happy Eyeballs, which gives a dead address only 250 ms.
-        backend_index = take_next_address(run, channel)
+        backend_index = next_address_round_robin(run, channel)
         if has_failed and backend_index == subchannel.backend_index:
-            backend_index = take_next_address(run, channel)
+            backend_index = next_address_round_robin(run, channel)
         subchannel.backend_index = backend_index
     schedule_reconnect(run, channel, subchannel_id, wait_ps)

@@ -74,7 +74,7 @@ def pass_syn_through_ipvs_and_conntrack(run: RunState, conn_id: int) -> int:
         conntrack_state_at(run.conntrack_tables_address),
         conn.flow_id,
         route_set.conntrack_namespace_list_id,
-        route_set.nat_space,
+        route_set.nat_port_pool_id,
         run.now_ps,
     )
     return conn.last_conntrack_verdict

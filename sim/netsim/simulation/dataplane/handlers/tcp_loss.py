@@ -162,7 +162,7 @@ def compute_rto_deadline_ps(run: RunState, transfer_id: int) -> int:
     """
     transfer = run.transfers[transfer_id]
     entry = run.queue_entries[transfer.undetected_losses.head]
-    return max(entry.third, transfer.last_probe_at_ps) + compute_rto_ps(
+    return max(entry.third, transfer.last_tail_loss_probe_at_ps) + compute_rto_ps(
         run, get_sender_congestion_state(run, transfer_id).srtt_ps, transfer.consecutive_rto_count
     )
 
@@ -176,7 +176,7 @@ def compute_tail_loss_probe_time_ps(run: RunState, transfer_id: int) -> int:
         window,
         transfer.last_ack_at_ps,
         packets,
-        transfer.last_probe_at_ps,
+        transfer.last_tail_loss_probe_at_ps,
         run.tlp_min_ps,
         run.rto_min_ps,
     )
@@ -195,7 +195,7 @@ def arm_retransmit_timer(run: RunState, transfer_id: int) -> None:
     if transfer.consecutive_rto_count > 0 and not transfer.is_server_to_client:
         conn = run.connections[transfer.connection_id]
         conn.retransmit_at_ps = max(conn.retransmit_at_ps, time_ps)
-        time_ps = max(run.now_ps + 1, min(time_ps, transfer.give_up_at_ps))
+        time_ps = max(run.now_ps + 1, min(time_ps, transfer.tcp_user_timeout_deadline_ps))
     if time_ps >= transfer.timer_at_ps:
         return
     transfer.timer_at_ps = time_ps
@@ -226,7 +226,7 @@ def send_loss_probe(run: RunState, transfer_id: int) -> None:
     transfer.skb_count += 1
     transfer.lost_unretransmitted_bytes -= probe_bytes
     send_segment(run, transfer_id, probe_bytes, transfer.skb_count, 0)
-    transfer.last_probe_at_ps = get_sender_congestion_state(run, transfer_id).last_sent_ps
+    transfer.last_tail_loss_probe_at_ps = get_sender_congestion_state(run, transfer_id).last_sent_ps
     if transfer.undetected_losses.head != NULL_ROW_INDEX:
         arm_retransmit_timer(run, transfer_id)
 
@@ -275,7 +275,7 @@ def handle_retransmit_timer(
     if conn.is_closed or transfer.undetected_losses.head == NULL_ROW_INDEX:
         return
     if transfer.consecutive_rto_count >= run.tcp_retries2 or (
-        transfer.consecutive_rto_count > 0 and run.now_ps >= transfer.give_up_at_ps
+        transfer.consecutive_rto_count > 0 and run.now_ps >= transfer.tcp_user_timeout_deadline_ps
     ):
         outcome = RequestOutcome.MTU if conn.exceeded_mtu else RequestOutcome.TIMEOUT
         push_operation(run, Opcode.CONNECTION_FAILED, transfer.attempt_id, outcome)
@@ -291,7 +291,7 @@ def handle_retransmit_timer(
         # Linux counts `TCP_USER_TIMEOUT` from the first retransmission (`retrans_stamp`).
         limit_ps = run.clients[conn.client_id].user_timeout_ps
         has_limit = limit_ps >= 0 and not transfer.is_server_to_client
-        transfer.give_up_at_ps = run.now_ps + limit_ps if has_limit else NEVER
+        transfer.tcp_user_timeout_deadline_ps = run.now_ps + limit_ps if has_limit else NEVER
     transfer.consecutive_rto_count += 1
     if not transfer.is_server_to_client and reset_if_backend_removed(run, transfer_id):
         return

@@ -94,7 +94,7 @@ def create_transfer(run: RunState, attempt_id: int, size_bytes: int, key: int, k
         transfer.tsq_pending_skb_departures.head
     ) = NULL_ROW_INDEX
     transfer.timer_at_ps = NEVER
-    transfer.last_ack_at_ps = transfer.last_probe_at_ps = -NEVER
+    transfer.last_ack_at_ps = transfer.last_tail_loss_probe_at_ps = -NEVER
     return transfer_id
 
 
@@ -131,7 +131,7 @@ def create_connection(
     return conn_id
 
 
-def is_stalled(run: RunState, conn: ConnectionRow) -> bool:
+def is_waiting_for_tcp_retransmit(run: RunState, conn: ConnectionRow) -> bool:
     """Return whether a connection's client is blocked by a TCP retransmission timeout.
 
     Its congestion window is then one packet, so new data cannot leave the host until the
@@ -465,7 +465,7 @@ def send_segment(
             window.in_flight_delivery_snapshots,
             sent_at_ps,
             window.delivered_packets_at_skb_send,
-            window.last_delivery_at_skb_send_ps,
+            window.last_delivery_before_skb_sent_ps,
         )
         append_queue_entry(
             run, window.in_flight_delivery_snapshots, window.rate_sample_send_start_ps
@@ -500,7 +500,7 @@ def update_window_on_ack(
         was_retransmitted,
     )
     if (
-        sent_at_ps == transfer.last_probe_at_ps
+        sent_at_ps == transfer.last_tail_loss_probe_at_ps
         and transfer.undetected_losses.head == NULL_ROW_INDEX
     ):
         steps.on_loss_probe_ack(window, -(-(transfer.in_flight_bytes - size_bytes) // mss_bytes))
@@ -526,7 +526,7 @@ def load_bbr_delivery_rate_snapshot(
         )
         if snapshot_sent_ps == sent_at_ps and rtt_ps >= 0:
             window.delivered_packets_at_skb_send = delivered
-            window.last_delivery_at_skb_send_ps = last_delivery_at_ps
+            window.last_delivery_before_skb_sent_ps = last_delivery_at_ps
             window.rate_sample_send_start_ps = last_acked_skb_sent_ps
 
 

@@ -124,7 +124,7 @@ def has_external_lb_removed_flow_target(run: RunState, conn_id: int) -> bool:
     """Return whether the external load balancer has stopped using a flow's node or host port."""
     conn = run.connections[conn_id]
     client = run.clients[conn.client_id]
-    if client.port_allocator_key >= 0:
+    if client.ephemeral_port_range_key >= 0:
         return False
     if client.ingress_node_count > 0:
         return not is_node_in_external_lb_rotation(
@@ -174,7 +174,7 @@ def pass_datagram_through_conntrack_and_ipvs(run: RunState, conn_id: int) -> int
             tables,
             conn.flow_id,
             route_set.conntrack_namespace_list_id,
-            route_set.nat_space,
+            route_set.nat_port_pool_id,
             run.now_ps,
         )
         conn.last_conntrack_verdict = verdict
@@ -374,8 +374,8 @@ def receive_datagram(run: RunState, skb_id: int) -> None:
         attempt.receiver_process_epoch = server.process_epoch
         push_operation(run, Opcode.ACQUIRE_WORKER, attempt_id)
     else:
-        count_arrival_at_resource(run, server.counters_id)
-        count_drop_at_resource(run, server.counters_id)
+        count_arrival_at_resource(run, server.resource_counters_id)
+        count_drop_at_resource(run, server.resource_counters_id)
         end_attempt(run, attempt_id, RequestOutcome.BUFFER_FULL)
 
 

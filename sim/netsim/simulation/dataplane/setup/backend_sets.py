@@ -12,8 +12,8 @@ from netsim.network.model.entities import OUTSIDE_ENDPOINT, Model, Task
 from netsim.network.path.reachability import (
     Reachability,
     UnreachableError,
-    depends_on_source_node,
     determine_how_target_is_reached,
+    reachability_depends_on_source_node,
     uses_node_address,
 )
 from netsim.scenario.call_graph import find_endpoint_publishing_port, resolve_target_to_endpoint
@@ -144,7 +144,7 @@ class BackendSets:
         if reach.balancer is None:
             origin = source
             if source in self.model.tasks:
-                is_local = depends_on_source_node(self.model, reach.network)
+                is_local = reachability_depends_on_source_node(self.model, reach.network)
                 origin = self.model.tasks[source].node.name if is_local else ""
             key += (reach.kind, reach.network, origin)
         if key not in self._sets:

@@ -15,7 +15,7 @@ from netsim.network.limits.max_connections import find_connection_cap
 from netsim.network.linux.congestion.dispatch import ALGORITHM_NAMES as CONGESTION_NAMES
 from netsim.network.linux.udp import requires_whole_datagram_to_fit
 from netsim.network.model.entities import OUTSIDE_ENDPOINT
-from netsim.network.model.mtu_checks import find_mesh_path_mtu_bytes
+from netsim.network.model.mtu_checks import find_routing_mesh_path_mtu_bytes
 from netsim.network.path.dns import (
     UNLIMITED_RECORD_COUNT,
     DnsLookup,
@@ -60,10 +60,10 @@ from netsim.simulation.dataplane.setup.row_buffer import (
     encode_none_as_unset,
 )
 from netsim.simulation.dataplane.setup.server import SimulatedServer
-from netsim.simulation.dataplane.setup.sessions import add_sessions, build_session_fields
+from netsim.simulation.dataplane.setup.sessions import add_sessions, build_proxy_session_fields
 from netsim.simulation.dataplane.setup.topology import Topology
 from netsim.simulation.dataplane.setup.workloads import WorkloadSenders
-from netsim.simulation.dataplane.tables.sessions import SessionGroup, SessionRow
+from netsim.simulation.dataplane.tables.sessions import SessionRow, WorkloadSessionSettings
 
 #: With more pairs of an external client and an entry node, some forget the path MTU early.
 MAX_PATH_MTU_CACHE_ENTRIES = 2**18
@@ -116,7 +116,7 @@ class TableBuilder:
         self.workloads = RowBuffer(tables.WorkloadRow)
         self.packet_streams = RowBuffer(tables.PacketStreamRow)
         self.udp_sockets = RowBuffer(tables.UdpSocket)
-        self.session_groups = RowBuffer(SessionGroup)
+        self.session_groups = RowBuffer(WorkloadSessionSettings)
         self.sessions = RowBuffer(SessionRow)
         self.switch_buffers = RowBuffer(tables.SwitchBufferRow)
         self.flow_departures_ps: list[Int64RowValues] = []
@@ -139,7 +139,7 @@ class TableBuilder:
         self.max_calls_per_request = 1
         self._clients_with_new_shared_names: list[SimulatedClient] = []
         self.path_mtu_cache_size = 0
-        if find_mesh_path_mtu_bytes(topology.model):
+        if find_routing_mesh_path_mtu_bytes(topology.model):
             pairs = topology.model.outside.clients * len(self.node_ids)
             self.path_mtu_cache_size = min(pairs, MAX_PATH_MTU_CACHE_ENTRIES)
         self.path_mtu_cache_offset = self.int_lists.add([0] * (2 * self.path_mtu_cache_size))
@@ -159,7 +159,7 @@ class TableBuilder:
             )
         self.workload_sources = WorkloadSenders(proxy(self))
         add_sessions(self)
-        self._add_shared_name_rows()
+        self._add_rows_for_shared_dns_names()
 
     def count_max_rows_per_event(self) -> int:
         """Return the most rows of any table that one event can allocate."""
@@ -180,9 +180,9 @@ class TableBuilder:
         for backends in grown_sets:
             for client in self.topology.discovering_clients.get(backends, ()):
                 self._add_discovered_backend_rows(client)
-        self._add_shared_name_rows()
+        self._add_rows_for_shared_dns_names()
 
-    def _add_shared_name_rows(self) -> None:
+    def _add_rows_for_shared_dns_names(self) -> None:
         """Add the rows for new callers whose target's DNS name resolves to several services.
 
         Each such caller gets one `ClientRow` for each additional service, which says how to reach
@@ -195,8 +195,8 @@ class TableBuilder:
             self.enqueue_row_update(
                 "clients",
                 rows[0],
-                shared_name_rows_offset=self.int_lists.add(rows),
-                shared_name_row_count=len(rows),
+                same_dns_name_clients_offset=self.int_lists.add(rows),
+                same_dns_name_service_count=len(rows),
             )
 
     def enqueue_row_update(self, table: str, row: int, **fields: int) -> None:
@@ -253,7 +253,7 @@ class TableBuilder:
                 NULL_ROW_INDEX if server.quota_ps is None else self._add_cpu_quota(server.quota_ps)
                 for server in servers
             ],
-            counters_id=[server.worker_pool.row_id for server in servers],
+            resource_counters_id=[server.worker_pool.row_id for server in servers],
             thread_counters_id=[
                 server.thread_pool.row_id if server.thread_pool else NULL_ROW_INDEX
                 for server in servers
@@ -274,7 +274,7 @@ class TableBuilder:
                 self.enqueue_row_update(
                     "message_queues",
                     self.queue_ids[queue_key],
-                    consumer_list_offset=self.int_lists.store(key, rows),
+                    consumer_client_ids_offset=self.int_lists.store(key, rows),
                     consumer_count=len(rows),
                 )
 
@@ -299,7 +299,7 @@ class TableBuilder:
         self.queue_ids[name, server.name] = self.message_queues.add(
             entity_key=hash_name(f"{name}@{server.name}"),
             server_id=self.server_ids[server.name],
-            counters_id=self.topology.resources.by_name[name].row_id,
+            resource_counters_id=self.topology.resources.by_name[name].row_id,
             max_depth=tables.NEVER if spec.size is None else spec.size,
             overflow_policy=("reject", "block", "drop").index(spec.overflow),
             messages=NULL_ROW_INDEX,
@@ -352,10 +352,10 @@ class TableBuilder:
                 connect_cpu_distribution=connect_kind,
                 connect_cpu_parameters_offset=connect_offset,
                 wakeup_cpu_ps=work.wakeup_cpu,
-                cold_after_idle_ps=round(
+                idle_time_for_full_wakeup_cost_ps=round(
                     load_data_table("calibration.yaml")["cold_after_idle_s"]["value"] * PS_PER_S
                 ),
-                warm_until_ps=-PS_PER_S,
+                last_request_work_end_ps=-PS_PER_S,
                 max_workers=work.workers,
                 holds_worker_during_calls=work.blocking,
                 listen_backlog=work.backlog,
@@ -459,7 +459,7 @@ class TableBuilder:
                 "message_queue_id": self.queue_ids[client.delivered_queue, client.source],
                 "consumer_server_id": self.server_ids[client.settings.target],
                 "free_consumer_workers": client.max_connections,
-                "free_prefetch_slots": self.topology.get_delivery(client).prefetch,
+                "free_prefetch_slots": self.topology.get_consumer_queue_spec(client).prefetch,
                 "prefetched_messages": NULL_ROW_INDEX,
                 "consumer_connects_at_ps": -tables.NEVER,
             }
@@ -547,7 +547,7 @@ class TableBuilder:
             else self.timeout_queue_ids.setdefault(
                 settings.timeout_ps, len(self.timeout_queue_ids)
             ),
-            port_allocator_key=NULL_ROW_INDEX if outside else hash_name(client.source),
+            ephemeral_port_range_key=NULL_ROW_INDEX if outside else hash_name(client.source),
             dns_cost_id=NULL_ROW_INDEX if dns_lookup is None else self._add_dns_cost(dns_lookup),
             dns_cache_ps=compute_dns_cache_time_ps(settings.dns),
             dns_valid_until_ps=-tables.NEVER,
@@ -561,7 +561,7 @@ class TableBuilder:
             backend_policy_id=self._add_backend_policy(settings),
             **topology.flow_tables.build_client_kernel_fields(client.source, client.node),
             **self._build_outgoing_call_fields(client),
-            **build_session_fields(topology, client),
+            **build_proxy_session_fields(topology, client),
             **self._build_reachability_fields(client, client.networks[0]),
         )
 

@@ -74,9 +74,11 @@ class SimulatedClient:
         self.primary: str | None = None
         if replica_set := get_replica_set_name(settings.target):
             topology.clients_by_replica_set.setdefault(replica_set, []).append(self)
-            if first := topology.model.find_first_primary(replica_set):
+            if first := topology.model.find_initial_replica_set_primary(replica_set):
                 self.primary = first.name
-                self.settings = replace(settings, target=self.get_member_target(first.name))
+                self.settings = replace(
+                    settings, target=self.get_replica_set_member_target(first.name)
+                )
         self.node = topology.servers[source].node if source in topology.servers else source
         self.max_connections, self.call, self.conditions = pool, call, conditions
         self.calls_per_request = 1 if call is None else call.count
@@ -97,7 +99,7 @@ class SimulatedClient:
             self.dns_lookup = plan_dns_lookup(topology.model, reach, source, settings.target)
         topology.clients.append(self)
 
-    def get_member_target(self, task: str) -> str:
+    def get_replica_set_member_target(self, task: str) -> str:
         """Return the destination name with which this caller reaches one task of a replica set.
 
         For a calling container, it is the task's name. For a host, it is the published port of the

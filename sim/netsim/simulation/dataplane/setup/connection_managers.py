@@ -29,7 +29,7 @@ def add_connection_manager(builder: TableBuilder, client: SimulatedClient, clien
     settings or uses UDP.
     """
     policy = client.settings.connection
-    if not policy.needs_manager or client.settings.is_udp:
+    if not policy.needs_connection_manager or client.settings.is_udp:
         return NULL_ROW_INDEX
     keepalive, reconnect = policy.keepalive, policy.reconnect or ReconnectSpec.defaults()
     delay_kind, delay_offset = builder.add_distribution(reconnect.delay)
@@ -47,10 +47,10 @@ def add_connection_manager(builder: TableBuilder, client: SimulatedClient, clien
         keepalive_interval_ps=keepalive.interval if keepalive else NEVER,
         keepalive_timeout_ps=keepalive.timeout if keepalive else NEVER,
         is_tcp_keepalive=keepalive is not None and keepalive.tcp,
-        times_only_after_send=policy.timeout_from == "send",
-        discards_all_on_error=policy.on_error == "discard_all",
+        timeout_starts_after_send=policy.timeout_from == "send",
+        discards_all_connections_on_error=policy.on_error == "discard_all",
         detects_close_on_use=policy.detect_close == "on_use",
-        discarded_at_ps=-NEVER,
+        connections_discarded_at_ps=-NEVER,
         is_channel=policy.is_channel,
         max_streams=policy.streams,
         connects_to_each_address=policy.balance == "round_robin" and sees_tasks,
@@ -65,5 +65,5 @@ def add_connection_manager(builder: TableBuilder, client: SimulatedClient, clien
         first_subchannel_id=NULL_ROW_INDEX,
         next_subchannel_id=NULL_ROW_INDEX,
         addresses=NULL_ROW_INDEX,
-        next_lookup_allowed_ps=-NEVER,
+        next_dns_lookup_allowed_at_ps=-NEVER,
     )

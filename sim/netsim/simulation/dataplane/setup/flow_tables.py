@@ -243,7 +243,7 @@ class ConntrackAndIpvsRegistry:
                 address_to_int(vip) if vip else 0,
                 self._get_initial_destinations(copies),
                 reuse_mode=int(self.get_kernel_setting(owner, "conn_reuse_mode")),
-                drops_reused_syn=sysctls.drops_syn_on_port_reuse(
+                drops_syn_with_reused_port=sysctls.drops_syn_on_port_reuse(
                     self.get_kernel_setting(owner, "version")
                 ),
                 expire_nodest=bool(self.get_kernel_setting(owner, "expire_nodest_conn")),
@@ -322,7 +322,7 @@ class ConntrackAndIpvsRegistry:
                 0,
                 self._get_initial_destinations(copies),
                 reuse_mode=0,
-                drops_reused_syn=False,
+                drops_syn_with_reused_port=False,
                 expire_nodest=False,
                 node=self.node_ids.get(owner, 0),
                 order=backends.order if self.runtime_tasks else None,
@@ -472,7 +472,7 @@ class ConntrackAndIpvsRegistry:
         evicts = sysctls.can_evict_closing_nat_entries(self.get_kernel_setting(node, "version"))
         return {
             "conntrack_max": int(self.get_kernel_setting(node, "nf_conntrack_max")),
-            "can_evict_nat": evicts,
+            "can_reuse_time_wait_nat_ports": evicts,
         }
 
     def get_conntrack_entry_and_bucket_counts(self, node: str) -> tuple[int, int]:

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from netsim.core.jit.records import NULL_ROW_INDEX
-from netsim.network.linux.gro import FLOW_COUNTING_BUCKETS
+from netsim.network.linux.gro import CONCURRENT_FLOW_HASH_BUCKETS
 from netsim.network.linux.shaping import MILLION
 from netsim.network.linux.sysctl import get_tcp_window_limits, marks_late_duplicates_invalid
 from netsim.network.model.entities import parallel_link_names
@@ -39,7 +39,7 @@ def add_links(builder: TableBuilder) -> None:
     for name, spec in resources.links.items():
         resource = resources.by_name[name]
         builder.link_ids[name] = builder.links.add(
-            counters_id=resource.row_id,
+            resource_counters_id=resource.row_id,
             rate_bps=spec.rate_bps or 0,
             buffer_bytes=encode_none_as_unset(spec.buffer_bytes),
             ring_packets=encode_none_as_unset(spec.ring_packets),
@@ -98,13 +98,17 @@ def _build_link_features(
             else None
         )
         flows = (
-            FLOW_COUNTING_BUCKETS if cpus is None else min(FLOW_COUNTING_BUCKETS, len(cpus.cores))
+            CONCURRENT_FLOW_HASH_BUCKETS
+            if cpus is None
+            else min(CONCURRENT_FLOW_HASH_BUCKETS, len(cpus.cores))
         )
         columns |= {
             "flow_departure_times_id": len(builder.flow_departures_ps),
             "max_interleaved_flows": flows,
         }
-        builder.flow_departures_ps.append(pack_int64_row([-tables.NEVER] * FLOW_COUNTING_BUCKETS))
+        builder.flow_departures_ps.append(
+            pack_int64_row([-tables.NEVER] * CONCURRENT_FLOW_HASH_BUCKETS)
+        )
         features |= tables.LINK_TRACKS_FLOW_INTERLEAVING
     if spec.baseline_bps is not None:
         columns |= {
@@ -142,7 +146,7 @@ def add_nodes(builder: TableBuilder) -> None:
     builder.cores.extend(
         [idle] * len(cores),
         entity_key=[hash_name(item.name) for item in cores],
-        counters_id=[item.row_id for item in cores],
+        resource_counters_id=[item.row_id for item in cores],
     )
     rows, all_rings = {core: row for row, core in enumerate(cores)}, list[ReceiveRingSpec]()
     for name, node in builder.topology.model.nodes.items():
@@ -167,7 +171,9 @@ def add_nodes(builder: TableBuilder) -> None:
             tls_cpu_per_message_ps=cost("tls.record").fixed_ps,
             tls_per_byte_fs=cost("tls.record").per_byte_fs,
             accept_cpu_ps=cost("tcp.socket").fixed_ps,
-            port_probe_cpu_ps=round(builder.topology.tcp.port_probe_ps / node.profile.speed)
+            cpu_per_used_port_tried_ps=round(
+                builder.topology.tcp.port_probe_ps / node.profile.speed
+            )
             * cost("tcp.socket").has_cost,
             send_window_bytes=send_window_bytes,
             receive_window_bytes=receive_window_bytes,
@@ -184,8 +190,8 @@ def add_nodes(builder: TableBuilder) -> None:
         all_rings += rings
     builder.rings.extend(
         [empty] * len(all_rings),
-        counters_id=[item.resource.row_id for item in all_rings],
+        resource_counters_id=[item.resource.row_id for item in all_rings],
         size_packets=[item.size_packets for item in all_rings],
         core_index=[item.core_index for item in all_rings],
-        moderation_ps=[item.moderation_ps for item in all_rings],
+        interrupt_moderation_ps=[item.interrupt_moderation_ps for item in all_rings],
     )

@@ -31,12 +31,12 @@ class SimulatedResource:
 
 @dataclass(slots=True, eq=False)
 class ReceiveRingSpec:
-    """A NIC receive ring or an RPS backlog. `moderation_ps` is the minimum interrupt interval."""
+    """A NIC receive ring or an RPS backlog, with its minimum time between interrupts."""
 
     resource: SimulatedResource
     size_packets: int
     core_index: int
-    moderation_ps: int = 0
+    interrupt_moderation_ps: int = 0
 
 
 class NodeCores(NamedTuple):

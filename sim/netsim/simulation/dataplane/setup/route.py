@@ -28,7 +28,7 @@ StageNamesAndTimesPs = list[tuple[str, int]]
 
 def compute_stage_cost_ps(stage: PacketStage, payload_bytes: int, packets: int) -> int:
     """Return the time that one processing stage takes for a packet buffer (skb) on an idle host."""
-    if payload_bytes <= stage.free_up_to_bytes:
+    if payload_bytes <= stage.skip_up_to_payload_bytes:
         return 0
     return (
         stage.fixed_ps

@@ -134,7 +134,7 @@ class RouteTables:
                 s.per_byte_fs,
                 s.per_core_slowdown_per_mille,
                 s.conntrack_collision_cost_ps,
-                s.free_up_to_bytes,
+                s.skip_up_to_payload_bytes,
                 s.cold_start_ps if s.context == StageExecutionContext.THREAD else 0,
                 s.split_write_ps,
             )

@@ -178,7 +178,7 @@ class RouteTemplateBuilder:
         )
         locations, is_node_specific = self._map_names_to_hop_locations(nodes), False
         row = self.rows.add(
-            nat_space=self._encode_snat_port_pool(routes.conntrack_path, reach, nodes),
+            nat_port_pool_id=self._encode_snat_port_pool(routes.conntrack_path, reach, nodes),
             are_ports_hidden_by_ipsec=self._are_ports_hidden_by_ipsec(reach),
         )
         for field in RouteIdsByPacketKind.PLACES:

@@ -17,23 +17,27 @@ if TYPE_CHECKING:
     from netsim.simulation.dataplane.setup.topology import Topology
 
 #: Sessions connect at an even rate, in this fraction of the length of the warm-up.
-CONNECT_PERIOD_FRACTION = 0.8
+SESSION_RAMP_UP_FRACTION_OF_WARMUP = 0.8
 
 
 def add_sessions(builder: TableBuilder) -> None:
     """Add the table rows for the workloads that keep long-lived sessions, such as WebSockets.
 
-    Each workload gets a `SessionGroup` row, in name order, and each of its sessions a `SessionRow`.
+    Each workload gets a `WorkloadSessionSettings` row, in name order, and each of its sessions a
+    `SessionRow`.
     """
     topology = builder.topology
     warmup_ps = topology.scenario.warmup_ps
     for name, load in sorted(topology.scenario.sessions.items()):
-        group_id, count = _add_group(builder, name, load), load.sessions or 0
+        group_id, count = _add_session_group(builder, name, load), load.sessions or 0
         template = builder.sessions.make_template(
             group_id=group_id, hops=NULL_ROW_INDEX, lost_at_ps=NEVER
         )
         first_key = topology.make_stream_key(name, "sessions") // 2
-        start_ps, gap_ps = load.start or -warmup_ps, CONNECT_PERIOD_FRACTION * warmup_ps / count
+        start_ps, gap_ps = (
+            load.start or -warmup_ps,
+            SESSION_RAMP_UP_FRACTION_OF_WARMUP * warmup_ps / count,
+        )
         builder.sessions.extend(
             [template] * count,
             entity_key=range(first_key, first_key + count),
@@ -41,7 +45,7 @@ def add_sessions(builder: TableBuilder) -> None:
         )
 
 
-def _add_group(builder: TableBuilder, name: str, load: WorkloadSpec) -> int:
+def _add_session_group(builder: TableBuilder, name: str, load: WorkloadSpec) -> int:
     """Add the row with a session workload's ping and reconnect settings, and return its ID."""
     settings = RequestSettings(
         load.to,
@@ -55,7 +59,7 @@ def _add_group(builder: TableBuilder, name: str, load: WorkloadSpec) -> int:
     client_id = builder.add_client(
         SimulatedClient(builder.topology, name, load.from_, settings, pool=1)
     )
-    builder.clients.set(client_id, carries_sessions=1)
+    builder.clients.set(client_id, opens_or_proxies_sessions=1)
     keepalive, reconnect = load.connection.keepalive, load.connection.reconnect or ReconnectSpec()
     delay = builder.add_distribution(reconnect.delay)
     first = load.session.first_backoff
@@ -69,8 +73,8 @@ def _add_group(builder: TableBuilder, name: str, load: WorkloadSpec) -> int:
         uses_tcp_keepalive=bool(keepalive and keepalive.tcp),
         client_sends_pings=load.session.pings_from == "client",
         stop_condition=("never", "error_status", "disconnect").index(load.session.stop_on),
-        delay_distribution=delay[0],
-        delay_parameters_offset=delay[1],
+        reconnect_delay_distribution=delay[0],
+        reconnect_delay_parameters_offset=delay[1],
         first_backoff_distribution=first_backoff[0],
         first_backoff_parameters_offset=first_backoff[1],
         backoff_parameters_offset=len(builder.floats) - len(backoff),
@@ -79,7 +83,7 @@ def _add_group(builder: TableBuilder, name: str, load: WorkloadSpec) -> int:
     )
 
 
-def build_session_fields(topology: Topology, client: SimulatedClient) -> dict[str, int]:
+def build_proxy_session_fields(topology: Topology, client: SimulatedClient) -> dict[str, int]:
     """Return the `ClientRow` values that a proxy needs to forward long-lived sessions.
 
     They say whether the calling task is a proxy, and when its TCP keepalive closes a dead
@@ -90,6 +94,6 @@ def build_session_fields(topology: Topology, client: SimulatedClient) -> dict[st
     program = identify_endpoint(topology.scenario, topology.servers[client.source].task.endpoint)
     timeout = program.facts.get("dead_peer_timeout")
     return {
-        "carries_sessions": program.role == "proxy",
+        "opens_or_proxies_sessions": program.role == "proxy",
         "dead_peer_timeout_ps": parse_duration(timeout) if timeout else NEVER,
     }

@@ -16,7 +16,7 @@ from netsim.scenario.call_graph import (
     list_workload_url_routes,
 )
 from netsim.scenario.clients import resolve_connect_timeout_ps
-from netsim.scenario.queues import resolve_delivery
+from netsim.scenario.queues import resolve_consumer_queue_settings
 from netsim.scenario.schema.connection import ConnectionPolicy
 from netsim.scenario.schema.queues import QueueSpec
 from netsim.scenario.schema.root import Scenario
@@ -76,7 +76,7 @@ class Topology:
         self.clients_by_replica_set: dict[str, list[SimulatedClient]] = {}
         #: The task that is the primary of each replica set, or None while it has none.
         self.primaries = {
-            name: getattr(model.find_first_primary(name), "name", None)
+            name: getattr(model.find_initial_replica_set_primary(name), "name", None)
             for name in scenario.replica_sets
         }
         self.flow_tables = ConntrackAndIpvsRegistry(model, self.runtime_tasks)
@@ -96,7 +96,7 @@ class Topology:
             )
             self.resources.add(name, "queue", node_name, queue.size or UNBOUNDED_QUEUE_SIZE)
         self._delivery_by_consumer = {
-            name: resolve_delivery(scenario, name)
+            name: resolve_consumer_queue_settings(scenario, name)
             for name, service in scenario.services.items()
             if service.consume
         }
@@ -127,7 +127,7 @@ class Topology:
         self._add_queue_delivery_clients(server)
         return server, grown_sets
 
-    def get_delivery(self, client: SimulatedClient) -> QueueSpec:
+    def get_consumer_queue_spec(self, client: SimulatedClient) -> QueueSpec:
         """Return a consumer's queue settings, given the broker's connection pool to it."""
         return self._delivery_by_consumer[self.servers[client.settings.target].task.endpoint]
 

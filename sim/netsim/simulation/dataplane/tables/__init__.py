@@ -24,7 +24,7 @@ from netsim.core.jit.records import (
     make_root_struct_accessor,
 )
 from netsim.network.linux.congestion.window import CongestionState as CongestionState
-from netsim.network.linux.gro import FLOW_COUNTING_BUCKETS
+from netsim.network.linux.gro import CONCURRENT_FLOW_HASH_BUCKETS
 from netsim.results.records.latency_components import COMPONENT_COUNT
 from netsim.simulation.dataplane.request_stats import REQUEST_ROW_COLUMN_COUNT
 from netsim.simulation.dataplane.tables.applications import (
@@ -101,7 +101,7 @@ from netsim.simulation.dataplane.tables.routes import (
     RouteTemplate,
     StageRow,
 )
-from netsim.simulation.dataplane.tables.sessions import SessionGroup, SessionRow
+from netsim.simulation.dataplane.tables.sessions import SessionRow, WorkloadSessionSettings
 
 #: A time that is never reached. Its negative stands for "long ago".
 NEVER = 1 << 62
@@ -193,7 +193,7 @@ class RunState(Row):
     notifications: LinkedQueueHeadAndTail  # See `primitives.notify`.
     random_key: int  # Derived from the seed and the replication; salts all draws.
     # A request gets a latency breakdown only if these bits of its key are 0.
-    breakdown_sample_mask: int
+    latency_breakdown_sampling_mask: int
 
     # The routes that are missing when the loop returns `LoopStatus.NEEDS_PACKET_ROUTES_BUILT`.
     missing_route_client_id: int
@@ -249,10 +249,10 @@ class RunState(Row):
     message_queue_handler_address: int
     session_handler_address: int
     prefetch_handler_address: int
-    health_check_code_address: int
+    health_check_handler_address: int
     connection_manager_handler_address: int
     # A function that is called before each step of an attempt, or 0. See `request_tracer`.
-    request_observer_address: int
+    request_tracer_callback_address: int
 
     # The event queue; see the `events` package.
     wheel_bucket_width_ps_log2: int
@@ -297,11 +297,11 @@ class RunState(Row):
     timeout_queues: Table[TimeoutQueue]
     packet_streams: Table[PacketStreamRow]
     udp_sockets: Table[UdpSocket]
-    session_groups: Table[SessionGroup]
+    session_groups: Table[WorkloadSessionSettings]
     sessions: Table[SessionRow]
     switch_buffers: Table[SwitchBufferRow]
     # For each link and flow slot, when the flow's last packet leaves.
-    flow_departures_ps: Table[Annotated[IntView, FLOW_COUNTING_BUCKETS]]
+    flow_departures_ps: Table[Annotated[IntView, CONCURRENT_FLOW_HASH_BUCKETS]]
     fq_codel_departure_times_ps: Table[
         Annotated[IntView, 1]
     ]  # The same for each fq_codel flow queue.

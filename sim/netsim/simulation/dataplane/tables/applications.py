@@ -86,7 +86,7 @@ class ClientRow(Row):
     dns_cache_ps: int  # How long it keeps a DNS answer: 0 to `NEVER`.
     resolved_backend_index: int
     dns_valid_until_ps: int
-    port_allocator_key: int  # Names its ephemeral port range. Negative: one for each machine.
+    ephemeral_port_range_key: int  # Names its ephemeral port range. Negative: one for each machine.
     source_address: int
     first_ephemeral_port: int
     ephemeral_port_count: int
@@ -109,8 +109,8 @@ class ClientRow(Row):
     # The DNS records or host ports to choose from. Static: `NULL_ROW_INDEX`.
     dns_address_list_id: int
     # If several services share the target's name: one client row for each of them.
-    shared_name_rows_offset: int
-    shared_name_row_count: int
+    same_dns_name_clients_offset: int
+    same_dns_name_service_count: int
     connects_to_node_address: int  # If so, the node refuses SYNs when the task is gone.
     connect_timeout_ps: int  # Or `UNSET`, to wait for all SYN retries.
     pooled_connections_busy_ps: (
@@ -131,7 +131,7 @@ class ClientRow(Row):
     is_consumer_presumed_alive: int  # The consumer has died, but the broker has not noticed yet.
     consumer_connects_at_ps: int
     # Whether it is the client of sessions or a call of a proxy, whose connections a session keeps.
-    carries_sessions: int
+    opens_or_proxies_sessions: int
     dead_peer_timeout_ps: int  # When a proxy's TCP keepalive closes a dead connection, or `NEVER`.
 
 
@@ -197,7 +197,7 @@ class ServerRow(Row):
     wait_time_random_key: int
     quota_id: int
     non_worker_thread_count: int  # Threads that are not workers.
-    counters_id: int
+    resource_counters_id: int
     worker_count: int
     newest_worker_id: int
     first_idle_worker_id: int  # The top of the stack of idle workers.
@@ -216,11 +216,11 @@ class ServerRow(Row):
     connect_cpu_distribution: int
     connect_cpu_parameters_offset: int
     wakeup_cpu_ps: int  # 0: the next two fields are not used.
-    cold_after_idle_ps: int
-    warm_until_ps: int  # When its latest work on a request ended, or is expected to end.
+    idle_time_for_full_wakeup_cost_ps: int
+    last_request_work_end_ps: int  # When its latest work on a request ended, or is expected to end.
     total_wakeup_cpu_ps: int  # In the measured period, like the next two fields.
     accepted_connection_count: int
-    fallback_count: int  # Optional calls that have failed.
+    failed_optional_call_count: int  # Optional calls that have failed.
     max_threads: int  # 0: no limit, and the next four fields are not used.
     busy_thread_count: int
     waiting_threads: LinkedQueueHeadAndTail  # Linked by `CpuThread.next_waiting_thread_id`.
@@ -296,14 +296,14 @@ class MessageQueue(Row):
 
     entity_key: int
     server_id: int
-    counters_id: int
+    resource_counters_id: int
     max_depth: int
     overflow_policy: int
     depth: int
     messages: LinkedQueueHeadAndTail  # Entries: publish time, message number, redelivery count.
     blocked_publishers: LinkedQueueHeadAndTail  # Entries: attempt ID.
     next_message_number: int
-    consumer_list_offset: int  # The client rows that deliver to the consumers.
+    consumer_client_ids_offset: int  # The client rows that deliver to the consumers.
     consumer_count: int
     next_consumer_index: int
     published_count: int

@@ -18,12 +18,14 @@ class ConnectionManager(Row):
     keepalive_interval_ps: int
     keepalive_timeout_ps: int
     is_tcp_keepalive: int  # Whether only idle connections are probed.
-    times_only_after_send: int  # Whether a request's timeout leaves out the time to connect.
+    timeout_starts_after_send: int  # Whether a request's timeout leaves out the time to connect.
 
     # For a pool.
-    discards_all_on_error: int
+    discards_all_connections_on_error: int
     detects_close_on_use: int
-    discarded_at_ps: int  # Connections that were opened before this time are not reused.
+    connections_discarded_at_ps: (
+        int  # Connections that were opened before this time are not reused.
+    )
 
     # For a channel.
     is_channel: int
@@ -44,9 +46,9 @@ class ConnectionManager(Row):
     next_subchannel_id: int  # The next one in round-robin order.
     addresses: LinkedQueueHeadAndTail  # The last DNS answer. Entries: backend index.
     address_count: int
-    next_lookup_allowed_ps: int
-    is_lookup_scheduled: int
-    failed_lookup_count: int  # Since the last answer.
+    next_dns_lookup_allowed_at_ps: int
+    is_dns_lookup_scheduled: int
+    failed_dns_lookup_count: int  # Since the last answer.
 
 
 class Subchannel(Row, line=False):

@@ -39,7 +39,7 @@ class LinkTransmitQueue(Row):
     needs no separate queue entry. The most frequently read fields come first.
     """
 
-    counters_id: int
+    resource_counters_id: int
     feature_flags: int  # If 0, the fields from `min_packet_interval_ps` on are not read.
     buffer_bytes: int  # Or `UNSET`.
     ring_packets: int  # Or `UNSET`.
@@ -57,7 +57,7 @@ class LinkTransmitQueue(Row):
     is_switch_port: int
     is_down: int
     loss_probability: int  # In units of 1 / `PROBABILITY_FIXED_POINT_SCALE`.
-    filters_by_sender: int  # Whether a partition or a drop rule can apply to its packets.
+    has_partition_or_drop_rules: int  # Whether a partition or a drop rule can apply to its packets.
     min_packet_interval_ps: int
     baseline_bytes_per_s: int  # The rate without burst credit.
     max_burst_credit_microbytes: int
@@ -89,7 +89,7 @@ class CpuCore(Row):
     """The scheduler state of one CPU core: its running thread, run queue and softirq work."""
 
     entity_key: int
-    counters_id: int
+    resource_counters_id: int
     softirq_until_ps: int  # When all softirq work accepted so far is done.
     first_waiting_thread_id: int
     last_waiting_thread_id: int
@@ -134,7 +134,9 @@ class NodeRow(Row):
     non_container_thread_count: int  # Threads of processes that run outside any container.
     partition_index: int  # The side of a network partition. Negative: reaches all sides.
     is_out_of_external_lb_rotation: int  # Whether the external load balancer skips it.
-    port_probe_cpu_ps: int  # What connect() spends on each source port that it finds in use.
+    cpu_per_used_port_tried_ps: (
+        int  # What connect() spends on each source port that it finds in use.
+    )
     send_window_bytes: int  # The limits that the socket buffers set on the data in flight.
     receive_window_bytes: int
     identical_hardware_group_id: (
@@ -151,9 +153,9 @@ class NodeRow(Row):
     hypervisor_nic_link_id: int
     hypervisor_port_link_id: int
     conntrack_max: int
-    can_evict_nat: int
+    can_reuse_time_wait_nat_ports: int
     marks_late_duplicates_invalid: int  # Whether conntrack marks late duplicates as invalid.
-    drop_rules_as_sender: int  # Bit masks from `network.traffic.encode_drop_rules`.
+    drop_rules_as_sender: int  # Bit masks from `network.traffic.encode_drop_rules_as_node_masks`.
     drop_rules_as_receiver: int
     is_cut_off: int  # Whether its link is down. Only kept up to date for sessions.
 
@@ -164,14 +166,14 @@ class ReceiveRing(Row):
     It is either a NIC receive ring or the per-core backlog of Receive Packet Steering (RPS).
     """
 
-    counters_id: int
+    resource_counters_id: int
     size_packets: int
     core_index: int  # The core of the node that polls it.
     backlog_packets: int
     # Entries: finish time, packets, interleave slot of the flow.
     waiting_skbs: LinkedQueueHeadAndTail
     last_interrupt_ps: int
-    moderation_ps: int
+    interrupt_moderation_ps: int
 
 
 class CpuQuota(Row, line=False):

@@ -54,7 +54,7 @@ class RequestAttempt(Row):
 
     request_id: int
     entity_key: int
-    skips_breakdown: int  # As in its `RequestRow`.
+    skips_latency_breakdown: int  # As in its `RequestRow`.
     latency_recorded_until_ps: int  # The end of the time in its latency breakdown.
     slot_id: int
     connection_id: int
@@ -75,9 +75,7 @@ class RequestAttempt(Row):
     previous_attempt_in_timeout_queue_id: int  # Its neighbors in the `TimeoutQueue`.
     next_attempt_in_timeout_queue_id: int
     kind: int  # An `AttemptKind`.
-    outcome_awaiting_caller_thread: (
-        int  # Applied once the caller's thread is off the CPU, or `UNSET`.
-    )
+    deferred_outcome: int  # Applied once the caller's thread is off the CPU, or `UNSET`.
     call_depth: int
     server_arrived_at_ps: int
     # A request on an open connection reads only the fields above.
@@ -86,8 +84,8 @@ class RequestAttempt(Row):
     is_connecting: int
     is_resolving: int
     dns_record_count: int
-    is_query_forwarded: int  # Whether dockerd has passed the query upstream.
-    is_query_refused: int
+    is_dns_query_forwarded: int  # Whether dockerd has passed the query upstream.
+    is_dns_query_refused: int
     workload_id: int  # For a bulk flow, like the next field.
     bulk_bytes: int
     connection_routes_id: int  # For a datagram, like the next three fields.
@@ -114,7 +112,9 @@ class RequestRow(Row):
     user_index: int  # For a closed-loop workload. Otherwise `UNSET`.
     sequence_number: int  # Within its workload, user or message queue.
     latency_recorded_until_ps: int  # The end of the time in its latency breakdown.
-    skips_breakdown: int  # Whether it is outside the sample whose latency is split by cause.
+    skips_latency_breakdown: (
+        int  # Whether it is outside the sample whose latency is split by cause.
+    )
     start_ps: int
     attempt_count: int
     is_measured: int  # Whether it started in the measured period.
@@ -200,9 +200,11 @@ class TcpTransfer(Row):
     current_gso_skb_bytes_left: int  # The rest of the skb that the writer has already paid for.
     write_bytes: int  # The size of each write call. 0: at least one full skb.
     last_ack_at_ps: int
-    last_probe_at_ps: int
+    last_tail_loss_probe_at_ps: int
     consecutive_rto_count: int  # Timeouts since the last ACK.
-    give_up_at_ps: int  # When `TCP_USER_TIMEOUT` expires. Valid after the first of those timeouts.
+    tcp_user_timeout_deadline_ps: (
+        int  # When `TCP_USER_TIMEOUT` expires. Valid after the first of those timeouts.
+    )
     tsq_limit_bytes: int  # 0: TCP small queues does not apply.
     tsq_queued_bytes: int  # In the queues of the sender's own host.
     tsq_pending_skb_departures: LinkedQueueHeadAndTail  # Entries: departure time, bytes.

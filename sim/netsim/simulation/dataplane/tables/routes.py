@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from netsim.core.jit.records import Row
 
-# The values of `RouteTemplate.nat_space`: no source NAT, a port space for each destination, or
-# `FIRST_PER_NODE_SNAT_POOL_CODE` plus the role of the node whose address is used.
+# The values of `RouteTemplate.nat_port_pool_id`: no source NAT, a port space for each destination,
+# or `FIRST_PER_NODE_SNAT_POOL_CODE` plus the role of the node whose address is used.
 NO_SNAT_PORT_POOL, SNAT_PORT_POOL_PER_DESTINATION, FIRST_PER_NODE_SNAT_POOL_CODE = range(3)
 
 
@@ -60,7 +60,7 @@ class StageRow(Row):
     per_byte_fs: int
     per_core_slowdown_per_mille: int  # The slowdown for each other core that is in softirq.
     conntrack_collision_cost_ps: int  # For each entry visited in a hash chain.
-    free_up_to_bytes: int  # Smaller payloads skip the stage.
+    skip_up_to_payload_bytes: int  # Smaller payloads skip the stage.
     cold_start_ps: int  # Once per message, because the thread's caches are cold.
     split_write_ps: int  # When the end of a write is split over two skbs.
 
@@ -81,7 +81,7 @@ class ConnectionRoutesRow(RouteIdsByPacketKind):
 
     server_id: int
     conntrack_namespace_list_id: int  # A record of the flow tables.
-    nat_space: int  # Identifies the set of ports that source NAT allocates from.
+    nat_port_pool_id: int  # Identifies the set of ports that source NAT allocates from.
     destination_hash: int  # Ephemeral ports are unique for each destination.
     crosses_nic: int
     esp_flow_hash: int  # Shared by all connections if IPsec hides their ports. Otherwise 0.
@@ -92,7 +92,7 @@ class RouteTemplate(RouteIdsByPacketKind, behind=7):
     """Packet routes with placeholders for the nodes, shared by all nodes with equal hardware."""
 
     are_ports_hidden_by_ipsec: int  # Whether IPsec hides the ports of connections between nodes.
-    nat_space: int
+    nat_port_pool_id: int
     first_namespace_kind: int  # The first cell of up to four pairs of namespace kind and role.
 
 

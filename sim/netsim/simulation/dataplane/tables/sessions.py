@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from netsim.core.jit.records import LinkedQueueHeadAndTail, Row
 
-# The values of `SessionGroup.stop_condition`.
+# The values of `WorkloadSessionSettings.stop_condition`.
 STOP_NEVER, STOP_ON_ERROR_STATUS, STOP_ON_DISCONNECT = range(3)
 
 
@@ -18,7 +18,7 @@ class SessionState:
     CONNECTING, OPEN, BROKEN, STOPPED = range(4)
 
 
-class SessionGroup(Row, line=False):
+class WorkloadSessionSettings(Row, line=False):
     """The ping and reconnect settings of one workload's long-lived sessions, such as WebSockets.
 
     The row also records the sessions' outages and reconnection attempts.
@@ -30,8 +30,8 @@ class SessionGroup(Row, line=False):
     uses_tcp_keepalive: int
     client_sends_pings: int
     stop_condition: int
-    delay_distribution: int
-    delay_parameters_offset: int
+    reconnect_delay_distribution: int
+    reconnect_delay_parameters_offset: int
     first_backoff_distribution: int  # Or `UNSET`.
     first_backoff_parameters_offset: int
     backoff_parameters_offset: int  # Floats: the backoff (ps), multiplier, jitter and maximum (ps).
@@ -53,5 +53,5 @@ class SessionRow(Row, line=False):
     detected_at_ps: int
     timer_at_ps: int  # A timer event for another time is stale.
     deadline_ps: int  # When the client or a proxy gives up on a broken session.
-    probe_at_ps: int  # When the client next sends a packet on a broken session.
-    probe_gap_ps: int
+    next_ping_at_ps: int  # When the client next sends a packet on a broken session.
+    ping_retransmit_interval_ps: int
