@@ -23,7 +23,7 @@ tab netsim run f.yaml --lo
 
     lines = run_bash(script, shell_environment).stdout.splitlines()
 
-    assert [set(line.split()) for line in lines] == [{"sweep", "schema"}, {"--load"}]
+    assert [set(line.split()) for line in lines] == [{"serve", "sweep", "schema"}, {"--load"}]
 
 
 def test_completion_can_be_installed(shell_environment: dict[str, str], tmp_path: Path) -> None:

@@ -45,7 +45,8 @@ def run_action(
 
 
 @pytest.mark.parametrize(
-    ("limit", "arguments", "exit_code"), [("1s", "", 0), ("1us", "", 99), ("1s", "--runs 1", 98)]
+    ("limit", "arguments", "exit_code"),
+    [("1s", "", 0), ("1us", "", 99), ("1s", "--runs 1 --set duration=30ms", 98)],
 )
 def test_action_reports_the_result_of_the_run(
     shell_environment: dict[str, str], limit: str, arguments: str, exit_code: int

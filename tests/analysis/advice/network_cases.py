@@ -220,7 +220,10 @@ def _list_table_cases() -> list[BottleneckCase]:
             300 * 120 / 64512,
             "300/s x 120 s = 36000 ports of 64512",
             SwarmPlan(
-                {"worker": NodesPlan(2)},
+                {  # Later kernels reuse the ports of closed connections.
+                    "manager": NodesPlan(1, role="manager", extra_keys={"kernel": "6.1.195"}),
+                    "worker": NodesPlan(2),
+                },
                 {"web": ServicePlan("worker", 1, 1, workers=50)},
                 {"users": LoadPlan("web", 300)},
                 extra_keys=long_run,

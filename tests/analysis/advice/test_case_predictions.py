@@ -38,7 +38,8 @@ def is_sustained(case: BottleneckCase, factor: float, folder: Path) -> bool:
     )
     # A single run with correlated batches has no confidence interval, so its value decides.
     return keeps_up and all(
-        threshold.status == "pass" or threshold.value < threshold.limit
+        threshold.status == "pass"
+        or (threshold.value is not None and threshold.value < threshold.limit)
         for threshold in result.thresholds
     )
 

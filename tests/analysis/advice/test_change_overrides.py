@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from functools import cache
 from pathlib import Path
 
@@ -15,6 +16,7 @@ from netsim.core.time_units import PS_PER_S
 from netsim.network.build import build_model
 from netsim.report.messages import render
 from netsim.scenario.problems import ScenarioError
+from netsim.scenario.schema.root import Scenario
 from netsim.simulation.runner.run import get_simulator
 
 pytestmark = pytest.mark.slow
@@ -38,7 +40,23 @@ SCENARIO_NAMES = (
     "session-affinity",
 )
 
+#: A change of hardware makes the price unknown, which its options do not express.
+PRICES = {"nodes": {"__all__": {"price"}}}
+
 load_cached = cache(load)
+
+
+def list_places(scenario: Scenario, code: str) -> Iterable[str]:
+    """Return the names that `Cause.where` can have for a cause code."""
+    if code == "blocked":
+        return [fault.target for fault in scenario.faults]
+    if code == "failover":
+        return scenario.replica_sets
+    if code in ("sessions_closed", "dead_sessions", "reconnect_storm"):
+        return scenario.sessions
+    if code in ("jobs_lost", "slow_redelivery"):
+        return [name for name, service in scenario.services.items() if service.consume]
+    return *scenario.services, *scenario.networks, "managers"
 
 
 @pytest.mark.parametrize("name", SCENARIO_NAMES)
@@ -57,8 +75,8 @@ def test_overrides_of_capacity_changes_match_the_simulated_values(name: str) -> 
     assert changes
     assert all(render(candidate.description) for candidate in trial.bottleneck_candidates)
     for change in changes:
-        title, expected = render(change.title), change.apply_to(scenario).model_dump()
-        assert load(file, change.cli_overrides).model_dump() == expected, title
+        title, expected = render(change.title), change.apply_to(scenario).model_dump(exclude=PRICES)
+        assert load(file, change.cli_overrides).model_dump(exclude=PRICES) == expected, title
 
 
 @pytest.mark.parametrize("code", REMEDY_PROPOSERS_BY_CAUSE)
@@ -68,7 +86,7 @@ def test_overrides_of_fault_remedies_match_the_simulated_values(code: str) -> No
         scenario = load_cached(file)
         distinct_changes = {
             repr(change): change
-            for where in (*scenario.services, *scenario.networks, "managers")
+            for where in list_places(scenario, code)
             for change in REMEDY_PROPOSERS_BY_CAUSE[code](scenario, where)
         }
         for change in distinct_changes.values():

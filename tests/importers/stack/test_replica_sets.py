@@ -201,7 +201,7 @@ def test_killing_an_imported_secondary_fails_no_request() -> None:
     assert (len(outcomes) > 300, outcomes.any()) == (True, False)
 
 
-def test_scenario_that_calls_every_member_is_told_to_call_the_set(tmp_path: Path) -> None:
+def test_scenario_that_calls_every_member_gets_a_finding(tmp_path: Path) -> None:
     path = tmp_path / "scenario.yaml"
     path.write_text(
         f"netsim: 1\nstack: {DATA / 'mongo-stack.yml'}\n"
