@@ -185,8 +185,13 @@ operations: [{at: 25s, scale: {api: 5}}, {at: 30s, update: {api: {image: {name: 
 """
 
 
+def is_call_client(client: str) -> bool:
+    """Return whether a preset is for calls. The tests of sessions cover the others."""
+    return not any(key.startswith("session.") for key in load_client_preset(client)["settings"])
+
+
 @pytest.mark.slow
-@pytest.mark.parametrize("client", list_client_presets())
+@pytest.mark.parametrize("client", list(filter(is_call_client, list_client_presets())))
 def test_checked_engine_finds_no_invalid_access_under_faults(tmp_path: Path, client: str) -> None:
     rng = random.Random(client)
     call = {
