@@ -16,7 +16,7 @@ from tests.helpers import NETSIM_IMPORT_DIR, REPO_ROOT
 
 #: These pages explain how to repeat measurements, which takes hours or needs a real swarm.
 MEASUREMENT_PAGES = {"benchmarks.md", "validation.md"}
-FAST_PAGES = {"commands.md", "result.md", "howto/hardware.md", "howto/live-swarm.md"}
+FAST_PAGES = {"commands.md", "result.md"}
 PAGE_THAT_EDITS_THE_SOURCE = "internals/extending.md"
 
 
