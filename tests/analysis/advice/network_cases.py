@@ -368,11 +368,8 @@ def _list_always_failing_cases() -> list[BottleneckCase]:
             "1500 B of door do not fit through NICs of 1450 B",
             SwarmPlan(
                 {
-                    # Path MTU discovery does not work for tunnels on this kernel.
-                    "manager": NodesPlan(3, role="manager", extra_keys={"kernel": "5.10.70"}),
-                    "worker": NodesPlan(
-                        2, extra_keys={"kernel": "5.10.70", "nic": {"rate": "10Gbit", "mtu": 1450}}
-                    ),
+                    "manager": NodesPlan(3, role="manager"),
+                    "worker": NodesPlan(2, extra_keys={"nic": {"rate": "10Gbit", "mtu": 1450}}),
                 },
                 {"web": ServicePlan("worker", 2, 4, workers=2000)},
                 {
