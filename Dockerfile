@@ -7,7 +7,7 @@ COPY pyproject.toml README.md LICENSE /src/
 COPY sim /src/sim
 # Compile the engine into the image, so that containers start without compiling.
 ENV NETSIM_CACHE_DIR=/var/cache/netsim
-RUN python3 -m pip install --no-cache-dir /src \
+RUN python3 -m pip install --no-cache-dir '/src[traces]' \
     && rm -rf /src \
     && netsim warmup
 WORKDIR /work

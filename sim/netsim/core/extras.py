@@ -13,7 +13,7 @@ MODULE_BY_PIP_EXTRA = {
     "sensitivity": "SALib",
     "serve": "uvicorn",
     "ssh": "paramiko",
-    "traces": "ijson",
+    "traces": "msgspec",
 }
 
 

@@ -10,6 +10,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from netsim.core.errors import NetsimError
+from netsim.core.extras import require_extra
 from netsim.core.messages import Message, message
 from netsim.importers.traces.callees import CallTargetResolver, ServiceNamer
 from netsim.importers.traces.files import TraceFile
@@ -126,15 +127,19 @@ def read_traces(paths: Sequence[Path], name_service: ServiceNamer) -> TracedAppl
 
     Raises:
         ScenarioError: A file cannot be opened, or the files contain no request.
-        MissingExtraError: A format needs the `traces` extra.
+        MissingExtraError: The `traces` extra is not installed.
     """
+    require_extra("traces", "importing traces")
     files = [
         TraceFile(file)
         for path in paths
         for file in sorted(filter(Path.is_file, path.rglob("*"))) or [path]
     ]
     try:
-        with closing(DiskBackedRowGroups()) as spans, closing(DiskBackedRowGroups()) as visits:
+        with (
+            closing(DiskBackedRowGroups(Span)) as spans,
+            closing(DiskBackedRowGroups(tuple)) as visits,
+        ):
             return _analyze(files, name_service, spans, RequestTimingAnalyzer(visits))
     except sqlite3.OperationalError as error:
         raise NetsimError(
@@ -169,8 +174,7 @@ def _analyze(
         spans.add(span.trace_id, span)
     _learn_call_targets_from_sample(spans, directory)
     statistics, orphan_count = TraceStatistics(directory, timer), 0
-    for rows in spans:
-        trace = list(map(Span._make, rows))
+    for trace in spans:
         requests, orphans = find_requests(trace)
         orphan_count += orphans
         if requests:
@@ -189,11 +193,11 @@ def _learn_call_targets_from_sample(
     spans: DiskBackedRowGroups, directory: CallTargetResolver
 ) -> None:
     span_count = 0
-    for rows in spans:
-        requests, _ = find_requests(list(map(Span._make, rows)))
+    for trace in spans:
+        requests, _ = find_requests(trace)
         directory.assign_request_routes(requests)
         directory.learn_call_targets(requests)
-        if (span_count := span_count + len(rows)) > SPANS_TO_LEARN_CALL_TARGETS:
+        if (span_count := span_count + len(trace)) > SPANS_TO_LEARN_CALL_TARGETS:
             return
 
 

@@ -12,10 +12,9 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
-from pydantic_core import from_json
+import numpy as np
 
 from netsim.core.extras import require_extra
-from netsim.importers.traces.formats import iter_json_spans, iter_protobuf_spans
 from netsim.importers.traces.spans import Span
 from netsim.scenario.problems import Problem, ScenarioError
 
@@ -30,14 +29,14 @@ _MAX_BATCH_BYTES = 1 << 27
 _JSON_START_PATTERN = re.compile(rb'\s*(?:\{\s*["}]|\[\s*[\[{\]])')
 _NEXT_OTLP_LINE_PATTERN = re.compile(rb'\n\{"resourceSpans"')
 _TRACE_KEY_PATTERN = re.compile(rb'"(?:resourceSpans|scopeSpans|traceI[dD])"\s*:|service\.name\x12')
-#: The path to the records of a JSON document, by a pattern that matches the document's start.
-_RECORD_PATH_BY_PATTERN = {
-    rb"\s*\[": "item",
-    rb'\s*\{\s*"result"': "result.resourceSpans.item",
-    rb'\s*\{\s*"resourceSpans"': "resourceSpans.item",
-    rb'\s*\{[^\[{]*"data"\s*:\s*\[': "data.item",
-    rb"": "",
+#: How many JSON objects enclose the records of a document, by a pattern that matches its start.
+_RECORD_DEPTH_BY_PATTERN = {
+    rb'\s*\{\s*"result"': 2,
+    rb'\s*\{(?:\s*"resourceSpans"|[^\[{]*"data"\s*:\s*\[)': 1,
+    rb"": 0,
 }
+#: A JSON document is searched for records in pieces of this size.
+_DOCUMENT_CHUNK_BYTES = 1 << 18
 _MALFORMED_RECORD_ERRORS = (
     ValueError,
     LookupError,
@@ -69,13 +68,12 @@ class TraceFile:
 
         Raises:
             ScenarioError: The file cannot be opened.
-            MissingExtraError: The format needs the `traces` extra.
         """
+        from netsim.importers.traces.formats import iter_json_spans, iter_protobuf_spans
+
         for record in self._iter_records():
             try:
-                if isinstance(record, bytes) and _JSON_START_PATTERN.match(record):
-                    record = from_json(record)
-                is_protobuf = isinstance(record, bytes) and record.startswith(b"\n")
+                is_protobuf = record.startswith(b"\n") and not _JSON_START_PATTERN.match(record)
                 for decode in (iter_protobuf_spans if is_protobuf else iter_json_spans)(record):
                     try:
                         span = decode()
@@ -87,11 +85,8 @@ class TraceFile:
             except _MALFORMED_RECORD_ERRORS:
                 self.skipped_count += 1
 
-    def _iter_records(self) -> Iterator[Any]:
-        """Yield the file's records: lines, batches or list items that each contain spans.
-
-        A record is either a parsed JSON value or the unparsed bytes of JSON or protobuf.
-        """
+    def _iter_records(self) -> Iterator[bytes]:
+        """Yield the file's records: lines, batches or list items in JSON or protobuf."""
         try:
             with _open_decompressed(self.path) as stream:
                 head = stream.peek(_FORMAT_DETECTION_BYTES)
@@ -142,7 +137,7 @@ def _has_json_lines(path: Path, head: bytes) -> bool:
 def _open_decompressed(path: Path) -> Iterator[Any]:
     """Open a file for reading bytes. Damaged zstd data raises `EOFError`."""
     with ExitStack() as stack:
-        stream: Any = stack.enter_context(path.open("rb"))
+        stream: Any = stack.enter_context(path.open("rb", _FORMAT_DETECTION_BYTES))
         magic = stream.peek(8)
         if magic.startswith(_GZIP_MAGIC):
             stream = stack.enter_context(gzip.GzipFile(fileobj=stream))
@@ -177,7 +172,6 @@ def _iter_length_prefixed_batches(stream: Any) -> Iterator[bytes]:
 
     Each message follows a 4-byte length, and is decompressed if it is in zstd format.
     """
-    require_extra("traces", "reading OTLP protobuf")
     while prefix := stream.read(4):
         batch = _read_batch(stream, int.from_bytes(prefix.ljust(4, b"\xff")))
         if batch.startswith(_ZSTD_MAGIC):
@@ -188,7 +182,6 @@ def _iter_length_prefixed_batches(stream: Any) -> Iterator[bytes]:
 
 def _iter_protobuf_resources(stream: Any) -> Iterator[bytes]:
     """Split a large OTLP protobuf message into one serialized message per `ResourceSpans` item."""
-    require_extra("traces", "reading OTLP protobuf")
     while header := stream.read(1):
         while len(header) == 1 or header[-1] & 0x80:  # A tag, then a length as a varint.
             header += _read_batch(stream, 1)
@@ -196,13 +189,37 @@ def _iter_protobuf_resources(stream: Any) -> Iterator[bytes]:
         yield header + _read_batch(stream, size_bytes)
 
 
-def _iter_document_records(stream: Any, head: bytes) -> Iterator[Any]:
-    """Yield the traces, spans or resources of JSON documents without loading a whole document."""
-    require_extra("traces", "reading a JSON document with traces")
-    import ijson
+def _iter_document_records(stream: Any, head: bytes) -> Iterator[bytes]:
+    """Yield the traces, spans or resources of JSON documents without loading a whole document.
 
-    path = next(path for start, path in _RECORD_PATH_BY_PATTERN.items() if re.match(start, head))
-    try:
-        yield from ijson.items(stream, path, multiple_values=True)
-    except (ijson.JSONError, UnicodeError):
-        raise EOFError from None
+    Raises:
+        EOFError: The document is cut off, or its quotes or braces do not match.
+    """
+    depth = next(n for start, n in _RECORD_DEPTH_BY_PATTERN.items() if re.match(start, head))
+    rest = b""
+    # Reading as much as is pending keeps the time linear for a record of any size.
+    while len(rest) < _MAX_BATCH_BYTES and (
+        chunk := stream.read(max(_DOCUMENT_CHUNK_BYTES, len(rest)))
+    ):
+        text, end = rest + chunk, 0
+        for start, end in _find_json_objects(text, depth):
+            yield text[start:end]
+        rest = b"{" * depth + text[end:] if end else text
+    is_list_open = head.lstrip().startswith(b"[") and not rest.rstrip().endswith(b"]")
+    if is_list_open or rest.count(b"{") != rest.count(b"}"):
+        raise EOFError
+
+
+def _find_json_objects(text: bytes, depth: int) -> Iterator[tuple[int, int]]:
+    """Return the start and end offsets of the complete JSON objects inside `depth` other objects.
+
+    This only matches braces outside of strings, which is ten times faster than a streaming parser.
+    """
+    unescaped = re.sub(rb"\\.", b"  ", text) if b"\\" in text else text
+    data = np.frombuffer(unescaped, np.uint8)
+    braces = np.flatnonzero((data == ord("{")) | (data == ord("}")))
+    braces = braces[np.searchsorted(np.flatnonzero(data == ord('"')), braces) % 2 == 0]
+    is_opening = data[braces] == ord("{")
+    is_record = np.cumsum(np.where(is_opening, 1, -1)) - is_opening == depth
+    starts, ends = braces[is_record & is_opening], braces[is_record & ~is_opening] + 1
+    return zip(starts.tolist(), ends.tolist(), strict=False)

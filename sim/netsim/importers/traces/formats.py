@@ -4,48 +4,105 @@ from __future__ import annotations
 
 from base64 import b64decode
 from collections.abc import Callable, Iterable, Iterator, Mapping
-from functools import partial
+from functools import lru_cache, partial
+from operator import attrgetter
 from typing import Any
+
+from google.protobuf.message import DecodeError
+from msgspec import Raw, defstruct
+from msgspec.json import Decoder
+from opentelemetry.proto.trace.v1.trace_pb2 import TracesData
 
 from netsim.importers.traces.spans import CANONICAL_SPAN_ATTRIBUTE_NAMES, Span, build_span
 
 #: Decodes one span when it is called, so that a malformed span does not affect its neighbors.
 SpanDecoder = Callable[[], Span]
-Json = Mapping[str, Any]
+Facts = Mapping[str, Any]
 _OTLP_ERROR_STATUSES = (2, "STATUS_CODE_ERROR")
 _NS_PER_US = 1000
 
 
-def iter_json_spans(record: Any) -> Iterator[SpanDecoder]:
+def _define_json_object(*keys: str, **type_by_key: Any) -> Any:
+    """Return a type with one attribute for each JSON key to read, which is None if it is absent.
+
+    The decoder skips all other keys, which is several times faster than building dictionaries. A
+    value of type `Raw` stays unparsed.
+    """
+    fields = [(key, Any, None) for key in keys]
+    fields += [
+        (key, Raw, Raw(b"null")) if kind is Raw else (key, kind | None, None)
+        for key, kind in type_by_key.items()
+    ]
+    return defstruct("JsonObject", fields, gc=False)
+
+
+def _define_json_list(*keys: str, **type_by_key: Any) -> Any:
+    """Return the type of a list of the objects that `_define_json_object` defines."""
+    return list[_define_json_object(*keys, **type_by_key)]  # type: ignore[misc]
+
+
+_OTLP_SCOPES = _define_json_list(
+    "scope",
+    "instrumentationLibrary",
+    spans=_define_json_list(
+        *("traceId", "spanId", "parentSpanId", "name", "kind", "traceState", "status", "links"),
+        *("startTimeUnixNano", "endTimeUnixNano"),
+        attributes=Raw,
+    ),
+)
+#: A record has the keys of a Zipkin span, a Jaeger trace, an OTLP resource or an envelope.
+_RECORD = _define_json_object(
+    *("traceId", "id", "parentId", "name", "kind", "timestamp", "duration", "tags"),
+    *("localEndpoint", "remoteEndpoint"),
+    processes=dict[str, _define_json_object("serviceName", tags=Raw)],  # type: ignore[misc]
+    spans=_define_json_list(
+        *("traceID", "spanID", "operationName", "startTime", "duration", "processID"),
+        references=_define_json_list("refType", "traceID", "spanID"),
+        tags=Raw,
+    ),
+    resource=_define_json_object(attributes=Raw),
+    scopeSpans=_OTLP_SCOPES,
+    instrumentationLibrarySpans=_OTLP_SCOPES,
+    resourceSpans=list[Raw],
+    batches=list[Raw],
+    data=list[Raw],
+    result=Raw,
+)
+_RECORD_DECODER = Decoder(_RECORD | list[Raw])
+_ATTRIBUTES_DECODER = Decoder(_define_json_list("key", "value") | None)
+
+
+def iter_json_spans(text: bytes | Raw) -> Iterator[SpanDecoder]:
     """Yield a function for each span in OTLP, Jaeger or Zipkin JSON that returns it as a `Span`.
 
     Decoding is deferred so that one malformed span does not affect the others.
 
     Raises:
-        KeyError: The value is in none of the formats.
+        ValueError: The text is not JSON, or is in none of the formats.
     """
+    record = _RECORD_DECODER.decode(text)
     if isinstance(record, list):
         for item in record:
             yield from iter_json_spans(item)
-    elif "traceId" in record:
+    elif record.traceId:
         yield partial(_decode_zipkin_span, record)
-    elif "processes" in record:
+    elif record.processes is not None:
         processes = {
-            key: _read_jaeger_tags(process.get("tags")) | {"service": process["serviceName"]}
-            for key, process in record["processes"].items()
+            key: {**_read_process_attributes(bytes(process.tags)), "service": process.serviceName}
+            for key, process in record.processes.items()
         }
-        for span in record["spans"]:
+        for span in record.spans:
             yield partial(_decode_jaeger_span, span, processes)
-    elif scopes := record.get("scopeSpans") or record.get("instrumentationLibrarySpans"):
-        resource = _read_otlp_attributes((record.get("resource") or {}).get("attributes"))
+    elif scopes := record.scopeSpans or record.instrumentationLibrarySpans:
+        resource = bytes(record.resource.attributes) if record.resource else b"null"
         for scope in scopes:
-            library = scope.get("scope") or scope.get("instrumentationLibrary") or {}
-            shared = resource | {"scope": library.get("name", "")}
-            for span in scope.get("spans", ()):
-                yield partial(_decode_otlp_span, span, shared)
-    elif record and "resource" not in record:
-        envelope = next((key for key in ("result", "data", "batches") if key in record), None)
-        yield from iter_json_spans(record[envelope or "resourceSpans"] or [])
+            library = (scope.scope or scope.instrumentationLibrary or {}).get("name", "")
+            for span in scope.spans or ():
+                yield partial(_decode_otlp_span, span, resource, library)
+    elif record.resource is None and bytes(text).strip() != b"{}":
+        lists = record.resourceSpans, record.batches, record.data
+        for item in next((items for items in lists if items is not None), [record.result]):
+            yield from iter_json_spans(item)
 
 
 def iter_protobuf_spans(record: bytes) -> Iterator[SpanDecoder]:
@@ -56,9 +113,6 @@ def iter_protobuf_spans(record: bytes) -> Iterator[SpanDecoder]:
     Raises:
         ValueError: The bytes are not a `TracesData` message or an export request.
     """
-    from google.protobuf.message import DecodeError
-    from opentelemetry.proto.trace.v1.trace_pb2 import TracesData
-
     try:
         batches = TracesData.FromString(record).resource_spans
     except DecodeError as error:
@@ -76,32 +130,36 @@ def _normalize_id(text: str | None) -> str:
     return (b64decode(text).hex() if text[-1] == "=" else text.lower()).lstrip("0") if text else ""
 
 
-def _read_otlp_attributes(attributes: Iterable[Json] | None) -> dict[str, Any]:
+def _read_json_attributes(text: bytes | Raw) -> dict[str, Any]:
+    """Read Jaeger's tags or OTLP's attributes, whose values are wrapped in an object."""
     return {
         fact: value
-        for item in attributes or ()
-        if (fact := CANONICAL_SPAN_ATTRIBUTE_NAMES.get(item["key"]))
-        for value in item.get("value", {}).values()
-        if type(value) is not dict  # An array or a map.
+        for item in _ATTRIBUTES_DECODER.decode(text) or ()
+        if (fact := CANONICAL_SPAN_ATTRIBUTE_NAMES.get(item.key))
+        for value in (item.value.values() if type(item.value) is dict else (item.value,))
+        if value is not None and type(value) is not dict  # An array or a map.
     }
 
 
-def _decode_otlp_span(span: Json, shared: Json) -> Span:
-    facts = _read_otlp_attributes(span.get("attributes"))
-    facts |= shared
-    facts["kind"], facts["trace_state"] = span.get("kind"), span.get("traceState")
-    facts["error"] = (span.get("status") or {}).get("code") in _OTLP_ERROR_STATUSES
-    link = (span.get("links") or [None])[0]
+_read_process_attributes = lru_cache(maxsize=512)(_read_json_attributes)
+
+
+def _read_otlp_facts(attributes: bytes, resource: bytes, *values: Any) -> Facts:
+    facts = _read_json_attributes(attributes) | _read_process_attributes(resource)
+    facts["scope"], facts["kind"], facts["trace_state"], facts["error"] = values
+    return facts
+
+
+def _decode_otlp_span(span: Any, resource: bytes, scope: str) -> Span:
+    has_failed = bool(span.status) and span.status.get("code") in _OTLP_ERROR_STATUSES
+    values = scope, span.kind, span.traceState, has_failed
+    link = span.links and span.links[0]
     return build_span(
-        (
-            _normalize_id(span["traceId"]),
-            _normalize_id(span["spanId"]),
-            _normalize_id(span.get("parentSpanId")),
-        ),
-        (int(span["startTimeUnixNano"]), int(span["endTimeUnixNano"])),
-        span.get("name", ""),
-        facts,
-        link and (_normalize_id(link["traceId"]), _normalize_id(link["spanId"])),
+        (_normalize_id(span.traceId), _normalize_id(span.spanId), _normalize_id(span.parentSpanId)),
+        (int(span.startTimeUnixNano), int(span.endTimeUnixNano)),
+        span.name or "",
+        (_read_otlp_facts, bytes(span.attributes), resource, *values),
+        (_normalize_id(link["traceId"]), _normalize_id(link["spanId"])) if link else None,
     )
 
 
@@ -113,7 +171,7 @@ def _read_protobuf_attributes(attributes: Iterable[Any]) -> dict[str, Any]:
     }
 
 
-def _decode_protobuf_span(span: Any, shared: Json) -> Span:
+def _decode_protobuf_span(span: Any, shared: Facts) -> Span:
     facts = _read_protobuf_attributes(span.attributes)
     facts |= shared
     facts["kind"], facts["trace_state"] = span.kind, span.trace_state
@@ -127,57 +185,47 @@ def _decode_protobuf_span(span: Any, shared: Json) -> Span:
         ),
         (span.start_time_unix_nano, span.end_time_unix_nano),
         span.name,
-        facts,
+        (dict, tuple(facts.items())),
         link and (link.trace_id.hex().lstrip("0"), link.span_id.hex().lstrip("0")),
     )
 
 
-def _read_jaeger_tags(tags: Iterable[Json] | None) -> dict[str, Any]:
-    return {
-        fact: tag["value"]
-        for tag in tags or ()
-        if (fact := CANONICAL_SPAN_ATTRIBUTE_NAMES.get(tag["key"]))
-    }
-
-
-def _decode_jaeger_span(span: Json, processes: Mapping[str, Json]) -> Span:
-    trace_id, start_ns = _normalize_id(span["traceID"]), int(span["startTime"]) * _NS_PER_US
-    references = [
-        (_normalize_id(item["traceID"]), _normalize_id(item["spanID"]))
-        for item in sorted(span.get("references") or (), key=lambda item: item["refType"])
-    ]  # CHILD_OF sorts before FOLLOWS_FROM.
-    parent_id = next((span_id for trace, span_id in references if trace == trace_id), "")
+def _decode_jaeger_span(span: Any, processes: Mapping[str, Facts]) -> Span:
+    trace_id, start_ns = _normalize_id(span.traceID), int(span.startTime) * _NS_PER_US
+    facts = {**_read_json_attributes(span.tags), **processes[span.processID]}
+    parent_id, link = "", None
+    for reference in sorted(span.references or (), key=attrgetter("refType")):  # CHILD_OF first.
+        if reference.traceID == span.traceID:
+            parent_id = parent_id or _normalize_id(reference.spanID)
+        else:
+            link = link or (_normalize_id(reference.traceID), _normalize_id(reference.spanID))
     return build_span(
-        (trace_id, _normalize_id(span["spanID"]), parent_id),
-        (start_ns, start_ns + int(span["duration"]) * _NS_PER_US),
-        span.get("operationName", ""),
-        {**_read_jaeger_tags(span.get("tags")), **processes[span["processID"]]},
-        next((item for item in references if item[0] != trace_id), None),
+        (trace_id, _normalize_id(span.spanID), parent_id),
+        (start_ns, start_ns + int(span.duration) * _NS_PER_US),
+        span.operationName or "",
+        (dict, frozenset(facts.items())),  # Jaeger lists the tags in a random order.
+        link,
     )
 
 
-def _decode_zipkin_span(span: Json) -> Span:
-    tags, remote = span.get("tags") or {}, span.get("remoteEndpoint") or {}
+def _decode_zipkin_span(span: Any) -> Span:
+    remote = span.remoteEndpoint or {}
     facts = {
         "peer_service": remote.get("serviceName") or "",
         "peer_ip": remote.get("ipv4") or remote.get("ipv6") or "",
         "peer_port": remote.get("port"),
         **{
             fact: value
-            for key, value in tags.items()
+            for key, value in (span.tags or {}).items()
             if (fact := CANONICAL_SPAN_ATTRIBUTE_NAMES.get(key))
         },
-        "kind": span.get("kind"),
-        "service": span["localEndpoint"]["serviceName"],
+        "kind": span.kind,
+        "service": span.localEndpoint["serviceName"],
     }
-    start_ns = int(span["timestamp"]) * _NS_PER_US
+    start_ns = int(span.timestamp) * _NS_PER_US
     return build_span(
-        (
-            _normalize_id(span["traceId"]),
-            _normalize_id(span["id"]),
-            _normalize_id(span.get("parentId")),
-        ),
-        (start_ns, start_ns + int(span.get("duration") or 0) * _NS_PER_US),
-        span.get("name") or "",
-        facts,
+        (_normalize_id(span.traceId), _normalize_id(span.id), _normalize_id(span.parentId)),
+        (start_ns, start_ns + int(span.duration or 0) * _NS_PER_US),
+        span.name or "",
+        (dict, tuple(facts.items())),
     )

@@ -54,7 +54,7 @@ def import_traces(
 
     Raises:
         ScenarioError: A file cannot be opened, or the files contain no request.
-        MissingExtraError: A format needs the `traces` extra.
+        MissingExtraError: The `traces` extra is not installed.
     """
     app = read_traces(paths, build_service_namer(base))
     imported = base or _import_services(app, nodes)

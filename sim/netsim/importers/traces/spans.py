@@ -117,7 +117,7 @@ def build_span(
     ids: tuple[str, str, str],
     times_ns: tuple[int, int],
     name: str,
-    facts: Mapping[str, Any],
+    attributes: tuple[Any, ...],
     link: tuple[str, str] | None = None,
 ) -> Span:
     """Interpret a decoded span.
@@ -126,8 +126,9 @@ def build_span(
         ids: The IDs of the trace, the span and its parent.
         times_ns: The start and the end in Unix time.
         name: The span's name.
-        facts: Its attributes and those of its process, under their names in
-            `CANONICAL_SPAN_ATTRIBUTE_NAMES`.
+        attributes: A function, followed by its hashable arguments. It returns the attributes of the
+            span and its process, under their names in `CANONICAL_SPAN_ATTRIBUTE_NAMES`. It is not
+            called if a recent span had the same arguments.
         link: The trace ID and span ID of the first span that it links to.
 
     Raises:
@@ -135,19 +136,14 @@ def build_span(
     """
     if not (ids[0] and ids[1] and 0 < times_ns[0] <= times_ns[1] < 1 << 63):
         raise ValueError("a span needs IDs and times")
-    return Span._make(
-        (*ids, *times_ns, *_derive_span_fields(name, not ids[2], *facts, *facts.values()), link)
-    )
+    fields = _derive_span_fields(name, not ids[2], attributes)
+    return tuple.__new__(Span, (*ids, *times_ns, *fields, link))
 
 
 @lru_cache(maxsize=512)  # Most spans, such as those of queries, differ only in IDs and times.
-def _derive_span_fields(name: str, is_root: bool, *keys_and_values: Any) -> tuple[Any, ...]:  # noqa: FBT001
-    """Derive the fields of a `Span` from `kind` to `sampling_probability` from span attributes.
-
-    `keys_and_values` holds all attribute names followed by all their values, so that the result can
-    be cached. `name` is the span's name, and `is_root` says whether it has no parent.
-    """
-    facts = dict(zip(keys_and_values, keys_and_values[len(keys_and_values) // 2 :], strict=False))
+def _derive_span_fields(name: str, is_root: bool, attributes: tuple[Any, ...]) -> tuple[Any, ...]:  # noqa: FBT001
+    """Derive the fields of a `Span` from `kind` to `sampling_probability`. See `build_span`."""
+    facts = attributes[0](*attributes[1:])
     get = facts.get
     method, path, route = str(get("method", "")), str(get("path", "")), _find_route(facts)
     host, port = str(get("host", "")), str(get("port") or get("peer_port") or "")
@@ -158,7 +154,7 @@ def _derive_span_fields(name: str, is_root: bool, *keys_and_values: Any) -> tupl
         host, _, port = address
     if not (method and path) and (named := _HTTP_SPAN_NAME_PATTERN.fullmatch(name)):
         method, path = method or named[1], path or named[2] or "/"
-    status = int(code) if (code := str(get("status", ""))).isdecimal() else 0
+    status = int(code[:3]) if (code := str(get("status", ""))).isdecimal() else 0
     has_error = get("error") not in (None, False, "false") or get("status_code") == "ERROR"
     return (
         _find_kind(name, facts, is_root=is_root),
