@@ -8,7 +8,6 @@ fill.
 from __future__ import annotations
 
 import json
-from dataclasses import replace
 from pathlib import Path
 
 import numpy as np
@@ -77,7 +76,7 @@ def simulate_queueing_delays(
     scenario = load_scenario_text(text, folder)
     world = Topology(scenario, build_model(scenario), scenario.seed, 0, keep_requests=True)
     if max_skb_packets is not None:
-        world.tcp = replace(world.tcp, unit_bytes=max_skb_packets * 1448)
+        world.max_skb_bytes = max_skb_packets * 1448
     record = run_to_completion(DataPlane(world))
     log = record.workloads["mice"].log
     latency_s = (log.finish_ps - log.start_ps)[

@@ -335,20 +335,23 @@ class LazilyCompiledFunction:
     """Decorator for a function that is compiled separately, and only if a simulation needs it.
 
     It is meant for optional features. Other compiled code calls the function by its address with
-    `call_at`, and so does not include its code. The function must take a pointer to integers and
-    three integers, and return an integer.
+    `call_at`, and so does not include its code. The function must take a pointer and three
+    integers, and return an integer or nothing.
+
+    Args:
+        function: The function.
+        root_row: The `Row` class that the pointer refers to. By default it points to integers.
     """
 
     #: The units whose address has been handed out.
     instances_by_code_address: dict[int, LazilyCompiledFunction] = {}
 
-    def __init__(self, function: Callable[..., Any]) -> None:
+    def __init__(self, function: Callable[..., Any], root_row: type | None = None) -> None:
         self.code = CompiledFunction(function)
-        self.job = CompileJob(
-            self.code,
-            (jit_types.get_pointer_type("i64"), INT, INT, INT),
-            emit_wrapper_for_native_callers,
+        pointer = (
+            jit_types.get_record_type(root_row) if root_row else jit_types.get_pointer_type("i64")
         )
+        self.job = CompileJob(self.code, (pointer, INT, INT, INT), emit_wrapper_for_native_callers)
 
     @cached_property
     def address(self) -> int:

@@ -28,8 +28,9 @@ from netsim.core.jit.types import (
     make_constant,
 )
 
-#: Emits inline instructions in place of a call, given the values of the arguments.
-IntrinsicEmitter = Callable[["ExpressionEmitter", list[IrValue]], IrValue]
+#: Emits inline instructions in place of a call. It receives the `ExpressionEmitter` and a list of
+#: the positional arguments, followed by any keyword arguments.
+IntrinsicEmitter = Callable[..., IrValue]
 INTRINSIC_EMITTER_BY_FUNCTION: dict[Any, IntrinsicEmitter] = {}
 
 #: The operators for constant folding.

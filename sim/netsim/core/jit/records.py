@@ -372,9 +372,15 @@ def view_memory_after_struct(row: Any) -> Any:
     return int64_view_at(ctypes.addressof(row) + ctypes.sizeof(row))
 
 
-def clear_row(row: Any) -> None:
-    """Set all fields of the struct `row` to 0."""
+def init_row(row: Any, **fields: int) -> None:
+    """Set the given fields of the struct `row`, and set all other fields to 0.
+
+    A value for a `LinkedQueueHeadAndTail` field becomes the head of that queue.
+    """
     ctypes.memset(ctypes.addressof(row), 0, ctypes.sizeof(row))
+    cells = view_as_int64_array(row)
+    for name, value in fields.items():
+        cells[row.ROW.FIELDS[name][0]] = int(value)
 
 
 def mark_row_allocated(table: Table[Any], row_id: int) -> None:
@@ -424,9 +430,13 @@ def _emit_view_int64s_after_row(body: ExpressionEmitter, args: list[IrValue]) ->
     )
 
 
-@register_intrinsic(clear_row)
-def _emit_clear_row(body: ExpressionEmitter, args: list[IrValue]) -> IrValue:
-    body.declare("llvm.memset.p0.i64", "void", "ptr", "i8", "i64", "i1")
-    size, row = 8 * _get_row_class(args[0]).WIDTH, body.emit_pointer_for_load_or_store(args[0].text)
-    body.lines.append(f"call void @llvm.memset.p0.i64(ptr {row}, i8 0, i64 {size}, i1 false)")
+@register_intrinsic(init_row)
+def _emit_init_row(body: ExpressionEmitter, args: list[IrValue], **fields: IrValue) -> IrValue:
+    row_class = _get_row_class(args[0])
+    if len(fields) < len(row_class.PLACES):
+        body.declare("llvm.memset.p0.i64", "void", "ptr", "i8", "i64", "i1")
+        size, row = 8 * row_class.WIDTH, body.emit_pointer_for_load_or_store(args[0].text)
+        body.lines.append(f"call void @llvm.memset.p0.i64(ptr {row}, i8 0, i64 {size}, i1 false)")
+    for name, value in fields.items():
+        body.store(body.emit_field_pointer(args[0], name)._replace(kind=_INT64_POINTER_TYPE), value)
     return IrValue(jit_types.VOID, "")

@@ -227,21 +227,20 @@ class FunctionEmitter(ExpressionEmitter):
         except LookupError:
             raise CompileError(f"{ast.unparse(node.func)} is not a module-level function") from None
         args = [self.emit_expression(item) for item in node.args]
-        if callable(function) and function in INTRINSIC_EMITTER_BY_FUNCTION and not node.keywords:
-            return self.emit_intrinsic(function, args)
+        keywords = {str(item.arg): self.emit_expression(item.value) for item in node.keywords}
+        if callable(function) and function in INTRINSIC_EMITTER_BY_FUNCTION:
+            return self.emit_intrinsic(function, args, **keywords)
         callee = get_python_source_function(function)
         if callee is None:
             raise CompileError(f"{ast.unparse(node.func)} cannot be compiled")
-        args = _bind_arguments(
-            callee,
-            args,
-            {str(item.arg): self.emit_expression(item.value) for item in node.keywords},
-        )
-        return self.emit_function_call(callee, args, type(self))
+        return self.emit_function_call(callee, _bind_arguments(callee, args, keywords), type(self))
 
-    def emit_intrinsic(self, function: Any, args: list[IrValue]) -> IrValue:
+    def emit_intrinsic(self, function: Any, args: list[IrValue], /, **keywords: IrValue) -> IrValue:
         """Emit inline code for a call that the compiler implements itself, such as `min`."""
-        return INTRINSIC_EMITTER_BY_FUNCTION[function](self, args)
+        emitter = INTRINSIC_EMITTER_BY_FUNCTION[function]
+        if keywords and not inspect.getfullargspec(emitter).varkw:
+            raise CompileError(f"{function.__name__} does not support keyword arguments")
+        return emitter(self, args, **keywords)
 
     def emit_function_call(
         self, callee: Any, args: list[IrValue], emitter_class: EmitterClass

@@ -99,7 +99,7 @@ class FlowCostCalculator:
         autosized = int(rate_bytes_per_s * SEND_TIME_PER_SKB_S / mss_bytes) + (
             PACKETS_PER_FULL_SKB >> min(int(rtt_s * PS_PER_S / TSO_AUTOSIZE_RTT_STEP_PS), 60)
         )
-        segments = max(2, min(max_segments, self._world.tcp.unit_bytes // mss_bytes, autosized))
+        segments = max(2, min(max_segments, self._world.max_skb_bytes // mss_bytes, autosized))
         # A receiver without GRO processes each skb of the sender in several pieces.
         piece_segments = route.bulk_flow_packets_per_batch if flow.receiver_node is not None else 0
         is_split = piece_segments > 0

@@ -36,6 +36,7 @@ from netsim.simulation.dataplane.request_stats import (
     choose_time_slice_ps,
 )
 from netsim.simulation.dataplane.setup.topology import Topology
+from netsim.simulation.dataplane.tables import TCP
 
 #: The cost of a byte depends on the skb size, which depends on the rate. The run is therefore
 #: solved this many times, each time with the mean rates of the previous solution.
@@ -264,7 +265,7 @@ def _build_transfers(
             1 / cost.thread_cpu_s_per_byte if cost.thread_cpu_s_per_byte else math.inf,
             min(send_bytes, receive_bytes) / cost.rtt_s if cost.rtt_s else math.inf,
         )
-        initial_bytes = world.tcp.initial_window_packets * cost.mss_bytes
+        initial_bytes = TCP.initial_window_packets * cost.mss_bytes
         delay_s = _estimate_slow_start_delay_s(cost.rtt_s, min(max_rate, rate), initial_bytes)
         max_rates.append(max_rate)
         starts_s.append(flow.handshake_end_ps / PS_PER_S + cost.one_way_delay_s + delay_s)

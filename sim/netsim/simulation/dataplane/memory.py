@@ -16,11 +16,10 @@ from netsim.core.jit.records import (
     INT64_WORDS_PER_CACHE_LINE,
     NULL_ROW_INDEX,
     Row,
+    init_row,
     list_table_fields,
     view_table_rows_as_numpy,
 )
-from netsim.network.linux.gro import load_napi_poll_budget
-from netsim.network.linux.qdisc import get_nic_ring_backlog_skbs
 from netsim.network.linux.sysctl import get_tcp_window_limits, load_default_kernel_settings
 from netsim.network.model.entities import OUTSIDE_ENDPOINT
 from netsim.network.path.dns import load_dns_constants
@@ -194,65 +193,48 @@ class DataPlaneMemory:
         )
 
     def _write_settings_to_run_state(self) -> None:
-        run, topology, tcp, dns = self.run, self.topology, self.topology.tcp, load_dns_constants()
-        duration = topology.scenario.duration
-        run.now_ps = -topology.scenario.warmup_ps
-        run.duration_ps, run.slice_ps = duration, topology.slice_ps
-        run.timeline_slice_count = -(-duration // topology.slice_ps)
-        run.timeline_slice_end_ps = (
-            run.simultaneous_events_time_ps
-        ) = -tables.NEVER  # The first event then finds its slice.
-        run.floating_vip_node_id = tables.NO_FLOATING_VIP
-        run.notifications.head = NULL_ROW_INDEX
-        run.random_key = (
-            make_random_stream_key(topology.seed, topology.replication, "", "draws") >> 2
+        topology, scenario, dns = self.topology, self.topology.scenario, load_dns_constants()
+        lb_algorithm = topology.model.outside.load_balancer.effective_algorithm
+        send_window, receive_window = get_tcp_window_limits(load_default_kernel_settings())
+        units = lazy_units.select_lazy_handlers_needed_at_start(scenario)
+        uses_prefetch = "prefetch_handler_address" in units and not isinstance(
+            self.interpreter, Interpreter
         )
-        run.external_lb_policy = getattr(
-            ExternalLbPolicy,
-            topology.model.outside.load_balancer.effective_algorithm.upper().replace("-", "_"),
-        )
-        run.external_lb_random_key = topology.make_stream_key(OUTSIDE_ENDPOINT, "entry")
-        run.external_loss_probability = round(
-            topology.scenario.outside.loss * PROBABILITY_FIXED_POINT_SCALE
-        )
-        run.external_reorder_probability = round(
-            topology.scenario.outside.reorder * PROBABILITY_FIXED_POINT_SCALE
-        )
-        run.initial_cwnd_packets, run.max_skb_bytes = tcp.initial_window_packets, tcp.unit_bytes
-        run.send_buffer_bytes = tcp.send_buffer_bytes
-        run.external_send_window_bytes, run.external_receive_window_bytes = get_tcp_window_limits(
-            load_default_kernel_settings()
-        )
-        run.rto_min_ps, run.rto_max_ps, run.tlp_min_ps = (
-            tcp.rto_min_ps,
-            tcp.rto_max_ps,
-            tcp.tlp_least_ps,
-        )
-        run.syn_timeout_ps, run.max_syn_retries = tcp.syn_timeout_ps, tcp.syn_retries
-        run.tcp_retries2, run.path_mtu_expiry_ps = tcp.retries2, tcp.path_mtu_expiry_ps
-        run.path_mtu_cache_offset = self.builder.path_mtu_cache_offset
-        run.path_mtu_cache_size = self.builder.path_mtu_cache_size
-        run.tls_client_hello_bytes, run.tls_server_hello_bytes = (
-            tcp.tls_hello_bytes,
-            tcp.tls_answer_bytes,
-        )
-        run.napi_budget_packets, run.nic_ring_skbs = (
-            load_napi_poll_budget(),
-            get_nic_ring_backlog_skbs(),
-        )
-        run.simulates_fin_packets = any(
-            node.profile.cost("tcp.socket").has_cost for node in topology.model.nodes.values()
-        )
-        run.dns_retry_ps, run.max_dns_attempts = dns.retry_ps, dns.tries
-        run.max_call_depth = compute_call_depth_limit(topology.scenario)
-        for field, unit in lazy_units.select_lazy_handlers_needed_at_start(
-            topology.scenario
-        ).items():
-            setattr(run, field, self.compile_lazy_handler_and_get_address(unit))
-        run.prefetched_until_ps = (
-            -tables.NEVER
-            if run.prefetch_handler_address and not isinstance(self.interpreter, Interpreter)
-            else tables.NEVER
+        init_row(
+            self.run,
+            now_ps=-scenario.warmup_ps,
+            duration_ps=scenario.duration,
+            slice_ps=topology.slice_ps,
+            timeline_slice_count=-(-scenario.duration // topology.slice_ps),
+            timeline_slice_end_ps=-tables.NEVER,  # The first event then finds its slice.
+            simultaneous_events_time_ps=-tables.NEVER,
+            prefetched_until_ps=-tables.NEVER if uses_prefetch else tables.NEVER,
+            notifications=NULL_ROW_INDEX,
+            missing_route_client_id=NULL_ROW_INDEX,
+            random_key=make_random_stream_key(topology.seed, topology.replication, "", "draws")
+            >> 2,
+            floating_vip_node_id=tables.NO_FLOATING_VIP,
+            external_lb_policy=getattr(ExternalLbPolicy, lb_algorithm.upper().replace("-", "_")),
+            external_lb_random_key=topology.make_stream_key(OUTSIDE_ENDPOINT, "entry"),
+            external_loss_probability=round(scenario.outside.loss * PROBABILITY_FIXED_POINT_SCALE),
+            external_reorder_probability=round(
+                scenario.outside.reorder * PROBABILITY_FIXED_POINT_SCALE
+            ),
+            max_skb_bytes=topology.max_skb_bytes,
+            external_send_window_bytes=send_window,
+            external_receive_window_bytes=receive_window,
+            path_mtu_cache_offset=self.builder.path_mtu_cache_offset,
+            path_mtu_cache_size=self.builder.path_mtu_cache_size,
+            simulates_fin_packets=any(
+                node.profile.cost("tcp.socket").has_cost for node in topology.model.nodes.values()
+            ),
+            dns_retry_ps=dns.retry_ps,
+            max_dns_attempts=dns.tries,
+            max_call_depth=compute_call_depth_limit(scenario),
+            **{
+                name: self.compile_lazy_handler_and_get_address(unit)
+                for name, unit in units.items()
+            },
         )
 
     def _get_builder_rows_by_table(self) -> dict[str, TableRowsOrInts]:
@@ -682,6 +664,7 @@ class DataPlaneMemory:
                     self.run.uncached_route_ingress_index,
                     self.run.uncached_route_backend_index,
                 )
+                self.run.missing_route_client_id = NULL_ROW_INDEX
             elif status == LoopStatus.NEEDS_LARGER_TABLES:
                 self.grow_tables()
             elif status == LoopStatus.NEEDS_STATISTICS_FLUSH:

@@ -232,7 +232,7 @@ class BoundsCheckingEmitter(FunctionEmitter):
         caller = IrValue(CALLER_FRAME_TYPE, _FRAME.text)
         return super().emit_function_call(callee, [*args, caller], emitter_class)
 
-    def emit_intrinsic(self, function: Any, args: list[IrValue]) -> IrValue:
+    def emit_intrinsic(self, function: Any, args: list[IrValue], /, **keywords: IrValue) -> IrValue:
         """Emit a call to a function that the compiler implements itself, with runtime checks.
 
         The checks catch double frees, calls of a null address, and floats too large for an integer.
@@ -251,7 +251,7 @@ class BoundsCheckingEmitter(FunctionEmitter):
             is_large = self.emit_abs_comparison("oge", args[0], 1 << 63)
             is_nan = self.emit(f"fcmp uno double {args[0].text}, 0.0")
             self.emit_error_if(f"or i1 {is_large}, {is_nan}", Violation.INTEGER_OVERFLOW)
-        return super().emit_intrinsic(function, args)
+        return super().emit_intrinsic(function, args, **keywords)
 
     # Arithmetic
 

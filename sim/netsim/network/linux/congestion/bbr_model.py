@@ -6,7 +6,7 @@ Estimation).
 
 from __future__ import annotations
 
-from netsim.core.jit.records import clear_row
+from netsim.core.jit.records import init_row
 from netsim.network.linux.congestion.window import CongestionState, RateSample
 
 GAIN_FIXED_POINT_SCALE = 256
@@ -45,7 +45,7 @@ def unpack_delivery_snapshot(snapshot: int) -> tuple[int, int]:
 
 def reset_bbr_measurements(flow: CongestionState) -> None:
     """Reset all of a connection's BBR state, including its bandwidth and RTT estimates, to zero."""
-    clear_row(flow.bbr)
+    init_row(flow.bbr)
 
 
 def compute_tso_packets_per_skb(flow: CongestionState) -> int:

@@ -8,7 +8,7 @@ because the other schedulers look at every destination.
 
 from __future__ import annotations
 
-from netsim.core.jit.records import NULL_ROW_INDEX, MemoryBlockReference, clear_row, view_ints_at
+from netsim.core.jit.records import NULL_ROW_INDEX, MemoryBlockReference, init_row, view_ints_at
 from netsim.network.linux.conntrack.free_rows import allocate_record, free_record
 from netsim.network.linux.conntrack.layout import conntrack_state_at
 from netsim.network.linux.ipvs.layout import (
@@ -65,7 +65,7 @@ def create_destination(tables: MemoryBlockReference, service: VirtualService, nu
         set_state(tables, service, number, STATE_RECORD_ALLOCATED)
     dest_id = allocate_record(conntrack_state_at(tables))
     dest = dest_at(tables, dest_id)
-    clear_row(dest)
+    init_row(dest)
     dest.number = number
     return dest_id
 

@@ -2,7 +2,7 @@
 
 import numpy as np
 
-from netsim.core.jit.records import NULL_ROW_INDEX, clear_row, float64_view_at
+from netsim.core.jit.records import NULL_ROW_INDEX, float64_view_at, init_row
 from netsim.simulation.dataplane.handlers.primitives import allocate_row, clear_latency_breakdown
 from netsim.simulation.dataplane.keys import RandomKeyPurpose, derive_key
 from netsim.simulation.dataplane.random_streams import (
@@ -32,27 +32,19 @@ def draw_uniform(run: RunState, key: int, purpose_key: int, index: int = 0) -> f
 
 
 def draw_duration_ps(
-    run: RunState, kind: int, parameters_offset: int, key: int, purpose_key: int, index: int = 0
+    run: RunState, distribution: int, key: int, purpose_key: int, index: int = 0
 ) -> int:
-    """Draw a reproducible random duration from a distribution of the given `DistributionKind`.
+    """Draw a reproducible random duration.
 
-    The mean, coefficient of variation, minimum and maximum start at `parameters_offset` in the
-    run's array of floats. `key` identifies the simulated object, `purpose_key` says what the
-    duration is for, and `index` distinguishes repeated draws.
+    `distribution` is the result of `TableBuilder.add_distribution`. `key` identifies the simulated
+    object, `purpose_key` says what the duration is for, and `index` distinguishes repeated draws.
     """
-    floats = float64_view_at(run.float_parameters_array_address)
+    floats = float64_view_at(run.float_parameters_array_address + 8 * distribution)
+    kind = int(floats[0])
     if kind == DistributionKind.CONSTANT:
-        return int(floats[parameters_offset])
+        return int(floats[1])
     stream = derive_key(key ^ run.random_key ^ purpose_key, RandomKeyPurpose.DRAW, index)
-    value = sample_distribution(
-        kind,
-        floats[parameters_offset],
-        floats[parameters_offset + 1],
-        floats[parameters_offset + 2],
-        floats[parameters_offset + 3],
-        stream,
-        0,
-    )
+    value = sample_distribution(kind, floats[1], floats[2], floats[3], floats[4], stream, 0)
     return NEVER if value > MAX_DRAWN_DURATION_PS else max(0, int(np.rint(value)))
 
 
@@ -63,17 +55,19 @@ def create_attempt(run: RunState, request_id: int, client_id: int, key: int) -> 
     """
     attempt_id = allocate_row(run, run.attempts)
     attempt = run.attempts[attempt_id]
-    clear_row(attempt)
-    attempt.request_id = request_id
-    attempt.entity_key = key
-    attempt.latency_recorded_until_ps = run.now_ps
-    attempt.slot_id = NULL_ROW_INDEX
-    attempt.connection_id = NULL_ROW_INDEX
-    attempt.worker_id = NULL_ROW_INDEX
-    attempt.abandoned_pool_slot_id = NULL_ROW_INDEX
-    attempt.client_id = client_id
-    attempt.reference_count = 1  # The waiting client holds the first reference.
-    attempt.deferred_outcome = UNSET
+    init_row(
+        attempt,
+        request_id=request_id,
+        client_id=client_id,
+        entity_key=key,
+        latency_recorded_until_ps=run.now_ps,
+        slot_id=NULL_ROW_INDEX,
+        connection_id=NULL_ROW_INDEX,
+        worker_id=NULL_ROW_INDEX,
+        abandoned_pool_slot_id=NULL_ROW_INDEX,
+        reference_count=1,  # The waiting client holds the first reference.
+        deferred_outcome=UNSET,
+    )
     if request_id != NULL_ROW_INDEX:
         attempt.url_route_index = run.requests[request_id].url_route_index
         attempt.call_depth = run.requests[request_id].call_depth

@@ -123,9 +123,7 @@ def receive_bulk_skb(run: RunState, skb_id: int) -> None:
     skb = run.skbs[skb_id]
     transfer_id = skb.owner_id
     size_bytes = skb.data_or_acked_bytes
-    transmission_id = skb.transmission_id
-    sent_at_ps = skb.sent_at_ps
-    if try_deliver_segment(run, transfer_id, size_bytes, transmission_id, sent_at_ps):
+    if try_deliver_segment(run, skb):
         transfer = run.transfers[transfer_id]
         attempt = run.attempts[transfer.attempt_id]
         if primitives.is_in_measured_period(run):
@@ -138,14 +136,14 @@ def receive_bulk_skb(run: RunState, skb_id: int) -> None:
                 COMPONENT_COUNT,
             )
         if transfer.reader_thread_id == NULL_ROW_INDEX:
-            acknowledge_bulk_data(run, transfer_id, size_bytes, transmission_id, sent_at_ps)
+            acknowledge_bulk_data(run, transfer_id, size_bytes, skb.transmission_id, skb.sent_at_ps)
         else:
             primitives.append_queue_entry(
                 run,
                 transfer.unread_skbs,
                 size_bytes + (skb.skb_count_after_gro << UNREAD_SKB_SIZE_BIT_WIDTH),
-                transmission_id,
-                sent_at_ps,
+                skb.transmission_id,
+                skb.sent_at_ps,
             )
             if transfer.unread_skbs.head == transfer.unread_skbs.tail:
                 start_skb_read(run, transfer_id, is_awake=False)

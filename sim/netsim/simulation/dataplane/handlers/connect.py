@@ -119,14 +119,10 @@ def pick_node_index_by_lb_policy(run: RunState, count: int, machine_index: int) 
     return int(uniform(run.external_lb_random_key, index) * count)
 
 
-def send_or_connect_on_pool_slot(run: RunState, attempt_id: int, slot_id: int) -> bool:
+def send_or_connect_on_pool_slot(run: RunState, attempt_id: int, slot_id: int) -> None:
     """Send a request over the pooled connection assigned to it, or start to open a new one.
 
     `slot_id` is the request's place in the connection pool, which may hold no connection yet.
-
-    Returns:
-        True normally, or False if the packets' route to the backend has not been computed yet.
-        The event loop then pauses until the route is built, and handles the same event again.
     """
     attempt, now_ps = run.attempts[attempt_id], run.now_ps
     client, slot = run.clients[attempt.client_id], run.pool_slots[slot_id]
@@ -144,7 +140,7 @@ def send_or_connect_on_pool_slot(run: RunState, attempt_id: int, slot_id: int) -
             0,
         )
     ):
-        return True
+        return
     conn_id = slot.connection_id
     if (
         conn_id != NULL_ROW_INDEX
@@ -161,16 +157,16 @@ def send_or_connect_on_pool_slot(run: RunState, attempt_id: int, slot_id: int) -
         conn.reference_count += 1
         if try_forward_on_open_connection(run, attempt_id):
             push_operation(run, Opcode.SEND_REQUEST, attempt_id)
-        return True
+        return
     attempt.is_connecting = 1
     if attempt.kind != AttemptKind.REQUEST:
         if attempt.kind != AttemptKind.CONNECT:  # A channel has already chosen its address.
             pick_dns_address(run, attempt_id)  # Bulk flows and datagrams resolve at no cost.
-        return open_connection(run, attempt_id)
-    if client.dns_mode == DNS_MODE_NONE or now_ps < client.dns_valid_until_ps:
-        return open_connection(run, attempt_id)
-    start_dns_lookup(run, attempt_id)
-    return True
+        open_connection(run, attempt_id)
+    elif client.dns_mode == DNS_MODE_NONE or now_ps < client.dns_valid_until_ps:
+        open_connection(run, attempt_id)
+    else:
+        start_dns_lookup(run, attempt_id)
 
 
 def try_forward_on_open_connection(run: RunState, attempt_id: int) -> bool:
@@ -197,13 +193,8 @@ def try_forward_on_open_connection(run: RunState, attempt_id: int) -> bool:
     return False
 
 
-def handle_dns_answer(run: RunState, attempt_id: int) -> bool:
-    """Connect to the address that DNS returned, or fail the attempt if there is none.
-
-    Returns:
-        True normally, or False if the packets' route to the backend has not been computed yet.
-        The event loop then pauses until the route is built, and handles the same event again.
-    """
+def handle_dns_answer(run: RunState, attempt_id: int) -> None:
+    """Connect to the address that DNS returned, or fail the attempt if there is none."""
     add_cpu_wait_to_latency(run, attempt_id)
     attempt, client = run.attempts[attempt_id], get_sending_client(run, attempt_id)
     if attempt.is_dns_query_forwarded:
@@ -212,7 +203,7 @@ def handle_dns_answer(run: RunState, attempt_id: int) -> bool:
             run.servers[client.server_id].connection_and_dns_limits_id
         ].forwarded_dns_query_count -= 1
     if attempt.is_finished:
-        return True
+        return
     attempt.is_resolving = 0
     disconnect_flags = run.clients[client.client_row_id_after_next_dns_lookup].disconnect_flags
     if (
@@ -222,8 +213,8 @@ def handle_dns_answer(run: RunState, attempt_id: int) -> bool:
         or not pick_dns_address(run, attempt_id)
     ):
         end_attempt(run, attempt_id, RequestOutcome.DNS)
-        return True
-    return open_connection(run, attempt_id)
+    else:
+        open_connection(run, attempt_id)
 
 
 def is_refused_by_node(run: RunState, client: ClientRow, ingress_node_index: int) -> bool:
@@ -241,13 +232,8 @@ def is_refused_by_node(run: RunState, client: ClientRow, ingress_node_index: int
     return is_traffic_blocked(run, node_id, node_id, TrafficKind.IPVS)
 
 
-def open_connection(run: RunState, attempt_id: int) -> bool:
-    """Start to open a connection for a request, or fail it if no backend or port is left.
-
-    Returns:
-        True normally, or False if the packets' route to the backend has not been computed yet.
-        The event loop then pauses until the route is built, and handles the same event again.
-    """
+def open_connection(run: RunState, attempt_id: int) -> None:
+    """Start to open a connection for a request, or fail it if no backend or port is left."""
     attempt = run.attempts[attempt_id]
     client, slot = run.clients[attempt.client_id], run.pool_slots[attempt.slot_id]
     machine_index = (slot.number - 1) % client.external_client_host_count
@@ -274,24 +260,24 @@ def open_connection(run: RunState, attempt_id: int) -> bool:
             run, client.client_row_id_for_current_network, ingress_node_index, backend_index
         )
         if connection_routes_id == NULL_ROW_INDEX:
-            return False
+            return
     client.opened_connection_count += 1
     if network_row.ingress_node_count > 0 and ingress_node_index >= 0:
         run.external_lb_connection_count += 1
     if not can_connect:
         fail_attempt_that_cannot_connect(run, attempt_id, RequestOutcome.NO_BACKEND)
-        return True
+        return
     if network_row.uses_host_port:
         run.external_lb_connection_count += 1
     if is_refused_by_node(run, network_row, ingress_node_index):
         fail_attempt_that_cannot_connect(run, attempt_id, RequestOutcome.REFUSED)
-        return True
+        return
     flow_id = allocate_source_port_and_flow(
         run, network_row, ingress_node_index, machine_index, connection_routes_id
     )
     if flow_id < 0:
         fail_attempt_that_cannot_connect(run, attempt_id, RequestOutcome.PORTS_EXHAUSTED)
-        return True
+        return
     flow_hash = int(
         uniform(client.flow_hash_random_seed, client.opened_connection_count) * (1 << 31)
     )
@@ -313,21 +299,15 @@ def open_connection(run: RunState, attempt_id: int) -> bool:
     attempt.syn_sent_at_ps = run.now_ps
     if attempt.kind != AttemptKind.DATAGRAM:
         push_operation(run, Opcode.SEND_SYN, attempt_id)
-    return True
 
 
-def reselect_ingress_node(run: RunState, attempt_id: int, conn_id: int, client: ClientRow) -> bool:
-    """Send a retransmitted SYN to another ingress node if the first one is no longer used.
-
-    Returns:
-        True normally, or False if the packets' route to the backend has not been computed yet.
-        The event loop then pauses until the route is built, and handles the same event again.
-    """
+def reselect_ingress_node(run: RunState, attempt_id: int, conn_id: int, client: ClientRow) -> None:
+    """Send a retransmitted SYN to another ingress node if the first one is no longer used."""
     conn, ingress_node_count = run.connections[conn_id], client.ingress_node_count
     if ingress_node_count == 0 or is_node_in_external_lb_rotation(
         run, client.ingress_node_list_offset, conn.ingress_node_index
     ):
-        return True
+        return
     machine_index = (
         run.pool_slots[run.attempts[attempt_id].slot_id].number - 1
     ) % client.external_client_host_count
@@ -335,12 +315,12 @@ def reselect_ingress_node(run: RunState, attempt_id: int, conn_id: int, client: 
         run, client.ingress_node_list_offset, ingress_node_count, machine_index
     )
     if ingress_node_index < 0:
-        return True
+        return
     connection_routes_id = find_or_create_connection_routes(
         run, conn.client_id, ingress_node_index, client.resolved_backend_index
     )
     if connection_routes_id == NULL_ROW_INDEX:
-        return False
+        return
     run.external_lb_connection_count += 1
     steps.end_connection(
         conntrack_state_at(run.conntrack_tables_address), conn.flow_id, run.now_ps, 0
@@ -351,7 +331,6 @@ def reselect_ingress_node(run: RunState, attempt_id: int, conn_id: int, client: 
     conn.flow_id = allocate_source_port_and_flow(
         run, client, ingress_node_index, machine_index, connection_routes_id
     )
-    return True
 
 
 def allocate_source_port_and_flow(

@@ -1,6 +1,6 @@
 """A client's connection pool. Each slot holds at most one connection and the thread using it."""
 
-from netsim.core.jit.records import NULL_ROW_INDEX
+from netsim.core.jit.records import NULL_ROW_INDEX, init_row
 from netsim.simulation.dataplane.handlers.cpu import create_thread
 from netsim.simulation.dataplane.handlers.opcodes import (
     Opcode,
@@ -99,11 +99,13 @@ def create_connection_pool_slot(run: RunState, client_id: int, number: int) -> i
     `number` counts the places of the pool from 1. Each place gets its own client thread.
     """
     slot_id = allocate_row(run, run.pool_slots)
-    slot = run.pool_slots[slot_id]
-    slot.number = number
-    slot.connection_id = NULL_ROW_INDEX
-    slot.thread_id = create_client_thread(run, client_id)
-    slot.next_free_id = NULL_ROW_INDEX
+    init_row(
+        run.pool_slots[slot_id],
+        number=number,
+        connection_id=NULL_ROW_INDEX,
+        thread_id=create_client_thread(run, client_id),
+        next_free_id=NULL_ROW_INDEX,
+    )
     return slot_id
 
 

@@ -11,7 +11,7 @@ the event as stale.
 """
 
 from netsim.core.jit.compiled import always_inline, entry_point
-from netsim.core.jit.records import NULL_ROW_INDEX
+from netsim.core.jit.records import NULL_ROW_INDEX, init_row
 from netsim.network.linux.cpu_speed import (
     MILLION,
     compute_smt_slowdown_ppm,
@@ -109,15 +109,15 @@ def create_thread(
     any. `key` identifies the thread, so that simultaneous events have a reproducible order.
     """
     thread_id = primitives.allocate_row(run, run.threads)
-    thread = run.threads[thread_id]
-    thread.entity_key = key
-    thread.quota_id = quota_id
-    thread.core_index = NULL_ROW_INDEX
-    thread.lag_ps = 0
-    thread.remaining_ps = 0
-    thread.node_id = node_id
-    thread.time_slice_ps = max(1, run.nodes[node_id].time_slice_ps)
-    thread.server_id = server_id
+    init_row(
+        run.threads[thread_id],
+        entity_key=key,
+        node_id=node_id,
+        server_id=server_id,
+        quota_id=quota_id,
+        core_index=NULL_ROW_INDEX,
+        time_slice_ps=max(1, run.nodes[node_id].time_slice_ps),
+    )
     return thread_id
 
 

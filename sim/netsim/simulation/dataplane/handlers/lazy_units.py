@@ -1,12 +1,13 @@
 """The handlers that only some scenarios need. They are compiled on demand and called by address.
 
-All units have the signature that `LazilyCompiledFunction` requires: the memory and three integers.
+All units have the signature that `LazilyCompiledFunction` requires: `run` and three integers.
 """
 
 from __future__ import annotations
 
+from functools import partial
+
 from netsim.core.jit.compiled import LazilyCompiledFunction
-from netsim.core.jit.records import MemoryBlockReference
 from netsim.network.linux.ipvs import dispatch
 from netsim.scenario.call_graph import has_conditional_calls, iter_callers
 from netsim.scenario.schema.root import Scenario
@@ -32,12 +33,17 @@ from netsim.simulation.dataplane.handlers.link_faults import (
 )
 from netsim.simulation.dataplane.handlers.opcodes import Opcode, RequestDecision
 from netsim.simulation.dataplane.handlers.prefetch import prefetch_upcoming_events
-from netsim.simulation.dataplane.tables import NO_FLOATING_VIP, view_memory_as_run_state
+from netsim.simulation.dataplane.tables import NO_FLOATING_VIP, RunState
+
+compile_on_demand = partial(LazilyCompiledFunction, root_row=RunState)
+
+dispatch_health_check_event = compile_on_demand(health_checks.handle_health_check_op)
+dispatch_connection_manager_operation = compile_on_demand(connection_manager.dispatch_operation)
 
 
-@LazilyCompiledFunction
+@compile_on_demand
 def dispatch_bulk_flow_operation(
-    memory: MemoryBlockReference, op: int, operated_on_row_id: int, operand: int
+    run: RunState, op: int, operated_on_row_id: int, operand: int
 ) -> int:
     """Call the handler for the opcode `op` of a bulk TCP transfer.
 
@@ -45,7 +51,6 @@ def dispatch_bulk_flow_operation(
     meaning of any operand depends on the opcode. `Opcode.START_BULK_FLOW` returns the new flow's
     request ID, and all other opcodes return 0.
     """
-    run = view_memory_as_run_state(memory)
     if op == Opcode.SKB_DELIVERED:
         receive_bulk_skb(run, skb_id=operated_on_row_id)
     elif op == Opcode.SEND_REQUEST:
@@ -59,16 +64,13 @@ def dispatch_bulk_flow_operation(
     return 0
 
 
-@LazilyCompiledFunction
-def run_transmit_with_link_faults(
-    memory: MemoryBlockReference, skb_id: int, hop_id: int, _unused: int
-) -> int:
+@compile_on_demand
+def run_transmit_with_link_faults(run: RunState, skb_id: int, hop_id: int, _unused: int) -> int:
     """Send a packet buffer (skb) over a link while faults or an IP failover may affect it.
 
     Return a `DropCause`, which is `NONE` if the caller has no loss to handle. The last parameter
     only pads the signature, which all separately compiled handlers share.
     """
-    run = view_memory_as_run_state(memory)
     if run.floating_vip_node_id != NO_FLOATING_VIP and is_entering_node_without_floating_vip(
         run, skb_id
     ):
@@ -76,41 +78,37 @@ def run_transmit_with_link_faults(
     return transmit_with_faults(run, skb_id, hop_id)
 
 
-@LazilyCompiledFunction
-def dispatch_udp_operation(
-    memory: MemoryBlockReference, op: int, operated_on_row_id: int, operand: int
-) -> int:
+@compile_on_demand
+def dispatch_udp_operation(run: RunState, op: int, operated_on_row_id: int, operand: int) -> int:
     """Call the handler for the opcode `op` of a UDP workload, such as sending a datagram.
 
     `operated_on_row_id` is the ID of the object to act on, such as a packet or a request, and the
-    meaning of any operand depends on the opcode. Return the handler's result, or 1 if it has none.
+    meaning of any operand depends on the opcode. Return the handler's result, or 0 if it has none.
     """
-    run = view_memory_as_run_state(memory)
     if op == Opcode.REQUEST_ARRIVAL:
         return udp.create_datagram(run, workload_id=operated_on_row_id, index=operand)
-    if op == Opcode.SEND_DATAGRAM:
-        return udp.start_datagram_send(run, attempt_id=operated_on_row_id)
     if op == Opcode.RX_RING_ARRIVAL:
         return udp.choose_datagram_backend(run, skb_id=operated_on_row_id)
-    if op == Opcode.DATAGRAM_SEND_DONE:
+    if op == Opcode.SEND_DATAGRAM:
+        udp.start_datagram_send(run, attempt_id=operated_on_row_id)
+    elif op == Opcode.DATAGRAM_SEND_DONE:
         udp.send_datagram_into_network(run, attempt_id=operated_on_row_id, route_id=operand)
     elif op == Opcode.SKB_DELIVERED:
         udp.receive_datagram(run, skb_id=operated_on_row_id)
     else:
         udp.fail_dropped_datagram(run, skb_id=operated_on_row_id, cause=operand)
-    return 1
+    return 0
 
 
-@LazilyCompiledFunction
+@compile_on_demand
 def dispatch_per_request_decision(
-    memory: MemoryBlockReference, choice: int, operated_on_row_id: int, operand: int
+    run: RunState, choice: int, operated_on_row_id: int, operand: int
 ) -> int:
     """Make a decision about one request, such as its URL route or backend, and return it.
 
     `choice` is the `RequestDecision` to make. It determines which function of `route_choice`
     receives `operated_on_row_id` and `operand` as its arguments.
     """
-    run = view_memory_as_run_state(memory)
     if choice == RequestDecision.COMPUTE_RETRY_LIMIT:
         return route_choice.update_health_and_get_retry_limit(
             run, attempt_id=operated_on_row_id, outcome=operand
@@ -128,9 +126,9 @@ def dispatch_per_request_decision(
     )
 
 
-@LazilyCompiledFunction
+@compile_on_demand
 def dispatch_message_queue_operation(
-    memory: MemoryBlockReference, op: int, operated_on_row_id: int, operand: int
+    run: RunState, op: int, operated_on_row_id: int, operand: int
 ) -> int:
     """Publish a message to a message queue, or finish delivering one, depending on `op`.
 
@@ -138,70 +136,36 @@ def dispatch_message_queue_operation(
     wait for space, otherwise 1. Finishing takes a request ID and its outcome, and returns 0.
     """
     if op == Opcode.START_NEXT_DOWNSTREAM_CALLS:
-        return message_queues.publish_message(
-            view_memory_as_run_state(memory), attempt_id=operated_on_row_id, queue_id=operand
-        )
-    message_queues.finish_message_delivery(
-        view_memory_as_run_state(memory), request_id=operated_on_row_id, outcome=operand
-    )
+        return message_queues.publish_message(run, attempt_id=operated_on_row_id, queue_id=operand)
+    message_queues.finish_message_delivery(run, request_id=operated_on_row_id, outcome=operand)
     return 0
 
 
-@LazilyCompiledFunction
+@compile_on_demand
 def dispatch_session_operation(
-    memory: MemoryBlockReference, op: int, operated_on_row_id: int, outcome: int
-) -> int:
-    """Call the handler for an event of a long-lived session, such as a WebSocket, and return 0.
+    run: RunState, op: int, operated_on_row_id: int, outcome: int
+) -> None:
+    """Call the handler for an event of a long-lived session, such as a WebSocket.
 
     Depending on the `Opcode` `op`, `operated_on_row_id` is a session whose timer has fired, a
     request attempt that got a response, or a session's finished opening request. For the last two,
     `outcome` is the `RequestOutcome`.
     """
-    run = view_memory_as_run_state(memory)
     if op == Opcode.SESSION_TIMER:
         sessions.handle_timer(run, session_id=operated_on_row_id)
     elif op == Opcode.END_ATTEMPT:
         sessions.move_connection_to_session(run, attempt_id=operated_on_row_id, outcome=outcome)
     else:
         sessions.finish_session_connect_attempt(run, request_id=operated_on_row_id, outcome=outcome)
-    return 0
 
 
-@LazilyCompiledFunction
-def dispatch_health_check_event(
-    memory: MemoryBlockReference, op: int, check_id: int, worker_id: int
-) -> int:
-    """Advance a Docker health check after the event with the `Opcode` `op`, such as a timeout.
-
-    `worker_id` is the server worker that handles the check's request, if any. The result is always
-    0, because all separately compiled handlers of this kind share one signature.
-    """
-    health_checks.handle_health_check_op(view_memory_as_run_state(memory), op, check_id, worker_id)
-    return 0
-
-
-@LazilyCompiledFunction
-def dispatch_connection_manager_operation(
-    memory: MemoryBlockReference, op: int, operated_on_row_id: int, operand: int
-) -> int:
-    """Call the handler for an event of a gRPC-style channel, a keepalive or a connection pool.
-
-    `op` is the `Opcode`, whose definition explains `operated_on_row_id` and `operand`. Return 1 if
-    a request that was about to be sent has been queued or has failed instead, and otherwise 0.
-    """
-    run = view_memory_as_run_state(memory)
-    return connection_manager.dispatch_operation(run, op, operated_on_row_id, operand)
-
-
-@LazilyCompiledFunction
-def run_prefetch(
-    memory: MemoryBlockReference, _unused_1: int, _unused_2: int, _unused_3: int
-) -> None:
+@compile_on_demand
+def run_prefetch(run: RunState, _unused_1: int, _unused_2: int, _unused_3: int) -> None:
     """Speed up the simulator by loading the data of the next events into the real CPU's cache.
 
     The unused parameters pad the signature, which all separately compiled handlers share.
     """
-    prefetch_upcoming_events(view_memory_as_run_state(memory))
+    prefetch_upcoming_events(run)
 
 
 #: Up to this many nodes, all rows stay in the CPU cache and prefetching only costs time.

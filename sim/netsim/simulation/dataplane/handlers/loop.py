@@ -47,7 +47,6 @@ from netsim.simulation.dataplane.handlers.nic_tx import transmit_skb_over_link
 from netsim.simulation.dataplane.handlers.opcodes import (
     FIRST_REQUEST_ATTEMPT_OPCODE,
     FIRST_TCP_TRANSFER_OPCODE,
-    LAST_FAST_PATH_OPCODE,
     DropCause,
     LoopStatus,
     MessageKind,
@@ -61,6 +60,7 @@ from netsim.simulation.dataplane.handlers.primitives import (
     push_operation_without_retaining,
     release_operation_attempt_or_transfer,
 )
+from netsim.simulation.dataplane.handlers.route_cache import is_route_missing
 from netsim.simulation.dataplane.handlers.skb import (
     add_elapsed_time_to_skb_latency,
     get_next_hop,
@@ -80,7 +80,7 @@ from netsim.simulation.dataplane.handlers.tcp_send import (
     start_transfer,
 )
 from netsim.simulation.dataplane.keys import RandomKeyPurpose, derive_key
-from netsim.simulation.dataplane.tables import NEVER, UNSET, AttemptKind, RunState
+from netsim.simulation.dataplane.tables import NEVER, TCP, UNSET, AttemptKind, RunState
 
 #: How long a closed-loop user waits before trying again while its client is not running.
 CLIENT_DOWN_RETRY_PS = 10**12
@@ -96,44 +96,17 @@ def handle_link_arrival(run: RunState, skb_id: int, hop_id: int) -> None:
         messages.handle_dropped_skb(run, skb_id, cause)
 
 
-def dispatch_packet_or_cpu_event(
-    run: RunState, op: int, operated_on_row_id: int, operand: int
-) -> bool:
-    """Call the handler for a packet that reaches a NIC, a test packet or a thread that stops.
-
-    `op` is the `Opcode` that says which. `operated_on_row_id` is the ID of the object to act on,
-    such as a packet or a request, and the meaning of any operand depends on the opcode.
-
-    Returns:
-        True normally, or False if the packets' route to the backend has not been computed yet.
-        The event loop then pauses until the route is built, and handles the same event again.
-    """
-    if op == Opcode.RX_RING_ARRIVAL:
-        return handle_rx_ring_arrival(run, skb_id=operated_on_row_id, hop_id=operand)
-    if op == Opcode.SEND_STREAM_PACKET:
-        send_stream_packet(run, stream_id=operated_on_row_id, number=operand)
-    else:
-        handle_running_thread_stop(
-            run, core_id=operated_on_row_id, scheduling_decision_count=operand
-        )
-    return True
-
-
 def dispatch_protocol_or_app_event(
     run: RunState, op: int, operated_on_row_id: int, first_operand: int, second_operand: int
-) -> bool:
+) -> None:
     """Call the handler for an `Opcode`, except the frequent ones of links, NICs and cores.
 
     `operated_on_row_id` is the ID of the object to act on, such as a packet or a request, and the
     meaning of any operand depends on the opcode.
-
-    Returns:
-        True normally, or False if the packets' route to the backend has not been computed yet.
-        The event loop then pauses until the route is built, and handles the same event again.
     """
     if op >= FIRST_REQUEST_ATTEMPT_OPCODE:
-        return dispatch_request_step(run, op, operated_on_row_id, first_operand, second_operand)
-    if op == Opcode.SKB_DELIVERED:
+        dispatch_request_step(run, op, operated_on_row_id, first_operand, second_operand)
+    elif op == Opcode.SKB_DELIVERED:
         deliver_skb(run, skb_id=operated_on_row_id)
     elif op == Opcode.START_TRANSFER:
         start_transfer(run, transfer_id=operated_on_row_id)
@@ -157,25 +130,20 @@ def dispatch_protocol_or_app_event(
         dispatch_tcp_transfer_step(run, op, operated_on_row_id, first_operand, second_operand)
     else:
         dispatch_infrequent_event(run, op, operated_on_row_id, first_operand, second_operand)
-    return True
 
 
 def dispatch_request_step(
     run: RunState, op: int, attempt_id: int, first_operand: int, second_operand: int
-) -> bool:
+) -> None:
     """Call the handler for one step of a request attempt, at its client or its server.
 
     `op` is the step's `Opcode`, whose definition explains the two operands.
-
-    Returns:
-        True normally, or False if the packets' route to the backend has not been computed yet.
-        The event loop then pauses until the route is built, and handles the same event again.
     """
     if run.request_tracer_callback_address:
         call_at(run.request_tracer_callback_address, run, op, attempt_id, first_operand)
     if op == Opcode.SEND_OR_CONNECT_ON_POOL_SLOT:
-        return send_or_connect_on_pool_slot(run, attempt_id, slot_id=first_operand)
-    if (
+        send_or_connect_on_pool_slot(run, attempt_id, slot_id=first_operand)
+    elif (
         op in (Opcode.SEND_REQUEST, Opcode.END_ATTEMPT)
         and run.attempts[attempt_id].kind >= AttemptKind.BULK
     ):
@@ -242,26 +210,21 @@ def dispatch_request_step(
     elif op == Opcode.RETRY_OR_FINISH_REQUEST:
         requests.finish_or_retry_request(run, attempt_id, outcome=first_operand)
     else:
-        return dispatch_connection_setup_step(run, op, attempt_id, first_operand, second_operand)
-    return True
+        dispatch_connection_setup_step(run, op, attempt_id, first_operand, second_operand)
 
 
 def dispatch_connection_setup_step(
     run: RunState, op: int, attempt_id: int, first_operand: int, second_operand: int
-) -> bool:
+) -> None:
     """Call the handler for one step of a DNS lookup, a handshake or a UDP send.
 
     `op` is the step's `Opcode`, whose definition explains the two operands.
-
-    Returns:
-        True normally, or False if the packets' route to the backend has not been computed yet.
-        The event loop then pauses until the route is built, and handles the same event again.
     """
     if op == Opcode.SEND_SYN:
-        return start_syn_send_cpu_work(run, attempt_id, retry_count=first_operand)
-    if op == Opcode.DNS_RESOLVED:
-        return handle_dns_answer(run, attempt_id)
-    if op == Opcode.SYN_SEND_DONE:
+        start_syn_send_cpu_work(run, attempt_id, retry_count=first_operand)
+    elif op == Opcode.DNS_RESOLVED:
+        handle_dns_answer(run, attempt_id)
+    elif op == Opcode.SYN_SEND_DONE:
         send_syn(run, attempt_id, retry_count=first_operand, cpu_wait_ps=second_operand)
     elif op == Opcode.DNS_QUERY_DONE:
         start_dns_server_cpu_work(run, attempt_id)
@@ -277,7 +240,7 @@ def dispatch_connection_setup_step(
     elif op == Opcode.SERVER_TLS_DONE:
         add_cpu_wait_to_latency(run, attempt_id)
         free_row(run, run.threads, row_id=first_operand)
-        size_bytes = run.tls_server_hello_bytes
+        size_bytes = TCP.tls_answer_bytes
         messages.create_and_start_message_transfer(
             run, attempt_id, size_bytes, RandomKeyPurpose.SERVER_HELLO, MessageKind.SERVER_HELLO
         )
@@ -292,8 +255,7 @@ def dispatch_connection_setup_step(
     elif op >= Opcode.CONNECTION_FAILED:
         call_at(run.connection_manager_handler_address, run, op, attempt_id, first_operand)
     else:
-        return call_at(run.udp_handler_address, run, op, attempt_id, first_operand) != 0
-    return True
+        call_at(run.udp_handler_address, run, op, attempt_id, first_operand)
 
 
 def dispatch_tcp_transfer_step(
@@ -442,24 +404,19 @@ def time_out_attempt(run: RunState, attempt_id: int) -> None:
     requests.end_attempt(run, attempt_id, outcome)
 
 
-def handle_rx_ring_arrival(run: RunState, skb_id: int, hop_id: int) -> bool:
-    """Receive an skb on a node. If it opens a connection, IPVS may pick its backend here.
-
-    Returns:
-        True normally, or False if the packets' route to the backend has not been computed yet.
-        The event loop then pauses until the route is built, and handles the same event again.
-    """
+def handle_rx_ring_arrival(run: RunState, skb_id: int, hop_id: int) -> None:
+    """Receive an skb on a node. If it opens a connection, IPVS may pick its backend here."""
     skb, hop, verdict = run.skbs[skb_id], run.hops[hop_id], RESULT_ACCEPTED
     if run.nodes[hop.link_or_node_id].is_down:
         messages.handle_dropped_skb(run, skb_id, DropCause.SILENT)
-        return True
+        return
     if hop.selects_backend and skb.kind in (PacketKind.SYN, PacketKind.UDP):
         if skb.kind == PacketKind.SYN:
             verdict = choose_backend_and_reroute_syn(run, skb)
         else:
             verdict = call_at(run.udp_handler_address, run, Opcode.RX_RING_ARRIVAL, skb_id, 0)
         if verdict == VERDICT_ROUTES_NOT_CACHED:
-            return False
+            return
         hop = get_next_hop(run, skb)
     run.handled_resource_event_count += 1
     if verdict < 0:
@@ -471,7 +428,6 @@ def handle_rx_ring_arrival(run: RunState, skb_id: int, hop_id: int) -> bool:
         messages.handle_dropped_skb(run, skb_id, cause)
     elif not receive_skb(run, skb_id, hop):
         messages.handle_dropped_skb(run, skb_id, DropCause.RESOURCE)
-    return True
 
 
 @entry_point
@@ -534,21 +490,24 @@ def run_events_until(
             first_operand, second_operand = event.first_operand, event.second_operand
         if op == Opcode.LINK_ARRIVAL:
             handle_link_arrival(run, skb_id=operated_on_row_id, hop_id=first_operand)
-        elif op <= LAST_FAST_PATH_OPCODE:
-            if not dispatch_packet_or_cpu_event(run, op, operated_on_row_id, first_operand):
-                push_operation_without_retaining(
-                    run, op, operated_on_row_id, first_operand, second_operand
-                )
-                return LoopStatus.NEEDS_PACKET_ROUTES_BUILT
-        elif dispatch_protocol_or_app_event(
-            run, op, operated_on_row_id, first_operand, second_operand
-        ):
-            release_operation_attempt_or_transfer(run, op, operated_on_row_id)
+        elif op == Opcode.RX_RING_ARRIVAL:
+            handle_rx_ring_arrival(run, skb_id=operated_on_row_id, hop_id=first_operand)
+        elif op == Opcode.RUNNING_THREAD_STOP:
+            handle_running_thread_stop(
+                run, core_id=operated_on_row_id, scheduling_decision_count=first_operand
+            )
+        elif op == Opcode.SEND_STREAM_PACKET:
+            send_stream_packet(run, stream_id=operated_on_row_id, number=first_operand)
         else:
+            dispatch_protocol_or_app_event(
+                run, op, operated_on_row_id, first_operand, second_operand
+            )
+        if is_route_missing(run):
             push_operation_without_retaining(
                 run, op, operated_on_row_id, first_operand, second_operand
             )
             return LoopStatus.NEEDS_PACKET_ROUTES_BUILT
+        release_operation_attempt_or_transfer(run, op, operated_on_row_id)
 
 
 def count_free_event_rows(run: RunState) -> int:

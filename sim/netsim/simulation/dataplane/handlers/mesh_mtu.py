@@ -11,7 +11,7 @@ from netsim.simulation.dataplane.handlers.opcodes import DropCause, Opcode, Pack
 from netsim.simulation.dataplane.handlers.primitives import is_traffic_blocked, schedule_event
 from netsim.simulation.dataplane.keys import RandomKeyPurpose, SimultaneousEventPriority, derive_key
 from netsim.simulation.dataplane.random_streams import uniform
-from netsim.simulation.dataplane.tables import RunState
+from netsim.simulation.dataplane.tables import TCP, RunState
 
 #: The result of `discover_path_mtu` for an skb that can be sent now. It is not a `DropCause`.
 SKB_FITS_PATH_MTU = -1
@@ -44,7 +44,7 @@ def discover_path_mtu(run: RunState, skb_id: int, hop_id: int, node_id: int) -> 
     memory = view_as_int64_array(run)
     entry = run.int_lists.first + run.path_mtu_cache_offset + 2 * (key % run.path_mtu_cache_size)
     resent_at_ps = memory[entry + 1]
-    if memory[entry] != key or run.now_ps > resent_at_ps + run.path_mtu_expiry_ps:
+    if memory[entry] != key or run.now_ps > resent_at_ps + TCP.path_mtu_expiry_ps:
         resent_at_ps = run.now_ps + conn.handshake_rtt_ps
         memory[entry] = key
         memory[entry + 1] = resent_at_ps

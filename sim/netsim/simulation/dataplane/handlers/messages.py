@@ -60,7 +60,7 @@ from netsim.simulation.dataplane.handlers.tcp_send import (
 )
 from netsim.simulation.dataplane.handlers.tsq import uncharge_dropped_skb_from_tsq
 from netsim.simulation.dataplane.keys import RandomKeyPurpose, derive_key
-from netsim.simulation.dataplane.tables import SKB_TRACKS_LATENCY_AND_TSQ, RunState
+from netsim.simulation.dataplane.tables import SKB_TRACKS_LATENCY_AND_TSQ, TCP, RunState, Skb
 
 
 def create_and_start_message_transfer(
@@ -89,7 +89,7 @@ def send_client_hello(run: RunState, attempt_id: int, thread_id: int) -> None:
         create_and_start_message_transfer(
             run,
             attempt_id,
-            run.tls_client_hello_bytes,
+            TCP.tls_hello_bytes,
             RandomKeyPurpose.CLIENT_HELLO,
             MessageKind.CLIENT_HELLO,
         )
@@ -138,7 +138,7 @@ def send_request(run: RunState, attempt_id: int) -> None:
     """
     client = get_sending_client(run, attempt_id)
     thread_id = get_client_thread_id(run, attempt_id)
-    if thread_id == NULL_ROW_INDEX or client.request_bytes > run.send_buffer_bytes:
+    if thread_id == NULL_ROW_INDEX or client.request_bytes > TCP.send_buffer_bytes:
         transfer_id = create_and_start_message_transfer(
             run, attempt_id, client.request_bytes, RandomKeyPurpose.REQUEST, MessageKind.REQUEST
         )
@@ -228,7 +228,7 @@ def handle_complete_message(run: RunState, transfer_id: int, skb_id: int) -> Non
             create_and_start_message_transfer(
                 run,
                 attempt_id,
-                run.tls_server_hello_bytes,
+                TCP.tls_answer_bytes,
                 RandomKeyPurpose.SERVER_HELLO,
                 MessageKind.SERVER_HELLO,
             )
@@ -257,7 +257,7 @@ def handle_complete_message(run: RunState, transfer_id: int, skb_id: int) -> Non
             route,
             route.first_receive_stage_id,
             route.receive_stage_count,
-            run.tls_server_hello_bytes,
+            TCP.tls_answer_bytes,
         )
         start_cpu_work(run, thread_id, cost_ps, Opcode.CLIENT_TLS_DONE, attempt_id)
 
@@ -295,30 +295,29 @@ def handle_reset(run: RunState, conn_id: int) -> None:
         push_operation(run, Opcode.END_ATTEMPT, conn.attempt_id, RequestOutcome.RESET)
 
 
-def try_deliver_segment(
-    run: RunState, transfer_id: int, size_bytes: int, transmission_id: int, sent_at_ps: int
-) -> bool:
+def try_deliver_segment(run: RunState, skb: Skb) -> bool:
     """Deliver a TCP segment. Return False if the server has exited or is unreachable.
 
     A server that has exited replies with an RST. A segment for an unreachable server is lost.
 
-    `transmission_id` and `sent_at_ps` identify the segment in case it must be retransmitted.
     """
-    transfer = run.transfers[transfer_id]
+    transfer = run.transfers[skb.owner_id]
     conn_id = transfer.connection_id
     peer = run.connections[conn_id].server_socket_state
     if transfer.is_server_to_client or peer < ServerSocketState.RESET:
-        transfer.arrived_bytes += size_bytes
+        transfer.arrived_bytes += skb.data_or_acked_bytes
         return True
     if peer == ServerSocketState.RESET:
         update_conntrack_on_server_reset(run, conn_id)
         send_reset(
             run,
             conn_id,
-            derive_key(transfer.entity_key, RandomKeyPurpose.RESET, transmission_id),
+            derive_key(transfer.entity_key, RandomKeyPurpose.RESET, skb.transmission_id),
         )
     else:
-        record_lost_segment(run, transfer_id, size_bytes, transmission_id, sent_at_ps)
+        record_lost_segment(
+            run, skb.owner_id, skb.data_or_acked_bytes, skb.transmission_id, skb.sent_at_ps
+        )
     return False
 
 
@@ -327,7 +326,6 @@ def handle_dropped_skb(run: RunState, skb_id: int, cause: int) -> None:
     skb = run.skbs[skb_id]
     kind = skb.kind
     owner_id = skb.owner_id
-    size_bytes = skb.data_or_acked_bytes
     transmission_id = skb.transmission_id
     if kind == PacketKind.SYN and cause == DropCause.NO_BACKEND:
         push_operation(run, Opcode.END_ATTEMPT, owner_id, RequestOutcome.NO_BACKEND)
@@ -342,11 +340,11 @@ def handle_dropped_skb(run: RunState, skb_id: int, cause: int) -> None:
     elif kind == PacketKind.DATA:
         if skb.accounting == SKB_TRACKS_LATENCY_AND_TSQ:
             uncharge_dropped_skb_from_tsq(run, skb_id)
-        record_lost_segment(run, owner_id, size_bytes, transmission_id, skb.sent_at_ps)
+        record_lost_segment(run, owner_id, skb.data_or_acked_bytes, transmission_id, skb.sent_at_ps)
     elif kind == PacketKind.STREAM:
         run.packet_streams[owner_id].lost_count += 1
     elif kind == PacketKind.ACK:
-        handle_lost_ack(run, owner_id, size_bytes, transmission_id, skb.sent_at_ps)
+        handle_lost_ack(run, skb)
     elif kind == PacketKind.UDP:
         call_at(run.udp_handler_address, run, Opcode.SKB_LOST, skb_id, cause)
     free_skb(run, skb_id)
@@ -363,9 +361,9 @@ def handle_arrived_skb(run: RunState, skb_id: int) -> None:
     size_bytes = skb.data_or_acked_bytes
     transmission_id = skb.transmission_id
     if kind == PacketKind.DATA:
-        if try_deliver_segment(
+        if try_deliver_segment(run, skb) and acknowledge_segment(
             run, owner_id, size_bytes, transmission_id, skb.sent_at_ps
-        ) and acknowledge_segment(run, owner_id, size_bytes, transmission_id, skb.sent_at_ps):
+        ):
             # Pushed first, so that it runs after the arrival's follow-up operations.
             release_worker_blocked_on_write(run, owner_id)
             handle_complete_message(run, owner_id, skb_id)

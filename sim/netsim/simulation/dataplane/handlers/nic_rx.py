@@ -3,7 +3,11 @@
 import numpy as np
 
 from netsim.core.jit.records import NULL_ROW_INDEX
-from netsim.network.linux.gro import count_merged_packets, hash_to_concurrent_flow_bucket
+from netsim.network.linux.gro import (
+    count_merged_packets,
+    hash_to_concurrent_flow_bucket,
+    load_napi_poll_budget,
+)
 from netsim.network.stage import select_rps_core
 from netsim.results.records.latency_components import LatencyComponent
 from netsim.simulation.dataplane.handlers.cpu import (
@@ -36,6 +40,8 @@ from netsim.simulation.dataplane.tables import (
     RunState,
     Skb,
 )
+
+NAPI_BUDGET_PACKETS = load_napi_poll_budget()
 
 
 def count_other_softirq_cores(run: RunState, node_id: int, core_index: int) -> int:
@@ -110,7 +116,7 @@ def count_flows_in_next_poll(run: RunState, ring: ReceiveRing, flow_hash: int) -
     The flow with `flow_hash` is always counted.
     """
     flow_mask = int(np.int64(1 << hash_to_concurrent_flow_bucket(flow_hash)))
-    remaining_budget = run.napi_budget_packets
+    remaining_budget = NAPI_BUDGET_PACKETS
     entry_id = ring.waiting_skbs.head
     while entry_id != NULL_ROW_INDEX and remaining_budget > 0:
         entry = run.queue_entries[entry_id]
@@ -150,7 +156,7 @@ def compute_unmerged_gro_extra_cost_ps(
                 per_skb_ps += hop.interrupt_ps
             merge_window_ps = max(ring.interrupt_moderation_ps, backlog_ps)
             packets_per_skb = count_merged_packets(
-                run.napi_budget_packets,
+                NAPI_BUDGET_PACKETS,
                 skb.interleaving >> INTERLEAVED_FLOW_COUNT_BITS,
                 merge_window_ps,
                 flows,

@@ -12,7 +12,7 @@ from netsim.network.linux.gro import (
     CONCURRENT_FLOW_HASH_BUCKETS,
     hash_to_concurrent_flow_bucket,
 )
-from netsim.network.linux.qdisc import select_flow_queue
+from netsim.network.linux.qdisc import get_nic_ring_backlog_skbs, select_flow_queue
 from netsim.network.stage import select_parallel_link_for_flow
 from netsim.results.records.latency_components import LatencyComponent
 from netsim.simulation.dataplane import tables
@@ -36,6 +36,9 @@ from netsim.simulation.dataplane.setup.route import (
     MIN_FRAME_BYTES,
 )
 from netsim.simulation.dataplane.tables import HopRow, LinkTransmitQueue, RunState, Skb
+
+#: The skbs that a NIC holds, which no other flow can overtake.
+NIC_RING_SKBS = get_nic_ring_backlog_skbs()
 
 
 def select_link_id(run: RunState, skb_id: int, hop: HopRow) -> int:
@@ -214,7 +217,7 @@ def compute_sparse_flow_start_ps(run: RunState, link: LinkTransmitQueue) -> int:
     """
     if not link.feature_flags & tables.HAS_FAIR_QUEUEING or link.newest_skb_packet_count == 0:
         return link.busy_until_ps
-    entry_id, remaining_skbs = link.older_queued_skbs.head, run.nic_ring_skbs - 1
+    entry_id, remaining_skbs = link.older_queued_skbs.head, NIC_RING_SKBS - 1
     while entry_id != NULL_ROW_INDEX and remaining_skbs > 0:
         entry_id = run.queue_entries[entry_id].next_id
         remaining_skbs -= 1

@@ -95,8 +95,6 @@ class Opcode:
     ) = range(76)
 
 
-#: The loop handles the opcodes up to this one directly, because they are the most frequent.
-LAST_FAST_PATH_OPCODE = Opcode.RUNNING_THREAD_STOP
 #: From these opcodes on, a pending operation holds a reference to its transfer or attempt.
 FIRST_TCP_TRANSFER_OPCODE = Opcode.START_TRANSFER
 FIRST_REQUEST_ATTEMPT_OPCODE = Opcode.CONNECT_REFUSED

@@ -8,6 +8,7 @@ from netsim.core.jit.records import (
     IntView,
     LinkedQueueHeadAndTail,
     Table,
+    init_row,
     int32_view_at,
     mark_row_allocated,
     mark_row_freed,
@@ -144,11 +145,13 @@ def push_operation_without_retaining(
     Unlike `push_operation`, this does not increment the reference count of the object
     `operated_on_row_id`, because the caller hands over a reference that it already holds.
     """
-    top = run.operation_stack[run.operation_stack_depth]
-    top.opcode = op
-    top.operated_on_row_id = operated_on_row_id
-    top.first_operand = first_operand
-    top.second_operand = second_operand
+    init_row(
+        run.operation_stack[run.operation_stack_depth],
+        opcode=op,
+        operated_on_row_id=operated_on_row_id,
+        first_operand=first_operand,
+        second_operand=second_operand,
+    )
     run.operation_stack_depth += 1
 
 
@@ -209,10 +212,7 @@ def append_queue_entry(
     entry = run.queue_entries[entry_id]
     run.queue_entries.free = entry.next_id
     run.queue_entries.left -= 1
-    entry.first = first
-    entry.second = second
-    entry.third = third
-    entry.next_id = NULL_ROW_INDEX
+    init_row(entry, first=first, second=second, third=third, next_id=NULL_ROW_INDEX)
     if queue.head == NULL_ROW_INDEX:
         queue.head = entry_id
     else:

@@ -3,7 +3,7 @@
 import numpy as np
 
 from netsim.core.jit.compiled import call_at, entry_point
-from netsim.core.jit.records import NULL_ROW_INDEX, clear_row, float64_view_at
+from netsim.core.jit.records import NULL_ROW_INDEX, float64_view_at, init_row
 from netsim.results.records.latency_components import COMPONENT_COUNT, LatencyComponent
 from netsim.results.records.run_record import RequestOutcome
 from netsim.simulation.dataplane.handlers import primitives
@@ -31,7 +31,6 @@ from netsim.simulation.dataplane.keys import (
     derive_key,
     hash_name,
 )
-from netsim.simulation.dataplane.random_streams import DistributionKind
 from netsim.simulation.dataplane.request_stats import (
     COLUMN_ATTEMPT_COUNT,
     COLUMN_BYTES,
@@ -81,21 +80,24 @@ def create_request(
     """
     request_id = primitives.allocate_row(run, run.requests)
     request, client = run.requests[request_id], run.clients[client_id]
-    clear_row(request)
-    request.skips_latency_breakdown = run.latency_breakdown_sampling_mask & (
-        key if workload_id >= 0 else 1
+    init_row(
+        request,
+        client_id=client_id,
+        entity_key=key,
+        workload_id=workload_id,
+        user_index=user_index,
+        sequence_number=index,
+        parent_attempt_id=NULL_ROW_INDEX,
+        last_tried_backend_client_id=NULL_ROW_INDEX,
+        start_ps=run.now_ps,
+        latency_recorded_until_ps=run.now_ps,
+        skips_latency_breakdown=run.latency_breakdown_sampling_mask
+        & (key if workload_id >= 0 else 1),
+        client_process_epoch=client.process_epoch,
+        url_route_index=client.url_route_index,
     )
     if not request.skips_latency_breakdown:
         primitives.clear_latency_breakdown(run.request_breakdowns[request_id])
-    request.client_id = client_id
-    request.entity_key = key
-    request.parent_attempt_id = request.last_tried_backend_client_id = NULL_ROW_INDEX
-    request.workload_id = workload_id
-    request.user_index = user_index
-    request.sequence_number = index
-    request.latency_recorded_until_ps = request.start_ps = run.now_ps
-    request.client_process_epoch = client.process_epoch
-    request.url_route_index = client.url_route_index
     if client.url_route_count:
         request.url_route_index = call_at(
             run.request_decision_handler_address,
@@ -534,14 +536,12 @@ def schedule_closed_loop_user_request(
     key = derive_key(workload.entity_key, RandomKeyPurpose.USER, user_index)
     think_ps = draw_duration_ps(
         run,
-        workload.think_time_distribution_kind,
-        workload.think_time_distribution_offset,
+        workload.think_time_distribution,
         key,
         THINK_TIME_RANDOM_KEY,
         index,
     )
-    is_constant = workload.think_time_distribution_kind == DistributionKind.CONSTANT
-    if index == 0 and user_index > 0 and is_constant:
+    if index == 0 and user_index > 0 and workload.has_constant_think_time:
         # Otherwise all users would send at the same instants for the whole run.
         think_ps = int(think_ps * draw_uniform(run, key, THINK_TIME_RANDOM_KEY))
     time_ps = max(run.now_ps, workload.start_ps) + think_ps + extra_delay_ps

@@ -15,7 +15,7 @@ from netsim.core.jit.compiled import entry_point
 from netsim.core.jit.records import (
     NULL_ROW_INDEX,
     Table,
-    clear_row,
+    init_row,
     view_as_int64_array,
     view_ints_at,
 )
@@ -100,9 +100,7 @@ def insert_into_route_cache(run: RunState, key_high: int, key_low: int, value: i
     entry = run.route_cache[find_route_cache_bucket(run, key_high, key_low)]
     if entry.key_high == 0:
         run.route_cache.left -= 1
-    entry.key_high = key_high
-    entry.key_low = key_low
-    entry.value = value
+    init_row(entry, key_high=key_high, key_low=key_low, value=value)
 
 
 def append_rows(table: Table[Any], count: int) -> int:
@@ -199,6 +197,11 @@ def find_or_create_connection_routes(
         run.uncached_route_backend_index = backend_index
         return NULL_ROW_INDEX
     return connection_routes_id
+
+
+def is_route_missing(run: RunState) -> bool:
+    """Return whether the current operation must wait until Python has built its packet routes."""
+    return run.missing_route_client_id != NULL_ROW_INDEX
 
 
 def are_route_tables_full(run: RunState) -> bool:
@@ -470,12 +473,13 @@ def get_or_create_conntrack_namespace_id(
     if namespace_id == NULL_ROW_INDEX:
         tables, node = conntrack_state_at(run.conntrack_tables_address), run.nodes[node_id]
         namespace_id = allocate_record(tables)
-        row = namespace_at(tables, namespace_id)
-        clear_row(row)
-        row.max_entries = node.conntrack_max
-        row.node_id = node.conntrack_node_id
-        row.can_reuse_time_wait_nat_ports = node.can_reuse_time_wait_nat_ports
-        row.has_ipvs = 1 if kind > TASK_NAMESPACE else 0
+        init_row(
+            namespace_at(tables, namespace_id),
+            max_entries=node.conntrack_max,
+            node_id=node.conntrack_node_id,
+            can_reuse_time_wait_nat_ports=node.can_reuse_time_wait_nat_ports,
+            has_ipvs=kind > TASK_NAMESPACE,
+        )
         insert_into_route_cache(run, key_high, key_low, namespace_id)
     return namespace_id
 

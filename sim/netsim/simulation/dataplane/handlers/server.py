@@ -1,7 +1,7 @@
 """Serves a request in a task: get a worker, use CPU time, wait, call other services, respond."""
 
 from netsim.core.jit.compiled import call_at
-from netsim.core.jit.records import NULL_ROW_INDEX
+from netsim.core.jit.records import NULL_ROW_INDEX, init_row
 from netsim.results.records.latency_components import LatencyComponent
 from netsim.results.records.run_record import RequestOutcome
 from netsim.simulation.dataplane.handlers import primitives
@@ -37,6 +37,7 @@ from netsim.simulation.dataplane.keys import (
 )
 from netsim.simulation.dataplane.tables import (
     NEVER,
+    TCP,
     AttemptKind,
     RunState,
     ServerRow,
@@ -77,10 +78,12 @@ def take_idle_worker(run: RunState, server_id: int) -> int:
     if server.worker_count >= server.max_workers or has_exited(server.process_epoch):
         return NULL_ROW_INDEX
     worker_id = primitives.allocate_row(run, run.workers)
-    worker = run.workers[worker_id]
     key = derive_key(server.entity_key, RandomKeyPurpose.WORKER, server.worker_count)
-    worker.thread_id = create_thread(run, key, server.node_id, server.quota_id, server_id)
-    worker.previously_created_worker_id = server.newest_worker_id
+    init_row(
+        run.workers[worker_id],
+        thread_id=create_thread(run, key, server.node_id, server.quota_id, server_id),
+        previously_created_worker_id=server.newest_worker_id,
+    )
     server.newest_worker_id = worker_id
     server.worker_count += 1
     return worker_id
@@ -171,7 +174,6 @@ def start_request_processing(run: RunState, attempt_id: int, worker_id: int) -> 
         connect_ps = draw_duration_ps(
             run,
             server.connect_cpu_distribution,
-            server.connect_cpu_parameters_offset,
             attempt.entity_key,
             CONNECT_CPU_RANDOM_KEY,
         )
@@ -186,8 +188,7 @@ def start_request_processing(run: RunState, attempt_id: int, worker_id: int) -> 
     )
     work_ps = draw_duration_ps(
         run,
-        work.cpu_time_distribution_kind,
-        work.cpu_time_distribution_offset,
+        work.cpu_time_distribution,
         attempt.entity_key,
         server.cpu_time_random_key,
     )
@@ -233,8 +234,7 @@ def start_app_non_cpu_wait(run: RunState, attempt_id: int) -> None:
     server.last_request_work_end_ps = max(server.last_request_work_end_ps, run.now_ps)
     wait_ps = draw_duration_ps(
         run,
-        work.io_wait_distribution_kind,
-        work.io_wait_distribution_offset,
+        work.io_wait_distribution,
         attempt.entity_key,
         server.wait_time_random_key,
     )
@@ -388,7 +388,7 @@ def send_response(run: RunState, attempt_id: int) -> None:
         client.response_bytes if attempt.downstream_calls_outcome == RequestOutcome.COMPLETED else 0
     )
     # The response exceeds the send buffer, so the worker writes it as the window opens.
-    if size_bytes > run.send_buffer_bytes:
+    if size_bytes > TCP.send_buffer_bytes:
         transfer_id = create_and_start_message_transfer(
             run, attempt_id, size_bytes, RandomKeyPurpose.RESPONSE, MessageKind.RESPONSE
         )

@@ -185,9 +185,12 @@ def draw_backoff_ps(run: RunState, session: SessionRow) -> int:
     exponent = session.failure_count - 1
     if group.first_backoff_distribution != UNSET:
         if exponent == 0:
-            kind, offset = group.first_backoff_distribution, group.first_backoff_parameters_offset
             return draw_duration_ps(
-                run, kind, offset, key, RECONNECT_RANDOM_KEY, session.attempt_count
+                run,
+                group.first_backoff_distribution,
+                key,
+                RECONNECT_RANDOM_KEY,
+                session.attempt_count,
             )
         exponent -= 1
     floats, offset = (
@@ -260,7 +263,6 @@ def disconnect(run: RunState, session_id: int) -> None:
     delay_ps = draw_duration_ps(
         run,
         group.reconnect_delay_distribution,
-        group.reconnect_delay_parameters_offset,
         session.entity_key,
         RECONNECT_RANDOM_KEY,
         session.attempt_count,
@@ -404,7 +406,7 @@ def mark_session_broken(run: RunState, session_id: int, conn_id: int) -> None:
         if group.client_sends_pings:
             session.next_ping_at_ps = last_data_ps + group.ping_interval_ps
             session.ping_retransmit_interval_ps = compute_rto_ps(
-                run, run.connections[conn_id].handshake_rtt_ps, 0
+                run.connections[conn_id].handshake_rtt_ps, 0
             )
     if is_behind_proxy:
         timeout_ps = min(client.dead_peer_timeout_ps, find_proxy_read_timeout_ps(run, session))

@@ -1,7 +1,12 @@
 """Creates skbs, moves them from hop to hop, and records where their time goes."""
 
 from netsim.core.jit.compiled import entry_point
-from netsim.core.jit.records import mark_row_allocated, mark_row_freed, view_memory_after_struct
+from netsim.core.jit.records import (
+    init_row,
+    mark_row_allocated,
+    mark_row_freed,
+    view_memory_after_struct,
+)
 from netsim.network.linux.conntrack.layout import conntrack_node_at as tracked_at
 from netsim.network.linux.conntrack.layout import conntrack_state_at
 from netsim.network.linux.contention import compute_cpu_time_with_contention_ps
@@ -77,27 +82,31 @@ def create_skb(
     skb = run.skbs[skb_id]
     run.skbs.free = skb.route_id
     run.skbs.left -= 1
-    skb.route_id = route_id
-    skb.next_hop_index = 0
-    skb.payload_bytes = payload_bytes
     mss_bytes = run.routes[route_id].mss_bytes
-    skb.packet_count = 1 if payload_bytes <= mss_bytes else -(-payload_bytes // mss_bytes)
-    skb.entity_key = key
-    skb.flow_hash = flow_hash
-    skb.last_packet_arrival_ps = run.now_ps
-    skb.latency_recorded_until_ps = run.now_ps
-    skb.kind = kind
-    skb.owner_id = owner_id
-    skb.data_or_acked_bytes = payload_bytes
-    skb.transmission_id = transmission_id
     # Only the packets that a request waits for contribute to its latency breakdown.
     tracks_latency = kind in (PacketKind.SYN, PacketKind.SYN_ACK, PacketKind.UDP) or (
         kind == PacketKind.DATA
         and not run.attempts[run.transfers[owner_id].attempt_id].skips_latency_breakdown
     )
-    skb.accounting = SKB_TRACKS_LATENCY if tracks_latency else SKB_LATENCY_NOT_TRACKED
-    skb.interleaving = 0
-    skb.skb_count_after_gro = 1
+    init_row(
+        skb,
+        route_id=route_id,
+        next_hop_index=0,
+        payload_bytes=payload_bytes,
+        packet_count=1 if payload_bytes <= mss_bytes else -(-payload_bytes // mss_bytes),
+        entity_key=key,
+        flow_hash=flow_hash,
+        last_packet_arrival_ps=run.now_ps,
+        latency_recorded_until_ps=run.now_ps,
+        kind=kind,
+        owner_id=owner_id,
+        data_or_acked_bytes=payload_bytes,
+        transmission_id=transmission_id,
+        accounting=SKB_TRACKS_LATENCY if tracks_latency else SKB_LATENCY_NOT_TRACKED,
+        sent_at_ps=0,
+        interleaving=0,
+        skb_count_after_gro=1,
+    )
     if kind <= PacketKind.SYN_RESET:
         run.attempts[owner_id].reference_count += 1
     elif kind <= PacketKind.ACK:

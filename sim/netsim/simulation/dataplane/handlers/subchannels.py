@@ -6,7 +6,7 @@ by an attempt of the kind `CONNECT`. Lookups are rare, so they take no time. `st
 requests.
 """
 
-from netsim.core.jit.records import NULL_ROW_INDEX, clear_row, float64_view_at
+from netsim.core.jit.records import NULL_ROW_INDEX, float64_view_at, init_row
 from netsim.network.linux.conntrack.layout import conntrack_state_at
 from netsim.network.linux.conntrack.names import find_backend_of_nth_dns_record
 from netsim.results.records.run_record import RequestOutcome
@@ -236,12 +236,15 @@ def add_subchannel(run: RunState, channel: ConnectionManager, backend_index: int
     `backend_index` is the position of its destination in the client's list of backends.
     """
     subchannel_id = primitives.allocate_row(run, run.subchannels)
-    subchannel = run.subchannels[subchannel_id]
-    clear_row(subchannel)
     channel.subchannel_count += 1
-    subchannel.number, subchannel.backend_index = channel.subchannel_count, backend_index
-    subchannel.connection_id = NULL_ROW_INDEX
-    subchannel.next_id, channel.first_subchannel_id = channel.first_subchannel_id, subchannel_id
+    init_row(
+        run.subchannels[subchannel_id],
+        number=channel.subchannel_count,
+        backend_index=backend_index,
+        connection_id=NULL_ROW_INDEX,
+        next_id=channel.first_subchannel_id,
+    )
+    channel.first_subchannel_id = subchannel_id
     schedule_connect(run, channel, subchannel_id, 0, Opcode.CONNECT_SUBCHANNEL)
 
 
@@ -387,8 +390,7 @@ def replace_connection(
     if has_failed:
         wait_ps = draw_duration_ps(
             run,
-            channel.reconnect_delay_distribution_kind,
-            channel.reconnect_delay_distribution_offset,
+            channel.reconnect_delay_distribution,
             make_channel_random_key(run, channel),
             CHANNEL_RANDOM_KEY,
         )

@@ -34,7 +34,10 @@ from netsim.simulation.dataplane.handlers.primitives import (
     push_operation,
     schedule_event,
 )
-from netsim.simulation.dataplane.handlers.route_cache import find_or_create_connection_routes
+from netsim.simulation.dataplane.handlers.route_cache import (
+    find_or_create_connection_routes,
+    is_route_missing,
+)
 from netsim.simulation.dataplane.handlers.skb import (
     compute_stage_processing_time_ps,
     create_skb,
@@ -51,6 +54,7 @@ from netsim.simulation.dataplane.keys import (
 )
 from netsim.simulation.dataplane.tables import (
     NO_FLOATING_VIP,
+    TCP,
     ConnectionRow,
     RunState,
     ServerRow,
@@ -135,39 +139,35 @@ def get_connect_failure_outcome(conn: ConnectionRow) -> int:
     return RequestOutcome.BACKLOG_FULL if conn.found_listen_backlog_full else RequestOutcome.TIMEOUT
 
 
-def start_syn_send_cpu_work(run: RunState, attempt_id: int, retry_count: int) -> bool:
-    """Start the client thread's CPU work to send or retransmit a SYN.
-
-    Returns:
-        True normally, or False if the packets' route to the backend has not been computed yet.
-        The event loop then pauses until the route is built, and handles the same event again.
-    """
+def start_syn_send_cpu_work(run: RunState, attempt_id: int, retry_count: int) -> None:
+    """Start the client thread's CPU work to send or retransmit a SYN."""
     attempt = run.attempts[attempt_id]
     conn_id = attempt.connection_id
     conn = run.connections[conn_id]
     if conn.is_closed:
-        return True
+        return
     client = run.clients[conn.client_id]
     if retry_count > 0 and run.floating_vip_node_id != NO_FLOATING_VIP and conn.flow_id >= 0:
-        if not reselect_ingress_node(run, attempt_id, conn_id, client):
-            return False
+        reselect_ingress_node(run, attempt_id, conn_id, client)
+        if is_route_missing(run):
+            return
         if conn.flow_id < 0:
             push_operation(run, Opcode.END_ATTEMPT, attempt_id, RequestOutcome.PORTS_EXHAUSTED)
-            return True
+            return
     if client.is_backend_chosen_by_sender:
         verdict = pass_syn_through_ipvs_and_conntrack(run, conn_id)
         if verdict == VERDICT_ROUTES_NOT_CACHED:
-            return False
+            return
         if verdict == RESULT_NO_DESTINATION:
             push_operation(run, Opcode.END_ATTEMPT, attempt_id, RequestOutcome.NO_BACKEND)
-            return True
+            return
         if verdict < 0:
             schedule_syn_retry(run, attempt_id, retry_count)
-            return True
+            return
     thread_id = get_client_thread_id(run, attempt_id)
     if thread_id == NULL_ROW_INDEX:
         send_syn(run, attempt_id, retry_count, 0)
-        return True
+        return
     route = run.routes[get_connection_routes(run, conn_id).syn_route_id]
     cost_ps = 0 if retry_count else conn.port_search_cpu_ps
     for stage_id in range(
@@ -178,7 +178,6 @@ def start_syn_send_cpu_work(run: RunState, attempt_id: int, retry_count: int) ->
             + run.stages[stage_id].cold_start_ps
         )
     start_cpu_work(run, thread_id, cost_ps, Opcode.SYN_SEND_DONE, attempt_id, retry_count)
-    return True
 
 
 def send_syn(run: RunState, attempt_id: int, retry_count: int, cpu_wait_ps: int) -> None:
@@ -222,8 +221,8 @@ def schedule_syn_retry(run: RunState, attempt_id: int, retry_count: int) -> None
     client = get_sending_client(run, attempt_id)
     key = derive_key(attempt.entity_key, RandomKeyPurpose.RETRY, retry_count)
     backoff_count = max(0, retry_count - client.syn_linear_timeouts)
-    time_ps = attempt.syn_sent_at_ps + (run.syn_timeout_ps << backoff_count)
-    gives_up = backoff_count >= run.max_syn_retries
+    time_ps = attempt.syn_sent_at_ps + (TCP.syn_timeout_ps << backoff_count)
+    gives_up = backoff_count >= TCP.syn_retries
     # Before the handshake, `last_used_ps` is when the connect began.
     if client.connect_timeout_ps >= 0 and time_ps >= conn.last_used_ps + client.connect_timeout_ps:
         time_ps, gives_up = conn.last_used_ps + client.connect_timeout_ps, True
@@ -372,7 +371,7 @@ def handle_syn_ack(run: RunState, attempt_id: int, skb_id: int) -> None:
         run,
         attempt_id,
         get_connection_routes(run, conn_id).request_route_id,
-        run.tls_client_hello_bytes,
+        TCP.tls_hello_bytes,
         is_sender=True,
     )
     start_cpu_work(run, thread_id, cost_ps, Opcode.CLIENT_HELLO_DONE, attempt_id, thread_id)

@@ -34,7 +34,7 @@ from netsim.simulation.dataplane.keys import (
     SimultaneousEventPriority,
     derive_key,
 )
-from netsim.simulation.dataplane.tables import NEVER, RunState
+from netsim.simulation.dataplane.tables import NEVER, TCP, RunState, Skb
 
 #: A segment that is lost more often gets a new number, because its ID holds only this many losses.
 MAX_LOSS_COUNT_IN_TRANSMISSION_ID = 62
@@ -91,23 +91,18 @@ def detect_loss(run: RunState, transfer_id: int) -> None:
     append_queue_entry(run, transfer.retransmit_queue, size_bytes, transmission_id)
 
 
-def handle_lost_ack(
-    run: RunState, transfer_id: int, size_bytes: int, transmission_id: int, sent_at_ps: int
-) -> None:
-    """Model the loss of a TCP ACK: a later cumulative ACK covers its data one round trip later.
-
-    `size_bytes`, `transmission_id` and `sent_at_ps` describe the segment that was acknowledged.
-    """
-    transfer = run.transfers[transfer_id]
+def handle_lost_ack(run: RunState, ack: Skb) -> None:
+    """Model the loss of a TCP ACK: a later cumulative ACK covers its data one round trip later."""
+    transfer = run.transfers[ack.owner_id]
     time_ps = run.now_ps + run.connections[transfer.connection_id].handshake_rtt_ps
     key = derive_key(
         transfer.entity_key,
         RandomKeyPurpose.ACK_REPLACING_LOST_ACK,
-        get_skb_number_from_transmission_id(transmission_id),
+        get_skb_number_from_transmission_id(ack.transmission_id),
     )
     op = (
         Opcode.ACK_REPLACING_LOST_RETRANSMIT_ACK
-        if get_loss_count_from_transmission_id(transmission_id) > 0
+        if get_loss_count_from_transmission_id(ack.transmission_id) > 0
         else Opcode.ACK_REPLACING_LOST_ACK
     )
     schedule_event(
@@ -116,9 +111,9 @@ def handle_lost_ack(
         SimultaneousEventPriority.TIMEOUT,
         key,
         op,
-        transfer_id,
-        size_bytes,
-        sent_at_ps,
+        ack.owner_id,
+        ack.data_or_acked_bytes,
+        ack.sent_at_ps,
     )
 
 
@@ -163,7 +158,7 @@ def compute_rto_deadline_ps(run: RunState, transfer_id: int) -> int:
     transfer = run.transfers[transfer_id]
     entry = run.queue_entries[transfer.undetected_losses.head]
     return max(entry.third, transfer.last_tail_loss_probe_at_ps) + compute_rto_ps(
-        run, get_sender_congestion_state(run, transfer_id).srtt_ps, transfer.consecutive_rto_count
+        get_sender_congestion_state(run, transfer_id).srtt_ps, transfer.consecutive_rto_count
     )
 
 
@@ -177,8 +172,8 @@ def compute_tail_loss_probe_time_ps(run: RunState, transfer_id: int) -> int:
         transfer.last_ack_at_ps,
         packets,
         transfer.last_tail_loss_probe_at_ps,
-        run.tlp_min_ps,
-        run.rto_min_ps,
+        TCP.tlp_least_ps,
+        TCP.rto_min_ps,
     )
 
 
@@ -274,7 +269,7 @@ def handle_retransmit_timer(
     conn = run.connections[transfer.connection_id]
     if conn.is_closed or transfer.undetected_losses.head == NULL_ROW_INDEX:
         return
-    if transfer.consecutive_rto_count >= run.tcp_retries2 or (
+    if transfer.consecutive_rto_count >= TCP.retries2 or (
         transfer.consecutive_rto_count > 0 and run.now_ps >= transfer.tcp_user_timeout_deadline_ps
     ):
         outcome = RequestOutcome.MTU if conn.exceeded_mtu else RequestOutcome.TIMEOUT

@@ -5,7 +5,7 @@ retransmitted before new data. The receiver sends ACKs only while the sender has
 because the next message carries the final ones.
 """
 
-from netsim.core.jit.records import NULL_ROW_INDEX, clear_row
+from netsim.core.jit.records import NULL_ROW_INDEX, init_row
 from netsim.network.linux.congestion import steps
 from netsim.network.linux.congestion.window import CongestionState
 from netsim.network.linux.conntrack.layout import (
@@ -50,6 +50,7 @@ from netsim.simulation.dataplane.keys import (
 from netsim.simulation.dataplane.tables import (
     NEVER,
     SKB_TRACKS_LATENCY_AND_TSQ,
+    TCP,
     UNSET,
     ConnectionRoutesRow,
     ConnectionRow,
@@ -62,12 +63,12 @@ from netsim.simulation.dataplane.tables import (
 MAX_SKBS_PER_EVENT = 100
 
 
-def compute_rto_ps(run: RunState, srtt_ps: int, backoff: int) -> int:
+def compute_rto_ps(srtt_ps: int, backoff: int) -> int:
     """Return the retransmission timeout after `backoff` consecutive timeouts.
 
     `srtt_ps` is the smoothed round-trip time. Each timeout doubles the result, up to a maximum.
     """
-    return min(run.rto_max_ps, (srtt_ps + run.rto_min_ps) << min(backoff, 12))
+    return min(TCP.rto_max_ps, (srtt_ps + TCP.rto_min_ps) << min(backoff, 12))
 
 
 def create_transfer(run: RunState, attempt_id: int, size_bytes: int, key: int, kind: int) -> int:
@@ -77,24 +78,25 @@ def create_transfer(run: RunState, attempt_id: int, size_bytes: int, key: int, k
     """
     transfer_id = allocate_row(run, run.transfers)
     run.attempts[attempt_id].reference_count += 1
-    transfer = run.transfers[transfer_id]
-    clear_row(transfer)
-    transfer.connection_id = run.attempts[attempt_id].connection_id
-    transfer.is_server_to_client = kind in (
-        MessageKind.SERVER_HELLO,
-        MessageKind.RESPONSE,
-        MessageKind.PONG,
+    init_row(
+        run.transfers[transfer_id],
+        attempt_id=attempt_id,
+        connection_id=run.attempts[attempt_id].connection_id,
+        kind=kind,
+        is_server_to_client=kind
+        in (MessageKind.SERVER_HELLO, MessageKind.RESPONSE, MessageKind.PONG),
+        size_bytes=max(1, size_bytes),
+        entity_key=key,
+        writer_thread_id=NULL_ROW_INDEX,
+        reader_thread_id=NULL_ROW_INDEX,
+        unread_skbs=NULL_ROW_INDEX,
+        undetected_losses=NULL_ROW_INDEX,
+        retransmit_queue=NULL_ROW_INDEX,
+        tsq_pending_skb_departures=NULL_ROW_INDEX,
+        timer_at_ps=NEVER,
+        last_ack_at_ps=-NEVER,
+        last_tail_loss_probe_at_ps=-NEVER,
     )
-    transfer.size_bytes = max(1, size_bytes)
-    transfer.entity_key = key
-    transfer.kind = kind
-    transfer.attempt_id = attempt_id
-    transfer.writer_thread_id = transfer.reader_thread_id = NULL_ROW_INDEX
-    transfer.unread_skbs.head = transfer.undetected_losses.head = transfer.retransmit_queue.head = (
-        transfer.tsq_pending_skb_departures.head
-    ) = NULL_ROW_INDEX
-    transfer.timer_at_ps = NEVER
-    transfer.last_ack_at_ps = transfer.last_tail_loss_probe_at_ps = -NEVER
     return transfer_id
 
 
@@ -112,20 +114,24 @@ def create_connection(
     """
     conn_id = allocate_row(run, run.connections)
     conn = run.connections[conn_id]
-    clear_row(conn)
-    conn.connection_routes_id = connection_routes_id
-    conn.flow_hash = run.connection_routes_table[connection_routes_id].esp_flow_hash or flow_hash
-    conn.last_used_ps = run.now_ps
-    conn.server_id = conn.flow_id = conn.blocked_response_transfer_id = NULL_ROW_INDEX
-    conn.attempt_id = attempt_id
-    conn.reference_count = 1
-    conn.retransmit_at_ps = -NEVER
+    init_row(
+        conn,
+        connection_routes_id=connection_routes_id,
+        flow_hash=run.connection_routes_table[connection_routes_id].esp_flow_hash or flow_hash,
+        last_used_ps=run.now_ps,
+        attempt_id=attempt_id,
+        reference_count=1,
+        server_id=NULL_ROW_INDEX,
+        flow_id=NULL_ROW_INDEX,
+        blocked_response_transfer_id=NULL_ROW_INDEX,
+        retransmit_at_ps=-NEVER,
+    )
     run.attempts[attempt_id].connection_id = conn_id
     for direction in range(2):
         steps.init_congestion_state(
             conn.server_congestion_state if direction else conn.client_congestion_state,
             congestion_algorithm,
-            run.initial_cwnd_packets,
+            TCP.initial_window_packets,
             conn.flow_hash + direction,
         )
     return conn_id
@@ -217,8 +223,8 @@ def start_transfer(run: RunState, transfer_id: int) -> None:
         window,
         now_ps,
         now_ps - conn.last_used_ps,
-        compute_rto_ps(run, window.srtt_ps, 0),
-        run.initial_cwnd_packets,
+        compute_rto_ps(window.srtt_ps, 0),
+        TCP.initial_window_packets,
     )
     conn.last_used_ps = now_ps
     mss_bytes = get_mss_bytes(run, transfer_id)

@@ -62,6 +62,7 @@ from netsim.simulation.dataplane.handlers.requests import (
     create_bulk_or_datagram_attempt,
     end_attempt,
 )
+from netsim.simulation.dataplane.handlers.route_cache import is_route_missing
 from netsim.simulation.dataplane.handlers.server import finish_datagram
 from netsim.simulation.dataplane.handlers.skb import create_skb, forward_skb, get_next_hop
 from netsim.simulation.dataplane.handlers.tcp_handshake import (
@@ -225,13 +226,8 @@ def choose_datagram_backend(run: RunState, skb_id: int) -> int:
     return verdict
 
 
-def open_udp_flow(run: RunState, attempt_id: int) -> bool:
-    """Resolve a UDP socket's target, and allocate its source port and conntrack flow.
-
-    Returns:
-        True normally, or False if the packets' route to the backend has not been computed yet.
-        The event loop then pauses until the route is built, and handles the same event again.
-    """
+def open_udp_flow(run: RunState, attempt_id: int) -> None:
+    """Resolve a UDP socket's target, and allocate its source port and conntrack flow."""
     attempt, socket = run.attempts[attempt_id], get_socket(run, attempt_id)
     client, slot = run.clients[socket.client_id], run.pool_slots[socket.slot_id]
     if client.dns_mode != DNS_MODE_NONE:
@@ -240,26 +236,19 @@ def open_udp_flow(run: RunState, attempt_id: int) -> bool:
             run, attempt_id
         ):
             end_attempt(run, attempt_id, RequestOutcome.DNS)
-            return True
+            return
     attempt.slot_id = socket.slot_id
-    if not open_connection(run, attempt_id):
-        return False
+    open_connection(run, attempt_id)
     attempt.slot_id = NULL_ROW_INDEX
     if slot.connection_id != NULL_ROW_INDEX:
         conn = run.connections[slot.connection_id]
         conn.is_accepted = 1
         conn.attempt_id = NULL_ROW_INDEX  # All datagrams of the socket share the flow.
         conn.bypasses_nat_until_ps = -NEVER
-    return True
 
 
-def start_datagram_send(run: RunState, attempt_id: int) -> bool:
-    """Start to send the oldest unsent datagram of a socket.
-
-    Returns:
-        True normally, or False if the packets' route to the backend has not been computed yet.
-        The event loop then pauses until the route is built, and handles the same event again.
-    """
+def start_datagram_send(run: RunState, attempt_id: int) -> None:
+    """Start to send the oldest unsent datagram of a socket."""
     attempt, socket = run.attempts[attempt_id], get_socket(run, attempt_id)
     add_elapsed_time_to_latency(run, attempt_id, LatencyComponent.QUEUE_CONNECTION)
     if socket.slot_id == NULL_ROW_INDEX:
@@ -270,11 +259,12 @@ def start_datagram_send(run: RunState, attempt_id: int) -> bool:
     ):
         close_pooled_connection(run, slot)
     if slot.connection_id == NULL_ROW_INDEX:
-        if not open_udp_flow(run, attempt_id):
-            return False
+        open_udp_flow(run, attempt_id)
+        if is_route_missing(run):
+            return
         if slot.connection_id == NULL_ROW_INDEX:
             send_next_datagram(run, socket)
-            return True
+            return
     conn_id = slot.connection_id
     conn = run.connections[conn_id]
     if attempt.connection_id == NULL_ROW_INDEX:
@@ -284,11 +274,11 @@ def start_datagram_send(run: RunState, attempt_id: int) -> bool:
     if run.clients[conn.client_id].is_backend_chosen_by_sender:
         verdict = pass_datagram_through_conntrack_and_ipvs(run, conn_id)
         if verdict == VERDICT_ROUTES_NOT_CACHED:
-            return False
+            return
         if verdict < 0:
             send_next_datagram(run, socket)
             end_attempt(run, attempt_id, get_connect_failure_outcome(conn))
-            return True
+            return
         conn.server_request_phase = ServerRequestPhase.PROCESSING
         is_first_datagram = verdict == RESULT_NO_CONNTRACK_ENTRY
     attempt.connection_routes_id = conn.connection_routes_id
@@ -299,7 +289,6 @@ def start_datagram_send(run: RunState, attempt_id: int) -> bool:
         slot.thread_id,
         route_set.syn_route_id if is_first_datagram else route_set.request_route_id,
     )
-    return True
 
 
 def start_send_syscall(run: RunState, attempt_id: int, thread_id: int, route_id: int) -> None:

@@ -220,23 +220,17 @@ class TableBuilder:
         }
         self.resources.rows += [rows[resource.kind] for resource in resources]
 
-    def add_distribution(self, distribution: Distribution) -> tuple[int, int]:
-        """Store the parameters of a probability distribution where compiled code can read them.
+    def add_distribution(self, distribution: Distribution) -> int:
+        """Store a probability distribution in `floats`, and return the index at which it starts.
 
-        Returns its `DistributionKind` and the index of its first parameter in the `floats` list.
+        It consists of its `DistributionKind`, mean, coefficient of variation, minimum and maximum.
         """
-        parameters = (
-            float(distribution.mean),
-            distribution.cv,
-            float(distribution.low),
-            float(distribution.high),
-        )
-        if parameters not in self._distribution_indexes:
-            self._distribution_indexes[parameters] = len(self.floats)
-            self.floats += parameters
-        return int(DistributionKind[distribution.kind.upper()]), self._distribution_indexes[
-            parameters
-        ]
+        kind = DistributionKind[distribution.kind.upper()]
+        values = kind, distribution.mean, distribution.cv, distribution.low, distribution.high
+        if values not in self._distribution_indexes:
+            self._distribution_indexes[values] = len(self.floats)
+            self.floats += map(float, values)
+        return self._distribution_indexes[values]
 
     def _add_servers(self, servers: Sequence[SimulatedServer]) -> None:
         """Add table rows for these tasks, and for the connection pools of their outgoing requests.
@@ -344,13 +338,11 @@ class TableBuilder:
         template_key = endpoint, id(server.task.spec), id(profile)
         if template_key not in self.server_templates:
             buffer_bytes, kernel = work.receive_buffer, profile.kernel
-            connect_kind, connect_offset = self.add_distribution(work.connect_cpu)
             self.server_templates[template_key] = self.servers.make_template(
                 max_threads=work.threads or 0,
                 waiting_threads=NULL_ROW_INDEX,
                 cancels_on_disconnect=work.cancel_on_disconnect,
-                connect_cpu_distribution=connect_kind,
-                connect_cpu_parameters_offset=connect_offset,
+                connect_cpu_distribution=self.add_distribution(work.connect_cpu),
                 wakeup_cpu_ps=work.wakeup_cpu,
                 idle_time_for_full_wakeup_cost_ps=round(
                     load_data_table("calibration.yaml")["cold_after_idle_s"]["value"] * PS_PER_S
@@ -420,13 +412,9 @@ class TableBuilder:
         self, server: SimulatedServer, handler: RouteHandler, first_downstream_call_client_id: int
     ) -> int:
         """Add the row with the CPU time, wait time and calls of one URL route of a server."""
-        cpu_kind, cpu = self.add_distribution(handler.cpu)
-        wait_kind, wait = self.add_distribution(handler.io_wait)
         return self.url_route_handlers.add(
-            cpu_time_distribution_kind=cpu_kind,
-            cpu_time_distribution_offset=cpu,
-            io_wait_distribution_kind=wait_kind,
-            io_wait_distribution_offset=wait,
+            cpu_time_distribution=self.add_distribution(handler.cpu),
+            io_wait_distribution=self.add_distribution(handler.io_wait),
             first_downstream_call_client_id=first_downstream_call_client_id
             + handler.first_call_index,
             downstream_call_count=len(handler.calls),
@@ -443,7 +431,6 @@ class TableBuilder:
         columns: dict[str, int] = {"message_queue_id": NULL_ROW_INDEX}
         if (call := client.call) is not None:
             columns |= {
-                "call_probability": round(call.share * PROBABILITY_FIXED_POINT_SCALE),
                 "call_condition_count": len(client.conditions),
                 "call_condition_list_offset": self.int_lists.add(
                     value

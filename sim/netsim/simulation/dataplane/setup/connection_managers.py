@@ -32,7 +32,7 @@ def add_connection_manager(builder: TableBuilder, client: SimulatedClient, clien
     if not policy.needs_connection_manager or client.settings.is_udp:
         return NULL_ROW_INDEX
     keepalive, reconnect = policy.keepalive, policy.reconnect or ReconnectSpec.defaults()
-    delay_kind, delay_offset = builder.add_distribution(reconnect.delay)
+    delay_distribution = builder.add_distribution(reconnect.delay)
     builder.floats += [reconnect.multiplier, reconnect.jitter]
     network = client.networks[0]
     sees_tasks = client.dns_lookup is not None and client.get_reachability(network).balancer is None
@@ -56,8 +56,7 @@ def add_connection_manager(builder: TableBuilder, client: SimulatedClient, clien
         connects_to_each_address=policy.balance == "round_robin" and sees_tasks,
         closes_on_timeout=policy.on_timeout == "close",
         has_offline_queue=reconnect.offline_queue,
-        reconnect_delay_distribution_kind=delay_kind,
-        reconnect_delay_distribution_offset=delay_offset,
+        reconnect_delay_distribution=delay_distribution,
         backoff_ps=reconnect.backoff,
         max_backoff_ps=reconnect.max_backoff,
         backoff_parameters_offset=len(builder.floats) - 2,

@@ -171,9 +171,7 @@ def add_nodes(builder: TableBuilder) -> None:
             tls_cpu_per_message_ps=cost("tls.record").fixed_ps,
             tls_per_byte_fs=cost("tls.record").per_byte_fs,
             accept_cpu_ps=cost("tcp.socket").fixed_ps,
-            cpu_per_used_port_tried_ps=round(
-                builder.topology.tcp.port_probe_ps / node.profile.speed
-            )
+            cpu_per_used_port_tried_ps=round(tables.TCP.port_probe_ps / node.profile.speed)
             * cost("tcp.socket").has_cost,
             send_window_bytes=send_window_bytes,
             receive_window_bytes=receive_window_bytes,

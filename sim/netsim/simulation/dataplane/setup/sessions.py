@@ -63,7 +63,7 @@ def _add_session_group(builder: TableBuilder, name: str, load: WorkloadSpec) -> 
     keepalive, reconnect = load.connection.keepalive, load.connection.reconnect or ReconnectSpec()
     delay = builder.add_distribution(reconnect.delay)
     first = load.session.first_backoff
-    first_backoff = (UNSET, 0) if first is None else builder.add_distribution(first)
+    first_backoff = UNSET if first is None else builder.add_distribution(first)
     backoff = (reconnect.backoff, reconnect.multiplier, reconnect.jitter, reconnect.max_backoff)
     builder.floats += map(float, backoff)
     return builder.session_groups.add(
@@ -73,10 +73,8 @@ def _add_session_group(builder: TableBuilder, name: str, load: WorkloadSpec) -> 
         uses_tcp_keepalive=bool(keepalive and keepalive.tcp),
         client_sends_pings=load.session.pings_from == "client",
         stop_condition=("never", "error_status", "disconnect").index(load.session.stop_on),
-        reconnect_delay_distribution=delay[0],
-        reconnect_delay_parameters_offset=delay[1],
-        first_backoff_distribution=first_backoff[0],
-        first_backoff_parameters_offset=first_backoff[1],
+        reconnect_delay_distribution=delay,
+        first_backoff_distribution=first_backoff,
         backoff_parameters_offset=len(builder.floats) - len(backoff),
         outages=NULL_ROW_INDEX,
         attempts=NULL_ROW_INDEX,

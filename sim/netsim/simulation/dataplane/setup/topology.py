@@ -6,7 +6,6 @@ from bisect import insort
 from dataclasses import replace
 
 from netsim.network.build import TaskAddedDuringRun, add_runtime_task, copy_model_with_runtime_tasks
-from netsim.network.linux.tcp import load_tcp_constants
 from netsim.network.model.entities import Model
 from netsim.network.path.unreachable_tasks import choose_connection_policy
 from netsim.scenario.call_graph import (
@@ -28,6 +27,7 @@ from netsim.simulation.dataplane.setup.client import RequestSettings, SimulatedC
 from netsim.simulation.dataplane.setup.flow_tables import ConntrackAndIpvsRegistry
 from netsim.simulation.dataplane.setup.resources import ResourceInventory
 from netsim.simulation.dataplane.setup.server import SimulatedServer
+from netsim.simulation.dataplane.tables import TCP
 
 #: The size of a consumer's acknowledgment: an AMQP frame (8 bytes) with basic.ack (13 bytes).
 AMQP_ACK_BYTES = 21
@@ -68,7 +68,7 @@ class Topology:
         ]
         self.request_stats = RequestAggregator(names, scenario.duration, keep=keep_requests)
         self.slice_ps = self.request_stats.slice_ps
-        self.tcp = load_tcp_constants()
+        self.max_skb_bytes = TCP.unit_bytes
         self.seed, self.replication = seed, replication
         self.backend_sets = BackendSets(model, self.runtime_tasks)
         #: All clients, in order of creation.

@@ -57,12 +57,11 @@ class WorkloadSenders:
         load = self.topology.scenario.load[name]
         floats = self.builder.floats
         begin = -topology.scenario.warmup_ps if load.start == 0 else load.start
-        think_kind, think = self.builder.add_distribution(load.think_time)
         row = self.builder.workloads.add(
             entity_key=hash_name(name),
             interarrival_distribution_kind=CLOSED_LOOP,
-            think_time_distribution_kind=think_kind,
-            think_time_distribution_offset=think,
+            think_time_distribution=self.builder.add_distribution(load.think_time),
+            has_constant_think_time=load.think_time.kind == "constant",
             start_ps=begin,
             end_ps=topology.scenario.duration,
             response_bytes=load.response_size if load.datagram is None else load.datagram,

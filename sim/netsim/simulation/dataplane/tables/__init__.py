@@ -7,7 +7,7 @@ row classes of `hosts`, `routes`, `applications` and `in_flight`.
 All fields are integers. A field named `*_id` holds the ID of a row, or `NULL_ROW_INDEX`. A field
 named `is_*`, `has_*` or `uses_*` is 0 or 1. Times are on the simulation clock, where the measured
 period starts at 0. An `entity_key` identifies its row for random draws and tie-breaking; see
-`dataplane.keys`.
+`dataplane.keys`. A field named `*_distribution` holds a result of `TableBuilder.add_distribution`.
 """
 
 # ruff: noqa: F401
@@ -25,6 +25,7 @@ from netsim.core.jit.records import (
 )
 from netsim.network.linux.congestion.window import CongestionState as CongestionState
 from netsim.network.linux.gro import CONCURRENT_FLOW_HASH_BUCKETS
+from netsim.network.linux.tcp import load_tcp_constants
 from netsim.results.records.latency_components import COMPONENT_COUNT
 from netsim.simulation.dataplane.request_stats import REQUEST_ROW_COLUMN_COUNT
 from netsim.simulation.dataplane.tables.applications import (
@@ -103,6 +104,8 @@ from netsim.simulation.dataplane.tables.routes import (
 )
 from netsim.simulation.dataplane.tables.sessions import SessionRow, WorkloadSessionSettings
 
+#: The constants of Linux's TCP. The compiler inlines them.
+TCP = load_tcp_constants()
 #: A time that is never reached. Its negative stands for "long ago".
 NEVER = 1 << 62
 #: The value of a limit or duration field that is not set.
@@ -212,28 +215,15 @@ class RunState(Row):
     external_loss_probability: int
     external_reorder_probability: int
 
-    initial_cwnd_packets: int
     max_skb_bytes: int
     external_send_window_bytes: int  # As in `NodeRow`, for hosts outside the swarm.
     external_receive_window_bytes: int
-    send_buffer_bytes: int
-    rto_min_ps: int
-    rto_max_ps: int
-    tlp_min_ps: int  # The shortest timeout of a tail loss probe.
-    syn_timeout_ps: int
-    max_syn_retries: int
-    tcp_retries2: int  # The sysctl: timeouts in a row after which TCP gives up.
-    tls_client_hello_bytes: int
-    tls_server_hello_bytes: int
-    napi_budget_packets: int
-    nic_ring_skbs: int  # Skbs that the NIC holds, which no other flow can overtake.
     simulates_fin_packets: int  # False if closing a connection costs no CPU time on any node.
     dns_retry_ps: int
     max_dns_attempts: int
     max_call_depth: int  # Cuts off endless cycles of asynchronous calls. 0: no limit.
     path_mtu_cache_offset: int  # In `int_lists`; see `handlers.mesh_mtu`.
     path_mtu_cache_size: int  # 0 if no external client has to discover the path MTU.
-    path_mtu_expiry_ps: int
     link_fault_count: int  # While it is 0, transmitters skip all fault checks.
 
     # The memory addresses of arrays that live outside this one.

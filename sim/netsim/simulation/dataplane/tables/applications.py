@@ -96,7 +96,6 @@ class ClientRow(Row):
     disconnect_flags: int  # See `opcodes.DisconnectFlag`.
     congestion_algorithm: int
     url_route_weights_offset: int  # Cumulative, in units of 1 / `PROBABILITY_FIXED_POINT_SCALE`.
-    call_probability: int  # In units of 1 / `PROBABILITY_FIXED_POINT_SCALE`.
     call_condition_list_offset: int  # For each `CallCondition`, its draw index and probability.
     call_condition_count: int
     is_optional_call: int
@@ -214,7 +213,6 @@ class ServerRow(Row):
     cpu_ps: int  # The CPU time of its threads in the measured period.
     cancels_on_disconnect: int
     connect_cpu_distribution: int
-    connect_cpu_parameters_offset: int
     wakeup_cpu_ps: int  # 0: the next two fields are not used.
     idle_time_for_full_wakeup_cost_ps: int
     last_request_work_end_ps: int  # When its latest work on a request ended, or is expected to end.
@@ -277,10 +275,8 @@ class TaskConnectionAndDnsLimits(Row, line=False):
 class UrlRouteHandlerRow(Row, line=False):
     """The CPU time, wait time and downstream calls with which a server handles one URL route."""
 
-    cpu_time_distribution_kind: int
-    cpu_time_distribution_offset: int  # Locates the distribution's parameters.
-    io_wait_distribution_kind: int
-    io_wait_distribution_offset: int
+    cpu_time_distribution: int
+    io_wait_distribution: int
     # Each call has a client row, and the rows are consecutive.
     first_downstream_call_client_id: int
     downstream_call_count: int
@@ -342,8 +338,8 @@ class WorkloadRow(Row):
     next_arrival_index: int
     first_active_user_index: int  # Users with a lower index have left.
     started_count: int
-    think_time_distribution_kind: int
-    think_time_distribution_offset: int
+    think_time_distribution: int
+    has_constant_think_time: int
     response_bytes: int
     start_ps: int
     end_ps: int

@@ -33,8 +33,7 @@ class ConnectionManager(Row):
     connects_to_each_address: int
     closes_on_timeout: int
     has_offline_queue: int
-    reconnect_delay_distribution_kind: int
-    reconnect_delay_distribution_offset: int
+    reconnect_delay_distribution: int
     backoff_ps: int
     max_backoff_ps: int
     backoff_parameters_offset: int  # Locates two floats: the multiplier and the jitter.

@@ -31,9 +31,7 @@ class WorkloadSessionSettings(Row, line=False):
     client_sends_pings: int
     stop_condition: int
     reconnect_delay_distribution: int
-    reconnect_delay_parameters_offset: int
     first_backoff_distribution: int  # Or `UNSET`.
-    first_backoff_parameters_offset: int
     backoff_parameters_offset: int  # Floats: the backoff (ps), multiplier, jitter and maximum (ps).
     outages: LinkedQueueHeadAndTail  # Entries: the times of the loss, its detection and the end.
     attempts: LinkedQueueHeadAndTail  # Entries: time bucket, number of attempts to reconnect.
