@@ -7,6 +7,7 @@ import re
 import shutil
 import subprocess
 import sys
+from multiprocessing import Pipe
 from pathlib import Path
 from typing import Any
 
@@ -205,10 +206,10 @@ def test_compile_workers_match_serial_output_and_exit_with_parent() -> None:
     assert [code_by_index[index] for index in range(5)] == [
         llvm.compile_ir(text) for text in ir_modules
     ]
+    ours, theirs = Pipe()
     with subprocess.Popen(
-        [sys.executable, "-P", str(llvm.__file__)], stdin=subprocess.PIPE, stdout=subprocess.PIPE
+        [sys.executable, "-P", str(llvm.__file__)], stdin=theirs.fileno()
     ) as worker:
-        assert worker.stdin is not None
-        worker.stdin.write((1).to_bytes(8, "little"))
-        worker.stdin.close()  # Simulate the death of the parent process.
+        ours.send([(0, ir_modules[0])] * 10_000)
+        ours.close()  # Simulate the death of the parent process.
         assert worker.wait(60) != 0

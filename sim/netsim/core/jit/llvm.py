@@ -1,21 +1,21 @@
 """Compiles LLVM IR to object code, in parallel where possible, and loads it into the process.
 
-`compile_in_parallel` runs this file as a script in helper processes. A helper reads IR from
-standard input and writes object code to standard output, each item prefixed with its length.
+`compile_in_parallel` runs this file as a script in helper processes. A helper's standard input is a
+socket, on which it receives a list of modules and sends back the object code of each.
 """
 
 # mypy: disable-error-code="no-untyped-call"
 from __future__ import annotations
 
 import os
-import queue
 import subprocess
 import sys
 import threading
 from collections.abc import Iterator, Sequence
-from contextlib import suppress
+from contextlib import ExitStack, contextmanager, suppress
 from functools import cache
-from typing import Any, BinaryIO
+from multiprocessing.connection import Connection, Pipe, wait
+from typing import Any, cast
 
 from llvmlite import binding as llvm
 
@@ -123,97 +123,59 @@ def compile_in_parallel(modules: Sequence[str]) -> Iterator[tuple[int, bytes]]:
     If a helper process dies, its remaining modules are left out.
     """
     groups = partition_modules_across_cores(modules)
-    helpers = [_start_compiler_process() for _ in groups] if len(groups) > 1 else []
-    if None in helpers or not helpers:
-        yield from ((index, compile_ir(ir)) for index, ir in enumerate(modules))
-        return
-    results: queue.Queue[tuple[int, bytes] | None] = queue.Queue()
-    try:
+    with ExitStack() as stack:
+        try:
+            helpers = [stack.enter_context(_run_helper()) for _ in groups] if groups[1:] else []
+        except OSError:
+            helpers = []
+        if not helpers:
+            yield from ((index, compile_ir(ir)) for index, ir in enumerate(modules))
+            return
         for helper, group in zip(helpers, groups, strict=True):
-            threading.Thread(
-                target=_collect_compiled_modules,
-                args=(helper, group, modules, results),
-                daemon=True,
-            ).start()
-        running = len(groups)
-        while running:
-            done = results.get()
-            if done is None:
-                running -= 1
-            else:
-                yield done
-    finally:
-        for helper in helpers:
-            helper.kill()
-            helper.wait()
-            with suppress(OSError):  # Closing flushes unsent input.
-                helper.stdin.close()
-            helper.stdout.close()
+            with suppress(OSError):
+                helper.send([(index, modules[index]) for index in group])
+        while helpers:
+            for helper in cast("list[Connection]", wait(helpers)):
+                try:
+                    yield helper.recv()
+                except (EOFError, OSError):
+                    helpers.remove(helper)
 
 
-def _start_compiler_process() -> Any:
-    """Start a subprocess that compiles LLVM modules, or return None if that fails.
+@contextmanager
+def _run_helper() -> Iterator[Any]:
+    """Run a subprocess that compiles LLVM modules, and yield the `Connection` to it.
 
     The subprocess has its own process group, so that Ctrl-C does not reach it.
     """
-    pipe, command = subprocess.PIPE, [sys.executable, "-P", __file__]
-    try:
-        return subprocess.Popen(
-            command, stdin=pipe, stdout=pipe, stderr=subprocess.DEVNULL, process_group=0
+    ours, theirs = Pipe()
+    with theirs:
+        process = subprocess.Popen(
+            [sys.executable, "-P", __file__],
+            stdin=theirs.fileno(),
+            stderr=subprocess.DEVNULL,
+            process_group=0,
         )
-    except OSError:
-        return None
+    with process, ours:  # Closing the connection makes the helper exit.
+        yield ours
 
 
-def _collect_compiled_modules(
-    helper: Any, group: Sequence[int], modules: Sequence[str], results: queue.Queue[Any]
-) -> None:
-    """Send LLVM modules to a compiler subprocess and put its object code on a queue.
-
-    A final None on the queue marks the end of the results.
-    """
-    try:
-        helper.stdin.write(len(group).to_bytes(8, "little"))
-        for index in group:
-            _write_length_prefixed(helper.stdin, modules[index].encode())
-        helper.stdin.flush()
-        for index in group:
-            results.put((index, _read_length_prefixed(helper.stdout)))
-    except (OSError, EOFError):
-        pass
-    finally:
-        results.put(None)
-
-
-def _write_length_prefixed(file: BinaryIO, content: bytes) -> None:
-    file.write(len(content).to_bytes(8, "little") + content)
-
-
-def _read_length_prefixed(file: BinaryIO) -> bytes:
-    size = file.read(8)
-    content = file.read(int.from_bytes(size, "little")) if len(size) == 8 else b""
-    if not content:
-        raise EOFError
-    return content
-
-
-def _exit_on_eof(file: BinaryIO) -> None:
-    file.read(1)
+def _exit_when_closed(parent: Connection) -> None:
+    parent.poll(None)
     os._exit(1)
 
 
 def main() -> None:
-    """Run a compiler subprocess, which reads LLVM modules from standard input.
+    """Run a compiler subprocess, which receives LLVM modules on standard input.
 
-    It exits early if the parent process closes the pipe.
+    It exits early if the parent process closes the connection.
     """
-    count = int.from_bytes(sys.stdin.buffer.read(8), "little")
-    modules = [_read_length_prefixed(sys.stdin.buffer).decode() for _ in range(count)]
-    threading.Thread(target=_exit_on_eof, args=(sys.stdin.buffer,), daemon=True).start()
-    for ir in modules:
-        _write_length_prefixed(sys.stdout.buffer, compile_ir(ir))
-        sys.stdout.buffer.flush()
-    os._exit(0)  # A normal exit would wait for the lock that the reading thread holds.
+    parent = Connection(sys.stdin.fileno())
+    modules = parent.recv()
+    threading.Thread(target=_exit_when_closed, args=(parent,), daemon=True).start()
+    for index, ir in modules:
+        parent.send((index, compile_ir(ir)))
+    os._exit(0)  # A normal exit would close the connection under the waiting thread.
 
 
 if __name__ == "__main__":
