@@ -8,7 +8,8 @@ from typing import Any
 import numpy as np
 import numpy.typing as npt
 
-from netsim.core.jit.compiled import entry_point, get_data_pointer
+from netsim.core.jit.compiled import entry_point
+from netsim.core.jit.records import view_as_int64_array
 from netsim.network.linux.ipvs import dispatch, service
 from netsim.network.linux.ipvs.layout import (
     EVENT_SERVICE_STARTED,
@@ -50,7 +51,7 @@ def _dispatch_ipvs_operation(
     `weight_or_active` is the backend's weight or, in operations on a connection, whether the
     connection is active. Returns the backend's ID if the operation chooses one, and otherwise -1.
     """
-    tables = get_data_pointer(memory)
+    tables = view_as_int64_array(memory)
     if operation == _OP_CHOOSE_BACKEND:
         return dispatch.run_scheduler(tables, SERVICE_RECORD_OFFSET, PACKET_RECORD_OFFSET)
     if operation == _OP_START_SERVICE:

@@ -15,7 +15,8 @@ PROGRAM = """
 import numpy as np
 from netsim.core.jit import compiled
 from netsim.core.jit import llvm as machine
-from netsim.core.jit.compiled import LazilyCompiledFunction, call_at, entry_point, get_data_pointer
+from netsim.core.jit.compiled import LazilyCompiledFunction, call_at, entry_point
+from netsim.core.jit.records import view_as_int64_array
 
 modules = []
 write = machine.compile_ir
@@ -35,7 +36,7 @@ def unit(M, a, b, c):
     return 100 * M[0] + 10 * b + c
 @entry_point
 def call_unit(memory, address):
-    return call_at(address, get_data_pointer(memory), 5, 6, 7)
+    return call_at(address, view_as_int64_array(memory), 5, 6, 7)
 
 memory = np.array([4, 0])
 print(outer(5), call_unit(memory, unit.address), memory[1], len(modules))

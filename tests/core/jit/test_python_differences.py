@@ -20,7 +20,7 @@ from netsim.core.jit.types import CompileError
 
 HEADER = """import math
 import numpy as np
-from netsim.core.jit.compiled import get_data_pointer
+from netsim.core.jit.records import view_as_int64_array
 BIG = 2**63
 def f(a, b):
 """
@@ -105,8 +105,8 @@ INT64_MIN, NUMBERS = -1 << 63, np.arange(4)
         ("return int(np.uint64(a) << np.uint64(b))", (1, 62), (1, 63), "INTEGER_OVERFLOW"),
         ("return a > b", (2**60, 0.5), (2**53 + 1, 2.0**53), "LOSS_OF_PRECISION"),
         ("return a[b]", (NUMBERS, -4), (NUMBERS, 4), "OUT_OF_BOUNDS"),
-        ("return get_data_pointer(a)[b]", (NUMBERS, 3), (NUMBERS, 4), "OUT_OF_BOUNDS"),
-        ("return get_data_pointer(a)[b]", (NUMBERS, 0), (NUMBERS, -1), "NEGATIVE_INDEX"),
+        ("return view_as_int64_array(a)[b]", (NUMBERS, 3), (NUMBERS, 4), "OUT_OF_BOUNDS"),
+        ("return view_as_int64_array(a)[b]", (NUMBERS, 0), (NUMBERS, -1), "NEGATIVE_INDEX"),
         ("return len(a[1:b])", (NUMBERS, 4), (NUMBERS, 9), "INVALID_SLICE"),
         ("return len(a[3:b])", (NUMBERS, 3), (NUMBERS, 1), "INVALID_SLICE"),
         ("return len(a[b:4])", (NUMBERS, 0), (NUMBERS, -2), "INVALID_SLICE"),

@@ -10,9 +10,14 @@ from typing import Any, Final, NamedTuple
 import numpy as np
 import pytest
 
-from netsim.core.jit.compiled import entry_point, get_data_pointer
+from netsim.core.jit.compiled import entry_point
 from netsim.core.jit.interpreted import Interpreter
-from netsim.core.jit.records import Row, float64_view_at, make_root_struct_accessor
+from netsim.core.jit.records import (
+    Row,
+    float64_view_at,
+    make_root_struct_accessor,
+    view_as_int64_array,
+)
 from netsim.core.jit.types import CompileError
 
 NUMBERS = (-(1 << 40), -7, -3, -1, 0, 1, 2, 3, 8, 41, 1 << 40)
@@ -151,7 +156,7 @@ def return_none(n):
 
 @entry_point
 def take_pointer_length(memory, n):
-    return len(get_data_pointer(memory)) + n
+    return len(view_as_int64_array(memory)) + n
 
 
 @entry_point

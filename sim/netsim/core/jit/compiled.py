@@ -23,7 +23,7 @@ from netsim.core.jit.backend import load_llvm
 from netsim.core.jit.code_cache import hash_module_and_imports, load_cached_code, store_cached_code
 from netsim.core.jit.expressions import FLOOR_DIVMOD_IR, ExpressionEmitter, register_intrinsic
 from netsim.core.jit.python_binding import (
-    DTYPES_BY_LLVM_TYPE,
+    DTYPE_BY_LLVM_TYPE,
     ENTRY_WRAPPER_SYMBOL_NAME,
     TYPE_MISMATCH_SENTINEL,
     emit_wrapper_for_python_callers,
@@ -52,8 +52,7 @@ _JIT_TYPE_BY_PYTHON_CLASS: dict[type, JitType] = {
 #: Array types by dtype character and dimensions. Looking up `dtype.name` would take microseconds.
 _ARRAY_TYPE_BY_DTYPE_AND_NDIM = {
     (np.dtype(dtype).char, dimensions): jit_types.get_array_type(item, dimensions)
-    for item, types in DTYPES_BY_LLVM_TYPE.items()
-    for dtype in types
+    for item, dtype in DTYPE_BY_LLVM_TYPE.items()
     for dimensions in range(1, 5)
 }
 
@@ -359,24 +358,6 @@ class LazilyCompiledFunction:
         address = load_or_compile(self.job)
         LazilyCompiledFunction.instances_by_code_address[address] = self
         return address
-
-
-def get_data_pointer(memory: Any) -> Any:
-    """Return a pointer to an array's data, which is faster to index than the array.
-
-    Indices must not be negative, and the array must stay alive while the pointer is in use.
-    """
-    return memoryview(memory)
-
-
-@register_intrinsic(get_data_pointer)
-def _emit_data_pointer(body: ExpressionEmitter, args: list[IrValue]) -> IrValue:
-    kind = args[0].kind
-    if not isinstance(kind, jit_types.ArrayType):
-        raise CompileError(f"{kind.name} is not an array")
-    return IrValue(
-        jit_types.get_pointer_type(kind.item), body.emit_extract_struct_member(args[0], 0)
-    )
 
 
 def call_at(address: int, memory: Any, a: Any, b: Any, c: Any) -> Any:

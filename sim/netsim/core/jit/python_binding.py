@@ -20,13 +20,13 @@ from netsim.core.jit.types import BOOL, FLOAT, INT, UINT, VOID, CompileError, Ir
 ENTRY_WRAPPER_SYMBOL_NAME = "entry"
 #: The wrapper returns this if the arguments do not have the types that it was compiled for.
 TYPE_MISMATCH_SENTINEL = object()
-#: The NumPy types that each LLVM element type accepts.
-DTYPES_BY_LLVM_TYPE = {
-    "i64": (np.int64,),
-    "i32": (np.int32,),
-    "i8": (np.int8,),
-    "i1": (np.bool_,),
-    "double": (np.float64,),
+#: The NumPy type of each LLVM element type.
+DTYPE_BY_LLVM_TYPE = {
+    "i64": np.int64,
+    "i32": np.int32,
+    "i8": np.int8,
+    "i1": np.bool_,
+    "double": np.float64,
 }
 #: The CPython API functions that convert objects to numbers, and numbers to objects.
 _CPYTHON_UNBOX_FUNCTION_BY_TYPE = {
@@ -167,10 +167,6 @@ def _emit_array_checks(body: ExpressionEmitter, array: str, kind: jit_types.Arra
     dtype = body.emit_load_pointer_at_offset(array, header_bytes + 40)
     dtype_char_pointer = body.emit(f"getelementptr i8, ptr {dtype}, i64 {header_bytes + 9}")
     dtype_char = body.emit(f"load i8, ptr {dtype_char_pointer}")
-    matches = [
-        body.emit(f"icmp eq i8 {dtype_char}, {ord(np.dtype(obj).char)}")
-        for obj in DTYPES_BY_LLVM_TYPE[kind.item]
-    ]
     count = body.emit(
         f"load i32, ptr {body.emit(f'getelementptr i8, ptr {array}, i64 {header_bytes + 8}')}"
     )
@@ -178,7 +174,7 @@ def _emit_array_checks(body: ExpressionEmitter, array: str, kind: jit_types.Arra
         f"load i32, ptr {body.emit(f'getelementptr i8, ptr {array}, i64 {header_bytes + 48}')}"
     )
     return [
-        matches[0] if len(matches) == 1 else body.emit(f"or i1 {matches[0]}, {matches[1]}"),
+        body.emit(f"icmp eq i8 {dtype_char}, {ord(np.dtype(DTYPE_BY_LLVM_TYPE[kind.item]).char)}"),
         body.emit(f"icmp eq i32 {count}, {kind.dimensions}"),
         body.emit(f"trunc i32 {flags} to i1"),
     ]

@@ -11,7 +11,7 @@ from __future__ import annotations
 import ctypes
 import sys
 from collections.abc import Callable
-from functools import cache
+from functools import cache, lru_cache
 from operator import itemgetter
 from typing import TYPE_CHECKING, Any, ClassVar, Generic, Self, TypeVar, cast
 
@@ -23,7 +23,8 @@ from netsim.core.jit.types import INT, CompileError, IrValue
 
 #: Tables start at a cache line boundary, and so does each row unless its class opts out.
 INT64_WORDS_PER_CACHE_LINE = 8
-MAX_CACHED_CTYPES_VIEWS = 1 << 17  # For each row class or element type.
+#: Caches the views of one row class or element type by address, because creating one is slow.
+_cache_views = lru_cache(maxsize=1 << 17)
 _INT64_POINTER_TYPE = jit_types.get_pointer_type("i64")
 #: The ID of no record, as in an empty list or a failed lookup.
 NULL_ROW_INDEX = -1
@@ -234,40 +235,17 @@ def _emit_base_pointer(body: ExpressionEmitter, memory: IrValue) -> str:
     return memory.text
 
 
-def _make_cached_view_factory(kind: type[ctypes.Structure]) -> Callable[[int], Any]:
-    """Return a function that views the memory at an address as the ctypes struct `kind`.
-
-    The views are cached, because creating one is slow.
-    """
-    views: dict[int, Any] = {}
-
-    def get_view(address: int) -> Any:
-        view = views.get(address)
-        if view is None:
-            if len(views) == MAX_CACHED_CTYPES_VIEWS:
-                views.clear()
-            view = views[address] = kind.from_address(address)
-        return view
-
-    return get_view
-
-
 def _make_number_view_factory(ctype: Any, format_code: str, llvm_type: str) -> Callable[[int], Any]:
     """Return a function that views the memory at an address as an array of numbers.
 
     The view has no known end. `ctype`, `format_code` and `llvm_type` name the same element type for
     ctypes, `memoryview` and LLVM.
     """
-    views: dict[int, memoryview] = {}
 
+    @_cache_views
     def get_view(address: int) -> memoryview:
-        view = views.get(address)
-        if view is None:
-            if len(views) == MAX_CACHED_CTYPES_VIEWS:
-                views.clear()
-            unbounded: Any = (ctype * (1 << 36)).from_address(address)
-            view = views[address] = memoryview(unbounded).cast("B").cast(format_code)  # type: ignore[call-overload]
-        return view
+        unbounded: Any = (ctype * (1 << 36)).from_address(address)
+        return memoryview(unbounded).cast("B").cast(format_code)  # type: ignore[call-overload, no-any-return]
 
     register_intrinsic(get_view)(
         lambda body, args: IrValue(
@@ -304,9 +282,8 @@ def make_root_struct_accessor(row_class: type[_RowT]) -> Callable[[MemoryBlockRe
     The function takes an array, a struct or an address, and also works in compiled code. In Python,
     it discards its cached views of the struct's tables if those tables have moved.
     """
-    row_kind: Any = row_class
-    view_at = _make_cached_view_factory(row_class.VIEW)
-    record_type = jit_types.get_record_type(row_kind)
+    view_at = _cache_views(row_class.VIEW.from_address)
+    record_type = jit_types.get_record_type(row_class)  # type: ignore[arg-type]
     header_offsets = [offset for offset, _ in list_table_fields(row_class).values()]
     get_table_offsets = itemgetter(*header_offsets) if header_offsets else None
 
@@ -334,9 +311,8 @@ def make_row_accessor(
     The struct starts at array element `first + width * index`. The function also works in compiled
     code.
     """
-    row_kind: Any = row_class
-    view_at = _make_cached_view_factory(row_class.VIEW)
-    record_type = jit_types.get_record_type(row_kind)
+    view_at = _cache_views(row_class.VIEW.from_address)
+    record_type = jit_types.get_record_type(row_class)  # type: ignore[arg-type]
 
     def emit_row_pointer(body: ExpressionEmitter, args: list[IrValue]) -> IrValue:
         memory = _emit_base_pointer(body, args[0])
