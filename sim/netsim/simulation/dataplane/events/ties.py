@@ -72,6 +72,7 @@ def collect_simultaneous_events(run: RunState, event_id: int) -> int:
         if count < MAX_SIMULTANEOUS_EVENTS:
             memory[buffer_cell + UNSORTED_TIEBREAK_KEYS_OFFSET + count] = event.tiebreak_order
             memory[buffer_cell + UNSORTED_EVENT_IDS_OFFSET + count] = event_id
+            memory[buffer_cell + SORTED_EVENT_IDS_OFFSET + count] = NULL_ROW_INDEX
             event.location = EVENT_IN_SIMULTANEOUS_BATCH
             count += 1
         else:
@@ -88,46 +89,24 @@ def collect_simultaneous_events(run: RunState, event_id: int) -> int:
 def rank_sort_tied_events(run: RunState, buffer_cell: int, count: int) -> None:
     """Sort simultaneous events by counting, for each one, how many others must run earlier.
 
-    The `count` events are in a buffer that starts at index `buffer_cell` of the run's memory.
+    The `count` events are in a buffer that starts at index `buffer_cell` of the run's memory. Its
+    section for the sorted IDs must be filled with `NULL_ROW_INDEX`.
     """
     memory = view_as_int64_array(run)
     pad_tiebreak_keys_for_simd(run, buffer_cell + UNSORTED_TIEBREAK_KEYS_OFFSET, count)
-    rank_sum = 0
     for i in range(count):
         tiebreak_order = memory[buffer_cell + UNSORTED_TIEBREAK_KEYS_OFFSET + i]
         rank = count_smaller_tiebreak_keys(
             run, buffer_cell + UNSORTED_TIEBREAK_KEYS_OFFSET, count, tiebreak_order
         )
-        rank_sum += rank
+        # Events with equal keys have the same rank, and keep their order.
+        while memory[buffer_cell + SORTED_EVENT_IDS_OFFSET + rank] != NULL_ROW_INDEX:
+            rank += 1
         memory[buffer_cell + SORTED_TIEBREAK_KEYS_OFFSET + rank] = tiebreak_order
         memory[buffer_cell + SORTED_EVENT_IDS_OFFSET + rank] = memory[
             buffer_cell + UNSORTED_EVENT_IDS_OFFSET + i
         ]
-    if rank_sum != count * (count - 1) // 2:
-        insertion_sort_tied_events(run, buffer_cell, count)
     pad_tiebreak_keys_for_simd(run, buffer_cell + SORTED_TIEBREAK_KEYS_OFFSET, count)
-
-
-def insertion_sort_tied_events(run: RunState, buffer_cell: int, count: int) -> None:
-    """Sort simultaneous events by insertion, the slow fallback for when two have equal sort keys.
-
-    The `count` events are in a buffer that starts at index `buffer_cell` of the run's memory.
-    """
-    memory = view_as_int64_array(run)
-    for i in range(count):
-        tiebreak_order, j = memory[buffer_cell + UNSORTED_TIEBREAK_KEYS_OFFSET + i], i
-        while j > 0 and memory[buffer_cell + SORTED_TIEBREAK_KEYS_OFFSET + j - 1] > tiebreak_order:
-            memory[buffer_cell + SORTED_TIEBREAK_KEYS_OFFSET + j] = memory[
-                buffer_cell + SORTED_TIEBREAK_KEYS_OFFSET + j - 1
-            ]
-            memory[buffer_cell + SORTED_EVENT_IDS_OFFSET + j] = memory[
-                buffer_cell + SORTED_EVENT_IDS_OFFSET + j - 1
-            ]
-            j -= 1
-        memory[buffer_cell + SORTED_TIEBREAK_KEYS_OFFSET + j] = tiebreak_order
-        memory[buffer_cell + SORTED_EVENT_IDS_OFFSET + j] = memory[
-            buffer_cell + UNSORTED_EVENT_IDS_OFFSET + i
-        ]
 
 
 def try_insert_tied_event(

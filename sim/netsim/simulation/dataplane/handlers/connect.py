@@ -29,7 +29,10 @@ from netsim.simulation.dataplane.handlers.requests import (
     end_attempt,
     fail_attempt_that_cannot_connect,
 )
-from netsim.simulation.dataplane.handlers.route_cache import find_or_create_connection_routes
+from netsim.simulation.dataplane.handlers.route_cache import (
+    find_or_create_connection_routes,
+    get_first_node,
+)
 from netsim.simulation.dataplane.handlers.tcp_send import close_gracefully, create_connection
 from netsim.simulation.dataplane.keys import (
     RandomKeyPurpose,
@@ -226,9 +229,7 @@ def is_refused_by_node(run: RunState, client: ClientRow, ingress_node_index: int
     """
     if not client.ipvs_mode:
         return client.disconnect_flags & DisconnectFlag.HOST_PORT_CLOSED != 0
-    node_id = client.node_id
-    if client.ingress_node_count > 0:
-        node_id = run.int_lists[client.ingress_node_list_offset + ingress_node_index]
+    node_id = get_first_node(run, client, ingress_node_index)
     return is_traffic_blocked(run, node_id, node_id, TrafficKind.IPVS)
 
 

@@ -23,12 +23,6 @@ from netsim.simulation.dataplane.handlers.run_queue import (
 from netsim.simulation.dataplane.tables import RunState
 
 
-def get_earliest_new_flow_send_time_ps(run: RunState, link_id: int) -> int:
-    """Return the earliest time at which a link could start to send a new flow's first packet."""
-    dequeue_transmitted_skbs(run, link_id)
-    return compute_sparse_flow_start_ps(run, run.links[link_id])
-
-
 @entry_point
 def write_link_queue_samples(run: RunState, wire_bytes: int, samples: Int64Array) -> None:
     """Measure what a packet of `wire_bytes` would experience now at each link.
@@ -38,7 +32,8 @@ def write_link_queue_samples(run: RunState, wire_bytes: int, samples: Int64Array
     """
     for link_id in range(run.links.rows):
         link = run.links[link_id]
-        samples[link_id, 0] = max(0, get_earliest_new_flow_send_time_ps(run, link_id) - run.now_ps)
+        dequeue_transmitted_skbs(run, link_id)
+        samples[link_id, 0] = max(0, compute_sparse_flow_start_ps(run, link) - run.now_ps)
         samples[link_id, 1] = is_buffer_full(run, link, wire_bytes) or is_tx_ring_full(link, 1)
         samples[link_id, 2] = (
             run.resources[link.resource_counters_id].sent_bytes - link.backlog_bytes

@@ -120,6 +120,13 @@ def get_target_node(run: RunState, target: int) -> int:
     return run.servers[target].node_id if target >= 0 else -2 - target
 
 
+def get_destination_hash(run: RunState, target: int) -> int:
+    """Return the key of the task or node that `target` encodes, or -1 for an external host."""
+    if target == NULL_ROW_INDEX:
+        return NULL_ROW_INDEX
+    return run.servers[target].entity_key if target >= 0 else run.nodes[-2 - target].entity_key
+
+
 def make_target_cache_key(client: ClientRow, target: int) -> int:
     """Return the upper half of the key under which the packet routes to a destination are cached.
 
@@ -163,6 +170,18 @@ def get_ingress_node(run: RunState, client: ClientRow, ingress_node_index: int) 
         run.int_lists[client.ingress_node_list_offset + ingress_node_index]
         if client.ingress_node_count
         else NULL_ROW_INDEX
+    )
+
+
+def get_first_node(run: RunState, client: ClientRow, ingress_node_index: int) -> int:
+    """Return the ID of a connection's ingress node, or else of the node on which its client runs.
+
+    Return `NULL_ROW_INDEX` for an external client that uses no ingress node.
+    """
+    return (
+        get_ingress_node(run, client, ingress_node_index)
+        if client.ingress_node_count
+        else client.node_id
     )
 
 
@@ -286,7 +305,6 @@ def instantiate_connection_routes(
         make_target_node_cache_key(CACHE_KIND_ROUTES_BETWEEN_NODES, client, target_node_id),
         source_key,
     )
-    template_id = NULL_ROW_INDEX
     if existing_id == NULL_ROW_INDEX:
         key_high, key_low = make_template_cache_key(run, client, entry_node_id, target_node_id)
         template_id = lookup_route_cache(run, key_high, key_low)
@@ -306,6 +324,17 @@ def instantiate_connection_routes(
     route_set, template = (
         run.connection_routes_table[connection_routes_id],
         run.route_templates[template_id],
+    )
+    init_row(
+        route_set,
+        template_id=template_id,
+        server_id=max(target, NULL_ROW_INDEX),
+        crosses_nic=client.node_id != target_node_id,
+        destination_hash=get_destination_hash(run, target),
+        nat_port_pool_id=template.nat_port_pool_id,
+        conntrack_namespace_list_id=store_syn_conntrack_namespaces(
+            run, template, client.node_id, entry_node_id, target
+        ),
     )
     if existing_id == NULL_ROW_INDEX:
         for index in range(RouteIdsByPacketKind.WIDTH):
@@ -328,26 +357,10 @@ def instantiate_connection_routes(
             view_as_int64_array(run.connection_routes_table[existing_id]),
             RouteIdsByPacketKind.WIDTH,
         )
-    route_set.template_id = template_id
-    route_set.server_id = max(target, NULL_ROW_INDEX)
-    route_set.crosses_nic = 1 if client.node_id != target_node_id else 0
-    route_set.esp_flow_hash = 0
     if template.are_ports_hidden_by_ipsec and route_set.crosses_nic:
         route_set.esp_flow_hash = 1 + (
             hash_pair(client.node_id + 1, target_node_id + 1) >> 1 & IPSEC_FLOW_HASH_MASK
         )
-    if target >= 0:
-        route_set.destination_hash = run.servers[target].entity_key
-    else:
-        route_set.destination_hash = (
-            run.nodes[target_node_id].entity_key
-            if target_node_id != NULL_ROW_INDEX
-            else NULL_ROW_INDEX
-        )
-    route_set.conntrack_namespace_list_id = store_syn_conntrack_namespaces(
-        run, template, client.node_id, entry_node_id, target
-    )
-    route_set.nat_port_pool_id = template.nat_port_pool_id
     if template.nat_port_pool_id >= FIRST_PER_NODE_SNAT_POOL_CODE:
         route_set.nat_port_pool_id = hash_pair(
             resolve_template_node_placeholder(

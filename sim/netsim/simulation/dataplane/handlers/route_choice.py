@@ -172,29 +172,21 @@ def select_nearest_address(run: RunState, attempt_id: int, default_index: int) -
     ):
         return default_index
     records = balancer_at(tables, network_row.dns_address_list_id)
-    best_suffix_bits = NEVER
-    nearest_address_count = 0
-    for scan in range(2):
-        answer_index, chosen = 0, 0
-        if scan:
-            chosen = (
-                draw_uniform_int(run, attempt.entity_key, NEAREST_ADDRESS_RANDOM_KEY)
-                * nearest_address_count
-                // PROBABILITY_FIXED_POINT_SCALE
-            )
-        for position in range(records.dest_count):
-            dest = get_backend_at_dns_position(tables, records, position)
-            if not has_dns_record(dest):
-                continue
-            bits = (dest.addr ^ network_row.source_address).bit_length()
-            if scan == 0:
-                if bits < best_suffix_bits:
-                    best_suffix_bits, nearest_address_count = bits, 0
-                nearest_address_count += bits == best_suffix_bits
-            elif bits == best_suffix_bits:
-                if chosen == 0:
-                    return answer_index
-                chosen -= 1
+    best_suffix_bits, nearest_count = NEVER, 0
+    for position in range(records.dest_count):
+        dest = get_backend_at_dns_position(tables, records, position)
+        bits = (dest.addr ^ network_row.source_address).bit_length()
+        if has_dns_record(dest) and bits <= best_suffix_bits:
+            nearest_count = nearest_count + 1 if bits == best_suffix_bits else 1
+            best_suffix_bits = bits
+    draw = draw_uniform_int(run, attempt.entity_key, NEAREST_ADDRESS_RANDOM_KEY)
+    to_skip, answer_index = draw * nearest_count // PROBABILITY_FIXED_POINT_SCALE, 0
+    for position in range(records.dest_count):
+        dest = get_backend_at_dns_position(tables, records, position)
+        if has_dns_record(dest):
+            to_skip -= (dest.addr ^ network_row.source_address).bit_length() == best_suffix_bits
+            if to_skip < 0:
+                return answer_index
             answer_index += 1
     return default_index
 

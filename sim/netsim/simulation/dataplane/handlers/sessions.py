@@ -20,6 +20,7 @@ from netsim.simulation.dataplane.handlers.opcodes import (
     ServerSocketState,
 )
 from netsim.simulation.dataplane.handlers.requests import start_request
+from netsim.simulation.dataplane.handlers.route_cache import get_first_node
 from netsim.simulation.dataplane.handlers.tcp_send import close_connection, compute_rto_ps
 from netsim.simulation.dataplane.keys import (
     RandomKeyPurpose,
@@ -275,10 +276,7 @@ def get_entry_node_id(run: RunState, conn: ConnectionRow) -> int:
 
     Return `NULL_ROW_INDEX` for an external client that uses no ingress node.
     """
-    client = run.clients[conn.client_id]
-    if client.ingress_node_count > 0:
-        return run.int_lists[client.ingress_node_list_offset + conn.ingress_node_index]
-    return client.node_id
+    return get_first_node(run, run.clients[conn.client_id], conn.ingress_node_index)
 
 
 def has_floating_vip_moved(run: RunState, conn: ConnectionRow) -> bool:

@@ -227,26 +227,9 @@ def schedule_syn_retry(run: RunState, attempt_id: int, retry_count: int) -> None
     if client.connect_timeout_ps >= 0 and time_ps >= conn.last_used_ps + client.connect_timeout_ps:
         time_ps, gives_up = conn.last_used_ps + client.connect_timeout_ps, True
     time_ps = max(run.now_ps + 1, time_ps)
-    if gives_up:
-        schedule_event(
-            run,
-            time_ps,
-            SimultaneousEventPriority.TIMEOUT,
-            key,
-            Opcode.END_ATTEMPT,
-            attempt_id,
-            get_connect_failure_outcome(conn),
-        )
-        return
-    schedule_event(
-        run,
-        time_ps,
-        SimultaneousEventPriority.TIMEOUT,
-        key,
-        Opcode.SYN_RETRY,
-        attempt_id,
-        retry_count + 1,
-    )
+    op = Opcode.END_ATTEMPT if gives_up else Opcode.SYN_RETRY
+    operand = get_connect_failure_outcome(conn) if gives_up else retry_count + 1
+    schedule_event(run, time_ps, SimultaneousEventPriority.TIMEOUT, key, op, attempt_id, operand)
 
 
 def is_at_connection_limit(run: RunState, server: ServerRow) -> bool:
