@@ -3,7 +3,7 @@
 Usage: `python -m tools.validate_calibration [--write]`
 
 It prints the tables of "Real applications" in docs/validation.md and of the README. With `--write`,
-it replaces them in those files. It takes about three minutes.
+it replaces them in those files. It takes about five minutes.
 """
 
 from __future__ import annotations
@@ -14,25 +14,33 @@ import sys
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
 from functools import cache
+from itertools import pairwise
 from pathlib import Path
+from statistics import fmean
 from typing import Any
 
 import numpy as np
 
 import netsim
-from netsim.analysis.calibration import simulate_imported_scenario
+from benchmarks.lab.load_series import draw_arrivals
+from netsim.analysis.calibration import remove_client_latency, simulate_imported_scenario
 from netsim.analysis.loading import loads
+from netsim.core.time_units import PS_PER_S
 from netsim.importers.live.api_models import ContainerStatsSample
 from netsim.importers.live.cost_fit import CpuUsageAtLoad, fit_cpu_cost
 from netsim.importers.live.importer import import_swarm
 from netsim.importers.live.recording import SwarmRecording, read_recording
 from netsim.scenario.overrides import Overrides
+from netsim.scenario.replace import replace_values
+from netsim.scenario.schema.load import ArrivalRate
 
 ROOT = Path(__file__).parents[1]
 DATA = ROOT / "tests" / "data" / "lab"
 #: The real clients ran on the same machine.
 CLIENT_RTT = "{rtt: 50us}"
 REQUESTS_PER_RUN, RUNS = 2000, 3
+#: In a replay, the queues drain for this long after each slice of a load test.
+PAUSE_S = 2
 TOLERANCE_BY_PERCENTILE = {"p50": 0.25, "p99": 0.5}
 CAPACITY_TOLERANCE = 0.15
 
@@ -46,7 +54,7 @@ class Case:
         folder: The directory in tests/data/lab/applications.
         capacity_rps: The bounds of the measured breaking load, if it was measured.
         recording: The recording at a light load.
-        second: The name of a load test that serves as a second recording.
+        second: A second recording, or the name of a load test that serves as one.
     """
 
     title: str
@@ -69,12 +77,26 @@ TWO_RECORDINGS = (
     replace(EXPRESS, second="6x"),
 )
 RAMP = replace(EXPRESS, second="ramp")
+#: The titles of the applications that benchmarks/lab/load_series.py measured, by folder.
+SERIES_TITLES = {
+    "django": "Django",
+    "node-red": "Node-RED",
+    "roundcube": "Roundcube (blind)",
+    "verdaccio": "Verdaccio (blind)",
+    "datasette": "Datasette (blind)",
+}
 
 
-def read_load_tests(case: Case) -> dict[str, dict[str, Any]]:
+def read_load_tests(folder: str) -> dict[str, dict[str, Any]]:
     """Return the measurements of an application at higher loads, by name."""
-    lines = (DATA / "applications" / case.folder / "load-tests.jsonl").read_text().splitlines()
+    lines = (DATA / "applications" / folder / "load-tests.jsonl").read_text().splitlines()
     return {row["name"]: row for row in map(json.loads, lines)}
+
+
+def build_series_case(folder: str, second: str | None = "medium") -> Case:
+    """Return the import of an application in `SERIES_TITLES`, by default from both recordings."""
+    rps = fmean(read_load_tests(folder)["saturated"]["responses_per_s_by_step"])
+    return Case(SERIES_TITLES[folder], folder, (rps, rps), second=second)
 
 
 def convert_load_test_to_recording(light: SwarmRecording, test: dict[str, Any]) -> SwarmRecording:
@@ -98,16 +120,20 @@ def convert_load_test_to_recording(light: SwarmRecording, test: dict[str, Any]) 
         step_s=step_s,
         counts=counts,
         latency_s=test["latency_s"],
+        low_load_latency_s=None,  # A load test has no server's log to fit response times to.
     )
     return SwarmRecording(replace(light.swarm, containers=containers), traffic)
 
 
 def read_recordings(case: Case) -> list[SwarmRecording]:
     """Return the recordings that a case imports."""
-    light = read_recording(DATA / "applications" / case.folder / case.recording)
+    folder = DATA / "applications" / case.folder
+    light = read_recording(folder / case.recording)
     if case.second is None:
         return [light]
-    return [light, convert_load_test_to_recording(light, read_load_tests(case)[case.second])]
+    if (folder / case.second).is_dir():
+        return [light, read_recording(folder / case.second)]
+    return [light, convert_load_test_to_recording(light, read_load_tests(case.folder)[case.second])]
 
 
 @cache
@@ -136,6 +162,32 @@ def forecast_load(case: Case, rps: float) -> tuple[str, dict[str, float]]:
     result = netsim.run(scenario, runs=RUNS, advice="none")
     latency_s = result.workload_metrics["users"].latency_s
     return result.status, {key: latency_s[key].value or 0.0 for key in TOLERANCE_BY_PERCENTILE}
+
+
+def replay_load_test(case: Case, test: dict[str, Any]) -> dict[str, float]:
+    """Simulate the arrival times of a load test, and return the latency percentiles in seconds."""
+    period_s = test["step_s"] + PAUSE_S
+    times_ps = [
+        round((index * period_s + offset_s) * PS_PER_S)
+        for index, seed in enumerate(test["seeds"])
+        for offset_s in draw_arrivals(test["rps"], test["step_s"], seed)
+    ]
+    # A constant rate of one request per gap puts an arrival at the end of each gap.
+    points = [
+        (time_ps, PS_PER_S / (end_ps - begin_ps))
+        for begin_ps, end_ps in pairwise([0, *times_ps])
+        for time_ps in (begin_ps + 1, end_ps)
+    ]
+    values = {
+        ("load", "users", "rate"): ArrivalRate("constant", (*points, (times_ps[-1] + 1, 0.0))),
+        ("duration",): len(test["seeds"]) * period_s * PS_PER_S,
+        ("warmup",): 0,
+    }
+    scenario = replace_values(remove_client_latency(loads(import_case(case))), values)
+    latency_s = (
+        netsim.run(scenario, runs=2 * RUNS, advice="none").workload_metrics["users"].latency_s
+    )
+    return {key: latency_s[key].value or 0.0 for key in TOLERANCE_BY_PERCENTILE}
 
 
 def _format(number: float) -> str:
@@ -185,15 +237,13 @@ def _list_capacity_rows(cases: Sequence[Case]) -> Iterator[Sequence[str]]:
 
 def _list_latency_rows(cases: Sequence[Case]) -> Iterator[Sequence[str]]:
     for case in cases:
-        for name, test in read_load_tests(case).items():
+        for name, test in read_load_tests(case.folder).items():
             if not name[0].isdigit():
                 continue
             verdict, latency_s = forecast_load(case, test["rps"])
+            light = read_recordings(case)[0]
             utilization = max(
-                float(np.mean(cpus))
-                / read_recordings(case)[0].get_max_cpus_per_task(
-                    f"{case.folder.partition('-')[0]}_{service}"
-                )
+                fmean(cpus) / light.get_max_cpus_per_task(f"{light.swarm.namespaces[0]}_{service}")
                 for service, cpus in test["cpus_by_step"].items()
             )
             cells = []
@@ -208,7 +258,13 @@ def _list_latency_rows(cases: Sequence[Case]) -> Iterator[Sequence[str]]:
                 ]
             load = _format(test["rps"]) + " (recorded)" * (name == case.second)
             failed = f"{test['failed'] / test['requests']:.0%}"
-            yield case.title, load, f"{utilization:.0%}", *cells, verdict, failed
+            last = [verdict, failed]
+            if "seeds" in test:
+                last = [
+                    _format_error(replayed_s, test["latency_s"][key], TOLERANCE_BY_PERCENTILE[key])
+                    for key, replayed_s in replay_load_test(case, test).items()
+                ]
+            yield case.title, load, f"{utilization:.0%}", *cells, *last
 
 
 def forecast_program(run: dict[str, Any]) -> tuple[float, float, float]:
@@ -267,10 +323,17 @@ def build_tables() -> dict[str, str]:
         "Verdict",
         "Real failures",
     )
+    replayed = (*latency[:-2], "p50 error, same arrivals", "p99 error, same arrivals")
+    series = [build_series_case(folder) for folder in SERIES_TITLES]
+    light_series = [replace(case, second=None) for case in series]
     return {
-        "capacity": _format_table(
-            capacity, _list_capacity_rows((*ONE_RECORDING, *TWO_RECORDINGS, RAMP))
+        "capacity-one": _format_table(
+            capacity, _list_capacity_rows((*ONE_RECORDING, *light_series))
         ),
+        "capacity-two": _format_table(
+            capacity, _list_capacity_rows((*TWO_RECORDINGS, RAMP, *series))
+        ),
+        "latency-series": _format_table(replayed, _list_latency_rows(series)),
         "latency-one": _format_table(latency, _list_latency_rows(ONE_RECORDING)),
         "latency-two": _format_table(latency, _list_latency_rows(TWO_RECORDINGS)),
         "unseen-programs": _format_table(capacity, _list_program_rows("held-out.jsonl")),

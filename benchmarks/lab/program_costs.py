@@ -33,6 +33,7 @@ from typing import Any
 import yaml
 
 CONFIG = yaml.safe_load(Path(__file__).with_suffix(".yaml").read_text())
+FILES = Path(__file__).resolve().with_name("program_files")
 ADDRESS = ("127.0.0.1", 8080)
 CPU_LIMIT, WARM_UP_CPU_LIMIT, CPU_SHARES, PERIOD_US = 0.25, 0.75, 8192, 100_000
 PHASE_S, START_TIMEOUT_S, REQUEST_TIMEOUT_S = 8.0, 120.0, 60.0
@@ -85,7 +86,10 @@ class Cgroup:
         self.set_limit(WARM_UP_CPU_LIMIT)
         join = "".join(f"echo $$ > {folder}/cgroup.procs\n" for folder in folders)
         process = subprocess.Popen(
-            ["bash", "-ec", join + command], stdout=sys.stderr, start_new_session=True
+            ["bash", "-ec", join + command],
+            stdin=subprocess.DEVNULL,  # Node.js would make the caller's input non-blocking.
+            stdout=sys.stderr,
+            start_new_session=True,
         )
         try:
             yield self
@@ -102,7 +106,7 @@ class Cgroup:
 
 def run_shell(command: str) -> str:
     """Run a shell script that must succeed, and return its output."""
-    return subprocess.check_output(["bash", "-ec", command], text=True)
+    return subprocess.check_output(["bash", "-ec", command], stdin=subprocess.DEVNULL, text=True)
 
 
 def wait_for_port(port: int) -> None:
@@ -135,14 +139,12 @@ def measure_phase(
     program: dict[str, Any], cgroups: dict[str, Cgroup], clients: int, interval_s: float = 0.0
 ) -> dict[str, Any]:
     """Apply one load, and return the totals of requests, CPU time and database calls."""
-    headers = f"Host: localhost:{ADDRESS[1]}\r\nConnection: close\r\n{program['headers']}"
-    requests = [f"GET {path} HTTP/1.1\r\n{headers}\r\n".encode() for path in program["paths"]]
     count_calls = CONFIG["backends"].get(program.get("backend"), {}).get("counters", "")
     calls_before = run_shell(count_calls).split()
     before = {name: cgroup.read_counters() for name, cgroup in cgroups.items()}
     start_s = time.monotonic()
     with ThreadPoolExecutor(clients) as pool:
-        arguments = (requests, program["expect"].encode(), interval_s)
+        arguments = (program["requests"], program["expect"].encode(), interval_s)
         futures = [pool.submit(send_requests, *arguments) for _ in range(clients)]
         result: dict[str, Any] = {"requests": sum(future.result() for future in futures)}
     result["duration_s"] = round(time.monotonic() - start_s, 3)
@@ -157,10 +159,24 @@ def measure_phase(
     return result
 
 
-def measure_program(name: str) -> dict[str, Any]:
-    """Start a program and its backend in the working directory, and measure both loads."""
+@contextmanager
+def run_program(name: str, lab: Path) -> Iterator[tuple[dict[str, Any], dict[str, Cgroup]]]:
+    """Start a program and its backend in a temporary working directory, and warm them up.
+
+    Args:
+        name: The program's key in program_costs.yaml.
+        lab: The absolute path of the folder in which the programs are installed.
+
+    Yields:
+        The program's settings with its HTTP `requests`, and the cgroups "app" and "backend".
+    """
+    os.environ["PATH"] += f":{lab}/conda/bin:{lab}/node_modules/.bin"
+    os.environ |= {"LAB": str(lab), "FILES": str(FILES)}
+    run_shell("ip link set lo up")
     program, cgroups = CONFIG["programs"][name], {}
     with ExitStack() as stack:
+        os.chdir(stack.enter_context(tempfile.TemporaryDirectory(dir=lab)))
+        Path.cwd().chmod(0o777)
         if backend := CONFIG["backends"].get(program.get("backend")):
             cgroups["backend"] = stack.enter_context(Cgroup("backend").run(backend["command"]))
             wait_for_port(backend["port"])
@@ -169,9 +185,17 @@ def measure_program(name: str) -> dict[str, Any]:
         cgroups["app"] = stack.enter_context(Cgroup("app").run(command))
         wait_for_port(ADDRESS[1])
         header = run_shell(program.get("prepare", "")).strip()
-        program = program | {"headers": f"{header}\r\n" if header else ""}
+        headers = f"Host: localhost:{ADDRESS[1]}\r\nConnection: close\r\n{header}".strip()
+        requests = [f"GET {path} HTTP/1.1\r\n{headers}\r\n\r\n" for path in program["paths"]]
+        program = program | {"requests": [each.encode() for each in requests]}
         for _ in range(program.get("warm_up_phases", 1)):
             measure_phase(program, cgroups, SATURATION_CLIENTS)
+        yield program, cgroups
+
+
+def measure_program(name: str, lab: Path) -> dict[str, Any]:
+    """Measure a program at saturation and at a light load."""
+    with run_program(name, lab) as (program, cgroups):
         for cgroup in cgroups.values():
             cgroup.set_limit(CPU_LIMIT)
         full = measure_phase(program, cgroups, SATURATION_CLIENTS)
@@ -187,17 +211,8 @@ def main() -> None:
     parser.add_argument("names", nargs="+", choices=list(CONFIG["programs"]))
     options = parser.parse_args()
     lab = options.folder.resolve()
-    os.environ["PATH"] += f":{lab}/conda/bin:{lab}/node_modules/.bin"
-    os.environ |= {
-        "LAB": str(lab),
-        "FILES": str(Path(__file__).resolve().with_name("program_files")),
-    }
-    run_shell("ip link set lo up")
     for name in options.names:
-        with tempfile.TemporaryDirectory(dir=lab) as folder:
-            os.chdir(folder)
-            Path(folder).chmod(0o777)
-            print(json.dumps(measure_program(name)), flush=True)
+        print(json.dumps(measure_program(name, lab)), flush=True)
 
 
 if __name__ == "__main__":

@@ -8,9 +8,11 @@
 #
 # `setup` and `command` start the program on port 8080, in an empty folder. `prepare` runs once it
 # listens, and may print a request header. Every response must contain `expect`. `guess_ms` is the
-# CPU time per request that was expected before the first measurement.
+# CPU time per request that was expected before the first measurement. `container` describes the
+# program in the terms of the Docker API, for the recordings of load_series.py.
 backends:
   postgres:
+    container: {Image: "postgres:15"}
     port: 5432
     command: |
       as_postgres="setpriv --reuid postgres --regid postgres --clear-groups /usr/lib/postgresql/15/bin"
@@ -27,6 +29,7 @@ backends:
       psql -At -F ' ' -h $PWD -U postgres -c "SELECT sum(calls),
       (SELECT sum(sessions) FROM pg_stat_database) FROM pg_stat_statements"
   mariadb:
+    container: {Image: "mariadb:10.11"}
     port: 3306
     command: |
       mariadb-install-db --no-defaults --user=mysql --datadir=$PWD/db > /dev/null
@@ -98,6 +101,7 @@ programs:
     paths: [/projects/lab/issues, /issues/5]
     expect: Problem
   django:
+    container: {Image: example/site, Args: [gunicorn, -w, "2", lab.wsgi], Env: [DB_HOST=db]}
     pip: [django==5.2.20, gunicorn==27.0.1, "psycopg[binary]==3.3.11"]
     guess_ms: 25
     backend: postgres
@@ -138,6 +142,7 @@ programs:
     paths: [/]
     expect: Article 990
   node-red:
+    container: {Image: "nodered/node-red:4.1"}
     npm: [node-red@4.1.18]
     guess_ms: 1.2
     setup: |
@@ -229,6 +234,7 @@ programs:
 
   # The presets are based on the programs above. Those below were measured afterward to test them.
   roundcube:
+    container: {Image: "roundcube/roundcubemail:1.6.5-apache", Env: [ROUNDCUBEMAIL_DB_HOST=db]}
     apt: [roundcube=1.6.5+dfsg-1+deb12u14, roundcube-mysql=1.6.5+dfsg-1+deb12u14]
     guess_ms: 12
     backend: mariadb
@@ -254,6 +260,7 @@ programs:
     paths: ["/phpmyadmin/index.php?route=/sql&db=lab&table=articles&pos=0"]
     expect: Article 20
   datasette:
+    container: {Image: "datasetteproject/datasette:0.65.7", Args: [datasette, lab.db]}
     pip: [datasette==0.65.7]
     guess_ms: 40
     setup: |
@@ -265,6 +272,7 @@ programs:
     paths: [/lab/articles, /lab/articles/20]
     expect: Article 20
   verdaccio:
+    container: {Image: "verdaccio/verdaccio:6"}
     npm: [verdaccio@6.8.0]
     guess_ms: 3
     setup: |

@@ -8,3 +8,4 @@ idle_cpus_median: {value: 0.001, unit: CPUs per task, source: "assumed: Node.js,
 idle_cpus_log_sd: {value: 1.5, unit: natural log, source: "assumed: wide enough for a recording to override it", confidence: low}
 run_to_run_log_sd: {value: 0.08, unit: natural log, source: "measured: WordPress used 63 to 77 ms per page in seven runs", confidence: medium}
 extrapolation_error: {value: 0.45, unit: fraction of the CPU time from no load to saturation, source: "measured: the CPU time of Radicale rose by 30% from 22% utilization to saturation, and that of Redmine fell by 28% from 42%", confidence: low}
+max_connections_per_request: {value: 2.2, unit: new connections per request with several calls, source: "measured: behind Gitea, a saturated PostgreSQL used 30 to 36 ms per response instead of 9 ms, and a connection takes 12 ms", confidence: low}

@@ -141,3 +141,32 @@ def test_requests_before_the_recording_and_in_a_cold_start_are_ignored(tmp_path:
     assert traffic.ignored == {"earlier": 30, "cold_start": 3, "later": 3}
     assert (traffic.requests, traffic.start_s) == (117, 1033)
     assert traffic.latency_s["p99"] == 0.2
+
+
+def test_pause_after_normal_requests_is_not_a_cold_start(tmp_path: Path) -> None:
+    times_s = [0.002] * 20 + [0.2, 0.15, 0.1] + [0.002, 0.003] * 100
+    lines = [
+        f'{1000 + k + each:.3f} {each} "GET / HTTP/1.1" 200 5\n' for k, each in enumerate(times_s)
+    ]
+    (tmp_path / "access.log").write_text("".join(lines))
+
+    traffic = summarize_log(read_log(tmp_path / "access.log", LOG_FORMAT), (999.0, 1300.0))
+
+    assert (traffic.ignored, traffic.requests) == ({}, len(times_s))
+
+
+@pytest.mark.parametrize(("busy_rps", "has_io_wait"), [(20, False), (80, True)])
+def test_response_times_come_from_the_busiest_recording_without_queues(
+    busy_rps: float, *, has_io_wait: bool
+) -> None:
+    """Only the quiet recording's responses take longer than their 10 ms of CPU time."""
+    recordings = []
+    for rps, p50_s in ((5, 0.03), (busy_rps, 0.0095)):
+        recording = record([rps] * 20, 0.01)
+        latency_s = {"mean": p50_s, "p50": p50_s, "p90": 1.3 * p50_s, "p99": 1.6 * p50_s}
+        traffic = replace(recording.traffic, latency_s=latency_s, low_load_latency_s=latency_s)
+        recordings.append(replace(recording, traffic=traffic))
+
+    work = loads(import_swarm(recordings).to_yaml()[0]).services["app"].work
+
+    assert (work.io_wait.mean > work.cpu.mean / 5) == has_io_wait

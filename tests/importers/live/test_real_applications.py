@@ -64,15 +64,18 @@ def test_connection_reuse_is_an_assumption_with_a_range() -> None:
 @pytest.mark.slow
 @by_folder([WORDPRESS, EXPRESS, GITEA])
 def test_breaking_load_lies_in_the_range_from_one_light_recording(case: Case) -> None:
-    """Gitea broke somewhere between two loads, and the range must reach below the higher one."""
+    """Gitea broke somewhere between two loads, and the range must contain both."""
     _, low, high = lab.forecast_capacity(case)
 
-    assert low < case.capacity_rps[1] < high
+    assert low < min(case.capacity_rps) <= max(case.capacity_rps) < high
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(("case", "rps"), [(WORDPRESS, 7.2), (GITEA, 9.5), (EXPRESS, 660)])
+@pytest.mark.parametrize(
+    ("case", "rps"), [(WORDPRESS, 7.2), (GITEA, 6.9), (GITEA, 9.5), (EXPRESS, 660)]
+)
 def test_load_at_which_the_real_system_failed_does_not_pass(case: Case, rps: float) -> None:
+    """Once its database was saturated, Gitea answered as few as 6.9 req/s."""
     assert lab.forecast_load(case, rps)[0] != "pass"
     assert lab.forecast_load(case, lab.read_recordings(case)[0].compute_rps())[0] == "pass"
 

@@ -8,6 +8,7 @@ from typing import Any, NamedTuple
 
 import numpy as np
 
+from netsim.importers.live.cost_fit import CpuUsageAtLoad
 from netsim.importers.live.costs import (
     MeasuredService,
     build_distribution,
@@ -43,6 +44,10 @@ class CalibrationRunResult(NamedTuple):
 
 #: Simulates a draft at a total external rate in req/s. It returns None if that is not possible.
 DraftSimulator = Callable[[float], CalibrationRunResult | None]
+
+
+def _is_light(level: CpuUsageAtLoad) -> bool:
+    return level.cpus < MAX_UTILIZATION_TO_CORRECT_LATENCY * level.available_cpus
 
 
 @dataclass(slots=True)
@@ -81,7 +86,7 @@ class Calibration:
         if rps and (simulated := simulate(rps)):
             self._subtract_simulated_overhead(simulated)
         self._write_cpu_time_and_io_wait(None)
-        traffic = self.recordings[0].traffic
+        traffic = self._latency_recording.traffic
         if traffic and traffic.is_client_side:
             self._add_header_comment(
                 "I/O wait is not simulated, because the response times were measured by clients"
@@ -91,6 +96,26 @@ class Calibration:
                 f"At low load, responses take {format_seconds(wait_s)} longer than their CPU time. "
                 f"This is simulated as I/O wait in {self.entry_point}"
             )
+
+    @property
+    def _latency_recording(self) -> SwarmRecording:
+        """The recording whose response times are fitted.
+
+        The busiest one has the most requests, and the fitted CPU times are closest to its own. In a
+        quieter one, higher CPU times would look like I/O wait. The quietest recording is used
+        instead if the busiest one has queues, a varying load or no response times from a server.
+        """
+        busiest = self.recordings[-1]
+        traffic = busiest.traffic
+        is_usable = traffic and traffic.low_load_latency_s and not traffic.is_client_side
+        is_steady = busiest.compute_peak_rps() == busiest.compute_rps()
+        is_light = all(_is_light(each.heaviest) for each in self.measured.values())
+        return busiest if is_usable and is_steady and is_light else self.recordings[0]
+
+    def _get_latency_level(self, service: MeasuredService) -> CpuUsageAtLoad:
+        """Return a service's CPU usage at the load of the response times that are fitted."""
+        is_quietest = self._latency_recording is self.recordings[0]
+        return service.lightest if is_quietest else service.heaviest
 
     def _add_header_comment(self, sentence: str) -> None:
         self.draft.header_comment_sentences.append(sentence)
@@ -103,7 +128,7 @@ class Calibration:
         """
         targets = [each["to"] for each in self.draft.load.values() if each["from"] == "outside"]
         name = str(targets[0]).partition(":")[0] if len(targets) == 1 else ""
-        traffic = self.recordings[0].traffic
+        traffic = self._latency_recording.traffic
         if name not in self.measured or traffic is None:
             return
         self.entry_point = self.application = name
@@ -154,7 +179,7 @@ class Calibration:
             self.measured[name] = service.subtract_overhead(overhead_s)
 
     def _fit_response_times(self, simulate: DraftSimulator) -> float:
-        """Fit CPU time variability and an I/O wait to the response times at the lowest load.
+        """Fit CPU time variability and an I/O wait to the response times in a recording.
 
         The fit ignores queueing and the network. To allow for them, the result is simulated, and
         the fit is repeated with targets scaled by the ratio of measured to simulated response
@@ -163,7 +188,7 @@ class Calibration:
         Returns:
             The mean I/O wait in seconds.
         """
-        recording = self.recordings[0]
+        recording = self._latency_recording
         traffic, rps = recording.traffic, recording.compute_rps()
         if traffic is None or not traffic.latency_s or not traffic.low_load_latency_s:
             return 0.0
@@ -187,10 +212,7 @@ class Calibration:
         target_s = measured_s if self.routes else average({"": traffic.low_load_latency_s})
         if not 1e-5 < target_s[0] < target_s[-1]:
             return 0.0
-        is_light = all(
-            each.lightest.cpus < MAX_UTILIZATION_TO_CORRECT_LATENCY * each.lightest.available_cpus
-            for each in self.measured.values()
-        )
+        is_light = all(_is_light(each.lightest) for each in self.measured.values())
         can_correct = is_light and recording.compute_peak_rps() == rps
         fit = self._fit_without_queueing(dict(zip(keys, target_s, strict=True)))
         error_by_fit = {}
@@ -227,7 +249,7 @@ class Calibration:
         """
         is_proxied = self.application != self.entry_point
         cpu_times_s = [
-            each.compute_cpu_s_per_call(each.lightest)
+            each.compute_cpu_s_per_call(self._get_latency_level(each))
             * each.calls_per_request
             / (1 if is_proxied and name == self.entry_point else self._backend_request_fraction)
             for name, each in self.measured.items()

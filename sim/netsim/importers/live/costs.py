@@ -14,6 +14,7 @@ from netsim.importers.live.cost_fit import (
     CpuCost,
     CpuUsageAtLoad,
     fit_cpu_cost,
+    get_calibration_constant,
     split_into_load_levels,
 )
 from netsim.importers.live.recording import SwarmRecording
@@ -152,12 +153,14 @@ def _add_connect_cpu_to_upper_bound(
     """Raise the upper bound of a service's CPU time per call by the cost of opening connections.
 
     This matters for servers such as PostgreSQL. A client's pool can be large enough at the recorded
-    load, but open a connection for each request at a higher load.
+    load, but too small at a higher one. The pool can then close a connection after any call, so a
+    request with several calls can open more than one.
     """
     connect_s = (
         parse_duration(program.facts.get("work.connect_cpu", {}).get("value", "0s")) / PS_PER_S
     )
-    extra_s = connect_s * (1 - cost.utilization) / max(1.0, calls_per_request)
+    most = get_calibration_constant("max_connections_per_request")
+    extra_s = connect_s * (1 - cost.utilization) * min(1.0, most / calls_per_request)
     return replace(cost, high_s=cost.high_s * (1 + extra_s / cost.cpu_s))
 
 

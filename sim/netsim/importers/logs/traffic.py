@@ -24,6 +24,8 @@ MIN_REQUESTS_TO_KEEP_URL_SEGMENT = 5
 #: takes this many times as long as the p99 of the remaining requests.
 COLD_START_FRACTION, COLD_START_LATENCY_FACTOR = 0.2, 3.0
 MIN_REQUESTS_TO_DETECT_COLD_START = 50
+#: After this many normal requests, a slow one is a pause, such as for garbage collection.
+MAX_REQUESTS_BEFORE_COLD_START = 10
 
 
 @dataclass(slots=True)
@@ -214,9 +216,8 @@ def _drop_unrepresentative_requests(
     times_s = np.nan_to_num(columns.response_time_s[inside] * ~columns.is_websocket[inside])
     head, tail = np.split(times_s, [int(COLD_START_FRACTION * len(inside))])
     slow = np.flatnonzero(head > COLD_START_LATENCY_FACTOR * (np.quantile(tail, 0.99) or np.inf))
-    cold = (
-        int(slow[-1]) + 1 if len(slow) and len(inside) >= MIN_REQUESTS_TO_DETECT_COLD_START else 0
-    )
+    is_cold = (slow < MAX_REQUESTS_BEFORE_COLD_START).any()
+    cold = int(slow[-1]) + 1 if is_cold and len(inside) >= MIN_REQUESTS_TO_DETECT_COLD_START else 0
     ignored = {
         "earlier": int((arrival_s < begin).sum()),
         "later": int((arrival_s >= end).sum()),
