@@ -53,6 +53,18 @@ def test_an_observer_finds_the_data_plane_at_its_own_time_and_changes_nothing(so
     assert finish(run) == finish(build_run(source, tmp_path))
 
 
+def test_a_lagging_data_plane_pauses_less_often_and_changes_nothing(tmp_path):
+    autoscale = "autoscale: {min: 2, max: 6, interval: 3s, target: {requests: 8/s}}, work:"
+    source, results, pauses = QUIET_YAML.replace("work:", autoscale) + CRASH_YAML, [], []
+    for may_lag in (False, True):
+        pauses.append([])
+        run = build_run(source, tmp_path, may_lag=may_lag, progress=pauses[-1].append)
+        results.append((finish(run), run.record.services))
+    assert results[0] == results[1]
+    assert run.record.services["web"]["decisions"] > 0
+    assert len(pauses[1]) < len(pauses[0]) / 2
+
+
 def test_run_until_and_step_advance_the_packets(tmp_path):
     run = build_run(QUIET_YAML, tmp_path)
     run.env.run(until=10)

@@ -89,6 +89,11 @@ class PicosecondEnvironment(simpy.Environment):
             self._before_advance = simpy.Event(self)
         return self._before_advance
 
+    @property
+    def is_next_event_urgent(self) -> bool:
+        """Whether the next event comes before the ordinary events of its instant, as samples do."""
+        return self._queue[0][1] < NORMAL
+
     def end(self) -> None:
         """Cancel all scheduled events, except those that a call of `run(until=...)` waits for.
 

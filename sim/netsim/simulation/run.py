@@ -57,7 +57,8 @@ class SimulationRun:
 
     The data plane is a process that simulates up to the next SimPy event just before the clock
     moves there. Every other process therefore finds it at `env.now`, before its events of that
-    instant. Pausing it changes no result.
+    instant. Pausing it changes no result, but takes time, so `simulate` lets it skip the pauses
+    that no process can notice.
 
     Args:
         model: The network model, which includes the scenario.
@@ -71,6 +72,9 @@ class SimulationRun:
             Tasks that become unhealthy are then counted, but not replaced.
         is_finished: Receives the run after each second of the measured period, and returns True to
             end that period early. Unlike a stopped run, it is then drained and complete.
+        may_lag: Whether the data plane may fall behind `env.now` until it gets a command or an
+            urgent event is due. Every process that reads it must then wait for an urgent event,
+            such as `env.next_sample`, which rules out user code.
 
     Attributes:
         data_plane: None if the scenario has faults or operations but no load.
@@ -90,6 +94,7 @@ class SimulationRun:
         progress: StopCallback | None = None,
         ideal_swarm: bool = False,
         is_finished: Callable[[SimulationRun], bool] | None = None,
+        may_lag: bool = False,
     ) -> None:
         scenario = self.scenario = model.scenario
         self.model, self.seed, self.replication = model, seed, replication
@@ -100,7 +105,7 @@ class SimulationRun:
         }
         self.record: RunRecord | None = None
         self._progress = progress or (lambda now_ps: False)
-        self._is_finished = is_finished
+        self._is_finished, self._may_lag = is_finished, may_lag
         self._links: LinkMonitor | None = None
         self._cpus: CpuMonitor | None = None
         self._warnings: list[Message] = []
@@ -184,6 +189,8 @@ class SimulationRun:
             if command.kind != CommandKind.BACKGROUND_TRAFFIC:  # Idle gossip is already there.
                 self.data_plane.apply([command])
         elif self._setting_that_forbids_task_changes is None:
+            if self._may_lag:
+                self.data_plane.advance(self.env.now_ps)
             self.data_plane.apply([command])
         else:
             key = self._setting_that_forbids_task_changes
@@ -203,6 +210,8 @@ class SimulationRun:
         while self.record is None:
             next_event_ps = yield env.before_clock_advances()
             assert isinstance(next_event_ps, int)
+            if self._may_lag and not (env.is_next_event_urgent or plane.may_notify):
+                continue
             reached_ps = plane.advance(next_event_ps)
             if plane.stopped:
                 self._end(self._collect_swarm_results(), complete=False)
@@ -326,7 +335,7 @@ def simulate(
             on_progress(now_ps)
         return stop is not None and stop()
 
-    run = SimulationRun(model, seed, replication, progress=progress, **options)
+    run = SimulationRun(model, seed, replication, progress=progress, may_lag=True, **options)
     record = run.run()
     if run.data_plane is not None:
         run.data_plane.release_memory()

@@ -122,6 +122,25 @@ load: {jobs: {from: src, to: a, rate: {constant: 40/s}, connection: {pool: 400}}
     assert plan.limited_by.bottleneck == "host-3/cpu"
 
 
+@pytest.mark.slow
+def test_the_answer_never_rests_on_a_quick_pass(write_scenario: WriteScenario) -> None:
+    """The CPU is only 25% utilized at 5 req/s, so two runs predict a much higher max load."""
+    file = write_scenario(
+        IDEAL_HOSTS
+        + """    work: {cpu: 50ms}
+load: {jobs: {from: src, to: a, rate: {constant: 5/s}, connection: {pool: 1}}}
+"""
+    )
+    seen: list[PlanPoint] = []
+    search = SearchOptions(tolerance=1.0, on_point=seen.append)
+
+    plan = netsim.plan(file, max_load="jobs", thresholds=["jobs.throughput < 6/s"], search=search)
+
+    assert plan.summary.low <= 6 <= plan.summary.high
+    assert [point.runs for point in seen if point.at == plan.summary.value] == [2, 5]
+    assert [point.runs for point in plan.points if point.at == plan.summary.value] == [5]
+
+
 def compute_mva_response_time_s(users: int, think_s: float, service_s: float) -> float:
     """Return the mean response time of a closed network by exact mean-value analysis."""
     queue_length = response_s = 0.0

@@ -137,7 +137,7 @@ def find_capacity(
     scenario: Scenario,
     runs: int,
     current: Trial | None = None,
-    max_utilization: float = 1.0,
+    guide: CapacitySearchResult | None = None,
 ) -> CapacitySearchResult | None:
     """Search for the highest load at which a scenario meets the thresholds in `objectives`.
 
@@ -150,8 +150,7 @@ def find_capacity(
         runs: The number of runs that the user's own simulation of the scenario had. With more runs,
             each step is simulated for longer.
         current: Measurements at the scenario's own load. If None, that load is simulated first.
-        max_utilization: The expected utilization of the busiest resource at the maximum load. It
-            helps to choose the next load to try.
+        guide: The search for a similar scenario, which helps to choose the loads to try.
 
     Returns:
         The maximum load and the outcome of each step. None if the scenario is invalid or the
@@ -162,6 +161,7 @@ def find_capacity(
         return None
     length = TrialDurationPolicy.from_record(scenario, current.records[0], runs)
     tester = LoadTester(runner, objectives, length)
+    max_utilization = guide.utilization_at_capacity if guide else 1.0
     outcomes = {1.0: judge_whether_trial_sustained_load(current, objectives)}
 
     def evaluate(factor: float) -> SearchPointVerdict:
@@ -195,6 +195,8 @@ def find_capacity(
     if length.is_expensive and predicted and outcomes[1.0].status == "pass":
         # The busiest of many resources looks too busy in a short run, so the prediction tends to be
         # low. It and one higher load usually end the search, and they run in parallel.
+        if guide and (earlier := guide.outcome_by_load_factor[1.0].predict_capacity(1.0)):
+            predicted *= max(1.0, guide.sustained_load_factor / earlier)
         space = space._replace(relative_tolerance=EXPENSIVE_SEARCH_RELATIVE_TOLERANCE)
         first_loads += map(space.clamp, (predicted, predicted * (1 + space.relative_tolerance)))
         runner.pool.map(evaluate, dict.fromkeys(first_loads[1:]))

@@ -106,7 +106,7 @@ class CapacityExperiment:
             self.objectives,
             change.apply_to(self.scenario),
             self.original_run_count,
-            max_utilization=guide.utilization_at_capacity,
+            guide=guide,
         )
 
     def _add_changes_until_load_is_sustained(

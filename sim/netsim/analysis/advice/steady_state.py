@@ -22,6 +22,9 @@ MAX_TRIAL_DURATION_PS = 3600 * PS_PER_S
 MIN_DURATION_TO_LATENCY_RATIO = 20
 MIN_SIM_EVENTS_OF_SLOW_TRIAL = 1e6
 WARMUP_FRACTION = 0.25
+# An expensive trial is so short that its warm-up would last only 6 mean latencies. CPU usage is
+# then still 2% too high, so this part of the measured period is moved to the warm-up.
+EXTRA_WARMUP_FRACTION_OF_EXPENSIVE_TRIAL = 0.3
 # Users who start together are spread out after this many think times.
 MIN_WARMUP_TO_THINK_TIME_RATIO = 10
 # A trial simulates this fraction of the events of the original runs, within the limits below. An
@@ -203,6 +206,9 @@ class TrialDurationPolicy:
             min(max(duration_s * PS_PER_S, self.min_duration_ps), MAX_TRIAL_DURATION_PS)
         )
         warmup_ps = max(MIN_TRIAL_DURATION_PS, round(WARMUP_FRACTION * duration_ps))
+        if self.is_expensive and MIN_TRIAL_DURATION_PS < duration_ps == self.min_duration_ps:
+            extra_ps = round(EXTRA_WARMUP_FRACTION_OF_EXPENSIVE_TRIAL * duration_ps)
+            warmup_ps, duration_ps = warmup_ps + extra_ps, duration_ps - extra_ps
         load = {
             name: _adapt_closed_loop_to_short_run(each, warmup_ps)
             for name, each in scenario.load.items()

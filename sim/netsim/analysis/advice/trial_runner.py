@@ -26,14 +26,8 @@ from netsim.simulation.runner.threads import ThreadPool
 
 # The number of runs at the first checkpoint of a plan.
 MIN_RUNS_BEFORE_FIRST_THRESHOLD_CHECK = 5
-# A search can screen a point with this many runs first. They decide it if the worst metric is
-# beyond these multiples of its limit and, for a pass, no resource is close to saturation.
+# A search can screen a point with this many runs first.
 RUNS_FOR_QUICK_VERDICT = 2
-CLEAR_PASS_METRIC_TO_LIMIT_RATIO, CLEAR_FAIL_METRIC_TO_LIMIT_RATIO, MAX_CLEAR_PASS_UTILIZATION = (
-    0.7,
-    3.0,
-    0.9,
-)
 # All runs of a scenario are repeated for a recommendation only if that takes a few seconds.
 MAX_RUNS_FOR_CHEAP_RERUN = 10
 MAX_EVENTS_FOR_CHEAP_RERUN = 2.5e6
@@ -58,19 +52,6 @@ def is_cheap_to_repeat(records: Sequence[RunRecord]) -> bool:
     """Return whether repeating these runs with a modified scenario takes only a few seconds."""
     events = sum(record.events for record in records)
     return len(records) <= MAX_RUNS_FOR_CHEAP_RERUN and events <= MAX_EVENTS_FOR_CHEAP_RERUN
-
-
-def _is_clear_pass_or_fail(outcome: TrialOutcome) -> bool:
-    """Return whether a simulated load passed or failed so clearly that more runs are needless."""
-    if outcome.trial is None or outcome.log_ratio_to_limit is None:
-        return False
-    ratio = math.exp(outcome.log_ratio_to_limit)
-    if outcome.status == "fail":
-        return ratio >= CLEAR_FAIL_METRIC_TO_LIMIT_RATIO
-    return (
-        ratio <= CLEAR_PASS_METRIC_TO_LIMIT_RATIO
-        and outcome.trial.max_utilization <= MAX_CLEAR_PASS_UTILIZATION
-    )
 
 
 class TrialRunner:
@@ -130,14 +111,18 @@ class TrialRunner:
         return self.events > self.event_budget
 
     def evaluate(
-        self, scenario: Scenario, objectives: ServiceLevelObjectives, *, screen: bool = False
+        self,
+        scenario: Scenario,
+        objectives: ServiceLevelObjectives,
+        is_clear: Callable[[TrialOutcome], bool] | None = None,
     ) -> TrialOutcome:
         """Simulate a scenario without faults, adding runs until it clearly passes or fails.
 
         Args:
             scenario: The variant, with the thresholds of `objectives`.
             objectives: The thresholds to meet.
-            screen: Whether fewer runs than the first checkpoint suffice far from the thresholds.
+            is_clear: Receives the outcome of the first two runs, judged by their values, and
+                returns True to accept it without further runs.
 
         Returns:
             The outcome. An invalid variant fails, and an interrupted one is inconclusive.
@@ -153,7 +138,7 @@ class TrialRunner:
         outcome = TrialOutcome("inconclusive")
         screening = (
             [RUNS_FOR_QUICK_VERDICT]
-            if screen and self.checkpoints[0] > RUNS_FOR_QUICK_VERDICT
+            if is_clear and self.checkpoints[0] > RUNS_FOR_QUICK_VERDICT
             else []
         )
         for total in (*screening, *self.checkpoints):
@@ -168,9 +153,8 @@ class TrialRunner:
                 scenario, model, records, skip_resource_confidence_intervals=not use_intervals
             )
             if total in screening:
-                if _is_clear_pass_or_fail(
-                    rough := judge_whether_trial_sustained_load(trial, objectives)
-                ):
+                rough = judge_whether_trial_sustained_load(trial, objectives)
+                if is_clear and is_clear(rough):
                     return rough
                 continue
             outcome = judge_whether_trial_sustained_load(

@@ -6,6 +6,7 @@ import math
 from collections import Counter
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
+from functools import partial
 
 from netsim.analysis.advice.bisection import (
     SearchPointVerdict,
@@ -54,6 +55,9 @@ MAX_NODE_COUNT_FACTOR = 64
 MAX_BISECTION_EVALUATIONS = 40
 #: At every load, a run has as many requests as the scenario itself, but at least this many.
 MIN_REQUESTS_PER_RUN = 5000.0
+#: Two runs suffice for a request rate only if the worst metric is beyond these multiples of its
+#: limit.
+QUICK_PASS_METRIC_TO_LIMIT_RATIO, QUICK_FAIL_METRIC_TO_LIMIT_RATIO = 0.85, 3.0
 #: Ordered from best to worst.
 _STATUSES_BEST_FIRST = ("pass", "inconclusive", "fail")
 
@@ -97,6 +101,8 @@ class CapacityPlanner:
     latest_trials: list[Trial] = field(default_factory=list)
     #: Whether points far from the answer get fewer runs. Node counts are too coarse for that.
     allows_quick_verdicts: bool = False
+    #: The loads that have passed with fewer runs. Any of them gets all runs to become the answer.
+    quick_passes: set[float | None] = field(default_factory=set)
 
     def find_max_load(self, scenario: Scenario, name: str) -> PlanSummary:
         """Find the highest rate or user count of workload `name` that meets all thresholds."""
@@ -214,9 +220,23 @@ class CapacityPlanner:
 
         This also updates the planner's `status`, `limiting_point` and `notes`.
         """
-        edge = find_pass_fail_boundary(
-            evaluate, space, start, MAX_BISECTION_EVALUATIONS, self.runner.stop
-        )
+        verdicts: dict[float, SearchPointVerdict] = {}
+        while True:
+            edge = find_pass_fail_boundary(
+                lambda at: verdicts.get(at) or verdicts.setdefault(at, evaluate(at)),
+                space,
+                [*verdicts] or start,
+                MAX_BISECTION_EVALUATIONS,
+                self.runner.stop,
+            )
+            at = edge.passing_bound
+            if at is None or at not in self.quick_passes or self.runner.stop():
+                break
+            self.evaluated_points = [point for point in self.evaluated_points if point.at != at]
+            self.quick_passes.remove(at)
+            self.allows_quick_verdicts = False
+            verdicts[at] = evaluate(at)
+            self.allows_quick_verdicts = True
         self.non_monotonic_pairs = edge.non_monotonic_pairs
         self.limiting_point = next(
             (point for point in self.evaluated_points if point.at == edge.failing_bound), None
@@ -272,7 +292,7 @@ class CapacityPlanner:
                 break
             variants[nodes_down] = variant
         for nodes_down, variant in variants.items():
-            outcomes[nodes_down] = self._simulate(variant)
+            outcomes[nodes_down] = self._simulate(variant, at)
             if outcomes[nodes_down].status == "fail" or self.runner.stop():
                 break
         self.latest_trials = [each.trial for each in outcomes.values() if each.trial]
@@ -315,7 +335,20 @@ class CapacityPlanner:
         if self.options.on_point is not None:
             self.options.on_point(point)
 
-    def _simulate(self, scenario: Scenario) -> TrialOutcome:
+    def _accept_quick_verdict(self, at: float | None, outcome: TrialOutcome) -> bool:
+        """Return whether the first two runs at the load `at` show that the answer is elsewhere."""
+        if outcome.log_ratio_to_limit is None:
+            return False
+        ratio = math.exp(outcome.log_ratio_to_limit)
+        if outcome.status == "fail":
+            return ratio >= QUICK_FAIL_METRIC_TO_LIMIT_RATIO
+        headroom = (outcome.predict_capacity(1.0) or 1.0) - 1
+        is_clear = ratio <= QUICK_PASS_METRIC_TO_LIMIT_RATIO and headroom > self.options.tolerance
+        if is_clear:
+            self.quick_passes.add(at)
+        return is_clear
+
+    def _simulate(self, scenario: Scenario, at: float | None) -> TrialOutcome:
         """Simulate a modified scenario and return whether it meets the plan's thresholds.
 
         An invalid scenario is inconclusive, because it says nothing about the swarm. One that
@@ -334,7 +367,8 @@ class CapacityPlanner:
             return TrialOutcome("inconclusive", reason=describe_invalid_scenario(error))
         if reason is not None:
             return TrialOutcome("fail", reason=reason)
-        outcome = self.runner.evaluate(scenario, self.objectives, screen=self.allows_quick_verdicts)
+        is_clear = partial(self._accept_quick_verdict, at) if self.allows_quick_verdicts else None
+        outcome = self.runner.evaluate(scenario, self.objectives, is_clear)
         # Burst credit and ports take longer to run out than a run lasts.
         for each in outcome.trial.bottleneck_candidates if outcome.trial else ():
             is_exhausted = each.is_utilization_analytical_estimate and each.utilization > 1

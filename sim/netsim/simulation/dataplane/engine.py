@@ -130,6 +130,11 @@ class DataPlane:
         """Whether events that SimPy must react to, such as an unhealthy task, are still unread."""
         return self.memory.run.notifications.head != NULL_ROW_INDEX
 
+    @property
+    def may_notify(self) -> bool:
+        """Whether a health check exists that can fail, or a scheduled command that can add one."""
+        return bool(self.memory.builder.health_check_ids or self._pending_commands)
+
     def pop_notifications(self) -> Iterator[Notification]:
         """Remove and yield the notifications, oldest first."""
         while self.has_notifications:
@@ -218,7 +223,8 @@ class DataPlane:
         Requests that started in the warm-up are left out.
         """
         self.memory.flush_finished_requests()
-        return np.asarray(self.topology.request_stats.outage[:, :, :2].sum(axis=1))
+        by_outcome = self.topology.request_stats.outcomes.sum(axis=1)
+        return np.column_stack((by_outcome.sum(axis=1), by_outcome[:, 1:].sum(axis=1)))
 
     def count_open_requests(self) -> int:
         """Return the number of requests in flight, not counting those of the warm-up."""

@@ -211,18 +211,16 @@ def _extrapolate_latency_breakdowns(sums_ps: Float64Array) -> Float64Array:
     """
     known_ps, unknown_ps = sums_ps[:, :-1], sums_ps[:, -1]
     buckets = np.flatnonzero(unknown_ps)
-    if not len(buckets):
-        return known_ps
-    sampled = np.flatnonzero(known_ps.any(axis=1))
-    if not len(sampled):
+    sampled = np.flatnonzero(known_ps.any(axis=1)) if len(buckets) else buckets
+    if len(sampled):
+        nearest = np.abs(sampled - buckets[:, np.newaxis]).min(axis=1)
+        radii = np.maximum(BREAKDOWN_ESTIMATE_RADIUS_BUCKETS, nearest)
+        first, end = sampled.searchsorted([buckets - radii, buckets + radii + 1])
+        cumulative_ps = np.pad(known_ps[sampled].cumsum(axis=0), ((1, 0), (0, 0)))
+        split_ps = cumulative_ps[end] - cumulative_ps[first]
+        known_ps[buckets] += split_ps * (unknown_ps[buckets] / split_ps.sum(axis=1))[:, np.newaxis]
+    else:
         known_ps[buckets, LatencyComponent.QUEUE_OTHER] = unknown_ps[buckets]
-    samples_ps = known_ps[sampled]
-    for bucket in buckets.tolist() if len(sampled) else ():
-        distances = np.abs(sampled - bucket)
-        split_ps = samples_ps[
-            distances <= max(BREAKDOWN_ESTIMATE_RADIUS_BUCKETS, distances.min())
-        ].sum(axis=0)
-        known_ps[bucket] += split_ps * (unknown_ps[bucket] / split_ps.sum())
     unknown_ps[buckets] = 0
     return known_ps
 

@@ -14,6 +14,7 @@ from functools import lru_cache, partial
 from typing import Any, NamedTuple, Protocol
 
 from netsim.core.errors import EngineError, Interrupted
+from netsim.core.stats.intervals import t_quantile
 from netsim.network.build import build_model
 from netsim.network.model.entities import Model
 from netsim.results.records.run_record import RunRecord
@@ -197,6 +198,9 @@ def run_replications(
         catch_first_ctrl_c() as interrupt,
         WorkerPool(dask_address) if dask_address else ThreadPool(job.threads) as pool,
     ):
+        if isinstance(pool, ThreadPool):
+            # The first call imports SciPy, which is slow but can overlap with the event loop.
+            pool.start(partial(t_quantile, 0.975, 1))
         while True:
             records += simulate_replication_batch(
                 job,
@@ -295,17 +299,18 @@ def _simulate_replication(
             simulated = min((now_ps + warmup_ps) / span_ps, 1.0)
             on_progress(job.setup_time_fraction + (1 - job.setup_time_fraction) * simulated)
 
-    if index and not job.ideal_swarm:
-        _free_previous_control_plane()
     simulator = get_simulator(job.engine, ideal_swarm=job.ideal_swarm)
-    return simulator(scenario, job.model, job.seed, index, report_clock, stop)
+    record = simulator(scenario, job.model, job.seed, index, report_clock, stop)
+    if record.timeline:  # Most runs without faults have no control plane.
+        _free_control_plane()
+    return record
 
 
 _next_gc_time_s = 0.0
 
 
-def _free_previous_control_plane() -> None:
-    """Run the garbage collector to free the memory of the previous replication's control plane.
+def _free_control_plane() -> None:
+    """Run the garbage collector to free the memory of a finished replication's control plane.
 
     SimPy processes form reference cycles that hold large arrays. Python's collector counts objects
     and not bytes, so it would free them too late. The collection is skipped if it would take more

@@ -15,7 +15,7 @@ from netsim.scenario.schema.services import Autoscale
 from netsim.simulation.controlplane.context import SwarmComponent, SwarmContext
 from netsim.simulation.controlplane.managers.orchestrator import Orchestrator
 from netsim.simulation.dataplane.engine import DataPlane
-from netsim.simulation.environment import SimpyProcessGenerator
+from netsim.simulation.environment import SAMPLING_EVENT_PRIORITY, SimpyProcessGenerator
 
 
 class ScalingDecision(NamedTuple):
@@ -66,7 +66,7 @@ class Autoscaler(SwarmComponent):
         metric = "workers" if rule.target.requests is None else "requests"
         previous = 0
         for at_ps in range(0, self.scenario.duration, rule.interval):
-            yield self.env.timeout_ps(at_ps - self.env.now_ps)
+            yield self.env.timeout_ps(at_ps - self.env.now_ps, SAMPLING_EVENT_PRIORITY)
             counter = sum(
                 plane.get_worker_counters(task_name)[metric == "workers"]
                 for task, task_name in self.channel.task_names.items()
