@@ -11,7 +11,9 @@ from netsim.analysis.compare.diff import compare_results
 from netsim.core.stats.intervals import Estimate
 from netsim.results.result import ResultData
 from netsim.results.schema.base import SampledEstimate
+from netsim.results.schema.failovers import JobImpact
 from netsim.results.schema.failure_matrix import FailureImpact
+from netsim.results.schema.sessions import SessionImpact
 from netsim.results.schema.summary import Capacity, Summary
 from tests.results.fake_results import make_result
 from tools.gate_campaign import DEPLOYMENTS, try_mutations
@@ -93,6 +95,40 @@ def test_outage_from_one_run_must_be_long_to_be_a_regression(
         return with_node_loss("a-1", [3], errors_for_s=one_run)
 
     assert compare_results(with_outage(0.2), with_outage(outage_s)).regression is is_regression
+
+
+@pytest.mark.parametrize(("downtime_s", "is_regression"), [(3, False), (30, True)])
+def test_longer_disconnection_of_sessions_is_a_regression(
+    downtime_s: float, *, is_regression: bool
+) -> None:
+    def with_downtime(value_s: float) -> ResultData:
+        sessions = SessionImpact(
+            disconnections=500,
+            mean_disconnected_s=value_s,
+            max_disconnected_s=2 * value_s,
+            peak_reconnects_per_s=100,
+            still_disconnected=0,
+        )
+        return with_node_loss("a-1", [0, 0, 0], sessions=sessions)
+
+    assert compare_results(with_downtime(2), with_downtime(downtime_s)).regression is is_regression
+
+
+def test_losing_many_more_jobs_is_a_regression() -> None:
+    few, many = (
+        with_node_loss(
+            "a-1",
+            [0, 0, 0],
+            outcome="degraded",
+            jobs=JobImpact(lost=lost, redelivered=0, longest_redelivery_s=0),
+        )
+        for lost in (2, 40)
+    )
+
+    assert [change.metric for change in compare_results(few, many).regressions] == [
+        "failure_matrix.node.jobs_lost"
+    ]
+    assert not compare_results(many, few).regression
 
 
 def test_result_without_a_capacity_search_is_compared_with_a_note() -> None:

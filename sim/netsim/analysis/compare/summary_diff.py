@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import math
 from collections import Counter
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 
 from netsim.analysis.compare.result import ChangeVerdict, MetricChange
 from netsim.core.messages import Message, message
@@ -30,6 +30,13 @@ MIN_OUTAGE_CHANGE_FACTOR, CONCLUSIVE_OUTAGE_CHANGE_FACTOR = 2.0, 4.0
 MIN_COMPARED_OUTAGE_S = 0.25
 #: Shorter outages come from a handful of requests, so only intervals that do not overlap count.
 MIN_OUTAGE_FOR_CONCLUSIVE_CHANGE_S = 3.0
+_JOB_AND_SESSION_METRICS: dict[str, tuple[str, Callable[[FailureImpact], float]]] = {
+    "jobs_lost": ("", lambda row: row.jobs.lost if row.jobs else 0.0),
+    "session_downtime": (
+        "s",
+        lambda row: row.sessions.mean_disconnected_s if row.sessions else 0.0,
+    ),
+}
 
 
 def list_summary_changes(a: Summary, b: Summary) -> Iterator[MetricChange]:
@@ -62,6 +69,26 @@ def list_summary_changes(a: Summary, b: Summary) -> Iterator[MetricChange]:
                     CONCLUSIVE_OUTAGE_CHANGE_FACTOR,
                     MIN_OUTAGE_FOR_CONCLUSIVE_CHANGE_S,
                 )
+            yield _build_metric_change(
+                f"failure_matrix.{case}.{metric}", unit, before, after, verdict
+            )
+        yield from _list_job_and_session_changes(case, rows_a, rows_b)
+
+
+def _list_job_and_session_changes(
+    case: str, *sides: Sequence[FailureImpact]
+) -> Iterator[MetricChange]:
+    """Yield how the lost jobs and the disconnection of sessions in one kind of failure changed.
+
+    These figures have no confidence intervals, so only a large change counts.
+    """
+    for metric, (unit, read) in _JOB_AND_SESSION_METRICS.items():
+        before, after = (Estimate(max(map(read, rows))) for rows in sides)
+        if before.value or after.value:
+            factor = CONCLUSIVE_OUTAGE_CHANGE_FACTOR
+            verdict = _judge_metric_change(
+                before, after, factor, factor, MIN_OUTAGE_FOR_CONCLUSIVE_CHANGE_S
+            )
             yield _build_metric_change(
                 f"failure_matrix.{case}.{metric}", unit, before, after, verdict
             )

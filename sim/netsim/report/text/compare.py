@@ -158,7 +158,7 @@ def label_metric(change: MetricChange) -> str:
     if owner == "failure_matrix":
         case, _, name = name.rpartition(".")
         event = "if a node fails" if case == "node" else f"in an {case.replace('.', ' of ', 1)}"
-        return f"{'error duration' if name == 'errors_for' else 'failed requests'} {event}"
+        return f"{'error duration' if name == 'errors_for' else name.replace('_', ' ')} {event}"
     if owner == "nodes" and change.can_be_regression:
         return f"CPU usage of {name.removesuffix('-*.cpu')} nodes"
     is_workload = owner != "failover" and name in _LABEL_BY_METRIC
