@@ -12,6 +12,7 @@ from netsim.analysis.advice.change import ScenarioChange
 from netsim.cli.main import main
 from netsim.core.messages import message
 from netsim.network.build import build_model
+from netsim.network.limits.open_files import check_open_files
 from netsim.scenario.schema.root import Scenario
 from tests.helpers import REPO_ROOT
 
@@ -23,6 +24,20 @@ BEAT = "beat: {image: example/app, command: celery -A config beat}"
 def write_stack(folder: Path, *services: str) -> Path:
     (folder / "stack.yml").write_text("services:\n" + "".join(f"  {s}\n" for s in services))
     return folder / "stack.yml"
+
+
+@pytest.mark.parametrize(
+    "service",
+    [
+        "web: {image: example/app, ports: ['80:80']}",
+        "web: {image: example/app, ports: ['80:80'], ulimits: {nofile: 256}}",
+        "web: {image: example/app, deploy: {labels: [traefik.enable=true]}}",
+    ],
+)
+def test_assumed_connections_stay_below_the_open_file_limit(tmp_path: Path, service: str) -> None:
+    model = build_model(netsim.load(write_stack(tmp_path, service)))
+
+    assert list(check_open_files(model)) == []
 
 
 def place(name: str, constraints: str = "", deploy: str = "", placement: str = "") -> str:

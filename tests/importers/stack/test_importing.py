@@ -159,7 +159,8 @@ def test_latency_through_proxy_includes_backend_time(tmp_path: Path) -> None:
     (tmp_path / "docker-stack.yml").write_text(
         text + "  one: {image: example/one}\n  two: {image: example/two}\n"
     )
-    scenario = netsim.load(tmp_path / "docker-stack.yml", {"duration": "5s"})
+    constant_cpu = {f"services.{name}.work.cpu": "10ms" for name in ("one", "two")}
+    scenario = netsim.load(tmp_path / "docker-stack.yml", {"duration": "5s", **constant_cpu})
     assert list(scenario.load) == ["users"]
     assert list(scenario.services["front"].routes) == [
         "/one",

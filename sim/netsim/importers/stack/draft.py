@@ -27,8 +27,13 @@ from netsim.importers.stack.programs import (
 )
 from netsim.importers.stack.service import StackService
 from netsim.importers.stack.traefik import read_proxy_options
-from netsim.importers.stack.translate import StackTranslator, sanitize_network_name
+from netsim.importers.stack.translate import (
+    StackTranslator,
+    read_open_file_limit,
+    sanitize_network_name,
+)
 from netsim.scenario.assumptions import Assumption
+from netsim.scenario.engine_versions import get_default_release, get_engine_behavior_value
 from netsim.scenario.problems import PathTuple
 from netsim.scenario.programs import identify_program
 
@@ -42,6 +47,8 @@ EXTERNAL_CLIENT_POOL_SIZE, WORKER_CONNECTION_POOL_SIZE = 1000, 10
 _ASSUMED_NODE_PLATFORM = {"node.platform.os": "linux", "node.platform.arch": "x86_64"}
 #: Name of the service that stands for a reverse proxy in another stack.
 EXTERNAL_PROXY_SERVICE_NAME = "outer-proxy"
+#: Its limit on open files. Traefik, Caddy and HAProxy raise the default themselves.
+EXTERNAL_PROXY_OPEN_FILES = 65_536
 
 
 @dataclass(slots=True)
@@ -329,14 +336,22 @@ def _drop_platform_constraints(draft: ScenarioDraft, name: str, service: StackSe
         )
 
 
+def _get_open_file_limit(service: StackService) -> int:
+    """Return how many files a task of a service can open on the default Docker Engine version."""
+    default = get_engine_behavior_value("open_files", get_default_release())
+    return read_open_file_limit(service) or int(
+        identify_service(service).facts.get("open_files", default)
+    )
+
+
 def _fit_load_to_limits(
     draft: ScenarioDraft, stack: Stack, translator: StackTranslator, *, is_rate_assumed: bool
 ) -> None:
     """Reduce the workloads of a draft scenario so that they do not overload its services.
 
-    Each workload's connection pool is capped at its share of the target's connection limit. If the
-    request rates are estimates (`is_rate_assumed`), they are also lowered until the services have
-    enough CPUs and workers.
+    Each workload's connection pool is capped at its share of the target's limits on connections and
+    open files. If the request rates are estimates (`is_rate_assumed`), they are also lowered until
+    the services have enough CPUs and workers.
     """
     cores = int(str(next(iter(draft.nodes.values()))["cores"]))
     capacities = draft.capacities
@@ -353,8 +368,12 @@ def _fit_load_to_limits(
             stack.services[w["from"]].task_count if w["from"] in stack.services else 1
             for w in workloads
         )
-        for workload in workloads if "work.connections" in settings else ():
-            share = max(1, settings["work.connections"] // max(1, clients))
+        # Half of the file descriptors are left for the service's own calls and files.
+        limit = min(
+            settings.get("work.connections", math.inf), tasks * _get_open_file_limit(service) // 2
+        )
+        for workload in workloads:
+            share = max(1, limit // max(1, clients))
             workload["connection"]["pool"] = min(workload["connection"]["pool"], share)
     if is_rate_assumed and draft.load:
         rate = sum(parse_events_per_second(each["rate"]) for each in draft.load.values())
@@ -491,6 +510,7 @@ def _add_external_proxy_service(
     settings: dict[str, object] = {
         "networks": networks,
         "ports": ["80:80"],
+        "ulimits": {"nofile": EXTERNAL_PROXY_OPEN_FILES},
         "work": {"cpu": {"exponential": {"mean": value}}},
     }
     if len(entry_points) > 1:

@@ -145,7 +145,7 @@ class StackTranslator:
         if resources:
             node = service.get_yaml_node_at_path("deploy", "resources") or service.node
             yield "resources", entry(node, resources)
-        if (nofile := _read_open_file_limit(service)) is not None:
+        if (nofile := read_open_file_limit(service)) is not None:
             node = service.get_yaml_node_at_path("ulimits") or service.node
             yield "ulimits", entry(node, {"nofile": entry(node, nofile)})
         if software := identify_software_from_settings(service):
@@ -472,7 +472,7 @@ def _parse_subnet(text: str) -> str | None:
     return str(subnet) if "/" in text and subnet.prefixlen <= 30 else None
 
 
-def _read_open_file_limit(service: StackService) -> int | None:
+def read_open_file_limit(service: StackService) -> int | None:
     """Return the `ulimits.nofile` that applies to a service's program, or None if none is set."""
     kind = "hard" if "open_files" in identify_service(service).facts else "soft"
     text = service.get_text_at_path("ulimits", "nofile", kind) or service.get_text_at_path(
