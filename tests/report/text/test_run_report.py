@@ -141,7 +141,7 @@ def test_verdict_does_not_name_a_hidden_leader_row() -> None:
 
     view = build_run_view(make_result({"failure_matrix": rows}))
 
-    assert [row.label for row in view.matrix.rows] == ["manager-1"]
+    assert [row.label for row in view.matrix.rows] == ["lose manager-1"]
     assert "leader" not in view.verdict.sentence
 
 

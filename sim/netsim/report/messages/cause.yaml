@@ -1,6 +1,6 @@
 # Why the swarm did not recover from a fault or an operation. Each entry is a clause without a final
 # period, so that `because` can join a consequence and its reason.
-because: "{{ consequence }}: {{ reason }}"
+because: "{{ consequence }}, because {{ reason }}"
 several: "{{ causes | join('; ') }}"
 
 # Consequences.
@@ -125,9 +125,10 @@ run_ended: >-
 
 # Replica sets.
 no_primary: >-
-  {{ replica_set }} has no primary, because
+  replica set "{{ replica_set }}" has no primary, because
   {% if not has_members %}none of its members is running
   {%- elif voters %}no member reaches {{ required }} of its {{ voters | plural('voter') }}
   {%- else %}its members are cut off from the swarm{% endif %}
-run_ended_in_election: the run ended before {{ replica_set }} had a new primary
-member_lost: "{{ replica_set }} has a primary but less redundancy: {{ cause }}"
+run_ended_in_election: the run ended before replica set "{{ replica_set }}" had a new primary
+member_lost: >-
+  replica set "{{ replica_set }}" is short of a member: {{ cause }}

@@ -9,8 +9,8 @@ undetected_node: >-
 hanging_calls: >-
   calls from {{ caller }} to the lost {{ service }} task hang, because they have no timeout
 dead_connection: >-
-  clients keep waiting on connections to the lost {{ service }} task, because nothing tells them that
-  it is gone
+  clients keep waiting on connections to the lost {{ service }} task, because they cannot detect
+  that it is gone
 single_replica: >-
   {{ services | listed }} had no running task for {{ replaced_s | duration }}
 not_ready: >-
@@ -25,7 +25,7 @@ retry_storm: >-
   storm), and {{ error_rate | percent }} of the requests still fail at the end
 overload: the remaining tasks cannot handle the load, so requests queue up and time out
 failover: >-
-  {{ replica_set }} had no primary for {{ promoted_s | duration }}, until it promoted another member
+  replica set "{{ replica_set }}" had no primary for {{ promoted_s | duration }}, until it promoted another member
 old_primary: >-
-  {{ replica_set }} had a new primary after {{ promoted_s | duration }}, but {{ caller }} kept waiting
+  replica set "{{ replica_set }}" had a new primary after {{ promoted_s | duration }}, but {{ caller }} kept waiting
   on connections to the old one

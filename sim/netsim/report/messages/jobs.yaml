@@ -11,7 +11,7 @@ risk: >-
   {%- if program %} This assumes the defaults of {{ program }} for settings that its command,
   variables and software_options do not show.{% endif %}
 lost: >-
-  {{ service }} acknowledges jobs before it runs them, so its running jobs are lost
+  the running jobs of {{ service }} were lost, because it acknowledges jobs before it runs them
 slow_redelivery: >-
   the jobs that {{ service }} held return to the queue only after {{ delay_s | duration }}
 stalled: >-

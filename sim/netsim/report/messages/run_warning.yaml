@@ -11,8 +11,8 @@ measured_latency: >-
   {{ measured_s | duration }} in the real system and is {{ simulated_s | duration }} here. Unless you have
   changed the system since, a CPU time, I/O wait or limit in the scenario differs from the real one.
 ipvs_backend_removed: >-
-  {{ packets | plural("packet") }} on open connections got a TCP reset because the backend had been removed
-  from IPVS. Clients that keep connections open must reconnect and retry (`retries: 1`).
+  {{ packets | plural("packet") }} on open connections got a TCP reset because IPVS no longer had an entry
+  for the connection, usually after its backend was removed. Clients that keep connections open must reconnect and retry (`retries: 1`).
 ipvs_entry_expired: >-
   {{ packets | plural("packet") }} on open connections got a TCP reset because IPVS had no entry for the
   connection. IPVS drops an entry after 900 s without traffic, or when its backend is removed. Set

@@ -14,6 +14,7 @@ from netsim.core.formatting import (
     format_rps,
     join_with_conjunction,
 )
+from netsim.importers.stack.draft import EXTERNAL_PROXY_SERVICE_NAME
 from netsim.network.model.resource_labels import resource_label
 from netsim.report.messages import render
 from netsim.report.presentation.phrases import format_max_load, format_rps_range, to_sentence
@@ -213,12 +214,22 @@ def _describe_excess_load(capacity: Capacity) -> str | None:
             f'requests from the "{limit.params["workload"]}" workload pile up '
             "and latency keeps rising"
         )
+    if limit.code == "overload.saturated":  # The line on the bottleneck names the resource.
+        return "requests queue up and latency keeps rising"
     if limit.code == "overload.queue":
         return f'the backlog in the "{limit.params["queue"]}" queue keeps growing'
     return render(limit)
 
 
-def describe_assumption(assumed: AssumedInput) -> AssumptionRow:
+def list_assumptions(summary: Summary) -> Iterator[AssumptionRow]:
+    """Yield a table row for each assumed input, and for a reverse proxy that netsim has added."""
+    yield from map(_describe_assumption, summary.assumptions)
+    if any(each.name == EXTERNAL_PROXY_SERVICE_NAME for each in summary.assumptions):
+        name = EXTERNAL_PROXY_SERVICE_NAME
+        yield AssumptionRow("Reverse proxy", name, "", f"services.{name}", is_prominent=True)
+
+
+def _describe_assumption(assumed: AssumedInput) -> AssumptionRow:
     """Build the report's table row for an input whose value netsim had to assume."""
     labels = {
         "cpu_time": f"{assumed.name} CPU time",

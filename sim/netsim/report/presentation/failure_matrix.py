@@ -58,7 +58,7 @@ def format_failure_case_name(case: FailureCase) -> str:
         return f"updating {case.target}"
     if case.target != LEADER_TARGET:
         return f"losing {case.target}"
-    return "losing the leader" if case.equivalent[1:] else f"losing {case.equivalent[0]} (leader)"
+    return "losing the leader" if case.equivalent[1:] else f"losing the leader {case.equivalent[0]}"
 
 
 def _list_distinct_rows(result: ResultData) -> list[FailureImpact]:
@@ -182,6 +182,10 @@ def describe_failure_matrix(result: ResultData) -> FailureMatrixView:
         if row in distinct or index in addressed
     ]
     notes = list(_list_data_losses(result))
+    if any(row.equivalent for row in rows):
+        notes.append(
+            "Nodes with the same role and tasks give the same result, so only one is listed."
+        )
     if any(row.jobs and row.jobs.is_assumed for row in summary.failure_matrix):
         notes.append("The job rate is unknown, so the job counts assume fully busy workers.")
     notes += (
@@ -205,19 +209,17 @@ def describe_failure_matrix(result: ResultData) -> FailureMatrixView:
 def _label_row(row: FailureImpact) -> str:
     """Return the table label of a simulated node failure or update.
 
-    Examples are `update web` and `worker-1 (api, web) or 5 like it`. If the names of the node's
+    Examples are `update web` and `lose worker-1 (api, web)`. If the names of the node's
     services make the label too long, their number is shown instead.
     """
     if row.kind == "update":
         return f"update {row.target}"
-    is_leader = row.target == LEADER_TARGET
-    first, *others = (row.target, *row.equivalent)[is_leader:]
-    node = f"{first} as leader" if is_leader else first
-    alike = f" or {len(others)} like it" if others else ""
+    if row.target == LEADER_TARGET:
+        return f"lose the leader {row.equivalent[0]}"
     if not row.services:
-        return node + alike
-    named = f"{node} ({', '.join(row.services)}){alike}"
-    counted = f"{node} ({format_count(len(row.services), 'service')}){alike}"
+        return f"lose {row.target}"
+    named = f"lose {row.target} ({', '.join(row.services)})"
+    counted = f"lose {row.target} ({format_count(len(row.services), 'service')})"
     return named if len(named) <= max(MAX_LABEL_LENGTH, len(counted)) else counted
 
 
@@ -225,7 +227,9 @@ def _describe_row(row: FailureImpact) -> FailureMatrixRow:
     cause = row.cause
     return FailureMatrixRow(
         label=_label_row(row),
-        equivalent=", ".join(row.equivalent),
+        equivalent=join_with_conjunction(
+            row.equivalent[row.target == LEADER_TARGET :], limit=MAX_NODES_NAMED
+        ),
         errors_for=_format_impact_with_interval(row, row.errors_for_s, " s"),
         failed_requests=_format_impact_with_interval(row, row.failed_requests, ""),
         result=row.outcome.replace("_", " "),

@@ -39,9 +39,9 @@ def summarize_not_modeled(findings: Iterable[Finding]) -> str:
     for finding in findings:
         by_code.setdefault(finding.code, []).append(finding)
     kinds = [
-        f"{code} ({_format_location(first) or os.path.basename(first.file)}"
+        f"{first.kind.title} ({_format_location(first) or os.path.basename(first.file)}"
         + (f", +{len(others)} more)" if others else ")")
-        for code, (first, *others) in by_code.items()
+        for first, *others in by_code.values()
     ]
     return join_with_conjunction(kinds, limit=MAX_NOT_MODELED_KINDS) if kinds else ""
 

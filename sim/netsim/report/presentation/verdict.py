@@ -161,7 +161,7 @@ def _iter_run_problem_sentences(result: ResultData) -> Iterator[str]:
         of_workload = f' of "{worst}"' if len(rates) > 1 else ""
         metrics = [threshold.metric for threshold in result.thresholds if not threshold.implicit]
         is_unchecked = not any(metric.endswith(_ERROR_METRIC_SUFFIXES) for metric in metrics)
-        caveat = ""
+        caveat = f" in the run with {name_all_events(result)}" if result.failovers else ""
         if is_unchecked and result.thresholds and result.failovers and result.status == "pass":
             caveat = f", but errors during {name_all_events(result)} do not count"
         yield f"{format_percent(rates[worst])} of requests{of_workload} failed{caveat}."

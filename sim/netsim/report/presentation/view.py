@@ -86,7 +86,7 @@ class FailureMatrixRow(NamedTuple):
     """A formatted row of the report's table of simulated node failures and updates.
 
     Attributes:
-        label: What was simulated, such as "worker-1 (api, web) or 5 like it" or "update web".
+        label: What was simulated, such as "lose worker-1 (api, web)" or "update web".
         errors_for: How long clients saw errors, with its confidence interval.
         failed_requests: The number of failed requests, with its confidence interval.
         result: The outcome, such as "recovered".

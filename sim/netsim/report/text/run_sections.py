@@ -394,16 +394,19 @@ def _build_events_section(events: EventsView, limit: int | None) -> TextSection:
 
 
 def _build_matrix_section(matrix: FailureMatrixView, *, verbose: bool) -> TextSection:
-    header = ("Node or update", "Errors for", "Failed requests", "Result", "Cause")
+    header = ("Event", "Errors for", "Failed requests", "Result", "Cause")
     limit = None if verbose else MAX_TABLE_ROWS_SHOWN
     blocks = _truncate_table(header, [row[:5] for row in matrix.rows], limit)
-    effects = [(row.label, row.other_effects) for row in matrix.rows if row.other_effects]
-    blocks += _truncate_table(("Node or update", "Jobs and sessions"), effects, limit)
     blocks += [row.cause for row in matrix.rows[: None if verbose else 1] if row.cause]
+    blocks += matrix.notes
+    effects = [(row.label, row.other_effects) for row in matrix.rows if row.other_effects]
+    blocks += _truncate_table(("Event", "Effect on jobs and sessions"), effects, limit)
+    alike = [(row.label, row.equivalent) for row in matrix.rows if row.equivalent and verbose]
+    blocks += _truncate_table(("Event", "Same result for"), alike)
     scope = "worst result first" if matrix.rows else ""
     if any("(" in row.failed_requests for row in matrix.rows[:limit]):
         scope += "; ranges are 95% confidence intervals"
-    return TextSection("Failure matrix", scope, [*blocks, *matrix.notes])
+    return TextSection("Failure matrix", scope, blocks)
 
 
 def _list_recovery_milestones(
@@ -487,7 +490,7 @@ def _list_not_modeled(result: ResultData, *, verbose: bool) -> list[SectionConte
     if verbose:
         return list(_list_findings(list_findings(result.summary.not_modelled), verbose=True))
     summary = summarize_not_modeled(result.summary.not_modelled)
-    return [f"{summary}; -v explains them."] if summary else []
+    return [f"{summary}. Use -v for details."] if summary else []
 
 
 def _list_run_details(result: ResultData, *, verbose: bool) -> Iterator[SectionContentBlock]:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator
 from itertools import takewhile
 
 from netsim.report.hostnames import copy_result_with_node_hostnames
@@ -99,7 +99,7 @@ def _render_parts(result: ResultData, report_path: str | None, *, verbose: bool)
         **{
             title: format_section(
                 f"{title.upper()} ({scope})" if scope else title.upper(),
-                *map(_format_block, blocks),
+                *_format_blocks(blocks),
             )
             for title, scope, blocks in sections
         },
@@ -107,6 +107,12 @@ def _render_parts(result: ResultData, report_path: str | None, *, verbose: bool)
         "Report": f"Report: {report_path}" if report_path else "",
         "Verdict": f"{view.verdict.word}  {view.verdict.sentence}",
     }
+
+
+def _format_blocks(blocks: Iterable[SectionContentBlock]) -> Iterator[str]:
+    """Yield the text of each block, with a blank line before a table that is not the first."""
+    for index, block in enumerate(blocks):
+        yield ("\n" if index and isinstance(block, TextTable) else "") + _format_block(block)
 
 
 def _format_block(block: SectionContentBlock, indent: int = INDENT_COLUMNS) -> str:
