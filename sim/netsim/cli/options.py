@@ -130,8 +130,8 @@ EngineOption = Annotated[
     str,
     declare_option(
         "--engine NAME",
-        "Simulation engine: fast (compiled), checked or reference (same results, for debugging), "
-        "flow (approximate, bulk transfers only) or auto. Default: auto.",
+        "Simulation engine: auto (default), fast (compiled) or flow (approximate, bulk transfers "
+        "only). The slower engines 'checked' and 'reference' are for debugging.",
         SIMULATION_HELP_HEADING,
     ),
 ]

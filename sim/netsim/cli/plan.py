@@ -57,8 +57,8 @@ def plan_capacity(
         declare_option(
             "--catalog NAME|FILE",
             "The machine types for --cheapest: aws, azure, digitalocean, gcp, hetzner, ovh or a "
-            "YAML file. Default: the provider of the group's machine. If the group has none, all "
-            "types that are priced in the group's currency.",
+            "YAML file. Default: the provider of the node group's current machine type. If no type "
+            "is set, all providers whose prices are in the same currency as the group's price.",
             PLANNING_HELP_HEADING,
         ),
     ] = None,
@@ -127,8 +127,8 @@ def plan_capacity(
     """Find the maximum load, the minimum node count or the cheapest machines.
 
     Simulates the scenario at different loads or sizes until it finds the point at which the
-    thresholds fail. Exits with code 0 if it finds an answer or the check passes, 98 if the result
-    is inconclusive, and 99 if the thresholds cannot be met.
+    thresholds fail. Exits with code 0 if it finds an answer, 98 if the result is inconclusive, and
+    99 if the thresholds cannot be met.
 
     Examples:
         netsim plan scenario.yaml --max-load users --threshold "p99 < 200ms" --growth 5%/month

@@ -253,7 +253,7 @@ class _MetricNameParser:
         if section not in _METRICS_BY_SECTION:
             help = suggest_valid_names(head, [*workloads, *_METRICS_BY_SECTION])
             raise ThresholdSyntaxError(
-                "UNKNOWN_WORKLOAD", f'unknown workload "{head}"', help, self.column
+                "UNKNOWN_WORKLOAD", f'unknown workload or metric group "{head}"', help, self.column
             )
         if section in ("bottleneck", "failover"):
             metric = self._read_metric(1, section, _METRICS_BY_SECTION[section])

@@ -160,7 +160,10 @@ def test_latency_through_proxy_includes_backend_time(tmp_path: Path) -> None:
         text + "  one: {image: example/one}\n  two: {image: example/two}\n"
     )
     constant_cpu = {f"services.{name}.work.cpu": "10ms" for name in ("one", "two")}
-    scenario = netsim.load(tmp_path / "docker-stack.yml", {"duration": "5s", **constant_cpu})
+    scenario = netsim.load(
+        tmp_path / "docker-stack.yml",
+        {"duration": "5s", "load.users.connection": "new", **constant_cpu},
+    )
     assert list(scenario.load) == ["users"]
     assert list(scenario.services["front"].routes) == [
         "/one",
@@ -168,5 +171,5 @@ def test_latency_through_proxy_includes_backend_time(tmp_path: Path) -> None:
     ]
     users = netsim.run(scenario, runs=1, advice="none").to_dict()["workloads"]["users"]
     assert set(users["routes"]) == {"/one", "/two"}
-    # The round trip to the clients takes 40 ms, and each backend needs 10 ms.
+    # The handshake and the request take a round trip of 20 ms each, and a backend needs 10 ms.
     assert users["latency_s"]["mean"]["value"] > 0.04 + 0.01

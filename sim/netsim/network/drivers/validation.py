@@ -245,5 +245,5 @@ def _check_parent_interfaces(collector: ProblemCollector) -> None:
                 path,
                 "PARENT_CLASH",
                 f'cannot share {network.parent} with the {other.driver} network "{other_name}"',
-                f"use a different parent, such as {nic} with an unused VLAN ID",
+                f"use a different parent, such as {nic}.N, where N is an unused VLAN ID",
             )

@@ -103,6 +103,7 @@ def build_axis(unit: str, title: str = "", values: Iterable[float | None] = ()) 
     digits = (1, 2, 5) if len(exponents) <= 3 else (1, 3) if len(exponents) <= 5 else (1,)
     ticks = [float(f"{digit}e{exponent}") for exponent in exponents for digit in digits]
     labels = [format_quantity(tick, unit if unit in _TICK_FORMATS else "") for tick in ticks]
+    axis["title"] = {"text": f"{escape_label(title)} (log scale)" if title else "log scale"}
     return axis | {"type": "log", "tickvals": ticks, "ticktext": labels}
 
 

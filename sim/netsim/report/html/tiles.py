@@ -22,6 +22,8 @@ from netsim.report.presentation.failure_matrix import (
     describe_failed_requests,
     find_worst_node_failure,
     format_failure_case_name,
+    get_short_cause,
+    list_services_that_lose_data,
     name_single_points_of_failure,
 )
 from netsim.report.presentation.verdict import MIN_ERROR_RATE_IN_VERDICT
@@ -123,7 +125,8 @@ def _list_workload_tiles(result: ResultData, name: str) -> Iterator[StatTile]:
         return
     p50_s, p99_s = (workload.latency_s[percentile].value for percentile in ("p50", "p99"))
     if p99_s is not None:
-        median = f"p50 {format_duration(p50_s)}"
+        scope = f", including {name_all_events(result)}" if result.failovers else ""
+        median = f"p50 {format_duration(p50_s)}{scope}"
         yield build_tile("p99 latency", "latency.p99", format_duration(p99_s), median)
     if workload.failed or result.price is None:
         detail = f"including {name_all_events(result)}" if result.failovers else "with all nodes up"
@@ -138,7 +141,7 @@ def _build_event_tile(result: ResultData, events: EventsView) -> StatTile:
         return StatTile(worst.event, worst.result, tone=worst.tone)
     label = worst.event
     if worst.failed_requests == "0":
-        return StatTile(label, "no errors", worst.result, worst.tone)
+        return StatTile(label, "no errors", worst.other_effects or worst.result, worst.tone)
     is_bad = worst.tone == "bad"
     value = worst.result if is_bad else f"{worst.errors_for} of errors"
     detail = f"{worst.failed_requests} failed request{'' if worst.failed_requests == '1' else 's'}"
@@ -153,11 +156,13 @@ def _build_node_failure_tile(result: ResultData) -> StatTile:
             label, "not simulated", render(note) if note else "the failure matrix is off"
         )
     failed = describe_failed_requests(row)
-    detail = row.outcome.replace("_", " ") if row.outcome != "recovered" else failed
+    detail = get_short_cause(row) if row.is_ongoing else failed
+    if list_services_that_lose_data(result):
+        detail += "; local data is lost"
     case = (
         f"losing {nodes}"
         if (nodes := name_single_points_of_failure(result))
         else format_failure_case_name(row)
     )
     tone = "bad" if row.is_ongoing else "good" if row.outcome == "unaffected" else "warning"
-    return StatTile(label, describe_client_impact(row), f"{case}: {detail}", tone)
+    return StatTile(label, describe_client_impact(row), f"{case}: {detail or failed}", tone)

@@ -10,7 +10,7 @@ connections: connection limit of {{ service }} ({{ connections | number }} per r
 memory_limit: memory limit of {{ service }} ({{ limit_bytes | bytes }})
 workers: worker pool of {{ service }} ({{ workers | plural("thread") }} per replica)
 threads: >-
-  {{ "single thread" if threads == 1 else "threads" }} of {{ service }} (a replica can use only {{ threads | plural("CPU") }})
+  {{ "single thread" if threads == 1 else "threads" }} of {{ service }} ({{ threads | plural("CPU") }} per replica)
 health_check: health check of {{ service }} ({{ timeout_s | duration }} timeout)
 backlog: listen backlog of {{ service }}
 workload_pool: >-

@@ -6,7 +6,7 @@ difference: "{{ subject }} {{ new }} (with {{ old_releases }}: {{ old }})"
 no_difference: No known difference in behavior between these releases affects this scenario.
 fixed_later: >-
   With Docker {{ release }}, {{ subject }} {{ current }}.
-  From {{ "Docker " ~ fixed_in if fixed_in else "the next release" }} on, they {{ fixed }}.
+  {{ "From Docker " ~ fixed_in ~ " on" if fixed_in else "In later Docker releases" }}, they {{ fixed }}.
 
 # Known defects. The effects come from data/engine_defects.yaml.
 defect: "With Docker Engine {{ releases | listed }}, {{ effect }}."

@@ -1,5 +1,5 @@
 # The conditions of implicit thresholds.
-errors: "{{ threshold }}{{ ' outside faults and operations' if has_events }}"
+errors: "{{ threshold }}{{ ' except during faults and updates' if has_events }}"
 sustained: no growing backlog in workload "{{ workload }}"
 queue: no growing backlog in queue "{{ queue }}"
 cpu_credits: node group "{{ group }}" keeps its CPU credits

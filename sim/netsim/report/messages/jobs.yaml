@@ -8,8 +8,8 @@ risk: >-
   {{- ", and " if is_early and delay_s is not none }}
   {%- if delay_s is not none %}{{ "up to " ~ prefetch | plural("prefetched job") if is_early else "its jobs" }}
   can take {{ delay_s | duration }} to return{% endif %}.
-  {%- if program %} This assumes the defaults of {{ program }} for settings that its command,
-  variables and software_options do not show.{% endif %}
+  {%- if program %} netsim assumes the default settings of {{ program }}, except for those
+  that it finds in the input.{% endif %}
 lost: >-
   the running jobs of {{ service }} were lost, because it acknowledges jobs before it runs them
 slow_redelivery: >-

@@ -61,7 +61,7 @@ local_data: >-
   {{- ' "%s"' % source if source }}. If it moves to another
   node{{ " with " ~ label if label }}, it starts with no data.
 shared_volume: >-
-  {{ services | listed(limit=3) }} share the local volume {{ volume }}, but each node has a separate
+  {{ services | listed(limit=3) }} share the local volume "{{ volume }}", but each node has a separate
   copy of it.
 update_downtime: >-
   Updating {{ services | listed("or", limit=6) }} causes downtime, because the only replica stops

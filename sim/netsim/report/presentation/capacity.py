@@ -105,8 +105,8 @@ def describe_bottleneck(result: ResultData) -> KeyFigure | None:
         if utilization and utilization > 1:
             detail = f"{format_percent(utilization - 1, 2)} over capacity at {load}"
         name = summary.capacity.cause.message
-        if name.code == "bottleneck.together" and detail:
-            detail = f"the first one {detail}"
+        if name.code == "bottleneck.together" and utilization and utilization <= 1:
+            detail = f"up to {detail}"
         elif name.code == "bottleneck.cpu_limit" and (utilization or 0) <= 1:
             # Bursts are throttled long before the average usage reaches the limit.
             service = result.services.get(str(name.params["service"]))
@@ -173,7 +173,7 @@ def list_capacity_notes(result: ResultData) -> Iterator[str]:
         yield f"At the current load, {render(reason)}."
     if capacity is not None:
         if capacity.cause and capacity.cause.message.code == "bottleneck.together":
-            yield "These limits are reached at about the same load, so raise them together."
+            yield "These bottlenecks appear at about the same load, so you need to fix all of them."
         if capacity.factor.value and (effect := _describe_excess_load(capacity)):
             yield f"Above the max load, {effect}."
         bottleneck = capacity.cause and (capacity.cause.code, capacity.cause.where)
@@ -226,7 +226,13 @@ def list_assumptions(summary: Summary) -> Iterator[AssumptionRow]:
     yield from map(_describe_assumption, summary.assumptions)
     if any(each.name == EXTERNAL_PROXY_SERVICE_NAME for each in summary.assumptions):
         name = EXTERNAL_PROXY_SERVICE_NAME
-        yield AssumptionRow("Reverse proxy", name, "", f"services.{name}", is_prominent=True)
+        yield AssumptionRow(
+            name,
+            "a proxy",
+            "(added by netsim in front of the stack)",
+            f"services.{name}",
+            is_prominent=True,
+        )
 
 
 def _describe_assumption(assumed: AssumedInput) -> AssumptionRow:
@@ -259,14 +265,16 @@ def describe_next_step(summary: Summary) -> str:
     for assumed in summary.assumptions[:1]:
         if assumed.at_low_per_s and assumed.at_high_per_s:
             low, high = sorted((assumed.at_low_per_s, assumed.at_high_per_s))
-            effect = f"Depending on this value, the max load is {format_rps_range(low, high, 2)}."
+            effect = f"This input alone puts the max load at {format_rps_range(low, high, 2)}."
             is_extrapolated = any(note.code == "summary.extrapolated" for note in summary.notes)
             if is_extrapolated and assumed.kind == "cpu_time":
-                return f"Measure {assumed.name}'s CPU time at a higher load. {effect}"
+                return (
+                    f"Measure the CPU time of the {assumed.name} service at a higher load. {effect}"
+                )
             if assumed.kind == "cpu_time":
                 return (
-                    f"Measure {assumed.name}'s CPU time per request (`netsim import --live`). "
-                    f"{effect}"
+                    f"Measure the CPU time per request of the {assumed.name} service "
+                    f"(`netsim import --live`). {effect}"
                 )
             return f"Set the real number of CPUs per node. {effect}"
     return ""

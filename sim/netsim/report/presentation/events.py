@@ -21,7 +21,7 @@ ONGOING_ERRORS_END_OF_RUN_MARGIN_S = 1.0
 # The wording and tone of each outcome, the worst first.
 TEXT_AND_TONE_BY_RECOVERY_STATE: dict[RecoveryState | None, tuple[str, Tone]] = {
     "not_recovered": ("did not recover", "bad"),
-    "degraded": ("degraded at the end", "warning"),
+    "degraded": ("no full recovery", "warning"),
     None: ("still recovering at the end", "warning"),
     "recovered": ("recovered", "good"),
 }
@@ -77,6 +77,8 @@ def _describe_recovery(
     is_last = recovered_s and replaced_s and recovered_s - replaced_s <= _MAX_CONVERGENCE_DELAY_S
     if outcome == "recovered" and is_last:
         return f"all tasks running after {format_seconds(recovered_s)}"
+    if outcome == "recovered" and recovered_s is not None:
+        return f"swarm back to normal after {format_seconds(recovered_s)}"
     return format_recovery_outcome(outcome, recovered_s)
 
 
@@ -168,4 +170,5 @@ def _describe_event(result: ResultData, event: FailoverMetrics) -> EventRow:
         f"{event.failed_requests:,.0f}" if result.workload_metrics else MISSING_VALUE_TEXT,
         f"After {format_event(event)}, {render(event.cause.message)}." if event.cause else "",
         TEXT_AND_TONE_BY_RECOVERY_STATE[event.outcome][1],
+        describe_job_and_session_effects(event),
     )

@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
-
 from netsim.core.formatting import (
     format_count,
     format_number,
@@ -37,7 +35,7 @@ _TONE_BY_OUTCOME: dict[MatrixOutcome, Tone] = {
 # A few words for a table cell, by cause code. Other codes read well enough as they are.
 _SHORT_TEXT_BY_CAUSE_CODE = {
     "undetected_node": "detection delay",
-    "dead_connection": "calls hang",
+    "dead_connection": "stale connections",
     "no_majority": "no quorum",
     "no_suitable_node": "no suitable node",
     "no_room": "no room for tasks",
@@ -181,7 +179,11 @@ def describe_failure_matrix(result: ResultData) -> FailureMatrixView:
         for index, row in enumerate(summary.failure_matrix)
         if row in distinct or index in addressed
     ]
-    notes = list(_list_data_losses(result))
+    notes = []
+    if names := join_with_conjunction(list_services_that_lose_data(result)):
+        notes.append(
+            f"Data loss: after a node failure, the new tasks of {names} start with no data."
+        )
     if any(row.equivalent for row in rows):
         notes.append(
             "Nodes with the same role and tasks give the same result, so only one is listed."
@@ -215,12 +217,18 @@ def _label_row(row: FailureImpact) -> str:
     if row.kind == "update":
         return f"update {row.target}"
     if row.target == LEADER_TARGET:
-        return f"lose the leader {row.equivalent[0]}"
+        return f"lose {row.equivalent[0]} while leader"
     if not row.services:
         return f"lose {row.target}"
     named = f"lose {row.target} ({', '.join(row.services)})"
     counted = f"lose {row.target} ({format_count(len(row.services), 'service')})"
     return named if len(named) <= max(MAX_LABEL_LENGTH, len(counted)) else counted
+
+
+def get_short_cause(row: FailureImpact) -> str:
+    """Return the cause of a failure's impact in a few words, or "" if it had no impact."""
+    code = row.cause.code if row.cause else ""
+    return _SHORT_TEXT_BY_CAUSE_CODE.get(code, code.replace("_", " "))
 
 
 def _describe_row(row: FailureImpact) -> FailureMatrixRow:
@@ -233,9 +241,7 @@ def _describe_row(row: FailureImpact) -> FailureMatrixRow:
         errors_for=_format_impact_with_interval(row, row.errors_for_s, " s"),
         failed_requests=_format_impact_with_interval(row, row.failed_requests, ""),
         result=row.outcome.replace("_", " "),
-        short_cause=_SHORT_TEXT_BY_CAUSE_CODE.get(cause.code, cause.code.replace("_", " "))
-        if cause
-        else "",
+        short_cause=get_short_cause(row),
         cause=to_sentence(f"after {format_failure_case_name(row)}, {render(cause.message)}")
         if cause
         else "",
@@ -264,8 +270,8 @@ def _format_impact_with_interval(row: FailureImpact, estimate: SampledEstimate, 
     return f"{value}{unit} ({low}-{high})" if estimate.value else f"0{unit}"
 
 
-def _list_data_losses(result: ResultData) -> Iterator[str]:
-    """Yield a warning that names the services that lose their data in a simulated failure.
+def list_services_that_lose_data(result: ResultData) -> list[str]:
+    """Return the names of the services that lose their data in a simulated failure.
 
     These services store data on their node's disk, so a replacement task starts without it.
     """
@@ -280,6 +286,4 @@ def _list_data_losses(result: ResultData) -> Iterator[str]:
         for name in row.services
         if name in has_local_data and row.outcome != "not_recovered"
     }
-    if emptied:
-        names = join_with_conjunction(list(emptied))
-        yield f"Data loss: after a node failure, the new tasks of {names} start with no data."
+    return list(emptied)

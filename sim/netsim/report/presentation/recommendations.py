@@ -26,7 +26,7 @@ MIN_REPORTED_P99_SLOWDOWN_FACTOR = 1.5
 # The effects on jobs and sessions: the section of `Performance`, its field, a caption and a format.
 _JOB_AND_SESSION_EFFECT_FORMATS: tuple[tuple[str, str, str, Callable[[float], str]], ...] = (
     ("jobs", "lost", "Jobs lost", format_number),
-    ("jobs", "longest_redelivery_s", "Longest redelivery", format_duration),
+    ("jobs", "longest_redelivery_s", "Delay until interrupted jobs run again", format_duration),
     ("sessions", "still_disconnected", "Sessions that stay disconnected", format_number),
     ("sessions", "mean_disconnected_s", "Mean time disconnected", format_duration),
     ("sessions", "peak_reconnects_per_s", "Peak reconnects per second", format_number),

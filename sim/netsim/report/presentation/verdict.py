@@ -14,7 +14,11 @@ from netsim.core.formatting import (
     format_signed_percent,
 )
 from netsim.report.messages import render
-from netsim.report.presentation.events import format_event, name_all_events
+from netsim.report.presentation.events import (
+    describe_job_and_session_effects,
+    format_event,
+    name_all_events,
+)
 from netsim.report.presentation.failure_matrix import describe_worst_case
 from netsim.report.presentation.view import Verdict
 from netsim.results.result import ResultData
@@ -41,13 +45,13 @@ _MEANING_BY_FAILOVER_METRIC = {
 
 
 def explain_failover_metric(threshold: ThresholdResult) -> str:
-    """Explain a threshold's `failover.*` metric, such as "time until a new leader is elected".
+    """Return a sentence that explains a threshold's `failover.*` metric.
 
     Return an empty string for any other metric.
     """
     group, *names = threshold.metric.split(".")
     meaning = _MEANING_BY_FAILOVER_METRIC.get(names[0]) if group == "failover" and names else None
-    return f"time until {meaning}" if meaning else ""
+    return f"failover.{names[0]} is the time until {meaning}." if meaning else ""
 
 
 def format_threshold(threshold: ThresholdResult) -> str:
@@ -161,7 +165,9 @@ def _iter_run_problem_sentences(result: ResultData) -> Iterator[str]:
         of_workload = f' of "{worst}"' if len(rates) > 1 else ""
         metrics = [threshold.metric for threshold in result.thresholds if not threshold.implicit]
         is_unchecked = not any(metric.endswith(_ERROR_METRIC_SUFFIXES) for metric in metrics)
-        caveat = f" in the run with {name_all_events(result)}" if result.failovers else ""
+        caveat = (
+            ", which the thresholds allow" if result.thresholds and result.status == "pass" else ""
+        )
         if is_unchecked and result.thresholds and result.failovers and result.status == "pass":
             caveat = f", but errors during {name_all_events(result)} do not count"
         yield f"{format_percent(rates[worst])} of requests{of_workload} failed{caveat}."
@@ -171,4 +177,5 @@ def _iter_run_problem_sentences(result: ResultData) -> Iterator[str]:
         yield "The load is not sustained."
     for event in result.failovers:
         if event.outcome == "degraded":
-            yield f"The swarm is degraded after {format_event(event)}."
+            effects = describe_job_and_session_effects(event)
+            yield f"After {format_event(event)}: {effects or 'no full recovery'}."

@@ -56,6 +56,7 @@ class EventRow(NamedTuple):
         failed_requests: The number of failed requests per run.
         cause: A sentence that explains the result, or an empty string.
         tone: How to color the result.
+        other_effects: The effect on jobs and sessions, or an empty string.
     """
 
     event: str
@@ -64,6 +65,7 @@ class EventRow(NamedTuple):
     failed_requests: str
     cause: str
     tone: Tone
+    other_effects: str = ""
 
 
 class EventsView(NamedTuple):

@@ -107,6 +107,7 @@ def build_sections(result: ResultData, view: RunView, *, verbose: bool) -> list[
     thresholds = view.thresholds
     if limit and len(thresholds) > limit:
         thresholds = sorted(thresholds, key=lambda row: row.status)  # FAIL comes first.
+    meanings = dict.fromkeys(row.label for row in thresholds[:limit] if row.label)
     sections = [
         TextSection(
             "Assumptions",
@@ -120,7 +121,7 @@ def build_sections(result: ResultData, view: RunView, *, verbose: bool) -> list[
         TextSection(
             "Thresholds",
             view.threshold_scope,
-            _truncate_table((), [row[:3] for row in thresholds], limit),
+            [*_truncate_table((), [row[:3] for row in thresholds], limit), *meanings],
         ),
         TextSection(
             "Capacity",

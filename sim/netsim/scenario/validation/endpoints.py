@@ -95,8 +95,8 @@ def _check_autoscale(
         help = 'add a workload under "load", or remove "autoscale"'
         collector.report(path, "UNSUPPORTED", text, help)
     if rule.min > rule.max:
-        expected = f'at most "max", which is {rule.max}'
-        collector.report_mismatch((*path, "min"), "BAD_VALUE", expected, rule.min)
+        text = f'"min" ({rule.min}) must not exceed "max" ({rule.max})'
+        collector.report((*path, "min"), "BAD_VALUE", text, 'lower "min" or raise "max"')
     elif not rule.min <= service.replicas <= rule.max:
         text = f'"replicas" is {service.replicas}, which is outside the range of "autoscale"'
         help = f'set "replicas" to a value from {rule.min} to {rule.max}'

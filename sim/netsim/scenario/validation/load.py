@@ -187,7 +187,7 @@ def _check_port_is_published(
         help = f'add ports: ["{port or 8080}:80"] to {target}'
         collector.report(path, "NOT_PUBLISHED", f"{target} publishes no port", help)
     elif not port:
-        text = "traffic from outside needs a published port in the target"
+        text = 'traffic from outside needs a port number in "to"'
         collector.report(path, "NOT_PUBLISHED", text, f"write {target}:{published[0]}")
     elif int(port) not in published:
         help = f"use port {join_with_conjunction(dict.fromkeys(published), 'or')}"

@@ -45,8 +45,8 @@ def _check_address_pool(collector: ProblemCollector) -> None:
         collector.report(
             ("swarm", "default_addr_pool"),
             "SUBNET_SMALL",
-            f"the pool has room for {format_count(available, f'/{prefix} subnet')}, but the "
-            f"overlay networks, including ingress, need {needed}",
+            f"the overlay networks, including ingress, need {format_count(needed, 'subnet')} of "
+            f"size /{prefix}, but the pool has room for {available}",
             "use a larger pool or raise default_addr_pool_mask_length",
         )
 
