@@ -17,8 +17,8 @@ from netsim.core.time_units import PS_PER_S
 from netsim.network.build import build_model
 from netsim.results.records.run_record import RunRecord
 from netsim.scenario.schema.load import ArrivalRate
-from netsim.simulation.dataplane.random_streams import make_interarrival_sampler
 from tests.helpers import load_scenario_text, simulate_data_plane
+from tests.interarrival import make_interarrival_sampler
 
 SEED = 1
 RUNS = 20

@@ -14,8 +14,8 @@ from netsim.simulation.dataplane.arrival_process import (
     PiecewiseLinearRate,
     invert_rate_integral,
 )
-from netsim.simulation.dataplane.random_streams import make_interarrival_sampler
 from tests.helpers import SECOND_PS
+from tests.interarrival import make_interarrival_sampler
 
 
 def iter_arrival_times_ps(

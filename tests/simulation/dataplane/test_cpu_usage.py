@@ -6,9 +6,10 @@ from pathlib import Path
 
 import pytest
 
+from netsim.core.arrays import Int64Array
 from netsim.network.build import build_model
 from netsim.simulation.dataplane.commands import CommandKind, DataPlaneCommand
-from netsim.simulation.dataplane.engine import DataPlane, LinkOrCpuSampleArray
+from netsim.simulation.dataplane.engine import DataPlane
 from netsim.simulation.dataplane.setup.topology import Topology
 from tests.helpers import SECOND_PS, load_scenario_text
 from tests.simulation.dataplane.late_tasks import create_task_like
@@ -43,7 +44,7 @@ BUSY_PS, BACKGROUND_PS, DOCKERD_PS, RUNNABLE = range(4)
 
 def sample_cpu_at(
     text: str, folder: Path, *at_ms: int, with_dockerd: bool = False
-) -> list[LinkOrCpuSampleArray]:
+) -> list[Int64Array]:
     """Run the scenario and return a CPU usage sample for each of the given times."""
     scenario = load_scenario_text(text, folder)
     plane = DataPlane(Topology(scenario, build_model(scenario), 1, 0))

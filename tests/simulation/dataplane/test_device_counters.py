@@ -7,6 +7,7 @@ overlay's MTU of 1450, a packet carries 1398 bytes, so a response of 5000 bytes 
 from __future__ import annotations
 
 from collections.abc import Mapping
+from dataclasses import replace
 from pathlib import Path
 
 import numpy as np
@@ -14,7 +15,7 @@ import pytest
 
 from netsim.network.devices import Host
 from netsim.simulation.dataplane.commands import CommandKind, DataPlaneCommand
-from netsim.simulation.dataplane.device_counters import attach_hosts, attach_switch
+from netsim.simulation.dataplane.device_counters import DataPlaneCounters, attach_hosts
 from netsim.simulation.dataplane.engine import DataPlane
 from tests.helpers import SECOND_PS
 from tests.simulation.dataplane.planes import build_plane, run_to_completion
@@ -76,7 +77,8 @@ def test_requests_to_a_vip_are_counted_on_each_device(tmp_path: Path) -> None:
     assert (client.nic.tx_packets, client.nic.rx_packets) == (COUNT, 4 * COUNT)
     assert client.nic.tx_bytes == server.nic.rx_bytes == COUNT * (REQUEST_IP_BYTES + 88)
     assert client.nic.rx_bytes == server.nic.tx_bytes == COUNT * (RESPONSE_IP_BYTES + 4 * 88)
-    assert attach_switch(plane).read_port("switch/m-2")[:3] == (COUNT, client.nic.tx_bytes, 0)
+    switch = replace(plane.topology.model.switch, source=DataPlaneCounters(plane))
+    assert switch.read_port("switch/m-2")[:3] == (COUNT, client.nic.tx_bytes, 0)
     ip_traffic = 5 * COUNT, COUNT * (REQUEST_IP_BYTES + RESPONSE_IP_BYTES)
     assert (server.bridges["net"].packets, server.bridges["net"].bytes) == ip_traffic
     assert (client.ipvs.packets, client.ipvs.bytes) == ip_traffic

@@ -54,6 +54,12 @@ class EstimateArray:
         low, high = np.clip(self.low, minimum, maximum), np.clip(self.high, minimum, maximum)
         return EstimateArray(self.value, low, high, self.reason)
 
+    def set_intervals(self, columns: Int64Array, half_widths: Float64Array) -> None:
+        """Give the values at the indices in `columns` confidence intervals of these half-widths."""
+        self.low[columns] = self.value[columns] - half_widths
+        self.high[columns] = self.value[columns] + half_widths
+        self.reason[columns] = MISSING_ESTIMATE_REASONS.index(None)
+
     def __getitem__(self, index: int) -> Estimate:
         value, low, high = self.value.item(index), self.low.item(index), self.high.item(index)
         return Estimate(
@@ -83,9 +89,9 @@ def make_unknown_estimates(count: int, reason: Message | None = None) -> Estimat
 
     `reason` is the explanation of why they are missing.
     """
-    missing = np.full(count, np.nan)
+    value, low, high = np.full((3, count), np.nan)
     return EstimateArray(
-        missing, missing, missing, np.full(count, MISSING_ESTIMATE_REASONS.index(reason), np.int8)
+        value, low, high, np.full(count, MISSING_ESTIMATE_REASONS.index(reason), np.int8)
     )
 
 
@@ -114,15 +120,12 @@ def estimate_column_means(samples: Float64Array) -> EstimateArray:
     for count in sorted({*counts[counts > 0].tolist()}):
         columns = np.flatnonzero(counts == count)
         rows = samples[:, columns].T[known[:, columns].T].reshape(len(columns), count).T
-        mean = _sum_columns_compensated(rows) / count
-        half_width = (
-            None
-            if count == 1
-            else _compute_ci_half_widths(_sum_squared_deviations(rows, mean), count)
-        )
-        estimates = _replace_column_estimates(
-            estimates, columns, mean, half_width, REASON_SINGLE_RUN
-        )
+        estimates.value[columns] = _sum_columns_compensated(rows) / count
+        if count == 1:
+            estimates.reason[columns] = MISSING_ESTIMATE_REASONS.index(REASON_SINGLE_RUN)
+        else:
+            squares = _sum_squared_deviations(rows, estimates.value[columns])
+            estimates.set_intervals(columns, _compute_ci_half_widths(squares, count))
     return estimates
 
 
@@ -150,39 +153,11 @@ def estimate_columns_by_batch_means(values: Float64Array, batches: Float64Array)
         squares = _sum_squared_deviations(rows, _sum_columns_compensated(rows) / len(rows))
         steps = _sum_columns_compensated(np.diff(rows, axis=0) ** 2)
         dependent = steps < squares * von_neumann_critical_ratio(len(rows))
-        independent = columns[~dependent]
-        estimates = _replace_column_estimates(
-            estimates,
-            independent,
-            values[independent],
-            _compute_ci_half_widths(squares[~dependent], len(rows)),
-            None,
+        estimates.set_intervals(
+            columns[~dependent], _compute_ci_half_widths(squares[~dependent], len(rows))
         )
         columns, rows = columns[dependent], rows[:, dependent]
     return estimates
-
-
-def _replace_column_estimates(
-    estimates: EstimateArray,
-    columns: Int64Array,
-    mean: Float64Array,
-    half_width: Float64Array | None,
-    reason: Message | None,
-) -> EstimateArray:
-    """Return a copy of `estimates` with new means and intervals at the indices in `columns`.
-
-    Each new interval is `mean` plus or minus `half_width`. If `half_width` is None, no bounds are
-    set, and `reason` is stored as the explanation.
-    """
-    value, reasons = estimates.value.copy(), estimates.reason.copy()
-    low, high = estimates.low.copy(), estimates.high.copy()
-    value[columns], reasons[columns] = (
-        mean,
-        MISSING_ESTIMATE_REASONS.index(reason if half_width is None else None),
-    )
-    if half_width is not None:
-        low[columns], high[columns] = mean - half_width, mean + half_width
-    return EstimateArray(value, low, high, reasons)
 
 
 def _sum_squared_deviations(rows: Float64Array, mean: Float64Array) -> Float64Array:

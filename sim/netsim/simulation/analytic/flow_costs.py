@@ -145,9 +145,7 @@ class FlowCostCalculator:
 
         The keys of `usage_s` have the form "worker-1/cpu".
         """
-        for machine in dict.fromkeys(
-            (node, self._world.resources.cpus_by_node[node].cores[0].node)
-        ):
+        for machine in dict.fromkeys((node, self._world.resources.cores_by_node[node][0].node)):
             usage_s[f"{machine}/cpu"] += cpu_ps / PS_PER_S
 
     def _add_route_costs(
@@ -220,13 +218,16 @@ class FlowCostCalculator:
         `flow_hash` selects the core. `utilization` has each core's busy fraction, by name.
         """
         stations = self._world.resources
-        rings, queues = stations.rings_by_node[hop.node], stations.rx_queue_counts[hop.node]
+        rings, queues = (
+            stations.rings_by_node[hop.node],
+            self._world.model.nodes[hop.node].rx_queues,
+        )
         ring_index = (
             queues + select_rps_core(flow_hash, len(rings) - queues)
             if hop.rps_mode
             else flow_hash % queues
         )
-        core, cores = rings[ring_index].core_index, stations.cpus_by_node[hop.node].cores
+        core, cores = rings[ring_index].core_index, stations.cores_by_node[hop.node]
         rx_cores = {ring.core_index for ring in rings}
         other_load = sum(utilization.get(cores[k].name, 0.0) for k in rx_cores if k != core)
         entries, buckets = self._world.flow_tables.get_conntrack_entry_and_bucket_counts(hop.node)

@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from netsim.core.jit.records import NULL_ROW_INDEX
+from netsim.network.linux.cpu_speed import MILLION
 from netsim.network.traffic import TrafficKind, encode_drop_rules_as_node_masks
 from netsim.simulation.dataplane import tables
 from netsim.simulation.dataplane.command_registry import register_handler
@@ -14,7 +15,6 @@ from netsim.simulation.dataplane.handlers import cpu, lazy_units, message_queues
 from netsim.simulation.dataplane.handlers.opcodes import ServerSocketState
 from netsim.simulation.dataplane.keys import RandomKeyPurpose, derive_key, hash_name
 from netsim.simulation.dataplane.link_state import (
-    MILLION,
     decode_bond_cable_mask,
     validate_cpu_steal,
 )
@@ -251,8 +251,7 @@ def _run_dockerd_work(plane: DataPlane, command: DataPlaneCommand) -> None:
     if node not in plane.link_conditions.down_nodes:
         plane.dockerd_job_count += 1
         key = derive_key(hash_name(node), RandomKeyPurpose.DOCKERD, plane.dockerd_job_count)
-        plane.memory.reserve_event_and_thread_rows()
-        plane.memory.call(
+        plane.memory.call_after_reserving_rows(
             handlers.start_dockerd_work, plane.memory.builder.node_ids[node], key, command.value
         )
 

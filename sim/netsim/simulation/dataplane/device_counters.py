@@ -4,14 +4,13 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Iterator, Mapping
-from dataclasses import replace
 from itertools import pairwise
 
 import numpy as np
 
 from netsim.core.jit.records import NULL_ROW_INDEX, view_table_rows_as_numpy
 from netsim.core.time_units import PS_PER_S
-from netsim.network.devices import Host, Switch
+from netsim.network.devices import Host
 from netsim.network.devices.counters import CpuCounters, LinkCounters, Traffic
 from netsim.network.linux.conntrack.layout import (
     ConntrackNode,
@@ -34,11 +33,6 @@ def attach_hosts(plane: DataPlane) -> Mapping[str, Host]:
     The keys are node names, and hostnames work too. The counters follow the running simulation.
     """
     return _Hosts(plane)
-
-
-def attach_switch(plane: DataPlane) -> Switch:
-    """Return the network switch, with port counters that follow the running simulation."""
-    return replace(plane.topology.model.switch, source=DataPlaneCounters(plane))
 
 
 class _Hosts(Mapping[str, Host]):
@@ -109,21 +103,14 @@ class DataPlaneCounters:
         link = run.links[self._memory.builder.link_ids[resource]]
         row = run.resources[link.resource_counters_id]
         packets, size_bytes = row.sent_packet_count, row.sent_bytes
+        newest = link.busy_until_ps, link.newest_skb_bytes, link.newest_skb_packet_count
+        queued = [*self._memory.list_queue_entries(link.older_queued_skbs.head), newest]
         # The row counts an skb when it is queued. Each one starts when its predecessor has left.
-        for (start_ps, _, _), (_, skb_bytes, skb_packets) in pairwise(self._iter_queued_skbs(link)):
+        for (start_ps, _, _), (_, skb_bytes, skb_packets) in pairwise(queued):
             if start_ps > run.now_ps and 0 <= start_ps < run.duration_ps:
                 packets, size_bytes = packets - skb_packets, size_bytes - skb_bytes
         delay_s = max(0, link.busy_until_ps - run.now_ps) / PS_PER_S
         return LinkCounters(packets, size_bytes, row.drop_count_after_warmup, delay_s)
-
-    def _iter_queued_skbs(self, link: tables.LinkTransmitQueue) -> Iterator[tuple[int, int, int]]:
-        """Yield the departure time, bytes and packets of each skb in a link's queue."""
-        entry_id = link.older_queued_skbs.head
-        while entry_id != NULL_ROW_INDEX:
-            entry = self._memory.run.queue_entries[entry_id]
-            yield entry.first, entry.second, entry.third
-            entry_id = entry.next_id
-        yield link.busy_until_ps, link.newest_skb_bytes, link.newest_skb_packet_count
 
     def read_receive_drops(self, node: str) -> int:
         """Return the number of packet buffers that a node has dropped on receiving them."""
@@ -137,9 +124,8 @@ class DataPlaneCounters:
         cores = [get_core(run, node_id, index) for index in range(run.nodes[node_id].core_count)]
         elapsed_ps = min(max(0, run.now_ps), run.duration_ps)
         busy_ps = sum(run.resources[core.resource_counters_id].busy_ps for core in cores)
-        if (
-            run.now_ps < run.duration_ps
-        ):  # From then on, `update_utilization_counters_to_now` may have added this.
+        # After the end, `update_utilization_counters_to_now` may have added the work in progress.
+        if run.now_ps < run.duration_ps:
             busy_ps += sum(
                 min(elapsed_ps, compute_cpu_time_since_dispatch_ps(run, core)) for core in cores
             )

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
 from heapq import heappop, heappush
+from itertools import count
 from typing import NamedTuple
 from weakref import proxy
 
@@ -41,8 +42,6 @@ REQUEST_DRAIN_STEP_PS = PS_PER_S // 10
 
 #: Receives the simulation time in picoseconds, and returns True to stop the run.
 StopCallback = Callable[[int], bool]
-#: Measurements with one row for each link or machine.
-LinkOrCpuSampleArray = npt.NDArray[np.int64]
 
 
 class Notification(NamedTuple):
@@ -90,7 +89,7 @@ class DataPlane:
         #: that the node lacks. The node "" has `CLIENT_ENDPOINT` while the container is detached.
         self.missing_endpoint_state: dict[tuple[str, str, str], int] = {}
         self._pending_commands: list[tuple[int, int, DataPlaneCommand]] = []
-        self._command_count = 0
+        self._command_numbers = count()
         self._has_sessions = bool(topology.scenario.sessions)
         core_counts = list(map(len, topology.resources.cores_by_machine.values()))
         self._first_core_by_machine = np.cumsum([0, *core_counts[:-1]])
@@ -157,8 +156,9 @@ class DataPlane:
             if command.at_ps <= self.now_ps:
                 self._run_command(command)
             else:
-                self._command_count += 1
-                heappush(self._pending_commands, (command.at_ps, self._command_count, command))
+                heappush(
+                    self._pending_commands, (command.at_ps, next(self._command_numbers), command)
+                )
 
     def _run_command(self, command: DataPlaneCommand) -> None:
         COMMAND_HANDLERS[command.kind](self, command)

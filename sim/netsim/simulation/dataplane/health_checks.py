@@ -22,14 +22,10 @@ def start_health_checks(memory: DataPlaneMemory, task: str, *, has_random_phase:
     The first check runs after one interval, or at a random time within that interval if
     `has_random_phase` is True.
     """
-    if not memory.run.health_check_handler_address:
-        address = memory.compile_lazy_handler_and_get_address(
-            lazy_units.dispatch_health_check_event
-        )
-        memory.run.health_check_handler_address = address
-    memory.reserve_event_and_thread_rows()
+    unit = lazy_units.dispatch_health_check_event
+    memory.run.health_check_handler_address = memory.compile_lazy_handler_and_get_address(unit)
     check_id = memory.builder.health_check_ids[task]
-    memory.call(schedule_first_health_check, check_id, int(has_random_phase))
+    memory.call_after_reserving_rows(schedule_first_health_check, check_id, int(has_random_phase))
 
 
 @register_handler(CommandKind.HEALTH_CHECKS_STARTED)

@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
+from netsim.network.linux.cpu_speed import MILLION
 from netsim.network.path.blockages import list_permanent_drop_rules
 from netsim.simulation.dataplane.commands import DataPlaneCommand, LinkState
 from netsim.simulation.dataplane.setup.topology import Topology
 
-MILLION = 1_000_000
 _HEALTHY_LINK = LinkState()
 
 

@@ -415,10 +415,11 @@ class DataPlaneMemory:
 
     def deliver_queued_messages(self) -> None:
         """Deliver the waiting messages of all message queues after a consumer has started."""
-        while self.run.message_queue_handler_address and self.call(
-            message_queues.deliver_pending_messages, MESSAGE_DELIVERY_BATCH_SIZE
-        ):
-            self.reserve_event_and_thread_rows()
+        has_more = self.run.message_queue_handler_address != 0
+        while has_more:
+            has_more = self.call_after_reserving_rows(
+                message_queues.deliver_pending_messages, MESSAGE_DELIVERY_BATCH_SIZE
+            )
 
     def copy_builder_changes_to_tables(self) -> None:
         """Copy the rows that `TableBuilder` has added or changed into the simulation's tables."""
@@ -588,10 +589,7 @@ class DataPlaneMemory:
 
         A change of a link's or a CPU's speed may have to queue every pending event again.
         """
-        events = self.run.events
-        if events.left < events.rows - events.left + self.reserve_rows:
-            self.row_capacity_by_table["events"] *= 2
-            self._resize_tables()
+        self.reserve_events_and_queue_entries(self.run.events.rows - self.run.events.left)
 
     def update_external_array_addresses(self) -> None:
         """Tell compiled code the current memory addresses of the arrays outside the main array.
@@ -608,17 +606,16 @@ class DataPlaneMemory:
         for server in self.topology.servers.values():
             if server.work.background_threads:
                 self.start_background_threads(server.name)
-        for number, name in enumerate(sorted(self.topology.scenario.load)):
-            load = self.topology.scenario.load[name]
+        for number, (_, load) in enumerate(sorted(self.topology.scenario.load.items())):
             if load.rate is not None:
                 self.call(schedule_request_arrival, number, 0)
             else:
                 for user in range(load.users or 0):
-                    self.reserve_event_and_thread_rows()
-                    self.call(schedule_closed_loop_user_request, number, user, 0, 0)
+                    self.call_after_reserving_rows(
+                        schedule_closed_loop_user_request, number, user, 0, 0
+                    )
                 for flow in range(load.flows if load.bulk is not None else 0):
-                    self.reserve_event_and_thread_rows()
-                    self.call(schedule_bulk_flow, number, flow, load.start)
+                    self.call_after_reserving_rows(schedule_bulk_flow, number, flow, load.start)
 
     def start_background_threads(self, task: str) -> None:
         """Start the background threads of a task whose process has just started."""
@@ -626,13 +623,15 @@ class DataPlaneMemory:
         for _ in range(
             server.work.background_threads if self.run.now_ps < self.run.duration_ps else 0
         ):
-            self.reserve_event_and_thread_rows()
-            self.call(changes.start_background_cpu_load_thread, self.builder.server_ids[task])
+            self.call_after_reserving_rows(
+                changes.start_background_cpu_load_thread, self.builder.server_ids[task]
+            )
 
-    def reserve_event_and_thread_rows(self) -> None:
-        """Enlarge the tables of events and threads so that the next handler has enough room."""
+    def call_after_reserving_rows(self, handler: Any, *args: Any) -> Any:
+        """Call a handler that adds events or threads, after making room for them."""
         while min(self.run.events.left, self.run.threads.left) < self.reserve_rows:
             self.grow_tables()
+        return self.call(handler, *args)
 
     def flush_finished_requests(self) -> None:
         """Add the buffered finished requests to the run's statistics, and empty the buffer."""

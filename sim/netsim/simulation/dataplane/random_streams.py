@@ -13,15 +13,11 @@ import hashlib
 import math
 from collections.abc import Callable
 from enum import IntEnum
-from typing import TYPE_CHECKING
 
 import numpy as np
 
 from netsim.core.jit.compiled import entry_point, wraps_at_64_bits
 from netsim.core.jit.splitmix import mix64
-
-if TYPE_CHECKING:
-    from netsim.scenario.schema.load import ArrivalRate
 
 #: The resolution of uniform draws. Probabilities in tables are integer multiples of its inverse.
 PROBABILITY_FIXED_POINT_SCALE = 1 << 52
@@ -100,16 +96,3 @@ INTERARRIVAL_DISTRIBUTIONS = {
     "constant": DistributionKind.CONSTANT,
     "lognormal": DistributionKind.LOGNORMAL,
 }
-
-
-def make_interarrival_sampler(
-    arrivals: ArrivalRate, seed: int, replication: int, workload: str
-) -> Callable[[int], float]:
-    """Return a function that draws the time between a workload's consecutive requests.
-
-    The function takes a request's index and returns the gap before that request. Gaps are
-    normalized to a mean of 1, so the caller must scale them by the arrival rate.
-    """
-    key = make_random_stream_key(seed, replication, workload, "arrivals")
-    kind = INTERARRIVAL_DISTRIBUTIONS[arrivals.kind]
-    return lambda index: sample_distribution(int(kind), 1.0, arrivals.cv, 0.0, 0.0, key, index)

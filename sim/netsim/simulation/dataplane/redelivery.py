@@ -10,6 +10,7 @@ from __future__ import annotations
 import math
 from collections.abc import Iterable, Iterator, Sized
 from dataclasses import dataclass, field
+from itertools import chain
 from typing import TYPE_CHECKING, Any
 
 from netsim.core.jit.records import NULL_ROW_INDEX
@@ -140,9 +141,8 @@ class Redelivery:
         ]
 
     def _iter_broker_to_consumer_clients(self) -> Iterator[SimulatedClient]:
-        """Yield every connection pool over which a broker delivers messages to a consumer."""
-        for clients in self._topology.deliveries.values():
-            yield from clients
+        """Return every connection pool over which a broker delivers messages to a consumer."""
+        return chain.from_iterable(self._topology.deliveries.values())
 
     def _get_id(self, client: SimulatedClient) -> int:
         return self._memory.builder.client_ids[client]

@@ -140,16 +140,6 @@ class RequestAggregator:
             self.outage,
         )
 
-    def scale_counts(self, factor: int) -> None:
-        """Multiply all request counts and sums recorded so far by `factor`."""
-        for counts in (self.outcomes, self.finished, self.histogram, self.breakdowns, self.outage):
-            counts *= factor
-        seconds, picoseconds = self.latency[:, :, 0], self.latency[:, :, 1]
-        seconds *= factor
-        picoseconds *= factor
-        seconds += picoseconds // PS_PER_S
-        picoseconds %= PS_PER_S
-
     def build_records(
         self,
         completed: Sequence[int],

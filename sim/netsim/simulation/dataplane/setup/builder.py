@@ -148,13 +148,11 @@ class TableBuilder:
         add_nodes(self)
         self._add_servers(list(topology.servers.values()))
         for stream in streams:
-            route, key = self.route_tables.add_route(stream.route), hash_name(stream.name)
-            size = stream.payload_bytes
             self.packet_streams.add(
-                route_id=route,
-                payload_bytes=size,
+                route_id=self.route_tables.add_route(stream.route),
+                payload_bytes=stream.payload_bytes,
                 gap_ps=stream.gap_ps,
-                entity_key=key,
+                entity_key=hash_name(stream.name),
                 end_ps=stream.until_ps,
             )
         self.workload_sources = WorkloadSenders(proxy(self))

@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, field
 from enum import Enum, auto
+from itertools import zip_longest
 from typing import NamedTuple
 
 import numpy as np
@@ -79,21 +80,14 @@ class ConntrackEntryLocations(NamedTuple):
 
 def find_conntrack_entry_locations(path: PacketPath) -> ConntrackEntryLocations:
     """Find where a packet path creates conntrack entries, and which node applies source NAT."""
-    entries, stages = [], path.stages
-    for stage, after in zip(stages, (*stages[1:], None), strict=True):
-        if stage.stage == "conntrack.new":
-            following = "" if after is None else after.stage
-            entries.append(
-                (
-                    stage.node,
-                    {"ipvs.new": SANDBOX_NETNS, "nat.redirect": TASK_NETNS}.get(
-                        following, HOST_NETNS
-                    ),
-                )
-            )
-    return ConntrackEntryLocations(
-        tuple(entries), next((stage.node for stage in stages if stage.stage == "nat.snat"), None)
+    namespace_by_next_stage = {"ipvs.new": SANDBOX_NETNS, "nat.redirect": TASK_NETNS}
+    entries = tuple(
+        (stage.node, namespace_by_next_stage.get(next_name, HOST_NETNS))
+        for stage, next_name in zip_longest(path.stages, (each.stage for each in path.stages[1:]))
+        if stage.stage == "conntrack.new"
     )
+    snat_node = next((stage.node for stage in path.stages if stage.stage == "nat.snat"), None)
+    return ConntrackEntryLocations(entries, snat_node)
 
 
 class BackendChange(NamedTuple):
@@ -152,6 +146,15 @@ def _compute_next_poll_times(schedules: Sequence[tuple[int, int]], at_ps: int) -
     return np.where(every_ps == DISCOVERY_ONLY_AT_STARTUP, NEVER_PS, next_ps)
 
 
+def _build_persistence_settings(
+    service: ServiceSpec | None, kernel: Mapping[str, float]
+) -> PersistenceSettings | None:
+    if service is None or service.ipvs.persistence is None:
+        return None
+    quiescent = bool(kernel["expire_quiescent_template"])
+    return PersistenceSettings(service.ipvs.persistence, service.ipvs.persistence_prefix, quiescent)
+
+
 class ConntrackAndIpvsRegistry:
     """Manages the conntrack, IPVS and DNS records of one run, and looks them up by name.
 
@@ -172,10 +175,6 @@ class ConntrackAndIpvsRegistry:
         self._copies: dict[str, dict[tuple[object, ...], ReplicatedBackendList]] = {}
         # By node: the changes so far, for the lists of callers that start there later.
         self._past_changes: list[list[BackendChange]] = [[] for _ in model.nodes]
-
-    def get_kernel_setting(self, node: str, name: str) -> float:
-        """Return a kernel setting of a node. External clients have the defaults."""
-        return self.model.get_kernel_settings(node)[name]
 
     def build_client_kernel_fields(self, source: str, node: str) -> dict[str, int]:
         """Return the `ClientRow` fields that depend on the kernel of `source`'s node."""
@@ -233,6 +232,7 @@ class ConntrackAndIpvsRegistry:
             scheduler = "rr" if service is None else service.ipvs.scheduler
             flags = 0 if service is None else sum(_IPVS_FLAGS[flag] for flag in service.ipvs.flags)
             vip = self.model.networks[reach.network].vips.get(endpoint, "")
+            kernel = self.model.get_kernel_settings(owner)
             copies = self._get_or_create_replicated_list(
                 BackendListKind.NODE, backends, reach, None if scheduler == "rr" else scheduler
             )
@@ -242,17 +242,14 @@ class ConntrackAndIpvsRegistry:
                 flags,
                 address_to_int(vip) if vip else 0,
                 self._get_initial_destinations(copies),
-                reuse_mode=int(self.get_kernel_setting(owner, "conn_reuse_mode")),
-                drops_syn_with_reused_port=sysctls.drops_syn_on_port_reuse(
-                    self.get_kernel_setting(owner, "version")
-                ),
-                expire_nodest=bool(self.get_kernel_setting(owner, "expire_nodest_conn")),
-                persistence=self._build_persistence_settings(owner, service),
-                drops_entries_at_random=self.get_kernel_setting(owner, "drop_entry")
-                == sysctls.IPVS_DROP_ENTRY_ALWAYS,
+                reuse_mode=int(kernel["conn_reuse_mode"]),
+                drops_syn_with_reused_port=sysctls.drops_syn_on_port_reuse(kernel["version"]),
+                expire_nodest=bool(kernel["expire_nodest_conn"]),
+                persistence=_build_persistence_settings(service, kernel),
+                drops_entries_at_random=kernel["drop_entry"] == sysctls.IPVS_DROP_ENTRY_ALWAYS,
                 node=self.node_ids[owner],
                 keeps_entries_of_removed_backends=sysctls.keeps_orphaned_ipvs_entries(
-                    self.get_kernel_setting(owner, "version")
+                    kernel["version"]
                 ),
             )
             self._register_backend_list(key, row, copies, owner)
@@ -407,16 +404,6 @@ class ConntrackAndIpvsRegistry:
                     copies.backends.order.index(copies.backends.numbers[task.name]),
                 )
 
-    def _build_persistence_settings(
-        self, owner: str, service: ServiceSpec | None
-    ) -> PersistenceSettings | None:
-        if service is None or service.ipvs.persistence is None:
-            return None
-        quiescent = bool(self.get_kernel_setting(owner, "expire_quiescent_template"))
-        return PersistenceSettings(
-            service.ipvs.persistence, service.ipvs.persistence_prefix, quiescent
-        )
-
     def apply_backend_command(self, command: DataPlaneCommand) -> None:
         """Add, remove or reweight a task in the lists of backends on the command's nodes.
 
@@ -467,18 +454,10 @@ class ConntrackAndIpvsRegistry:
             and self.can_task_be_backend(change.task, copies.reach)
         )
 
-    def get_conntrack_limits(self, node: str) -> dict[str, int]:
-        """Return the `NodeRow` fields that limit a node's conntrack table."""
-        evicts = sysctls.can_evict_closing_nat_entries(self.get_kernel_setting(node, "version"))
-        return {
-            "conntrack_max": int(self.get_kernel_setting(node, "nf_conntrack_max")),
-            "can_reuse_time_wait_nat_ports": evicts,
-        }
-
     def get_conntrack_entry_and_bucket_counts(self, node: str) -> tuple[int, int]:
         """Return a node's conntrack entry count in all namespaces, and its bucket count."""
         entries = layout.conntrack_node_at(self.table.memory, self.node_ids[node]).count
-        return entries, int(self.get_kernel_setting(node, "nf_conntrack_buckets"))
+        return entries, int(self.model.get_kernel_settings(node)["nf_conntrack_buckets"])
 
     def get_conntrack_peaks(self) -> dict[str, int]:
         """Return the highest conntrack entry count of each node that had any."""

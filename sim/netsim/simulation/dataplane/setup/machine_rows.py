@@ -7,7 +7,11 @@ from typing import TYPE_CHECKING
 from netsim.core.jit.records import NULL_ROW_INDEX
 from netsim.network.linux.gro import CONCURRENT_FLOW_HASH_BUCKETS
 from netsim.network.linux.shaping import MILLION
-from netsim.network.linux.sysctl import get_tcp_window_limits, marks_late_duplicates_invalid
+from netsim.network.linux.sysctl import (
+    can_evict_closing_nat_entries,
+    get_tcp_window_limits,
+    marks_late_duplicates_invalid,
+)
 from netsim.network.model.entities import parallel_link_names
 from netsim.network.model.fabric import iter_bond_and_ecmp_link_groups
 from netsim.network.stage import LinkSpec
@@ -93,14 +97,14 @@ def _build_link_features(
     if tracks_interleaving:
         # A NIC has one transmit queue for each core (XPS).
         cpus = (
-            builder.topology.resources.cpus_by_node.get(resource.node)
+            builder.topology.resources.cores_by_node.get(resource.node)
             if resource.kind == "nic_tx"
             else None
         )
         flows = (
             CONCURRENT_FLOW_HASH_BUCKETS
             if cpus is None
-            else min(CONCURRENT_FLOW_HASH_BUCKETS, len(cpus.cores))
+            else min(CONCURRENT_FLOW_HASH_BUCKETS, len(cpus))
         )
         columns |= {
             "flow_departure_times_id": len(builder.flow_departures_ps),
@@ -150,22 +154,22 @@ def add_nodes(builder: TableBuilder) -> None:
     )
     rows, all_rings = {core: row for row, core in enumerate(cores)}, list[ReceiveRingSpec]()
     for name, node in builder.topology.model.nodes.items():
-        cpu = resources.cpus_by_node[name]
+        node_cores = resources.cores_by_node[name]
         rings = resources.rings_by_node[name]
-        cost = node.profile.cost
-        send_window_bytes, receive_window_bytes = get_tcp_window_limits(node.profile.kernel)
-        machine = resources.cores_by_machine[cpu.cores[0].node]
+        cost, kernel = node.profile.cost, node.profile.kernel
+        send_window_bytes, receive_window_bytes = get_tcp_window_limits(kernel)
+        machine = resources.cores_by_machine[node_cores[0].node]
         builder.nodes.add(
             first_core_id=rows[machine[0]],
-            core_count=len(cpu.cores),
-            first_core_index_in_machine=rows[cpu.cores[0]] - rows[machine[0]],
+            core_count=len(node_cores),
+            first_core_index_in_machine=rows[node_cores[0]] - rows[machine[0]],
             machine_core_count=len(machine),
-            shares_cores_with_other_vms=cpu.is_shared_with_other_vms,
+            shares_cores_with_other_vms=node.is_virtual_machine,
             speed_with_busy_sibling_ppm=round((node.speed_with_busy_smt_sibling or 0) * 1e6),
-            time_slice_ps=cpu.quantum_ps,
+            time_slice_ps=node.profile.quantum_ps,
             first_ring_id=len(all_rings),
             ring_count=len(rings),
-            rx_queue_count=resources.rx_queue_counts[name],
+            rx_queue_count=node.rx_queues,
             uses_rfs="rfs" in node.nic.offloads,
             tls_handshake_cpu_ps=cost("tls.handshake").fixed_ps,
             tls_cpu_per_message_ps=cost("tls.record").fixed_ps,
@@ -178,12 +182,11 @@ def add_nodes(builder: TableBuilder) -> None:
             entity_key=hash_name(name),
             partition_index=tables.UNSET,
             conntrack_node_id=state.node_ids[name],
-            conntrack_buckets=state.get_conntrack_entry_and_bucket_counts(name)[1],
-            marks_late_duplicates_invalid=marks_late_duplicates_invalid(
-                node.profile.kernel["version"]
-            ),
+            conntrack_buckets=int(kernel["nf_conntrack_buckets"]),
+            conntrack_max=int(kernel["nf_conntrack_max"]),
+            can_reuse_time_wait_nat_ports=can_evict_closing_nat_entries(kernel["version"]),
+            marks_late_duplicates_invalid=marks_late_duplicates_invalid(kernel["version"]),
             **builder.templates.build_node_row_routing_fields(node),
-            **state.get_conntrack_limits(name),
         )
         all_rings += rings
     builder.rings.extend(

@@ -39,14 +39,6 @@ class ReceiveRingSpec:
     interrupt_moderation_ps: int = 0
 
 
-class NodeCores(NamedTuple):
-    """The cores that a node runs on, their time slice, and whether other VMs share them."""
-
-    cores: list[SimulatedResource]
-    quantum_ps: int
-    is_shared_with_other_vms: bool
-
-
 class SwitchBufferSpec(NamedTuple):
     """The packet memory that the switch ports in `links` share.
 
@@ -65,9 +57,8 @@ class ResourceInventory:
     Attributes:
         by_name: Every resource, in row order.
         cores_by_machine: The cores of each physical machine.
-        cpus_by_node: The cores that each node runs on.
+        cores_by_node: The cores that each node runs on.
         rings_by_node: Each node's NIC rings, followed by its RPS backlogs.
-        rx_queue_counts: How many of each node's rings belong to the NIC.
         links: The specification of each link.
         switch_buffers: The buffers that switch ports share.
     """
@@ -75,9 +66,8 @@ class ResourceInventory:
     def __init__(self, model: Model) -> None:
         self.by_name: dict[str, SimulatedResource] = {}
         self.cores_by_machine: dict[str, list[SimulatedResource]] = {}
-        self.cpus_by_node: dict[str, NodeCores] = {}
+        self.cores_by_node: dict[str, list[SimulatedResource]] = {}
         self.rings_by_node: dict[str, list[ReceiveRingSpec]] = {}
-        self.rx_queue_counts: dict[str, int] = {}
         pinned_core_counts = dict.fromkeys(model.scenario.hypervisors, 0)
         for node in model.nodes.values():
             self._add_node(node, pinned_core_counts)
@@ -125,10 +115,9 @@ class ResourceInventory:
             self.cores_by_machine[name] = [
                 self.add(f"{name}/cpu{k}", "cpu", name) for k in range(count)
             ]
-        node_cores = [self.cores_by_machine[name][(first + k) % count] for k in range(cores)]
-        self.cpus_by_node[node.name] = NodeCores(
-            node_cores, node.profile.quantum_ps, node.is_virtual_machine
-        )
+        self.cores_by_node[node.name] = [
+            self.cores_by_machine[name][(first + k) % count] for k in range(cores)
+        ]
         backlog = int(node.profile.kernel["netdev_max_backlog"]) if node.uses_rps else 0
         moderation = node.profile.cost("irq.moderation").fixed_ps
         self.rings_by_node[node.name] = [
@@ -143,4 +132,3 @@ class ResourceInventory:
             ReceiveRingSpec(self.add(f"{node.name}/backlog{k}", "nic_rx", node.name), backlog, k)
             for k in range(cores if backlog else 0)
         ]
-        self.rx_queue_counts[node.name] = node.rx_queues

@@ -123,13 +123,8 @@ class RouteHop:
         `flow` is the flow's hash. If `active_lanes` is given, only the links with those indexes are
         considered.
         """
-        if active_lanes is None:
-            return self.lane_resources[
-                select_parallel_link_for_flow(flow, len(self.lane_resources))
-            ]
-        return self.lane_resources[
-            active_lanes[select_parallel_link_for_flow(flow, len(active_lanes))]
-        ]
+        lanes = active_lanes or range(len(self.lane_resources))
+        return self.lane_resources[lanes[select_parallel_link_for_flow(flow, len(lanes))]]
 
 
 class PacketRoute:
