@@ -11,7 +11,6 @@ import inspect
 import threading
 import time
 from collections.abc import Callable, Iterable
-from dataclasses import replace
 from functools import cached_property, update_wrapper
 from typing import Any, NamedTuple
 
@@ -212,8 +211,6 @@ class CompileJob(NamedTuple):
         translated = translate_function(
             self.function.__wrapped__, self.arg_types, self.function.emitter_class
         )
-        if hasattr(self.function.__wrapped__, "releases_gil"):
-            translated = replace(translated, releases_gil=True)
         return build_module_ir(translated, self.emit_entry_wrapper_ir(translated, self.arg_types))
 
 

@@ -57,7 +57,7 @@ class TranslatedFunction:
     return_type: JitType
     callees: tuple[TranslatedFunction, ...]
     declarations: frozenset[str]
-    releases_gil: bool = False
+    releases_gil: bool
 
 
 class _VariableTypeWidenedError(Exception):
@@ -125,7 +125,12 @@ def translate_function(
         variable_types.setdefault("return", VOID)  # An endless loop has no return statement.
         text = body.format_definition(name, arg_types)
         return TranslatedFunction(
-            name, text, variable_types["return"], tuple(body.callees), frozenset(body.declarations)
+            name,
+            text,
+            variable_types["return"],
+            tuple(body.callees),
+            frozenset(body.declarations),
+            releases_gil=hasattr(function, "releases_gil"),
         )
 
 

@@ -12,6 +12,7 @@ A request passes through these modules of `handlers`:
 1. `arrivals` or a closed-loop user starts it, and `requests` creates an attempt with a timeout.
 2. `connection_pool` assigns a slot. `connect` reuses its connection or opens one after `dns`.
 3. `tcp_handshake` sends the SYN through IPVS and conntrack, and retransmits it if it is dropped.
+   `tcp_connection` accepts the connection at the server, and later closes it.
 4. `tcp_send` sends what the congestion window allows, and `tcp_loss` recovers from losses.
 5. `skb` moves the packets from hop to hop: links are in `nic_tx`, and softirq is in `nic_rx`.
 6. `server` gives the request to a worker, which uses a core (`cpu`), calls others and responds.

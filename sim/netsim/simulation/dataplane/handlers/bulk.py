@@ -28,12 +28,14 @@ from netsim.simulation.dataplane.handlers.requests import (
     select_workload_client,
 )
 from netsim.simulation.dataplane.handlers.skb import free_skb
-from netsim.simulation.dataplane.handlers.tcp_send import (
+from netsim.simulation.dataplane.handlers.tcp_connection import (
     accept_connection,
+    get_connection_routes,
+)
+from netsim.simulation.dataplane.handlers.tcp_send import (
     acknowledge_segment,
     compute_skb_thread_cpu_time_ps,
     get_bulk_io_batch_packet_count,
-    get_connection_routes,
 )
 from netsim.simulation.dataplane.keys import (
     RandomKeyPurpose,

@@ -37,7 +37,7 @@ from netsim.simulation.dataplane.handlers.requests import (
     cancel_timeout,
     finish_request,
 )
-from netsim.simulation.dataplane.handlers.tcp_send import close_connection, leave_accept_queue
+from netsim.simulation.dataplane.handlers.tcp_connection import close_connection, leave_accept_queue
 from netsim.simulation.dataplane.keys import RandomKeyPurpose, SimultaneousEventPriority, derive_key
 from netsim.simulation.dataplane.tables import (
     EVENT_NOT_QUEUED,

@@ -1,7 +1,8 @@
 """Reuses or opens the connection for an attempt, and chooses its ingress node and routes."""
 
 from netsim.core.jit.compiled import call_at
-from netsim.core.jit.records import NULL_ROW_INDEX
+from netsim.core.jit.records import NULL_ROW_INDEX, init_row
+from netsim.network.linux.congestion.steps import init_congestion_state
 from netsim.network.linux.conntrack import steps
 from netsim.network.linux.conntrack.layout import conntrack_state_at
 from netsim.network.linux.conntrack.names import count_dns_records, find_backend_of_nth_dns_record
@@ -21,6 +22,7 @@ from netsim.simulation.dataplane.handlers.latency_breakdown import (
 )
 from netsim.simulation.dataplane.handlers.opcodes import DisconnectFlag, ExternalLbPolicy, Opcode
 from netsim.simulation.dataplane.handlers.primitives import (
+    allocate_row,
     is_traffic_blocked,
     push_operation,
     schedule_event,
@@ -33,14 +35,21 @@ from netsim.simulation.dataplane.handlers.route_cache import (
     find_or_create_connection_routes,
     get_first_node,
 )
-from netsim.simulation.dataplane.handlers.tcp_send import close_gracefully, create_connection
+from netsim.simulation.dataplane.handlers.tcp_connection import close_gracefully
 from netsim.simulation.dataplane.keys import (
     RandomKeyPurpose,
     SimultaneousEventPriority,
     derive_key,
 )
 from netsim.simulation.dataplane.random_streams import uniform
-from netsim.simulation.dataplane.tables import DNS_MODE_NONE, AttemptKind, ClientRow, RunState
+from netsim.simulation.dataplane.tables import (
+    DNS_MODE_NONE,
+    NEVER,
+    TCP,
+    AttemptKind,
+    ClientRow,
+    RunState,
+)
 
 
 def choose_ingress_node(
@@ -279,27 +288,59 @@ def open_connection(run: RunState, attempt_id: int) -> None:
     if flow_id < 0:
         fail_attempt_that_cannot_connect(run, attempt_id, RequestOutcome.PORTS_EXHAUSTED)
         return
-    flow_hash = int(
-        uniform(client.flow_hash_random_seed, client.opened_connection_count) * (1 << 31)
-    )
-    slot.connection_id = create_connection(
-        run, attempt_id, connection_routes_id, flow_hash, client.congestion_algorithm
-    )
-    conn = run.connections[slot.connection_id]
-    conn.reference_count += 1  # The pool slot holds a reference too.
-    conn.ingress_node_index = ingress_node_index
-    conn.backend_index = backend_index
-    conn.client_id = client.client_row_id_for_current_network
-    conn.flow_id = flow_id
-    busy_ports = conntrack_state_at(run.conntrack_tables_address).busy_ports_in_last_port_search
-    if busy_ports > 0 and client.node_id != NULL_ROW_INDEX:
-        conn.port_search_cpu_ps = busy_ports * run.nodes[client.node_id].cpu_per_used_port_tried_ps
-    conn.entity_key = derive_key(
-        client.flow_hash_random_seed, RandomKeyPurpose.RESET, client.opened_connection_count
+    slot.connection_id = attempt.connection_id = create_connection(
+        run, attempt_id, ingress_node_index, backend_index, connection_routes_id, flow_id
     )
     attempt.syn_sent_at_ps = run.now_ps
     if attempt.kind != AttemptKind.DATAGRAM:
         push_operation(run, Opcode.SEND_SYN, attempt_id)
+
+
+def create_connection(
+    run: RunState,
+    attempt_id: int,
+    ingress_node_index: int,
+    backend_index: int,
+    connection_routes_id: int,
+    flow_id: int,
+) -> int:
+    """Create the state of a new connection for a request attempt, and return its ID.
+
+    The two indexes are positions in the client's lists of ingress nodes and of backends. `flow_id`
+    is the connection's record in the conntrack and IPVS tables.
+    """
+    client = get_sending_client(run, attempt_id)
+    seed, number = client.flow_hash_random_seed, client.opened_connection_count
+    conn_id = allocate_row(run, run.connections)
+    conn = run.connections[conn_id]
+    init_row(
+        conn,
+        entity_key=derive_key(seed, RandomKeyPurpose.RESET, number),
+        client_id=client.client_row_id_for_current_network,
+        ingress_node_index=ingress_node_index,
+        backend_index=backend_index,
+        connection_routes_id=connection_routes_id,
+        flow_id=flow_id,
+        flow_hash=run.connection_routes_table[connection_routes_id].esp_flow_hash
+        or int(uniform(seed, number) * (1 << 31)),
+        attempt_id=attempt_id,
+        reference_count=2,  # The attempt and its pool slot each hold one.
+        last_used_ps=run.now_ps,
+        server_id=NULL_ROW_INDEX,
+        blocked_response_transfer_id=NULL_ROW_INDEX,
+        retransmit_at_ps=-NEVER,
+    )
+    busy_ports = conntrack_state_at(run.conntrack_tables_address).busy_ports_in_last_port_search
+    if busy_ports > 0 and client.node_id != NULL_ROW_INDEX:
+        conn.port_search_cpu_ps = busy_ports * run.nodes[client.node_id].cpu_per_used_port_tried_ps
+    for direction in range(2):
+        init_congestion_state(
+            conn.server_congestion_state if direction else conn.client_congestion_state,
+            client.congestion_algorithm,
+            TCP.initial_window_packets,
+            conn.flow_hash + direction,
+        )
+    return conn_id
 
 
 def reselect_ingress_node(run: RunState, attempt_id: int, conn_id: int, client: ClientRow) -> None:

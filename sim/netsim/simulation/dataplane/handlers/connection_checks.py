@@ -18,7 +18,7 @@ from netsim.simulation.dataplane.handlers.subchannels import (
     make_channel_random_key,
     schedule_channel_event,
 )
-from netsim.simulation.dataplane.handlers.tcp_send import (
+from netsim.simulation.dataplane.handlers.tcp_connection import (
     close_gracefully,
     is_waiting_for_tcp_retransmit,
 )

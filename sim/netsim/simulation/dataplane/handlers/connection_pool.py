@@ -16,7 +16,7 @@ from netsim.simulation.dataplane.handlers.primitives import (
     release_attempt,
     release_connection,
 )
-from netsim.simulation.dataplane.handlers.tcp_send import (
+from netsim.simulation.dataplane.handlers.tcp_connection import (
     close_connection,
     close_gracefully,
     is_waiting_for_tcp_retransmit,

@@ -40,6 +40,12 @@ from netsim.simulation.dataplane.handlers.skb import (
     free_skb,
     get_loss_count_from_transmission_id,
 )
+from netsim.simulation.dataplane.handlers.tcp_connection import (
+    close_connection,
+    get_connection_routes,
+    remove_connection_from_server_counts,
+    send_fin,
+)
 from netsim.simulation.dataplane.handlers.tcp_handshake import (
     handle_syn,
     handle_syn_ack,
@@ -50,14 +56,7 @@ from netsim.simulation.dataplane.handlers.tcp_loss import (
     handle_lost_ack,
     record_lost_segment,
 )
-from netsim.simulation.dataplane.handlers.tcp_send import (
-    acknowledge_segment,
-    close_connection,
-    create_transfer,
-    get_connection_routes,
-    remove_connection_from_server_counts,
-    send_fin,
-)
+from netsim.simulation.dataplane.handlers.tcp_send import acknowledge_segment, create_transfer
 from netsim.simulation.dataplane.handlers.tsq import uncharge_dropped_skb_from_tsq
 from netsim.simulation.dataplane.keys import RandomKeyPurpose, derive_key
 from netsim.simulation.dataplane.tables import SKB_TRACKS_LATENCY_AND_TSQ, TCP, RunState, Skb

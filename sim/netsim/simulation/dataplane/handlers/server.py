@@ -28,7 +28,10 @@ from netsim.simulation.dataplane.handlers.messages import (
 )
 from netsim.simulation.dataplane.handlers.opcodes import MessageKind, Opcode, RequestDecision
 from netsim.simulation.dataplane.handlers.requests import end_attempt
-from netsim.simulation.dataplane.handlers.tcp_send import accept_connection, get_connection_routes
+from netsim.simulation.dataplane.handlers.tcp_connection import (
+    accept_connection,
+    get_connection_routes,
+)
 from netsim.simulation.dataplane.keys import (
     RandomKeyPurpose,
     SimultaneousEventPriority,

@@ -13,7 +13,7 @@ from netsim.simulation.dataplane.handlers.connect import try_forward_on_open_con
 from netsim.simulation.dataplane.handlers.latency_breakdown import add_elapsed_time_to_latency
 from netsim.simulation.dataplane.handlers.opcodes import Opcode, ServerSocketState
 from netsim.simulation.dataplane.handlers.requests import fail_attempt_that_cannot_connect
-from netsim.simulation.dataplane.handlers.tcp_send import (
+from netsim.simulation.dataplane.handlers.tcp_connection import (
     close_connection,
     is_waiting_for_tcp_retransmit,
 )

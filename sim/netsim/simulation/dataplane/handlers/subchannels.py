@@ -23,7 +23,7 @@ from netsim.simulation.dataplane.handlers.dns import (
     pick_service_with_shared_name,
 )
 from netsim.simulation.dataplane.handlers.opcodes import DisconnectFlag, Opcode
-from netsim.simulation.dataplane.handlers.tcp_send import close_connection, close_gracefully
+from netsim.simulation.dataplane.handlers.tcp_connection import close_connection, close_gracefully
 from netsim.simulation.dataplane.keys import (
     RandomKeyPurpose,
     SimultaneousEventPriority,

@@ -43,7 +43,7 @@ from netsim.simulation.dataplane.handlers.skb import (
     create_skb,
     forward_skb,
 )
-from netsim.simulation.dataplane.handlers.tcp_send import (
+from netsim.simulation.dataplane.handlers.tcp_connection import (
     get_connection_routes,
     record_handshake_rtt,
 )

@@ -1,4 +1,4 @@
-"""Sends one message over an open TCP connection, and closes connections.
+"""Sends one message over an open TCP connection.
 
 The windows come from `netsim.network.linux.congestion`. Lost segments (see `tcp_loss`) are
 retransmitted before new data. The receiver sends ACKs only while the sender has more to send,
@@ -8,30 +8,18 @@ because the next message carries the final ones.
 from netsim.core.jit.records import NULL_ROW_INDEX, init_row
 from netsim.network.linux.congestion import steps
 from netsim.network.linux.congestion.window import CongestionState
-from netsim.network.linux.conntrack.layout import (
-    CLOSED_BY_CLIENT,
-    CLOSED_BY_SERVER,
-    CLOSED_WITHOUT_TIME_WAIT,
-    conntrack_state_at,
-)
-from netsim.network.linux.conntrack.ports import try_enter_time_wait
-from netsim.network.linux.conntrack.steps import end_connection as end_flow
 from netsim.network.linux.segmentation import compute_skb_bytes, is_rest_of_write_split_in_two_skbs
 from netsim.simulation.dataplane.handlers.cpu import start_cpu_work
 from netsim.simulation.dataplane.handlers.opcodes import (
-    CLIENT_FIN,
-    SERVER_FIN,
     MessageKind,
     Opcode,
     PacketKind,
-    ServerRequestPhase,
     ServerSocketState,
 )
 from netsim.simulation.dataplane.handlers.primitives import (
     allocate_row,
     append_queue_entry,
     pop_linked_queue_front,
-    schedule_event,
 )
 from netsim.simulation.dataplane.handlers.skb import (
     compute_stage_processing_time_ps,
@@ -41,10 +29,10 @@ from netsim.simulation.dataplane.handlers.skb import (
     get_skb_number_from_transmission_id,
     make_transmission_id,
 )
+from netsim.simulation.dataplane.handlers.tcp_connection import get_connection_routes
 from netsim.simulation.dataplane.handlers.tsq import is_throttled_by_tsq, pause_transfer
 from netsim.simulation.dataplane.keys import (
     RandomKeyPurpose,
-    SimultaneousEventPriority,
     derive_key,
 )
 from netsim.simulation.dataplane.tables import (
@@ -52,8 +40,6 @@ from netsim.simulation.dataplane.tables import (
     SKB_TRACKS_LATENCY_AND_TSQ,
     TCP,
     UNSET,
-    ConnectionRoutesRow,
-    ConnectionRow,
     RouteRow,
     RunState,
     TcpTransfer,
@@ -100,59 +86,6 @@ def create_transfer(run: RunState, attempt_id: int, size_bytes: int, key: int, k
     return transfer_id
 
 
-def create_connection(
-    run: RunState,
-    attempt_id: int,
-    connection_routes_id: int,
-    flow_hash: int,
-    congestion_algorithm: int,
-) -> int:
-    """Create the state of a new connection for a request attempt, and return its ID.
-
-    `connection_routes_id` identifies the routes of its packets, and `flow_hash` selects its NIC
-    queues and parallel links. Both directions get an initial congestion window.
-    """
-    conn_id = allocate_row(run, run.connections)
-    conn = run.connections[conn_id]
-    init_row(
-        conn,
-        connection_routes_id=connection_routes_id,
-        flow_hash=run.connection_routes_table[connection_routes_id].esp_flow_hash or flow_hash,
-        last_used_ps=run.now_ps,
-        attempt_id=attempt_id,
-        reference_count=1,
-        server_id=NULL_ROW_INDEX,
-        flow_id=NULL_ROW_INDEX,
-        blocked_response_transfer_id=NULL_ROW_INDEX,
-        retransmit_at_ps=-NEVER,
-    )
-    run.attempts[attempt_id].connection_id = conn_id
-    for direction in range(2):
-        steps.init_congestion_state(
-            conn.server_congestion_state if direction else conn.client_congestion_state,
-            congestion_algorithm,
-            TCP.initial_window_packets,
-            conn.flow_hash + direction,
-        )
-    return conn_id
-
-
-def is_waiting_for_tcp_retransmit(run: RunState, conn: ConnectionRow) -> bool:
-    """Return whether a connection's client is blocked by a TCP retransmission timeout.
-
-    Its congestion window is then one packet, so new data cannot leave the host until the
-    retransmission has been acknowledged.
-    """
-    return conn.retransmit_at_ps + conn.handshake_rtt_ps >= run.now_ps
-
-
-def record_handshake_rtt(conn: ConnectionRow, rtt_ps: int) -> None:
-    """Initialize the RTT estimates of both directions from the handshake."""
-    conn.handshake_rtt_ps = rtt_ps
-    steps.set_handshake_rtt(conn.client_congestion_state, rtt_ps)
-    steps.set_handshake_rtt(conn.server_congestion_state, rtt_ps)
-
-
 def get_socket_window_bytes(run: RunState, transfer: TcpTransfer) -> int:
     """Return how much of a message the socket buffers at both ends allow to be in flight."""
     conn = run.connections[transfer.connection_id]
@@ -186,11 +119,6 @@ def get_route_of_data_packets(run: RunState, transfer_id: int) -> RouteRow:
     return run.routes[
         route_set.response_route_id if transfer.is_server_to_client else route_set.request_route_id
     ]
-
-
-def get_connection_routes(run: RunState, conn_id: int) -> ConnectionRoutesRow:
-    """Return the packet routes that a connection uses in both directions."""
-    return run.connection_routes_table[run.connections[conn_id].connection_routes_id]
 
 
 def get_mss_bytes(run: RunState, transfer_id: int) -> int:
@@ -586,99 +514,3 @@ def acknowledge_segment(
         )
     transfer.in_flight_bytes -= size_bytes
     return is_complete
-
-
-def accept_connection(run: RunState, conn: ConnectionRow) -> bool:
-    """Take a connection from its server's accept queue. Return False if it was already taken."""
-    if conn.is_accepted:
-        return False
-    conn.is_accepted = 1
-    leave_accept_queue(run, conn)
-    return True
-
-
-def leave_accept_queue(run: RunState, conn: ConnectionRow) -> None:
-    """Free a connection's place in its server's accept queue, if it still has one."""
-    if conn.is_in_accept_queue:
-        conn.is_in_accept_queue = 0
-        run.servers[conn.server_id].accept_queue_length -= 1
-
-
-def remove_connection_from_server_counts(run: RunState, conn: ConnectionRow) -> None:
-    """Remove a connection from its server's accept queue and count of open connections.
-
-    If its request is waiting for a worker, it stays in the queue: Linux keeps a closed connection
-    there until the server accepts it.
-    """
-    if conn.server_request_phase == ServerRequestPhase.IDLE:
-        leave_accept_queue(run, conn)
-    if run.task_limits.rows > 0 and conn.server_id != NULL_ROW_INDEX:
-        server = run.servers[conn.server_id]
-        if (
-            server.connection_and_dns_limits_id != NULL_ROW_INDEX
-            and conn.server_process_epoch == server.process_epoch
-        ):
-            run.task_limits[server.connection_and_dns_limits_id].open_connections -= 1
-
-
-def close_gracefully(run: RunState, conn_id: int) -> None:
-    """Close an idle connection from the client's side, with an exchange of FINs."""
-    conn = run.connections[conn_id]
-    if (
-        run.simulates_fin_packets
-        and not conn.is_closed
-        and conn.handshake_rtt_ps > 0
-        and conn.server_socket_state <= ServerSocketState.CLOSING
-    ):
-        send_fin(run, conn_id, CLIENT_FIN)
-    close_connection(run, conn_id)
-
-
-def send_fin(run: RunState, conn_id: int, side: int) -> None:
-    """Send a TCP FIN from the client or the server: `side` is `CLIENT_FIN` or `SERVER_FIN`.
-
-    The client's FIN counts as three packets, to include the CPU cost of its ACKs of the handshake
-    and of the server's FIN. Nothing waits for these packets.
-    """
-    conn, route_set = run.connections[conn_id], get_connection_routes(run, conn_id)
-    route_id = (
-        route_set.request_ack_route_id if side == SERVER_FIN else route_set.response_ack_route_id
-    )
-    key = derive_key(conn.entity_key, RandomKeyPurpose.FIN, side)
-    skb_id = create_skb(
-        run, route_id, key, conn.flow_hash, PacketKind.FIN, conn_id, transmission_id=side
-    )
-    run.skbs[skb_id].packet_count = 1 if side == SERVER_FIN else 3
-    forward_skb(run, skb_id, run.now_ps)
-
-
-def close_connection(run: RunState, conn_id: int) -> None:
-    """Mark a connection as closed, tell conntrack, and abort a response that is being written."""
-    conn = run.connections[conn_id]
-    if conn.is_closed:
-        return
-    conn.is_closed = 1
-    remove_connection_from_server_counts(run, conn)
-    if conn.flow_id >= 0:
-        tables = conntrack_state_at(run.conntrack_tables_address)
-        counter_id, closed_by = run.clients[conn.client_id].time_wait_counter_id, CLOSED_BY_CLIENT
-        if conn.server_socket_state in (ServerSocketState.CLOSING, ServerSocketState.RESET):
-            closed_by = CLOSED_BY_SERVER
-        elif (
-            counter_id != NULL_ROW_INDEX
-            and conn.handshake_rtt_ps > 0
-            and not try_enter_time_wait(tables, counter_id, run.now_ps)
-        ):
-            closed_by = CLOSED_WITHOUT_TIME_WAIT
-        end_flow(tables, conn.flow_id, run.now_ps, closed_by)
-    transfer_id = conn.blocked_response_transfer_id
-    if transfer_id != NULL_ROW_INDEX and run.transfers[transfer_id].blocks_server_worker:
-        key = derive_key(run.transfers[transfer_id].entity_key, RandomKeyPurpose.ABORT, 0)
-        schedule_event(
-            run,
-            run.now_ps + conn.handshake_rtt_ps // 2 + 1,
-            SimultaneousEventPriority.FINISH,
-            key,
-            Opcode.ABORT_TRANSFER,
-            transfer_id,
-        )

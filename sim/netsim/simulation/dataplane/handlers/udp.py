@@ -65,6 +65,7 @@ from netsim.simulation.dataplane.handlers.requests import (
 from netsim.simulation.dataplane.handlers.route_cache import is_route_missing
 from netsim.simulation.dataplane.handlers.server import finish_datagram
 from netsim.simulation.dataplane.handlers.skb import create_skb, forward_skb, get_next_hop
+from netsim.simulation.dataplane.handlers.tcp_connection import get_connection_routes
 from netsim.simulation.dataplane.handlers.tcp_handshake import (
     VERDICT_ROUTES_NOT_CACHED,
     get_connect_failure_outcome,
@@ -72,7 +73,6 @@ from netsim.simulation.dataplane.handlers.tcp_handshake import (
     is_port_closed,
     select_backend,
 )
-from netsim.simulation.dataplane.handlers.tcp_send import get_connection_routes
 from netsim.simulation.dataplane.keys import RandomKeyPurpose, derive_key
 from netsim.simulation.dataplane.tables import (
     DNS_MODE_NONE,
