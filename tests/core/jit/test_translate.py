@@ -13,8 +13,10 @@ import pytest
 from netsim.core.jit.compiled import entry_point
 from netsim.core.jit.interpreted import Interpreter
 from netsim.core.jit.records import (
+    LinkedQueueHeadAndTail,
     Row,
     float64_view_at,
+    init_row,
     make_root_struct_accessor,
     view_as_int64_array,
 )
@@ -292,3 +294,33 @@ def test_annotations_constants_and_keyword_only_arguments_are_supported(function
     assert function(0) == NOT_FOUND
     assert function(5) == 15
     assert function(5, negate=True) == -5
+
+
+class Mailbox(Row, line=False):
+    """A row with a nested queue between two plain fields."""
+
+    owner_id: int
+    letters: LinkedQueueHeadAndTail
+    is_open: int
+
+
+def open_mailbox(mailbox, owner_id):
+    init_row(mailbox, owner_id=owner_id, letters=-1, is_open=owner_id > 0)
+
+
+@pytest.mark.parametrize("function", [open_mailbox, entry_point(open_mailbox)])
+def test_init_row_sets_given_fields_and_clears_the_others(function: Any) -> None:
+    mailbox = Mailbox.one()
+    mailbox.letters.tail = 9
+    function(mailbox, 7)
+    assert np.frombuffer(mailbox, np.int64).tolist() == [7, -1, 0, 1]
+
+
+@entry_point
+def pass_keyword_to_max(n):
+    return max(n, 1, default=2)
+
+
+def test_keyword_argument_of_builtin_is_compile_error() -> None:
+    with pytest.raises(CompileError, match="keyword"):
+        pass_keyword_to_max(3)

@@ -3,47 +3,31 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from dataclasses import replace
-from itertools import accumulate, islice
+from itertools import islice
 from typing import Any
 from weakref import proxy
 
-from netsim.core.data_files import load_data_table
 from netsim.core.jit.records import NULL_ROW_INDEX
-from netsim.core.time_units import PS_PER_S
 from netsim.network.limits.max_connections import find_connection_cap
 from netsim.network.linux.congestion.dispatch import ALGORITHM_NAMES as CONGESTION_NAMES
-from netsim.network.linux.udp import requires_whole_datagram_to_fit
 from netsim.network.model.entities import OUTSIDE_ENDPOINT
 from netsim.network.model.mtu_checks import find_routing_mesh_path_mtu_bytes
-from netsim.network.path.dns import (
-    UNLIMITED_RECORD_COUNT,
-    DnsLookup,
-    compute_dns_lookup_cost,
-    load_dns_constants,
-)
-from netsim.network.path.reachability import uses_node_address
 from netsim.results.records.latency_components import COLUMN_BY_LATENCY_COMPONENT
-from netsim.scenario.call_graph import (
-    RouteHandler,
-    has_custom_backend_selection,
-    list_broker_queues,
-    list_route_handlers,
-    resolve_target_to_endpoint,
-)
 from netsim.scenario.schema.distributions import Distribution
-from netsim.scenario.schema.work import DISCOVERY_ONLY_AT_STARTUP, RETRY_CONDITIONS
 from netsim.simulation.dataplane import tables
 from netsim.simulation.dataplane.commands import ReusedIpAddressOwner
-from netsim.simulation.dataplane.handlers.opcodes import DisconnectFlag
 from netsim.simulation.dataplane.keys import hash_name
 from netsim.simulation.dataplane.random_streams import (
-    PROBABILITY_FIXED_POINT_SCALE,
     DistributionKind,
-    make_random_stream_key,
 )
 from netsim.simulation.dataplane.setup.backend_sets import BackendSet
-from netsim.simulation.dataplane.setup.client import RequestSettings, SimulatedClient
+from netsim.simulation.dataplane.setup.client import SimulatedClient
+from netsim.simulation.dataplane.setup.client_fields import (
+    add_backend_policy,
+    add_dns_cost,
+    build_outgoing_call_fields,
+    build_reachability_fields,
+)
 from netsim.simulation.dataplane.setup.connection_managers import (
     add_connection_manager,
     compute_dns_cache_time_ps,
@@ -60,6 +44,11 @@ from netsim.simulation.dataplane.setup.row_buffer import (
     encode_none_as_unset,
 )
 from netsim.simulation.dataplane.setup.server import SimulatedServer
+from netsim.simulation.dataplane.setup.server_rows import (
+    add_cpu_quota,
+    add_url_route_handler_rows,
+    get_server_row_template,
+)
 from netsim.simulation.dataplane.setup.sessions import add_sessions, build_proxy_session_fields
 from netsim.simulation.dataplane.setup.topology import Topology
 from netsim.simulation.dataplane.setup.workloads import WorkloadSenders
@@ -67,11 +56,6 @@ from netsim.simulation.dataplane.tables.sessions import SessionRow, WorkloadSess
 
 #: With more pairs of an external client and an entry node, some forget the path MTU early.
 MAX_PATH_MTU_CACHE_ENTRIES = 2**18
-_DISCONNECT_FLAG_BY_FAILURE = {
-    None: 0,
-    "timeout": DisconnectFlag.REPLIES_DROPPED,
-    "refused": DisconnectFlag.HOST_PORT_CLOSED,
-}
 
 
 class TableBuilder:
@@ -237,12 +221,12 @@ class TableBuilder:
         """
         works = [self._add_outgoing_calls_and_handlers(server) for server in servers]
         self.servers.extend(
-            [self._get_server_row_template(server) for server in servers],
+            [get_server_row_template(self, server) for server in servers],
             entity_key=[server.entity_key for server in servers],
             node_id=[self.node_ids[server.node] for server in servers],
             first_url_route_handler_id=works,
             quota_id=[
-                NULL_ROW_INDEX if server.quota_ps is None else self._add_cpu_quota(server.quota_ps)
+                NULL_ROW_INDEX if server.quota_ps is None else add_cpu_quota(self, server.quota_ps)
                 for server in servers
             ],
             resource_counters_id=[server.worker_pool.row_id for server in servers],
@@ -285,20 +269,6 @@ class TableBuilder:
     def _get_or_add_client(self, client: SimulatedClient) -> int:
         return self.client_ids[client] if client in self.client_ids else self.add_client(client)
 
-    def _add_message_queue(self, name: str, server: SimulatedServer) -> int:
-        """Add the row of a message queue at a broker task, and return its ID."""
-        spec = self.topology.scenario.queues[name]
-        self.queue_ids[name, server.name] = self.message_queues.add(
-            entity_key=hash_name(f"{name}@{server.name}"),
-            server_id=self.server_ids[server.name],
-            resource_counters_id=self.topology.resources.by_name[name].row_id,
-            max_depth=tables.NEVER if spec.size is None else spec.size,
-            overflow_policy=("reject", "block", "drop").index(spec.overflow),
-            messages=NULL_ROW_INDEX,
-            blocked_publishers=NULL_ROW_INDEX,
-        )
-        return self.queue_ids[name, server.name]
-
     def _add_outgoing_calls_and_handlers(self, server: SimulatedServer) -> int:
         """Add the rows that describe a server's outgoing calls and its work for each URL route.
 
@@ -317,79 +287,7 @@ class TableBuilder:
             self._has_connection_cap[key] = bool(find_connection_cap(self.topology.model, task))
         if self._has_connection_cap[key]:
             self._get_or_create_task_limits_row_id(server.name)
-        return self._add_url_route_handler_rows(server, first)
-
-    def _add_cpu_quota(self, quota_ps: int) -> int:
-        return self.cpu_quotas.add(
-            budget_ps=quota_ps,
-            remaining_ps=quota_ps,
-            period_index=-tables.NEVER,
-            throttled_threads=NULL_ROW_INDEX,
-        )
-
-    def _get_server_row_template(self, server: SimulatedServer) -> Int64RowValues:
-        """Return the prefilled `ServerRow` from which the rows of similar tasks are copied.
-
-        Tasks are similar if they belong to the same service and their nodes have the same profile.
-        """
-        work, endpoint, profile = server.work, server.task.endpoint, server.task.node.profile
-        template_key = endpoint, id(server.task.spec), id(profile)
-        if template_key not in self.server_templates:
-            buffer_bytes, kernel = work.receive_buffer, profile.kernel
-            self.server_templates[template_key] = self.servers.make_template(
-                max_threads=work.threads or 0,
-                waiting_threads=NULL_ROW_INDEX,
-                cancels_on_disconnect=work.cancel_on_disconnect,
-                connect_cpu_distribution=self.add_distribution(work.connect_cpu),
-                wakeup_cpu_ps=work.wakeup_cpu,
-                idle_time_for_full_wakeup_cost_ps=round(
-                    load_data_table("calibration.yaml")["cold_after_idle_s"]["value"] * PS_PER_S
-                ),
-                last_request_work_end_ps=-PS_PER_S,
-                max_workers=work.workers,
-                holds_worker_during_calls=work.blocking,
-                listen_backlog=work.backlog,
-                latency_counters_id=server.latency_meter.row_id,
-                cpu_time_random_key=hash_name(f"{endpoint}.cpu"),
-                wait_time_random_key=hash_name(f"{endpoint}.wait"),
-                newest_worker_id=NULL_ROW_INDEX,
-                first_idle_worker_id=NULL_ROW_INDEX,
-                waiting_attempts=NULL_ROW_INDEX,
-                udp_buffer_bytes=int(kernel["rmem_default"])
-                if buffer_bytes is None
-                else buffer_bytes,
-                forbids_udp_buffer_overfill=requires_whole_datagram_to_fit(kernel["version"]),
-            )
-        return self.server_templates[template_key]
-
-    def _add_url_route_handler_rows(
-        self, server: SimulatedServer, first_downstream_call_client_id: int
-    ) -> int:
-        """Add one row for each URL route of a server, with the work needed to handle a request.
-
-        Returns the ID of the first row. `first_downstream_call_client_id` is the client row of the
-        server's first outgoing call.
-        """
-        spec = server.task.spec
-        if not server.call_clients and id(spec) in self.shared_work_ids:
-            return self.shared_work_ids[id(spec)]
-        queues = list_broker_queues(self.topology.scenario, server.task.endpoint)
-        works = [
-            self._add_url_route_handler_row(server, handler, first_downstream_call_client_id)
-            for handler in list_route_handlers(spec)
-        ]
-        for queue in queues:
-            row = self._add_url_route_handler_row(
-                server,
-                replace(list_route_handlers(spec)[0], calls=()),
-                first_downstream_call_client_id,
-            )
-            self.url_route_handlers.set(
-                row, publish_queue_id=self._add_message_queue(queue, server)
-            )
-        if not server.call_clients and not queues:
-            self.shared_work_ids[id(spec)] = works[0]
-        return works[0]
+        return add_url_route_handler_rows(self, server, first)
 
     def _get_or_create_task_limits_row_id(self, task: str) -> int:
         """Return the ID of the row that tracks a task's connection and DNS query limits.
@@ -405,73 +303,6 @@ class TableBuilder:
                     self.server_ids[task], connection_and_dns_limits_id=self.task_limit_ids[task]
                 )
         return self.task_limit_ids[task]
-
-    def _add_url_route_handler_row(
-        self, server: SimulatedServer, handler: RouteHandler, first_downstream_call_client_id: int
-    ) -> int:
-        """Add the row with the CPU time, wait time and calls of one URL route of a server."""
-        return self.url_route_handlers.add(
-            cpu_time_distribution=self.add_distribution(handler.cpu),
-            io_wait_distribution=self.add_distribution(handler.io_wait),
-            first_downstream_call_client_id=first_downstream_call_client_id
-            + handler.first_call_index,
-            downstream_call_count=len(handler.calls),
-            publish_queue_id=NULL_ROW_INDEX,
-            has_conditional_calls=any(call.share < 1 or not call.wait for call in handler.calls),
-        )
-
-    def _build_outgoing_call_fields(self, client: SimulatedClient) -> dict[str, int]:
-        """Return the `ClientRow` values that describe one outgoing call of a task or workload.
-
-        They cover the probability of the call, whether the caller waits for it, and the URL route
-        or message queue that it uses.
-        """
-        columns: dict[str, int] = {"message_queue_id": NULL_ROW_INDEX}
-        if (call := client.call) is not None:
-            columns |= {
-                "call_condition_count": len(client.conditions),
-                "call_condition_list_offset": self.int_lists.add(
-                    value
-                    for index, share in client.conditions
-                    for value in (index, round(share * PROBABILITY_FIXED_POINT_SCALE))
-                ),
-                "is_async": not call.wait,
-                "is_optional_call": call.optional,
-                "is_parallel_call": call.parallel,
-            }
-        if client.delivered_queue is not None:
-            columns |= {
-                "message_queue_id": self.queue_ids[client.delivered_queue, client.source],
-                "consumer_server_id": self.server_ids[client.settings.target],
-                "free_consumer_workers": client.max_connections,
-                "free_prefetch_slots": self.topology.get_consumer_queue_spec(client).prefetch,
-                "prefetched_messages": NULL_ROW_INDEX,
-                "consumer_connects_at_ps": -tables.NEVER,
-            }
-        endpoint = resolve_target_to_endpoint(
-            self.topology.scenario, client.settings.target, client.node
-        )
-        service = self.topology.scenario.services.get(endpoint)
-        if service is not None and client.settings.publish_queue_name is not None:
-            index = list_broker_queues(self.topology.scenario, endpoint).index(
-                client.settings.publish_queue_name
-            )
-            return {**columns, "url_route_index": len(list_route_handlers(service)) + index}
-        if service is None or not service.routes:
-            return columns
-        works = list_route_handlers(service)
-        if client.settings.route is not None:
-            return {
-                **columns,
-                "url_route_index": [handler.route for handler in works].index(
-                    client.settings.route
-                ),
-            }
-        shares = self.int_lists.add(
-            round(share * PROBABILITY_FIXED_POINT_SCALE)
-            for share in accumulate(handler.share for handler in works)
-        )
-        return {**columns, "url_route_count": len(works), "url_route_weights_offset": shares}
 
     def add_client(self, client: SimulatedClient) -> int:
         """Add the table row for one caller's connection pool to one target, and return its ID.
@@ -533,7 +364,7 @@ class TableBuilder:
                 settings.timeout_ps, len(self.timeout_queue_ids)
             ),
             ephemeral_port_range_key=NULL_ROW_INDEX if outside else hash_name(client.source),
-            dns_cost_id=NULL_ROW_INDEX if dns_lookup is None else self._add_dns_cost(dns_lookup),
+            dns_cost_id=NULL_ROW_INDEX if dns_lookup is None else add_dns_cost(self, dns_lookup),
             dns_cache_ps=compute_dns_cache_time_ps(settings.dns),
             dns_valid_until_ps=-tables.NEVER,
             congestion_algorithm=CONGESTION_NAMES.index(spec.congestion),
@@ -543,30 +374,11 @@ class TableBuilder:
             client_row_id_for_current_network=row,
             client_row_id_after_next_dns_lookup=row,
             connect_timeout_ps=min(connect_timeouts_ps, default=tables.UNSET),
-            backend_policy_id=self._add_backend_policy(settings),
+            backend_policy_id=add_backend_policy(self, settings),
             **topology.flow_tables.build_client_kernel_fields(client.source, client.node),
-            **self._build_outgoing_call_fields(client),
+            **build_outgoing_call_fields(self, client),
             **build_proxy_session_fields(topology, client),
-            **self._build_reachability_fields(client, client.networks[0]),
-        )
-
-    def _add_backend_policy(self, settings: RequestSettings) -> int:
-        """Store a client's rules for choosing and retrying backends, and return the new row's ID.
-
-        If the client uses the default rules, nothing is stored and the result is `NULL_ROW_INDEX`.
-        """
-        if not has_custom_backend_selection(settings):
-            return NULL_ROW_INDEX
-        retries, passive = settings.retries, settings.passive_check
-        return self.backend_policies.add(
-            prefers_nearest_address=settings.dns.address_selection == "nearest",
-            retry_condition=RETRY_CONDITIONS.index(retries.retry_on),
-            retries_same_backend=retries.same_backend,
-            tries_all_backends=retries.try_all_backends,
-            max_fails=0 if passive is None else passive.max_fails,
-            fail_timeout_ps=0 if passive is None else passive.fail_timeout,
-            failed_at_ps=-tables.NEVER,
-            last_health_check_at_ps=-tables.NEVER,
+            **build_reachability_fields(self, client, client.networks[0]),
         )
 
     def add_alternative_target(self, client: SimulatedClient, target: str) -> int:
@@ -578,7 +390,7 @@ class TableBuilder:
         row = self.client_ids[other] = self._reserve_client_id(other, other.networks[0])
         self.clients.add(
             self.clients.rows[self.client_ids[client]],
-            **self._build_reachability_fields(other, other.networks[0]),
+            **build_reachability_fields(self, other, other.networks[0]),
         )
         return row
 
@@ -588,7 +400,7 @@ class TableBuilder:
         self._reserve_client_id(client, network)
         self.clients.add(
             self.clients.rows[self.client_ids[client]],
-            **self._build_reachability_fields(client, network),
+            **build_reachability_fields(self, client, network),
         )
 
     def _reserve_client_id(self, client: SimulatedClient, network: str) -> int:
@@ -597,74 +409,6 @@ class TableBuilder:
         self.client_and_network_by_row.append((client, network))
         client.get_backends(network).client_rows.append(row)
         return row
-
-    def _build_reachability_fields(self, client: SimulatedClient, network: str) -> dict[str, int]:
-        """Return the `ClientRow` values that say how a caller reaches its target on a network.
-
-        They cover its DNS mode, IPVS services, ingress nodes and possible backends.
-        """
-        settings, topology, reach = client.settings, self.topology, client.get_reachability(network)
-        flow_tables, nodes = topology.flow_tables, reach.entry_nodes or (client.node,)
-        backends = client.get_backends(network)
-        balancers = self.int_lists.add(
-            flow_tables.get_or_create_ipvs_service_id(name, backends, reach) for name in nodes
-        )
-        destinations = self.int_lists.add(
-            flow_tables.hash_connection_destination(name, settings.target, reach, "")
-            for name in nodes
-        )
-        backend_fields = self.store_backend_list_and_get_fields(backends)
-        if reach.entry_nodes:
-            start = self.int_lists.get_length(nodes)
-            backend_fields["ingress_node_list_offset"] = self.int_lists.store(
-                nodes, [self.node_ids[name] for name in nodes[start:]], start
-            )
-        balanced, dns_lookup = reach.balancer is not None, client.dns_lookup is not None
-        dns = (
-            tables.DNS_MODE_NONE
-            if not dns_lookup
-            else tables.DNS_MODE_VIP
-            if balanced
-            else tables.DNS_MODE_ROUND_ROBIN
-        )
-        names = (
-            flow_tables.get_or_create_dns_backend_list_id(client.node, backends, reach)
-            if dns_lookup
-            else NULL_ROW_INDEX
-        )
-        if settings.discovery_interval_ps is not None:
-            drawn = make_random_stream_key(
-                topology.seed, topology.replication, client.source, "discovery"
-            )
-            first = (
-                0
-                if settings.discovery_interval_ps == DISCOVERY_ONLY_AT_STARTUP
-                else drawn % settings.discovery_interval_ps
-            )
-            dns = tables.DNS_MODE_API_DISCOVERY
-            names = flow_tables.get_or_create_api_discovery_list_id(
-                client.source, backends, reach, settings.discovery_interval_ps, first
-            )
-        if client.source == OUTSIDE_ENDPOINT:
-            names = flow_tables.get_host_port_backend_list_id(backends, reach)
-        is_mesh = balanced and reach.network == topology.model.ingress_network
-        return {
-            "ipvs_mode": tables.IPVS_MODE_ROUTING_MESH if is_mesh else balanced,
-            "is_backend_chosen_by_sender": not balanced or reach.kind == "vip",
-            "ingress_node_count": len(reach.entry_nodes),
-            "shared_routes_group_id": self.templates.get_shared_routes_group_id(
-                client.node, reach, udp=settings.is_udp
-            ),
-            **backend_fields,
-            "ipvs_service_list_offset": balancers,
-            "destination_hashes_offset": destinations,
-            "dns_mode": dns,
-            "source_address": flow_tables.get_source_address(client.source, reach.network),
-            "uses_host_port": reach.kind == "host" and not balanced,
-            "dns_address_list_id": names,
-            "disconnect_flags": _DISCONNECT_FLAG_BY_FAILURE[reach.failure],
-            "connects_to_node_address": uses_node_address(topology.model, reach),
-        }
 
     def store_backend_list_and_get_fields(self, backends: BackendSet) -> dict[str, int]:
         """Store a target's backends and their nodes as integer lists for compiled code.
@@ -694,38 +438,3 @@ class TableBuilder:
     def _get_node_id(self, name: str) -> int:
         tasks = self.topology.model.tasks
         return self.node_ids.get(tasks[name].node.name if name in tasks else name, NULL_ROW_INDEX)
-
-    def _add_dns_cost(self, lookup: DnsLookup) -> int:
-        """Store the CPU times and delays of a DNS lookup in a table row, and return the row's ID.
-
-        Similar lookups on nodes with the same profile share one row.
-        """
-        model = self.topology.model
-        max_udp_records = (
-            lookup.max_udp_records if lookup.uses_embedded_dns else UNLIMITED_RECORD_COUNT
-        )
-        delays_ps = lookup.upstream_ps, lookup.unknown_name_delay_ps
-        profile_id = id(model.nodes[lookup.node].profile)
-        key = (profile_id, lookup.uses_embedded_dns, delays_ps, max_udp_records)
-        if key not in self.dns_cost_ids:
-            empty_cost, single_cost, truncated_cost = (
-                compute_dns_lookup_cost(model, replace(lookup, max_udp_records=1), n)
-                for n in range(3)
-            )
-            self.dns_cost_ids[key] = self.dns_costs.add(
-                query_cpu_ps=single_cost.client_query_cpu_ps,
-                tcp_fallback_cpu_ps=truncated_cost.tcp_retry_cpu_ps,
-                answer_cpu_ps=empty_cost.dockerd_answer_cpu_ps,
-                per_record_cpu_ps=single_cost.dockerd_answer_cpu_ps
-                - empty_cost.dockerd_answer_cpu_ps,
-                wakeup_ps=single_cost.wake_ps,
-                upstream_delay_ps=single_cost.upstream_ps,
-                nxdomain_delay_ps=empty_cost.upstream_ps,
-                max_udp_records=max_udp_records,
-                resolver_race_loss_probability_ppb=single_cost.conntrack_race_probability_ppb,
-                max_forwarded_queries=load_dns_constants().max_forwarded_queries
-                if lookup.uses_embedded_dns
-                else 0,
-                max_upstream_queue_wait_ps=load_dns_constants().forward_timeout_ps,
-            )
-        return self.dns_cost_ids[key]

@@ -44,16 +44,6 @@ class ConnectionRoutes:
     For UDP, `syn` is the path of a flow's first datagram, which creates the conntrack entries.
     """
 
-    __slots__ = (
-        "syn",
-        "syn_ack",
-        "request",
-        "response",
-        "request_ack",
-        "response_ack",
-        "conntrack_path",
-    )
-
     def __init__(
         self,
         model: Model,

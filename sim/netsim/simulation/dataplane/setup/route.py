@@ -43,22 +43,6 @@ class RouteHop:
     Consecutive kernel stages that run on the same core, such as VXLAN and the bridge, form one hop.
     """
 
-    __slots__ = (
-        "context",
-        "resource",
-        "node",
-        "stages",
-        "overhead_bytes",
-        "selects_backend",
-        "max_payload_bytes",
-        "fragment_count",
-        "has_contention_cost",
-        "interrupt_ps",
-        "rps_mode",
-        "lane_resources",
-        "_costs_by_size",
-    )
-
     def __init__(self, first: PacketStage, overhead_bytes: int, mss_bytes: int) -> None:
         self.context = first.context
         self.resource = first.resource
@@ -132,15 +116,6 @@ class PacketRoute:
 
     The stages at both ends run on application threads. Each hop is a link, a delay or softirq work.
     """
-
-    __slots__ = (
-        "send_stages",
-        "receive_stages",
-        "hops",
-        "mss_bytes",
-        "bulk_flow_packets_per_batch",
-        "tsq_limit_bytes",
-    )
 
     def __init__(self, path: PacketPath) -> None:
         self.mss_bytes = path.mss_bytes

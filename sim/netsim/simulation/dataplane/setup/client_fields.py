@@ -1,0 +1,214 @@
+"""Computes the fields of a client's row: its call, its backend policy and its target."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from itertools import accumulate
+from typing import TYPE_CHECKING
+
+from netsim.core.jit.records import NULL_ROW_INDEX
+from netsim.network.model.entities import OUTSIDE_ENDPOINT
+from netsim.network.path.dns import (
+    UNLIMITED_RECORD_COUNT,
+    DnsLookup,
+    compute_dns_lookup_cost,
+    load_dns_constants,
+)
+from netsim.network.path.reachability import uses_node_address
+from netsim.scenario.call_graph import (
+    has_custom_backend_selection,
+    list_broker_queues,
+    list_route_handlers,
+    resolve_target_to_endpoint,
+)
+from netsim.scenario.schema.work import DISCOVERY_ONLY_AT_STARTUP, RETRY_CONDITIONS
+from netsim.simulation.dataplane import tables
+from netsim.simulation.dataplane.handlers.opcodes import DisconnectFlag
+from netsim.simulation.dataplane.random_streams import (
+    PROBABILITY_FIXED_POINT_SCALE,
+    make_random_stream_key,
+)
+from netsim.simulation.dataplane.setup.client import RequestSettings, SimulatedClient
+
+if TYPE_CHECKING:
+    from netsim.simulation.dataplane.setup.builder import TableBuilder
+
+_DISCONNECT_FLAG_BY_FAILURE = {
+    None: 0,
+    "timeout": DisconnectFlag.REPLIES_DROPPED,
+    "refused": DisconnectFlag.HOST_PORT_CLOSED,
+}
+
+
+def build_outgoing_call_fields(builder: TableBuilder, client: SimulatedClient) -> dict[str, int]:
+    """Return the `ClientRow` values that describe one outgoing call of a task or workload.
+
+    They cover the probability of the call, whether the caller waits for it, and the URL route
+    or message queue that it uses.
+    """
+    columns: dict[str, int] = {"message_queue_id": NULL_ROW_INDEX}
+    if (call := client.call) is not None:
+        columns |= {
+            "call_condition_count": len(client.conditions),
+            "call_condition_list_offset": builder.int_lists.add(
+                value
+                for index, share in client.conditions
+                for value in (index, round(share * PROBABILITY_FIXED_POINT_SCALE))
+            ),
+            "is_async": not call.wait,
+            "is_optional_call": call.optional,
+            "is_parallel_call": call.parallel,
+        }
+    if client.delivered_queue is not None:
+        columns |= {
+            "message_queue_id": builder.queue_ids[client.delivered_queue, client.source],
+            "consumer_server_id": builder.server_ids[client.settings.target],
+            "free_consumer_workers": client.max_connections,
+            "free_prefetch_slots": builder.topology.get_consumer_queue_spec(client).prefetch,
+            "prefetched_messages": NULL_ROW_INDEX,
+            "consumer_connects_at_ps": -tables.NEVER,
+        }
+    endpoint = resolve_target_to_endpoint(
+        builder.topology.scenario, client.settings.target, client.node
+    )
+    service = builder.topology.scenario.services.get(endpoint)
+    if service is not None and client.settings.publish_queue_name is not None:
+        index = list_broker_queues(builder.topology.scenario, endpoint).index(
+            client.settings.publish_queue_name
+        )
+        return {**columns, "url_route_index": len(list_route_handlers(service)) + index}
+    if service is None or not service.routes:
+        return columns
+    works = list_route_handlers(service)
+    if client.settings.route is not None:
+        return {
+            **columns,
+            "url_route_index": [handler.route for handler in works].index(client.settings.route),
+        }
+    shares = builder.int_lists.add(
+        round(share * PROBABILITY_FIXED_POINT_SCALE)
+        for share in accumulate(handler.share for handler in works)
+    )
+    return {**columns, "url_route_count": len(works), "url_route_weights_offset": shares}
+
+
+def build_reachability_fields(
+    builder: TableBuilder, client: SimulatedClient, network: str
+) -> dict[str, int]:
+    """Return the `ClientRow` values that say how a caller reaches its target on a network.
+
+    They cover its DNS mode, IPVS services, ingress nodes and possible backends.
+    """
+    settings, topology, reach = client.settings, builder.topology, client.get_reachability(network)
+    flow_tables, nodes = topology.flow_tables, reach.entry_nodes or (client.node,)
+    backends = client.get_backends(network)
+    balancers = builder.int_lists.add(
+        flow_tables.get_or_create_ipvs_service_id(name, backends, reach) for name in nodes
+    )
+    destinations = builder.int_lists.add(
+        flow_tables.hash_connection_destination(name, settings.target, reach, "") for name in nodes
+    )
+    backend_fields = builder.store_backend_list_and_get_fields(backends)
+    if reach.entry_nodes:
+        start = builder.int_lists.get_length(nodes)
+        backend_fields["ingress_node_list_offset"] = builder.int_lists.store(
+            nodes, [builder.node_ids[name] for name in nodes[start:]], start
+        )
+    balanced, dns_lookup = reach.balancer is not None, client.dns_lookup is not None
+    dns = (
+        tables.DNS_MODE_NONE
+        if not dns_lookup
+        else tables.DNS_MODE_VIP
+        if balanced
+        else tables.DNS_MODE_ROUND_ROBIN
+    )
+    names = (
+        flow_tables.get_or_create_dns_backend_list_id(client.node, backends, reach)
+        if dns_lookup
+        else NULL_ROW_INDEX
+    )
+    if settings.discovery_interval_ps is not None:
+        drawn = make_random_stream_key(
+            topology.seed, topology.replication, client.source, "discovery"
+        )
+        first = (
+            0
+            if settings.discovery_interval_ps == DISCOVERY_ONLY_AT_STARTUP
+            else drawn % settings.discovery_interval_ps
+        )
+        dns = tables.DNS_MODE_API_DISCOVERY
+        names = flow_tables.get_or_create_api_discovery_list_id(
+            client.source, backends, reach, settings.discovery_interval_ps, first
+        )
+    if client.source == OUTSIDE_ENDPOINT:
+        names = flow_tables.get_host_port_backend_list_id(backends, reach)
+    is_mesh = balanced and reach.network == topology.model.ingress_network
+    return {
+        "ipvs_mode": tables.IPVS_MODE_ROUTING_MESH if is_mesh else balanced,
+        "is_backend_chosen_by_sender": not balanced or reach.kind == "vip",
+        "ingress_node_count": len(reach.entry_nodes),
+        "shared_routes_group_id": builder.templates.get_shared_routes_group_id(
+            client.node, reach, udp=settings.is_udp
+        ),
+        **backend_fields,
+        "ipvs_service_list_offset": balancers,
+        "destination_hashes_offset": destinations,
+        "dns_mode": dns,
+        "source_address": flow_tables.get_source_address(client.source, reach.network),
+        "uses_host_port": reach.kind == "host" and not balanced,
+        "dns_address_list_id": names,
+        "disconnect_flags": _DISCONNECT_FLAG_BY_FAILURE[reach.failure],
+        "connects_to_node_address": uses_node_address(topology.model, reach),
+    }
+
+
+def add_backend_policy(builder: TableBuilder, settings: RequestSettings) -> int:
+    """Store a client's rules for choosing and retrying backends, and return the new row's ID.
+
+    If the client uses the default rules, nothing is stored and the result is `NULL_ROW_INDEX`.
+    """
+    if not has_custom_backend_selection(settings):
+        return NULL_ROW_INDEX
+    retries, passive = settings.retries, settings.passive_check
+    return builder.backend_policies.add(
+        prefers_nearest_address=settings.dns.address_selection == "nearest",
+        retry_condition=RETRY_CONDITIONS.index(retries.retry_on),
+        retries_same_backend=retries.same_backend,
+        tries_all_backends=retries.try_all_backends,
+        max_fails=0 if passive is None else passive.max_fails,
+        fail_timeout_ps=0 if passive is None else passive.fail_timeout,
+        failed_at_ps=-tables.NEVER,
+        last_health_check_at_ps=-tables.NEVER,
+    )
+
+
+def add_dns_cost(builder: TableBuilder, lookup: DnsLookup) -> int:
+    """Store the CPU times and delays of a DNS lookup in a table row, and return the row's ID.
+
+    Similar lookups on nodes with the same profile share one row.
+    """
+    model = builder.topology.model
+    max_udp_records = lookup.max_udp_records if lookup.uses_embedded_dns else UNLIMITED_RECORD_COUNT
+    delays_ps = lookup.upstream_ps, lookup.unknown_name_delay_ps
+    profile_id = id(model.nodes[lookup.node].profile)
+    key = (profile_id, lookup.uses_embedded_dns, delays_ps, max_udp_records)
+    if key not in builder.dns_cost_ids:
+        empty_cost, single_cost, truncated_cost = (
+            compute_dns_lookup_cost(model, replace(lookup, max_udp_records=1), n) for n in range(3)
+        )
+        builder.dns_cost_ids[key] = builder.dns_costs.add(
+            query_cpu_ps=single_cost.client_query_cpu_ps,
+            tcp_fallback_cpu_ps=truncated_cost.tcp_retry_cpu_ps,
+            answer_cpu_ps=empty_cost.dockerd_answer_cpu_ps,
+            per_record_cpu_ps=single_cost.dockerd_answer_cpu_ps - empty_cost.dockerd_answer_cpu_ps,
+            wakeup_ps=single_cost.wake_ps,
+            upstream_delay_ps=single_cost.upstream_ps,
+            nxdomain_delay_ps=empty_cost.upstream_ps,
+            max_udp_records=max_udp_records,
+            resolver_race_loss_probability_ppb=single_cost.conntrack_race_probability_ppb,
+            max_forwarded_queries=load_dns_constants().max_forwarded_queries
+            if lookup.uses_embedded_dns
+            else 0,
+            max_upstream_queue_wait_ps=load_dns_constants().forward_timeout_ps,
+        )
+    return builder.dns_cost_ids[key]

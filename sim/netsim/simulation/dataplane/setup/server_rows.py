@@ -1,0 +1,132 @@
+"""Builds the rows that describe a server: its settings, CPU limit, URL routes and queues."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from typing import TYPE_CHECKING
+
+from netsim.core.data_files import load_data_table
+from netsim.core.jit.records import NULL_ROW_INDEX
+from netsim.core.time_units import PS_PER_S
+from netsim.network.linux.udp import requires_whole_datagram_to_fit
+from netsim.scenario.call_graph import (
+    RouteHandler,
+    list_broker_queues,
+    list_route_handlers,
+)
+from netsim.simulation.dataplane import tables
+from netsim.simulation.dataplane.keys import hash_name
+from netsim.simulation.dataplane.setup.row_buffer import (
+    Int64RowValues,
+)
+from netsim.simulation.dataplane.setup.server import SimulatedServer
+
+if TYPE_CHECKING:
+    from netsim.simulation.dataplane.setup.builder import TableBuilder
+
+
+def get_server_row_template(builder: TableBuilder, server: SimulatedServer) -> Int64RowValues:
+    """Return the prefilled `ServerRow` from which the rows of similar tasks are copied.
+
+    Tasks are similar if they belong to the same service and their nodes have the same profile.
+    """
+    work, endpoint, profile = server.work, server.task.endpoint, server.task.node.profile
+    template_key = endpoint, id(server.task.spec), id(profile)
+    if template_key not in builder.server_templates:
+        buffer_bytes, kernel = work.receive_buffer, profile.kernel
+        builder.server_templates[template_key] = builder.servers.make_template(
+            max_threads=work.threads or 0,
+            waiting_threads=NULL_ROW_INDEX,
+            cancels_on_disconnect=work.cancel_on_disconnect,
+            connect_cpu_distribution=builder.add_distribution(work.connect_cpu),
+            wakeup_cpu_ps=work.wakeup_cpu,
+            idle_time_for_full_wakeup_cost_ps=round(
+                load_data_table("calibration.yaml")["cold_after_idle_s"]["value"] * PS_PER_S
+            ),
+            last_request_work_end_ps=-PS_PER_S,
+            max_workers=work.workers,
+            holds_worker_during_calls=work.blocking,
+            listen_backlog=work.backlog,
+            latency_counters_id=server.latency_meter.row_id,
+            cpu_time_random_key=hash_name(f"{endpoint}.cpu"),
+            wait_time_random_key=hash_name(f"{endpoint}.wait"),
+            newest_worker_id=NULL_ROW_INDEX,
+            first_idle_worker_id=NULL_ROW_INDEX,
+            waiting_attempts=NULL_ROW_INDEX,
+            udp_buffer_bytes=int(kernel["rmem_default"]) if buffer_bytes is None else buffer_bytes,
+            forbids_udp_buffer_overfill=requires_whole_datagram_to_fit(kernel["version"]),
+        )
+    return builder.server_templates[template_key]
+
+
+def add_cpu_quota(builder: TableBuilder, quota_ps: int) -> int:
+    """Add the row for a CPU limit of `quota_ps` in each period, and return its ID."""
+    return builder.cpu_quotas.add(
+        budget_ps=quota_ps,
+        remaining_ps=quota_ps,
+        period_index=-tables.NEVER,
+        throttled_threads=NULL_ROW_INDEX,
+    )
+
+
+def add_url_route_handler_rows(
+    builder: TableBuilder, server: SimulatedServer, first_downstream_call_client_id: int
+) -> int:
+    """Add one row for each URL route of a server, with the work needed to handle a request.
+
+    Returns the ID of the first row. `first_downstream_call_client_id` is the client row of the
+    server's first outgoing call.
+    """
+    spec = server.task.spec
+    if not server.call_clients and id(spec) in builder.shared_work_ids:
+        return builder.shared_work_ids[id(spec)]
+    queues = list_broker_queues(builder.topology.scenario, server.task.endpoint)
+    works = [
+        _add_url_route_handler_row(builder, server, handler, first_downstream_call_client_id)
+        for handler in list_route_handlers(spec)
+    ]
+    for queue in queues:
+        row = _add_url_route_handler_row(
+            builder,
+            server,
+            replace(list_route_handlers(spec)[0], calls=()),
+            first_downstream_call_client_id,
+        )
+        builder.url_route_handlers.set(
+            row, publish_queue_id=_add_message_queue(builder, queue, server)
+        )
+    if not server.call_clients and not queues:
+        builder.shared_work_ids[id(spec)] = works[0]
+    return works[0]
+
+
+def _add_url_route_handler_row(
+    builder: TableBuilder,
+    server: SimulatedServer,
+    handler: RouteHandler,
+    first_downstream_call_client_id: int,
+) -> int:
+    """Add the row with the CPU time, wait time and calls of one URL route of a server."""
+    return builder.url_route_handlers.add(
+        cpu_time_distribution=builder.add_distribution(handler.cpu),
+        io_wait_distribution=builder.add_distribution(handler.io_wait),
+        first_downstream_call_client_id=first_downstream_call_client_id + handler.first_call_index,
+        downstream_call_count=len(handler.calls),
+        publish_queue_id=NULL_ROW_INDEX,
+        has_conditional_calls=any(call.share < 1 or not call.wait for call in handler.calls),
+    )
+
+
+def _add_message_queue(builder: TableBuilder, name: str, server: SimulatedServer) -> int:
+    """Add the row of a message queue at a broker task, and return its ID."""
+    spec = builder.topology.scenario.queues[name]
+    builder.queue_ids[name, server.name] = builder.message_queues.add(
+        entity_key=hash_name(f"{name}@{server.name}"),
+        server_id=builder.server_ids[server.name],
+        resource_counters_id=builder.topology.resources.by_name[name].row_id,
+        max_depth=tables.NEVER if spec.size is None else spec.size,
+        overflow_policy=("reject", "block", "drop").index(spec.overflow),
+        messages=NULL_ROW_INDEX,
+        blocked_publishers=NULL_ROW_INDEX,
+    )
+    return builder.queue_ids[name, server.name]
