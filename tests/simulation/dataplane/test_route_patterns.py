@@ -16,7 +16,7 @@ from netsim.simulation.dataplane.tables import RouteIdsByPacketKind
 from tests.helpers import REPO_ROOT
 
 # The remaining fields of a hop cache the cost of the last skb.
-STATIC_HOP_FIELD_COUNT = tables.HopRow.PLACES["cached_payload_bytes"]
+STATIC_HOP_FIELD_COUNT = tables.HopRow.PLACES["passed_packet_count"]
 MIXED_NODES = """
 netsim: 1
 name: mixed

@@ -84,46 +84,60 @@ _LLVM_PREDICATE_BY_COMPARISON = {
 FLOOR_DIVMOD_IR = """
 define internal {i64, i64} @floored(i64 %a, i64 %b) alwaysinline nounwind {
 entry:
+  %is_positive = icmp sgt i64 %b, 0
+  br i1 %is_positive, label %positive, label %other
+positive:
   ; A 64-bit division takes up to 90 cycles, and most divisors are counts such as 1, 2 or 16.
   %mask = sub i64 %b, 1
   %other_bits = and i64 %b, %mask
-  %is_one_bit = icmp eq i64 %other_bits, 0
-  %is_positive = icmp sgt i64 %b, 0
-  %is_power_of_two = and i1 %is_one_bit, %is_positive
+  %is_power_of_two = icmp eq i64 %other_bits, 0
   br i1 %is_power_of_two, label %shift, label %divide
 shift:
   %bits = call i64 @llvm.cttz.i64(i64 %b, i1 true)
   %shifted = ashr i64 %a, %bits
   %masked = and i64 %a, %mask
-  %half = insertvalue {i64, i64} undef, i64 %shifted, 0
-  %both_halves = insertvalue {i64, i64} %half, i64 %masked, 1
-  ret {i64, i64} %both_halves
+  br label %done
 divide:
+  ; For a negative a, a // b is ~(~a // b). Small operands then get the fast 32-bit division.
+  %sign = ashr i64 %a, 63
+  %magnitude = xor i64 %a, %sign
+  %unsigned = udiv i64 %magnitude, %b
+  %divided = xor i64 %unsigned, %sign
+  br label %multiply
+other:
+  %rare = call i64 @floored_by_nonpositive(i64 %a, i64 %b)
+  br label %multiply
+multiply:
+  %q = phi i64 [%divided, %divide], [%rare, %other]
+  %product = mul i64 %q, %b
+  %difference = sub i64 %a, %product
   %by_zero = icmp eq i64 %b, 0
-  br i1 %by_zero, label %zero, label %some
-some:
-  %is_min = icmp eq i64 %a, -9223372036854775808
-  %is_minus_one = icmp eq i64 %b, -1
-  %overflows = and i1 %is_min, %is_minus_one
-  br i1 %overflows, label %zero, label %fits
-fits:
-  %q = sdiv i64 %a, %b
-  %r = srem i64 %a, %b
-  %signs = xor i64 %r, %b
-  %signs_differ = icmp slt i64 %signs, 0
-  %inexact = icmp ne i64 %r, 0
-  %down = and i1 %signs_differ, %inexact
-  %less = sext i1 %down to i64
-  %more = select i1 %down, i64 %b, i64 0
-  %quotient = add i64 %q, %less
-  %remainder = add i64 %r, %more
-  br label %zero
-zero:
-  %x = phi i64 [0, %divide], [0, %some], [%quotient, %fits]
-  %y = phi i64 [0, %divide], [0, %some], [%remainder, %fits]
-  %first = insertvalue {i64, i64} poison, i64 %x, 0
-  %both = insertvalue {i64, i64} %first, i64 %y, 1
+  %r = select i1 %by_zero, i64 0, i64 %difference
+  br label %done
+done:
+  %quotient = phi i64 [%shifted, %shift], [%q, %multiply]
+  %remainder = phi i64 [%masked, %shift], [%r, %multiply]
+  %first = insertvalue {i64, i64} poison, i64 %quotient, 0
+  %both = insertvalue {i64, i64} %first, i64 %remainder, 1
   ret {i64, i64} %both
+}
+
+define internal i64 @floored_by_nonpositive(i64 %a, i64 %b) cold noinline nounwind {
+entry:
+  %by_zero = icmp eq i64 %b, 0
+  br i1 %by_zero, label %zero, label %negative
+zero:
+  ret i64 0
+negative:
+  ; a // b is -a // -b, and ~(-a) is a - 1.
+  %is_positive = icmp sgt i64 %a, 0
+  %sign = sext i1 %is_positive to i64
+  %minus_a = sub i64 0, %a
+  %minus_b = sub i64 0, %b
+  %magnitude = xor i64 %minus_a, %sign
+  %unsigned = udiv i64 %magnitude, %minus_b
+  %quotient = xor i64 %unsigned, %sign
+  ret i64 %quotient
 }
 """
 
@@ -479,9 +493,10 @@ class ExpressionEmitter:
         table's class, which gives the size of a record.
         """
         address = self.emit(f"getelementptr inbounds i64, ptr {root.text}, i64 {header_offset}")
-        first = self.emit(f"load i64, ptr {address}")
-        cell = self.emit(f"add i64 {first}, {self.emit(f'mul i64 {row.text}, {table.ITEM_WIDTH}')}")
-        return self.emit(f"getelementptr i64, ptr {root.text}, i64 {cell}")
+        # Only Python moves tables, so LLVM may reuse the start of a table across stores.
+        first = self.emit(f"load i64, ptr {address}, !invariant.load !0")
+        start = self.emit(f"getelementptr i64, ptr {root.text}, i64 {first}")
+        return self.emit(f"getelementptr [{table.ITEM_WIDTH} x i64], ptr {start}, i64 {row.text}")
 
     def emit_pointer_index(self, index: IrValue) -> str:
         """Return the LLVM operand for indexing a raw pointer, rejecting a negative constant index.

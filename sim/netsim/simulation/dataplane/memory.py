@@ -122,7 +122,7 @@ class DataPlaneMemory:
         self.reserve_rows = builder.count_max_rows_per_event()
         first = max(1024, 4 * self.reserve_rows)
         self.row_capacity_by_table = dict.fromkeys(FREE_LIST_LINK_OFFSET_BY_TABLE, 2 * first)
-        self.max_finished = FINISHED_REQUEST_BUFFER_ROWS + self.reserve_rows
+        self.max_finished = 0
         #: The tables that both the builder and compiled code append to during the run.
         self.route_tables = {
             "routes": builder.route_tables.routes,
@@ -136,7 +136,7 @@ class DataPlaneMemory:
             ROUTE_CACHE_ENTRIES_PER_NODE << len(topology.model.nodes).bit_length(),
         )
         self.histograms: npt.NDArray[np.int32] = np.zeros(0, np.int32)
-        topology.flow_tables.table.reserve_records(2 * self.reserve_rows)
+        topology.flow_tables.table.reserve_records(self._spare_rows)
         self.used_cells: dict[str, int] = {}  # By table.
         self.capacity_cells: dict[str, int] = {}  # By table.
         self.cells = _allocate_cache_aligned_zeros(tables.RunState.WIDTH)
@@ -144,6 +144,11 @@ class DataPlaneMemory:
         self.floats = np.array(builder.floats, np.float64)
         self._write_settings_to_run_state()
         self.copy_builder_changes_to_tables()
+
+    @property
+    def _spare_rows(self) -> int:
+        """The number of free rows with which a table lets the event loop go on for a while."""
+        return (loop.MIN_EVENTS_BETWEEN_TABLE_CHECKS + 1) * self.reserve_rows
 
     def call(self, handler: Any, *args: Any) -> Any:
         """Call an event handler with the simulation state and `args`, and return its result."""
@@ -289,6 +294,7 @@ class DataPlaneMemory:
             "occupied_wheel_buckets_bitmap": tables.TIMING_WHEEL_BUCKET_COUNT >> 6,
             "simultaneous_events_buffer": 4 * tables.MAX_SIMULTANEOUS_EVENTS
             + 3 * tables.SIMD_WIDTH,
+            "stage_sum_cache": tables.STAGE_SUM_CACHE_SIZE,
             "prefetch_queue": tables.MAX_PREFETCHED_ROWS_PER_BATCH,
             "finished_requests": self.max_finished,
             "operation_stack": 16 * self.reserve_rows,
@@ -425,7 +431,7 @@ class DataPlaneMemory:
         """Copy the rows that `TableBuilder` has added or changed into the simulation's tables."""
         builder = self.builder
         self.reserve_rows = max(self.reserve_rows, builder.count_max_rows_per_event())
-        self.max_finished = max(self.max_finished, FINISHED_REQUEST_BUFFER_ROWS + self.reserve_rows)
+        self.max_finished = FINISHED_REQUEST_BUFFER_ROWS + self._spare_rows
         if len(builder.floats) > len(self.floats):
             self.floats = np.concatenate([self.floats, builder.floats[len(self.floats) :]])
         if len(builder.resources.rows) * BUCKET_COUNT > len(self.histograms):
@@ -579,9 +585,9 @@ class DataPlaneMemory:
                 if name != "events"
                 else loop.count_free_event_rows(self.run)
             )
-            if left < 2 * self.reserve_rows:
+            if left < self._spare_rows:
                 self.row_capacity_by_table[name] *= 2
-        self.topology.flow_tables.table.reserve_records(2 * self.reserve_rows)
+        self.topology.flow_tables.table.reserve_records(self._spare_rows)
         self._resize_tables()
 
     def reserve_rows_to_reschedule_events(self) -> None:

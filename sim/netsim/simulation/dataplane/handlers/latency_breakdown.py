@@ -7,7 +7,7 @@ requests. The breakdown of a request with `skips_latency_breakdown` holds arbitr
 from netsim.core.jit.compiled import always_inline
 from netsim.core.jit.records import IntView
 from netsim.results.records.latency_components import COMPONENT_COUNT, LatencyComponent
-from netsim.simulation.dataplane.handlers.skb import compute_stage_processing_time_ps
+from netsim.simulation.dataplane.handlers.skb import compute_stage_processing_time_ps, sum_stage_costs
 from netsim.simulation.dataplane.tables import RequestAttempt, RequestRow, RouteRow, RunState
 
 
@@ -122,6 +122,10 @@ def compute_and_record_message_cpu_ps(
     first_stage_id = route.first_send_stage_id if is_sender else route.first_receive_stage_id
     stage_count = route.send_stage_count if is_sender else route.receive_stage_count
     skb_bytes, mss_bytes = run.max_skb_bytes, route.mss_bytes
+    if size_bytes < skb_bytes and run.attempts[attempt_id].skips_latency_breakdown:
+        packets = 1 if size_bytes <= mss_bytes else -(-size_bytes // mss_bytes)
+        sums = sum_stage_costs(run, first_stage_id, stage_count, size_bytes, packets)
+        return sums.processing_time_ps + sums.cold_start_ps
     full_skb_count, last_skb_bytes = size_bytes // skb_bytes, size_bytes % skb_bytes
     full_skb_packets = max(1, -(-skb_bytes // mss_bytes)) if full_skb_count else 0
     last_skb_packets = 1 if last_skb_bytes <= mss_bytes else (last_skb_bytes - 1) // mss_bytes + 1

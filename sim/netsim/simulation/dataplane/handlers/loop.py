@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from netsim.core.jit.compiled import call_at, entry_point, releases_gil
+from netsim.core.jit.compiled import always_inline, call_at, entry_point, releases_gil
 from netsim.core.jit.records import NULL_ROW_INDEX
 from netsim.network.linux.conntrack.layout import (
     RESULT_ACCEPTED,
@@ -84,6 +84,8 @@ from netsim.simulation.dataplane.tables import NEVER, TCP, UNSET, AttemptKind, R
 
 #: How long a closed-loop user waits before trying again while its client is not running.
 CLIENT_DOWN_RETRY_PS = 10**12
+#: The tables grow before they are full, because checking them at every event is slow.
+MIN_EVENTS_BETWEEN_TABLE_CHECKS = 4
 
 
 def handle_link_arrival(run: RunState, skb_id: int, hop_id: int) -> None:
@@ -96,6 +98,7 @@ def handle_link_arrival(run: RunState, skb_id: int, hop_id: int) -> None:
         messages.handle_dropped_skb(run, skb_id, cause)
 
 
+@always_inline
 def dispatch_protocol_or_app_event(
     run: RunState, op: int, operated_on_row_id: int, first_operand: int, second_operand: int
 ) -> None:
@@ -467,12 +470,12 @@ def run_events_until(
                 return LoopStatus.EVENT_BATCH_FINISHED
             if unchecked_events == 0:
                 unchecked_events = count_free_rows_in_fullest_table(run) // reserve_rows
-                if unchecked_events <= 0:
+                if unchecked_events < MIN_EVENTS_BETWEEN_TABLE_CHECKS:
                     return LoopStatus.NEEDS_LARGER_TABLES
                 unchecked_events = min(
                     unchecked_events, (max_finished - run.finished_request_count) // reserve_rows
                 )
-                if unchecked_events == 0:
+                if unchecked_events < MIN_EVENTS_BETWEEN_TABLE_CHECKS:
                     return LoopStatus.NEEDS_STATISTICS_FLUSH
                 run.events_until_wheel_resize -= unchecked_events
                 if run.events_until_wheel_resize <= 0:

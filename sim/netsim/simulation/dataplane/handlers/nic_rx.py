@@ -29,7 +29,7 @@ from netsim.simulation.dataplane.handlers.skb import (
     add_hop_processing_to_skb_latency,
     add_skb_to_hop_traffic_counters,
     compute_hop_processing_time_ps,
-    compute_hop_time_with_contention_ps,
+    compute_hop_contention_ps,
     forward_skb,
 )
 from netsim.simulation.dataplane.tables import (
@@ -213,12 +213,10 @@ def receive_skb(run: RunState, skb_id: int, hop: HopRow) -> bool:
     other_cores = 0
     if hop.has_contention_cost:
         other_cores = count_other_softirq_cores(run, node_id, core_index)
-        cost_ps = compute_hop_time_with_contention_ps(
+        cost_ps += compute_hop_contention_ps(
             run, hop, payload_bytes, merged_packets, extra_ps, other_cores
         )
-    else:
-        cost_ps += extra_ps
-    cost_ps = compute_duration_with_steal_and_smt_ps(run, node_id, cost_ps)
+    cost_ps = compute_duration_with_steal_and_smt_ps(run, node_id, cost_ps + extra_ps)
     start_ps = add_softirq_work(run, node_id, core_index, cost_ps)
     append_queue_entry(
         run,

@@ -2,7 +2,7 @@
 
 from typing import Any
 
-from netsim.core.jit.compiled import always_inline, entry_point
+from netsim.core.jit.compiled import always_inline, entry_point, prefetch
 from netsim.core.jit.records import (
     NULL_ROW_INDEX,
     IntView,
@@ -349,9 +349,21 @@ def record_queueing_delay(
             wait_ps > 0
         ):  # Waits of 0 are the difference between the count and the histogram's total.
             resource.wait_sum_ps += wait_ps
-            int32_view_at(run.wait_histograms_address)[
-                resource_counters_id * BUCKET_COUNT + get_bucket_index(wait_ps)
-            ] += 1
+            increment_histogram_cell_later(
+                run, resource_counters_id * BUCKET_COUNT + get_bucket_index(wait_ps)
+            )
+
+
+def increment_histogram_cell_later(run: RunState, cell: int) -> None:
+    """Add 1 to a cell of the waiting-time histograms at the next call of this function.
+
+    The cell is rarely in the CPU cache, and is prefetched meanwhile. No wait belongs in cell 0, so
+    passing 0 only completes the previous call.
+    """
+    if run.pending_histogram_cell:
+        int32_view_at(run.wait_histograms_address)[run.pending_histogram_cell] += 1
+    run.pending_histogram_cell = cell
+    prefetch(int32_view_at(run.wait_histograms_address + 4 * cell), 1)
 
 
 def count_drop_at_resource(run: RunState, resource_counters_id: int) -> None:

@@ -28,10 +28,12 @@ from netsim.simulation.dataplane.keys import (
 from netsim.simulation.dataplane.tables import (
     SKB_LATENCY_NOT_TRACKED,
     SKB_TRACKS_LATENCY,
+    STAGE_SUM_CACHE_SIZE,
     HopRow,
     RouteRow,
     RunState,
     Skb,
+    StageSumCacheEntry,
 )
 
 # A TCP segment ID is the skb's number within its transfer times this, plus its loss count.
@@ -198,20 +200,39 @@ def get_next_hop(run: RunState, skb: Skb) -> HopRow:
     return get_hop(run, run.routes[skb.route_id], skb.next_hop_index)
 
 
+def sum_stage_costs(
+    run: RunState, first_stage_id: int, stage_count: int, payload_bytes: int, packets: int
+) -> StageSumCacheEntry:
+    """Return the total costs of consecutive processing steps for an skb, ignoring contention.
+
+    Sizes repeat and equal nodes share their stages, so the sums are kept in a direct-mapped cache.
+    The result is valid only until the next call.
+    """
+    index = (payload_bytes * 40503 >> 7) + first_stage_id & STAGE_SUM_CACHE_SIZE - 1
+    sums = run.stage_sum_cache[index]
+    if (
+        sums.first_stage_id != first_stage_id
+        or sums.stage_count != stage_count
+        or sums.payload_bytes != payload_bytes
+        or sums.packet_count != packets
+    ):
+        sums.first_stage_id, sums.stage_count = first_stage_id, stage_count
+        sums.payload_bytes, sums.packet_count = payload_bytes, packets
+        sums.processing_time_ps = sums.cold_start_ps = 0
+        for stage_id in range(first_stage_id, first_stage_id + stage_count):
+            sums.cold_start_ps += run.stages[stage_id].cold_start_ps
+            sums.processing_time_ps += compute_stage_processing_time_ps(
+                run, stage_id, payload_bytes, packets
+            )
+    return sums
+
+
 def compute_hop_processing_time_ps(
     run: RunState, hop: HopRow, payload_bytes: int, packets: int
 ) -> int:
     """Return the processing time of an skb at one hop, summed over the hop's stages."""
-    if hop.cached_payload_bytes == payload_bytes and hop.cached_packet_count == packets:
-        return hop.cached_processing_time_ps
-    total_ps = 0
-    first = hop.first_stage_id
-    for stage_id in range(first, first + hop.stage_count):
-        total_ps += compute_stage_processing_time_ps(run, stage_id, payload_bytes, packets)
-    hop.cached_payload_bytes = payload_bytes
-    hop.cached_packet_count = packets
-    hop.cached_processing_time_ps = total_ps
-    return total_ps
+    sums = sum_stage_costs(run, hop.first_stage_id, hop.stage_count, payload_bytes, packets)
+    return sums.processing_time_ps
 
 
 def compute_stage_time_with_contention_ps(
@@ -236,20 +257,22 @@ def compute_stage_time_with_contention_ps(
     )
 
 
-def compute_hop_time_with_contention_ps(
+def compute_hop_contention_ps(
     run: RunState, hop: HopRow, payload_bytes: int, packets: int, extra_ps: int, other_cores: int
 ) -> int:
-    """Return a node's softirq time for a packet buffer, including lock contention.
+    """Return the time that lock contention adds to a node's softirq work for a packet buffer.
 
     `other_cores` is the number of other cores that are processing packets at the same time.
     `extra_ps` is additional work, such as the interrupt, which is slowed down too.
     """
     total_ps, first = 0, hop.first_stage_id
     for stage_id in range(first, first + hop.stage_count):
-        cost_ps = compute_stage_processing_time_ps(run, stage_id, payload_bytes, packets) + extra_ps
-        total_ps += compute_stage_time_with_contention_ps(
-            run, hop.link_or_node_id, stage_id, cost_ps, other_cores
-        )
+        if other_cores or run.stages[stage_id].conntrack_collision_cost_ps:
+            cost_ps = compute_stage_processing_time_ps(run, stage_id, payload_bytes, packets)
+            cost_ps += extra_ps
+            total_ps += -cost_ps + compute_stage_time_with_contention_ps(
+                run, hop.link_or_node_id, stage_id, cost_ps, other_cores
+            )
         extra_ps = 0
     return total_ps
 

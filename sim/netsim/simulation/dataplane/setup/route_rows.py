@@ -84,7 +84,7 @@ class RouteTables:
         if row is None:
             row = self._hop_ids[hop] = len(self.hops.rows)
             self.hops.rows.append(
-                pack_int64_row((*hop, tables.UNSET, *[0] * (tables.HopRow.WIDTH - len(hop) - 1)))
+                pack_int64_row((*hop, *[0] * (tables.HopRow.WIDTH - len(hop))))
             )
         return row
 

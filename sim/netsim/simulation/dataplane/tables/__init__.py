@@ -101,6 +101,7 @@ from netsim.simulation.dataplane.tables.routes import (
     RouteRow,
     RouteTemplate,
     StageRow,
+    StageSumCacheEntry,
 )
 from netsim.simulation.dataplane.tables.sessions import SessionRow, WorkloadSessionSettings
 
@@ -118,6 +119,7 @@ INTS_PER_EVENT_HEAP_ENTRY = 3  # A heap entry holds the time, the sort order and
 TIMING_WHEEL_BUCKET_COUNT = 1 << 12  # Buckets in the timing wheel.
 MAX_SIMULTANEOUS_EVENTS = 1 << 8  # The most simultaneous events that are sorted in one batch.
 MAX_PREFETCHED_ROWS_PER_BATCH = 1 << 10  # The most rows that are prefetched in one batch.
+STAGE_SUM_CACHE_SIZE = 1 << 9
 SIMD_WIDTH = 8  # Integers that one SIMD comparison handles.
 #: The values of `RunState.floating_vip_node_id` that are not a node.
 NO_FLOATING_VIP, VIP_UNASSIGNED = -2, -1
@@ -258,6 +260,7 @@ class RunState(Row):
     prefetched_until_ps: int
     prefetch_queue_length: int  # Used rows of `prefetch_queue`.
     link_or_cpu_speed_change_count: int
+    pending_histogram_cell: int  # See `primitives.increment_histogram_cell_later`.
 
     resources: Table[ResourceCounters]
     busy_ps_by_time_slice: Table[Annotated[IntView, 1]]  # `timeline_slice_count` rows per resource.
@@ -268,6 +271,7 @@ class RunState(Row):
     routes: Table[RouteRow]
     hops: Table[HopRow]
     stages: Table[StageRow]
+    stage_sum_cache: Table[StageSumCacheEntry]
     connection_routes_table: Table[ConnectionRoutesRow]
     route_templates: Table[RouteTemplate]
     route_cache: Table[RouteCacheEntry]

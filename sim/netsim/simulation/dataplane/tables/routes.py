@@ -43,9 +43,6 @@ class HopRow(Row):
     rps_mode: int  # 0 without RPS; 1 to queue whole skbs, 2 to queue single packets.
     cost_per_extra_skb_ps: int  # The cost of each further skb if GRO cannot merge all packets.
     traffic_kind: int  # On a link; see `PacketStage.traffic_kind`.
-    cached_payload_bytes: int  # The last arguments and result of `compute_hop_processing_time_ps`.
-    cached_packet_count: int
-    cached_processing_time_ps: int
     # The traffic through a hop on a node's CPUs in the measured period, for `device_counters`.
     passed_packet_count: int
     passed_payload_bytes: int
@@ -63,6 +60,17 @@ class StageRow(Row):
     skip_up_to_payload_bytes: int  # Smaller payloads skip the stage.
     cold_start_ps: int  # Once per message, because the thread's caches are cold.
     split_write_ps: int  # When the end of a write is split over two skbs.
+
+
+class StageSumCacheEntry(Row):
+    """The summed costs of consecutive stages for one skb size; see `skb.sum_stage_costs`."""
+
+    first_stage_id: int
+    stage_count: int
+    payload_bytes: int
+    packet_count: int
+    processing_time_ps: int
+    cold_start_ps: int
 
 
 class RouteIdsByPacketKind(Row, line=False):
