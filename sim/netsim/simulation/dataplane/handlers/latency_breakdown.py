@@ -7,7 +7,10 @@ requests. The breakdown of a request with `skips_latency_breakdown` holds arbitr
 from netsim.core.jit.compiled import always_inline
 from netsim.core.jit.records import IntView
 from netsim.results.records.latency_components import COMPONENT_COUNT, LatencyComponent
-from netsim.simulation.dataplane.handlers.skb import compute_stage_processing_time_ps, sum_stage_costs
+from netsim.simulation.dataplane.handlers.skb import (
+    compute_stage_processing_time_ps,
+    sum_stage_costs,
+)
 from netsim.simulation.dataplane.tables import RequestAttempt, RequestRow, RouteRow, RunState
 
 

@@ -28,8 +28,8 @@ from netsim.simulation.dataplane.handlers.skb import (
     add_elapsed_time_to_skb_latency,
     add_hop_processing_to_skb_latency,
     add_skb_to_hop_traffic_counters,
-    compute_hop_processing_time_ps,
     compute_hop_contention_ps,
+    compute_hop_processing_time_ps,
     forward_skb,
 )
 from netsim.simulation.dataplane.tables import (

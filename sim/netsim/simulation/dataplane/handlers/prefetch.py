@@ -152,7 +152,7 @@ def prefetch_packet_route_rows(run: RunState, step: int, row_id: int) -> None:
                 run.workloads[operated_on_row_id].client_list_offset
                 + event.first_operand % run.workloads[operated_on_row_id].client_count
             ]
-            prefetch_row(run, run.clients[client_id], 3, PrefetchRowKind.CLIENT, client_id)
+            prefetch_row(run, run.clients[client_id], 4, PrefetchRowKind.CLIENT, client_id)
     elif step == PrefetchRowKind.NEXT_HOP:
         skb_id = run.events[row_id].operated_on_row_id
         link_or_node_id = run.hops[run.events[row_id].first_operand].link_or_node_id
@@ -242,7 +242,7 @@ def prefetch_attempt_rows(run: RunState, step: int, row_id: int, op: int) -> Non
         attempt = run.attempts[row_id]
         if not attempt.skips_latency_breakdown:
             prefetch(run.attempt_breakdowns[row_id], CACHE_LINES_PER_LATENCY_BREAKDOWN)
-        prefetch(run.clients[attempt.client_id], 3)
+        prefetch(run.clients[attempt.client_id], 4)
         prefetch_connection_and_cwnd(run, attempt.connection_id, op)
         if op in (Opcode.END_ATTEMPT, Opcode.RESPONSE_READ_DONE) and not attempt.is_finished:
             prefetch_row(
@@ -285,7 +285,7 @@ def prefetch_connection_and_cwnd(run: RunState, conn_id: int, op: int) -> None:
     congestion window is loaded too, or neither.
     """
     conn = run.connections[conn_id]
-    prefetch_row(run, conn, 3, PrefetchRowKind.CONNECTION, conn_id, op)
+    prefetch_row(run, conn, 2, PrefetchRowKind.CONNECTION, conn_id, op)
     if op not in (
         Opcode.APP_WORK_DONE,
         Opcode.RESPONSE_READ_DONE,
@@ -295,7 +295,7 @@ def prefetch_connection_and_cwnd(run: RunState, conn_id: int, op: int) -> None:
             conn.server_congestion_state
             if op in (Opcode.END_ATTEMPT, Opcode.RESPONSE_WRITE_DONE)
             else conn.client_congestion_state,
-            4,
+            3,
         )
 
 
@@ -331,20 +331,20 @@ def prefetch_connection_rows(run: RunState, step: int, row_id: int, op: int) -> 
         prefetch_row(
             run,
             tracked_flow_at(tables, conn.flow_id),
-            2,
+            3,
             PrefetchRowKind.FLOW,
             conn.flow_id if is_client_side and not conn.is_closed else NULL_ROW_INDEX,
         )
         prefetch_row(
             run,
             run.servers[conn.server_id],
-            3,
+            2,
             PrefetchRowKind.SERVER,
             NULL_ROW_INDEX if is_client_side else conn.server_id,
             op,
         )
     elif step == PrefetchRowKind.FLOW:
-        prefetch(balancer_at(tables, tracked_flow_at(tables, row_id).balancer_id), 3)
+        prefetch(balancer_at(tables, tracked_flow_at(tables, row_id).balancer_id).changes, 1)
         prefetch(dest_at(tables, tracked_flow_at(tables, row_id).dest_id), 1)
     elif step == PrefetchRowKind.ROUTE_SET:
         is_request_direction = op in (
@@ -375,7 +375,7 @@ def prefetch_connection_rows(run: RunState, step: int, row_id: int, op: int) -> 
             prefetch_row(
                 run,
                 run.clients[work.first_downstream_call_client_id],
-                3,
+                4,
                 PrefetchRowKind.CLIENT,
                 work.first_downstream_call_client_id,
             )
@@ -392,3 +392,15 @@ def prefetch_connection_rows(run: RunState, step: int, row_id: int, op: int) -> 
             run, run.threads[row_id].node_id, max(0, run.threads[row_id].core_index)
         )
         prefetch_row(run, run.cores[core_id], 2, PrefetchRowKind.CORE, core_id)
+
+
+def prefetch_for_send(run: RunState, conn_id: int, route_id: int, *, is_response: bool) -> None:
+    """Load the congestion window and the hops for a message that a thread starts to write.
+
+    The write ends too soon for `prefetch_upcoming_events` to see its event.
+    """
+    if run.prefetch_handler_address:
+        conn, route = run.connections[conn_id], run.routes[route_id]
+        prefetch(conn.server_congestion_state if is_response else conn.client_congestion_state, 3)
+        for hop_index in range(route.hop_count + 1):
+            prefetch(run.hops[view_memory_after_struct(route)[hop_index]], 2)

@@ -27,6 +27,7 @@ from netsim.simulation.dataplane.handlers.messages import (
     push_release_worker_operation,
 )
 from netsim.simulation.dataplane.handlers.opcodes import MessageKind, Opcode, RequestDecision
+from netsim.simulation.dataplane.handlers.prefetch import prefetch_for_send
 from netsim.simulation.dataplane.handlers.requests import end_attempt
 from netsim.simulation.dataplane.handlers.tcp_connection import (
     accept_connection,
@@ -401,10 +402,12 @@ def send_response(run: RunState, attempt_id: int) -> None:
         transfer.reference_count += 1  # Held by the connection, even while no skb is in flight.
         run.connections[conn_id].blocked_response_transfer_id = transfer_id
         return
+    route_id = get_connection_routes(run, conn_id).response_route_id
+    prefetch_for_send(run, conn_id, route_id, is_response=True)
     cost_ps = compute_and_record_message_cpu_ps(
         run,
         attempt_id,
-        get_connection_routes(run, conn_id).response_route_id,
+        route_id,
         size_bytes,
         is_sender=True,
     )

@@ -231,6 +231,8 @@ def compute_hop_processing_time_ps(
     run: RunState, hop: HopRow, payload_bytes: int, packets: int
 ) -> int:
     """Return the processing time of an skb at one hop, summed over the hop's stages."""
+    if hop.stage_count == 1:
+        return compute_stage_processing_time_ps(run, hop.first_stage_id, payload_bytes, packets)
     sums = sum_stage_costs(run, hop.first_stage_id, hop.stage_count, payload_bytes, packets)
     return sums.processing_time_ps
 

@@ -83,9 +83,7 @@ class RouteTables:
         row = self._hop_ids.get(hop)
         if row is None:
             row = self._hop_ids[hop] = len(self.hops.rows)
-            self.hops.rows.append(
-                pack_int64_row((*hop, *[0] * (tables.HopRow.WIDTH - len(hop))))
-            )
+            self.hops.rows.append(pack_int64_row((*hop, *[0] * (tables.HopRow.WIDTH - len(hop)))))
         return row
 
     def build_hop_fields(self, hop: RouteHop) -> tuple[int, ...]:

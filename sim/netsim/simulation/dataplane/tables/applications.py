@@ -43,15 +43,15 @@ class ClientRow(Row):
     server_id: int  # The task that the client belongs to.
     request_bytes: int
     response_bytes: int
+    uses_tls: int
+    is_parallel_call: int  # Whether it runs at the same time as adjacent parallel calls.
+    calls_per_request: int  # How often the call is made for each request.
+    max_retries: int
     connection_pool_mode: int  # 0 opens a connection for each request.
     max_connections: int
     max_requests_per_connection: int  # Or `UNSET`.
     idle_timeout_ps: int  # Or `UNSET`.
-    uses_tls: int
     timeout_ps: int  # Or `UNSET`.
-    max_retries: int
-    calls_per_request: int  # How often the call is made for each request.
-    is_parallel_call: int  # Whether it runs at the same time as adjacent parallel calls.
     connection_pool_size: int
     first_idle_pool_slot_id: int
     last_idle_pool_slot_id: int
@@ -62,7 +62,16 @@ class ClientRow(Row):
     url_route_index: int  # The target's route to request, or the first to draw from.
     url_route_count: int  # The number of routes to draw from. 0: no draw.
     backend_policy_id: int
-    # A request on an open connection reads only the three cache lines above.
+    pooled_connections_busy_ps: (
+        int  # How long a task's pooled connections were in use in the measured period.
+    )
+    # For a pool that opens connections on demand. Its free list has only slots with a connection.
+    idle_connection_count: int
+    max_idle_connections: int
+    first_empty_slot_id: int  # The top of the stack of free slots without a connection.
+    min_connections: int
+    is_lifo_pool: int
+    # A request on an open connection reads only the four cache lines above.
     ipvs_mode: int  # 0 without IPVS, 1 for a VIP, or `IPVS_MODE_ROUTING_MESH`.
     is_backend_chosen_by_sender: int  # Whether the backend is known when the SYN leaves.
     # The client row of the network that new connections use.
@@ -112,15 +121,6 @@ class ClientRow(Row):
     same_dns_name_service_count: int
     connects_to_node_address: int  # If so, the node refuses SYNs when the task is gone.
     connect_timeout_ps: int  # Or `UNSET`, to wait for all SYN retries.
-    pooled_connections_busy_ps: (
-        int  # How long a task's pooled connections were in use in the measured period.
-    )
-    # For a pool that opens connections on demand. Its free list has only slots with a connection.
-    idle_connection_count: int
-    max_idle_connections: int
-    first_empty_slot_id: int  # The top of the stack of free slots without a connection.
-    min_connections: int
-    is_lifo_pool: int
     max_backoff_ps: int  # Of its retries.
     user_timeout_ps: int  # `TCP_USER_TIMEOUT`, or `UNSET`.
     connection_manager_id: int
@@ -183,44 +183,45 @@ class DnsCostRow(Row, line=False):
 class ServerRow(Row):
     """The state of a task that serves requests, including its accept queue and worker pool."""
 
-    entity_key: int
     node_id: int
-    max_workers: int
-    holds_worker_during_calls: int  # Whether a worker stays occupied during downstream calls.
-    listen_backlog: int
-    accept_queue_length: int
+    process_epoch: int  # See `has_exited`.
+    max_threads: int  # The limit on concurrent CPU work. 0: no limit.
+    cancels_on_disconnect: int
+    cpu_ps: int  # The CPU time of its threads in the measured period.
     first_url_route_handler_id: (
         int  # The `UrlRouteHandlerRow` of its first route. The others follow.
     )
-    cpu_time_random_key: int
-    wait_time_random_key: int
-    quota_id: int
-    non_worker_thread_count: int  # Threads that are not workers.
+    holds_worker_during_calls: int  # Whether a worker stays occupied during downstream calls.
+    latency_counters_id: int  # Shared by all tasks of its service.
     resource_counters_id: int
-    worker_count: int
-    newest_worker_id: int
     first_idle_worker_id: int  # The top of the stack of idle workers.
     # Entries: arrival time, attempt ID, next opcode. For a health check: deadline, its ID, opcode.
     waiting_attempts: LinkedQueueHeadAndTail
+    cpu_time_random_key: int
+    wait_time_random_key: int
+    wakeup_cpu_ps: int  # The extra CPU time of a request after a long idle time, or 0.
+    last_request_work_end_ps: int  # When its latest work on a request ended, or is expected to end.
+    # A request on an open connection reads only the two cache lines above.
+    entity_key: int
+    max_workers: int
+    listen_backlog: int
+    accept_queue_length: int
+    quota_id: int
+    non_worker_thread_count: int  # Threads that are not workers.
+    worker_count: int
+    newest_worker_id: int
     is_listening: int
-    process_epoch: int  # See `has_exited`.
     is_unreachable: int  # Whether packets to its address get no reply at all.
     udp_buffer_bytes: int
     udp_buffered_bytes: int
     forbids_udp_buffer_overfill: int  # Whether the kernel refuses to overfill the buffer.
     connection_and_dns_limits_id: int
-    latency_counters_id: int  # Shared by all tasks of its service.
-    cpu_ps: int  # The CPU time of its threads in the measured period.
-    cancels_on_disconnect: int
     connect_cpu_distribution: int
-    wakeup_cpu_ps: int  # 0: the next two fields are not used.
     idle_time_for_full_wakeup_cost_ps: int
-    last_request_work_end_ps: int  # When its latest work on a request ended, or is expected to end.
     total_wakeup_cpu_ps: int  # In the measured period, like the next two fields.
     accepted_connection_count: int
     failed_optional_call_count: int  # Optional calls that have failed.
-    max_threads: int  # 0: no limit, and the next four fields are not used.
-    busy_thread_count: int
+    busy_thread_count: int  # Used only with `max_threads`, like the next three fields.
     waiting_threads: LinkedQueueHeadAndTail  # Linked by `CpuThread.next_waiting_thread_id`.
     thread_released_at_ps: int
     thread_counters_id: int

@@ -119,13 +119,15 @@ class NodeRow(Row):
     softirq_until_ps: int  # The maximum over its cores.
     is_down: int
     first_ring_id: int
-    ring_count: int
     rx_queue_count: int  # The NIC's rings. Any further rings are per-core RPS backlogs.
     shares_cores_with_other_vms: int  # Whether other VMs run on the same cores.
     conntrack_node_id: int
     conntrack_buckets: int
+    send_window_bytes: int  # The limits that the socket buffers set on the data in flight.
+    receive_window_bytes: int
+    # Most packets on an open connection without TLS read only the two cache lines above.
+    ring_count: int
     accept_cpu_ps: int
-    # A packet on an open connection without TLS reads only the fields above.
     time_slice_ps: int
     tls_handshake_cpu_ps: int  # CPU time for one side.
     tls_cpu_per_message_ps: int  # CPU time to encrypt or decrypt a message, plus the next field.
@@ -137,8 +139,6 @@ class NodeRow(Row):
     cpu_per_used_port_tried_ps: (
         int  # What connect() spends on each source port that it finds in use.
     )
-    send_window_bytes: int  # The limits that the socket buffers set on the data in flight.
-    receive_window_bytes: int
     identical_hardware_group_id: (
         int  # Nodes of one class differ only in name, location and hypervisor.
     )

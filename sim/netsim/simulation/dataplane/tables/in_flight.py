@@ -70,15 +70,15 @@ class RequestAttempt(Row):
     reference_count: int
     abandoned_pool_slot_id: int  # Freed together with this row.
     has_deadline: int
-    deadline_ps: int
-    timeout_tiebreak_key: int
-    previous_attempt_in_timeout_queue_id: int  # Its neighbors in the `TimeoutQueue`.
-    next_attempt_in_timeout_queue_id: int
     kind: int  # An `AttemptKind`.
     deferred_outcome: int  # Applied once the caller's thread is off the CPU, or `UNSET`.
     call_depth: int
     server_arrived_at_ps: int
-    # A request on an open connection reads only the fields above.
+    # A request on an open connection without a timeout reads only the fields above.
+    deadline_ps: int
+    timeout_tiebreak_key: int
+    previous_attempt_in_timeout_queue_id: int  # Its neighbors in the `TimeoutQueue`.
+    next_attempt_in_timeout_queue_id: int
     syn_sent_at_ps: int
     pending_call_count: int  # Parallel calls that have not finished.
     is_connecting: int
@@ -136,25 +136,26 @@ class ConnectionRow(Row):
 
     connection_routes_id: int
     flow_hash: int
-    handshake_rtt_ps: int
     last_used_ps: int
-    request_count: int
     is_closed: int
-    is_accepted: int
     server_id: int
-    found_listen_backlog_full: int
-    ingress_node_index: int
+    server_process_epoch: int  # The server's `process_epoch` at the handshake.
+    server_socket_state: int  # A `ServerSocketState`.
     client_id: int  # The client row of the network that it uses.
+    request_count: int
+    is_accepted: int
     flow_id: int  # Its record in the conntrack and IPVS tables. Negative: none.
     reference_count: int
-    entity_key: int
     attempt_id: int  # The attempt that is using it.
-    server_socket_state: int  # A `ServerSocketState`.
     server_request_phase: int  # A `ServerRequestPhase`.
+    # A request on an open connection reads only the fields above, and the congestion states.
+    handshake_rtt_ps: int
+    found_listen_backlog_full: int
+    ingress_node_index: int
+    entity_key: int
     last_conntrack_verdict: int  # The verdict of conntrack and IPVS on its last SYN or datagram.
     blocked_response_transfer_id: int  # A large response that occupies a worker.
     exceeded_mtu: int
-    server_process_epoch: int  # The server's `process_epoch` at the handshake.
     backend_index: int
     port_search_cpu_ps: int  # What connect() spends on the search for a source port.
     bypasses_nat_until_ps: int  # For UDP: how long a conntrack entry without NAT diverts the flow.
