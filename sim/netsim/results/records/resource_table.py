@@ -119,11 +119,10 @@ class ResourceTable(Mapping[str, ResourceRecord]):
     def get_wait_histogram(self, index: int) -> dict[int, int]:
         """Return a histogram of the waiting times at resource `index`, as counts by bucket."""
         first, end = (bisect_left(self.wait_histograms[:, 0], key) for key in (index, index + 1))
-        zero_waits = int(self.counts[-1, index])
-        counts = {0: zero_waits} if zero_waits else {}
-        for _, bucket, count in self.wait_histograms[first:end].tolist():
-            counts[bucket] = counts.get(bucket, 0) + count
-        return counts
+        counts = np.bincount(*self.wait_histograms[first:end, 1:].T, minlength=1).astype(np.int64)
+        counts[0] += self.counts[-1, index]
+        buckets = np.flatnonzero(counts)
+        return dict(zip(buckets.tolist(), counts[buckets].tolist(), strict=True))
 
     def __getitem__(self, name: str) -> ResourceRecord:
         """Return the record of one resource, which is created on first use."""

@@ -40,6 +40,8 @@ ENGINE_NAMES = ("fast", "checked", "reference", "flow", "auto")
 AUTO_ENGINE_TIME_LIMIT_S = 300
 #: Garbage collection between replications may take at most this fraction of the run time.
 MAX_GC_TIME_FRACTION = 0.02
+#: A run with a control plane reads the clock thousands of times, and a report has a cost.
+MAX_PROGRESS_REPORTS_PER_RUN = 200
 
 
 class SimulationJob(NamedTuple):
@@ -294,8 +296,12 @@ def _simulate_replication(
     scenario = job.model.scenario
     warmup_ps, span_ps = scenario.warmup_ps, scenario.warmup_ps + scenario.duration
 
+    reported_ps = -warmup_ps
+
     def report_clock(now_ps: int) -> None:
-        if now_ps > -warmup_ps:
+        nonlocal reported_ps
+        if now_ps > reported_ps + span_ps // MAX_PROGRESS_REPORTS_PER_RUN:
+            reported_ps = now_ps
             simulated = min((now_ps + warmup_ps) / span_ps, 1.0)
             on_progress(job.setup_time_fraction + (1 - job.setup_time_fraction) * simulated)
 
