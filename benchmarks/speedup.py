@@ -17,6 +17,7 @@ import sys
 import tempfile
 import time
 from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any, NamedTuple
@@ -162,8 +163,14 @@ def compare_busy_swarm(reference: Checkout, current: Checkout) -> Iterator[str]:
 
 
 def compare_event_loop(reference: Checkout, current: Checkout) -> Iterator[str]:
-    """Yield the row of the event loop."""
-    old, new = reference.measure_loop_us_per_request(), current.measure_loop_us_per_request()
+    """Yield the row of the event loop.
+
+    The versions share one core at the same time. On a shared host, the speed of a core changes by
+    more between two consecutive runs than the versions differ.
+    """
+    core = {min(os.sched_getaffinity(0))}
+    with ThreadPoolExecutor(2, initializer=os.sched_setaffinity, initargs=(0, core)) as pool:
+        old, new = pool.map(Checkout.measure_loop_us_per_request, (reference, current))
     yield format_row("Event loop of `busy-swarm.yaml`: CPU time per request", "us", old, new, 0.65)
 
 

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import importlib.util
 from collections.abc import Callable
+from itertools import product
 from pathlib import Path
 from typing import Any
 
@@ -153,3 +154,14 @@ def test_argument_beyond_64_bits_is_caught_by_checked_build(define: Define) -> N
 def test_same_as_python(define: Define, body: str, args: Any) -> None:
     function = define(body)
     assert entry_point(function)(*args) == function(*args)
+
+
+@pytest.mark.parametrize("operator", ["//", "%"])
+def test_division_is_exact_for_all_signs_and_sizes(define: Define, operator: str) -> None:
+    function = define(f"return a {operator} b")
+    compiled = entry_point(function)
+    sizes = (1, 2, 3, 1448, 2**32 - 1, 2**32, 2**32 + 1, 2**62, 2**63 - 1)
+    divisors = [INT64_MIN, *sizes, *(-size for size in sizes)]
+    for a, b in product([0, *divisors], divisors):
+        if (a, b) != (INT64_MIN, -1):
+            assert compiled(a, b) == function(a, b), (a, b)

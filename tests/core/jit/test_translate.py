@@ -126,9 +126,9 @@ def add_quotient_and_remainder(a, b):
     return a // b + a % b
 
 
-def test_division_by_zero_and_overflow_return_zero() -> None:
+def test_division_by_zero_returns_zero_and_overflow_wraps_around() -> None:
     assert add_quotient_and_remainder(5, 0) == 0
-    assert add_quotient_and_remainder(-(1 << 63), -1) == 0
+    assert add_quotient_and_remainder(-(1 << 63), -1) == -(1 << 63)
 
 
 @entry_point
