@@ -119,7 +119,8 @@ class ResourceTable(Mapping[str, ResourceRecord]):
     def get_wait_histogram(self, index: int) -> dict[int, int]:
         """Return a histogram of the waiting times at resource `index`, as counts by bucket."""
         first, end = (bisect_left(self.wait_histograms[:, 0], key) for key in (index, index + 1))
-        counts = np.bincount(*self.wait_histograms[first:end, 1:].T, minlength=1).astype(np.int64)
+        rows = self.wait_histograms[first:end]
+        counts = np.bincount(rows[:, 1], rows[:, 2], minlength=1).astype(np.int64)
         counts[0] += self.counts[-1, index]
         buckets = np.flatnonzero(counts)
         return dict(zip(buckets.tolist(), counts[buckets].tolist(), strict=True))
