@@ -10,8 +10,8 @@ from __future__ import annotations
 import re
 from collections.abc import Callable, Iterator
 from contextlib import suppress
-from dataclasses import dataclass, field
-from typing import Any, NamedTuple, NoReturn
+from dataclasses import dataclass, field, replace
+from typing import Any, NamedTuple, NoReturn, TypeAlias
 
 import yaml
 
@@ -47,7 +47,7 @@ _INTEGER_PATTERN = re.compile(r"[-+]?(?:0|[1-9][0-9]{0,29})")
 _FLOAT_PATTERN = re.compile(
     r"[-+]?(?:\.[0-9]{1,30}|[0-9]{1,30}(?:\.[0-9]{0,30})?)(?:[eE][-+]?[0-9]{1,4})?"
 )
-_INF_OR_NAN_PATTERN = re.compile(r"[-+]?\.(?:inf|Inf|INF)|\.(?:nan|NaN|NAN)")
+INF_OR_NAN_PATTERN = re.compile(r"[-+]?\.(?:inf|Inf|INF)|\.(?:nan|NaN|NAN)")
 # Lists the forbidden characters because a class of the allowed ones compiles ten times slower.
 _FORBIDDEN_CHARACTER_PATTERN = re.compile(
     "[\x00-\x08\x0b\x0c\x0e-\x1f\x7f-\x84\x86-\x9f\ud800-\udfff\ufeff\ufffe\uffff]"
@@ -55,6 +55,8 @@ _FORBIDDEN_CHARACTER_PATTERN = re.compile(
 _QUOTE_WIDTH_BY_STYLE = {"'": 1, '"': 1, "|": None, ">": None}
 
 Scalar = str | int | float | bool | None
+
+YamlValue: TypeAlias = "Scalar | list[YamlNode] | dict[str, YamlEntry]"
 #: A line and a column, both counted from 1. (0, 0) means that there is no position.
 LineAndColumn = tuple[int, int]
 
@@ -79,6 +81,10 @@ class YamlEntry:
     col: int
     value: YamlNode
 
+    def with_value(self, value: YamlValue) -> YamlEntry:
+        """Return an entry with the same positions, whose node has another value."""
+        return replace(self, value=self.value.with_value(value))
+
 
 @dataclass(slots=True)
 class YamlNode:
@@ -97,7 +103,7 @@ class YamlNode:
     file: str
     line: int
     col: int
-    value: Scalar | list[YamlNode] | dict[str, YamlEntry]
+    value: YamlValue
     size: int = 1
     opening_quote_length: int | None = 0
     text: str = ""
@@ -109,6 +115,14 @@ class YamlNode:
         if isinstance(self.value, list):
             return [item.to_python() for item in self.value]
         return self.value
+
+    def with_value(self, value: YamlValue) -> YamlNode:
+        """Return a node with the same position and another value."""
+        return replace(self, value=value)
+
+    def to_entry(self, value: YamlValue) -> YamlEntry:
+        """Return a mapping entry for `value` whose key and value have this node's position."""
+        return YamlEntry(self.line, self.col, self.with_value(value))
 
     def get_child(self, part: str | int) -> YamlNode | None:
         """Return the node at a key or list index, or None if there is none."""
@@ -122,6 +136,11 @@ class YamlNode:
         """Return the node at a path below this one, or None if there is none."""
         child = self.get_child(path[0]) if path else self
         return child.find(path[1:]) if child is not None and path else child
+
+    def get_value(self, *path: str | int) -> YamlValue:
+        """Return the value at a path below this node, or None if there is none."""
+        node = self.find(path)
+        return None if node is None else node.value
 
     def get_children(self) -> dict[str | int, YamlNode]:
         """Return the child nodes by key or list index. A scalar has none."""
@@ -247,7 +266,7 @@ def _convert_scalar(event: yaml.ScalarEvent) -> Scalar:
         return int(text)
     if _FLOAT_PATTERN.fullmatch(text) and not text.lstrip("+-").isdigit():
         return float(text)
-    if _INF_OR_NAN_PATTERN.fullmatch(text):
+    if INF_OR_NAN_PATTERN.fullmatch(text):
         return float(text.replace(".", ""))
     return _VALUE_BY_YAML_KEYWORD.get(text, text)
 

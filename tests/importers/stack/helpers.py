@@ -4,11 +4,16 @@ from __future__ import annotations
 
 from typing import Any
 
-from netsim.importers.stack.loader import Stack
+from netsim.importers.stack.loader import Stack, parse_stack
 from netsim.importers.stack.normalize import get_mapping_entries
 from netsim.importers.stack.service import StackService
 from netsim.scenario.findings import FINDING_REFUSED_BY_DOCKER, Finding
-from netsim.scenario.yaml_tree import YamlNode
+from netsim.scenario.yaml_tree import YamlNode, read_text
+
+
+def read_stack(paths: list[str], variables: dict[str, str]) -> Stack:
+    """Read and merge stack files, with only the given variables set."""
+    return parse_stack([(path, read_text(path)) for path in paths], variables)
 
 
 def list_refusals(stack: Stack) -> list[Finding]:

@@ -6,8 +6,8 @@ import json
 from pathlib import Path
 
 from netsim.importers.stack.call_graph import infer_calls
-from netsim.importers.stack.loader import read_stack
 from tests.helpers import REPO_ROOT
+from tests.importers.stack.helpers import read_stack
 
 DATA = REPO_ROOT / "tests" / "data" / "stack"
 

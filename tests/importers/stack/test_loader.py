@@ -12,10 +12,10 @@ from typing import Any
 import pytest
 import yaml
 
-from netsim.importers.stack.loader import Stack, read_stack
+from netsim.importers.stack.loader import Stack
 from netsim.scenario.problems import ScenarioError
 from tests.helpers import REPO_ROOT
-from tests.importers.stack.helpers import dump_networks, dump_service, list_refusals
+from tests.importers.stack.helpers import dump_networks, dump_service, list_refusals, read_stack
 
 DATA = REPO_ROOT / "tests" / "data" / "stack"
 DOCKER_OUTPUTS = json.loads((DATA / "readings.json").read_text())

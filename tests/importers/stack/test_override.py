@@ -7,9 +7,8 @@ from pathlib import Path
 import pytest
 
 from netsim.cli.main import main
-from netsim.importers.stack.loader import read_stack
 from netsim.importers.stack.override import build_override_file
-from tests.importers.stack.helpers import dump_service, list_refusals
+from tests.importers.stack.helpers import dump_service, list_refusals, read_stack
 
 STACK = """\
 version: "3.8"

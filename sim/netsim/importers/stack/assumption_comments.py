@@ -3,9 +3,10 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator, Mapping
+from collections.abc import Mapping
 from typing import Any
 
+from netsim.core.grouping import group_by_key
 from netsim.core.units import UnitError, parse_duration
 from netsim.scenario.assumptions import Assumption
 from netsim.scenario.problems import PathTuple
@@ -36,9 +37,7 @@ def parse_assumptions(text: str, tree: YamlNode) -> tuple[Assumption, ...]:
     Each comment repeats the value that the importer estimated. If the user has since changed the
     value, it is left out of the result.
     """
-    places: dict[int, list[tuple[PathTuple, str]]] = {}
-    for path, node in _iter_scalars(tree, ()):
-        places.setdefault(node.line, []).append((path, str(node.value)))
+    places = group_by_key((node.line, (path, str(node.value))) for path, node in tree.iter_leaves())
     assumptions = []
     for number, line in enumerate(text.splitlines(), 1):
         match = _ASSUMPTION_COMMENT_PATTERN.match(line)
@@ -50,28 +49,6 @@ def parse_assumptions(text: str, tree: YamlNode) -> tuple[Assumption, ...]:
         if path:
             assumptions.append(Assumption(path, value, low or value, high or value, reason))
     return tuple(assumptions)
-
-
-def get_value_text_at_path(tree: YamlNode, path: PathTuple) -> str | None:
-    """Return the value at a key path in a scenario's YAML tree, converted to a string.
-
-    Returns None if the path does not exist.
-    """
-    node: YamlNode | None = tree
-    for part in path:
-        node = None if node is None else node.get_child(part)
-    return None if node is None else str(node.value)
-
-
-def _iter_scalars(node: YamlNode, path: PathTuple) -> Iterator[tuple[PathTuple, YamlNode]]:
-    if isinstance(node.value, dict):
-        for key, entry in node.value.items():
-            yield from _iter_scalars(entry.value, (*path, key))
-    elif isinstance(node.value, list):
-        for k, item in enumerate(node.value):
-            yield from _iter_scalars(item, (*path, k))
-    else:
-        yield path, node
 
 
 def replace_assumed_values(scenario: Scenario, values: Mapping[Assumption, str]) -> Scenario | None:

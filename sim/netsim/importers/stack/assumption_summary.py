@@ -11,7 +11,6 @@ from contextlib import suppress
 from netsim.core.messages import Message, message
 from netsim.core.time_units import PS_PER_S
 from netsim.core.units import UnitError, parse_duration
-from netsim.importers.stack.assumption_comments import get_value_text_at_path
 from netsim.importers.stack.draft import EXTERNAL_PROXY_SERVICE_NAME
 from netsim.importers.stack.normalize import get_mapping_entries
 from netsim.scenario.assumptions import Assumption
@@ -34,17 +33,11 @@ def summarize_assumptions(
     """
     nodes = [item for item in assumptions if item.path[0] == "nodes"]
     load = [item for item in assumptions if item.path[0] == "load"]
-    users = [
-        item for item in load if get_value_text_at_path(tree, (*item.path[:2], "from")) == "outside"
-    ] or load
+    users = [item for item in load if tree.get_value(*item.path[:2], "from") == "outside"] or load
     inputs = [
         message(
             "stack.assumed_nodes",
-            count=int(
-                _parse_leading_number(
-                    get_value_text_at_path(tree, (*item.path[:2], "count")) or "1"
-                )
-            ),
+            count=int(_parse_leading_number(str(tree.get_value(*item.path[:2], "count") or 1))),
             group=item.path[1],
             cpus=_parse_leading_number(item.value),
         )

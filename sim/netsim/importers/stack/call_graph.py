@@ -12,6 +12,7 @@ import re
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, field, replace
 
+from netsim.core.grouping import group_by_key
 from netsim.importers.stack.addresses import find_hosts_and_ports_in_setting
 from netsim.importers.stack.loader import Stack
 from netsim.importers.stack.normalize import get_list_items
@@ -24,7 +25,7 @@ from netsim.importers.stack.replica_sets import (
 from netsim.importers.stack.service import StackService
 from netsim.importers.stack.traefik import list_traefik_services
 from netsim.scenario.programs import DATA_STORE_ROLES, MONITORING_ROLES
-from netsim.scenario.yaml_tree import YamlNode
+from netsim.scenario.yaml_tree import YamlEntry, YamlNode
 
 CONFIDENCE_EXPLICIT, CONFIDENCE_INFERRED, CONFIDENCE_ASSUMED = "explicit", "inferred", "assumed"
 _CLI_OPTION_PATTERN = re.compile(r"--?([A-Za-z][\w.-]*)(?:=(.*))?", re.DOTALL)
@@ -184,17 +185,15 @@ def map_aliases_to_services(stack: Stack) -> dict[str, str]:
     for name, service in stack.services.items():
         names = [service.get_text_at_path("container_name"), service.get_text_at_path("hostname")]
         for network in service.networks.values():
-            aliases = network.value.get_child("aliases")
-            names += [
-                str(name.value)
-                for name in (
-                    aliases.value if aliases is not None and isinstance(aliases.value, list) else ()
-                )
-            ]
+            names += _list_aliases(network)
         for one in names:
             if one and "{{" not in one:
                 owners.setdefault(one.lower(), name)
     return owners | {name.lower(): name for name in stack.services}
+
+
+def _list_aliases(network: YamlEntry) -> list[str]:
+    return [str(node.value) for node in get_list_items(network.value.get_child("aliases"))]
 
 
 class _HostResolver:
@@ -203,12 +202,12 @@ class _HostResolver:
     def __init__(self, stack: Stack) -> None:
         self.stack, self.names = stack, map_aliases_to_services(stack)
         # The services that Docker's DNS knows by each name, on each network.
-        self.owners: dict[tuple[str, str], list[str]] = {}
-        for name, service in stack.services.items():
-            for network, entry in service.networks.items():
-                aliases = (node.value for node in get_list_items(entry.value.get_child("aliases")))
-                for alias in (name, *aliases):
-                    self.owners.setdefault((network, str(alias).lower()), []).append(name)
+        self.owners = group_by_key(
+            ((network, alias.lower()), name)
+            for name, service in stack.services.items()
+            for network, entry in service.networks.items()
+            for alias in (name, *_list_aliases(entry))
+        )
 
     def list_services(self, source: str, host: str) -> list[str]:
         """Return the services that `host` can mean in the settings of the service `source`.
@@ -251,29 +250,13 @@ def _find_variables_only_written_to_config(service: StackService) -> set[str]:
 
     An address in such a variable does not show that the service itself calls that address.
     """
-    lines = re.split(
-        r"[;\n]|&&",
-        " ".join(
-            str(node.value)
-            for key in ("entrypoint", "command")
-            for node in service.get_scalars_at_path(key)
-        ),
-    )
-    used = [line for line in lines if "$" in line]
-    stores = {
-        name
-        for line in used
-        for name in _SHELL_VARIABLE_PATTERN.findall(line)
-        if _CONFIG_WRITING_COMMAND_PATTERN.search(line)
-    }
-    asked = {
-        name
-        for line in used
-        for name in _SHELL_VARIABLE_PATTERN.findall(line)
-        if not _CONFIG_WRITING_COMMAND_PATTERN.search(line)
-    }
-    everything = set(service.get_mapping_at_path("environment")) if stores and not asked else set()
-    return (stores | everything) - asked
+    written, used = set[str](), set[str]()
+    for line in re.split(r"[;\n]|&&", " ".join(str(node.value) for node in service.arguments)):
+        names = written if _CONFIG_WRITING_COMMAND_PATTERN.search(line) else used
+        names.update(_SHELL_VARIABLE_PATTERN.findall(line))
+    if written and not used:
+        return written | set(service.get_mapping_at_path("environment"))
+    return written - used
 
 
 def _iter_settings_that_may_hold_addresses(

@@ -10,6 +10,7 @@ from typing import Any
 
 from netsim.core.messages import Message, message
 from netsim.importers.stack.interpolation import load_compose_schema
+from netsim.importers.stack.normalize import get_mapping_entries
 from netsim.importers.stack.ports import parse_ports
 from netsim.importers.stack.scalars import is_duration
 from netsim.scenario.problems import MAX_NAMES_IN_SUGGESTION, PathTuple, find_closest_name
@@ -120,9 +121,7 @@ class _SchemaValidator:
         own position.
         """
         place = key or (node.file, node.line)
-        allowed = [
-            kind for kind in parse_type_expression(text) if kind.min_compose_version <= self.version
-        ]
+        allowed = self._list_allowed_types(text)
         for kind in allowed:
             if self._has_type(node, kind):
                 yield from self._validate_contents(node, kind, path, place)
@@ -132,6 +131,11 @@ class _SchemaValidator:
             path, expected, place, is_type_error=True, fix=_suggest_type_fix(node, allowed[0])
         )
 
+    def _list_allowed_types(self, text: str) -> list[ComposeType]:
+        """Return the types of a type expression that this Compose file version has."""
+        kinds = parse_type_expression(text)
+        return [kind for kind in kinds if kind.min_compose_version <= self.version]
+
     def _has_type(self, node: YamlNode, kind: ComposeType) -> bool:
         """Return whether a YAML value has the given type of the Compose file schema.
 
@@ -139,29 +143,21 @@ class _SchemaValidator:
         """
         if kind.collection_kind:
             return isinstance(node.value, list if kind.collection_kind == "list" else dict)
-        if kind.name in ("any",):
+        if kind.name == "any":
             return True
         if kind.name == "strings":
             return isinstance(node.value, list)
-        if kind.name == "pairs":
-            if isinstance(node.value, list):
-                # Docker treats a list that contains only mappings as a malformed mapping.
-                return not node.value or not all(
-                    isinstance(item.value, dict) for item in node.value
-                )
-            return isinstance(node.value, dict)
+        if kind.name == "pairs" and isinstance(node.value, list):
+            # Docker treats a list that contains only mappings as a malformed mapping.
+            return not node.value or not all(isinstance(item.value, dict) for item in node.value)
         if kind.name in ("duration", "order", "port"):
             return isinstance(node.value, str) or (
                 kind.name == "port" and _has_json_type(node, "number")
             )
-        if kind.name in load_compose_schema()["kinds"]:
-            settings = load_compose_schema()["kinds"][kind.name]
-            if isinstance(settings, str):
-                return any(
-                    self._has_type(node, item)
-                    for item in parse_type_expression(settings)
-                    if item.min_compose_version <= self.version
-                )
+        definition = load_compose_schema()["kinds"].get(kind.name)
+        if isinstance(definition, str):
+            return any(self._has_type(node, item) for item in self._list_allowed_types(definition))
+        if kind.name == "pairs" or definition is not None:
             return isinstance(node.value, dict)
         return any(
             _has_json_type(node, item) for item in kind.name.replace(",", " or").split(" or ")
@@ -171,20 +167,14 @@ class _SchemaValidator:
         self, node: YamlNode, kind: ComposeType, path: PathTuple, place: tuple[str, int]
     ) -> Iterator[SchemaViolation]:
         value = node.value
-        if (
-            kind.collection_kind == "list"
-            or kind.name == "strings"
-            or (kind.name == "pairs" and isinstance(value, list))
-        ):
-            assert isinstance(value, list)
+        if isinstance(value, list) and (kind.collection_kind or kind.name in ("strings", "pairs")):
             for k, item in enumerate(value):
                 yield from self.validate(
                     item, kind.name if kind.collection_kind else "string", (*path, k)
                 )
             if kind.name in _LIST_TYPES_WITH_UNIQUE_ITEMS:
                 yield from _find_duplicate_list_items(value, path, place)
-        elif kind.collection_kind == "names":
-            assert isinstance(value, dict)
+        elif kind.collection_kind == "names" and isinstance(value, dict):
             for name, entry in value.items():
                 location = (entry.value.file, entry.line)
                 if (
@@ -243,9 +233,8 @@ class _SchemaValidator:
     def _validate_keys(
         self, node: YamlNode, kind: str, settings: dict[str, str], path: PathTuple
     ) -> Iterator[SchemaViolation]:
-        assert isinstance(node.value, dict)
         for key in load_compose_schema()["needed"].get(kind, ()):
-            if key not in node.value:
+            if node.get_child(key) is None:
                 yield SchemaViolation(
                     path,
                     f"{key} is required",
@@ -257,7 +246,7 @@ class _SchemaValidator:
             for key in settings
             if parse_type_expression(settings[key])[-1].min_compose_version <= self.version
         }
-        for name, entry in node.value.items():
+        for name, entry in get_mapping_entries(node).items():
             location = (entry.value.file, entry.line)
             if name in known:
                 yield from self.validate(entry.value, settings[name], (*path, name), location)

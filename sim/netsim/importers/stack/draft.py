@@ -354,13 +354,12 @@ def _fit_load_to_limits(
     the services have enough CPUs and workers.
     """
     cores = int(str(next(iter(draft.nodes.values()))["cores"]))
-    capacities = draft.capacities
     for service in stack.services.values():
         name, tasks = translator.names[service.name], service.task_count or 1
         options = read_service_options(stack, service).values
         settings = identify_service(service).compute_settings(options, cores)
         cpus = min(service.get_cpus("limits") or cores, settings.get("work.threads", cores))
-        capacities[name] = ServiceCapacity(
+        draft.capacities[name] = ServiceCapacity(
             tasks * cpus, tasks * settings.get("work.workers", math.inf)
         )
         workloads: Any = [w for w in draft.load.values() if str(w["to"]).partition(":")[0] == name]
@@ -377,7 +376,7 @@ def _fit_load_to_limits(
             workload["connection"]["pool"] = min(workload["connection"]["pool"], share)
     if is_rate_assumed and draft.load:
         rate = sum(parse_events_per_second(each["rate"]) for each in draft.load.values())
-        draft.scale_load(find_sustainable_rate(draft, capacities, cores, rate) / rate)
+        draft.scale_load(find_sustainable_rate(draft, draft.capacities, cores, rate) / rate)
 
 
 def _add_workloads(

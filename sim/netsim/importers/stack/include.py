@@ -7,7 +7,7 @@ from dataclasses import dataclass, replace
 from typing import Any
 
 from netsim.core.messages import message
-from netsim.importers.stack.assumption_comments import get_value_text_at_path, parse_assumptions
+from netsim.importers.stack.assumption_comments import parse_assumptions
 from netsim.importers.stack.assumption_summary import summarize_assumptions
 from netsim.importers.stack.call_graph import infer_calls
 from netsim.importers.stack.finding_log import FindingLog
@@ -62,7 +62,7 @@ class IncludedStackMetadata:
         assumptions = tuple(
             item
             for item in self.assumptions
-            if get_value_text_at_path(tree, item.path) == item.value
+            if str(tree.get_value(*item.path)) == item.value
             and not tree.get_position(item.path)[0].startswith("--")
             and not (is_load_given and item.path[0] == "load")
         )
@@ -94,11 +94,11 @@ def merge_stack_into_scenario(
     assumptions = parse_assumptions(written, tree)
     try:
         stack = _read_included_stack(tree, source)
-        if stack is None:
-            return IncludedStackMetadata(assumptions=assumptions)
     except ScenarioError as error:
         problems += error.problems
         return IncludedStackMetadata()
+    if stack is None:
+        return IncludedStackMetadata(assumptions=assumptions)
     findings = FindingLog(stack.findings)
     translator = StackTranslator(stack, findings)
     services, networks = translator.translate_services(), translator.translate_networks()
@@ -232,7 +232,7 @@ def _merge_section(
         tree.value[section] = YamlEntry(1, 1, YamlNode(tree.file, 1, 1, entries))
     elif isinstance(own.value.value, dict):
         merged = _merge_settings(entries, own.value.value, (section,), findings)
-        tree.value[section] = replace(own, value=replace(own.value, value=merged))
+        tree.value[section] = own.with_value(merged)
 
 
 def _merge_settings(
@@ -245,28 +245,26 @@ def _merge_settings(
 
     Each stack file value that the scenario changes is reported to `findings`.
     """
-    entries = dict(base)
+    entries = base | own
     for name, entry in own.items():
         first, here = base.get(name), (*path, name)
         if first is None:
-            entries[name] = entry
-        elif isinstance(first.value.value, dict) and (
+            continue
+        if isinstance(first.value.value, dict) and (
             entry.value.value is None or isinstance(entry.value.value, dict)
         ):
             below = _merge_settings(
                 first.value.value, get_mapping_entries(entry.value), here, findings
             )
-            entries[name] = replace(entry, value=replace(entry.value, value=below))
-        else:
-            entries[name] = entry
-            if first.value.to_python() != entry.value.to_python():
-                detail = message(
-                    "stack.overridden",
-                    path=format_key_path(here),
-                    value=format_yaml_value(entry.value.to_python()),
-                    stack_value=format_yaml_value(first.value.to_python()),
-                    file=os.path.basename(first.value.file),
-                    line=first.value.line,
-                )
-                findings.add("overridden-value", (entry.value.file, entry.line), detail)
+            entries[name] = entry.with_value(below)
+        elif first.value.to_python() != entry.value.to_python():
+            detail = message(
+                "stack.overridden",
+                path=format_key_path(here),
+                value=format_yaml_value(entry.value.to_python()),
+                stack_value=format_yaml_value(first.value.to_python()),
+                file=os.path.basename(first.value.file),
+                line=first.value.line,
+            )
+            findings.add("overridden-value", (entry.value.file, entry.line), detail)
     return entries

@@ -61,7 +61,7 @@ class VariableInterpolator:
                 key: YamlEntry(child.line, child.col, self.interpolate(child.value, (*path, key)))
                 for key, child in node.value.items()
             }
-            return replace(node, value=below)
+            return node.with_value(below)
         if isinstance(node.value, list):
             return replace(
                 node,

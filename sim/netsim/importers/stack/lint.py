@@ -6,6 +6,7 @@ import re
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 
+from netsim.core.grouping import group_by_key
 from netsim.core.messages import Message, message
 from netsim.core.units import UnitError
 from netsim.importers.stack.addresses import find_hosts_and_ports_in_setting
@@ -188,9 +189,8 @@ def _find_self_referencing_health_checks(stack: Stack) -> Iterator[Finding]:
         test = service.get_scalars_at_path("healthcheck", "test")
         if not test or service.get_text_at_path("healthcheck", "disable") == "True":
             continue
-        own = service.get_text_at_path(
-            "hostname"
-        ).lower()  # This name is in the container's /etc/hosts.
+        # This name is in the container's /etc/hosts.
+        own = service.get_text_at_path("hostname").lower()
         for host, _ in find_hosts_and_ports_in_setting(" ".join(str(node.value) for node in test)):
             if names.get(host.lower().removeprefix("tasks.")) == name and host.lower() != own:
                 detail = message("stack.health_check_own_name", service=name, host=host)
@@ -282,18 +282,17 @@ def _find_data_on_node_local_disks(stack: Stack) -> Iterator[Finding]:
                 message("stack_fix.replicate_data", service=name),
             )
         else:
-            labels = [
+            labels = (
                 f"{key} == {value}"
                 for key, op, value, _ in parse_constraints(service)
                 if "labels" in key and op == "=="
-            ]
-            label = labels[0] if labels else None
+            )
             detail = message(
                 "stack.local_data",
                 service=name,
                 source=mount.source,
                 is_volume=mount.kind == "volume",
-                label=label,
+                label=next(labels, None),
             )
             fix = message("stack_fix.pin_data", service=name)
             yield _make_service_finding("local-data", service, mount.node.line, detail, fix)
@@ -304,11 +303,12 @@ def _find_shared_local_volumes(stack: Stack) -> Iterator[Finding]:
 
     The services do not share any data if they are scheduled on different nodes.
     """
-    users: dict[str, list[tuple[StackService, VolumeMount]]] = {}
-    for service in stack.list_services_to_check("shared-local-volume"):
-        for mount in service.mounts:
-            if mount.kind == "volume" and mount.source and _is_node_local_mount(stack, mount):
-                users.setdefault(mount.source, []).append((service, mount))
+    users = group_by_key(
+        (mount.source, (service, mount))
+        for service in stack.list_services_to_check("shared-local-volume")
+        for mount in service.mounts
+        if mount.kind == "volume" and mount.source and _is_node_local_mount(stack, mount)
+    )
     for volume, mounts in users.items():
         names = list(dict.fromkeys(service.name for service, _ in mounts))
         places = {find_pinning_constraint(service) for service, _ in mounts}
@@ -351,14 +351,7 @@ def _find_rolling_update_downtime(stack: Stack) -> Iterator[Finding]:
     ]
     if with_downtime:
         detail = message("stack.update_downtime", services=[item.name for item in with_downtime])
-        stateless = [
-            item.name
-            for item in with_downtime
-            if not identify_service(item).is_stateful
-            and not _find_writable_local_mount(stack, item)
-        ]
-        stateful = [item.name for item in with_downtime if item.name not in stateless]
-        fix = message("stack_fix.start_first", stateless=stateless, stateful=stateful)
+        fix = message("stack_fix.start_first", **_group_names_by_state(stack, with_downtime))
         yield _make_service_finding(
             "update-downtime", with_downtime[0], with_downtime[0].entry.line, detail, fix
         )
@@ -379,11 +372,7 @@ def _find_slow_starts_without_start_period(stack: Stack) -> Iterator[Finding]:
     A service counts as slow if its command runs a migration, a build or a package installation.
     """
     for name, service in stack.services.items():
-        command = " ".join(
-            str(node.value)
-            for key in ("entrypoint", "command")
-            for node in service.get_scalars_at_path(key)
-        )
+        command = " ".join(str(node.value) for node in service.arguments)
         work = _SLOW_STARTUP_COMMAND_PATTERN.search(command)
         check = service.get_yaml_node_at_path("healthcheck")
         if (
@@ -433,12 +422,9 @@ def _is_local_data_mount(stack: Stack, service: StackService, mount: VolumeMount
 def _is_node_local_mount(stack: Stack, mount: VolumeMount) -> bool:
     """Return whether data written to a mount stays on the node's own disk."""
     if mount.kind == "volume":
-        entry = stack.resources_by_section["volumes"].get(mount.source)
-        driver = entry.value.get_child("driver") if entry is not None else None
-        options = entry.value.get_child("driver_opts") if entry is not None else None
-        return (driver is None or driver.value in (None, "local")) and not (
-            options is not None and options.value
-        )
+        driver = stack.get_resource_setting("volumes", mount.source, "driver")
+        options = stack.get_resource_setting("volumes", mount.source, "driver_opts")
+        return driver in (None, "local") and not options
     inside = mount.target.startswith("/etc") or "socket" in mount.target
     return mount.kind == "bind" and not inside and mount.source != _DOCKER_SOCKET_PATH
 
@@ -450,16 +436,26 @@ def _find_writable_local_mount(stack: Stack, service: StackService) -> VolumeMou
     service has no such mount.
     """
     for mount in service.mounts:
-        read_only = mount.node.get_child("read_only")
         settings = mount.kind == "bind" and (
             _CONFIG_PATH_PATTERN.search(mount.target)
             or mount.source.startswith(_SYSTEM_DIRECTORIES)
             or mount.source == "/"
         )
-        written = not settings and (read_only is None or read_only.value is not True)
+        written = not settings and mount.node.get_value("read_only") is not True
         if mount.source and written and _is_node_local_mount(stack, mount):
             return mount
     return None
+
+
+def _group_names_by_state(stack: Stack, services: Sequence[StackService]) -> dict[str, list[str]]:
+    """Return the names of the "stateless" services and of the "stateful" ones, which store data."""
+    stateful = [
+        each.name
+        for each in services
+        if identify_service(each).is_stateful or _find_writable_local_mount(stack, each)
+    ]
+    stateless = [each.name for each in services if each.name not in stateful]
+    return {"stateless": stateless, "stateful": stateful}
 
 
 def _find_replicas_with_conflicting_data(stack: Stack) -> Iterator[Finding]:
@@ -544,14 +540,8 @@ def _find_single_replica_services(stack: Stack) -> Iterator[Finding]:
     ]
     if not single_replica:
         return
-    stateful = [
-        item.name
-        for item in single_replica
-        if identify_service(item).is_stateful or _find_writable_local_mount(stack, item)
-    ]
-    stateless = [item.name for item in single_replica if item.name not in stateful]
     detail = message("stack.single_replica", services=[item.name for item in single_replica])
-    fix = message("stack_fix.add_replicas", stateless=stateless, stateful=stateful)
+    fix = message("stack_fix.add_replicas", **_group_names_by_state(stack, single_replica))
     yield _make_service_finding(
         "single-replica", single_replica[0], single_replica[0].entry.line, detail, fix
     )

@@ -29,7 +29,13 @@ from netsim.scenario.findings import Finding
 from netsim.scenario.ignore_rules import IgnoreRule, read_ignore_rules
 from netsim.scenario.problems import PathTuple, Problem, ScenarioError
 from netsim.scenario.validation.file_kind import reject_non_scenario_file
-from netsim.scenario.yaml_tree import YamlEntry, YamlNode, decode_text, parse_yaml, read_text
+from netsim.scenario.yaml_tree import (
+    YamlEntry,
+    YamlNode,
+    YamlValue,
+    decode_text,
+    parse_yaml,
+)
 
 TOP_LEVEL_RESOURCE_SECTIONS = ("networks", "volumes", "configs", "secrets")
 _SERVICES_KEY_PATTERN = re.compile(r"""\bservices["']?\s*:""")
@@ -77,11 +83,14 @@ class Stack:
         silent = {rule.service for rule in self.ignore_rules if rule.code == code}
         return [service for name, service in self.services.items() if name not in silent]
 
+    def get_resource_setting(self, section: str, name: str, *path: str) -> YamlValue:
+        """Return a setting of a network, volume, config or secret, or None if it is not set."""
+        entry = self.resources_by_section[section].get(name)
+        return None if entry is None else entry.value.get_value(*path)
+
     def is_external(self, section: str, name: str) -> bool:
         """Return whether a network, volume, config or secret is declared as external."""
-        node = self.resources_by_section[section].get(name)
-        external = None if node is None else node.value.get_child("external")
-        return external is not None and external.value not in (None, False)
+        return self.get_resource_setting(section, name, "external") not in (None, False)
 
     def get_external_name(self, section: str, name: str) -> str:
         """Return the real Docker name of a network, volume, config or secret of the stack.
@@ -89,16 +98,11 @@ class Stack:
         `section` is a top-level key such as "networks", and `name` is a key in that section. The
         result is the entry's `name` setting if it has one, and otherwise the key itself.
         """
-        entry = self.resources_by_section[section].get(name)
-        if entry is None:
-            return name
-        for keys in (("name",), ("external", "name")):
-            node: YamlNode | None = entry.value
-            for part in keys:
-                node = None if node is None else node.get_child(part)
-            if node is not None and node.value:
-                return str(node.value)
-        return name
+        return str(
+            self.get_resource_setting(section, name, "name")
+            or self.get_resource_setting(section, name, "external", "name")
+            or name
+        )
 
     def list_shared_networks(self, first: str, other: str) -> list[str]:
         """Return the Docker names of the networks to which both named services are attached."""
@@ -109,23 +113,18 @@ class Stack:
         return sorted(mine & theirs)
 
 
-def read_stack(paths: Sequence[str], variables: Mapping[str, str] | None = None) -> Stack:
-    """Read and merge stack files.
-
-    Args:
-        paths: The files, in the order of the `-c` options.
-        variables: The variables to substitute. Defaults to the environment.
-
-    Raises:
-        ScenarioError: A file cannot be read or is not a stack file.
-    """
-    return parse_stack([(path, read_text(path)) for path in paths], variables)
-
-
 def parse_stack(
     texts: Sequence[tuple[str, str]], variables: Mapping[str, str] | None = None
 ) -> Stack:
-    """Read and merge stack files given as pairs of file name and text. See `read_stack`."""
+    """Parse and merge stack files.
+
+    Args:
+        texts: The name and text of each file, in the order of the `-c` options.
+        variables: The variables to substitute. Defaults to the environment.
+
+    Raises:
+        ScenarioError: A text is not a stack file.
+    """
     findings = FindingLog()
     interpolator = VariableInterpolator(
         dict(os.environ) if variables is None else variables, findings
@@ -142,8 +141,7 @@ def parse_stack(
     unread: list[tuple[str, YamlNode]] = []
     for file, text in texts:
         tree = _parse_yaml(file, text, findings)
-        declared_text = tree.get_child("version")
-        written = written or ("" if declared_text is None else format_scalar(declared_text.value))
+        written = written or format_scalar(tree.get_value("version"))
         declared = _get_compose_version(tree)
         if version not in (None, declared):
             findings.add_docker_rejection(
@@ -219,9 +217,9 @@ def _parse_yaml(file: str, text: str, findings: FindingLog) -> YamlNode:
 
 def _get_compose_version(tree: YamlNode) -> str:
     """Return the Compose file version. A missing version or "3" means the latest."""
-    node = tree.get_child("version")
-    declared_text = "" if node is None or node.value is None else str(node.value)
-    return load_compose_schema()["versions"][-1] if declared_text in ("", "3") else declared_text
+    version = tree.get_value("version")
+    is_latest = version is None or str(version) in ("", "3")
+    return load_compose_schema()["versions"][-1] if is_latest else str(version)
 
 
 def _log_forbidden_keys(tree: YamlNode, findings: FindingLog) -> None:

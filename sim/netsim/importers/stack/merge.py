@@ -12,7 +12,6 @@ import re
 from dataclasses import replace
 
 from netsim.importers.stack.normalize import (
-    copy_node_with_value,
     get_list_items,
     get_mapping_entries,
 )
@@ -48,19 +47,12 @@ def merge_services(
     base: dict[str, YamlEntry], override: dict[str, YamlEntry]
 ) -> dict[str, YamlEntry]:
     """Merge the service definitions of two stack files. Settings in `override` take precedence."""
-    services = dict(base)
-    for name, entry in override.items():
-        first = base.get(name)
-        services[name] = (
-            entry
-            if first is None
-            else replace(entry, value=_merge_service(first.value, entry.value))
-        )
-    return dict(sorted(services.items()))
-
-
-def _merge_service(base: YamlNode, override: YamlNode) -> YamlNode:
-    return copy_node_with_value(override, _merge_mappings(base, override))
+    merged = {
+        name: entry.with_value(_merge_mappings(base[name].value, entry.value))
+        for name, entry in override.items()
+        if name in base
+    }
+    return dict(sorted((base | override | merged).items()))
 
 
 def _merge_mappings(base: YamlNode, override: YamlNode, name: str = "") -> dict[str, YamlEntry]:
@@ -83,9 +75,7 @@ def _merge_mappings(base: YamlNode, override: YamlNode, name: str = "") -> dict[
         ):
             settings[key] = replace(
                 settings[key],
-                value=_merge_lists_by_key(
-                    settings[key].value, copy_node_with_value(override, []), word
-                ),
+                value=_merge_lists_by_key(settings[key].value, override.with_value([]), word),
             )
     return settings
 
@@ -100,13 +90,13 @@ def _merge_values(key: str, base: YamlNode, override: YamlNode, parent: str) -> 
     if isinstance(override.value, list):
         if key in _LISTS_REPLACED_ON_MERGE or key == "aliases":
             return override if override.value or key == "aliases" else base
-        return copy_node_with_value(override, [*get_list_items(base), *override.value])
+        return override.with_value([*get_list_items(base), *override.value])
     if isinstance(override.value, dict):
         if not isinstance(base.value, dict) or (
-            key == "logging" and _get_logging_driver(base) != _get_logging_driver(override)
+            key == "logging" and base.get_value("driver") != override.get_value("driver")
         ):
             return override
-        return copy_node_with_value(override, _merge_mappings(base, override, key))
+        return override.with_value(_merge_mappings(base, override, key))
     if parent in _KEYS_WHERE_EMPTY_STRING_OVERRIDES or key in _KEYS_WHERE_ZERO_OVERRIDES:
         return base if override.value is None else override
     return (
@@ -117,24 +107,15 @@ def _merge_values(key: str, base: YamlNode, override: YamlNode, parent: str) -> 
     )
 
 
-def _get_logging_driver(logging: YamlNode) -> object:
-    driver = logging.get_child("driver")
-    return None if driver is None else driver.value
-
-
 def _merge_lists_by_key(base: YamlNode, override: YamlNode, word: str) -> YamlNode:
     """Merge two YAML lists of mappings, such as the `ports` of a service in two stack files.
 
     An item in `override` replaces the item in `base` that has the same value for the key `word`.
     Ports are matched by number alone, so 53/udp replaces 53/tcp.
     """
-    by_key: dict[str, YamlNode] = {}
-    for item in (*get_list_items(base), *get_list_items(override)):
-        key = item.get_child(word)
-        by_key[str((key.value if key is not None else None) or 0)] = item
+    items = (*get_list_items(base), *get_list_items(override))
+    by_key = {str(item.get_value(word) or 0): item for item in items}
     order = sorted(
         by_key, key=lambda key: (int(key) if word == "published" and key.isdigit() else 0, key)
     )
-    return copy_node_with_value(
-        override if override.value else base, [by_key[key] for key in order]
-    )
+    return (override if override.value else base).with_value([by_key[key] for key in order])

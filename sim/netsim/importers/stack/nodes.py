@@ -12,6 +12,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass, field
 from typing import NamedTuple
 
+from netsim.core.grouping import group_by_key
 from netsim.importers.stack.lint import parse_constraints
 from netsim.importers.stack.loader import Stack
 from netsim.importers.stack.programs import identify_service
@@ -239,10 +240,13 @@ def _compute_required_cpus_per_node(
 
 def _build_node_groups(nodes: Sequence[_AssumedNode], cores: int) -> dict[str, dict[str, object]]:
     """Combine nodes with the same role and engine labels into the node groups of a scenario."""
-    members: dict[tuple[str, tuple[tuple[str, str], ...]], list[_AssumedNode]] = {}
-    for node in nodes:
-        engine_labels = tuple(sorted(_select_labels(node, _ENGINE_LABEL_PREFIX).items()))
-        members.setdefault((node.attributes[_ROLE], engine_labels), []).append(node)
+    members = group_by_key(
+        (
+            (node.attributes[_ROLE], frozenset(_select_labels(node, _ENGINE_LABEL_PREFIX).items())),
+            node,
+        )
+        for node in nodes
+    )
     groups: dict[str, dict[str, object]] = {}
     for (role, engine_labels), group in members.items():
         group.sort(key=lambda node: _HOSTNAME not in node.attributes)
@@ -258,7 +262,7 @@ def _build_node_groups(nodes: Sequence[_AssumedNode], cores: int) -> dict[str, d
             "cores": cores,
             "hostnames": [n.attributes[_HOSTNAME] for n in group if _HOSTNAME in n.attributes],
             "labels": {key: v if len(set(v)) > 1 else v[0] for key, v in values.items()},
-            "engine_labels": dict(engine_labels),
+            "engine_labels": dict(sorted(engine_labels)),
         }
         name = role if len(members) > 1 else "node"
         name = f"{role}{len(groups) + 1}" if name in groups else name

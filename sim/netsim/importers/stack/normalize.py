@@ -11,6 +11,7 @@ import os
 import shlex
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, replace
+from functools import partial
 
 from netsim.core.messages import message
 from netsim.importers.stack.finding_log import FINDING_IGNORED_SETTING, FindingLog
@@ -19,23 +20,12 @@ from netsim.importers.stack.scalars import format_scalar, parse_memory_bytes
 from netsim.scenario.problems import ScenarioError
 from netsim.scenario.yaml_tree import Scalar, YamlEntry, YamlNode, read_text
 
-
-def copy_node_with_value(
-    node: YamlNode, value: Scalar | list[YamlNode] | dict[str, YamlEntry]
-) -> YamlNode:
-    """Return a YAML node that has a new value but the file position of `node`."""
-    return replace(node, value=value)
+_NormalizerByKey = Mapping[str, Callable[[YamlNode], YamlNode]]
 
 
 def make_mapping_node(node: YamlNode, values: Mapping[str, Scalar]) -> YamlNode:
     """Convert a dictionary to a YAML mapping that has the same file position as `node`."""
-    return copy_node_with_value(
-        node,
-        {
-            key: YamlEntry(node.line, node.col, copy_node_with_value(node, value))
-            for key, value in values.items()
-        },
-    )
+    return node.with_value({key: node.to_entry(value) for key, value in values.items()})
 
 
 def get_mapping_entries(node: YamlNode | None) -> dict[str, YamlEntry]:
@@ -61,7 +51,7 @@ class ServiceSyntaxNormalizer:
 
     def normalize_service(self, node: YamlNode) -> YamlNode:
         """Return a service with all of its settings in the long syntax."""
-        normalizers: dict[str, Callable[[YamlNode], YamlNode]] = {
+        normalizers: _NormalizerByKey = {
             "ports": self._normalize_ports,
             "labels": _normalize_labels,
             "environment": normalize_key_value_pairs,
@@ -74,35 +64,20 @@ class ServiceSyntaxNormalizer:
             "depends_on": _normalize_depends_on,
             "build": _normalize_build,
             "deploy": self._normalize_deploy,
-            "healthcheck": _normalize_healthcheck,
+            "healthcheck": partial(_normalize_children, normalizers={"test": _normalize_test}),
         }
-        settings = {
-            key: replace(entry, value=normalizers[key](entry.value))
-            if key in normalizers
-            else entry
-            for key, entry in get_mapping_entries(node).items()
-            if entry.value.value is not None
-        }
+        given = {k: e for k, e in get_mapping_entries(node).items() if e.value.value is not None}
+        settings = get_mapping_entries(_normalize_children(node.with_value(given), normalizers))
         environment = self._merge_environment(settings.get("env_file"), settings.get("environment"))
         if environment is not None:
             settings["environment"] = environment
-        return copy_node_with_value(node, settings)
+        return node.with_value(settings)
 
     def _normalize_ports(self, node: YamlNode) -> YamlNode:
         entries = []
         for item in get_list_items(node):
             if isinstance(item.value, dict):
-                given = item.value.get("published")
-                if (
-                    given is not None
-                    and isinstance(given.value.value, str)
-                    and given.value.value.isdigit()
-                ):
-                    given = replace(
-                        given, value=copy_node_with_value(given.value, int(given.value.value))
-                    )
-                    item = copy_node_with_value(item, {**item.value, "published": given})
-                entries.append(item)
+                entries.append(_normalize_children(item, {"published": _convert_digits_to_int}))
                 continue
             ports = parse_ports(format_scalar(item.value))
             if isinstance(ports, str):
@@ -124,7 +99,7 @@ class ServiceSyntaxNormalizer:
                 )
                 for p in ports.ports
             ]
-        return copy_node_with_value(node, entries)
+        return node.with_value(entries)
 
     def _normalize_volumes(self, node: YamlNode) -> YamlNode:
         volumes = []
@@ -141,7 +116,7 @@ class ServiceSyntaxNormalizer:
                     continue
                 item = _parse_volume(item, parts)
             volumes.append(item)
-        return copy_node_with_value(node, volumes)
+        return node.with_value(volumes)
 
     def _normalize_command(self, node: YamlNode) -> YamlNode:
         if isinstance(node.value, list):
@@ -153,25 +128,13 @@ class ServiceSyntaxNormalizer:
                 node, message("stack.unterminated_command"), message("stack_fix.close_quotes")
             )
             settings = format_scalar(node.value).split()
-        return copy_node_with_value(node, [copy_node_with_value(node, key) for key in settings])
+        return node.with_value([node.with_value(key) for key in settings])
 
     def _normalize_deploy(self, node: YamlNode) -> YamlNode:
-        settings = dict(get_mapping_entries(node))
-        if "labels" in settings:
-            settings["labels"] = replace(
-                settings["labels"], value=_normalize_labels(settings["labels"].value)
-            )
-        resources = dict(get_mapping_entries(node.get_child("resources")))
-        for part in ("limits", "reservations"):
-            given = resources[part].value if part in resources else None
-            if given is not None:
-                resources[part] = replace(resources[part], value=self._normalize_resources(given))
-        if resources:
-            settings["resources"] = replace(
-                settings["resources"],
-                value=copy_node_with_value(settings["resources"].value, resources),
-            )
-        return copy_node_with_value(node, settings)
+        amounts = dict.fromkeys(("limits", "reservations"), self._normalize_resources)
+        resources = partial(_normalize_children, normalizers=amounts)
+        mapping = node.with_value(get_mapping_entries(node))
+        return _normalize_children(mapping, {"labels": _normalize_labels, "resources": resources})
 
     def _normalize_resources(self, node: YamlNode) -> YamlNode:
         """Normalize a service's resource limits or reservations as the Docker CLI does.
@@ -179,24 +142,19 @@ class ServiceSyntaxNormalizer:
         `memory` is converted to a number of bytes. Both `memory` and `cpus` are stored as strings.
         """
         settings = dict(get_mapping_entries(node))
-        for key, entry in get_mapping_entries(node).items():
-            if key == "memory":
-                size = parse_memory_bytes(format_scalar(entry.value.value))
-                if size is None:
-                    text = f"memory: invalid suffix or number in {format_scalar(entry.value.value)}"
-                    self.findings.add_docker_rejection(
-                        entry.value, text, message("stack_fix.memory_syntax")
-                    )
-                    del settings[key]
-                else:
-                    settings[key] = replace(
-                        entry, value=copy_node_with_value(entry.value, str(size))
-                    )
-            elif key == "cpus":
-                settings[key] = replace(
-                    entry, value=copy_node_with_value(entry.value, format_scalar(entry.value.value))
+        if cpus := settings.get("cpus"):
+            settings["cpus"] = cpus.with_value(format_scalar(cpus.value.value))
+        if memory := settings.get("memory"):
+            text = format_scalar(memory.value.value)
+            if (size := parse_memory_bytes(text)) is None:
+                error = f"memory: invalid suffix or number in {text}"
+                self.findings.add_docker_rejection(
+                    memory.value, error, message("stack_fix.memory_syntax")
                 )
-        return copy_node_with_value(node, settings)
+                del settings["memory"]
+            else:
+                settings["memory"] = memory.with_value(str(size))
+        return node.with_value(settings)
 
     def _merge_environment(
         self, files: YamlEntry | None, given: YamlEntry | None
@@ -209,16 +167,10 @@ class ServiceSyntaxNormalizer:
         for item in () if files is None else get_list_items(files.value) or [files.value]:
             entries |= self._read_env_file(item)
         for name, entry in get_mapping_entries(None if given is None else given.value).items():
-            value = entry.value
-            if value.value in (None, "") and name in self.values:
-                value = copy_node_with_value(value, self.values[name])
-            entries[name] = replace(entry, value=value)
+            is_inherited = entry.value.value in (None, "") and name in self.values
+            entries[name] = entry.with_value(self.values[name]) if is_inherited else entry
         first = given or files
-        return (
-            None
-            if first is None
-            else replace(first, value=copy_node_with_value(first.value, entries))
-        )
+        return None if first is None else first.with_value(entries)
 
     def _read_env_file(self, name: YamlNode) -> dict[str, YamlEntry]:
         path = os.path.join(self.folder, os.path.expanduser(str(name.value)))
@@ -233,71 +185,73 @@ class ServiceSyntaxNormalizer:
         entries = {}
         for line, said in enumerate(text.splitlines(), 1):
             variable, equals, value = said.lstrip().partition("=")
-            if not variable or variable.startswith("#"):
-                continue
-            if not equals and variable not in self.values:
-                continue
-            node = YamlNode(path, line, 1, value if equals else self.values[variable])
-            entries[variable] = YamlEntry(line, 1, node)
+            if variable and not variable.startswith("#") and (equals or variable in self.values):
+                node = YamlNode(path, line, 1, value if equals else self.values[variable])
+                entries[variable] = YamlEntry(line, 1, node)
         return entries
 
 
 def normalize_key_value_pairs(node: YamlNode) -> YamlNode:
     """Convert a mapping, or a list of `KEY=VALUE` strings, to a mapping of strings."""
-    entries: dict[str, YamlEntry] = {}
-    if isinstance(node.value, dict):
-        for key, entry in node.value.items():
-            value = entry.value
-            if not isinstance(value.value, (dict, list, type(None))):
-                value = copy_node_with_value(value, format_scalar(value.value))
-            entries[key] = replace(entry, value=value)
-        return copy_node_with_value(node, entries)
+    entries = {
+        key: entry
+        if isinstance(entry.value.value, dict | list | None)
+        else entry.with_value(format_scalar(entry.value.value))
+        for key, entry in get_mapping_entries(node).items()
+    }
     for item in get_list_items(node):
         if isinstance(item.value, dict):  # "- KEY: VALUE", which the Docker CLI rejects.
             entries |= get_mapping_entries(normalize_key_value_pairs(item))
-            continue
-        key, equals, after = format_scalar(item.value).partition("=")
-        entries[key] = YamlEntry(
-            item.line, item.col, copy_node_with_value(item, after if equals else None)
-        )
-    return copy_node_with_value(node, entries)
+        else:
+            key, equals, after = format_scalar(item.value).partition("=")
+            entries[key] = item.to_entry(after if equals else None)
+    return node.with_value(entries)
+
+
+def _normalize_children(node: YamlNode, normalizers: _NormalizerByKey) -> YamlNode:
+    """Return a mapping in which the value of each key in `normalizers` is normalized."""
+    if not isinstance(node.value, dict):
+        return node
+    return node.with_value(
+        {
+            key: replace(entry, value=normalizers[key](entry.value))
+            if key in normalizers
+            else entry
+            for key, entry in node.value.items()
+        }
+    )
+
+
+def _convert_digits_to_int(node: YamlNode) -> YamlNode:
+    text = node.value
+    return node.with_value(int(text)) if isinstance(text, str) and text.isdigit() else node
 
 
 def _normalize_labels(node: YamlNode) -> YamlNode:
     """Convert labels to a mapping. A label without a value gets an empty string."""
-    entries = normalize_key_value_pairs(node)
-    empty = {
-        k: replace(e, value=copy_node_with_value(e.value, ""))
-        for k, e in get_mapping_entries(entries).items()
-        if e.value.value is None
-    }
-    return copy_node_with_value(entries, {**get_mapping_entries(entries), **empty})
+    entries = get_mapping_entries(normalize_key_value_pairs(node))
+    return node.with_value(
+        {key: e.with_value("") if e.value.value is None else e for key, e in entries.items()}
+    )
 
 
 def _normalize_networks(node: YamlNode) -> YamlNode:
     if isinstance(node.value, dict):
         return node
-    return copy_node_with_value(
-        node,
-        {
-            str(item.value): YamlEntry(item.line, item.col, copy_node_with_value(item, None))
-            for item in get_list_items(node)
-        },
-    )
+    return node.with_value({str(item.value): item.to_entry(None) for item in get_list_items(node)})
 
 
 def _normalize_depends_on(node: YamlNode) -> YamlNode:
     """Convert `depends_on` from Compose's mapping with conditions to a list of names."""
     if isinstance(node.value, dict):
-        return copy_node_with_value(
-            node, [YamlNode(e.value.file, e.line, e.col, name) for name, e in node.value.items()]
+        return node.with_value(
+            [YamlNode(e.value.file, e.line, e.col, name) for name, e in node.value.items()]
         )
     return node
 
 
 def _normalize_config_or_secret_references(node: YamlNode) -> YamlNode:
-    return copy_node_with_value(
-        node,
+    return node.with_value(
         [
             make_mapping_node(item, {"source": item.value}) if isinstance(item.value, str) else item
             for item in get_list_items(node)
@@ -313,21 +267,10 @@ def _normalize_build(node: YamlNode) -> YamlNode:
     )
 
 
-def _normalize_healthcheck(node: YamlNode) -> YamlNode:
-    test = get_mapping_entries(node).get("test")
-    if test is None or not isinstance(test.value.value, str):
-        return node
-    line = test.value
-    return copy_node_with_value(
-        node,
-        {
-            **get_mapping_entries(node),
-            "test": replace(
-                test,
-                value=copy_node_with_value(line, [copy_node_with_value(line, "CMD-SHELL"), line]),
-            ),
-        },
-    )
+def _normalize_test(node: YamlNode) -> YamlNode:
+    """Convert a health check's command from a string to a list that runs it in a shell."""
+    is_string = isinstance(node.value, str)
+    return node.with_value([node.with_value("CMD-SHELL"), node]) if is_string else node
 
 
 def _split_volume_spec(text: str) -> list[str]:
@@ -355,7 +298,6 @@ def _parse_volume(node: YamlNode, parts: Sequence[str]) -> YamlNode:
         else "volume"
     )
     values: dict[str, Scalar] = {"type": kind, "source": source, "target": target}
-    options = parts[2].split(",") if len(parts) > 2 else []
-    if "ro" in options:
+    if len(parts) > 2 and "ro" in parts[2].split(","):
         values["read_only"] = True
     return make_mapping_node(node, values)

@@ -55,12 +55,11 @@ def build_override_file(stack: Stack, advice: Sequence[Mapping[str, Any]]) -> St
             path: _convert_scenario_path_to_stack_keys(stack, path)
             for path in recommendation["set"]
         }
-        if any(place is None for place in stack_keys.values()):
+        if not all(stack_keys.values()):
             left.append(str(recommendation["text"]))
             continue
         reason.append(" ".join(str(recommendation["text"]).split()))
         for path, place in stack_keys.items():
-            assert place is not None
             below = override
             for part in place[:-1]:
                 below = below.setdefault(part, {})
@@ -80,11 +79,11 @@ def build_override_file(stack: Stack, advice: Sequence[Mapping[str, Any]]) -> St
     return StackOverrideFile("\n".join(head) + "\n" + body, tuple(left))
 
 
-def _convert_scenario_path_to_stack_keys(stack: Stack, path: str) -> tuple[str, ...] | None:
+def _convert_scenario_path_to_stack_keys(stack: Stack, path: str) -> tuple[str, ...]:
     """Translate a scenario key path to the matching keys under `services` in a stack file.
 
-    For example, `services.web.replicas` becomes `("web", "deploy", "replicas")`. Returns None if a
-    stack file cannot express the setting.
+    For example, `services.web.replicas` becomes `("web", "deploy", "replicas")`. The result is
+    empty if a stack file cannot express the setting.
     """
     match = _SERVICE_KEY_PATH_PATTERN.fullmatch(path)
     if (
@@ -93,7 +92,7 @@ def _convert_scenario_path_to_stack_keys(stack: Stack, path: str) -> tuple[str, 
         or match[2] not in _STACK_KEY_BY_SCENARIO_KEY
         or path.endswith(".healthcheck")  # A new health check needs a command from the user.
     ):
-        return None
+        return ()
     return (match[1], *_STACK_KEY_BY_SCENARIO_KEY[match[2]].split("."), *match[3].split(".")[1:])
 
 

@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+import re
 from dataclasses import dataclass
 from ipaddress import ip_address
+from itertools import cycle
 
 PORT_PROTOCOLS = ("tcp", "udp", "sctp")
 
@@ -49,24 +51,18 @@ def parse_ports(text: str) -> PortSpec | str:
         return "number"
     if published and len(targets) > 1 and len(published) != len(targets):
         return "range"
-    pairs: list[tuple[int, int | None]]
-    if not published:
-        pairs = [(target, None) for target in targets]
-    elif len(targets) == 1:
-        pairs = [(targets[0], port) for port in published]
-    else:
-        pairs = list(zip(targets, published, strict=True))
-    pairs.sort(key=lambda pair: str(pair[0]))  # The Docker CLI sorts ports as strings.
+    # A single target can have a range of published ports. The Docker CLI sorts ports as strings.
+    pairs = sorted(
+        zip(cycle(targets), published or [0] * len(targets)), key=lambda pair: str(pair[0])
+    )
     return PortSpec(tuple(PortMapping(t, p or None, protocol) for t, p in pairs), address)
 
 
 def _parse_port_range(text: str) -> range | None:
-    first, dash, last = text.partition("-")
-    if not (
-        first.isascii() and first.isdigit() and (not dash or (last.isascii() and last.isdigit()))
-    ):
+    match = re.fullmatch(r"([0-9]+)(?:-([0-9]+))?", text)
+    if match is None:
         return None
-    low, high = int(first), int(last or first)
+    low, high = int(match[1]), int(match[2] or match[1])
     return range(low, high + 1) if low <= high <= 65535 else None
 
 

@@ -94,11 +94,9 @@ def read_config_files(stack: Stack, service: StackService) -> Iterator[tuple[str
 
 def _iter_config_paths(stack: Stack, service: StackService) -> Iterator[str]:
     for node in get_list_items(service.get_yaml_node_at_path("configs")):
-        source = node.get_child("source")
-        entry = source and stack.resources_by_section["configs"].get(str(source.value))
-        file = entry.value.get_child("file") if entry else None
-        if file is not None and isinstance(file.value, str):
-            yield os.path.join(stack.folder, file.value)
+        file = stack.get_resource_setting("configs", str(node.get_value("source")), "file")
+        if isinstance(file, str):
+            yield os.path.join(stack.folder, file)
     for mount in service.mounts:
         if mount.kind == "bind" and mount.source.startswith("."):
             path = os.path.join(stack.folder, mount.source)
@@ -111,12 +109,8 @@ def _iter_config_paths(stack: Stack, service: StackService) -> Iterator[str]:
 
 
 def _get_command_line(service: StackService) -> CommandLine:
-    arguments = [
-        *service.get_scalars_at_path("entrypoint"),
-        *service.get_scalars_at_path("command"),
-    ]
     variables = service.get_mapping_at_path("environment").items()
     return CommandLine(
-        [format_scalar(node.value) for node in arguments],
+        [format_scalar(node.value) for node in service.arguments],
         {key: format_scalar(node.value) for key, node in variables if node.value is not None},
     )

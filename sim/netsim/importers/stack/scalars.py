@@ -7,12 +7,14 @@ formatted as Go prints it.
 
 from __future__ import annotations
 
+import math
 import re
-from datetime import UTC, datetime, timedelta, timezone
+from datetime import UTC, datetime
+from decimal import Decimal
 
 import yaml
 
-from netsim.scenario.yaml_tree import Scalar, YamlDialect
+from netsim.scenario.yaml_tree import INF_OR_NAN_PATTERN, Scalar, YamlDialect
 
 _FLOAT_PATTERN = re.compile(r"[-+]?(\.[0-9]+|[0-9]+(\.[0-9]*)?)([eE][-+]?[0-9]+)?")
 _INTEGER_PATTERN = re.compile(r"[-+]?(0[xX][0-9a-fA-F]+|0[bB][01]+|0[oO]?[0-7]+|0|[1-9][0-9]*)")
@@ -20,7 +22,6 @@ _TIMESTAMP_PATTERN = re.compile(
     r"(\d{4})-(\d{1,2})-(\d{1,2})"
     r"(?:(?:([Tt])|\s+)(\d{1,2}):(\d{1,2}):(\d{1,2})(\.\d{1,9})?(Z|[-+]\d\d:\d\d)?)?"
 )
-_SPECIAL_FLOATS = {"inf": float("inf"), "nan": float("nan")}
 _MEMORY_SIZE_PATTERN = re.compile(r"(\d+(?:\.\d*)?|\.\d+) ?(?:([kmgtp])(?:i?b)?|b)?", re.IGNORECASE)
 _DURATION_PART_PATTERN = re.compile(r"(\d+\.?\d*|\.\d+)(ns|us|µs|μs|ms|s|m|h)")
 #: An integer outside this range is read as a float.
@@ -36,9 +37,8 @@ def parse_scalar(event: yaml.ScalarEvent) -> Scalar:
         return None
     if text in ("true", "True", "TRUE", "false", "False", "FALSE"):
         return text.lower() == "true"
-    if text.lstrip("+-") in (".inf", ".Inf", ".INF") or text in (".nan", ".NaN", ".NAN"):
-        value = _SPECIAL_FLOATS[text[-3:].lower()]
-        return -value if text[0] == "-" else value
+    if INF_OR_NAN_PATTERN.fullmatch(text):
+        return float(text.replace(".", ""))
     return _parse_number(text) if text[0] in "+-.0123456789" else text
 
 
@@ -52,16 +52,10 @@ def _parse_number(text: str) -> Scalar:
         return when
     plain = text.replace("_", "")
     if _INTEGER_PATTERN.fullmatch(plain):
-        number = _parse_integer(plain)
+        number = int(plain, 8 if re.match(r"[-+]?0[0-7]", plain) else 0)
         if _MIN_INTEGER <= number <= _MAX_INTEGER:
             return number
     return float(plain) if _FLOAT_PATTERN.fullmatch(plain) else text
-
-
-def _parse_integer(text: str) -> int:
-    sign, digits = (-1, text[1:]) if text[0] == "-" else (1, text.lstrip("+"))
-    octal = len(digits) > 1 and digits[0] == "0" and digits[1].isdigit()
-    return sign * int(digits, 8 if octal else 0)
 
 
 def _normalize_timestamp(text: str) -> str | None:
@@ -72,18 +66,14 @@ def _normalize_timestamp(text: str) -> str | None:
     match = _TIMESTAMP_PATTERN.fullmatch(text)
     if match is None or (match[4] and not match[9]) or (not match[4] and match[9]):
         return None
-    zone: timezone = UTC
-    if match[9] not in (None, "Z"):
-        hours, minutes = match[9][1:].split(":")
-        offset = timedelta(hours=int(hours), minutes=int(minutes))
-        zone = timezone(-offset if match[9][0] == "-" else offset)
     try:
+        zone = datetime.strptime(match[9] or "Z", "%z").tzinfo
         moment = datetime(*(int(match[k] or 0) for k in (1, 2, 3, 5, 6, 7)), tzinfo=zone)  # type: ignore[misc,arg-type]
     except ValueError:
         return None
     fraction = (match[8] or "").rstrip("0").rstrip(".")
     shown = f"{moment:%z}"
-    return f"{moment:%Y-%m-%d %H:%M:%S}{fraction} {shown} {'UTC' if zone is UTC else shown}"
+    return f"{moment:%Y-%m-%d %H:%M:%S}{fraction} {shown} {'UTC' if zone == UTC else shown}"
 
 
 def format_scalar(value: object) -> str:
@@ -97,17 +87,12 @@ def format_scalar(value: object) -> str:
 
 def _format_float(value: float) -> str:
     """Format a float as Go does, with an exponent from 1e6 upward and below 1e-4."""
-    if value != value or value in (float("inf"), float("-inf")):
+    if not math.isfinite(value):
         return {"nan": "NaN", "inf": "+Inf", "-inf": "-Inf"}[str(value)]
-    if value == 0:
-        return "-0" if str(value)[0] == "-" else "0"
-    mantissa, _, exponent = f"{value!r}".partition("e")
-    digits = mantissa.lstrip("-").replace(".", "").lstrip("0").rstrip("0")
-    power = int(f"{value:.16e}".partition("e")[2]) if not exponent else int(exponent)
-    if -4 <= power < 6:
-        return f"{value:.{max(len(digits) - power - 1, 0)}f}"
-    short = digits[0] + (f".{digits[1:]}" if len(digits) > 1 else "")
-    return f"{'-' if value < 0 else ''}{short}e{'-' if power < 0 else '+'}{abs(power):02d}"
+    shortest = Decimal(repr(value)).normalize()
+    if value == 0 or 1e-4 <= abs(value) < 1e6:
+        return f"{shortest:f}"
+    return f"{value:.{len(shortest.as_tuple().digits) - 1}e}"
 
 
 def parse_memory_bytes(text: str) -> int | None:

@@ -59,19 +59,12 @@ class StackService:
 
     def get_yaml_node_at_path(self, *path: str) -> YamlNode | None:
         """Return the YAML node at a path of keys, or None if it is not set."""
-        node: YamlNode | None = self.node
-        for part in path:
-            node = None if node is None else node.get_child(part)
-        return node
+        return self.node.find(path)
 
     def get_text_at_path(self, *path: str) -> str:
         """Return the scalar at a path of keys as a string, which is empty if it is not set."""
-        node = self.get_yaml_node_at_path(*path)
-        return (
-            ""
-            if node is None or node.value is None or isinstance(node.value, (dict, list))
-            else str(node.value)
-        )
+        value = self.node.get_value(*path)
+        return "" if isinstance(value, dict | list | None) else str(value)
 
     @property
     def image(self) -> str:
@@ -86,8 +79,7 @@ class StackService:
     @property
     def replicas(self) -> int | None:
         """The value of `deploy.replicas`, or None if it is not set."""
-        node = self.get_yaml_node_at_path("deploy", "replicas")
-        value = None if node is None else node.value
+        value = self.node.get_value("deploy", "replicas")
         if isinstance(value, str) and value.isdigit():
             return int(value)
         return (
@@ -117,33 +109,26 @@ class StackService:
         """The published ports."""
         parsed = []
         for node in get_list_items(self.get_yaml_node_at_path("ports")):
-            settings = {key: entry.value.value for key, entry in get_mapping_entries(node).items()}
-            target, published = settings.get("target"), settings.get("published")
+            target, published = node.get_value("target"), node.get_value("published")
             if isinstance(target, int):
                 outer = published if isinstance(published, int) and published else None
-                mode = str(settings.get("mode") or "ingress")
-                protocol = str(settings.get("protocol") or "tcp")
+                mode = str(node.get_value("mode") or "ingress")
+                protocol = str(node.get_value("protocol") or "tcp")
                 parsed.append(StackPort(target, outer, protocol, mode, node))
         return tuple(parsed)
 
     @property
     def mounts(self) -> tuple[VolumeMount, ...]:
         """The volumes and bind mounts."""
-        parsed = []
-        for node in get_list_items(self.get_yaml_node_at_path("volumes")):
-            settings = {
-                key: str(entry.value.value or "")
-                for key, entry in get_mapping_entries(node).items()
-            }
-            parsed.append(
-                VolumeMount(
-                    settings.get("type", "volume"),
-                    settings.get("source", ""),
-                    settings.get("target", ""),
-                    node,
-                )
+        return tuple(
+            VolumeMount(
+                str(node.get_value("type") or "") if node.get_child("type") else "volume",
+                str(node.get_value("source") or ""),
+                str(node.get_value("target") or ""),
+                node,
             )
-        return tuple(parsed)
+            for node in get_list_items(self.get_yaml_node_at_path("volumes"))
+        )
 
     @property
     def networks(self) -> dict[str, YamlEntry]:
@@ -151,6 +136,11 @@ class StackService:
         return get_mapping_entries(self.get_yaml_node_at_path("networks")) or {
             "default": YamlEntry(self.entry.line, self.entry.col, YamlNode(*self.location, 1, None))
         }
+
+    @property
+    def arguments(self) -> list[YamlNode]:
+        """The words of the service's `entrypoint`, followed by those of its `command`."""
+        return [*self.get_scalars_at_path("entrypoint"), *self.get_scalars_at_path("command")]
 
     def get_scalars_at_path(self, *path: str) -> list[YamlNode]:
         """Return the scalar items of the list at a path of keys."""

@@ -8,17 +8,15 @@ External networks and networks with a `name` keep their name, so stacks can shar
 from __future__ import annotations
 
 from collections.abc import Mapping
-from dataclasses import replace
 
 from netsim.importers.stack.loader import Stack
 from netsim.importers.stack.normalize import (
-    copy_node_with_value,
     get_list_items,
     get_mapping_entries,
 )
 from netsim.importers.stack.programs import identify_service
 from netsim.importers.stack.service import StackService
-from netsim.scenario.yaml_tree import YamlEntry, YamlNode
+from netsim.scenario.yaml_tree import YamlEntry
 
 
 def combine_stacks(stacks: Mapping[str, Stack]) -> Stack:
@@ -32,7 +30,7 @@ def combine_stacks(stacks: Mapping[str, Stack]) -> Stack:
             services[renamed.name], origins[renamed.name] = renamed, stack
             for key, attachment in service.networks.items():
                 name = _get_network_name(prefix, stack, key)
-                empty = replace(attachment, value=copy_node_with_value(attachment.value, None))
+                empty = attachment.with_value(None)
                 # The stack that creates a network has its settings.
                 if name not in networks or not stack.is_external("networks", key):
                     networks[name] = stack.resources_by_section["networks"].get(key, empty)
@@ -56,26 +54,16 @@ def _rename_service(prefix: str, stack: Stack, service: StackService) -> StackSe
     networks = {}
     for key, entry in service.networks.items():
         aliases = get_list_items(entry.value.get_child("aliases"))
-        short_name = copy_node_with_value(entry.value, service.name)
+        short_name = entry.value.with_value(service.name)
         settings = get_mapping_entries(entry.value) | {
-            "aliases": _copy_entry_with_value(entry, [*aliases, short_name])
+            "aliases": entry.with_value([*aliases, short_name])
         }
-        networks[_get_network_name(prefix, stack, key)] = _copy_entry_with_value(entry, settings)
-    entries = get_mapping_entries(service.node) | {
-        "networks": _copy_entry_with_value(service.entry, networks)
-    }
+        networks[_get_network_name(prefix, stack, key)] = entry.with_value(settings)
+    entries = get_mapping_entries(service.node) | {"networks": service.entry.with_value(networks)}
     for key in entries.keys() & {"depends_on", "links"}:
         names = service.get_scalars_at_path(key)
-        prefixed = [copy_node_with_value(node, f"{prefix}_{node.value}") for node in names]
-        entries[key] = _copy_entry_with_value(entries[key], prefixed)
-    renamed = StackService(
-        f"{prefix}_{service.name}", _copy_entry_with_value(service.entry, entries)
-    )
+        prefixed = [node.with_value(f"{prefix}_{node.value}") for node in names]
+        entries[key] = entries[key].with_value(prefixed)
+    renamed = StackService(f"{prefix}_{service.name}", service.entry.with_value(entries))
     renamed.program_cache.append(identify_service(service))  # The prefix says nothing about it.
     return renamed
-
-
-def _copy_entry_with_value(
-    entry: YamlEntry, value: list[YamlNode] | dict[str, YamlEntry]
-) -> YamlEntry:
-    return replace(entry, value=copy_node_with_value(entry.value, value))

@@ -9,7 +9,6 @@ from netsim.importers.stack.programs import identify_service, read_service_optio
 from netsim.importers.stack.scalars import format_scalar
 from netsim.importers.stack.service import StackService
 from netsim.scenario.programs import load_program_files
-from netsim.scenario.yaml_tree import YamlNode
 
 _MIDDLEWARE_LABEL_PATTERN = re.compile(r"traefik\.http\.middlewares\.([^.]+)\..*")
 _MIDDLEWARE_LIST_LABEL_PATTERN = re.compile(r"traefik\.http\..*\.middlewares")
@@ -60,5 +59,5 @@ def _is_middleware_list(label: str) -> bool:
 
 def _get_labels(service: StackService) -> dict[str, str]:
     """Return a service's labels with lowercase names, since Traefik ignores their case."""
-    labels: dict[str, YamlNode] = service.get_mapping_at_path("deploy", "labels")
+    labels = service.get_mapping_at_path("deploy", "labels")
     return {key.lower(): format_scalar(node.value) for key, node in labels.items()}

@@ -7,7 +7,7 @@ settings that the Docker CLI accepts but the daemon rejects.
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field, replace
 from ipaddress import IPv4Network
 from typing import Any
@@ -18,11 +18,7 @@ from netsim.importers.stack.call_graph import list_replica_sets
 from netsim.importers.stack.finding_log import FINDING_IGNORED_SETTING, FindingLog
 from netsim.importers.stack.loader import Stack
 from netsim.importers.stack.merge import ZERO_DURATION_PATTERN
-from netsim.importers.stack.normalize import (
-    copy_node_with_value,
-    get_list_items,
-    get_mapping_entries,
-)
+from netsim.importers.stack.normalize import get_list_items, get_mapping_entries, make_mapping_node
 from netsim.importers.stack.programs import (
     identify_service,
     identify_software_from_settings,
@@ -71,10 +67,7 @@ class StackTranslator:
         for name in self.stack.services:
             self.names[name] = self._sanitize_service_name(name)
         return {
-            self.names[name]: replace(
-                service.entry,
-                value=copy_node_with_value(service.node, dict(self._translate_service(service))),
-            )
+            self.names[name]: service.entry.with_value(dict(self._translate_service(service)))
             for name, service in self.stack.services.items()
         }
 
@@ -99,73 +92,47 @@ class StackTranslator:
 
     def _translate_service(self, service: StackService) -> Iterator[tuple[str, YamlEntry]]:
         """Yield the (key, value) pairs that describe one stack file service in a scenario."""
-        place = service.entry
 
-        def entry(
-            node: YamlNode, value: Scalar | list[YamlNode] | dict[str, YamlEntry]
-        ) -> YamlEntry:
-            return YamlEntry(node.line, node.col, copy_node_with_value(node, value))
+        def locate(*path: str) -> YamlNode:
+            return service.get_yaml_node_at_path(*path) or service.node
 
         if service.image:
-            image = service.get_yaml_node_at_path("image") or service.node
-            yield "image", entry(image, {"name": entry(image, service.image)})
-        for key in ("mode", "replicas"):
-            node = service.get_yaml_node_at_path("deploy", key)
-            if (
-                node is not None
-                and node.value is not None
-                and not (key == "replicas" and "global" in service.mode)
-            ):
-                yield key, entry(node, node.value)
+            yield "image", _make_mapping_entry(locate("image"), {"name": service.image})
+        for key in ("mode",) if "global" in service.mode else ("mode", "replicas"):
+            if (value := service.node.get_value("deploy", key)) is not None:
+                yield key, locate("deploy", key).to_entry(value)
         yield (
             "networks",
-            replace(
-                place,
-                value=copy_node_with_value(
-                    service.node, dict(self._translate_network_attachments(service))
-                ),
-            ),
+            service.entry.with_value(dict(self._translate_network_attachments(service))),
         )
-        dnsrr = service.get_yaml_node_at_path("deploy", "endpoint_mode")
-        meshed = [port for port in service.ports if port.mode != "host"]
-        if dnsrr is not None and dnsrr.value == "dnsrr":
-            if meshed:
+        if (dnsrr := locate("deploy", "endpoint_mode")).value == "dnsrr":
+            if any(port.mode != "host" for port in service.ports):
                 detail = message("stack.dnsrr_with_ingress", service=service.name)
                 self.findings.add_docker_rejection(dnsrr, detail, message("stack_fix.host_mode"))
             else:
-                yield "endpoint_mode", entry(dnsrr, "dnsrr")
-        ports = list(self._translate_ports(service))
-        if ports:
-            yield "ports", replace(place, value=copy_node_with_value(service.node, ports))
-        placement = dict(self._translate_placement(service))
-        if placement:
-            node = service.get_yaml_node_at_path("deploy", "placement") or service.node
-            yield "placement", entry(node, placement)
-        resources = dict(self._translate_resources(service))
-        if resources:
-            node = service.get_yaml_node_at_path("deploy", "resources") or service.node
-            yield "resources", entry(node, resources)
+                yield "endpoint_mode", dnsrr.to_entry("dnsrr")
+        if ports := list(self._translate_ports(service)):
+            yield "ports", service.entry.with_value(ports)
+        if placement := dict(self._translate_placement(service)):
+            yield "placement", locate("deploy", "placement").to_entry(placement)
+        if resources := dict(self._translate_resources(service)):
+            yield "resources", locate("deploy", "resources").to_entry(resources)
         if (nofile := read_open_file_limit(service)) is not None:
-            node = service.get_yaml_node_at_path("ulimits") or service.node
-            yield "ulimits", entry(node, {"nofile": entry(node, nofile)})
+            yield "ulimits", _make_mapping_entry(locate("ulimits"), {"nofile": nofile})
         if software := identify_software_from_settings(service):
-            yield "software", entry(service.node, software)
-        for key, values in (
-            ("software_options", read_service_options(self.stack, service).values),
-            ("proxy_options", read_proxy_options(self.stack, service)),
-        ):
-            if values:
-                options = {name: entry(service.node, value) for name, value in values.items()}
-                yield key, entry(service.node, options)
+            yield "software", service.node.to_entry(software)
+        if options := read_service_options(self.stack, service).values:
+            yield "software_options", _make_mapping_entry(service.node, options)
+        if proxy_options := read_proxy_options(self.stack, service):
+            yield "proxy_options", _make_mapping_entry(service.node, proxy_options)
         yield from self._translate_policies(service)
 
     def _translate_network_attachments(
         self, service: StackService
     ) -> Iterator[tuple[str, YamlEntry]]:
         for name, given in service.networks.items():
-            outer = self.stack.get_external_name("networks", name)
-            if outer in NODE_LOCAL_NETWORKS and self.stack.is_external("networks", name):
-                yield outer, replace(given, value=copy_node_with_value(given.value, None))
+            if self._is_node_local_network(name):
+                yield self.stack.get_external_name("networks", name), given.with_value(None)
                 continue
             if name != "default" and name not in self.stack.resources_by_section["networks"]:
                 text = f'undefined network "{name}" at {service.name}'
@@ -179,19 +146,12 @@ class StackTranslator:
                 for alias in get_list_items(given.value.get_child("aliases"))
                 if isinstance(alias.value, str)
             ]
-            settings = (
-                {
-                    "aliases": YamlEntry(
-                        given.line, given.col, copy_node_with_value(given.value, list(aliases))
-                    )
-                }
-                if aliases
-                else None
-            )
-            yield (
-                sanitize_network_name(name),
-                replace(given, value=copy_node_with_value(given.value, settings)),
-            )
+            settings = {"aliases": given.with_value(aliases)} if aliases else None
+            yield sanitize_network_name(name), given.with_value(settings)
+
+    def _is_node_local_network(self, name: str) -> bool:
+        is_external = self.stack.is_external("networks", name)
+        return is_external and self.stack.get_external_name("networks", name) in NODE_LOCAL_NETWORKS
 
     def _translate_ports(self, service: StackService) -> Iterator[YamlNode]:
         for port in service.ports:
@@ -213,16 +173,9 @@ class StackTranslator:
                 "target": port.target,
                 "published": port.published,
                 "protocol": port.protocol,
+                "mode": port.mode,
             }
-            settings["mode"] = port.mode
-            yield copy_node_with_value(
-                port.node,
-                {
-                    k: YamlEntry(port.node.line, port.node.col, copy_node_with_value(port.node, v))
-                    for k, v in settings.items()
-                    if v
-                },
-            )
+            yield make_mapping_node(port.node, {k: v for k, v in settings.items() if v})
 
     def _translate_placement(self, service: StackService) -> Iterator[tuple[str, YamlEntry]]:
         path = ("deploy", "placement")
@@ -239,14 +192,7 @@ class StackTranslator:
                     node, detail, message("stack_fix.constraint_syntax")
                 )
         if constraints:
-            yield (
-                "constraints",
-                YamlEntry(
-                    constraints[0].line,
-                    constraints[0].col,
-                    copy_node_with_value(constraints[0], list(constraints)),
-                ),
-            )
+            yield "constraints", constraints[0].to_entry(constraints)
         preferences = [
             node
             for node in get_list_items(service.get_yaml_node_at_path(*path, "preferences"))
@@ -255,15 +201,10 @@ class StackTranslator:
             )
         ]
         if preferences:
-            yield (
-                "preferences",
-                YamlEntry(
-                    preferences[0].line, 1, copy_node_with_value(preferences[0], list(preferences))
-                ),
-            )
+            yield "preferences", replace(preferences[0].to_entry(preferences), col=1)
         maximum = service.get_yaml_node_at_path(*path, "max_replicas_per_node")
         if maximum is not None and maximum.value:
-            yield "max_replicas_per_node", YamlEntry(maximum.line, maximum.col, maximum)
+            yield "max_replicas_per_node", maximum.to_entry(maximum.value)
 
     def _translate_resources(self, service: StackService) -> Iterator[tuple[str, YamlEntry]]:
         for part in ("limits", "reservations"):
@@ -277,121 +218,73 @@ class StackTranslator:
                         entry.value, detail, message("stack_fix.cpus_syntax")
                     )
                 elif key == "cpus" and float(text):
-                    settings[key] = replace(
-                        entry, value=copy_node_with_value(entry.value, float(text))
-                    )
+                    settings[key] = entry.with_value(float(text))
                 elif key == "memory" and int(text):
-                    settings[key] = replace(
-                        entry, value=copy_node_with_value(entry.value, f"{text}b")
-                    )
+                    settings[key] = entry.with_value(f"{text}b")
                 elif key == "pids" and text not in ("", "0"):
                     settings[key] = entry
             if settings and given is not None:
-                yield part, YamlEntry(given.line, given.col, copy_node_with_value(given, settings))
+                yield part, given.to_entry(settings)
 
     def _translate_policies(self, service: StackService) -> Iterator[tuple[str, YamlEntry]]:
         """Translate a service's restart, update, rollback, health check and stop settings.
 
         Yields a (scenario key, value) pair for each one that the stack file sets.
         """
-        policy = service.get_yaml_node_at_path("deploy", "restart_policy")
-        if policy is not None:
-            yield (
-                "restart_policy",
-                YamlEntry(
-                    policy.line,
-                    policy.col,
-                    copy_node_with_value(policy, _drop_null_and_zero_values(policy)),
-                ),
-            )
-        elif service.get_text_at_path("restart"):
-            yield from self._translate_restart_policy(service)
+        if policy := service.get_yaml_node_at_path("deploy", "restart_policy"):
+            yield "restart_policy", policy.to_entry(_drop_null_and_zero_values(policy))
+        elif restart := service.get_yaml_node_at_path("restart"):
+            yield from self._translate_restart_policy(service.name, restart)
         for key in ("update_config", "rollback_config"):
-            node = service.get_yaml_node_at_path("deploy", key)
-            if node is not None:
-                settings = {
-                    key: entry
-                    for key, entry in _drop_null_and_zero_values(node).items()
-                    if key in _UPDATE_CONFIG_KEYS
-                }
-                yield key, YamlEntry(node.line, node.col, copy_node_with_value(node, settings))
-        check = service.get_yaml_node_at_path("healthcheck")
-        if check is not None:
-            settings = {
-                key: entry
-                for key, entry in _drop_null_and_zero_values(check).items()
-                if key != "test"
-            }
+            if node := service.get_yaml_node_at_path("deploy", key):
+                given = _drop_null_and_zero_values(node)
+                yield key, node.to_entry({k: given[k] for k in given if k in _UPDATE_CONFIG_KEYS})
+        if check := service.get_yaml_node_at_path("healthcheck"):
+            # The command itself is left out, because it can contain a password.
+            settings = {k: v for k, v in _drop_null_and_zero_values(check).items() if k != "test"}
             test = [
                 format_scalar(node.value)
                 for node in service.get_scalars_at_path("healthcheck", "test")
             ]
             if test[:1] == ["NONE"]:
-                settings = {
-                    "disable": YamlEntry(
-                        check.line, check.col, copy_node_with_value(check, value=True)
-                    )
-                }
+                settings = {"disable": check.to_entry(value=True)}
             elif test and not health_command_sends_request(tuple(test)):
-                # The command itself is left out, because it can contain a password.
-                no = copy_node_with_value(check, value=False)
-                settings["calls_service"] = YamlEntry(check.line, check.col, no)
+                settings["calls_service"] = check.to_entry(value=False)
             if test or settings:
-                yield (
-                    "healthcheck",
-                    YamlEntry(check.line, check.col, copy_node_with_value(check, settings)),
-                )
+                yield "healthcheck", check.to_entry(settings)
         grace = service.get_yaml_node_at_path("stop_grace_period")
         if grace is not None and grace.value is not None:
-            yield "stop_grace_period", YamlEntry(grace.line, grace.col, grace)
+            yield "stop_grace_period", grace.to_entry(grace.value)
 
-    def _translate_restart_policy(self, service: StackService) -> Iterator[tuple[str, YamlEntry]]:
+    def _translate_restart_policy(
+        self, service: str, node: YamlNode
+    ) -> Iterator[tuple[str, YamlEntry]]:
         """Translate Compose's `restart`, which applies if there is no `restart_policy`."""
-        node = service.get_yaml_node_at_path("restart")
-        assert node is not None
         name, _, maximum = str(node.value).partition(":")
         if name == "no":
-            detail = message("stack.ignored_restart", service=service.name)
+            detail = message("stack.ignored_restart", service=service)
             self.findings.add(
                 FINDING_IGNORED_SETTING, node, detail, message("stack_fix.restart_policy")
             )
         elif name == "on-failure":
-            settings = {
-                "condition": YamlEntry(
-                    node.line, node.col, copy_node_with_value(node, "on-failure")
-                )
-            }
-            if maximum.isdigit():
-                settings["max_attempts"] = YamlEntry(
-                    node.line, node.col, copy_node_with_value(node, int(maximum))
-                )
-            yield (
-                "restart_policy",
-                YamlEntry(node.line, node.col, copy_node_with_value(node, settings)),
-            )
+            limit = {"max_attempts": int(maximum)} if maximum.isdigit() else {}
+            yield "restart_policy", _make_mapping_entry(node, {"condition": name, **limit})
 
     def translate_networks(self) -> dict[str, YamlEntry]:
         """Return the scenario settings of the networks in use, by name."""
         entries: dict[str, YamlEntry] = {}
         for service in self.stack.services.values():
             for name, given in service.networks.items():
-                external = self.stack.is_external("networks", name)
-                if (
-                    external
-                    and self.stack.get_external_name("networks", name) in NODE_LOCAL_NETWORKS
+                if not (
+                    self._is_node_local_network(name) or sanitize_network_name(name) in entries
                 ):
-                    continue
-                if sanitize_network_name(name) not in entries:
                     entry = self.stack.resources_by_section["networks"].get(name) or given
                     settings = dict(self._translate_network(name, entry.value))
-                    entries[sanitize_network_name(name)] = replace(
-                        entry, value=copy_node_with_value(entry.value, settings)
-                    )
+                    entries[sanitize_network_name(name)] = entry.with_value(settings)
         return entries
 
     def _translate_network(self, name: str, node: YamlNode) -> Iterator[tuple[str, YamlEntry]]:
-        network_settings = {key: entry.value for key, entry in get_mapping_entries(node).items()}
-        driver = network_settings.get("driver")
+        driver = node.get_child("driver")
         if (
             driver is not None
             and driver.value not in (None, "", "overlay")
@@ -400,39 +293,23 @@ class StackTranslator:
             detail = message("stack.local_driver", driver=str(driver.value), network=name)
             self.findings.add_docker_rejection(driver, detail, message("stack_fix.overlay_driver"))
         for key in ("internal", "attachable"):
-            if key in network_settings and network_settings[key].value is True:
-                yield (
-                    key,
-                    YamlEntry(
-                        network_settings[key].line, network_settings[key].col, network_settings[key]
-                    ),
-                )
-        options = get_mapping_entries(network_settings.get("driver_opts"))
+            if (flag := node.get_child(key)) and flag.value is True:
+                yield key, flag.to_entry(flag.value)
+        options = get_mapping_entries(node.get_child("driver_opts"))
         encrypted, mtu = options.get("encrypted"), options.get("com.docker.network.driver.mtu")
-        if encrypted is not None and format_scalar(encrypted.value.value).lower() not in (
-            "false",
-            "0",
-        ):
-            yield (
-                "encrypted",
-                replace(encrypted, value=copy_node_with_value(encrypted.value, value=True)),
-            )
-        if mtu is not None and format_scalar(mtu.value.value).isdigit():
-            yield (
-                "mtu",
-                replace(
-                    mtu, value=copy_node_with_value(mtu.value, int(format_scalar(mtu.value.value)))
-                ),
-            )
-        for config in get_list_items((network_settings.get("ipam") or node).get_child("config")):
-            subnet = config.get_child("subnet")
-            block = _parse_subnet(format_scalar(subnet.value)) if subnet is not None else None
-            if subnet is not None and block:
-                yield (
-                    "subnet",
-                    YamlEntry(subnet.line, subnet.col, copy_node_with_value(subnet, block)),
-                )
+        if encrypted and format_scalar(encrypted.value.value).lower() not in ("false", "0"):
+            yield "encrypted", encrypted.with_value(value=True)
+        if mtu and format_scalar(mtu.value.value).isdigit():
+            yield "mtu", mtu.with_value(int(format_scalar(mtu.value.value)))
+        for _, subnet in (node.get_child("ipam") or node).find_all("config", "*", "subnet"):
+            if block := _parse_subnet(format_scalar(subnet.value)):
+                yield "subnet", subnet.to_entry(block)
                 return
+
+
+def _make_mapping_entry(node: YamlNode, values: Mapping[str, Scalar]) -> YamlEntry:
+    """Convert a dictionary to a mapping entry that has the same file position as `node`."""
+    return node.to_entry(make_mapping_node(node, values).value)
 
 
 def _drop_null_and_zero_values(node: YamlNode) -> dict[str, YamlEntry]:

@@ -10,6 +10,7 @@ import hashlib
 import json
 import os
 import re
+import textwrap
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 
@@ -101,14 +102,11 @@ def format_draft_as_yaml_blocks(
     ]
     parts = [
         YamlBlock("", tuple(head)),
-        YamlBlock("nodes", tuple(_format_nodes(draft, assumptions))),
+        _format_section("nodes", draft.nodes, assumptions, "cores"),
     ]
     for section, entries in (("networks", draft.networks), ("replica_sets", draft.replica_sets)):
-        lines = [
-            f"  {format_single_line_yaml(name)}: {format_single_line_yaml(settings)}"
-            for name, settings in entries.items()
-        ]
-        parts += [YamlBlock(section, (f"{section}:", *lines))] if lines else []
+        if entries:
+            parts.append(_format_section(section, entries, {}))
     for name, settings in draft.services.items():
         calls = [
             replace(c, to=c.shared_name or draft.get_target_name(c.to))
@@ -120,15 +118,7 @@ def format_draft_as_yaml_blocks(
     if draft.queues:
         parts.append(YamlBlock("queues", (f"queues: {format_single_line_yaml(draft.queues)}",)))
     if draft.load:
-        lines = ["load:"]
-        for name, settings in draft.load.items():
-            lines.append(
-                _append_comment(
-                    f"  {format_single_line_yaml(name)}: {format_single_line_yaml(settings)}",
-                    assumptions.get(f"load.{name}.rate"),
-                )
-            )
-        parts.append(YamlBlock("load", tuple(lines)))
+        parts.append(_format_section("load", draft.load, assumptions, "rate"))
     return parts
 
 
@@ -138,13 +128,18 @@ def _derive_scenario_name(file: str) -> str:
     return re.sub(r"[^A-Za-z0-9-]+", "-", stem)[:63].strip("-") or "stack"
 
 
-def _format_nodes(draft: ScenarioDraft, assumptions: Mapping[str, str]) -> Iterator[str]:
-    yield "nodes:"
-    for name, settings in draft.nodes.items():
-        yield _append_comment(
+def _format_section(
+    section: str, entries: Mapping[str, object], comments: Mapping[str, str], comment_key: str = ""
+) -> YamlBlock:
+    """Format a top-level key with a line per entry, which gets the comment of its `comment_key`."""
+    lines = (
+        _append_comment(
             f"  {format_single_line_yaml(name)}: {format_single_line_yaml(settings)}",
-            assumptions.get(f"nodes.{name}.cores"),
+            comments.get(f"{section}.{name}.{comment_key}"),
         )
+        for name, settings in entries.items()
+    )
+    return YamlBlock(section, (f"{section}:", *lines))
 
 
 def _format_service(
@@ -221,17 +216,20 @@ def join_yaml_blocks_with_checksums(
     """
     lines: list[str] = []
     for part in parts:
-        if part.name.startswith("services.") and not any(item == "services:" for item in lines):
+        if part.name.startswith("services.") and "services:" not in lines:
             lines.append("services:")
         lines += part.lines
     written = {part.name or "head": part.checksum for part in parts} | dict(checksums or {})
     entries = [f"{name}={checksum}" for name, checksum in written.items()]
     lines += ["", _CHECKSUM_HEADING]
-    while entries:
-        line = _CHECKSUM_COMMENT_PREFIX + entries.pop(0)
-        while entries and len(line) + len(entries[0]) < 118:
-            line += f" {entries.pop(0)}"
-        lines.append(line)
+    lines += textwrap.wrap(
+        " ".join(entries),
+        width=118,
+        initial_indent=_CHECKSUM_COMMENT_PREFIX,
+        subsequent_indent=_CHECKSUM_COMMENT_PREFIX,
+        break_long_words=False,
+        break_on_hyphens=False,
+    )
     return "\n".join(lines) + "\n"
 
 
@@ -300,15 +298,10 @@ def merge_with_previous_import(new: Sequence[YamlBlock], text: str) -> tuple[str
         else:
             merged.append(before)
             kept.append(part.name or "head")
-    gone = {
-        name: checksum
-        for name, checksum in checksums.items()
-        if name not in {part.name or "head" for part in new}
-    }
     mine = [
         part
         for part in there.values()
-        if part.checksum != gone.get(part.name) and any(map(str.strip, part.lines))
+        if part.checksum != checksums.get(part.name) and any(map(str.strip, part.lines))
     ]
     kept += [part.name for part in mine]
     services = [part for part in [*merged, *mine] if part.name.startswith("services")]
