@@ -16,12 +16,7 @@ import pandas as pd
 import pytest
 
 from netsim import ResultError, load_result
-from netsim.results.io import (
-    build_json_schema,
-    format_resources_csv,
-    write_atomic,
-    write_text_files,
-)
+from netsim.results.io import build_json_schema, format_resources_csv, write_text_files
 from tests.results.fake_results import make_result
 
 pytestmark = pytest.mark.slow
@@ -270,6 +265,6 @@ def test_write_removes_only_stale_temporary_files_of_the_same_target(tmp_path: P
     for path in (stale, other):
         os.utime(path, (0, 0))
 
-    write_atomic(tmp_path / "a[1]", "new")
+    write_text_files(tmp_path, {"a[1]": "new"})
 
     assert sorted(os.listdir(tmp_path)) == [fresh.name, other.name, "a[1]"]

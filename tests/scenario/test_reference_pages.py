@@ -8,9 +8,8 @@ import pytest
 
 from netsim.analysis.loading import loads
 from netsim.network.build import build_model
-from netsim.scenario import json_schema
 from tests.helpers import REPO_ROOT
-from tools import docs_machines, docs_scenario, docs_software
+from tools import docs_machines, docs_scenario, docs_software, scenario_schema
 
 GENERATORS = {"scenario": docs_scenario, "software": docs_software, "machines": docs_machines}
 EXAMPLES = [
@@ -37,4 +36,4 @@ def test_example_builds_without_warnings(example: str) -> None:
 
 
 def test_every_model_has_table() -> None:
-    assert set(json_schema.build_schema()["definitions"]) <= set(docs_scenario.HEADING_BY_MODEL)
+    assert set(scenario_schema.build_schema()["definitions"]) <= set(docs_scenario.HEADING_BY_MODEL)

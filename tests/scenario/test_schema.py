@@ -11,24 +11,25 @@ import yaml
 
 from netsim.analysis.loading import load, loads
 from netsim.core.time_units import PS_PER_S
-from netsim.scenario import json_schema
+from netsim.scenario.json_schema import read_shipped_schema
 from tests.scenario.helpers import (
     CORPUS,
     SHIPPED_SCENARIOS,
 )
+from tools import scenario_schema
 
 
 @pytest.fixture(scope="module")
 def validator() -> jsonschema.Draft7Validator:
-    return jsonschema.Draft7Validator(json_schema.build_schema())
+    return jsonschema.Draft7Validator(scenario_schema.build_schema())
 
 
 def test_shipped_schema_matches_models() -> None:
-    assert json_schema.read_shipped_schema() == json_schema.format_schema()
+    assert read_shipped_schema() == scenario_schema.format_schema()
 
 
 def test_schema_is_valid_draft_07() -> None:
-    jsonschema.Draft7Validator.check_schema(json_schema.build_schema())
+    jsonschema.Draft7Validator.check_schema(scenario_schema.build_schema())
 
 
 @pytest.mark.parametrize("path", SHIPPED_SCENARIOS, ids=lambda p: p.stem)
@@ -73,7 +74,7 @@ def test_every_key_has_description() -> None:
             for item in schema:
                 walk(item, at)
 
-    walk(json_schema.build_schema()["definitions"], "")
+    walk(scenario_schema.build_schema()["definitions"], "")
 
 
 BASE = "netsim: 1\nnodes: {m: {role: manager}}\n"

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Iterator
 
+from netsim.core.grouping import group_by_key
 from netsim.core.messages import Message, message
 from netsim.core.time_units import PS_PER_S
 from netsim.network.model.entities import Model
@@ -132,9 +133,9 @@ def _list_hardware_assumptions(scenario: Scenario) -> Iterator[Message]:
 
 def _list_host_profile_source_notes(model: Model) -> Iterator[Message]:
     """Yield a note for each host profile in use, saying where its per-packet costs come from."""
-    groups_by_reference: dict[str, list[str]] = {}
-    for name, group in model.scenario.nodes.items():
-        groups_by_reference.setdefault(group.profile, []).append(name)
+    groups_by_reference = group_by_key(
+        (group.profile, name) for name, group in model.scenario.nodes.items()
+    )
     profile_by_group = {node.group: node.profile for node in model.nodes.values()}
     name_counts = Counter(
         profile_by_group[groups[0]].name for groups in groups_by_reference.values()

@@ -9,6 +9,7 @@ from collections import Counter
 from collections.abc import Callable, Iterator, Mapping
 from ipaddress import IPv4Network
 
+from netsim.core.grouping import group_by_key
 from netsim.core.messages import Message, message
 from netsim.network.drivers.bridge import sets_gateway_mode_or_masquerade
 from netsim.network.limits.base import NEAR_LIMIT_USAGE_FRACTION
@@ -309,9 +310,7 @@ def _describe_value_by_node_group(value_by_group: Mapping[str, str]) -> Message:
 
     If the value differs between node groups, the message names the groups that have each value.
     """
-    groups_by_value: dict[str, list[str]] = {}
-    for group, value in value_by_group.items():
-        groups_by_value.setdefault(value, []).append(group)
+    groups_by_value = group_by_key((value, group) for group, value in value_by_group.items())
     if len(groups_by_value) == 1:
         return message("docker_release.on_all_groups", value=next(iter(groups_by_value)))
     values = [(value, tuple(groups)) for value, groups in groups_by_value.items()]

@@ -42,15 +42,6 @@ _SPREADSHEET_FORMULA_PREFIXES = tuple("=+-@\t\r")
 _SIGNED_QUANTITY_PATTERN = re.compile(r"[+-]?[0-9.]+ ?[A-Za-z%/]*")
 
 
-def write_atomic(path: str | os.PathLike[str], text: str) -> None:
-    """Write a UTF-8 file so that readers see either its old or its new content.
-
-    Raises:
-        OSError: The file cannot be written.
-    """
-    write_files_atomically({os.fspath(path): text.encode()})
-
-
 def write_text_files(
     directory: str | os.PathLike[str], text_by_name: Mapping[str, str]
 ) -> list[str]:

@@ -41,7 +41,7 @@ def compute_peak_to_measured_rate_ratios(scenario: Scenario) -> dict[str, float]
     out.
     """
     return {
-        name: max(rate for _, rate in load.rate.points) / load.measured.rate
+        name: load.rate.peak_per_s / load.measured.rate
         for name, load in scenario.load.items()
         if load.measured and load.measured.rate and load.rate
     }

@@ -42,10 +42,10 @@ def resolve_network_aliases(
     resolver.check_alias_definitions()
     resolver.check_alias_updates()
     if not resolver.owners:
-        return scenario, resolver.problems
+        return scenario, resolver.collector.problems
     rewritten = transform_clients(scenario, resolver.resolve_target_alias)
     rewritten._findings = tuple(resolver.findings)
-    return rewritten, resolver.problems
+    return rewritten, resolver.collector.problems
 
 
 class _NetworkAliasResolver:
@@ -59,11 +59,7 @@ class _NetworkAliasResolver:
 
     def __init__(self, collector: ProblemCollector) -> None:
         scenario = self.scenario = collector.scenario
-        self.collector, self.problems, self._report = (
-            collector,
-            collector.problems,
-            collector.report,
-        )
+        self.collector = collector
         self.findings: list[Finding] = []
         self.networks: dict[str, set[str]] = {name: set() for name in scenario.endpoints}
         self.owners: dict[str, list[tuple[str, str]]] = defaultdict(list)
@@ -94,11 +90,11 @@ class _NetworkAliasResolver:
         for path, alias, network, _ in self.definitions:
             if network in BUILT_IN_NETWORKS:
                 text = f'the built-in network "{network}" does not support aliases'
-                self._report(path, "BAD_VALUE", text, "use a user-defined network")
+                self.collector.report(path, "BAD_VALUE", text, "use a user-defined network")
             elif alias in reserved:
                 reason = "reserved" if alias in ("outside", LOCALHOST) else "the name of a node"
                 text = f'the alias "{alias}" is {reason}'
-                self._report(path, "BAD_VALUE", text, "choose another alias")
+                self.collector.report(path, "BAD_VALUE", text, "choose another alias")
 
     def check_alias_updates(self) -> None:
         """Report updates that would add or remove aliases during the run."""
@@ -111,7 +107,7 @@ class _NetworkAliasResolver:
                     for options in networks.values()
                 )
                 if adds_aliases or (networks is not None and name in aliased):
-                    self._report(
+                    self.collector.report(
                         ("operations", index, "update", name, "networks"),
                         "UNSUPPORTED",
                         f"cannot simulate an update of the networks of {name}, which has aliases",
@@ -165,7 +161,7 @@ class _NetworkAliasResolver:
             network, owner = self.owners[alias][0]
             text = f'"{caller}" cannot resolve "{alias}", an alias of "{owner}" on "{network}" only'
             help = f"attach {caller} to {network}, or add the alias on a network of {caller}"
-            self._report(path, "UNKNOWN_TARGET", text, help)
+            self.collector.report(path, "UNKNOWN_TARGET", text, help)
             return []
         network, owners = next(iter(found.items()))
         for owner in owners:
@@ -173,7 +169,7 @@ class _NetworkAliasResolver:
             if without := sorted(net for net in shared if owner not in found.get(net, ())):
                 reason = f"{owner} has it on {network} but not on {without[0]}"
                 text = f'cannot simulate a call to the alias "{alias}": {reason}'
-                self._report(path, "UNSUPPORTED", text, f"call {owner} by its name")
+                self.collector.report(path, "UNSUPPORTED", text, f"call {owner} by its name")
                 return []
         others = {name: net for net in found for name in found[net] if name not in owners}
         if owners[1:] or others:

@@ -11,6 +11,7 @@ from dataclasses import dataclass
 from typing import Any, NamedTuple, TypeVar
 from zlib import crc32
 
+from netsim.core.grouping import sum_by_key
 from netsim.scenario.problems import PathTuple
 from netsim.scenario.programs import identify_endpoint
 from netsim.scenario.schema.distributions import Distribution
@@ -251,11 +252,16 @@ def transform_endpoints(
     return scenario.model_copy(update={"services": services, "containers": containers})
 
 
-def iter_clients(scenario: Scenario) -> Iterator[tuple[PathTuple, str, CallSpec | WorkloadSpec]]:
-    """Yield the key path, the sender's name and the settings of every call and workload."""
+def iter_endpoint_calls(scenario: Scenario) -> Iterator[tuple[PathTuple, str, CallSpec]]:
+    """Yield the key path, the caller's name and the settings of every call in a scenario."""
     for name, spec in scenario.endpoints.items():
         for path, call in iter_calls(spec):
             yield (*scenario.get_endpoint_path(name), *path), name, call
+
+
+def iter_clients(scenario: Scenario) -> Iterator[tuple[PathTuple, str, CallSpec | WorkloadSpec]]:
+    """Yield the key path, the sender's name and the settings of every call and workload."""
+    yield from iter_endpoint_calls(scenario)
     yield from ((("load", name), spec.from_, spec) for name, spec in scenario.workloads.items())
 
 
@@ -331,9 +337,7 @@ def has_calls_using_service_discovery(scenario: Scenario) -> bool:
 def iter_callers(scenario: Scenario) -> Iterator[tuple[PathTuple, CallSpec | WorkloadSpec]]:
     """Yield every workload and every call of a service, each with its key path."""
     yield from ((("load", name), load) for name, load in scenario.load.items())
-    for section, specs in (("services", scenario.services), ("containers", scenario.containers)):
-        for name, spec in specs.items():
-            yield from (((section, name, *path), call) for path, call in iter_calls(spec))
+    yield from ((path, call) for path, _, call in iter_endpoint_calls(scenario))
 
 
 def has_conditional_calls(scenario: Scenario) -> bool:
@@ -343,7 +347,7 @@ def has_conditional_calls(scenario: Scenario) -> bool:
     calls that do not wait for a response, callers that keep their own list of the target's tasks
     (`discovery`), or non-default rules for choosing a backend.
     """
-    calls = [call for spec in scenario.endpoints.values() for _, call in iter_calls(spec)]
+    calls = [call for _, _, call in iter_endpoint_calls(scenario)]
     return (
         any(service.routes for service in scenario.services.values())
         or any(call.share < 1 or not call.wait or call.discovery is not None for call in calls)
@@ -427,10 +431,7 @@ class RequestFanOut:
         self.is_endless = len(levels) > MAX_CALL_DEPTH
         if self.is_endless:
             levels = self._count_requests_by_call_depth(first_level, len(scenario.endpoints))
-        self.requests_by_handler: dict[RouteHandlerKey, float] = {}
-        for level in levels:
-            for key, count in level.items():
-                self.requests_by_handler[key] = self.requests_by_handler.get(key, 0.0) + count
+        self.requests_by_handler = sum_by_key(item for level in levels for item in level.items())
 
     def _sort_topologically(self, root: str) -> list[str]:
         """Return `root` and all services and containers that it calls directly or indirectly.

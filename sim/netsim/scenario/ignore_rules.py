@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Sequence
 from typing import NamedTuple
 
 from netsim.core.messages import message
@@ -60,14 +60,13 @@ def read_ignore_rules(tree: YamlNode) -> tuple[list[IgnoreRule], list[Finding]]:
 
 
 def drop_ignored_findings(
-    findings: Iterable[Finding], rules: Iterable[IgnoreRule]
+    findings: Iterable[Finding], rules: Sequence[IgnoreRule]
 ) -> Iterator[Finding]:
     """Yield the findings (warnings and errors) that no `ignore` rule suppresses.
 
     A service's rule applies to findings about that service, and to findings without a subject that
     point at one of its lines. A finding about several services needs a rule for each of them.
     """
-    rules = list(rules)
     for finding in findings:
         matching = [rule for rule in rules if rule.code == finding.code]
         services = {rule.service for rule in matching}

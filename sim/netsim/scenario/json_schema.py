@@ -1,53 +1,10 @@
-"""The JSON Schema (draft-07) of scenario files, for completion and validation in editors.
+"""The JSON Schema (draft 7) of scenario files, for completion and validation in editors."""
 
-`python -m netsim.scenario.json_schema` prints the contents of `data/scenario.schema.json`.
-"""
-
-from __future__ import annotations
-
-import json
 from importlib.resources import files
-from typing import Any
-
-from netsim.scenario.schema.root import Scenario
 
 JSON_SCHEMA_DRAFT_URL = "http://json-schema.org/draft-07/schema#"
 
 
-def build_schema() -> dict[str, Any]:
-    """Generate the JSON Schema (draft 7) of scenario files from the Pydantic models."""
-    schema = _convert_to_draft07(Scenario.model_json_schema(by_alias=True))
-    return {"$schema": JSON_SCHEMA_DRAFT_URL, **schema, "title": "netsim scenario"}
-
-
-def format_schema() -> str:
-    """Generate the JSON Schema of scenario files as the text for `data/scenario.schema.json`."""
-    return json.dumps(build_schema(), indent=1, ensure_ascii=False) + "\n"
-
-
 def read_shipped_schema() -> str:
-    """Read the JSON Schema of scenario files from the package, instead of generating it."""
+    """Read the JSON Schema of scenario files, which `tools/scenario_schema.py` generates."""
     return (files("netsim") / "data" / "scenario.schema.json").read_text(encoding="utf-8")
-
-
-def _convert_to_draft07(value: Any) -> Any:
-    """Convert a JSON Schema from draft 2020-12, which Pydantic generates, to draft 7.
-
-    Default values are dropped, because they are in internal units such as picoseconds.
-    """
-    if isinstance(value, list):
-        return [_convert_to_draft07(item) for item in value]
-    if not isinstance(value, dict):
-        return value.replace("#/$defs/", "#/definitions/") if isinstance(value, str) else value
-    schema = {
-        ("definitions" if key == "$defs" else key): _convert_to_draft07(item)
-        for key, item in value.items()
-    }
-    if "$ref" in schema and len(schema) > 1:  # Draft-07 ignores the siblings of $ref.
-        schema["allOf"] = [{"$ref": schema.pop("$ref")}]
-    schema.pop("default", None)
-    return schema
-
-
-if __name__ == "__main__":
-    print(format_schema(), end="")

@@ -57,7 +57,7 @@ def compute_load_factor_for_rate(scenario: Scenario, rps: float) -> float:
     """
     workloads = [each for each in scenario.load.values() if each.bulk is None]
     workloads = [each for each in workloads if each.from_ == "outside"] or workloads
-    peaks = [max(rate for _, rate in each.rate.points) for each in workloads if each.rate]
+    peaks = [each.rate.peak_per_s for each in workloads if each.rate]
     if len(peaks) < len(workloads) or not sum(peaks):
         text = "a rate can replace only workloads that have a rate"
         help = "pass a factor such as 2x" if workloads else 'add a workload under "load"'
@@ -77,7 +77,7 @@ def _scale_workload(workload: WorkloadSpec, factor: float) -> WorkloadSpec:
 
 def _iter_excessive_scaled_load_problems(scenario: Scenario, factor: float) -> Iterator[Problem]:
     for name, workload in scenario.workloads.items():
-        peak_per_s = max(rate for _, rate in workload.rate.points) if workload.rate else 0.0
+        peak_per_s = workload.rate.peak_per_s if workload.rate else 0.0
         for key, maximum, amount, unit in (
             ("rate", MAX_EVENT_RATE_PER_S, peak_per_s, "/s"),
             ("users", MAX_USERS_PER_WORKLOAD, workload.users or 0, " users"),

@@ -36,7 +36,7 @@ from netsim.scenario.replica_sets import (
 )
 from netsim.scenario.schema.root import Scenario
 from netsim.scenario.software_presets import apply_presets
-from netsim.scenario.thresholds import parse_threshold
+from netsim.scenario.thresholds import parse_thresholds
 from netsim.scenario.validation.collector import DriverCheckerFactory
 from netsim.scenario.validation.partial import (
     UNKNOWN_NAME_ERROR_CODES,
@@ -130,22 +130,26 @@ def parse_scenario(
         raise ScenarioError(_sort_problems(problems, file))
     scenario = apply_presets(resolve_node_port_targets(scenario))
     scenario = scenario.with_workloads(scenario.load)
-    for index, threshold in enumerate(scenario.thresholds):
+    for index, threshold in enumerate(parse_thresholds(scenario)):
         origin, line, _ = tree.get_position(("thresholds", index))
-        for old, new in parse_threshold(threshold, scenario.load, scenario.node_names()).renamed:
+        for old, new in threshold.renamed:
             renamer.warn(old, new, origin, line if origin == file else 0)
 
     all_text = text + (stack.text if stack else "") + csv_text + overrides.format_for_hash()
     scenario._sha256 = hashlib.sha256(all_text.encode("utf-8", "surrogatepass")).hexdigest()
     scenario._source = source
     scenario._tree = tree
-    scenario._overrides = replace(
-        overrides, load=1.0, load_rps=None
-    )  # scale_scenario_load records the factor.
+    # scale_scenario_load records the factor.
+    scenario._overrides = replace(overrides, load=1.0, load_rps=None)
     rules, findings = read_ignore_rules(tree)
-    findings += [*find_unmodeled_features(scenario), *find_delivery_risks(scenario)]
-    findings += [*scenario.findings, *find_calls_that_bypass_replica_sets(scenario)]
-    findings += [*find_unused_sentinels(scenario), *find_misleading_client_defaults(scenario)]
+    findings += [
+        *find_unmodeled_features(scenario),
+        *find_delivery_risks(scenario),
+        *scenario.findings,
+        *find_calls_that_bypass_replica_sets(scenario),
+        *find_unused_sentinels(scenario),
+        *find_misleading_client_defaults(scenario),
+    ]
     for warning in renamer.warnings.values():
         location = str(warning.params["file"]), cast("int", warning.params["line"])
         findings.append(make_finding(FINDING_DEPRECATED_KEY, location, warning))

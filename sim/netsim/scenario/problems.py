@@ -106,13 +106,8 @@ def format_yaml_value(value: object) -> str:
 
 def format_key_path(path: Iterable[str | int]) -> str:
     """Format a key path as users write it, such as `services.web.ports[0].target`."""
-    text = ""
-    for part in path:
-        if isinstance(part, int):
-            text += f"[{part}]"
-        else:
-            text += ("." if text else "") + format_yaml_value(part)
-    return text
+    parts = (f"[{p}]" if isinstance(p, int) else f".{format_yaml_value(p)}" for p in path)
+    return "".join(parts).removeprefix(".")
 
 
 def find_closest_name(name: object, valid_names: Iterable[str]) -> str | None:

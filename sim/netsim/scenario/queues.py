@@ -7,7 +7,11 @@ from typing import Any
 
 from netsim.core.messages import Message, message
 from netsim.core.time_units import PS_PER_S
-from netsim.scenario.call_graph import iter_calls, transform_calls, transform_endpoints
+from netsim.scenario.call_graph import (
+    iter_endpoint_calls,
+    transform_calls,
+    transform_endpoints,
+)
 from netsim.scenario.findings import Finding, make_finding
 from netsim.scenario.problems import PathTuple
 from netsim.scenario.programs import identify_endpoint, load_program_files
@@ -84,8 +88,7 @@ def resolve_consumer_queue_settings(scenario: Scenario, consumer: str) -> QueueS
 
 def has_publisher(scenario: Scenario, queue: str) -> bool:
     """Return whether any call publishes to a queue."""
-    specs = scenario.endpoints.values()
-    return any(call.publish == queue for spec in specs for _, call in iter_calls(spec))
+    return any(call.publish == queue for _, _, call in iter_endpoint_calls(scenario))
 
 
 def find_delivery_risks(scenario: Scenario) -> Iterator[Finding]:

@@ -21,7 +21,7 @@ from netsim.core.time_units import PS_PER_S
 from netsim.core.units import format_exact_duration, parse_duration
 from netsim.scenario.call_graph import (
     RequestFanOut,
-    iter_calls,
+    iter_endpoint_calls,
     resolve_target_to_endpoint,
     transform_calls,
     transform_endpoints,
@@ -176,8 +176,7 @@ def _has_explicit_connection_on_all_calls(scenario: Scenario, callee: str) -> bo
     """Return whether every call to a service has an explicit `connection` setting."""
     return all(
         "connection" in call.model_fields_set
-        for caller in scenario.endpoints.values()
-        for _, call in iter_calls(caller)
+        for _, _, call in iter_endpoint_calls(scenario)
         if resolve_target_to_endpoint(scenario, call.to) == callee
     )
 

@@ -11,9 +11,10 @@ from collections.abc import Collection, Iterable
 from dataclasses import dataclass, field, replace
 from fnmatch import fnmatchcase
 
-from netsim.core import metrics, units
+from netsim.core import units
 from netsim.core.errors import NetsimError
 from netsim.core.formatting import join_with_conjunction
+from netsim.core.metrics import LATENCY_STATISTICS, WORKLOAD_METRICS
 from netsim.core.time_units import PS_PER_S
 from netsim.scenario.problems import (
     format_expected_vs_found_message,
@@ -21,12 +22,10 @@ from netsim.scenario.problems import (
     suggest_valid_names,
 )
 from netsim.scenario.renamed_keys import resolve_deprecated_spelling
+from netsim.scenario.schema.root import Scenario
 
-LATENCY_STATISTICS = metrics.LATENCY_STATISTICS
 #: The names that can follow a workload's name.
-WORKLOAD_METRIC_NAMES = tuple(
-    dict.fromkeys(name.partition(".")[0] for name in metrics.WORKLOAD_METRICS)
-)
+WORKLOAD_METRIC_NAMES = tuple(dict.fromkeys(name.partition(".")[0] for name in WORKLOAD_METRICS))
 FAILOVER_METRICS = (
     "exit_detected",
     "gossip_removed",
@@ -173,6 +172,13 @@ def parse_threshold(text: str, workloads: Iterable[str], nodes: Iterable[str]) -
         columns = [column for column, character in enumerate(f"{text} ", 1) if character != '"']
         error.column = columns[min(error.column, len(columns)) - 1]
         raise
+
+
+def parse_thresholds(scenario: Scenario) -> list[Threshold]:
+    """Parse all thresholds of a loaded scenario."""
+    return [
+        parse_threshold(text, scenario.load, scenario.node_names()) for text in scenario.thresholds
+    ]
 
 
 def _parse_unquoted_threshold(text: str, workloads: list[str], nodes: list[str]) -> Threshold:

@@ -9,12 +9,12 @@ from typing import NamedTuple
 from netsim.analysis.advice.bisection import CONFIDENCE_LEVEL_PER_SEQUENTIAL_TEST
 from netsim.analysis.advice.steady_state import list_non_bulk_transfer_workloads
 from netsim.core.errors import EngineError
+from netsim.core.metrics import LATENCY_STATISTICS
 from netsim.core.stats.intervals import CONFIDENCE_LEVEL, Estimate, t_quantile
 from netsim.results.schema.thresholds import Status
 from netsim.results.thresholds.verdict import judge_confidence_interval_against_limit, meets_limit
 from netsim.scenario.schema.root import Scenario
 from netsim.scenario.thresholds import (
-    LATENCY_STATISTICS,
     WORKLOAD_METRIC_NAMES,
     Threshold,
     ThresholdSyntaxError,

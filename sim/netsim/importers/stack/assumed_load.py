@@ -7,6 +7,7 @@ from collections.abc import Mapping
 from graphlib import TopologicalSorter
 from typing import TYPE_CHECKING, Any, NamedTuple
 
+from netsim.core.grouping import sum_by_key
 from netsim.core.time_units import PS_PER_S
 from netsim.core.units import parse_duration, parse_events_per_second, parse_fraction
 
@@ -35,10 +36,10 @@ def compute_request_rate_by_service(draft: ScenarioDraft) -> dict[str, float]:
     URL routes without a `share` get equal parts of their service's requests.
     """
     calls = _count_calls_per_request(draft)
-    rates: dict[str, float] = {}
-    for settings in draft.load.values():
-        target = str(settings["to"]).partition(":")[0]
-        rates[target] = rates.get(target, 0.0) + parse_events_per_second(settings["rate"])
+    rates = sum_by_key(
+        (str(settings["to"]).partition(":")[0], parse_events_per_second(settings["rate"]))
+        for settings in draft.load.values()
+    )
     for name in reversed(list(TopologicalSorter(calls).static_order())):
         for to, times in calls.get(name, {}).items():
             rates[to] = rates.get(to, 0.0) + rates.get(name, 0.0) * times

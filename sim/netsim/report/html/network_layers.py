@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
-from collections import defaultdict
 from collections.abc import Iterable, Mapping
 from itertools import groupby
 from typing import NamedTuple
 
+from netsim.core.grouping import sum_by_key
 from netsim.core.stats.intervals import Estimate
 from netsim.report.html.charts import BLUE, GRAY, GREEN, ORANGE, PINK, PURPLE, TEAL
 from netsim.results.schema.setup import PathStage
@@ -104,10 +104,7 @@ def sum_latency_by_network_layer(seconds_by_stage: Mapping[str, Estimate]) -> di
 
 
 def _sum_by_label(labeled_seconds: Iterable[tuple[str, Estimate]]) -> dict[str, float]:
-    totals_s: dict[str, float] = defaultdict(float)
-    for label, seconds in labeled_seconds:
-        if seconds.value:
-            totals_s[label] += seconds.value
+    totals_s = sum_by_key((label, each.value) for label, each in labeled_seconds if each.value)
     return dict(sorted(totals_s.items(), key=lambda item: -item[1]))
 
 

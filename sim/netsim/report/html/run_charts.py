@@ -10,6 +10,7 @@ from math import isqrt
 from typing import TYPE_CHECKING
 
 from netsim.core.formatting import format_duration, format_rps
+from netsim.core.grouping import sum_by_key
 from netsim.report.hostnames import copy_result_with_node_hostnames
 from netsim.report.html import charts
 from netsim.report.html.network_layers import (
@@ -132,31 +133,12 @@ def _mark_current_and_max_load(figure: Figure, summary: Summary, highest_rps: fl
 
 def build_request_rate_chart(result: ResultData) -> Figure:
     """Plot the successful and failed requests per second of all workloads over time."""
-    rates = [(row.t_s, row.completed_per_s, row.failed_per_s) for row in result.series]
-    return _add_success_and_failure_rate_areas(_create_time_figure(result, "/s", "req/s"), rates)
-
-
-def _add_success_and_failure_rate_areas(
-    figure: Figure, rates: list[tuple[float, float, float]]
-) -> Figure:
-    """Add the successful and failed request rates over time to a figure, as stacked areas.
-
-    Each item of `rates` is (time in seconds, successful req/s, failed req/s).
-    """
-    successful = _sum_rates_by_timestamp(
-        (t_s, completed_per_s) for t_s, completed_per_s, _ in rates
-    )
-    failed = _sum_rates_by_timestamp((t_s, failed_per_s) for t_s, _, failed_per_s in rates)
+    figure = _create_time_figure(result, "/s", "req/s")
+    failed = sum_by_key((row.t_s, row.failed_per_s) for row in result.series)
+    successful = sum_by_key((row.t_s, row.completed_per_s) for row in result.series)
     _add_stacked_area(figure, "Failed", failed, charts.RED)
     _add_stacked_area(figure, "Successful", successful, charts.GREEN)
     return figure
-
-
-def _sum_rates_by_timestamp(rates: Iterable[tuple[float, float]]) -> dict[float, float]:
-    totals: dict[float, float] = defaultdict(float)
-    for t_s, rate in rates:
-        totals[t_s] += rate
-    return totals
 
 
 def _add_stacked_area(
@@ -185,7 +167,7 @@ def build_error_rate_chart(result: ResultData) -> Figure:
             ]
     figure = _create_time_figure(result, "/s", "req/s")
     for (error, rates), color in zip(rates_by_error.items(), cycle(_ERROR_COLORS)):
-        _add_stacked_area(figure, get_error_label(error), _sum_rates_by_timestamp(rates), color)
+        _add_stacked_area(figure, get_error_label(error), sum_by_key(rates), color)
     return figure
 
 

@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from collections import defaultdict
 from typing import NamedTuple
 
+from netsim.core.grouping import group_by_key
 from netsim.results.schema.setup import Setup
 
 
@@ -70,7 +70,4 @@ def _assign_columns(
 
     for key in graph:
         visit(key, ())
-    columns = defaultdict(list)
-    for key, depth in depths.items():
-        columns[depth].append(key)
-    return columns
+    return group_by_key((depth, key) for key, depth in depths.items())

@@ -78,22 +78,16 @@ def find_worst_node_failure(result: ResultData) -> FailureImpact | None:
 
 def describe_worst_case(result: ResultData) -> str | None:
     """Return a sentence on the node failure or update that harms clients most, if any does."""
-    row = max(_list_distinct_rows(result), key=_rank_by_client_impact, default=None)
-    for each in _list_distinct_rows(result) if row and not row.is_ongoing else ():
+    rows = _list_distinct_rows(result)
+    row = max(rows, key=_rank_by_client_impact, default=None)
+    for each in rows if row and not row.is_ongoing else ():
         if each.outcome == "not_recovered" and each.sessions and each.sessions.still_disconnected:
             return f"After {format_failure_case_name(each)}, sessions stay disconnected."
     if row is None or not round(row.failed_requests.value or 0):
-        row = next(
-            (
-                each
-                for each in _list_distinct_rows(result)
-                if each.cause and describe_job_and_session_effects(each)
-            ),
-            None,
-        )
-        if row is None:
-            return None
-        return f"After {format_failure_case_name(row)}: {describe_job_and_session_effects(row)}."
+        for each in rows:
+            if each.cause and (effects := describe_job_and_session_effects(each)):
+                return f"After {format_failure_case_name(each)}: {effects}."
+        return None
     if not row.is_ongoing:
         return to_sentence(f"{format_failure_case_name(row)} causes {describe_client_impact(row)}")
     if nodes := name_single_points_of_failure(result):

@@ -6,6 +6,7 @@ import os
 from collections.abc import Iterable
 
 from netsim.core.formatting import join_with_conjunction
+from netsim.core.grouping import group_by_key
 from netsim.report.messages import render
 from netsim.report.presentation.view import FindingRow
 from netsim.scenario.findings import FINDING_REFUSED_BY_DOCKER, Finding
@@ -35,9 +36,7 @@ def summarize_not_modeled(findings: Iterable[Finding]) -> str:
 
     Returns "" if there are none.
     """
-    by_code: dict[str, list[Finding]] = {}
-    for finding in findings:
-        by_code.setdefault(finding.code, []).append(finding)
+    by_code = group_by_key((finding.code, finding) for finding in findings)
     kinds = [
         f"{first.kind.title} ({_format_location(first) or os.path.basename(first.file)}"
         + (f", +{len(others)} more)" if others else ")")

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections import defaultdict
 from typing import NamedTuple
 
+from netsim.core.grouping import group_by_key
 from netsim.report.html.utilization import NodeUtilizationRow, build_node_table_rows
 from netsim.results.result import ResultData
 
@@ -47,15 +48,12 @@ class ClusterMap(NamedTuple):
 def build_cluster_map(result: ResultData) -> ClusterMap:
     """Return the map of a result, with each task on the node where it ran at the start."""
     rows = list(result.all_resources.iter_rows("resource", "kind", "node", "utilization"))
-    busiest: dict[str, float] = defaultdict(float)
-    for name, _, _, utilization in rows:
-        owner = name.rpartition("/")[0]
-        busiest[owner] = max(busiest[owner], utilization or 0.0)
+    utilizations = group_by_key((name.rpartition("/")[0], used or 0.0) for name, _, _, used in rows)
     tasks: dict[str, dict[str, float]] = defaultdict(dict)
     for name, kind, node, _ in rows:
         if kind == "workers":
             task = name.rpartition("/")[0]
-            tasks[node][task] = busiest[task]
+            tasks[node][task] = max(utilizations[task])
     nodes = {
         row.name: MapNode(
             row,

@@ -15,6 +15,7 @@ from netsim.core.formatting import (
     format_percent,
     format_rps,
 )
+from netsim.core.grouping import group_by_key
 from netsim.report.messages import render
 from netsim.report.presentation.capacity import MIN_THROTTLED_FRACTION_SHOWN
 from netsim.report.presentation.events import format_event, name_all_events
@@ -360,9 +361,9 @@ def list_session_tables(result: ResultData) -> Iterator[SectionContentBlock]:
         )
         peak = f"{format_number(each.peak_reconnects_per_s.value)}/s"
         rows.append((name, f"{each.sessions:,}", connected, lost, *lengths, peak))
-        by_service: dict[str, list[int]] = {}
-        for task, count in each.connections_by_task.items():
-            by_service.setdefault(task.partition(".")[0], []).append(count)
+        by_service = group_by_key(
+            (task.partition(".")[0], count) for task, count in each.connections_by_task.items()
+        )
         for service, counts in by_service.items():
             counts.sort(reverse=True)
             text = " / ".join(f"{count:,}" for count in counts)

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Sequence
 
+from netsim.core.grouping import group_by_key
 from netsim.core.stats.intervals import estimate_mean
 from netsim.network.devices.switch import (
     DIRECTION_DOWNLINK,
@@ -58,17 +59,14 @@ def compute_failure_domain_metrics(
 
 def _group_nodes_by_failure_domain(model: Model) -> dict[tuple[str, str], list[SwarmNode]]:
     """Return the nodes of each failure domain, keyed by the domain's kind and name."""
+    wan, leaf_spine, nodes = model.fabric.wan, model.fabric.leaf_spine, model.nodes.values()
     domains: dict[tuple[str, str], list[SwarmNode]] = {}
-    wan, leaf_spine = model.fabric.wan, model.fabric.leaf_spine
     if wan is not None:
-        for node in model.nodes.values():
-            domains.setdefault((wan.label, site_of(model, node)), []).append(node)
+        domains |= group_by_key(((wan.label, site_of(model, node)), node) for node in nodes)
     if leaf_spine is not None:
-        domains |= {(leaf_spine.label, rack): nodes for rack, nodes in nodes_by_rack(model).items()}
-    for node in model.nodes.values():
-        if node.is_virtual_machine:
-            domains.setdefault(("hypervisor", node.machine), []).append(node)
-    return domains
+        domains |= {(leaf_spine.label, rack): each for rack, each in nodes_by_rack(model).items()}
+    guests = (node for node in nodes if node.is_virtual_machine)
+    return domains | group_by_key((("hypervisor", node.machine), node) for node in guests)
 
 
 def _list_failure_domain_uplinks(model: Model, kind: str, name: str) -> list[str]:

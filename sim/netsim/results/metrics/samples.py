@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from itertools import islice
 
+from netsim.core.grouping import group_by_key
 from netsim.core.messages import Message, message
 from netsim.core.stats.intervals import Estimate
 from netsim.results.metrics.resources import BOTTLENECK_RESOURCE_KINDS
@@ -62,11 +63,10 @@ def explain_missing_values(metrics: RunMetrics) -> dict[str, Message]:
         for path, estimate in workload.get_estimates().items()
         if estimate.reason is not None
     }
-    groups: dict[str, list[tuple[Message, int]]] = {}
-    for path, example, count in metrics.resources.group_missing_estimates_by_reason():
-        groups.setdefault(f"resources.*.{path}", []).append(
-            (_describe_missing_estimate(example), count)
-        )
+    groups = group_by_key(
+        (f"resources.*.{path}", (_describe_missing_estimate(example), count))
+        for path, example, count in metrics.resources.group_missing_estimates_by_reason()
+    )
     return reasons | {
         path: message("estimate.resource_groups", groups=counts) for path, counts in groups.items()
     }

@@ -24,14 +24,12 @@ def find_warmup_warnings(scenario: Scenario, records: Sequence[RunRecord]) -> It
 
     Only a constant load has a steady state, and only until the first fault or operation.
     """
-    event_times_ps = [event.at for event in (*scenario.faults, *scenario.operations)]
-    until_ps = min([scenario.duration, *event_times_ps])
     for name, load in scenario.load.items():
         has_ramp = load.rate is not None and len(load.rate.points) != 1
         if load.bulk is not None or load.start or has_ramp:
             continue
         transient_ps = measure_latency_settling_time_ps(
-            [run.workloads[name] for run in records], until_ps
+            [run.workloads[name] for run in records], scenario.undisturbed_ps
         )
         if transient_ps:
             steps = -(-(scenario.warmup_ps + transient_ps) // _SUGGESTED_WARMUP_STEP_PS)

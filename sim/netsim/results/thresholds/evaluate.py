@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 
 from netsim.core.messages import message
 from netsim.core.stats.intervals import (
@@ -42,7 +42,7 @@ from netsim.results.thresholds.verdict import (
 )
 from netsim.scenario.problems import Problem, ScenarioError, suggest_valid_names
 from netsim.scenario.schema.root import Scenario
-from netsim.scenario.thresholds import Threshold, has_wildcards, parse_threshold
+from netsim.scenario.thresholds import Threshold, has_wildcards, parse_thresholds
 
 
 def evaluate_thresholds(
@@ -59,7 +59,7 @@ def evaluate_thresholds(
         The verdicts, in the order of the scenario.
     """
     verdicts = []
-    for index, threshold in enumerate(_parse_thresholds(scenario)):
+    for index, threshold in enumerate(parse_thresholds(scenario)):
         line, column = scenario.get_position(("thresholds", index))
         verdict = _evaluate_threshold(threshold, metrics, baseline)
         verdicts.append(verdict.model_copy(update={"line": line, "column": column}))
@@ -75,7 +75,7 @@ def reevaluate_matrix_thresholds(
     They run after the other thresholds have been evaluated, and `summary` has their results.
     """
     verdicts = list(verdicts)
-    for index, threshold in enumerate(_parse_thresholds(scenario)):
+    for index, threshold in enumerate(parse_thresholds(scenario)):
         if threshold.kind == "failure_matrix":
             position = {"line": verdicts[index].line, "column": verdicts[index].column}
             verdict = evaluate_failure_matrix_threshold(threshold, summary)
@@ -90,7 +90,7 @@ def check_threshold_resources(model: Model) -> None:
         ScenarioError: The name or pattern in a threshold matches no resource.
     """
     scenario, problems = model.scenario, []
-    for index, threshold in enumerate(_parse_thresholds(scenario)):
+    for index, threshold in enumerate(parse_thresholds(scenario)):
         if threshold.kind == "resource":
             noun, name, names = "resource", threshold.name, list(list_resource_names(model))
             is_known = not set(names).isdisjoint(threshold.filter_matching_names(names))
@@ -122,11 +122,6 @@ def check_threshold_resources(model: Model) -> None:
             )
     if problems:
         raise ScenarioError(problems)
-
-
-def _parse_thresholds(scenario: Scenario) -> Iterable[Threshold]:
-    for text in scenario.thresholds:
-        yield parse_threshold(text, scenario.load, scenario.node_names())
 
 
 def _evaluate_threshold(

@@ -29,7 +29,7 @@ from netsim.results.schema.thresholds import Status, ThresholdResult
 from netsim.results.thresholds.verdict import judge_estimate_against_threshold
 from netsim.scenario.findings import Finding
 from netsim.scenario.schema.root import Scenario
-from netsim.scenario.thresholds import Threshold, parse_threshold
+from netsim.scenario.thresholds import Threshold, parse_thresholds
 
 MAX_IMPLICIT_ERROR_RATE = 0.01
 #: Recovery is judged by this last part of the time that follows the last fault or operation.
@@ -123,11 +123,7 @@ def _judge_workload(
             yield from _judge_recovery(name, metrics, events)
     # Requests without a timeout wait instead of failing, so a strict limit on errors misses them.
     accepts_overload = min(error_limits, default=0) > MAX_IMPLICIT_ERROR_RATE
-    if (
-        scenario.load[name].rate
-        and not accepts_overload
-        and _get_first_fault_or_operation_ps(scenario)
-    ):
+    if scenario.load[name].rate and not accepts_overload and scenario.undisturbed_ps:
         yield _judge_backlog(name, metrics)
 
 
@@ -136,12 +132,9 @@ def _list_error_rate_limits(scenario: Scenario, name: str) -> list[float]:
 
     A threshold on the number of failed requests (`failed`) contributes an infinite limit.
     """
-    thresholds = (
-        parse_threshold(text, scenario.load, scenario.node_names()) for text in scenario.thresholds
-    )
     return [
         each.limit if each.metric == "errors" else math.inf
-        for each in thresholds
+        for each in parse_thresholds(scenario)
         if each.metric in ("errors", "failed") and name in each.filter_matching_names([name])
     ]
 
@@ -189,9 +182,7 @@ def _measure_undisturbed_error_rate(
     scenario: Scenario, record: RunRecord, name: str, *, has_recovered: bool
 ) -> float | None:
     workload = record.workloads[name]
-    before = workload.request_totals_by_end_slice[
-        : _get_first_fault_or_operation_ps(scenario) // workload.slice_ps
-    ]
+    before = workload.request_totals_by_end_slice[: scenario.undisturbed_ps // workload.slice_ps]
     completed, failed = before[:, :2].sum(axis=0).tolist()
     if has_recovered:
         last_completed, last_failed = _count_outcomes_after_recovery(scenario, record, workload)
@@ -282,7 +273,7 @@ def _judge_backlog(name: str, metrics: RunMetrics) -> ThresholdResult:
     scenario = metrics.model.scenario
     growth = measure_overload_fraction(
         [record.workloads[name] for record in metrics.records],
-        _get_first_fault_or_operation_ps(scenario),
+        scenario.undisturbed_ps,
         is_saturated=(metrics.bottleneck.utilization.value or 0) >= SATURATED_UTILIZATION,
     )
     violation = message("overload.backlog", workload=name, growth=growth)
@@ -303,7 +294,7 @@ def _judge_sessions_stay_connected(
     """
     scenario, violation, is_final = metrics.model.scenario, None, True
     runs = [record.sessions[name] for record in metrics.records]
-    for at_ps in (scenario.duration, _get_first_fault_or_operation_ps(scenario)):
+    for at_ps in (scenario.duration, scenario.undisturbed_ps):
         fraction = fmean(
             np.sum((run.outages_ps[:, 0] < at_ps) & (run.outages_ps[:, 2] >= at_ps)) / run.count
             for run in runs
@@ -392,9 +383,3 @@ def _has_update_failed(outcome: RecoveryOutcome) -> bool:
     consequence = outcome.cause.message.params.get("consequence") if outcome.cause else None
     was_rolled_back = isinstance(consequence, Message) and consequence.code == "cause.rolled_back"
     return outcome.state == "not_recovered" or was_rolled_back
-
-
-def _get_first_fault_or_operation_ps(scenario: Scenario) -> int:
-    """Return the time of the first fault or operation, or the duration if there is none."""
-    events = (*scenario.faults, *scenario.operations)
-    return min([scenario.duration, *(event.at for event in events)])

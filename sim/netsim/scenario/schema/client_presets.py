@@ -15,10 +15,9 @@ from netsim.core.units import UnitError, format_exact_duration, parse_duration
 from netsim.scenario.problems import suggest_closest_name
 from netsim.scenario.schema.software import OptionValue
 from netsim.scenario.schema.types import (
-    NONEMPTY_STRING_SCHEMA,
-    ValueParser,
     choice,
     make_integer_range_parser,
+    make_preset_name_parser,
     make_schema_error,
 )
 
@@ -37,15 +36,9 @@ def load_client_preset(name: str) -> dict[str, Any]:
     return _merge(load_client_preset(preset["extends"]), preset) if "extends" in preset else preset
 
 
-def _parse_client_name(value: Any) -> str:
-    names = list_client_presets()
-    if isinstance(value, str) and value in names:
-        return value
-    help = suggest_closest_name(value, names) or f"valid names: {', '.join(names)}"
-    raise UnitError("BAD_VALUE", "the name of a client library", help)
-
-
-ClientName = Annotated[str, ValueParser(_parse_client_name, NONEMPTY_STRING_SCHEMA)]
+ClientName = Annotated[
+    str, make_preset_name_parser(list_client_presets, "the name of a client library")
+]
 ClientOptions = dict[str, OptionValue]
 
 

@@ -63,6 +63,11 @@ class ArrivalRate:
     points: tuple[LoadProfilePoint, ...]
     cv: float = 1.0
 
+    @property
+    def peak_per_s(self) -> float:
+        """The highest rate of the profile."""
+        return max(rate for _, rate in self.points)
+
 
 def _parse_rate_profile(value: Any) -> tuple[LoadProfilePoint, ...]:
     if not isinstance(value, list):

@@ -319,6 +319,11 @@ class Scenario(SchemaModel):
         return max(5 * PS_PER_S, self.duration // 10) if self.warmup is None else self.warmup
 
     @property
+    def undisturbed_ps(self) -> int:
+        """The time until the first fault or operation, or the duration if there is none."""
+        return min([self.duration, *(event.at for event in (*self.faults, *self.operations))])
+
+    @property
     def has_task_changes(self) -> bool:
         """Whether tasks or nodes can change during the run, by an event or by an OOM kill."""
         return self.has_planned_events or self._can_run_out_of_memory

@@ -5,8 +5,10 @@ from importlib.resources import files
 from typing import Annotated, Any, NamedTuple
 
 from netsim.core.units import UnitError
-from netsim.scenario.problems import suggest_closest_name
-from netsim.scenario.schema.types import NONEMPTY_STRING_SCHEMA, ValueParser
+from netsim.scenario.schema.types import (
+    ValueParser,
+    make_preset_name_parser,
+)
 
 #: The name that turns presets off, regardless of the image name.
 DISABLED_PRESET_NAME = "unknown"
@@ -19,15 +21,12 @@ def list_presets() -> tuple[str, ...]:
     return tuple(sorted(name.removesuffix(".yaml") for name in names if name.endswith(".yaml")))
 
 
-def _parse_preset_name(value: Any) -> str:
-    names = (*list_presets(), DISABLED_PRESET_NAME)
-    if isinstance(value, str) and value in names:
-        return value
-    help = suggest_closest_name(value, names) or f"valid names: {', '.join(names)}"
-    raise UnitError("BAD_VALUE", "the name of a software preset", help)
-
-
-PresetName = Annotated[str, ValueParser(_parse_preset_name, NONEMPTY_STRING_SCHEMA)]
+PresetName = Annotated[
+    str,
+    make_preset_name_parser(
+        lambda: (*list_presets(), DISABLED_PRESET_NAME), "the name of a software preset"
+    ),
+]
 
 
 def _parse_option_value(value: Any) -> str:

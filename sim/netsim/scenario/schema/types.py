@@ -126,6 +126,21 @@ def choice(*options: str) -> ValueParser:
     return ValueParser(parse, {"type": "string", "enum": list(options)})
 
 
+def make_preset_name_parser(
+    list_names: Callable[[], Collection[str]], expected: str
+) -> ValueParser:
+    """Return a parser for the name of a data file. `list_names` is called only when needed."""
+
+    def parse(value: Any) -> str:
+        names = list_names()
+        if isinstance(value, str) and value in names:
+            return value
+        help = suggest_closest_name(value, names) or f"valid names: {', '.join(names)}"
+        raise UnitError("BAD_VALUE", expected, help)
+
+    return ValueParser(parse, NONEMPTY_STRING_SCHEMA)
+
+
 def make_name_parser(pattern: str, expected: str, max_chars: int = MAX_TEXT_CHARS) -> ValueParser:
     """Return a field validator for names that must match the regular expression `pattern`.
 

@@ -81,16 +81,10 @@ class ProblemCollector:
         expected: str,
         found: object = None,
         help: str | None = None,
-        *,
-        of_key: bool = False,
     ) -> None:
         """Record a wrong value as "expected X, got Y". See `report` for the other arguments."""
         self.report(
-            path,
-            code,
-            format_expected_vs_found_message(expected, format_yaml_value(found)),
-            help,
-            of_key=of_key,
+            path, code, format_expected_vs_found_message(expected, format_yaml_value(found)), help
         )
 
     def check_reference(

@@ -43,10 +43,8 @@ def _check_operation(
     scenario, services = collector.scenario, collector.scenario.services
     if operation.verb in OPERATIONS_TARGETING_NODES:
         check_single_node_target(collector, path, getattr(operation, operation.verb))
-    if operation.rollback is not None:
-        collector.check_reference(path, operation.rollback, services, "service")
-    if operation.reload is not None:
-        collector.check_reference(path, operation.reload, services, "service")
+    if operation.verb in ("rollback", "reload"):
+        collector.check_reference(path, getattr(operation, operation.verb), services, "service")
     for name in operation.scale or {}:
         exists = collector.check_reference((*path, name), name, services, "service")
         if exists and services[name].is_global:

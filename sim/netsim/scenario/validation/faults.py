@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from netsim.core.formatting import join_with_conjunction
 from netsim.scenario.problems import PathTuple, suggest_valid_names
 from netsim.scenario.schema.fault_spec import FAULT_KINDS, FaultSpec
 from netsim.scenario.validation.collector import ProblemCollector
@@ -23,8 +24,7 @@ def check_fault(collector: ProblemCollector, path: PathTuple, fault: FaultSpec) 
     for option in FaultSpec.model_fields:
         verbs = sorted(verb for verb, kind in FAULT_KINDS.items() if option in kind.options)
         if verbs and option in fault.model_fields_set and fault.verb not in verbs:
-            *others, last = (f'"{verb}"' for verb in verbs)
-            valid = f"{', '.join(others)} or {last}" if others else last
+            valid = join_with_conjunction((f'"{verb}"' for verb in verbs), "or")
             collector.report(
                 (*path, option),
                 "BAD_VALUE",
@@ -125,11 +125,9 @@ def _check_has_healthcheck(collector: ProblemCollector, path: PathTuple, target:
     service = check_task_target(collector, path, target)
     if service is None:
         return
-    healthcheck = collector.scenario.services[service].healthcheck
+    healthcheck = collector.scenario.services[service].enabled_healthcheck
     updates = [(o.update or {}).get(service, {}) for o in collector.scenario.operations]
-    if (healthcheck is None or healthcheck.disable) and not any(
-        "healthcheck" in update for update in updates
-    ):
+    if healthcheck is None and not any("healthcheck" in update for update in updates):
         hint = f'add a health check to "{service}", such as healthcheck: {{interval: 10s}}'
         collector.report(
             path,

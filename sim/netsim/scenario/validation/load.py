@@ -3,7 +3,10 @@
 from __future__ import annotations
 
 from netsim.core.formatting import format_count, join_with_conjunction
-from netsim.scenario.call_graph import find_endpoint_publishing_port, iter_calls
+from netsim.scenario.call_graph import (
+    find_endpoint_publishing_port,
+    iter_endpoint_calls,
+)
 from netsim.scenario.problems import PathTuple, suggest_valid_names
 from netsim.scenario.programs import identify_endpoint
 from netsim.scenario.schema.load import WorkloadSpec
@@ -54,17 +57,14 @@ def check_workloads(collector: ProblemCollector) -> None:
 
 def _check_proxies_can_pass_sessions(collector: ProblemCollector) -> None:
     scenario = collector.scenario
-    for name, spec in scenario.endpoints.items():
-        for path, call in iter_calls(spec):
-            if (
-                call.connection.needs_connection_manager
-                and identify_endpoint(scenario, name).role == "proxy"
-            ):
-                text = "a proxy cannot pass sessions on with these connection settings"
-                help = "use connection: new, or a pool without streams, keepalive and reconnect"
-                collector.report(
-                    (*scenario.get_endpoint_path(name), *path), "UNSUPPORTED", text, help
-                )
+    for path, name, call in iter_endpoint_calls(scenario):
+        if (
+            call.connection.needs_connection_manager
+            and identify_endpoint(scenario, name).role == "proxy"
+        ):
+            text = "a proxy cannot pass sessions on with these connection settings"
+            help = "use connection: new, or a pool without streams, keepalive and reconnect"
+            collector.report(path, "UNSUPPORTED", text, help)
 
 
 def _check_key_combination(

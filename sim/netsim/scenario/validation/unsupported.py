@@ -59,11 +59,8 @@ def report_unsupported_features(collector: ProblemCollector) -> None:
             *_iter_unsupported_service_updates(scenario),
             *_iter_updates_breaking_connectivity(scenario),
         ]
-        features += (
-            iter_features_unsupported_with_task_changes(scenario)
-            if scenario.has_task_changes
-            else ()
-        )
+        if scenario.has_task_changes:
+            features += iter_features_unsupported_with_task_changes(scenario)
     features += [
         *_iter_unsupported_workload_features(scenario),
         *_iter_unsupported_endpoint_features(scenario),
