@@ -14,7 +14,6 @@ from dataclasses import dataclass, replace
 
 from pydantic import BaseModel
 
-from netsim.analysis.advice.objectives import parse_scenario_threshold
 from netsim.analysis.advice.steady_state import get_peak_rates
 from netsim.core.time_units import PS_PER_S
 from netsim.network.linux.sysctl import load_conntrack_timeouts_ps
@@ -24,9 +23,10 @@ from netsim.results.metrics.warmup_warnings import find_warmup_warnings
 from netsim.results.records.run_record import RunRecord
 from netsim.results.thresholds.evaluate import evaluate_thresholds
 from netsim.results.thresholds.implicit import evaluate_implicit_thresholds
-from netsim.scenario.call_graph import iter_calls
+from netsim.scenario.call_graph import iter_endpoint_calls
 from netsim.scenario.schema.connection import ConnectionPolicy
 from netsim.scenario.schema.root import Scenario
+from netsim.scenario.thresholds import parse_thresholds
 from netsim.simulation.runner.stopping import StoppingRule
 from netsim.simulation.runner.workload_size import estimate_workload_size
 
@@ -133,11 +133,10 @@ def _iter_short_scenarios(scenario: Scenario, events_per_run: float) -> Iterator
     """
     rates = get_peak_rates(scenario)
     full_s = (scenario.duration + scenario.warmup_ps) / PS_PER_S
-    thresholds = (parse_scenario_threshold(scenario, text) for text in scenario.thresholds)
     # Without failures in n requests, the error rate is below 3 / n with 95% confidence.
     requests = [
         3 / max(each.limit, 1e-12) / SHORT_RUN_COUNT
-        for each in thresholds
+        for each in parse_thresholds(scenario)
         if each.metric == "errors"
     ]
     window_s = math.ceil(
@@ -165,8 +164,7 @@ def _is_time_invariant(scenario: Scenario) -> bool:
         "nic": [group.nic for group in groups],
         "load": [*loads],
     }
-    calls = [call for spec in scenario.endpoints.values() for _, call in iter_calls(spec)]
-    thresholds = (parse_scenario_threshold(scenario, text) for text in scenario.thresholds)
+    calls = [call for _, _, call in iter_endpoint_calls(scenario)]
     checks = filter(None, (spec.enabled_healthcheck for spec in scenario.services.values()))
     return (
         all(
@@ -187,7 +185,7 @@ def _is_time_invariant(scenario: Scenario) -> bool:
         and all(
             each.kind == "failure_matrix"
             or (each.metric in TIME_INVARIANT_METRICS and each.detail in TIME_INVARIANT_STATISTICS)
-            for each in thresholds
+            for each in parse_thresholds(scenario)
         )
         # A task needs several intervals to become unhealthy, but in a settled system no check
         # waits this long.
@@ -201,10 +199,10 @@ def _are_thresholds_decided(metrics: RunMetrics) -> bool:
     scenario = metrics.model.scenario
     explicit = (
         verdict
-        for verdict, text in zip(
-            evaluate_thresholds(scenario, metrics), scenario.thresholds, strict=True
+        for verdict, threshold in zip(
+            evaluate_thresholds(scenario, metrics), parse_thresholds(scenario), strict=True
         )
-        if parse_scenario_threshold(scenario, text).kind != "failure_matrix"
+        if threshold.kind != "failure_matrix"
     )
     verdicts = (*explicit, *evaluate_implicit_thresholds(metrics, [], []))
     return all(verdict.status != "inconclusive" for verdict in verdicts)

@@ -23,7 +23,7 @@ from netsim.results.schema.summary import AssumedInput, CapacityRange
 from netsim.scenario.assumptions import Assumption
 from netsim.scenario.call_graph import (
     count_requests_by_endpoint,
-    iter_calls,
+    iter_endpoint_calls,
     transform_calls,
     transform_endpoints,
 )
@@ -107,9 +107,8 @@ def estimate_capacity_range(
         variant = vary([assumption], 0)
         if variant is scenario or {"cpu", "cores"} & {*assumption.path}:
             return predict(variant)
-        return _simulate_to_refine_max_load(
-            tester, variant, capacity
-        )  # The law does not cover this input.
+        # The law does not cover this input.
+        return _simulate_to_refine_max_load(tester, variant, capacity)
 
     worst = dict(zip(variable, tester.runner.pool.map(screen, variable), strict=True))
     ratios = {each: worst[each] / max(capacity, predict(vary([each], 1))) for each in variable}
@@ -177,9 +176,7 @@ def _predict_max_utilization(trial: Trial, variant: Scenario) -> float:
     }
     get_utilization = trial.metrics.resources.get_utilization
     has_port_limit = any(
-        not call.connection.max_kept_connections
-        for spec in variant.endpoints.values()
-        for _, call in iter_calls(spec)
+        not call.connection.max_kept_connections for _, _, call in iter_endpoint_calls(variant)
     )
     utilizations = [
         each.utilization

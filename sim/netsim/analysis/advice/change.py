@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 from collections.abc import Mapping
 from typing import Any, NamedTuple
 
@@ -113,6 +114,33 @@ class ScenarioChange(NamedTuple):
         if others or first.code != step.code or "old" not in first.params:
             return step
         return step.model_copy(update={"params": step.params | {"old": first.params["old"]}})
+
+
+def change_replicas(service: str, old: int, new: int) -> ScenarioChange:
+    """Return the change that scales a service from `old` to `new` replicas."""
+    step = message("change.replicas", service=service, old=old, new=new)
+    return ScenarioChange.from_keys_and_value([("services", service, "replicas")], new, step)
+
+
+def change_node_count(group: str, old: int, new: int) -> ScenarioChange:
+    """Return the change that grows a node group from `old` to `new` nodes."""
+    step = message("change.nodes", group=group, old=old, new=new)
+    return ScenarioChange.from_keys_and_value([("nodes", group, "count")], new, step)
+
+
+def change_cpu_limit(service: str, old: float, new: float) -> ScenarioChange:
+    """Return the change that raises a service's CPU limit from `old` to `new` CPUs."""
+    path = ("services", service, "resources", "limits", "cpus")
+    step = message("change.cpu_limit", service=service, old=old, new=new)
+    return ScenarioChange.from_keys_and_value([path], new, step, f'"{new:g}"')
+
+
+def change_memory_limit(service: str, old_bytes: int, new_bytes: int) -> ScenarioChange:
+    """Return the change that raises a service's memory limit. `--set` gets it in whole MiB."""
+    path = ("services", service, "resources", "limits", "memory")
+    step = message("change.memory_limit", service=service, old_bytes=old_bytes, new_bytes=new_bytes)
+    text = f"{math.ceil(new_bytes / 2**20)}MiB"
+    return ScenarioChange.from_keys_and_value([path], new_bytes, step, text)
 
 
 def round_up_to_odd(managers: int) -> int:

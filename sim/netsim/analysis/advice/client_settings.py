@@ -8,7 +8,7 @@ from functools import reduce
 from typing import Any
 
 from netsim.analysis.advice.change import ScenarioChange
-from netsim.core.messages import message
+from netsim.core.messages import Message, message
 from netsim.core.time_units import PS_PER_S
 from netsim.core.units import format_exact_duration
 from netsim.scenario.call_graph import iter_callers, resolve_target_to_endpoint
@@ -48,6 +48,13 @@ def format_connection_as_yaml(policy: ConnectionPolicy) -> str:
             for key in keys
             if getattr(policy, key) != getattr(defaults, key)
         }
+    )
+
+
+def change_connection(path: PathTuple, policy: ConnectionPolicy, step: Message) -> ScenarioChange:
+    """Return the change that sets the `connection` key at `path`, with the instruction `step`."""
+    return ScenarioChange.from_keys_and_value(
+        [path], policy, step, format_connection_as_yaml(policy)
     )
 
 
@@ -129,9 +136,7 @@ def _propose_keepalive(path: PathTuple, caller: Caller) -> ScenarioChange | None
         interval_s=PROPOSED_KEEPALIVE_INTERVAL_S,
         timeout_s=timeout_s,
     )
-    return ScenarioChange.from_keys_and_value(
-        [(*path, "connection")], new, step, format_connection_as_yaml(new)
-    )
+    return change_connection((*path, "connection"), new, step)
 
 
 def propose_dead_connection_detection(scenario: Scenario, where: str) -> Iterator[ScenarioChange]:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from netsim.analysis.advice.change import ScenarioChange
+from netsim.analysis.advice.change import ScenarioChange, change_cpu_limit
 from netsim.core.messages import message
 from netsim.core.time_units import PS_PER_S
 from netsim.scenario.schema.root import Scenario
@@ -42,10 +42,7 @@ def propose_fixes_for_check_timeouts(scenario: Scenario, where: str) -> Iterator
         spec = scenario.services[where]
         larger = change
         if old := spec.resources.limits.cpus:
-            step = message("change.cpu_limit", service=where, old=old, new=2 * old)
-            path = ("services", where, "resources", "limits", "cpus")
-            more = ScenarioChange.from_keys_and_value([path], 2 * old, step, f'"{2 * old:g}"')
-            larger = larger.combine(more)
+            larger = larger.combine(change_cpu_limit(where, old, 2 * old))
         if (old := spec.work.workers) < UNLIMITED_WORKERS:
             step = message("change.workers", service=where, old=old, new=2 * old)
             key = ("services", where, "work", "workers")

@@ -12,13 +12,18 @@ from netsim.core.errors import EngineError
 from netsim.core.metrics import LATENCY_STATISTICS
 from netsim.core.stats.intervals import CONFIDENCE_LEVEL, Estimate, t_quantile
 from netsim.results.schema.thresholds import Status
-from netsim.results.thresholds.verdict import judge_confidence_interval_against_limit, meets_limit
+from netsim.results.thresholds.verdict import (
+    combine_statuses,
+    judge_confidence_interval_against_limit,
+    meets_limit,
+)
 from netsim.scenario.schema.root import Scenario
 from netsim.scenario.thresholds import (
     WORKLOAD_METRIC_NAMES,
     Threshold,
     ThresholdSyntaxError,
     parse_threshold,
+    parse_thresholds,
 )
 
 # Latency covers only successful requests, so a limit on errors applies even if none is given.
@@ -75,9 +80,7 @@ class ServiceLevelObjectives(NamedTuple):
             )
             for threshold, estimate in zip(self.thresholds, estimates, strict=True)
         }
-        if "fail" in statuses:
-            return "fail"
-        return "inconclusive" if "inconclusive" in statuses else "pass"
+        return combine_statuses(statuses)
 
     def find_worst_threshold(
         self, estimates: Sequence[Estimate]
@@ -172,7 +175,7 @@ def select_load_sensitive_objectives(
     """
     thresholds = [
         threshold
-        for threshold in (parse_scenario_threshold(scenario, text) for text in scenario.thresholds)
+        for threshold in parse_thresholds(scenario)
         if not threshold.relative
         and threshold.kind in ("workload", "resource", "node", "bottleneck")
         and threshold.metric not in LOAD_INDEPENDENT_METRICS

@@ -11,7 +11,13 @@ from collections.abc import Callable, Iterator
 from ipaddress import IPv4Network
 from typing import Any
 
-from netsim.analysis.advice.change import ScenarioChange, round_up_to_odd
+from netsim.analysis.advice.change import (
+    ScenarioChange,
+    change_memory_limit,
+    change_node_count,
+    change_replicas,
+    round_up_to_odd,
+)
 from netsim.analysis.advice.client_settings import propose_dead_connection_detection
 from netsim.analysis.advice.health_checks import propose_fixes_for_check_timeouts
 from netsim.analysis.advice.jobs import propose_safer_job_delivery
@@ -92,8 +98,7 @@ def propose_fixes_for_unschedulable_tasks(
     workers = [name for name, spec in scenario.nodes.items() if spec.role == "worker"]
     for group in (workers or list(scenario.nodes))[:1]:
         count = scenario.nodes[group].count
-        step = message("change.nodes", group=group, old=count, new=count + 1)
-        yield ScenarioChange.from_keys_and_value([("nodes", group, "count")], count + 1, step)
+        yield change_node_count(group, count, count + 1)
 
 
 def propose_higher_memory_limit(scenario: Scenario, where: str) -> Iterator[ScenarioChange]:
@@ -104,14 +109,8 @@ def propose_higher_memory_limit(scenario: Scenario, where: str) -> Iterator[Scen
     service = scenario.services.get(where)
     if service is None or (old_bytes := service.resources.limits.memory) is None:
         yield from propose_fixes_for_unschedulable_tasks(scenario, where)
-        return
-    new_bytes = 2 * max(old_bytes, service.memory.base)
-    yield ScenarioChange.from_keys_and_value(
-        [("services", where, "resources", "limits", "memory")],
-        new_bytes,
-        message("change.memory_limit", service=where, old_bytes=old_bytes, new_bytes=new_bytes),
-        f"{math.ceil(new_bytes / 2**20)}MiB",
-    )
+    else:
+        yield change_memory_limit(where, old_bytes, 2 * max(old_bytes, service.memory.base))
 
 
 def propose_larger_subnet(scenario: Scenario, where: str) -> Iterator[ScenarioChange]:
@@ -209,10 +208,10 @@ def propose_graceful_shutdown(scenario: Scenario, where: str) -> Iterator[Scenar
     yield from propose_client_retries(scenario, where)
 
 
-def propose_no_retries(scenario: Scenario, where: str = "") -> Iterator[ScenarioChange]:
+def propose_no_retries(scenario: Scenario) -> Iterator[ScenarioChange]:
     """Propose turning off the retries of workloads and calls, because they add to an overload.
 
-    Retries that happen only when no connection could be opened are kept. `where` is unused.
+    Retries that happen only when no connection could be opened are kept.
     """
     retries: dict[PathTuple, RetrySpec] = {
         **{("load", name): load.retries for name, load in scenario.load.items()},
@@ -348,7 +347,7 @@ def _propose_serving_after_sigterm(
     return ScenarioChange(values, overrides, (step,))
 
 
-def propose_call_timeouts(scenario: Scenario, where: str = "") -> Iterator[ScenarioChange]:
+def propose_call_timeouts(scenario: Scenario) -> Iterator[ScenarioChange]:
     """Propose a timeout for every service-to-service call that does not have one.
 
     Without one, a call to a dead task blocks its worker until TCP gives up after about 15 minutes,
@@ -360,6 +359,11 @@ def propose_call_timeouts(scenario: Scenario, where: str = "") -> Iterator[Scena
         for call_path, call in iter_calls(service)
         if call.timeout is None
     ]
+    yield from _propose_timeouts(paths)
+
+
+def _propose_timeouts(paths: list[PathTuple]) -> Iterator[ScenarioChange]:
+    """Propose setting the `timeout` keys at `paths`, if there are any."""
     if paths:
         callers = list(dict.fromkeys(path[1] for path in paths))
         yield ScenarioChange.from_keys_and_value(
@@ -377,11 +381,8 @@ def propose_second_replica(scenario: Scenario, where: str) -> Iterator[ScenarioC
     if service is None or service.replicas != 1 or service.is_global:
         return
     if not identify_endpoint(scenario, where).is_stateful:
-        step = message("change.replicas", service=where, old=1, new=2)
         note = message("change.must_be_stateless", service=where)
-        yield ScenarioChange.from_keys_and_value(
-            [("services", where, "replicas")], 2, step, None, note
-        )
+        yield change_replicas(where, 1, 2)._replace(notes=(note,))
 
 
 def propose_fixes_for_dead_connections(scenario: Scenario, where: str) -> Iterator[ScenarioChange]:
@@ -397,25 +398,11 @@ def propose_timeouts_or_another_node(scenario: Scenario, where: str) -> Iterator
     service, if there is one.
     """
     yield from propose_call_timeouts(scenario)
-    yield from _propose_timeouts_for_closed_loops(scenario)
+    if scenario.faults:  # After a fault, users without a timeout can wait forever.
+        names = [name for name, load in scenario.load.items() if load.users and not load.timeout]
+        yield from _propose_timeouts([("load", name, "timeout") for name in names])
     yield from propose_no_retries(scenario)
     yield from propose_spare_capacity(scenario, where)
-
-
-def _propose_timeouts_for_closed_loops(scenario: Scenario) -> Iterator[ScenarioChange]:
-    """Propose a request timeout for workloads with a fixed number of users and no timeout.
-
-    After a fault, such users can wait forever on a dead connection.
-    """
-    names = [name for name, load in scenario.load.items() if load.users and not load.timeout]
-    if names and scenario.faults:
-        yield ScenarioChange.from_keys_and_value(
-            [("load", name, "timeout") for name in names],
-            PROPOSED_CALL_TIMEOUT_S * PS_PER_S,
-            message("change.call_timeouts", callers=names, timeout_s=PROPOSED_CALL_TIMEOUT_S),
-            f"{PROPOSED_CALL_TIMEOUT_S}s",
-            message("change.callers_hang"),
-        )
 
 
 def propose_spare_capacity(scenario: Scenario, where: str) -> Iterator[ScenarioChange]:
@@ -432,9 +419,7 @@ def propose_spare_capacity(scenario: Scenario, where: str) -> Iterator[ScenarioC
         for name in filter(scenario.services.__contains__, list_used_endpoints(scenario)):
             old = scenario.services[name].replicas
             if old > 1 and not identify_endpoint(scenario, name).is_stateful:
-                step = message("change.replicas", service=name, old=old, new=old + 1)
-                path = ("services", name, "replicas")
-                change = change.combine(ScenarioChange.from_keys_and_value([path], old + 1, step))
+                change = change.combine(change_replicas(name, old, old + 1))
         yield change
 
 

@@ -44,8 +44,8 @@ def find_retry_storm(experiment: FaultRemedyExperiment) -> tuple[Cause, Recommen
 
 def _has_retry_storm_trigger(scenario: Scenario) -> bool:
     """Return whether something could start a retry storm: a task change or a peak in the load."""
-    profiles = (load.rate.points for load in scenario.load.values() if load.rate)
-    has_peak = any(points[-1][1] < max(rate for _, rate in points) for points in profiles)
+    rates = (load.rate for load in scenario.load.values() if load.rate)
+    has_peak = any(rate.points[-1][1] < rate.peak_per_s for rate in rates)
     return has_peak or scenario.has_task_changes
 
 

@@ -50,8 +50,7 @@ def to_steady_state(scenario: Scenario) -> Scenario:
     for name, workload in scenario.workloads.items():
         update: dict[str, object] = {"start": 0}
         if workload.rate is not None and len(workload.rate.points) > 1:
-            peak = max(rate for _, rate in workload.rate.points)
-            update["rate"] = replace(workload.rate, points=((0, peak),))
+            update["rate"] = replace(workload.rate, points=((0, workload.rate.peak_per_s),))
         load[name] = workload.model_copy(update=update)
     services = dict(scenario.services)
     for name, service in scenario.services.items():
@@ -80,7 +79,7 @@ def list_workloads_counted_in_total_rps(scenario: Scenario) -> list[str]:
 def get_peak_rates(scenario: Scenario) -> dict[str, float]:
     """Return the highest configured rate in req/s of each workload that has one."""
     return {
-        name: max(rate for _, rate in workload.rate.points)
+        name: workload.rate.peak_per_s
         for name, workload in scenario.load.items()
         if workload.rate is not None
     }

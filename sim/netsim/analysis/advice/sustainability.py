@@ -13,11 +13,10 @@ from netsim.analysis.advice.bisection import SearchPointVerdict
 from netsim.analysis.advice.objectives import (
     MAX_LOG_METRIC_TO_THRESHOLD_RATIO,
     ServiceLevelObjectives,
-    parse_scenario_threshold,
 )
 from netsim.analysis.advice.trial import Trial
 from netsim.core.messages import Message, message
-from netsim.core.stats.intervals import Estimate, round_for_output
+from netsim.core.stats.intervals import Estimate
 from netsim.core.time_units import PS_PER_S
 from netsim.network.limits import connections, dns, max_connections
 from netsim.results.metrics.backlog import (
@@ -29,6 +28,7 @@ from netsim.results.metrics.health_checks import list_unhealthy_services
 from netsim.results.schema.thresholds import Status, ThresholdResult
 from netsim.results.thresholds.evaluate import evaluate_thresholds
 from netsim.scenario.call_graph import RequestFanOut, list_queue_consumers, list_route_handlers
+from netsim.scenario.thresholds import parse_thresholds
 
 # Half the width of a 95% confidence interval, in standard errors.
 CI_HALF_WIDTH_IN_STANDARD_ERRORS = 2.0
@@ -85,14 +85,7 @@ class TrialOutcome:
     @property
     def threshold_estimates(self) -> list[Estimate]:
         """The measured value of each threshold, rounded as in a result."""
-        return [
-            Estimate(
-                round_for_output(threshold.value),
-                round_for_output(threshold.low),
-                round_for_output(threshold.high),
-            )
-            for threshold in self.thresholds
-        ]
+        return [threshold.estimate for threshold in self.thresholds]
 
     def to_search_point_verdict(
         self, predicted_pass_fail_boundary: float | None = None
@@ -372,7 +365,7 @@ def _estimate_max_messages_per_s(trial: Trial, service: str) -> float:
 
 
 def _has_latency_threshold(trial: Trial, workload: str) -> bool:
-    thresholds = (
-        parse_scenario_threshold(trial.scenario, text) for text in trial.scenario.thresholds
+    return any(
+        each.metric == "latency" and fnmatchcase(workload, each.name)
+        for each in parse_thresholds(trial.scenario)
     )
-    return any(each.metric == "latency" and fnmatchcase(workload, each.name) for each in thresholds)

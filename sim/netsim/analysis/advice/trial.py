@@ -13,6 +13,7 @@ import numpy.typing as npt
 from netsim.analysis.advice.bottlenecks import find_bottleneck_candidates
 from netsim.analysis.advice.bottlenecks.base import BottleneckCandidate, TrialMeasurements
 from netsim.analysis.advice.steady_state import count_requests
+from netsim.core.grouping import group_by_key
 from netsim.results.records.resource_table import ResourceTable
 from netsim.scenario.schema.root import Scenario
 
@@ -84,10 +85,8 @@ class Trial(TrialMeasurements):
         """
         table = ResourceTable.from_records(self.records[0].resources)
         busy_ps, servers = table.get_counter("busy_ps"), table.get_counter("servers")
-        rows_by_group: dict[tuple[str, str], list[int]] = {}
-        for row in np.flatnonzero(table.has_busy_time_series & (busy_ps > 0)).tolist():
-            rows_by_group.setdefault((table.nodes[row], table.kinds[row]), []).append(row)
-        groups = list(rows_by_group.values())
+        used = np.flatnonzero(table.has_busy_time_series & (busy_ps > 0)).tolist()
+        groups = group_by_key(((table.nodes[row], table.kinds[row]), row) for row in used).values()
         busy_per_server = [float(busy_ps[rows].sum() / servers[rows].sum()) for rows in groups]
         cutoff = MIN_RELATIVE_UTILIZATION_TO_ESTIMATE_NOISE * max(busy_per_server, default=0.0)
         errors = [1 / math.sqrt(max(1, count_requests(self.records[0])))]

@@ -11,6 +11,7 @@ from collections import Counter
 from collections.abc import Callable, Iterator, Sequence
 
 from netsim.analysis.compare.result import ChangeVerdict, MetricChange
+from netsim.core.grouping import group_by_key
 from netsim.core.messages import Message, message
 from netsim.core.stats.intervals import Estimate
 from netsim.results.docker_releases import list_failures_during_upgrade
@@ -111,12 +112,15 @@ def _pair_failure_cases(
 
     All node failures are one case, because a change can move tasks to other nodes.
     """
-    sides: tuple[dict[str, list[FailureImpact]], ...] = ({}, {})
-    for rows, summary in zip(sides, (a, b), strict=True):
-        for row in summary.failure_matrix:
-            case = "node" if row.kind == "node" else f"update.{row.target}"
-            rows.setdefault(case, []).append(row)
-    yield from ((case, rows, sides[1][case]) for case, rows in sides[0].items() if case in sides[1])
+    rows_a, rows_b = _group_rows_by_case(a), _group_rows_by_case(b)
+    return ((case, rows_a[case], rows_b[case]) for case in rows_a if case in rows_b)
+
+
+def _group_rows_by_case(summary: Summary) -> dict[str, list[FailureImpact]]:
+    return group_by_key(
+        ("node" if row.kind == "node" else f"update.{row.target}", row)
+        for row in summary.failure_matrix
+    )
 
 
 def _get_worst_impact(rows: Sequence[FailureImpact], metric: str) -> Estimate:

@@ -109,7 +109,7 @@ class CapacityPlanner:
         workload, tolerance = scenario.load[name], self.options.tolerance
         length, self.allows_quick_verdicts = None, workload.rate is not None
         if workload.rate is not None:
-            current = max(rate for _, rate in workload.rate.points)
+            current = workload.rate.peak_per_s
             low, high = current / MAX_LOAD_FACTOR, min(current * MAX_LOAD_FACTOR, 1e9)
             length = TrialDurationPolicy.from_rates(scenario, MIN_REQUESTS_PER_RUN)
         elif workload.users is not None:

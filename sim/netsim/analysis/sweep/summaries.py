@@ -10,6 +10,7 @@ from statistics import fmean
 
 from netsim.analysis.sweep.quantity import to_base_unit
 from netsim.analysis.sweep.result import PRICE_METRIC, UTILIZATION_METRIC, SweepData, SweepPoint
+from netsim.core.grouping import group_by_key
 from netsim.scenario.renamed_keys import rename_deprecated_keys_in_path
 
 P99_METRIC_SUFFIX = ".latency.p99"
@@ -105,7 +106,6 @@ class ParetoFront:
     """The trade-off between p99 latency and `x_metric`, which is the price or the throughput."""
 
     x_metric: str
-    latency_metric: str
     candidates: list[ParetoCandidate]
 
 
@@ -136,11 +136,11 @@ def _group_metric_by_parameters(
 
     `paths` names those parameters. Sweep points that lack the metric are skipped.
     """
-    groups = defaultdict(list)
-    for point in sweep.points:
-        if (number := point.get_number(metric)) is not None:
-            groups[tuple(point.values[path] for path in paths)].append(number)
-    return groups
+    return group_by_key(
+        (tuple(point.values[path] for path in paths), number)
+        for point in sweep.points
+        if (number := point.get_number(metric)) is not None
+    )
 
 
 def summarize_metrics_by_parameter(sweep: SweepData) -> list[MetricByParameterValue]:
@@ -253,7 +253,7 @@ def build_pareto_front(sweep: SweepData) -> ParetoFront | None:
                 ParetoCandidate(point, x, y, not _is_pareto_dominated((sign * x, y), costs))
                 for point, x, y in known
             ]
-            return ParetoFront(x_metric, latency, candidates)
+            return ParetoFront(x_metric, candidates)
     return None
 
 

@@ -20,7 +20,7 @@ from netsim.analysis.advice.bottlenecks.timeouts import (
     has_errors,
 )
 from netsim.analysis.advice.change import ScenarioChange
-from netsim.analysis.advice.client_settings import format_connection_as_yaml
+from netsim.analysis.advice.client_settings import change_connection
 from netsim.core.messages import Message, message
 from netsim.core.time_units import PS_PER_S
 from netsim.network.limits.connections import (
@@ -36,6 +36,7 @@ from netsim.results.records.latency_components import COLUMN_BY_LATENCY_COMPONEN
 from netsim.scenario.call_graph import (
     count_calls_per_request,
     iter_calls,
+    iter_endpoint_calls,
     resolve_target_to_endpoint,
 )
 from netsim.scenario.problems import PathTuple
@@ -136,7 +137,6 @@ def _build_pool_bottleneck_candidate(
         )
     relief_size = min(MAX_POOL_SIZE, max(1000, pool.pool * SCALE_UP_FACTOR_TO_CONFIRM_BOTTLENECK))
     size = math.ceil(pool.pool * max(demand / TARGET_UTILIZATION, 2.0))
-    larger = dataclasses.replace(pool, pool=size)
     step = message("change.pool", client=client, callee=callee, old=pool.pool, new=size)
     return BottleneckCandidate(
         "client_pool",
@@ -144,11 +144,7 @@ def _build_pool_bottleneck_candidate(
         description,
         min(1.0, demand),
         {path: dataclasses.replace(pool, pool=relief_size)},
-        [
-            ScenarioChange.from_keys_and_value(
-                [path], larger, step, format_connection_as_yaml(larger)
-            )
-        ],
+        [change_connection(path, dataclasses.replace(pool, pool=size), step)],
     )
 
 
@@ -168,9 +164,8 @@ def propose_connection_reuse(
         if cost_ps <= MIN_CONNECT_CPU_FRACTION * total_ps:
             return
         changes = [
-            _propose_keeping_connections((*trial.scenario.get_endpoint_path(name), *path), call)
-            for name, spec in trial.scenario.endpoints.items()
-            for path, call in iter_calls(spec)
+            _propose_keeping_connections(path, call)
+            for path, _, call in iter_endpoint_calls(trial.scenario)
             if resolve_target_to_endpoint(trial.scenario, call.to) == callee
             and call.connection.max_kept_connections < call.connection.pool
         ]
@@ -194,9 +189,7 @@ def _propose_keeping_connections(path: PathTuple, call: CallSpec) -> ScenarioCha
         idle = min(old.pool, max(PROPOSED_IDLE_CONNECTIONS, 4 * old.max_idle))
         new = dataclasses.replace(old, max_idle=idle)
         step = message("change.max_idle", client=client, callee=call.to, old=old.max_idle, new=idle)
-    return ScenarioChange.from_keys_and_value(
-        [(*path, "connection")], new, step, format_connection_as_yaml(new)
-    )
+    return change_connection((*path, "connection"), new, step)
 
 
 def _measure_mean_response_time_s(trial: TrialMeasurements, task: Task) -> float:
@@ -239,11 +232,7 @@ def find_port_and_conntrack_limits(trial: TrialMeasurements) -> Iterator[Bottlen
                 ),
                 limit.used / limit.max,
                 {path: pool},
-                [
-                    ScenarioChange.from_keys_and_value(
-                        [path], pool, step, format_connection_as_yaml(pool)
-                    )
-                ],
+                [change_connection(path, pool, step)],
                 is_utilization_analytical_estimate=True,
             )
 

@@ -14,7 +14,13 @@ from netsim.analysis.advice.bottlenecks.base import (
     TrialMeasurements,
 )
 from netsim.analysis.advice.bottlenecks.connections import propose_connection_reuse
-from netsim.analysis.advice.change import ScenarioChange, round_up_to_odd
+from netsim.analysis.advice.change import (
+    ScenarioChange,
+    change_cpu_limit,
+    change_node_count,
+    change_replicas,
+    round_up_to_odd,
+)
 from netsim.core.messages import message
 from netsim.core.time_units import PS_PER_S
 from netsim.network.linux.cpu_speed import compute_smt_throughput
@@ -201,13 +207,10 @@ def _propose_node_scaling(
         if spec.role == "manager":
             managers = sum(each.count for each in scenario.nodes.values() if each.role == "manager")
             count = round_up_to_odd(managers - spec.count + count) - (managers - spec.count)
-        step = message("change.nodes", group=group, old=spec.count, new=count)
-        change = ScenarioChange.from_keys_and_value([("nodes", group, "count")], count, step)
+        change = change_node_count(group, spec.count, count)
     if not is_global:
         replicas = math.ceil(service.replicas * count / used_nodes)
-        step = message("change.replicas", service=top_service, old=service.replicas, new=replicas)
-        path = ("services", top_service, "replicas")
-        change = change.combine(ScenarioChange.from_keys_and_value([path], replicas, step))
+        change = change.combine(change_replicas(top_service, service.replicas, replicas))
     yield change
 
 
@@ -249,22 +252,13 @@ def find_cpu_limit_bottlenecks(trial: TrialMeasurements) -> Iterator[BottleneckC
         if is_throttling and demand < TARGET_UTILIZATION:
             # Bursts are throttled, and a thread runs unhindered only with a whole CPU.
             sizes = sorted({max(1.0, 2 * cpus), max(2.0, 4 * cpus)})
-        path = ("services", name, "resources", "limits", "cpus")
-        changes = [
-            ScenarioChange.from_keys_and_value(
-                [path],
-                new,
-                message("change.cpu_limit", service=name, old=cpus, new=new),
-                f'"{new:g}"',
-            )
-            for new in sizes
-        ]
+        changes = [change_cpu_limit(name, cpus, new) for new in sizes]
         yield BottleneckCandidate(
             "cpu_limit",
             name,
             message("bottleneck.cpu_limit", service=name, replicas=len(tasks), cpus=cpus),
             demand,
-            {path: None},
+            {("services", name, "resources", "limits", "cpus"): None},
             [*propose_connection_reuse(trial, tasks), *changes],
             is_throttling=is_throttling,
         )

@@ -12,13 +12,14 @@ from netsim.analysis.advice.bottlenecks.base import (
     TrialMeasurements,
 )
 from netsim.analysis.advice.change import ScenarioChange
+from netsim.core.grouping import group_by_key
 from netsim.core.messages import Message, message
 from netsim.network.model.entities import SwarmNode, Task
 from netsim.network.model.resource_labels import resource_label
 from netsim.results.metrics.burst_credit import compute_nic_burst_credit_metrics
 from netsim.scenario.problems import PathTuple
+from netsim.scenario.schema.nodes import BPS_PER_GBIT
 
-BPS_PER_GBIT = 10**9
 STANDARD_LINK_RATES_BPS = tuple(
     round(gbit * BPS_PER_GBIT) for gbit in (0.1, 1, 2.5, 5, 10, 25, 40, 50, 100, 200, 400, 800)
 )
@@ -122,9 +123,7 @@ def find_receive_queue_bottlenecks(trial: TrialMeasurements) -> Iterator[Bottlen
 
     The queues count as overloaded if they overflow or concentrate their work on a single CPU.
     """
-    tasks_by_node: dict[str, list[Task]] = {}
-    for task in trial.model.tasks.values():
-        tasks_by_node.setdefault(task.node.name, []).append(task)
+    tasks_by_node = group_by_key((task.node.name, task) for task in trial.model.tasks.values())
     for group, spec in trial.scenario.nodes.items():
         utilizations = {
             name: _measure_receive_cpu_utilization(trial, node, tasks_by_node.get(name, ()))

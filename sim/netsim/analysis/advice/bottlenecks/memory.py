@@ -6,7 +6,7 @@ import math
 from collections.abc import Iterator
 
 from netsim.analysis.advice.bottlenecks.base import BottleneckCandidate, TrialMeasurements
-from netsim.analysis.advice.change import ScenarioChange
+from netsim.analysis.advice.change import change_memory_limit
 from netsim.core.messages import message
 
 BYTES_PER_MIB = 2**20
@@ -25,18 +25,13 @@ def find_memory_limit_bottlenecks(trial: TrialMeasurements) -> Iterator[Bottlene
         utilization = used_bytes / limit_bytes
         scale = max(1.25, trial.compute_scale_up_factor(utilization))
         new_mib = math.ceil(scale * limit_bytes / BYTES_PER_MIB)
-        new_bytes = new_mib * BYTES_PER_MIB
-        path = ("services", name, "resources", "limits", "memory")
-        step = message(
-            "change.memory_limit", service=name, old_bytes=limit_bytes, new_bytes=new_bytes
-        )
         yield BottleneckCandidate(
             "memory",
             name,
             message("bottleneck.memory_limit", service=name, limit_bytes=limit_bytes),
             utilization,
-            {path: None},
-            [ScenarioChange.from_keys_and_value([path], new_bytes, step, f"{new_mib}MiB")],
+            {("services", name, "resources", "limits", "memory"): None},
+            [change_memory_limit(name, limit_bytes, new_mib * BYTES_PER_MIB)],
         )
 
 

@@ -11,9 +11,8 @@ from netsim.analysis.advice.bottlenecks.base import (
     TrialMeasurements,
 )
 from netsim.analysis.advice.bottlenecks.connections import propose_connection_reuse
-from netsim.analysis.advice.change import ScenarioChange
+from netsim.analysis.advice.change import ScenarioChange, change_replicas
 from netsim.core.messages import message
-from netsim.scenario.call_graph import get_endpoint_spec
 from netsim.scenario.problems import PathTuple, format_key_path
 from netsim.scenario.schema.work import UNLIMITED_WORKERS
 
@@ -26,47 +25,32 @@ def find_worker_pool_bottlenecks(trial: TrialMeasurements) -> Iterator[Bottlenec
 
     The utilization is that of the busiest task.
     """
-    scenario = trial.scenario
-    for section, names in (("services", scenario.services), ("containers", scenario.containers)):
-        for name in names:
-            spec = get_endpoint_spec(scenario, name)
-            pools = (f"{task.name}/workers" for task in trial.model.tasks_of(name))
-            utilization = max(map(trial.metrics.resources.get_utilization, pools), default=0.0)
-            if spec is None or not utilization or spec.work.workers >= UNLIMITED_WORKERS:
-                continue
-            path, workers = (section, name, "work", "workers"), spec.work.workers
-            yield BottleneckCandidate(
-                "workers",
-                name,
-                message("bottleneck.workers", service=name, workers=workers),
-                utilization,
-                {
-                    path: min(
-                        MAX_WORKERS_PER_TASK,
-                        max(1000, workers * SCALE_UP_FACTOR_TO_CONFIRM_BOTTLENECK),
-                    )
-                },
-                list(
-                    _propose_more_workers(
-                        trial, path, workers, trial.compute_scale_up_factor(utilization)
-                    )
-                ),
-            )
+    for name, spec in trial.scenario.endpoints.items():
+        utilization, workers = _measure_busiest_task(trial, name, "workers"), spec.work.workers
+        if not utilization or workers >= UNLIMITED_WORKERS:
+            continue
+        path = (*trial.scenario.get_endpoint_path(name), "work", "workers")
+        scale = trial.compute_scale_up_factor(utilization)
+        new = min(MAX_WORKERS_PER_TASK, math.ceil(workers * max(scale, 2.0)))
+        step = message("change.workers", service=name, old=workers, new=new)
+        plenty = max(1000, workers * SCALE_UP_FACTOR_TO_CONFIRM_BOTTLENECK)
+        yield BottleneckCandidate(
+            "workers",
+            name,
+            message("bottleneck.workers", service=name, workers=workers),
+            utilization,
+            {path: min(MAX_WORKERS_PER_TASK, plenty)},
+            [
+                ScenarioChange.from_keys_and_value([path], new, step),
+                *_propose_more_replicas(trial, name, scale),
+            ],
+        )
 
 
-def _propose_more_workers(
-    trial: TrialMeasurements, path: PathTuple, workers: int, scale: float
-) -> Iterator[ScenarioChange]:
-    """Propose two ways to give a service `scale` times as many workers in total.
-
-    The first is more workers per task, and the second is more replicas. `path` is the scenario key
-    of the current setting, `workers`.
-    """
-    name = str(path[1])
-    new = min(MAX_WORKERS_PER_TASK, math.ceil(workers * max(scale, 2.0)))
-    step = message("change.workers", service=name, old=workers, new=new)
-    yield ScenarioChange.from_keys_and_value([path], new, step)
-    yield from _propose_more_replicas(trial, name, scale)
+def _measure_busiest_task(trial: TrialMeasurements, endpoint: str, kind: str) -> float:
+    """Return the highest utilization of the resource `TASK/KIND` among an endpoint's tasks."""
+    resources = (f"{task.name}/{kind}" for task in trial.model.tasks_of(endpoint))
+    return max(map(trial.metrics.resources.get_utilization, resources), default=0.0)
 
 
 def _propose_more_replicas(
@@ -75,8 +59,7 @@ def _propose_more_replicas(
     service = trial.scenario.services.get(name)
     if service is not None and service.mode != "global":
         replicas = max(service.replicas + 1, math.ceil(service.replicas * scale))
-        step = message("change.replicas", service=name, old=service.replicas, new=replicas)
-        yield ScenarioChange.from_keys_and_value([("services", name, "replicas")], replicas, step)
+        yield change_replicas(name, service.replicas, replicas)
 
 
 def find_thread_bottlenecks(trial: TrialMeasurements) -> Iterator[BottleneckCandidate]:
@@ -86,8 +69,7 @@ def find_thread_bottlenecks(trial: TrialMeasurements) -> Iterator[BottleneckCand
     """
     for name, spec in trial.scenario.endpoints.items():
         tasks, threads = trial.model.tasks_of(name), spec.work.threads
-        pools = (f"{task.name}/threads" for task in tasks)
-        utilization = max(map(trial.metrics.resources.get_utilization, pools), default=0.0)
+        utilization = _measure_busiest_task(trial, name, "threads")
         if threads is None or not utilization:
             continue
         scale = trial.compute_scale_up_factor(utilization)
