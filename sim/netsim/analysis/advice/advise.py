@@ -12,9 +12,12 @@ from netsim.analysis.advice.assumption_ranges import (
     estimate_capacity_range,
     list_assumed_inputs,
 )
-from netsim.analysis.advice.bottlenecks.base import BottleneckCandidate
-from netsim.analysis.advice.capacity import CapacitySearchResult, LoadTester, find_capacity
-from netsim.analysis.advice.change import ScenarioChange
+from netsim.analysis.advice.capacity import (
+    CapacitySearchResult,
+    LoadTester,
+    find_capacity,
+    list_capacity_caveats,
+)
 from netsim.analysis.advice.fault_impact import (
     FaultRemedyExperiment,
     find_harmful_faults_and_operations,
@@ -25,7 +28,11 @@ from netsim.analysis.advice.objectives import (
     remove_workloads,
     select_load_sensitive_objectives,
 )
-from netsim.analysis.advice.recommendations import CapacityExperiment, SimulatedChange
+from netsim.analysis.advice.recommendations import (
+    CapacityExperiment,
+    SimulatedChange,
+    propose_changes_to_relieve_bottlenecks,
+)
 from netsim.analysis.advice.retry_storm import find_retry_storm
 from netsim.analysis.advice.root_cause import (
     RootCause,
@@ -34,7 +41,8 @@ from netsim.analysis.advice.root_cause import (
 )
 from netsim.analysis.advice.steady_state import (
     compute_load_rps,
-    get_peak_rates,
+    has_load_ramp,
+    has_only_users_without_think_time,
     list_non_bulk_transfer_workloads,
     list_workloads_counted_in_total_rps,
     measure_rps,
@@ -50,10 +58,6 @@ from netsim.analysis.advice.trial_runner import TrialRunner, is_cheap_to_repeat
 from netsim.core.cause import Cause
 from netsim.core.messages import Message, message
 from netsim.network.model.entities import Model
-from netsim.results.measured_load import (
-    MEASURED_RATE_TOLERANCE_FACTOR,
-    compute_peak_to_measured_rate_ratios,
-)
 from netsim.results.metrics.health_checks import (
     explain_health_check_timeouts,
     is_health_check_cause,
@@ -272,7 +276,7 @@ class _SummaryBuilder:
             return _SteadyStateFindings(scenario, None, "idle")
         findings = _SteadyStateFindings(scenario, workload)
         findings.load_rps = compute_load_rps(scenario, records)
-        if scenario is run.scenario and _has_only_users_without_think_time(scenario):
+        if scenario is run.scenario and has_only_users_without_think_time(scenario):
             saturated = Trial(scenario, run.model, records[:1]).find_saturated_resource(
                 CLOSED_LOOP_SATURATED_UTILIZATION
             )
@@ -286,7 +290,7 @@ class _SummaryBuilder:
                 objectives.apply_to(steady),
                 run.model,
                 records[:1],
-                has_load_ramp=_has_load_ramp(scenario),
+                has_load_ramp=has_load_ramp(scenario),
             )
         if self.level != "none":
             findings.capacity_search = find_capacity(
@@ -331,7 +335,7 @@ class _SummaryBuilder:
         findings.load_status = _classify_load_status(search, bottleneck)
         findings.capacity = self._describe_capacity(scenario, search, bottleneck, load_rps)
         findings.causes = (current_cause.bottleneck.to_cause(),) if current_cause else ()
-        findings.notes = tuple(_list_capacity_caveats(scenario, search.sustained_load_factor))
+        findings.notes = tuple(list_capacity_caveats(scenario, search.sustained_load_factor))
         if search.outcome_by_load_factor[1.0].status == "fail":
             findings.overload_reason = explain_failure(search.outcome_by_load_factor[1.0])
         elif search.analytically_predicted_bottleneck and search.sustained_load_factor < 1:
@@ -352,7 +356,7 @@ class _SummaryBuilder:
                 current_cause = None if is_swarm_limited else current_cause
             if bottleneck and bottleneck.bottleneck.is_on_load_generator and not current_cause:
                 bottleneck = None  # More connections would change nothing for today's users.
-            changes = _propose_changes_to_relieve_bottlenecks(search, current_cause, bottleneck)
+            changes = propose_changes_to_relieve_bottlenecks(search, current_cause, bottleneck)
             changes = [change for change in changes if change.is_allowed(scenario)]
             max_count = self.effort.max_recommended_changes + (current_cause is not None)
             helpful = experiment.find_changes_that_raise_capacity(changes, max_count)
@@ -398,7 +402,7 @@ class _SummaryBuilder:
         The runs that the user asked for are used if their load was constant and no task was
         disturbed. Otherwise, the measurement at the current load is taken from `search`.
         """
-        if self._is_original_scenario_with_stable_tasks(scenario) and not _has_load_ramp(scenario):
+        if self._is_original_scenario_with_stable_tasks(scenario) and not has_load_ramp(scenario):
             return self._trial_from_original_runs
         return search.outcome_by_load_factor[1.0].trial
 
@@ -559,19 +563,6 @@ def _choose_main_workload(scenario: Scenario, record: RunRecord) -> str | None:
     return max(rates, key=rates.__getitem__) if any(rates.values()) else None
 
 
-def _has_only_users_without_think_time(scenario: Scenario) -> bool:
-    """Return whether every request workload consists of users who never pause between requests.
-
-    Such users send as fast as the system responds, so there is no request rate to increase.
-    """
-    loads = (scenario.load[name] for name in list_non_bulk_transfer_workloads(scenario))
-    return all(load.users is not None and not load.think_time.mean for load in loads)
-
-
-def _has_load_ramp(scenario: Scenario) -> bool:
-    return any(load.rate and len(load.rate.points) > 1 for load in scenario.load.values())
-
-
 def _classify_load_status(search: CapacitySearchResult, bottleneck: RootCause | None) -> LoadStatus:
     factor = search.max_load_factor.value
     if factor is None:
@@ -579,47 +570,3 @@ def _classify_load_status(search: CapacitySearchResult, bottleneck: RootCause | 
     if factor < 1:
         return "overloaded" if factor and bottleneck is not None else "failing"
     return "ok" if factor >= MIN_CAPACITY_TO_LOAD_RATIO else "near_capacity"
-
-
-def _propose_changes_to_relieve_bottlenecks(
-    search: CapacitySearchResult, current_cause: RootCause | None, bottleneck: RootCause | None
-) -> list[ScenarioChange]:
-    """Propose scenario changes, such as more replicas, that could relieve the bottlenecks.
-
-    `current_cause` is what causes problems at the current load, and `bottleneck` is what limits the
-    maximum load. If the system is overloaded, the changes are sized to handle the current load.
-    """
-    causes = filter(None, (current_cause, bottleneck))
-    candidates = list({each.bottleneck.description: each.bottleneck for each in causes}.values())
-
-    current, factor = search.outcome_by_load_factor[1.0].trial, search.max_load_factor.value
-    scaled: Sequence[BottleneckCandidate] = ()
-    if current is not None and factor and factor < 1:
-        scaled = current.find_bottlenecks_with_fixes_for_overload(1 / factor)
-    return [
-        change
-        for candidate in candidates
-        for change in (
-            candidate.find_candidate_for_same_resource(scaled) or candidate
-        ).proposed_changes
-    ]
-
-
-def _list_capacity_caveats(scenario: Scenario, max_load_factor: float) -> Iterator[Message]:
-    """Yield notes that qualify the reported maximum load.
-
-    A note says that the maximum load refers to the peak rate of a varying workload, or to the
-    replica count before a scaling operation, or how far it lies beyond the measured load.
-    """
-    ratio = max_load_factor * max(
-        compute_peak_to_measured_rate_ratios(scenario).values(), default=0
-    )
-    if ratio > MEASURED_RATE_TOLERANCE_FACTOR:
-        yield message("summary.extrapolated", ratio=ratio)
-    for name, peak_rps in get_peak_rates(scenario).items():
-        rate = scenario.load[name].rate
-        if rate and any(rps != peak_rps for _, rps in rate.points):
-            yield message("summary.at_peak", workload=name, peak_rps=peak_rps)
-    for operation in scenario.operations:
-        for name, replicas in (operation.scale or {}).items():
-            yield message("summary.before_scaling", service=name, replicas=replicas)

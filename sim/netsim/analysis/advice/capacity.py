@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import math
+from collections.abc import Iterator
 from dataclasses import dataclass, replace
 
 from netsim.analysis.advice.bisection import (
@@ -12,7 +13,11 @@ from netsim.analysis.advice.bisection import (
 )
 from netsim.analysis.advice.bottlenecks.base import BottleneckCandidate
 from netsim.analysis.advice.objectives import ServiceLevelObjectives
-from netsim.analysis.advice.steady_state import TrialDurationPolicy, compute_load_rps
+from netsim.analysis.advice.steady_state import (
+    TrialDurationPolicy,
+    compute_load_rps,
+    get_peak_rates,
+)
 from netsim.analysis.advice.sustainability import (
     CI_HALF_WIDTH_IN_STANDARD_ERRORS,
     QUEUEING_ONSET_UTILIZATION,
@@ -21,7 +26,12 @@ from netsim.analysis.advice.sustainability import (
 )
 from netsim.analysis.advice.trial import Trial
 from netsim.analysis.advice.trial_runner import TrialRunner
+from netsim.core.messages import Message, message
 from netsim.core.stats.intervals import Estimate
+from netsim.results.measured_load import (
+    MEASURED_RATE_TOLERANCE_FACTOR,
+    compute_peak_to_measured_rate_ratios,
+)
 from netsim.scenario.problems import ScenarioError
 from netsim.scenario.schema.root import Scenario
 
@@ -242,3 +252,23 @@ def _cap_capacity_at_resource_exhaustion(
         return search
     estimate = Estimate(factor, factor / 1.02, factor * 1.02)
     return replace(search, max_load_factor=estimate, analytically_predicted_bottleneck=limit)
+
+
+def list_capacity_caveats(scenario: Scenario, max_load_factor: float) -> Iterator[Message]:
+    """Yield notes that qualify the reported maximum load.
+
+    A note says that the maximum load refers to the peak rate of a varying workload, or to the
+    replica count before a scaling operation, or how far it lies beyond the measured load.
+    """
+    ratio = max_load_factor * max(
+        compute_peak_to_measured_rate_ratios(scenario).values(), default=0
+    )
+    if ratio > MEASURED_RATE_TOLERANCE_FACTOR:
+        yield message("summary.extrapolated", ratio=ratio)
+    for name, peak_rps in get_peak_rates(scenario).items():
+        rate = scenario.load[name].rate
+        if rate and any(rps != peak_rps for _, rps in rate.points):
+            yield message("summary.at_peak", workload=name, peak_rps=peak_rps)
+    for operation in scenario.operations:
+        for name, replicas in (operation.scale or {}).items():
+            yield message("summary.before_scaling", service=name, replicas=replicas)

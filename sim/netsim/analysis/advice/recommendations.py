@@ -7,10 +7,11 @@ from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from typing import NamedTuple
 
+from netsim.analysis.advice.bottlenecks.base import BottleneckCandidate
 from netsim.analysis.advice.capacity import CapacitySearchResult, LoadTester, find_capacity
 from netsim.analysis.advice.change import ScenarioChange
 from netsim.analysis.advice.objectives import ServiceLevelObjectives
-from netsim.analysis.advice.root_cause import find_bottleneck
+from netsim.analysis.advice.root_cause import RootCause, find_bottleneck
 from netsim.core.messages import message
 from netsim.scenario.schema.root import Scenario
 
@@ -143,3 +144,27 @@ class CapacityExperiment:
                 break
             change, after = combined, search
         return SimulatedChange(change, self.capacity_before, after)
+
+
+def propose_changes_to_relieve_bottlenecks(
+    search: CapacitySearchResult, current_cause: RootCause | None, bottleneck: RootCause | None
+) -> list[ScenarioChange]:
+    """Propose scenario changes, such as more replicas, that could relieve the bottlenecks.
+
+    `current_cause` is what causes problems at the current load, and `bottleneck` is what limits the
+    maximum load. If the system is overloaded, the changes are sized to handle the current load.
+    """
+    causes = filter(None, (current_cause, bottleneck))
+    candidates = list({each.bottleneck.description: each.bottleneck for each in causes}.values())
+
+    current, factor = search.outcome_by_load_factor[1.0].trial, search.max_load_factor.value
+    scaled: Sequence[BottleneckCandidate] = ()
+    if current is not None and factor and factor < 1:
+        scaled = current.find_bottlenecks_with_fixes_for_overload(1 / factor)
+    return [
+        change
+        for candidate in candidates
+        for change in (
+            candidate.find_candidate_for_same_resource(scaled) or candidate
+        ).proposed_changes
+    ]

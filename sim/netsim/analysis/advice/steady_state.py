@@ -232,3 +232,17 @@ def _adapt_closed_loop_to_short_run(workload: WorkloadSpec, warmup_ps: int) -> W
     # A pool opens all its connections in turn, but each user holds at most one.
     connection = replace(connection, pool=min(connection.pool, workload.users))
     return workload.model_copy(update={"think_time": think_time, "connection": connection})
+
+
+def has_only_users_without_think_time(scenario: Scenario) -> bool:
+    """Return whether every request workload consists of users who never pause between requests.
+
+    Such users send as fast as the system responds, so there is no request rate to increase.
+    """
+    loads = (scenario.load[name] for name in list_non_bulk_transfer_workloads(scenario))
+    return all(load.users is not None and not load.think_time.mean for load in loads)
+
+
+def has_load_ramp(scenario: Scenario) -> bool:
+    """Return whether the request rate of any workload changes over time."""
+    return any(load.rate and len(load.rate.points) > 1 for load in scenario.load.values())

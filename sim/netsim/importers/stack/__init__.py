@@ -6,8 +6,8 @@ Read the modules in this order:
    to validate them, `normalize` to convert short syntax, and `merge` to combine files.
 2. `programs` and `traefik` find out what each service runs and how it is configured. `translate`
    converts the stack to scenario keys, and `include` merges them into a scenario.
-3. `call_graph` infers which services call each other. `deploy_checks` and `lint` produce findings,
-   and `not_modeled` lists the settings that the simulation leaves out.
+3. `call_graph` infers which services call each other. `deploy_checks`, `lint` and `lint_storage`
+   produce findings, and `not_modeled` lists the settings that the simulation leaves out.
 4. `importer` implements `netsim import`: `draft` estimates the missing inputs, using
    `entry_points`, `nodes` and `assumed_load`, and `writer` formats the scenario.
 

@@ -17,7 +17,6 @@ from netsim.core.units import parse_events_per_second, parse_memory
 from netsim.importers.stack.assumed_load import ServiceCapacity, find_sustainable_rate
 from netsim.importers.stack.call_graph import CONFIDENCE_INFERRED, StackCall
 from netsim.importers.stack.entry_points import CallTree, StackEntryPoint, build_call_tree
-from netsim.importers.stack.lint import parse_constraints
 from netsim.importers.stack.loader import Stack
 from netsim.importers.stack.nodes import estimate_cluster_nodes
 from netsim.importers.stack.programs import (
@@ -25,7 +24,7 @@ from netsim.importers.stack.programs import (
     infer_service_role,
     read_service_options,
 )
-from netsim.importers.stack.service import StackService
+from netsim.importers.stack.service import StackService, parse_constraints
 from netsim.importers.stack.traefik import read_proxy_options
 from netsim.importers.stack.translate import (
     StackTranslator,

@@ -6,9 +6,7 @@ import re
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 
-from netsim.core.grouping import group_by_key
-from netsim.core.messages import Message, message
-from netsim.core.units import UnitError
+from netsim.core.messages import message
 from netsim.importers.stack.addresses import find_hosts_and_ports_in_setting
 from netsim.importers.stack.call_graph import (
     CONFIDENCE_EXPLICIT,
@@ -23,19 +21,30 @@ from netsim.importers.stack.deploy_checks import (
     find_empty_secrets,
     summarize_deploy_errors,
 )
+from netsim.importers.stack.lint_storage import (
+    DOCKER_SOCKET_PATH,
+    find_data_on_node_local_disks,
+    find_relative_bind_mounts,
+    find_replicas_with_conflicting_data,
+    find_shared_local_volumes,
+    group_names_by_state,
+)
 from netsim.importers.stack.loader import Stack
 from netsim.importers.stack.not_modeled import find_unmodeled_settings
 from netsim.importers.stack.programs import (
     identify_service,
     infer_service_role,
-    read_service_options,
 )
-from netsim.importers.stack.service import StackService, VolumeMount
+from netsim.importers.stack.service import (
+    StackService,
+    find_pinning_constraint,
+    make_service_finding,
+    parse_constraints,
+)
 from netsim.importers.stack.traefik import has_default_network
 from netsim.scenario.findings import FINDING_REFUSED_BY_DOCKER, Finding, make_finding
 from netsim.scenario.ignore_rules import IgnoreRule, drop_ignored_findings
-from netsim.scenario.programs import DATA_STORE_ROLES, MONITORING_ROLES
-from netsim.scenario.schema.services import parse_constraint
+from netsim.scenario.programs import MONITORING_ROLES
 
 _FINDINGS_SOLVED_BY_REPLICATION = (
     "single-replica",
@@ -44,22 +53,10 @@ _FINDINGS_SOLVED_BY_REPLICATION = (
     "pinned-data",
     "local-data",
 )
-#: Mount targets that hold persistent data.
-_DATA_DIRECTORY_PATTERN = re.compile(r"/var/lib/|/data\b|/db\b|/bitnami|/storage|/var/opt")
-_DOCKER_SOCKET_PATH = "/var/run/docker.sock"
-#: Names of variables that list the members of a cluster.
-_CLUSTER_MEMBERS_VARIABLE_PATTERN = re.compile(
-    r"HOSTS|SEED|JOIN|PEER|NODES|CLUSTER|DISCOVERY|MEMBER", re.IGNORECASE
-)
 #: Startup commands that can take minutes.
 _SLOW_STARTUP_COMMAND_PATTERN = re.compile(
     r"[\w:]{0,30}(migrate|precompile)\b|(npm|yarn|pip|bundle) (ci|install|build)|npm run build"
 )
-#: Mount targets that are configuration rather than data: single files and system directories.
-_CONFIG_PATH_PATTERN = re.compile(
-    r"\.\w{2,10}$|file$|^/(etc|host|rootfs|proc|sys|dev|run|var/run)\b"
-)
-_SYSTEM_DIRECTORIES = ("/etc", "/proc", "/sys", "/dev", "/run", "/var/run", "/usr", "/lib")
 #: Roles whose ports should not be reachable from outside the swarm.
 _INTERNAL_ONLY_SERVICE_ROLES = ("database", "cache", "queue", "search", "docker")
 #: Programs that use the Swarm API through the Docker socket.
@@ -135,48 +132,19 @@ def lint_stack(stack: Stack, calls: Sequence[StackCall]) -> list[Finding]:
         *_find_self_referencing_health_checks(stack),
         *_find_unmet_constraints(stack),
         *_find_unreachable_callees(stack, calls),
-        *_find_replicas_with_conflicting_data(stack),
-        *_find_data_on_node_local_disks(stack),
-        *_find_shared_local_volumes(stack),
+        *find_replicas_with_conflicting_data(stack),
+        *find_data_on_node_local_disks(stack),
+        *find_shared_local_volumes(stack),
         *_find_ambiguous_traefik_networks(stack),
         *_find_slow_starts_without_start_period(stack),
         *_find_single_replica_services(stack),
         *_find_rolling_update_downtime(stack),
         *_find_exposed_ports(stack),
         *_find_swarm_api_clients_on_workers(stack),
-        *_find_relative_bind_mounts(stack),
+        *find_relative_bind_mounts(stack),
         *_find_external_resources(stack),
     ]
     return list(drop_ignored_findings(dict.fromkeys(findings), stack.ignore_rules))
-
-
-def find_pinning_constraint(service: StackService) -> str | None:
-    """Return the placement constraint that ties a service to one node by hostname or node ID.
-
-    Returns None if the service has no such constraint.
-    """
-    for node in service.get_scalars_at_path("deploy", "placement", "constraints"):
-        if re.match(r"\s*node\.(hostname|id)\s*==", str(node.value)):
-            return str(node.value)
-    return None
-
-
-def parse_constraints(service: StackService) -> list[tuple[str, str, str, int]]:
-    """Return the key, operator, value and line of each valid placement constraint."""
-    rules = []
-    for node in service.get_scalars_at_path("deploy", "placement", "constraints"):
-        try:
-            key, operator, value = parse_constraint(node.value).split(" ", 2)
-        except UnitError:
-            continue
-        rules.append((key, operator, value, node.line))
-    return rules
-
-
-def _make_service_finding(
-    code: str, service: StackService, line: int, detail: Message, fix: Message | None
-) -> Finding:
-    return make_finding(code, (service.location[0], line), detail, fix)
 
 
 def _find_self_referencing_health_checks(stack: Stack) -> Iterator[Finding]:
@@ -195,7 +163,7 @@ def _find_self_referencing_health_checks(stack: Stack) -> Iterator[Finding]:
             if names.get(host.lower().removeprefix("tasks.")) == name and host.lower() != own:
                 detail = message("stack.health_check_own_name", service=name, host=host)
                 fix = message("stack_fix.check_localhost")
-                yield _make_service_finding(
+                yield make_service_finding(
                     "healthcheck-own-name", service, test[-1].line, detail, fix
                 )
                 break
@@ -218,7 +186,7 @@ def _find_unmet_constraints(stack: Stack) -> Iterator[Finding]:
                     first=other,
                     second=value,
                 )
-                yield _make_service_finding(
+                yield make_service_finding(
                     "impossible-constraint",
                     service,
                     line,
@@ -227,7 +195,7 @@ def _find_unmet_constraints(stack: Stack) -> Iterator[Finding]:
                 )
             elif key == "node.platform.arch" and value == "amd64":
                 detail = message("stack.amd64_constraint", service=name)
-                yield _make_service_finding(
+                yield make_service_finding(
                     "impossible-constraint", service, line, detail, message("stack_fix.use_x86_64")
                 )
             elif key.startswith(("node.labels.", "engine.labels.")):
@@ -236,7 +204,7 @@ def _find_unmet_constraints(stack: Stack) -> Iterator[Finding]:
         names = [service.name for service, _ in services]
         detail = message("stack.needs_label", services=names, key=key, value=value)
         fix = message("stack_fix.add_label", label=key.partition("labels.")[2], value=value)
-        yield _make_service_finding(
+        yield make_service_finding(
             "missing-node-label", *services[0], detail, fix if key.startswith("node.") else None
         )
 
@@ -250,74 +218,6 @@ def _find_unreachable_callees(stack: Stack, calls: Sequence[StackCall]) -> Itera
             networks = list(stack.services[call.source].networks)
             fix = message("stack_fix.attach_network", service=call.to, networks=networks)
             yield make_finding("no-common-network", (call.file, call.line), detail, fix)
-
-
-def _find_data_on_node_local_disks(stack: Stack) -> Iterator[Finding]:
-    """Warn about services that keep their data on the local disk of a single node.
-
-    Databases and other data stores are reported first.
-    """
-    for name, service in sorted(
-        stack.services.items(), key=lambda item: not identify_service(item[1]).is_stateful
-    ):
-        mount = next(
-            (item for item in service.mounts if _is_local_data_mount(stack, service, item)), None
-        )
-        if (
-            mount is None
-            and infer_service_role(service) not in MONITORING_ROLES
-            and service.task_count < 2
-        ):
-            own = _find_writable_local_mount(stack, service)
-            mount = own if own is not None and own.kind == "volume" else None
-        if mount is None or "global" in service.mode:
-            continue
-        if find_pinning_constraint(service):
-            detail = message("stack.pinned_data", service=name, source=mount.source)
-            yield _make_service_finding(
-                "pinned-data",
-                service,
-                mount.node.line,
-                detail,
-                message("stack_fix.replicate_data", service=name),
-            )
-        else:
-            labels = (
-                f"{key} == {value}"
-                for key, op, value, _ in parse_constraints(service)
-                if "labels" in key and op == "=="
-            )
-            detail = message(
-                "stack.local_data",
-                service=name,
-                source=mount.source,
-                is_volume=mount.kind == "volume",
-                label=next(labels, None),
-            )
-            fix = message("stack_fix.pin_data", service=name)
-            yield _make_service_finding("local-data", service, mount.node.line, detail, fix)
-
-
-def _find_shared_local_volumes(stack: Stack) -> Iterator[Finding]:
-    """Warn about node-local volumes that several services mount.
-
-    The services do not share any data if they are scheduled on different nodes.
-    """
-    users = group_by_key(
-        (mount.source, (service, mount))
-        for service in stack.list_services_to_check("shared-local-volume")
-        for mount in service.mounts
-        if mount.kind == "volume" and mount.source and _is_node_local_mount(stack, mount)
-    )
-    for volume, mounts in users.items():
-        names = list(dict.fromkeys(service.name for service, _ in mounts))
-        places = {find_pinning_constraint(service) for service, _ in mounts}
-        if len(names) > 1 and (None in places or len(places) > 1):
-            detail = message("stack.shared_volume", services=names, volume=volume)
-            fix = message("stack_fix.pin_or_share", services=names)
-            yield _make_service_finding(
-                "shared-local-volume", mounts[0][0], mounts[0][1].node.line, detail, fix
-            )
 
 
 def _get_update_order(service: StackService) -> str | None:
@@ -351,13 +251,13 @@ def _find_rolling_update_downtime(stack: Stack) -> Iterator[Finding]:
     ]
     if with_downtime:
         detail = message("stack.update_downtime", services=[item.name for item in with_downtime])
-        fix = message("stack_fix.start_first", **_group_names_by_state(stack, with_downtime))
-        yield _make_service_finding(
+        fix = message("stack_fix.start_first", **group_names_by_state(stack, with_downtime))
+        yield make_service_finding(
             "update-downtime", with_downtime[0], with_downtime[0].entry.line, detail, fix
         )
     if without_health_check:
         detail = message("stack.not_ready", services=[item.name for item in without_health_check])
-        yield _make_service_finding(
+        yield make_service_finding(
             "missing-healthcheck",
             without_health_check[0],
             without_health_check[0].entry.line,
@@ -382,7 +282,7 @@ def _find_slow_starts_without_start_period(stack: Stack) -> Iterator[Finding]:
             and not service.get_text_at_path("healthcheck", "start_period")
         ):
             detail = message("stack.slow_start", service=name, command=work[0])
-            yield _make_service_finding(
+            yield make_service_finding(
                 "missing-start-period",
                 service,
                 check.line,
@@ -409,119 +309,7 @@ def _find_ambiguous_traefik_networks(stack: Stack) -> Iterator[Finding]:
                 "stack.traefik_network", service=name, network_count=len(service.networks)
             )
             fix = message("stack_fix.traefik_label", network=network)
-            yield _make_service_finding("traefik-network", service, routed.line, detail, fix)
-
-
-def _is_local_data_mount(stack: Stack, service: StackService, mount: VolumeMount) -> bool:
-    known = infer_service_role(service) in (*DATA_STORE_ROLES, "metrics") and bool(
-        _DATA_DIRECTORY_PATTERN.search(mount.target)
-    )
-    return known and _is_node_local_mount(stack, mount)
-
-
-def _is_node_local_mount(stack: Stack, mount: VolumeMount) -> bool:
-    """Return whether data written to a mount stays on the node's own disk."""
-    if mount.kind == "volume":
-        driver = stack.get_resource_setting("volumes", mount.source, "driver")
-        options = stack.get_resource_setting("volumes", mount.source, "driver_opts")
-        return driver in (None, "local") and not options
-    inside = mount.target.startswith("/etc") or "socket" in mount.target
-    return mount.kind == "bind" and not inside and mount.source != _DOCKER_SOCKET_PATH
-
-
-def _find_writable_local_mount(stack: Stack, service: StackService) -> VolumeMount | None:
-    """Return the first mount through which a service can write data to its node's local disk.
-
-    Bind mounts of configuration files and system directories are ignored. Returns None if the
-    service has no such mount.
-    """
-    for mount in service.mounts:
-        settings = mount.kind == "bind" and (
-            _CONFIG_PATH_PATTERN.search(mount.target)
-            or mount.source.startswith(_SYSTEM_DIRECTORIES)
-            or mount.source == "/"
-        )
-        written = not settings and mount.node.get_value("read_only") is not True
-        if mount.source and written and _is_node_local_mount(stack, mount):
-            return mount
-    return None
-
-
-def _group_names_by_state(stack: Stack, services: Sequence[StackService]) -> dict[str, list[str]]:
-    """Return the names of the "stateless" services and of the "stateful" ones, which store data."""
-    stateful = [
-        each.name
-        for each in services
-        if identify_service(each).is_stateful or _find_writable_local_mount(stack, each)
-    ]
-    stateless = [each.name for each in services if each.name not in stateful]
-    return {"stateless": stateless, "stateful": stateful}
-
-
-def _find_replicas_with_conflicting_data(stack: Stack) -> Iterator[Finding]:
-    """Warn about services that store data locally and have more than one replica.
-
-    Such replicas either keep separate copies of the data or write to the same directory.
-    """
-    for name, service in stack.services.items():
-        store, mount = (
-            identify_service(service).is_stateful,
-            _find_writable_local_mount(stack, service),
-        )
-        if service.mode != "replicated" or service.task_count < 2 or not (store or mount):
-            continue
-        if infer_service_role(service) in MONITORING_ROLES or _has_clustered_replicas(
-            stack, service
-        ):
-            continue
-        line = service.entry.line if mount is None else mount.node.line
-        fix = message("stack_fix.one_replica", service=name) if store else None
-        if mount is not None and find_pinning_constraint(service):
-            detail = message(
-                "stack.replicas_share_directory",
-                service=name,
-                replicas=service.task_count,
-                source=mount.source,
-                is_data_store=store,
-            )
-        elif store or mount is None:
-            detail = message("stack.replicas_diverge", service=name, replicas=service.task_count)
-        else:
-            detail = message(
-                "stack.replicas_split_volume",
-                service=name,
-                replicas=service.task_count,
-                source=mount.source,
-            )
-            fix = message("stack_fix.share_or_one_replica", service=name)
-        yield _make_service_finding("unreplicated-data", service, line, detail, fix)
-
-
-def _has_clustered_replicas(stack: Stack, service: StackService) -> bool:
-    """Return whether a service's replicas appear to form a cluster.
-
-    The evidence is a setting that names a primary, or that refers to the service's own name.
-    """
-    if "primary" in read_service_options(stack, service).values:
-        return True
-    names = map_aliases_to_services(stack)
-    values = [
-        *service.get_mapping_at_path("environment").values(),
-        *service.get_scalars_at_path("command"),
-        *service.get_scalars_at_path("entrypoint"),
-    ]
-    text = " ".join(str(node.value) for node in values)
-    named = {
-        names.get(host.lower().removeprefix("tasks."))
-        for host, _ in find_hosts_and_ports_in_setting(text)
-    }
-    own = re.compile(rf"(?<![\w.-]){re.escape(service.name)}(?![\w-])")
-    members = [
-        str(node.value)
-        for key, node in service.get_mapping_at_path("environment").items()
-        if _CLUSTER_MEMBERS_VARIABLE_PATTERN.search(key)
-    ]
-    return service.name in named or f"tasks.{service.name}" in text or any(map(own.search, members))
+            yield make_service_finding("traefik-network", service, routed.line, detail, fix)
 
 
 def _find_single_replica_services(stack: Stack) -> Iterator[Finding]:
@@ -541,8 +329,8 @@ def _find_single_replica_services(stack: Stack) -> Iterator[Finding]:
     if not single_replica:
         return
     detail = message("stack.single_replica", services=[item.name for item in single_replica])
-    fix = message("stack_fix.add_replicas", **_group_names_by_state(stack, single_replica))
-    yield _make_service_finding(
+    fix = message("stack_fix.add_replicas", **group_names_by_state(stack, single_replica))
+    yield make_service_finding(
         "single-replica", single_replica[0], single_replica[0].entry.line, detail, fix
     )
 
@@ -560,14 +348,14 @@ def _find_exposed_ports(stack: Stack) -> Iterator[Finding]:
                 "stack.open_port", service=name, ports=[port.published for port in ports], role=role
             )
             fix = message("stack_fix.unpublish_port", service=name, port=ports[0].target)
-            yield _make_service_finding("exposed-port", service, ports[0].node.line, detail, fix)
+            yield make_service_finding("exposed-port", service, ports[0].node.line, detail, fix)
 
 
 def _find_swarm_api_clients_on_workers(stack: Stack) -> Iterator[Finding]:
     """Find services that need the Swarm API but can be scheduled on a worker."""
     for name, service in stack.services.items():
         socket = next(
-            (mount for mount in service.mounts if mount.source == _DOCKER_SOCKET_PATH), None
+            (mount for mount in service.mounts if mount.source == DOCKER_SOCKET_PATH), None
         )
         manages = identify_service(service).product in _PROGRAMS_USING_SWARM_API or any(
             part in service.image for part in _PROGRAMS_USING_SWARM_API
@@ -580,38 +368,13 @@ def _find_swarm_api_clients_on_workers(stack: Stack) -> Iterator[Finding]:
         )
         if not on_managers and not find_pinning_constraint(service):
             detail = message("stack.socket_on_worker", service=name)
-            yield _make_service_finding(
+            yield make_service_finding(
                 "swarm-api-on-worker",
                 service,
                 socket.node.line,
                 detail,
                 message("stack_fix.manager_constraint"),
             )
-
-
-def _find_relative_bind_mounts(stack: Stack) -> Iterator[Finding]:
-    """Warn about bind mounts with a relative source path such as `./config`.
-
-    Such a path usually exists only on the machine that runs `docker stack deploy`.
-    """
-    mounts = [
-        (service, mount)
-        for service in stack.list_services_to_check("relative-bind-mount")
-        for mount in service.mounts
-        if mount.kind == "bind"
-        and mount.source.startswith(".")
-        and not find_pinning_constraint(service)
-    ]
-    if mounts:
-        names = list(dict.fromkeys(service.name for service, _ in mounts))
-        detail = message("stack.relative_bind_mount", services=names, source=mounts[0][1].source)
-        yield _make_service_finding(
-            "relative-bind-mount",
-            mounts[0][0],
-            mounts[0][1].node.line,
-            detail,
-            message("stack_fix.use_configs"),
-        )
 
 
 def _find_external_resources(stack: Stack) -> Iterator[Finding]:

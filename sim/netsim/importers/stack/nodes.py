@@ -13,10 +13,9 @@ from dataclasses import dataclass, field
 from typing import NamedTuple
 
 from netsim.core.grouping import group_by_key
-from netsim.importers.stack.lint import parse_constraints
 from netsim.importers.stack.loader import Stack
 from netsim.importers.stack.programs import identify_service
-from netsim.importers.stack.service import StackService
+from netsim.importers.stack.service import StackService, parse_constraints
 
 #: Assumed number of nodes and CPUs per node.
 DEFAULT_CLUSTER_SIZE = (3, 4)

@@ -5,8 +5,12 @@ from __future__ import annotations
 import re
 from dataclasses import dataclass, field
 
+from netsim.core.messages import Message
+from netsim.core.units import UnitError
 from netsim.importers.stack.normalize import get_list_items, get_mapping_entries
+from netsim.scenario.findings import Finding, make_finding
 from netsim.scenario.programs import Program
+from netsim.scenario.schema.services import parse_constraint
 from netsim.scenario.yaml_tree import YamlEntry, YamlNode
 
 
@@ -156,3 +160,33 @@ class StackService:
             key: entry.value
             for key, entry in get_mapping_entries(self.get_yaml_node_at_path(*path)).items()
         }
+
+
+def find_pinning_constraint(service: StackService) -> str | None:
+    """Return the placement constraint that ties a service to one node by hostname or node ID.
+
+    Returns None if the service has no such constraint.
+    """
+    for node in service.get_scalars_at_path("deploy", "placement", "constraints"):
+        if re.match(r"\s*node\.(hostname|id)\s*==", str(node.value)):
+            return str(node.value)
+    return None
+
+
+def parse_constraints(service: StackService) -> list[tuple[str, str, str, int]]:
+    """Return the key, operator, value and line of each valid placement constraint."""
+    rules = []
+    for node in service.get_scalars_at_path("deploy", "placement", "constraints"):
+        try:
+            key, operator, value = parse_constraint(node.value).split(" ", 2)
+        except UnitError:
+            continue
+        rules.append((key, operator, value, node.line))
+    return rules
+
+
+def make_service_finding(
+    code: str, service: StackService, line: int, detail: Message, fix: Message | None
+) -> Finding:
+    """Create a finding at a line of the stack file that defines `service`."""
+    return make_finding(code, (service.location[0], line), detail, fix)
