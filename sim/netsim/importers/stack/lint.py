@@ -251,7 +251,8 @@ def _find_rolling_update_downtime(stack: Stack) -> Iterator[Finding]:
     ]
     if with_downtime:
         detail = message("stack.update_downtime", services=[item.name for item in with_downtime])
-        fix = message("stack_fix.start_first", **group_names_by_state(stack, with_downtime))
+        stateless, stateful = group_names_by_state(stack, with_downtime)
+        fix = message("stack_fix.start_first", stateless=stateless, stateful=stateful)
         yield make_service_finding(
             "update-downtime", with_downtime[0], with_downtime[0].entry.line, detail, fix
         )
@@ -329,7 +330,8 @@ def _find_single_replica_services(stack: Stack) -> Iterator[Finding]:
     if not single_replica:
         return
     detail = message("stack.single_replica", services=[item.name for item in single_replica])
-    fix = message("stack_fix.add_replicas", **group_names_by_state(stack, single_replica))
+    stateless, stateful = group_names_by_state(stack, single_replica)
+    fix = message("stack_fix.add_replicas", stateless=stateless, stateful=stateful)
     yield make_service_finding(
         "single-replica", single_replica[0], single_replica[0].entry.line, detail, fix
     )

@@ -142,15 +142,16 @@ def _find_writable_local_mount(stack: Stack, service: StackService) -> VolumeMou
     return None
 
 
-def group_names_by_state(stack: Stack, services: Sequence[StackService]) -> dict[str, list[str]]:
-    """Return the names of the "stateless" services and of the "stateful" ones, which store data."""
+def group_names_by_state(
+    stack: Stack, services: Sequence[StackService]
+) -> tuple[list[str], list[str]]:
+    """Return the names of the stateless services, and of the stateful ones, which store data."""
     stateful = [
         each.name
         for each in services
         if identify_service(each).is_stateful or _find_writable_local_mount(stack, each)
     ]
-    stateless = [each.name for each in services if each.name not in stateful]
-    return {"stateless": stateless, "stateful": stateful}
+    return [each.name for each in services if each.name not in stateful], stateful
 
 
 def find_replicas_with_conflicting_data(stack: Stack) -> Iterator[Finding]:
