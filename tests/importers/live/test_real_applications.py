@@ -102,3 +102,14 @@ def test_scenario_passes_verification_against_its_own_recording(case: Case) -> N
     scenario, (recording,) = loads(lab.import_case(case)), lab.read_recordings(case)
 
     assert not verify(scenario, recording, case.folder, 0.2, partial(run, advice="none")).mismatches
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("folder", lab.SERIES_TITLES)
+def test_breaking_load_lies_in_the_range_from_two_recordings(folder: str) -> None:
+    """The estimate is often too low, but it must not promise 15% more than was measured."""
+    case = lab.build_series_case(folder)
+    value, low, high = lab.forecast_capacity(case)
+
+    assert low < case.capacity_rps[0] < high
+    assert value < 1.15 * case.capacity_rps[0]
