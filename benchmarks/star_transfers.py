@@ -36,7 +36,6 @@ def generate_transfers(host_count: int, count: int, seed: int = 1) -> Transfers:
         np.arange(0, 2 * count + 1, 2),
         paths,
         np.ones(2 * count),
-        np.ones(count),
         np.full(count, np.inf),
     )
 

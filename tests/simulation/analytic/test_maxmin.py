@@ -6,21 +6,21 @@ from random import Random
 
 import numpy as np
 
-from netsim.simulation.analytic import fluid
+from netsim.simulation.analytic import fluid, maxmin
 from tests.helpers import REPO_ROOT
 
 INF = float("inf")
-Flow = tuple[dict[int, float], float, float]  # Coefficients by resource, weight, maximum rate.
+Flow = tuple[dict[int, float], float]  # Coefficients by resource, and the maximum rate.
 
 
 def solve_rates_naively(capacities: list[float], flows: list[Flow]) -> list[float]:
-    """Raise all levels together, and freeze each flow at its maximum or a saturated resource."""
+    """Raise all rates together, and freeze each flow at its maximum or a saturated resource."""
     rates = [0.0] * len(flows)
     growing = set(range(len(flows)))
     while growing:
         level, full = INF, []
         for s, capacity in enumerate(capacities):
-            total = sum(flows[f][0].get(s, 0.0) * flows[f][1] for f in growing)
+            total = sum(flows[f][0].get(s, 0.0) for f in growing)
             if total > 0:
                 fixed = sum(
                     flows[f][0].get(s, 0.0) * rates[f]
@@ -32,14 +32,14 @@ def solve_rates_naively(capacities: list[float], flows: list[Flow]) -> list[floa
                     level, full = at, [s]
                 elif at <= level * (1 + 1e-13):
                     full.append(s)
-        capped = [f for f in growing if flows[f][2] / flows[f][1] <= level]
+        capped = [f for f in growing if flows[f][1] <= level]
         if capped:
-            f = min(capped, key=lambda f: flows[f][2] / flows[f][1])
-            rates[f] = flows[f][2]
+            f = min(capped, key=lambda f: flows[f][1])
+            rates[f] = flows[f][1]
             growing.discard(f)
             continue
         for f in [f for f in growing if any(s in flows[f][0] for s in full)]:
-            rates[f] = level * flows[f][1]
+            rates[f] = level
             growing.discard(f)
     return rates
 
@@ -51,9 +51,7 @@ def generate_problem(rng: Random) -> tuple[list[float], list[Flow]]:
     for _ in range(rng.randint(1, 12)):
         path = rng.sample(range(len(capacities)), rng.randint(1, min(4, len(capacities))))
         coefficients = {s: rng.choice([1.0, 1.0, 0.5, 2.25]) for s in sorted(path)}
-        flows.append(
-            (coefficients, rng.choice([1.0, 1.0, 2.0, 0.3]), rng.choice([INF, INF, 0.7, 2.0]))
-        )
+        flows.append((coefficients, rng.choice([INF, INF, 0.7, 2.0])))
     return capacities, flows
 
 
@@ -65,10 +63,18 @@ def simulate(
     return simulation
 
 
+def read_rates(simulation: fluid.FluidSimulation) -> np.ndarray:
+    """Return the current rate of each transfer, or 0 if it is not under way."""
+    active, rates = simulation._active, np.zeros(len(simulation.ends_s))
+    slots = active.slot_heap[: active.solver_counters[fluid.COUNTER_ACTIVE_TRANSFERS]]
+    rates[active.transfer_index[slots]] = simulation._net.flow_rate[slots]
+    return rates
+
+
 def solve_rates(capacities: list[float], flows: list[Flow]) -> np.ndarray:
     """Return the rates of flows that all start at time 0."""
     simultaneous = build_transfers([(0.0, 1.0, flow) for flow in flows])
-    return simulate(np.array(capacities), simultaneous, 0.0).rates_bytes_per_s
+    return read_rates(simulate(np.array(capacities), simultaneous, 0.0))
 
 
 def test_rates_match_naive_progressive_filling() -> None:
@@ -83,15 +89,14 @@ def test_rates_match_naive_progressive_filling() -> None:
 
 def build_transfers(flows: list[tuple[float, float, Flow]]) -> fluid.Transfers:
     flows = sorted(flows, key=lambda row: row[0])
-    offsets = np.cumsum([0] + [len(coefficients) for _, _, (coefficients, _, _) in flows])
+    offsets = np.cumsum([0] + [len(coefficients) for _, _, (coefficients, _) in flows])
     return fluid.Transfers(
         np.array([start for start, _, _ in flows]),
         np.array([size for _, size, _ in flows]),
         offsets,
-        np.array([s for _, _, (coefficients, _, _) in flows for s in coefficients], np.int64),
-        np.array([u for _, _, (coefficients, _, _) in flows for u in coefficients.values()]),
-        np.array([w for _, _, (_, w, _) in flows]),
-        np.array([c for _, _, (_, _, c) in flows]),
+        np.array([s for _, _, (coefficients, _) in flows for s in coefficients], np.int64),
+        np.array([u for _, _, (coefficients, _) in flows for u in coefficients.values()]),
+        np.array([c for _, _, (_, c) in flows]),
     )
 
 
@@ -149,7 +154,7 @@ def test_end_times_match_solving_from_scratch() -> None:
                 (
                     float(rng.exponential(8)),
                     float(rng.exponential(1)),
-                    (coefficients, float(rng.choice([1, 3])), cap),
+                    (coefficients, cap),
                 )
             )
         simulation = simulate(np.array(capacities), build_transfers(flows))
@@ -159,7 +164,7 @@ def test_end_times_match_solving_from_scratch() -> None:
 
 
 def test_busy_time_equals_bytes_times_coefficient() -> None:
-    flows = [(float(i), 2.0, ({0: 1.0, 1: 0.5}, 1.0, INF)) for i in range(5)]
+    flows = [(float(i), 2.0, ({0: 1.0, 1: 0.5}, INF)) for i in range(5)]
     simulation = simulate(np.array([4.0, 4.0]), build_transfers(flows), 10.0)
     np.testing.assert_allclose(simulation.busy_s_by_resource, [10, 5])
     np.testing.assert_allclose(simulation.ends_s, [0.5, 1.5, 2.5, 3.5, 4.5])
@@ -167,27 +172,24 @@ def test_busy_time_equals_bytes_times_coefficient() -> None:
 
 def test_slots_grow_with_concurrent_transfers() -> None:
     """Equal transfers that share one link all end together, when the link has sent their total."""
-    flows = [(0.0, 1.0, ({0: 1.0}, 1.0, INF)) for _ in range(1200)]
+    flows = [(0.0, 1.0, ({0: 1.0}, INF)) for _ in range(1200)]
     simulation = simulate(np.array([1.0]), build_transfers(flows))
     assert fluid.INITIAL_ACTIVE_TRANSFER_CAPACITY < 1200
     np.testing.assert_allclose(simulation.ends_s, 1200.0, rtol=1e-9)
 
 
 def test_event_recomputes_only_affected_flows() -> None:
-    """With 1,000 independent pairs of hosts, each event affects only one or two flows."""
-    flows = [
-        (i * 1e-3, 5.0, ({2 * (i % 1000): 1.0, 2 * (i % 1000) + 1: 1.0}, 1.0, INF))
-        for i in range(4000)
-    ]
-    simulation = simulate(np.full(2000, 10.0), build_transfers(flows))
-    assert simulation.mean_flows_recomputed_per_event < 3
+    """With 100 independent pairs of hosts, a change affects only the four flows of one pair."""
+    flows = [(0.0, 5.0, ({2 * (i % 100): 1.0, 2 * (i % 100) + 1: 1.0}, INF)) for i in range(400)]
+    simulation = simulate(np.full(200, 10.0), build_transfers(flows), 0.0)
+    assert maxmin.recompute_rates_around_flow(simulation._net, 0) == (2, 4)
 
 
 def test_end_times_match_simgrid() -> None:
     path = REPO_ROOT / "tests" / "data" / "simgrid" / "star.csv"
     rows = np.genfromtxt(path, delimiter=",", names=True)
     flows = [
-        (r["start_s"], r["bytes"], ({2 * int(r["from"]): 1.0, 2 * int(r["to"]) + 1: 1.0}, 1.0, INF))
+        (r["start_s"], r["bytes"], ({2 * int(r["from"]): 1.0, 2 * int(r["to"]) + 1: 1.0}, INF))
         for r in rows
     ]
     simulation = simulate(np.full(24, 1.25e9), build_transfers(flows))
@@ -195,7 +197,7 @@ def test_end_times_match_simgrid() -> None:
 
 
 def solve_two_hop_rates(capacities: np.ndarray, paths: np.ndarray) -> np.ndarray:
-    """Vectorized progressive filling, for unweighted and uncapped flows over two resources."""
+    """Vectorized progressive filling, for uncapped flows over two resources."""
     rates, growing = np.zeros(len(paths)), np.ones(len(paths), bool)
     while growing.any():
         fixed = np.zeros(len(capacities))
@@ -223,7 +225,6 @@ def test_rates_stay_exact_after_many_events() -> None:
         np.arange(0, 2 * count + 1, 2),
         paths.ravel(),
         np.ones(2 * count),
-        np.ones(count),
         np.full(count, INF),
     )
     for until in (0.3, 0.6, 0.9):
@@ -231,7 +232,7 @@ def test_rates_stay_exact_after_many_events() -> None:
         is_active = (transfers.start_times_s <= until) & np.isnan(simulation.ends_s)
         assert is_active.sum() > 300
         np.testing.assert_allclose(
-            simulation.rates_bytes_per_s[is_active],
+            read_rates(simulation)[is_active],
             solve_two_hop_rates(np.ones(2 * hosts), paths[is_active]),
             rtol=1e-9,
         )

@@ -17,12 +17,7 @@ from netsim.simulation.analytic.maxmin import FlowNetwork
 #: Room for this many concurrent transfers at first. It doubles whenever it runs out.
 INITIAL_ACTIVE_TRANSFER_CAPACITY = 1024
 #: The indices into `ActiveTransfers.solver_counters`.
-(
-    COUNTER_ACTIVE_TRANSFERS,
-    COUNTER_STARTED_TRANSFERS,
-    COUNTER_SOLVER_CALLS,
-    COUNTER_RECOMPUTED_FLOWS,
-) = range(4)
+COUNTER_ACTIVE_TRANSFERS, COUNTER_STARTED_TRANSFERS = range(2)
 
 
 class Transfers(NamedTuple):
@@ -35,7 +30,6 @@ class Transfers(NamedTuple):
             arrays.
         path_resources: The indices of the resources on the paths.
         path_usage_per_byte: The capacity that one byte per second uses at each of those resources.
-        fair_share_weights: The weight of each transfer in fair sharing.
         max_rates_bytes_per_s: The maximum rate of each transfer. It can be infinite.
     """
 
@@ -44,7 +38,6 @@ class Transfers(NamedTuple):
     path_offsets: Int64Array
     path_resources: Int64Array
     path_usage_per_byte: Float64Array
-    fair_share_weights: Float64Array
     max_rates_bytes_per_s: Float64Array
 
 
@@ -72,7 +65,7 @@ def _allocate_active_transfer_arrays(slots: int) -> ActiveTransfers:
         expected_end_s=np.zeros(slots),
         heap_position=np.arange(slots, dtype=np.int64),
         slot_heap=np.arange(slots, dtype=np.int64),
-        solver_counters=np.zeros(4, np.int64),
+        solver_counters=np.zeros(2, np.int64),
     )
 
 
@@ -122,8 +115,6 @@ def _update_transfer_rates(
             active.expected_end_s[slot] = now_s + remaining_bytes / rate if rate > 0 else np.inf
             _restore_heap_order(active, active.heap_position[slot])
     maxmin.finish_rate_update(net, resource_count, flow_count, now_s)
-    active.solver_counters[COUNTER_SOLVER_CALLS] += 1
-    active.solver_counters[COUNTER_RECOMPUTED_FLOWS] += flow_count
 
 
 def _start_next_transfer(net: FlowNetwork, active: ActiveTransfers, transfers: Transfers) -> None:
@@ -137,7 +128,6 @@ def _start_next_transfer(net: FlowNetwork, active: ActiveTransfers, transfers: T
         slot,
         transfers.path_resources[first:end],
         transfers.path_usage_per_byte[first:end],
-        transfers.fair_share_weights[index],
         transfers.max_rates_bytes_per_s[index],
     )
     active.transfer_index[slot], active.remaining_bytes[slot] = index, transfers.sizes_bytes[index]
@@ -225,10 +215,6 @@ class FluidSimulation:
             new[: len(old)] = old
 
     @property
-    def _active_slots(self) -> Int64Array:
-        return self._active.slot_heap[: self._active.solver_counters[COUNTER_ACTIVE_TRANSFERS]]
-
-    @property
     def busy_s_by_resource(self) -> Float64Array:
         """The busy time of each link or CPU so far: its used capacity integrated over time."""
         net = self._net
@@ -237,24 +223,12 @@ class FluidSimulation:
         )
 
     @property
-    def rates_bytes_per_s(self) -> Float64Array:
-        """The current rate of each transfer. It is 0 for a transfer that is not under way."""
-        rates, slots = np.zeros(len(self.ends_s)), self._active_slots
-        rates[self._active.transfer_index[slots]] = self._net.flow_rate[slots]
-        return rates
-
-    @property
     def sent_bytes(self) -> Float64Array:
         """The bytes that each transfer has sent so far."""
-        active, slots, sizes = self._active, self._active_slots, self._transfers.sizes_bytes
+        active, sizes = self._active, self._transfers.sizes_bytes
+        slots = active.slot_heap[: active.solver_counters[COUNTER_ACTIVE_TRANSFERS]]
         sent, indices = np.where(np.isfinite(self.ends_s), sizes, 0.0), active.transfer_index[slots]
         elapsed_s = self.now_s - active.updated_at_s[slots]
         remaining = active.remaining_bytes[slots] - self._net.flow_rate[slots] * elapsed_s
         sent[indices] = sizes[indices] - np.maximum(0.0, remaining)
         return sent
-
-    @property
-    def mean_flows_recomputed_per_event(self) -> float:
-        """The mean number of flow rates that were recomputed when a transfer started or ended."""
-        counters = self._active.solver_counters
-        return float(counters[COUNTER_RECOMPUTED_FLOWS] / max(1, counters[COUNTER_SOLVER_CALLS]))

@@ -1,9 +1,9 @@
-"""An incremental solver for weighted max-min fair rates.
+"""An incremental solver for max-min fair rates.
 
-A flow has a weight, a maximum rate and a path of resources. At each of them it uses `coefficient *
-rate` of the capacity. Its *level* is its rate divided by its weight. Rates are max-min fair if
-every flow is at its maximum or has a bottleneck: a saturated resource at which no other flow has a
-higher level (Bertsekas and Gallager, Data Networks, section 6.5.2).
+A flow has a maximum rate and a path of resources. At each of them it uses `coefficient * rate` of
+the capacity. Rates are max-min fair if every flow is at its maximum or has a bottleneck: a
+saturated resource at which no other flow is faster (Bertsekas and Gallager, Data Networks, section
+6.5.2).
 
 That solution is unique, so after a change it can be repaired locally:
 
@@ -52,27 +52,25 @@ class FlowNetwork(NamedTuple):
     busy_s_by_resource: Float64Array
     busy_time_updated_at_s: Float64Array
     spare_capacity: Float64Array  # Scratch: what is left for growing flows.
-    # Scratch: the sum of coefficient times weight over growing flows.
-    growing_flow_weight_sum: Float64Array
+    # Scratch: the sum of the coefficients of the growing flows.
+    growing_flow_usage: Float64Array
     growing_flow_count: Int64Array  # Scratch: the number of growing flows.
     resource_state: Int64Array
-    max_frozen_rate_per_weight: Float64Array  # Scratch.
-    # Scratch: the level at which the growing flows fill the resource.
-    saturating_rate_per_weight: Float64Array
+    max_frozen_rate: Float64Array  # Scratch.
+    # Scratch: the rate at which the growing flows fill the resource.
+    saturating_rate: Float64Array
     affected_resources: Int64Array  # Scratch: the list of resources that are not clean.
-    resource_heap: Int64Array  # Scratch: ordered by `saturating_rate_per_weight`.
+    resource_heap: Int64Array  # Scratch: ordered by `saturating_rate`.
     # By slot.
     hop_count_by_flow: Int64Array  # 0 for a free slot.
-    flow_weight: Float64Array
     max_flow_rate: Float64Array
-    max_rate_per_weight: Float64Array  # `max_flow_rate` divided by `flow_weight`.
     flow_rate: Float64Array
     new_flow_rate: Float64Array  # Scratch.
     # A resource, `BOTTLENECK_IS_OWN_MAX_RATE` or `NO_INDEX`.
     bottleneck_resource_by_flow: Int64Array
     flow_state: Int64Array
     affected_flows: Int64Array  # Scratch: the list of flows that are being solved.
-    flow_heap: Int64Array  # Scratch: ordered by `max_rate_per_weight`.
+    flow_heap: Int64Array  # Scratch: ordered by `max_flow_rate`.
     # By hop.
     resource_index_by_hop: Int64Array
     resource_usage_per_rate_by_hop: Float64Array
@@ -96,17 +94,15 @@ def create_flow_network(capacities: Float64Array, slots: int, max_path_length: i
         busy_s_by_resource=np.zeros(resources),
         busy_time_updated_at_s=np.zeros(resources),
         spare_capacity=np.zeros(resources),
-        growing_flow_weight_sum=np.zeros(resources),
+        growing_flow_usage=np.zeros(resources),
         growing_flow_count=np.zeros(resources, np.int64),
         resource_state=np.full(resources, RESOURCE_UNAFFECTED, np.int64),
-        max_frozen_rate_per_weight=np.zeros(resources),
-        saturating_rate_per_weight=np.zeros(resources),
+        max_frozen_rate=np.zeros(resources),
+        saturating_rate=np.zeros(resources),
         affected_resources=np.zeros(resources, np.int64),
         resource_heap=np.zeros(resources + 1, np.int64),
         hop_count_by_flow=np.zeros(slots, np.int64),
-        flow_weight=np.zeros(slots),
         max_flow_rate=np.zeros(slots),
-        max_rate_per_weight=np.zeros(slots),
         flow_rate=np.zeros(slots),
         new_flow_rate=np.zeros(slots),
         bottleneck_resource_by_flow=np.full(slots, NO_INDEX, np.int64),
@@ -126,7 +122,6 @@ def add_flow(
     slot: int,
     path: Int64Array,
     coefficients: Float64Array,
-    weight: float,
     max_rate: float,
 ) -> None:
     """Add a flow to the network, in the unused array position `slot`.
@@ -141,11 +136,7 @@ def add_flow(
         0.0,
         NO_INDEX,
     )
-    net.flow_weight[slot], net.max_flow_rate[slot], net.max_rate_per_weight[slot] = (
-        weight,
-        max_rate,
-        max_rate / weight,
-    )
+    net.max_flow_rate[slot] = max_rate
     for i in range(len(path)):
         hop, resource = (slot << net.log2_max_hops_per_flow[0]) + i, path[i]
         net.resource_index_by_hop[hop], net.resource_usage_per_rate_by_hop[hop] = (
@@ -268,125 +259,103 @@ def _violates_fairness_at(net: FlowNetwork, resource: int) -> bool:
 
     There are two kinds of violation. The resource may no longer be saturated although it still
     limits a flow that was not recomputed. Or it may limit one flow while another flow through it
-    has a higher rate per unit of weight.
+    has a higher rate.
     """
     bits = net.log2_max_hops_per_flow[0]
-    max_frozen_level = net.max_frozen_rate_per_weight[resource]
     is_saturated = (
         net.spare_capacity[resource] <= RELATIVE_TOLERANCE * net.resource_capacity[resource]
     )
-    fastest, slowest = -1.0, np.inf
+    fastest_kept, slowest_kept, slowest_recomputed = 0.0, np.inf, np.inf
     hop = net.first_hop_by_resource[resource]
     while hop != NO_INDEX:
         slot = hop >> bits
+        is_limited_here = net.bottleneck_resource_by_flow[slot] == resource
         if net.flow_state[slot] == FLOW_UNAFFECTED:
-            level = net.flow_rate[slot] / net.flow_weight[slot]
-            fastest = max(fastest, level)
-            if net.bottleneck_resource_by_flow[slot] == resource:
+            fastest_kept = max(fastest_kept, net.flow_rate[slot])
+            if is_limited_here:
                 if not is_saturated:
                     return True
-                slowest = min(slowest, level)
+                slowest_kept = min(slowest_kept, net.flow_rate[slot])
+        elif is_limited_here:
+            slowest_recomputed = min(slowest_recomputed, net.new_flow_rate[slot])
         hop = net.next_hop_at_resource[hop]
-    if slowest < max_frozen_level * (1.0 - RELATIVE_TOLERANCE):
-        return True
-    if fastest < 0:
-        return False
-    hop = net.first_hop_by_resource[resource]
-    while hop != NO_INDEX:
-        slot = hop >> bits
-        is_slower = net.new_flow_rate[slot] / net.flow_weight[slot] < fastest * (
-            1.0 - RELATIVE_TOLERANCE
-        )
-        if (
-            net.flow_state[slot] != FLOW_UNAFFECTED
-            and net.bottleneck_resource_by_flow[slot] == resource
-            and is_slower
-        ):
-            return True
-        hop = net.next_hop_at_resource[hop]
-    return False
+    margin = 1.0 - RELATIVE_TOLERANCE
+    return (
+        slowest_kept < net.max_frozen_rate[resource] * margin
+        or slowest_recomputed < fastest_kept * margin
+    )
 
 
 def _run_progressive_filling(net: FlowNetwork, resource_count: int, flow_count: int) -> None:
     """Compute max-min fair rates for the affected flows by progressive filling.
 
-    All rates grow in proportion to their weights. A flow stops growing when it reaches its maximum
-    rate or a resource on its path is saturated.
+    All rates grow together. A flow stops growing when it reaches its maximum rate or a resource on
+    its path is saturated.
     """
     bits = net.log2_max_hops_per_flow[0]
+    resource_heap_size = 0
     for i in range(resource_count):
         resource = net.affected_resources[i]
-        spare, weight_sum, growing = net.resource_capacity[resource], 0.0, 0
+        spare, usage, growing = net.resource_capacity[resource], 0.0, 0
         hop = net.first_hop_by_resource[resource]
         while hop != NO_INDEX:
             slot = hop >> bits
             if net.flow_state[slot] != FLOW_UNAFFECTED:
-                weight_sum += net.resource_usage_per_rate_by_hop[hop] * net.flow_weight[slot]
+                usage += net.resource_usage_per_rate_by_hop[hop]
                 growing += 1
             else:
                 spare -= net.resource_usage_per_rate_by_hop[hop] * net.flow_rate[slot]
             hop = net.next_hop_at_resource[hop]
         net.spare_capacity[resource] = max(0.0, spare)
-        net.growing_flow_weight_sum[resource] = weight_sum
+        net.growing_flow_usage[resource] = usage
         net.growing_flow_count[resource] = growing
-        net.max_frozen_rate_per_weight[resource] = 0.0
-    resource_heap_size = 0
-    for i in range(resource_count):
-        resource = net.affected_resources[i]
-        if net.growing_flow_weight_sum[resource] > 0.0:
-            net.saturating_rate_per_weight[resource] = (
-                net.spare_capacity[resource] / net.growing_flow_weight_sum[resource]
-            )
+        net.max_frozen_rate[resource] = 0.0
+        if usage > 0.0:
+            net.saturating_rate[resource] = net.spare_capacity[resource] / usage
             resource_heap_size = push(
-                net.resource_heap, net.saturating_rate_per_weight, resource_heap_size, resource
+                net.resource_heap, net.saturating_rate, resource_heap_size, resource
             )
     flow_heap_size = 0
     for i in range(flow_count):
         slot = net.affected_flows[i]
         net.flow_state[slot] = FLOW_RATE_GROWING
         if net.max_flow_rate[slot] < np.inf:
-            flow_heap_size = push(net.flow_heap, net.max_rate_per_weight, flow_heap_size, slot)
+            flow_heap_size = push(net.flow_heap, net.max_flow_rate, flow_heap_size, slot)
     growing_flows = flow_count
     while growing_flows > 0:
         while flow_heap_size > 0 and net.flow_state[net.flow_heap[0]] == FLOW_RATE_FROZEN:
-            flow_heap_size = pop(net.flow_heap, net.max_rate_per_weight, flow_heap_size)
-        level = np.inf
-        # Saturation levels only rise as flows freeze, so heap keys are refreshed lazily.
+            flow_heap_size = pop(net.flow_heap, net.max_flow_rate, flow_heap_size)
+        rate = np.inf
+        # Saturating rates only rise as flows freeze, so heap keys are refreshed lazily.
         while resource_heap_size > 0:
             resource = net.resource_heap[0]
             if (
-                net.growing_flow_weight_sum[resource] <= 1e-9 * RELATIVE_TOLERANCE
+                net.growing_flow_usage[resource] <= 1e-9 * RELATIVE_TOLERANCE
                 or net.growing_flow_count[resource] == 0
             ):
-                resource_heap_size = pop(
-                    net.resource_heap, net.saturating_rate_per_weight, resource_heap_size
-                )
+                resource_heap_size = pop(net.resource_heap, net.saturating_rate, resource_heap_size)
                 continue
-            current_level = (
-                max(0.0, net.spare_capacity[resource]) / net.growing_flow_weight_sum[resource]
-            )
-            if current_level > net.saturating_rate_per_weight[resource]:
-                net.saturating_rate_per_weight[resource] = current_level
-                sift_down(net.resource_heap, net.saturating_rate_per_weight, resource_heap_size, 0)
+            current_rate = max(0.0, net.spare_capacity[resource]) / net.growing_flow_usage[resource]
+            if current_rate > net.saturating_rate[resource]:
+                net.saturating_rate[resource] = current_rate
+                sift_down(net.resource_heap, net.saturating_rate, resource_heap_size, 0)
                 if net.resource_heap[0] != resource:
                     continue
-            level = net.saturating_rate_per_weight[resource]
+            rate = net.saturating_rate[resource]
             break
-        if flow_heap_size > 0 and net.max_rate_per_weight[net.flow_heap[0]] <= level:
+        if flow_heap_size > 0 and net.max_flow_rate[net.flow_heap[0]] <= rate:
             slot = net.flow_heap[0]
-            flow_heap_size = pop(net.flow_heap, net.max_rate_per_weight, flow_heap_size)
+            flow_heap_size = pop(net.flow_heap, net.max_flow_rate, flow_heap_size)
             _freeze_flow_rate(net, slot, net.max_flow_rate[slot], BOTTLENECK_IS_OWN_MAX_RATE)
             growing_flows -= 1
         elif resource_heap_size > 0:
             resource = net.resource_heap[0]
-            resource_heap_size = pop(
-                net.resource_heap, net.saturating_rate_per_weight, resource_heap_size
-            )
+            resource_heap_size = pop(net.resource_heap, net.saturating_rate, resource_heap_size)
             hop = net.first_hop_by_resource[resource]
             while hop != NO_INDEX:
                 slot = hop >> bits
                 if net.flow_state[slot] == FLOW_RATE_GROWING:
-                    _freeze_flow_rate(net, slot, level * net.flow_weight[slot], resource)
+                    _freeze_flow_rate(net, slot, rate, resource)
                     growing_flows -= 1
                 hop = net.next_hop_at_resource[hop]
             net.spare_capacity[resource] = 0.0
@@ -406,17 +375,13 @@ def _freeze_flow_rate(net: FlowNetwork, slot: int, rate: float, bottleneck: int)
     net.flow_state[slot] = FLOW_RATE_FROZEN
     net.new_flow_rate[slot] = rate
     net.bottleneck_resource_by_flow[slot] = bottleneck
-    level = rate / net.flow_weight[slot]
     first_hop = slot << net.log2_max_hops_per_flow[0]
     for hop in range(first_hop, first_hop + net.hop_count_by_flow[slot]):
         resource = net.resource_index_by_hop[hop]
         net.spare_capacity[resource] -= net.resource_usage_per_rate_by_hop[hop] * rate
-        net.growing_flow_weight_sum[resource] -= (
-            net.resource_usage_per_rate_by_hop[hop] * net.flow_weight[slot]
-        )
+        net.growing_flow_usage[resource] -= net.resource_usage_per_rate_by_hop[hop]
         net.growing_flow_count[resource] -= 1
-        if level > net.max_frozen_rate_per_weight[resource]:
-            net.max_frozen_rate_per_weight[resource] = level
+        net.max_frozen_rate[resource] = max(net.max_frozen_rate[resource], rate)
 
 
 def finish_rate_update(

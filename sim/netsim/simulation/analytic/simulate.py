@@ -278,7 +278,6 @@ def _build_transfers(
         np.cumsum([0] + [len(usage) for usage in usages]),
         np.array([resource_index[name] for usage in usages for name in usage], np.int64),
         np.array([seconds for usage in usages for seconds in usage.values()], np.float64),
-        np.ones(len(flows)),
         np.array(max_rates)[order],
     )
     return transfers, order
