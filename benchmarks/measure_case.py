@@ -21,6 +21,7 @@ from pathlib import Path
 import numpy as np
 
 from benchmarks.generated_scenarios import generate_two_tier
+from benchmarks.star_benchmark import StarBenchmark
 from benchmarks.star_transfers import LINK_BYTES_PER_S, generate_transfers
 from netsim.analysis.loading import load, loads
 from netsim.network.build import build_model
@@ -28,7 +29,6 @@ from netsim.scenario import Scenario
 from netsim.simulation.analytic.fluid import FluidSimulation
 from netsim.simulation.runner.precompile import precompile_engine
 from netsim.simulation.runner.run import get_simulator
-from netsim.testing.star_benchmark import StarBenchmark
 
 CHAIN_SCENARIO_PATH = Path(__file__).parent / "chain.yaml"
 STAR_HOST_COUNT = 32

@@ -12,9 +12,10 @@ from statistics import fmean, stdev
 import numpy as np
 import pytest
 
-from netsim.network.linux.udp import compute_truesize_bytes, count_datagrams_fitting_in_buffer
+from netsim.network.linux.udp import compute_truesize_bytes
 from netsim.results.records.run_record import REQUEST_OUTCOMES, RunRecord
 from tests.helpers import load_scenario_text, simulate_with_log
+from tests.network.linux.test_udp_buffers import count_datagrams_fitting_in_buffer
 
 pytestmark = pytest.mark.slow
 

@@ -28,6 +28,7 @@ from netsim.network.linux.ipvs.dispatch import SCHEDULER_NAMES
 from netsim.network.linux.ipvs.layout import SCHEDULER_FLAG_FALLBACK, SCHEDULER_FLAG_HASH_PORT
 from netsim.testing.ipvs_service import SchedulerHarness
 from netsim.testing.ipvs_tables import (
+    CHANGE_BY_OPERATION,
     IpvsTraceReplayerWithClock,
     is_time_dependent_trace,
     matches_kernel_result,
@@ -234,20 +235,18 @@ def _apply_ipvsadm_command(
     Adding a backend that already exists has no effect. Neither does changing or removing a backend
     that does not exist.
     """
-    present = op[1] in service.counters()
-    if op[0] == "weight":
-        if present:
-            service.change(op[1], op[2])
-    elif op[0] == "add":
-        if not present:
-            _add_backend(service, trace, op[1], op[2], 0)
-    elif op[0] == "del":
-        if present:
-            service.remove(op[1])
-    else:
+    verb, number = op[:2]
+    if verb not in CHANGE_BY_OPERATION:
         raise TraceError(
-            f'operation {step} is "{op[0]}", but must be open, close, weight, add or del'
+            f'operation {step} is "{verb}", but must be open, close, weight, add or del'
         )
+    is_present = number in service.counters()
+    if verb == "add" and not is_present:
+        _add_backend(service, trace, number, op[2], 0)
+    elif verb == "weight" and is_present:
+        service.change(number, op[2])
+    elif verb == "del" and is_present:
+        service.remove(number)
 
 
 def read_traces(path: Path) -> list[Trace]:

@@ -13,19 +13,29 @@ In addition to the keys in `netsim.testing.ipvs`, such a trace can have:
 from __future__ import annotations
 
 import ipaddress
-from collections.abc import Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from typing import Any
 
 from netsim.core.time_units import PS_PER_S
 from netsim.network.linux.conntrack import layout as y
+from netsim.network.linux.conntrack import steps, timers
+from netsim.network.linux.conntrack.destinations import apply_due_destination_changes
 from netsim.network.linux.conntrack.names import get_backend_at_dns_position
-from netsim.network.linux.conntrack.table import PersistenceSettings
+from netsim.network.linux.conntrack.table import FlowTable, PersistenceSettings
+from netsim.network.linux.conntrack.templates import expire_persistence_templates
 from netsim.network.linux.ipvs.layout import dest_at
 from netsim.network.linux.sysctl import IPVS_DROP_ENTRY_ALWAYS
-from netsim.testing.flow_stepper import ConntrackTestHarness
+from netsim.testing.ipvs_service import compile_once
 
 DEFAULT_OPERATION_DURATION_PS = PS_PER_S // 100
 TIME_DEPENDENT_OPERATIONS = ("hang_up", "wait", "templates", "entries")
+
+CLOSER_BY_OPERATION = {"close": y.CLOSED_BY_CLIENT, "hang_up": y.CLOSED_BY_SERVER}
+CHANGE_BY_OPERATION = {
+    "add": y.CHANGE_ADD_DESTINATION,
+    "weight": y.CHANGE_SET_WEIGHT,
+    "del": y.CHANGE_REMOVE_DESTINATION,
+}
 UNLIMITED_CONNTRACK_ENTRIES = 1 << 30
 #: The kernel's defaults. Docker changes some of them.
 DEFAULT_SYSCTLS = {
@@ -54,6 +64,21 @@ def parse_trace_address(pattern: str, **number: int) -> int:
     Return the address as an integer.
     """
     return int(ipaddress.IPv4Address(pattern.format(**number)))
+
+
+class ConntrackTestHarness(FlowTable):
+    """Conntrack and IPVS state on which Python code can run one compiled step at a time."""
+
+    def call(self, step: Callable[..., Any], *args: int) -> Any:
+        """Run a function of the `conntrack` package, given its arguments after `tables`."""
+        self.reserve_records(8)
+        return compile_once(step)(self.tables, *args)
+
+    def advance_balancer(self, balancer_id: int, now_ps: int) -> None:
+        """Apply the timeouts, and a balancer's backend changes, that are due by `now_ps`."""
+        self.call(steps.expire_entries, now_ps)
+        self.call(apply_due_destination_changes, balancer_id, now_ps)
+        self.call(expire_persistence_templates, balancer_id, now_ps)
 
 
 class IpvsTraceReplayerWithClock:
@@ -121,51 +146,38 @@ class IpvsTraceReplayerWithClock:
             yield self._apply_operation(op)
 
     def _apply_operation(self, op: list[Any]) -> Any:
-        verb, table = op[0], self.table
-        if verb == "open":
-            return self._open_connection(*op[1:])
-        if verb in ("close", "hang_up"):
-            if op[1] in self.open_connections:
-                table.end_connection(
-                    self.open_connections.pop(op[1]), self.now_ps, by_server=verb == "hang_up"
+        match op:
+            case ["open", connection, source, port]:
+                return self._open_connection(connection, source, port)
+            case ["templates", *_]:
+                return self.templates()
+            case ["entries", *_]:
+                return sum(active + inactive for _, active, inactive in self.counters().values())
+            case ["close" | "hang_up" as verb, connection, *_] if (
+                connection in self.open_connections
+            ):
+                flow_id = self.open_connections.pop(connection)
+                self.table.call(
+                    steps.end_connection, flow_id, self.now_ps, CLOSER_BY_OPERATION[verb]
                 )
-        elif verb == "templates":
-            return self.templates()
-        elif verb == "entries":
-            return self.entries()
-        elif verb != "wait":
-            command = {
-                "add": y.CHANGE_ADD_DESTINATION,
-                "weight": y.CHANGE_SET_WEIGHT,
-                "del": y.CHANGE_REMOVE_DESTINATION,
-            }[verb]
-            table.schedule_backend_change(
-                self.balancer,
-                self.indexes[op[1]],
-                command,
-                op[2] if len(op) > 2 else 0,
-                self.now_ps,
-            )
+            case [verb, number, *weight] if verb not in ("close", "hang_up", "wait"):
+                change = self.indexes[number], CHANGE_BY_OPERATION[verb], weight[0] if weight else 0
+                self.table.schedule_backend_change(self.balancer, *change, self.now_ps)
         return None
 
     def _open_connection(self, conn: Any, source: int, port: int) -> int | None:
-        table = self.table
-        row = table.begin_connection(
-            source,
-            1,
-            parse_trace_address(self.trace["src_ip"], src=source),
-            self.balancer,
-            (port, 1),
-            self.now_ps,
-        )
-        index = table.choose_destination(row, self.now_ps) if row >= 0 else y.RESULT_NO_DESTINATION
-        if index < 0:
-            if row >= 0:
-                table.end_connection(row, self.now_ps)
+        call, now_ps = self.table.call, self.now_ps
+        address = parse_trace_address(self.trace["src_ip"], src=source)
+        flow_id = call(steps.begin_connection, source, 1, address, self.balancer, port, 1, now_ps)
+        if flow_id < 0:
             return None
-        table.track_connection(row, self.namespaces, 0, self.now_ps)
-        table.establish_connection(row, self.now_ps)
-        self.open_connections[conn] = row
+        index = call(steps.choose_destination, flow_id, now_ps)
+        if index < 0:
+            call(steps.end_connection, flow_id, now_ps, y.CLOSED_BY_CLIENT)
+            return None
+        call(steps.create_conntrack_entries_for_syn, flow_id, self.namespaces, 0, now_ps)
+        call(timers.establish_connection, flow_id, now_ps)
+        self.open_connections[conn] = flow_id
         return int(self.numbers[index])
 
     def templates(self) -> list[list[int]]:
@@ -173,7 +185,7 @@ class IpvsTraceReplayerWithClock:
 
         The client network and the backend are given as the last octet of their address.
         """
-        self.table.expire_entries(self.now_ps, self.balancer)
+        self.table.advance_balancer(self.balancer, self.now_ps)
         memory, rows = self.table.memory, []
         template_id = y.balancer_at(memory, self.balancer).templates.head
         while template_id >= 0:
@@ -185,14 +197,9 @@ class IpvsTraceReplayerWithClock:
             template_id = template.next
         return sorted(rows)
 
-    def entries(self) -> int:
-        """Return the number of connections that IPVS currently tracks."""
-        self.table.expire_entries(self.now_ps)
-        return sum(active + inactive for _, active, inactive in self.counters().values())
-
     def counters(self) -> dict[int, tuple[int, int, int]]:
         """Return the weight and the active and inactive connections of each backend."""
-        self.table.expire_entries(self.now_ps, self.balancer)
+        self.table.advance_balancer(self.balancer, self.now_ps)
         memory = self.table.memory
         balancer = y.balancer_at(memory, self.balancer)
         dests = {

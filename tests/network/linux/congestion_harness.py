@@ -7,13 +7,16 @@ from typing import Any
 import numpy as np
 
 from netsim.core.jit.compiled import entry_point
+from netsim.core.jit.records import make_root_struct_accessor
 from netsim.network.linux.congestion import steps
-from netsim.network.linux.congestion.dispatch import ALGORITHM_NAMES
 from netsim.network.linux.congestion.window import CongestionState as Row
-from netsim.network.linux.congestion.window import congestion_state_at
+from netsim.scenario.schema.connection import TCP_CONGESTION_ALGORITHMS
 
+congestion_state_at = make_root_struct_accessor(Row)
 
 # Python can call compiled code only through entry points, so each step needs a wrapper.
+
+
 @entry_point
 def _init_connection(cells: Any, algorithm: int, packets: int) -> None:
     steps.init_congestion_state(congestion_state_at(cells), algorithm, packets, 0)
@@ -96,7 +99,7 @@ class CongestionHarness:
     def __init__(self, algorithm: str, initial_cwnd: int) -> None:
         self._cells = np.zeros(Row.WIDTH, np.int64)
         self.state: Any = congestion_state_at(self._cells)
-        _init_connection(self._cells, ALGORITHM_NAMES.index(algorithm), initial_cwnd)
+        _init_connection(self._cells, TCP_CONGESTION_ALGORITHMS.index(algorithm), initial_cwnd)
 
     @property
     def cwnd(self) -> int:

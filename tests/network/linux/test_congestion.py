@@ -6,7 +6,7 @@ import math
 
 import pytest
 
-from netsim.network.linux.congestion import dispatch
+from netsim.network.linux.congestion import window
 from netsim.network.linux.congestion.window import INFINITE_SSTHRESH
 from netsim.scenario.schema.connection import TCP_CONGESTION_ALGORITHMS
 from tests.network.linux.congestion_harness import CongestionHarness
@@ -16,11 +16,10 @@ SECOND_PS = 10**12
 
 
 def test_scenario_schema_lists_exactly_the_implemented_algorithms() -> None:
-    assert sorted(TCP_CONGESTION_ALGORITHMS) == sorted(dispatch.ALGORITHM_NAMES)
-    assert TCP_CONGESTION_ALGORITHMS[0] == dispatch.ALGORITHM_NAMES[0] == "cubic"
-    assert [module.__name__.rpartition(".")[2] for module in dispatch.ALGORITHM_MODULES] == list(
-        dispatch.ALGORITHM_NAMES
-    )
+    numbers = {name: value for name, value in vars(window).items() if name.startswith("ALGORITHM_")}
+    assert numbers == {
+        f"ALGORITHM_{name.upper()}": number for number, name in enumerate(TCP_CONGESTION_ALGORITHMS)
+    }
 
 
 def run_round_trips(

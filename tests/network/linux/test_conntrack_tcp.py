@@ -9,7 +9,7 @@ import pytest
 from netsim.network.linux.conntrack import layout
 from netsim.network.linux.conntrack.names import get_backend_at_dns_position
 from netsim.network.linux.conntrack.table import PersistenceSettings
-from netsim.testing.flow_stepper import ConntrackTestHarness
+from tests.network.linux.conntrack_stepper import ConntrackStepper
 
 SECOND_PS = 10**12
 EPHEMERAL_PORTS = (32768, 28232)  # First port and number of ports.
@@ -29,7 +29,7 @@ class TcpBalancerNode:
         persistence: PersistenceSettings | None = None,
         drops_entries_at_random: bool = False,
     ) -> None:
-        self.stepper = ConntrackTestHarness(100)
+        self.stepper = ConntrackStepper(100)
         self.node = self.stepper.add_node()
         self.namespaces = self.stepper.get_or_store_namespace_id_list(
             [
@@ -99,7 +99,7 @@ def test_connection_expires_after_900_s_idle_unless_it_is_used() -> None:
     assert node.stepper.send_request_through_ipvs(used, 899 * SECOND_PS)
     assert node.stepper.send_request_through_ipvs(used, 1700 * SECOND_PS)
     assert not node.stepper.send_request_through_ipvs(idle, 1701 * SECOND_PS)
-    assert node.stepper.tables.idle_timeout_count == 1
+    assert sum(node.read_counters("activeconns")) == 1
     assert node.stepper.tables.packets_without_ipvs_entry_count == 1
 
 
@@ -133,13 +133,12 @@ def test_nat_port_search_fails_shortly_before_64512_connections_per_backend() ->
     opened, failed = 0, 0
     for i in range(67_000):
         flow_id = node.begin_connection(i % 3, 0)
-        if node.send_syn(flow_id, 0) >= 0:
-            opened += 1
-        else:
-            failed += 1
+        result = node.send_syn(flow_id, 0)
+        opened += result >= 0
+        failed += result == layout.RESULT_NO_NAT_PORT
     assert opened <= 64_512
     assert opened > 63_500
-    assert failed == node.stepper.tables.nat_port_exhaustion_count == 67_000 - opened
+    assert failed == 67_000 - opened
 
 
 def test_table_at_limit_drops_syn_when_all_entries_are_established() -> None:
@@ -148,7 +147,7 @@ def test_table_at_limit_drops_syn_when_all_entries_are_established() -> None:
         node.open_connection(client, 0)
     flow_id = node.begin_connection(9, 0)
     assert node.send_syn(flow_id, 0) == layout.RESULT_TABLE_FULL
-    assert node.stepper.tables.drop == 1
+    assert node.count_entries() == 3 * 8
 
 
 def test_table_at_limit_evicts_unanswered_entry_for_new_syn() -> None:
@@ -156,7 +155,8 @@ def test_table_at_limit_evicts_unanswered_entry_for_new_syn() -> None:
     for client in range(8):
         assert node.send_syn(node.begin_connection(client, 0), 0) >= 0
     assert node.send_syn(node.begin_connection(9, 0), 0) >= 0
-    assert node.stepper.tables.early_drop_eviction_count == 1
+    assert node.count_entries() == 3 * 8
+    assert sum(node.read_counters("activeconns")) == 8
 
 
 def test_reused_port_keeps_its_backend_only_with_conn_reuse_mode_0() -> None:
@@ -298,7 +298,6 @@ def test_scan_after_drop_evicts_closing_entries_from_nearly_full_table() -> None
     # Each of the three tables evicts closed entries until it is below 95% of its limit. IPVS still
     # counts those connections.
     assert node.count_entries() == 3 * 94
-    assert node.stepper.tables.early_drop_eviction_count == 18
     assert sum(node.read_counters("inactconns")) == 60
     assert node.send_syn(node.begin_connection(201, 120 * SECOND_PS), 120 * SECOND_PS) >= 0
     node.stepper.expire_entries(121 * SECOND_PS)
@@ -314,7 +313,7 @@ def test_kernels_since_6_5_reuse_nat_ports_of_closed_connections() -> None:
         assert node.send_syn(flow_id, now_ps) >= 0
         node.stepper.establish_connection(flow_id, now_ps)
         node.stepper.end_connection(flow_id, now_ps)
-    assert node.stepper.tables.nat_eviction_count >= 65_000 - 64_512
+    assert node.count_entries() <= 3 * 64_512
 
 
 def test_persistent_client_keeps_its_backend_until_timeout() -> None:
@@ -352,7 +351,7 @@ def test_template_with_live_connection_is_extended_by_60_s() -> None:
     # template expires at 129 s. The connection of client 2 expires at 900 s, and its template is
     # next checked at 910 s.
     for now_s, expected in ((128, [1, 1]), (129, [0, 1]), (909, [0, 1]), (910, [0, 0])):
-        node.stepper.expire_entries(now_s * SECOND_PS, node.balancer)
+        node.stepper.advance_balancer(node.balancer, now_s * SECOND_PS)
         assert node.read_counters("persistconns") == expected, now_s
 
 
@@ -390,7 +389,7 @@ def test_drop_entry_removes_one_32nd_of_unanswered_syns_per_second() -> None:
             node.open_connection(client, 0)
         node.stepper.expire_entries(10 * SECOND_PS)
         remaining = sum(node.read_counters("activeconns")) - 1_000
-        assert node.stepper.tables.randomly_dropped_ipvs_entry_count == 5_000 - remaining
+        assert node.count_entries() == 3 * (1_000 + remaining)
         assert (
             abs(remaining - 5_000 * math.exp(-10 / 32)) < 128
             if drops_entries_at_random
@@ -423,7 +422,7 @@ def test_reboot_clears_connections_of_the_node() -> None:
         assert node.stepper.send_request_through_ipvs(flow_id, 4 * SECOND_PS)
         node.stepper.end_connection(flow_id, 5 * SECOND_PS)
     node.stepper.end_connection(opened, 5 * SECOND_PS)
-    node.stepper.expire_entries(1000 * SECOND_PS, node.balancer)
+    node.stepper.advance_balancer(node.balancer, 1000 * SECOND_PS)
     assert node.count_entries() == 0
     assert node.stepper.tables.free_record_count == node.stepper.record_count
 

@@ -12,7 +12,7 @@ import pytest
 from netsim.network.linux.conntrack import layout
 from netsim.network.linux.ipvs.layout import dest_at
 from netsim.network.linux.sysctl import keeps_orphaned_ipvs_entries
-from netsim.testing.flow_stepper import ConntrackTestHarness
+from tests.network.linux.conntrack_stepper import ConntrackStepper
 
 SECOND_PS = 10**12
 EPHEMERAL_PORTS = (32_768, 28_232)  # First port and number of ports.
@@ -24,7 +24,7 @@ class UdpBalancerNode:
     def __init__(
         self, *, expire_nodest: bool = True, kernel_version: float = 6.1, max_entries: int = 1 << 18
     ) -> None:
-        self.stepper = ConntrackTestHarness(4)
+        self.stepper = ConntrackStepper(4)
         self.node = self.stepper.add_node()
         namespace = self.stepper.add_namespace(self.node, max_entries, has_ipvs=True)
         self.namespaces = self.stepper.get_or_store_namespace_id_list([namespace])

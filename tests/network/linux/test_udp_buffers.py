@@ -7,11 +7,18 @@ import pytest
 from netsim.network.linux.udp import (
     can_receive_buffer_accept_datagram,
     compute_truesize_bytes,
-    count_datagrams_fitting_in_buffer,
     requires_whole_datagram_to_fit,
 )
 
 DEFAULT_BUFFER_BYTES = 212_992  # SK_RMEM_MAX in include/net/sock.h.
+
+
+def count_datagrams_fitting_in_buffer(buffer_bytes: int, truesize: int, must_fit: int) -> int:
+    """Return how many datagrams an empty receive buffer accepts if none is read."""
+    accepted = 0
+    while can_receive_buffer_accept_datagram(accepted * truesize, truesize, buffer_bytes, must_fit):
+        accepted += 1
+    return accepted
 
 
 @pytest.mark.parametrize(
@@ -40,9 +47,6 @@ def test_datagram_from_nic_is_charged_for_whole_receive_buffer() -> None:
 def test_buffer_capacity_equals_datagrams_accepted_one_by_one(
     buffer_bytes: int, must_fit: int
 ) -> None:
-    size_bytes, accepted = compute_truesize_bytes(1, via_nic=False), 0
-    while can_receive_buffer_accept_datagram(
-        accepted * size_bytes, size_bytes, buffer_bytes, must_fit
-    ):
-        accepted += 1
-    assert accepted == count_datagrams_fitting_in_buffer(buffer_bytes, size_bytes, must_fit)
+    size_bytes = compute_truesize_bytes(1, via_nic=False)
+    accepted = count_datagrams_fitting_in_buffer(buffer_bytes, size_bytes, must_fit)
+    assert accepted == max(1, buffer_bytes // size_bytes + 1 - must_fit)

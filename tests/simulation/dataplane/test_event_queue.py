@@ -9,6 +9,7 @@ import numpy as np
 import numpy.typing as npt
 import pytest
 
+from benchmarks.star_benchmark import StarBenchmark
 from netsim.core.jit.compiled import entry_point
 from netsim.simulation.dataplane.events.queue import (
     enqueue_event,
@@ -18,7 +19,6 @@ from netsim.simulation.dataplane.events.queue import (
 )
 from netsim.simulation.dataplane.memory import DataPlaneMemory
 from netsim.simulation.dataplane.tables import view_memory_as_run_state
-from netsim.testing.star_benchmark import StarBenchmark
 
 PUSH, POP, TUNE = range(3)
 STEP_COUNT = 6000

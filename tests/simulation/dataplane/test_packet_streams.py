@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from netsim.testing.star_benchmark import StarBenchmark
+from benchmarks.star_benchmark import StarBenchmark
 
 TRANSMIT_PS = (1448 + 42) * 8 * 100  # One packet with headers at 10 Gbit/s.
 

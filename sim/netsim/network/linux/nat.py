@@ -36,7 +36,6 @@ def try_evict_closing_flow(tables: ConntrackState, flow_id: int, port: int) -> b
     random_bits, state = draw_random(tables, port), tracked_flow_at(tables, flow_id).state
     if (state != STATE_TIME_WAIT and state != STATE_CLOSE) or random_bits & COIN_FLIP_BIT_MASK:
         return False
-    tables.nat_eviction_count += 1
     remove_all_flow_entries(tables, flow_id)
     return True
 

@@ -46,11 +46,3 @@ def can_receive_buffer_accept_datagram(
     yet overfull.
     """
     return buffered_bytes == 0 or buffered_bytes + must_fit * truesize <= buffer_bytes
-
-
-def count_datagrams_fitting_in_buffer(buffer_bytes: int, truesize: int, must_fit: int) -> int:
-    """Return how many datagrams of `truesize` bytes of memory a UDP receive buffer can hold.
-
-    `must_fit` is 0 for kernels that let the last datagram exceed the buffer size, and otherwise 1.
-    """
-    return max(1, buffer_bytes // truesize + 1 - must_fit)

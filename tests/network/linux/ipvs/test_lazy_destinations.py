@@ -6,7 +6,7 @@ from hypothesis import example, given, settings
 from hypothesis import strategies as st
 
 from netsim.network.linux.conntrack import layout
-from netsim.testing.flow_stepper import ConntrackTestHarness
+from tests.network.linux.conntrack_stepper import ConntrackStepper
 
 STEP_SEQUENCES = st.lists(
     st.one_of(
@@ -33,7 +33,7 @@ def list_chosen_backends(
     backend_count: int, steps: list[tuple[str | int, int, int]], *, is_lazy: bool
 ) -> list[int]:
     """Apply the steps to a round-robin service and return the backend of each new connection."""
-    stepper, backends = ConntrackTestHarness(1), []
+    stepper, backends = ConntrackStepper(1), []
     weights = [1] * backend_count + [-1] * LATER_BACKEND_COUNT
     dests = backend_count if is_lazy else list(enumerate(weights))
     # A last round reaches the drained backends, which have reserved a record until then.
@@ -54,7 +54,7 @@ def list_chosen_backends(
             assert isinstance(action, int)
             stepper.schedule_backend_change(balancer, number % len(weights), action, weight, now)
     if is_lazy:  # Check that the records of applied changes return to the free list.
-        stepper.expire_entries(len(steps) + 1, balancer)
+        stepper.advance_balancer(balancer, len(steps) + 1)
         free_records, row = 0, stepper.tables.first_free_record_id
         cells, next_offset = memoryview(stepper.memory), layout.RecordWithDueTime.PLACES["next"]
         while row >= 0:

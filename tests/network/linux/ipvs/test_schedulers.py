@@ -123,15 +123,14 @@ def test_lblcr_set_shrinks_after_one_day_without_change() -> None:
     )  # Falls back to wlc, and 1 has no connections.
 
 
-def test_overloaded_destination_returns_below_lower_threshold() -> None:
+def test_overloaded_destination_returns_below_three_quarters_of_threshold() -> None:
     service = SchedulerHarness("rr", 2)
-    service.add(1, 1, 1, upper_threshold=4, lower_threshold=2)
+    service.add(1, 1, 1, upper_threshold=4)
     for _ in range(4):
         service.bind(1)
     assert service.choose(0, 0, 0) is None
     service.unbind(1, is_active=True)
-    service.unbind(1, is_active=True)
-    assert service.choose(0, 0, 0) is None  # Two connections are not below the threshold of 2.
+    assert service.choose(0, 0, 0) is None
     service.unbind(1, is_active=True)
     assert service.choose(0, 0, 0) == 1
 

@@ -1,6 +1,6 @@
 """TCP congestion control: CUBIC, Reno and BBR, and the window rules that they share.
 
 Start with `window`, which defines the state, and `steps`, which handles ACKs, losses and timeouts.
-`steps` calls `reno` or `cubic` through `dispatch` to grow the window (see `growth`). `bbr` sets the
-window itself from the measurements in `bbr_model`.
+`steps` calls `reno` or `cubic` to grow the window (see `growth`). `bbr` sets the window itself from
+the measurements in `bbr_model`.
 """

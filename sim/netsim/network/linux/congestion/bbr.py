@@ -7,12 +7,12 @@ Policer detection is not modeled. Gains are in 256ths, and rates in packets per 
 
 from __future__ import annotations
 
+from netsim.core.jit.records import init_row
 from netsim.network.linux.congestion.bbr_model import (
     GAIN_FIXED_POINT_SCALE,
     RATE_FIXED_POINT_BITS,
     compute_ack_aggregation_extra_cwnd,
     compute_tso_packets_per_skb,
-    reset_bbr_measurements,
     update_bandwidth,
 )
 from netsim.network.linux.congestion.window import CA_STATE_OPEN, NEVER_PS, CongestionState
@@ -34,21 +34,11 @@ ASSUMED_INITIAL_RTT_PS = 10**9  # 1 ms, assumed before the first sample.
 
 def reset_state(flow: CongestionState) -> None:
     """Reset BBR's estimates and put it in STARTUP mode, for a new connection (bbr_init)."""
-    reset_bbr_measurements(flow)
+    init_row(flow.bbr)
     flow.bbr.mode = MODE_STARTUP
     flow.bbr.min_rtt_ps = NEVER_PS
     flow.bbr.min_rtt_measured_at_ps = -NEVER_PS
     flow.bbr.probe_rtt_end_ps = NEVER_PS
-    flow.bbr.is_probe_rtt_round_done = 0
-    flow.bbr.gain_cycle_phase = 0
-    flow.bbr.gain_phase_start_ps = 0
-    flow.bbr.startup_baseline_rate = 0
-    flow.bbr.rounds_without_rate_growth = 0
-    flow.bbr.is_pipe_full = 0
-    flow.bbr.cwnd_to_restore = 0
-    flow.bbr.is_in_packet_conservation_phase = 0
-    flow.bbr.is_idle_restart = 0
-    flow.bbr.random_draw_count = 0
 
 
 def get_pacing_gain(flow: CongestionState) -> int:
@@ -174,12 +164,11 @@ def update_cycle_phase(flow: CongestionState, now_ps: int, in_flight: int) -> No
     is_over = now_ps - flow.bbr.gain_phase_start_ps > flow.bbr.min_rtt_ps
     phase = flow.bbr.gain_cycle_phase
     if phase == 0:
-        gain = GAIN_FIXED_POINT_SCALE * 5 // 4
         lossy = flow.loss_recovery_state != CA_STATE_OPEN
         is_over = is_over and (
             lossy
             or predict_in_flight_at_next_send(flow, now_ps, in_flight)
-            >= add_cwnd_headroom(flow, compute_bdp(flow, gain))
+            >= add_cwnd_headroom(flow, compute_bdp(flow, get_pacing_gain(flow)))
         )
     elif phase == 1:
         is_over = is_over or predict_in_flight_at_next_send(

@@ -6,7 +6,6 @@ Estimation).
 
 from __future__ import annotations
 
-from netsim.core.jit.records import init_row
 from netsim.network.linux.congestion.window import CongestionState, RateSample
 
 GAIN_FIXED_POINT_SCALE = 256
@@ -41,11 +40,6 @@ def unpack_delivery_snapshot(snapshot: int) -> tuple[int, int]:
         The number of packets delivered, and 1 if the application had run out of data, else 0.
     """
     return snapshot // 2, snapshot % 2
-
-
-def reset_bbr_measurements(flow: CongestionState) -> None:
-    """Reset all of a connection's BBR state, including its bandwidth and RTT estimates, to zero."""
-    init_row(flow.bbr)
 
 
 def compute_tso_packets_per_skb(flow: CongestionState) -> int:

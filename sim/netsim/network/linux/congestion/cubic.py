@@ -7,13 +7,11 @@ the function counts time in 1/1024 s, and its slope is updated once per jiffy.
 
 from __future__ import annotations
 
-from netsim.network.linux.congestion.growth import grow_additively, grow_in_slow_start
+from netsim.core.jit.records import init_row
+from netsim.network.linux.congestion.growth import grow_additively
 from netsim.network.linux.congestion.window import NEVER_PS, CongestionState
 
-LOSS_DECREASE_NUMERATOR, LOSS_DECREASE_DENOMINATOR = (
-    717,
-    1024,
-)  # tcp_cubic.c: beta, BICTCP_BETA_SCALE
+LOSS_DECREASE_NUMERATOR, LOSS_DECREASE_DENOMINATOR = 717, 1024  # beta, BICTCP_BETA_SCALE
 CUBIC_GROWTH_COEFFICIENT = 41  # bic_scale: C is 10 * 41 / 1024
 CUBIC_FIXED_POINT_BITS = 40  # 10 + 3 * BICTCP_HZ
 RENO_FRIENDLY_SCALE = (
@@ -42,20 +40,12 @@ def reset_state(flow: CongestionState) -> None:
 
     The kernel's functions are bictcp_reset and bictcp_hystart_reset.
     """
-    flow.cubic.cwnd_before_last_loss = 0
-    flow.cubic.cwnd_at_last_update = 0
+    init_row(flow.cubic)
     flow.cubic.last_update_jiffy = -NEVER_PS
     flow.cubic.growth_epoch_start_ps = -NEVER_PS
-    flow.cubic.time_to_plateau = 0
-    flow.cubic.plateau_cwnd = 0
-    flow.cubic.acks_toward_reno_cwnd_increment = 0
-    flow.cubic.reno_cwnd = 0
-    flow.cubic.acks_per_cwnd_increment = 0
-    flow.cubic.min_rtt_ps = 0
     flow.cubic.hystart_round_start_ps = NEVER_PS
     flow.cubic.hystart_last_ack_ps = -NEVER_PS
     flow.cubic.round_min_rtt_ps = NEVER_PS
-    flow.cubic.round_rtt_sample_count = 0
 
 
 def compute_cube_root(number: int) -> int:
@@ -119,11 +109,7 @@ def update_hystart(flow: CongestionState, now_ps: int, sent_ps: int, rtt_ps: int
 
 
 def on_ack(flow: CongestionState, now_ps: int, packets: int) -> None:
-    """Grow the congestion window after an ACK of `packets` packets (cubictcp_cong_avoid)."""
-    if flow.cwnd < flow.ssthresh:
-        packets = grow_in_slow_start(flow, packets)
-        if packets == 0:
-            return
+    """Grow the window for `packets` packets ACKed after slow start (cubictcp_cong_avoid)."""
     update_growth_rate(flow, now_ps, packets)
     grow_additively(flow, flow.cubic.acks_per_cwnd_increment, packets)
 

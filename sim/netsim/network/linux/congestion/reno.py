@@ -2,20 +2,12 @@
 
 from __future__ import annotations
 
-from netsim.network.linux.congestion.growth import grow_additively, grow_in_slow_start
+from netsim.network.linux.congestion.growth import grow_additively
 from netsim.network.linux.congestion.window import CongestionState
 
 
 def on_ack(flow: CongestionState, packets: int) -> None:
-    """Grow the congestion window after an ACK of `packets` packets.
-
-    In slow start, the window grows by one packet per acknowledged packet. After that, it grows by
-    one packet per round trip.
-    """
-    if flow.cwnd < flow.ssthresh:
-        packets = grow_in_slow_start(flow, packets)
-        if packets == 0:
-            return
+    """Grow the window by one packet per round trip, for `packets` ACKed after slow start."""
     grow_additively(flow, flow.cwnd, packets)
 
 

@@ -7,7 +7,7 @@ of the earlier packets then says nothing about them, but the ACK of any later sk
 
 from __future__ import annotations
 
-from netsim.network.linux.congestion import bbr, dispatch
+from netsim.network.linux.congestion import bbr, cubic, reno
 from netsim.network.linux.congestion.bbr_model import (
     NO_RATE_SAMPLE,
     PACKETS_PER_FULL_SKB,
@@ -16,8 +16,10 @@ from netsim.network.linux.congestion.bbr_model import (
     compute_tso_packets_per_skb,
     pack_delivery_snapshot,
 )
-from netsim.network.linux.congestion.dispatch import ALGORITHM_BBR
+from netsim.network.linux.congestion.growth import grow_in_slow_start
 from netsim.network.linux.congestion.window import (
+    ALGORITHM_BBR,
+    ALGORITHM_CUBIC,
     CA_STATE_LOSS,
     CA_STATE_OPEN,
     CA_STATE_RECOVERY,
@@ -67,7 +69,10 @@ def init_congestion_state(
     flow.loss_recovery_state = CA_STATE_OPEN
     flow.unrecovered_lost_packet_count = 0
     flow.lost_packets_for_next_recovery = 0
-    dispatch.reset_state(flow)
+    if algorithm == ALGORITHM_CUBIC:
+        cubic.reset_state(flow)
+    elif algorithm == ALGORITHM_BBR:
+        bbr.reset_state(flow)
 
 
 def set_handshake_rtt(flow: CongestionState, rtt_ps: int) -> None:
@@ -187,7 +192,8 @@ def on_ack(
         flow.srtt_ps = max(srtt + ((rtt_ps - srtt) >> 3), 1) if srtt > 0 else max(rtt_ps, 1)
         if flow.min_rtt_ps == 0 or rtt_ps < flow.min_rtt_ps:
             flow.min_rtt_ps = max(rtt_ps, 1)
-        dispatch.on_rtt_sample(flow, now_ps, sent_ps, rtt_ps)
+        if flow.algorithm == ALGORITHM_CUBIC:
+            cubic.on_rtt_sample(flow, now_ps, sent_ps, rtt_ps)
     if flow.loss_recovery_state != CA_STATE_OPEN:
         _update_loss_recovery_state(flow, packets if is_retransmission else 0, in_flight - packets)
     if flow.algorithm == ALGORITHM_BBR:
@@ -198,7 +204,19 @@ def on_ack(
     # Only a window that was fully used grows (tcp_is_cwnd_limited in include/net/tcp.h).
     slow_start = flow.cwnd < flow.ssthresh
     if 2 * in_flight > flow.cwnd if slow_start else flow.cwnd_limited_at_ps >= sent_ps:
-        dispatch.on_ack(flow, now_ps, packets)
+        _grow_window(flow, now_ps, packets)
+
+
+def _grow_window(flow: CongestionState, now_ps: int, packets: int) -> None:
+    """Grow the window of CUBIC or Reno after an ACK of `packets` packets."""
+    if flow.cwnd < flow.ssthresh:
+        packets = grow_in_slow_start(flow, packets)
+        if packets == 0:
+            return
+    if flow.algorithm == ALGORITHM_CUBIC:
+        cubic.on_ack(flow, now_ps, packets)
+    else:
+        reno.on_ack(flow, packets)
 
 
 def _update_loss_recovery_state(flow: CongestionState, packets: int, in_flight: int) -> None:
@@ -264,7 +282,7 @@ def _start_recovery(flow: CongestionState, in_flight: int) -> None:
 
 def _reduce_ssthresh(flow: CongestionState) -> None:
     """Lower the slow start threshold after a loss."""
-    flow.ssthresh = dispatch.on_loss(flow)
+    flow.ssthresh = cubic.on_loss(flow) if flow.algorithm == ALGORITHM_CUBIC else reno.on_loss(flow)
     flow.acks_toward_cwnd_increment = 0
 
 
@@ -323,7 +341,8 @@ def on_timeout(flow: CongestionState) -> None:
     flow.loss_recovery_state = CA_STATE_LOSS
     flow.unrecovered_lost_packet_count += flow.lost_packets_for_next_recovery
     flow.lost_packets_for_next_recovery = 0
-    dispatch.on_timeout(flow)
+    if flow.algorithm == ALGORITHM_CUBIC:
+        cubic.reset_state(flow)
 
 
 def on_idle_restart(
@@ -343,7 +362,8 @@ def on_idle_restart(
     if flow.algorithm == ALGORITHM_BBR:
         bbr.on_idle_restart(flow, now_ps)
         return
-    dispatch.on_idle_restart(flow, now_ps)
+    if flow.algorithm == ALGORITHM_CUBIC:
+        cubic.on_idle_restart(flow, now_ps)
     window = flow.cwnd
     if idle_ps > rto_ps:
         flow.ssthresh = max(flow.ssthresh, window // 2 + window // 4)

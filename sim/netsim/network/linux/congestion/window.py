@@ -6,7 +6,7 @@ Windows and thresholds count packets of the path's MSS, like `snd_cwnd` and `snd
 from __future__ import annotations
 
 from netsim.core.jit.records import LinkedQueueHeadAndTail as LinkedQueueHeadAndTail
-from netsim.core.jit.records import Row, make_root_struct_accessor
+from netsim.core.jit.records import Row
 
 
 class CubicState(Row, line=False):
@@ -76,7 +76,7 @@ class BbrState(Row, line=False):
 class CongestionState(Row):
     """The congestion window of a sender, with its RTT estimate and recovery state."""
 
-    algorithm: int  # The position of the algorithm in `dispatch.ALGORITHM_MODULES`.
+    algorithm: int  # One of the ALGORITHM_* constants.
     cwnd: int
     ssthresh: int
     #: Packets acknowledged toward the next increment (snd_cwnd_cnt).
@@ -101,8 +101,8 @@ class CongestionState(Row):
     bbr: BbrState
 
 
-congestion_state_at = make_root_struct_accessor(CongestionState)
-
+#: The algorithms, in the order of the scenario schema's `TCP_CONGESTION_ALGORITHMS`.
+ALGORITHM_CUBIC, ALGORITHM_RENO, ALGORITHM_BBR = range(3)
 #: The congestion states TCP_CA_Open, TCP_CA_Recovery and TCP_CA_Loss.
 CA_STATE_OPEN, CA_STATE_RECOVERY, CA_STATE_LOSS = range(3)
 

@@ -30,8 +30,6 @@ from netsim.network.linux.conntrack.timers import (
     set_flow_state_and_start_timeout,
 )
 
-INTEGERS_PER_FLOW_RECORD = TrackedFlow.WIDTH
-
 
 def clear_node_flows_with_timers(tables: ConntrackState, node_id: int, now_ps: int) -> None:
     """Remove a rebooted node's conntrack and IPVS entries from flows that have a timer running."""
@@ -52,7 +50,7 @@ def clear_node_flows_without_timers(
     Such flows are in no list, so this scans `rows` consecutive records, starting at offset `first`.
     """
     for i in range(rows):
-        flow = tracked_flow_at(tables, first + i * INTEGERS_PER_FLOW_RECORD)
+        flow = tracked_flow_at(tables, first + i * TrackedFlow.WIDTH)
         if flow.port:
             if flow.state == STATE_ESTABLISHED_NO_TIMEOUT:
                 _remove_node_entries(tables, flow, node_id, 0)

@@ -71,12 +71,11 @@ def change_destination(
                 lazy.set_state(tables, service, number, state)
             return
     dest = dest_at(tables, dest_id)
-    upper, lower = dest.u_threshold, dest.l_threshold
     if not dest.flags & DEST_FLAG_AVAILABLE:
         if kind == CHANGE_ADD_DESTINATION:
-            add_destination(tables, service_id, dest_id, weight, upper, lower)
+            add_destination(tables, service_id, dest_id, weight, dest.u_threshold)
     elif kind == CHANGE_SET_WEIGHT:
-        update_destination(tables, service_id, dest_id, weight, upper, lower)
+        update_destination(tables, service_id, dest_id, weight, dest.u_threshold)
     elif kind == CHANGE_REMOVE_DESTINATION:
         remove_destination(tables, service_id, dest_id)
         if balancer.backend_id_list_offset == NULL_ROW_INDEX:

@@ -39,24 +39,13 @@ class ConntrackState(Row, line=False):
     failed_port_search_cache_offset: int
     #: Incremented when a port becomes free, which invalidates those results.
     port_search_cache_version: int
-    busy_ports_in_last_port_search: (
-        int  # The ports that the latest search for a source port found in use.
-    )
+    #: The ports that the latest search for a source port found in use.
+    busy_ports_in_last_port_search: int
     last_added_node_id: int  # The most recently added node, or 0.
     drop_entry_counters_offset: int  # The offset of the nine counters of drop_entry.
     client_time_wait_ps: int  # The duration of TIME_WAIT at a client.
     gc_scan_interval_ps: int  # The time between garbage collector scans.
-    idle_timeout_count: int  # IPVS entries that reached the idle timeout.
     packets_without_ipvs_entry_count: int  # Packets of open connections that had no IPVS entry.
-    drop: int  # SYNs dropped because the table was full.
-    early_drop_eviction_count: int  # Entries evicted to make room.
-    nat_port_exhaustion_count: int  # SYNs for which NAT found no source port.
-    ephemeral_port_exhaustion_count: int  # Connections for which the client had no ephemeral port.
-    port_reuse_count: int  # SYNs that matched the entry of an earlier connection.
-    # Those of them that were dropped (conn_reuse_mode 1 before Linux 5.9).
-    port_reuse_syn_drop_count: int
-    randomly_dropped_ipvs_entry_count: int  # IPVS entries removed by drop_entry.
-    nat_eviction_count: int  # NAT entries in TIME_WAIT that were evicted for a new connection.
 
 
 class FlowExpiryQueue(Row, line=False):
@@ -93,9 +82,8 @@ class TrackedFlow(HashIndexedRecord, line=False):
     """A TCP connection or UDP flow with its conntrack entries, IPVS entry and NAT tuple."""
 
     server: int  # Identifies the server. A port is unique for each client and server.
-    nat_port_pool_id: (
-        int  # Identifies the tuples among which `nat_source_port` is unique. 0 without NAT.
-    )
+    #: Identifies the tuples among which `nat_source_port` is unique. 0 without NAT.
+    nat_port_pool_id: int
     closed_by: int  # NOT_CLOSED, CLOSED_BY_CLIENT or CLOSED_BY_SERVER.
     active: int  # 1 if IPVS counts it as active. RESULT_SYN_DELAYED if its SYN is dropped.
     # One bit for each namespace of its set in which it has an entry.
@@ -133,9 +121,8 @@ class ConntrackNamespace(Row, line=False):
     has_ipvs: int  # 1 if IPVS runs in this namespace.
     unassured_entry_count: int  # The entries that are not assured, which a full table can evict.
     node_id: int
-    can_reuse_time_wait_nat_ports: (
-        int  # 1 if NAT can evict a connection in TIME_WAIT to reuse its port.
-    )
+    #: 1 if NAT can evict a connection in TIME_WAIT to reuse its port.
+    can_reuse_time_wait_nat_ports: int
 
 
 class TimeWaitCounter(Row, line=False):
@@ -145,9 +132,8 @@ class TimeWaitCounter(Row, line=False):
     max_count: int
     slot_index: int  # The slot for the sockets that close now.
     slot_end_ps: int
-    slots_offset: (
-        int  # The offset of a ring of `TIME_WAIT_TIME_BUCKET_COUNT` counts, by closing time.
-    )
+    #: The offset of a ring of `TIME_WAIT_TIME_BUCKET_COUNT` counts, by closing time.
+    slots_offset: int
 
 
 class ConntrackNode(Row, line=False):
@@ -226,8 +212,10 @@ STATE_UNTRACKED = 9  # All entries are gone.
 STATE_NEW = 10  # No entry exists yet.
 STATE_PERSISTENCE_TEMPLATE = 11  # The record is a persistence template.
 STATE_STALE_TEMPLATE = 12  # A template that lookups no longer find.
+#: The states of a TCP connection whose SYN has not been answered.
+HANDSHAKE_STATES = (STATE_SYN_RECV, STATE_SYN_SENT, STATE_SYN_CONNTRACK_ONLY)
 #: The states in which conntrack entries are not assured, so that a full table can evict them.
-UNASSURED_STATES = (STATE_SYN_RECV, STATE_SYN_SENT, STATE_SYN_CONNTRACK_ONLY, STATE_UDP_ACTIVE)
+UNASSURED_STATES = (*HANDSHAKE_STATES, STATE_UDP_ACTIVE)
 
 #: The results of the steps for a SYN.
 RESULT_ACCEPTED, RESULT_NO_DESTINATION, RESULT_TABLE_FULL = 0, -1, -2

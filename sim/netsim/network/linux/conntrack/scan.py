@@ -68,7 +68,6 @@ def _evict_entries_in_state(tables: ConntrackState, node_id: int, state: int) ->
             if flow.namespaces_with_entry_bitmask >> i & 1:
                 namespace = get_flow_namespace(tables, flow, i)
                 if namespace.node_id == node_id and is_almost_full(namespace):
-                    tables.early_drop_eviction_count += 1
                     if state != STATE_TIME_WAIT and state != STATE_CLOSE:
                         evict_flow(tables, flow_id)
                         break
@@ -108,7 +107,6 @@ def drop_random_ipvs_entries(tables: ConntrackState) -> None:
             if _is_sampled_by_drop_entry_scan(tables, flow) and (
                 state == STATE_SYN_RECV or _should_drop_idle_entry(tables, flow.client_packet_count)
             ):
-                tables.randomly_dropped_ipvs_entry_count += 1
                 if state == STATE_ESTABLISHED:
                     drop_established_entry(tables, flow_id)
                 else:

@@ -122,7 +122,6 @@ def begin_connection(
     expire_entries(tables, now_ps)
     port, old_id = find_ephemeral_port(tables, client, server, now_ps, first, ports)
     if port == 0:
-        tables.ephemeral_port_exhaustion_count += 1
         return RESULT_NO_EPHEMERAL_PORT
     flow_id = allocate_record(tables)
     flow = tracked_flow_at(tables, flow_id)
@@ -155,7 +154,6 @@ def _handle_port_reuse(tables: ConntrackState, flow: TrackedFlow, old_id: int) -
     (is_new_conn_expected in net/netfilter/ipvs/ip_vs_core.c). The conntrack entry is replaced.
     """
     old = tracked_flow_at(tables, old_id)
-    tables.port_reuse_count += 1
     if old.dest_id != NULL_ROW_INDEX and flow.balancer_id != NULL_ROW_INDEX:
         apply_due_destination_changes(tables, flow.balancer_id, tables.now_ps)
         balancer, dest = balancer_at(tables, flow.balancer_id), dest_at(tables, old.dest_id)
@@ -214,7 +212,6 @@ def choose_destination(tables: ConntrackState, flow_id: int, now_ps: int) -> int
             remove_ipvs_entry(tables, flow)
     if flow.active == RESULT_SYN_DELAYED:
         flow.active = 0
-        tables.port_reuse_syn_drop_count += 1
         return RESULT_SYN_DELAYED
     balancer = balancer_at(tables, flow.balancer_id)
     packet = first_packet_at(tables, tables.packet_id)
@@ -290,10 +287,8 @@ def create_conntrack_entries_for_syn(
         if namespace.count >= namespace.max_entries:
             victim_id = find_early_drop_victim(tables, ids[i])
             if victim_id == NULL_ROW_INDEX:
-                tables.drop += 1
                 schedule_gc_scan(tables, namespace, now_ps)
                 return RESULT_TABLE_FULL
-            tables.early_drop_eviction_count += 1
             evict_flow(tables, victim_id)
     if nat_port_pool_id:
         flow.nat_port_pool_id = (
@@ -303,7 +298,6 @@ def create_conntrack_entries_for_syn(
             tables, flow.nat_port_pool_id, flow.port, can_reuse_time_wait_nat_ports
         )
         if port == 0:
-            tables.nat_port_exhaustion_count += 1
             return RESULT_NO_NAT_PORT
         flow.nat_source_port = port
         insert_into_hash_table(tables, make_nat_tuple_key(flow.nat_port_pool_id, port), flow_id)

@@ -58,14 +58,8 @@ def _start_virtual_service(
     notify_scheduler(tables, virtual_service_id, -1, EVENT_SERVICE_STARTED)
     for index in range(len(weights) - 1, -1, -1):
         if weights[index] >= 0:
-            service.add_destination(
-                tables,
-                virtual_service_id,
-                first + index * DESTINATION_RECORD_WIDTH,
-                weights[index],
-                0,
-                0,
-            )
+            dest_id = first + index * DESTINATION_RECORD_WIDTH
+            service.add_destination(tables, virtual_service_id, dest_id, weights[index], 0)
 
 
 @entry_point

@@ -13,13 +13,13 @@ from netsim.network.linux.conntrack.keys import (
     remove_from_hash_table,
 )
 from netsim.network.linux.conntrack.layout import (
+    HANDSHAKE_STATES,
     NOT_CLOSED,
     STATE_CLOSE,
     STATE_ESTABLISHED,
     STATE_ESTABLISHED_NO_TIMEOUT,
     STATE_SYN_CONNTRACK_ONLY,
     STATE_SYN_RECV,
-    STATE_SYN_SENT,
     STATE_TIME_WAIT,
     STATE_UDP_ACTIVE,
     STATE_UDP_IPVS_ONLY,
@@ -67,7 +67,6 @@ def expire_flows(tables: ConntrackState, now_ps: int) -> None:
             flow_id = flows.head
             tables.now_ps = tracked_flow_at(tables, flow_id).due_ps
             if state == STATE_ESTABLISHED:
-                tables.idle_timeout_count += 1
                 drop_established_entry(tables, flow_id)
             elif state == STATE_SYN_RECV:
                 _expire_unanswered_syn(tables, flow_id)
@@ -205,11 +204,7 @@ def remove_all_flow_entries(tables: ConntrackState, flow_id: int) -> None:
 def establish_connection(tables: ConntrackState, flow_id: int, now_ps: int) -> None:
     """Mark a connection as established, which protects its conntrack entries from eviction."""
     flow = tracked_flow_at(tables, flow_id)
-    if (
-        flow.state != STATE_SYN_RECV
-        and flow.state != STATE_SYN_SENT
-        and flow.state != STATE_SYN_CONNTRACK_ONLY
-    ):
+    if flow.state not in HANDSHAKE_STATES:
         return
     tables.now_ps = now_ps
     cancel_flow_timeout(tables, flow_id)
@@ -226,11 +221,7 @@ def refuse_connection(tables: ConntrackState, flow_id: int, now_ps: int) -> None
     The conntrack entries are removed, and the IPVS entry moves to the CLOSE state.
     """
     flow = tracked_flow_at(tables, flow_id)
-    if (
-        flow.state != STATE_SYN_RECV
-        and flow.state != STATE_SYN_SENT
-        and flow.state != STATE_SYN_CONNTRACK_ONLY
-    ):
+    if flow.state not in HANDSHAKE_STATES:
         return
     tables.now_ps = now_ps
     free_nat_tuple(tables, flow_id)

@@ -35,9 +35,8 @@ class VirtualService(Row, line=False):
     next_unallocated_dest_number: int  # The first of them that round robin has not reached yet.
     dest_states_offset: int  # The offset of the destinations' states.
     backend_state_capacity: int  # The number of states that fit there.
-    last_removed_backend_id: (
-        int  # The most recently removed destination. `next_removed_backend_id` links the others.
-    )
+    #: The most recently removed destination. `next_removed_backend_id` links the others.
+    last_removed_backend_id: int
 
 
 class Destination(ListNode, line=False):
@@ -47,8 +46,8 @@ class Destination(ListNode, line=False):
     round-robin scheduler can continue from there.
 
     The field order matters, because backends that are allocated on first use share memory with flow
-    records. Their two thresholds are 0 and lie where a flow stores its ports. A scan for flows
-    skips records with port 0, so it never mistakes a backend for a flow.
+    records. Their `u_threshold` and `port` are 0 and lie where a flow stores its ports. A scan for
+    flows skips records with port 0, so it never mistakes a backend for a flow.
     """
 
     number: int  # The caller's identifier of this destination.
@@ -57,11 +56,10 @@ class Destination(ListNode, line=False):
     last_weight: int  # The most recent weight above 0.
     addr: int  # 32 bits in host order.
     u_threshold: int  # The connection count at which it is overloaded. 0 means never.
-    l_threshold: int  # The count below which it recovers. 0 means 3/4 of u_threshold.
+    port: int
     activeconns: int  # Established connections.
     inactconns: int  # Closing connections and UDP flows.
     persistconns: int  # Persistence templates that point to it.
-    port: int
     offset: int  # mh: the next cell in its preference list.
     skip: int  # mh: the step between the cells in that list.
     turns: int  # mh: the number of cells that it takes in each round.

@@ -27,9 +27,8 @@ from netsim.network.linux.ipvs.lists import (
 )
 
 MAX_CACHE_ENTRIES = 16
-CELLS = partial(
-    cache.compute_cache_size_in_integers, MAX_CACHE_ENTRIES
-)  # Each set can hold all destinations.
+#: Each set can hold all destinations.
+CELLS = partial(cache.compute_cache_size_in_integers, MAX_CACHE_ENTRIES)
 
 
 def changed(

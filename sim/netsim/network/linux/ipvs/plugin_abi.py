@@ -99,8 +99,9 @@ def init_virtual_service(
 
 
 def _get_function_pointer(call: Any) -> int:
-    address = getattr(call, "address", None)
-    return int(ctypes.cast(call, ctypes.c_void_p).value or 0) if address is None else int(address)
+    if isinstance(call, LazilyCompiledFunction):
+        return call.address
+    return ctypes.cast(call, ctypes.c_void_p).value or 0
 
 
 def _compile_or_wrap_in_ctypes_callback(

@@ -26,14 +26,13 @@ def add_destination(
     dest_id: int,
     weight: int,
     upper_threshold: int,
-    lower_threshold: int,
 ) -> None:
     """Add a backend at the head of a virtual service's list.
 
     A backend that was removed earlier and is now added again keeps its connection counters.
     """
     dest = dest_at(tables, dest_id)
-    _set_weight_and_thresholds(dest, weight, upper_threshold, lower_threshold)
+    _set_weight_and_threshold(dest, weight, upper_threshold)
     dest.last_weight = weight
     dest.flags |= DEST_FLAG_AVAILABLE
     service = virtual_service_at(tables, virtual_service_id)
@@ -48,15 +47,14 @@ def update_destination(
     dest_id: int,
     weight: int,
     upper_threshold: int,
-    lower_threshold: int,
 ) -> None:
-    """Set an IPVS backend's weight and connection thresholds, and notify the scheduler.
+    """Set an IPVS backend's weight and connection threshold, and notify the scheduler.
 
     The backend becomes overloaded at `upper_threshold` connections (0 means never). It recovers
-    below `lower_threshold` (0 means 3/4 of the upper threshold).
+    below 3/4 of that number.
     """
     dest = dest_at(tables, dest_id)
-    _set_weight_and_thresholds(dest, weight, upper_threshold, lower_threshold)
+    _set_weight_and_threshold(dest, weight, upper_threshold)
     if weight:
         dest.last_weight = weight
     notify_scheduler(tables, virtual_service_id, dest_id, EVENT_DESTINATION_CHANGED)
@@ -71,14 +69,11 @@ def remove_destination(tables: MemoryBlockReference, virtual_service_id: int, de
     notify_scheduler(tables, virtual_service_id, dest_id, EVENT_DESTINATION_REMOVED)
 
 
-def _set_weight_and_thresholds(
-    dest: Destination, weight: int, upper_threshold: int, lower_threshold: int
-) -> None:
+def _set_weight_and_threshold(dest: Destination, weight: int, upper_threshold: int) -> None:
     dest.weight = weight
     if upper_threshold == 0 or upper_threshold > dest.u_threshold:
         dest.flags &= ~DEST_FLAG_OVERLOADED
     dest.u_threshold = upper_threshold
-    dest.l_threshold = lower_threshold
 
 
 def _count_connections(dest: Destination) -> int:
@@ -115,14 +110,8 @@ def unbind_connection(dest: Destination, active: int) -> None:
     """Subtract an expired connection from an IPVS backend's count of connections.
 
     `active` is nonzero if it was counted as active, and 0 if as inactive. The backend is no longer
-    marked as overloaded once its total is below its lower threshold.
+    marked as overloaded once its total is below 3/4 of its threshold.
     """
     _adjust_connection_count(dest, active, -1)
-    if dest.l_threshold:
-        is_below_threshold = _count_connections(dest) < dest.l_threshold
-    else:
-        is_below_threshold = (
-            dest.u_threshold == 0 or _count_connections(dest) * 4 < dest.u_threshold * 3
-        )
-    if is_below_threshold:
+    if dest.u_threshold == 0 or _count_connections(dest) * 4 < dest.u_threshold * 3:
         dest.flags &= ~DEST_FLAG_OVERLOADED

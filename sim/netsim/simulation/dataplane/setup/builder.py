@@ -9,10 +9,10 @@ from weakref import proxy
 
 from netsim.core.jit.records import NULL_ROW_INDEX
 from netsim.network.limits.max_connections import find_connection_cap
-from netsim.network.linux.congestion.dispatch import ALGORITHM_NAMES as CONGESTION_NAMES
 from netsim.network.model.entities import OUTSIDE_ENDPOINT
 from netsim.network.model.mtu_checks import find_routing_mesh_path_mtu_bytes
 from netsim.results.records.latency_components import COLUMN_BY_LATENCY_COMPONENT
+from netsim.scenario.schema.connection import TCP_CONGESTION_ALGORITHMS
 from netsim.scenario.schema.distributions import Distribution
 from netsim.simulation.dataplane import tables
 from netsim.simulation.dataplane.commands import ReusedIpAddressOwner
@@ -367,7 +367,7 @@ class TableBuilder:
             dns_cost_id=NULL_ROW_INDEX if dns_lookup is None else add_dns_cost(self, dns_lookup),
             dns_cache_ps=compute_dns_cache_time_ps(settings.dns),
             dns_valid_until_ps=-tables.NEVER,
-            congestion_algorithm=CONGESTION_NAMES.index(spec.congestion),
+            congestion_algorithm=TCP_CONGESTION_ALGORITHMS.index(spec.congestion),
             first_idle_pool_slot_id=NULL_ROW_INDEX,
             waiting_attempts=NULL_ROW_INDEX,
             flow_hash_random_seed=client.flow_hash_random_seed,
