@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Sequence
 from dataclasses import replace
 from typing import NamedTuple
 
@@ -144,22 +143,12 @@ def build_model(scenario: Scenario, *, audit: bool = False) -> Model:
     return model
 
 
-def copy_model_with_runtime_tasks(
-    model: Model, runtime_tasks: Sequence[TaskAddedDuringRun] = ()
-) -> Model:
-    """Return a copy of a model for one run, to which `add_runtime_task` can add more tasks.
-
-    Args:
-        model: The initial model, which is not changed.
-        runtime_tasks: Tasks to add at once. They may reuse the addresses of earlier tasks.
-    """
+def copy_model_with_runtime_tasks(model: Model) -> Model:
+    """Return a copy of a model for one run, to which `add_runtime_task` can add more tasks."""
     services = {name: list(tasks) for name, tasks in model.services.items()}
-    copy = replace(
+    return replace(
         model, services=services, tasks=dict(model.tasks), containers=dict(model.containers)
     )
-    for task in runtime_tasks:
-        add_runtime_task(copy, task)
-    return copy
 
 
 def add_runtime_task(model: Model, new: TaskAddedDuringRun) -> Task:

@@ -34,7 +34,6 @@ class SwarmNode:
         name: The group name and a number, such as "worker-1".
         index: Its position among all nodes, from 0.
         group: The name of its node group.
-        index_in_group: Its position within the group, from 0.
         role: "manager" or "worker".
         cores: The number of CPUs that it sees.
         profile: The CPU cost of packet processing, and the kernel settings.
@@ -59,7 +58,6 @@ class SwarmNode:
     name: str
     index: int
     group: str
-    index_in_group: int
     role: str
     cores: int
     profile: HostProfile

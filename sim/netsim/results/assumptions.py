@@ -9,7 +9,7 @@ from netsim.core.grouping import group_by_key
 from netsim.core.messages import Message, message
 from netsim.core.time_units import PS_PER_S
 from netsim.network.model.entities import Model
-from netsim.network.model.fabric import nodes_by_rack, site_of
+from netsim.network.model.fabric import nodes_by_rack
 from netsim.network.model.gossip_load import steady_gossip_bps
 from netsim.network.model.swarm_constants import load_swarm_constants
 from netsim.results.docker_releases import list_docker_release_assumptions
@@ -50,7 +50,7 @@ def describe_fabric(model: Model) -> Message:
     )
     sites = wan and message(
         "setup.wan",
-        sites=len({site_of(model, node) for node in model.nodes.values()}),
+        sites=len({model.switch.site_of(node) for node in model.nodes.values()}),
         rate_bps=wan.rate,
         latency_s=wan.latency / PS_PER_S,
     )

@@ -16,8 +16,8 @@ from netsim.network.drivers.overlay import OverlayDriver
 from netsim.network.drivers.registry import (
     BUILT_IN_DRIVERS,
     PREDEFINED_NETWORKS,
+    available_drivers,
     get_network_driver,
-    list_drivers_including_predefined,
 )
 from netsim.scenario.schema.networks import NetworkSpec
 from netsim.testing import DriverContract
@@ -109,7 +109,8 @@ class TestGatewayBridge(DriverContract):
 
 def test_every_built_in_driver_has_a_contract_test() -> None:
     tested = {type(case.driver) for case in DriverContract.__subclasses__()}
-    assert {type(driver) for driver in list_drivers_including_predefined()} <= tested
+    predefined = [get_network_driver(name, spec) for name, spec in PREDEFINED_NETWORKS.items()]
+    assert {type(driver) for driver in (*available_drivers().values(), *predefined)} <= tested
 
 
 class OneWayTunnel(Tunnel):

@@ -13,7 +13,7 @@ import numpy as np
 import pytest
 
 from netsim.core.time_units import PS_PER_S
-from netsim.network.build import build_model, copy_model_with_runtime_tasks
+from netsim.network.build import add_runtime_task, build_model, copy_model_with_runtime_tasks
 from netsim.results.metrics.failovers import compute_failover_metrics
 from netsim.results.records.run_record import REQUEST_OUTCOMES, RequestLog, RunRecord
 from netsim.simulation.controlplane.managers.store import TaskState
@@ -391,7 +391,9 @@ def test_addresses_of_stopped_tasks_are_reused_after_scaling_down_and_up(tmp_pat
     cluster.env.run_until_ps(50 * PS_PER_S)  # Each node starts sixty containers.
     assert len(cluster.channel.runtime_tasks) == 239
     initial_model = build_model(scenario)
-    model = copy_model_with_runtime_tasks(initial_model, cluster.channel.runtime_tasks)
+    model = copy_model_with_runtime_tasks(initial_model)
+    for added in cluster.channel.runtime_tasks:
+        add_runtime_task(model, added)
     running = [name for name in model.tasks if name.count(".") == 2 or name == "web.1"]
     addresses = [model.tasks[name].addresses["shop"] for name in running]
     assert len(set(addresses)) == len(addresses) == 240

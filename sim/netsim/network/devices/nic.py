@@ -57,46 +57,42 @@ class Nic:
     @property
     def tx_bytes(self) -> int:
         """The number of bytes that the NIC has sent on all its links."""
-        return sum(link.bytes for link in self._read_tx_queue_counters())
+        return sum(link.bytes for link in self._read_links(self.node.tx_queue_names_per_link))
 
     @property
     def tx_packets(self) -> int:
         """The number of Ethernet frames that the NIC has sent on all its links."""
-        return sum(link.packets for link in self._read_tx_queue_counters())
+        return sum(link.packets for link in self._read_links(self.node.tx_queue_names_per_link))
 
     @property
     def tx_drops(self) -> int:
         """The packet buffers (skbs) dropped because the transmit queue was full or down."""
-        return sum(link.drops for link in self._read_tx_queue_counters())
+        return sum(link.drops for link in self._read_links(self.node.tx_queue_names_per_link))
 
     @property
     def queue_delay_s(self) -> float:
         """The time needed to send the current backlog. For a bond, that of its busiest link."""
-        return max(link.queue_delay_s for link in self._read_tx_queue_counters())
+        return max(
+            link.queue_delay_s for link in self._read_links(self.node.tx_queue_names_per_link)
+        )
 
     @property
     def rx_bytes(self) -> int:
         """The number of bytes that the NIC has received on all its links."""
-        return sum(link.bytes for link in self._read_switch_port_counters())
+        return sum(link.bytes for link in self._read_links(self.node.switch_port_names_per_link))
 
     @property
     def rx_packets(self) -> int:
         """The number of Ethernet frames that the NIC has received on all its links."""
-        return sum(link.packets for link in self._read_switch_port_counters())
+        return sum(link.packets for link in self._read_links(self.node.switch_port_names_per_link))
 
     @property
     def rx_drops(self) -> int:
         """The number of packet buffers (skbs) dropped by a full receive queue or as too large."""
         return require_counter_source(self._source).read_receive_drops(self.node.name)
 
-    def _read_tx_queue_counters(self) -> list[LinkCounters]:
-        return list(
-            map(require_counter_source(self._source).read_link, self.node.tx_queue_names_per_link)
-        )
-
-    def _read_switch_port_counters(self) -> list[LinkCounters]:
-        source = require_counter_source(self._source)
-        return list(map(source.read_link, self.node.switch_port_names_per_link))
+    def _read_links(self, names: tuple[str, ...]) -> list[LinkCounters]:
+        return list(map(require_counter_source(self._source).read_link, names))
 
     def transmit(self, path: PathBuilder) -> None:
         """Append the steps of sending a packet through this NIC to `path`.

@@ -64,6 +64,11 @@ class Switch:
         """Return a node's site, or "" if the fabric has no WAN."""
         return node.labels[self.spec.wan.label] if self.spec.wan is not None else ""
 
+    def list_spine_ports(self, rack: str, direction: str) -> tuple[str, ...]:
+        """Return the names of a rack's links to ("up") or from ("down") each spine switch."""
+        spines = self.spec.leaf_spine.spines if self.spec.leaf_spine is not None else 0
+        return tuple(f"{fabric_port_name(rack, direction)}{k}" for k in range(1, spines + 1))
+
     def carry(self, path: PathBuilder, sender: SwarmNode | None, target: SwarmNode | None) -> None:
         """Append the switch ports and cable delays between two nodes' NICs to a packet's path.
 
@@ -78,9 +83,8 @@ class Switch:
             and sender.hypervisor_nic is not None
             and sender.machine == target.machine
         )
-        if (
-            not path.is_between_vms_on_same_hypervisor
-        ):  # Otherwise the hypervisor's virtual switch connects them.
+        # The virtual switch of a hypervisor connects its own guests.
+        if not path.is_between_vms_on_same_hypervisor:
             self._add_switch_fabric_stages(path, sender, target)
         if target is None:
             self._add_switch_port_stages(path, OUTSIDE_ENDPOINT, f"switch/{OUTSIDE_ENDPOINT}")
@@ -151,8 +155,7 @@ class Switch:
             link = LinkSpec(leaf_spine.uplink, leaf_spine.buffer)
             for rack in dict.fromkeys(map(self.rack_of, nodes)):
                 for direction in (DIRECTION_UPLINK, DIRECTION_DOWNLINK):
-                    for spine in range(1, leaf_spine.spines + 1):
-                        yield f"{fabric_port_name(rack, direction)}{spine}", link
+                    yield from ((name, link) for name in self.list_spine_ports(rack, direction))
         if wan is not None:
             for site in dict.fromkeys(map(self.site_of, nodes)):
                 yield fabric_port_name(site, DIRECTION_WAN), LinkSpec(wan.rate, wan.buffer)
@@ -187,10 +190,7 @@ class Switch:
         buffers = {switch: (fabric.buffer, alpha, names) for switch, names in ports.items()}
         if leaf_spine is not None:
             for rack, (_, _, names) in buffers.items():
-                names += [
-                    f"{fabric_port_name(rack, DIRECTION_UPLINK)}{spine}"
-                    for spine in range(1, leaf_spine.spines + 1)
-                ]
+                names += self.list_spine_ports(rack, DIRECTION_UPLINK)
             for spine in range(1, leaf_spine.spines + 1):
                 down = [f"{fabric_port_name(rack, DIRECTION_DOWNLINK)}{spine}" for rack in ports]
                 buffers[f"spine{spine}"] = (leaf_spine.buffer, alpha, down)

@@ -7,7 +7,12 @@ from collections.abc import Iterator
 from ipaddress import IPv4Address, IPv4Network
 
 from netsim.network.drivers.ipam import usable_address_range
-from netsim.network.drivers.registry import GWBRIDGE_NAME, PREDEFINED_NETWORKS, find_driver
+from netsim.network.drivers.registry import (
+    GWBRIDGE_NAME,
+    PREDEFINED_NETWORKS,
+    find_driver,
+    get_network_driver,
+)
 from netsim.scenario.problems import PathTuple
 from netsim.scenario.schema.attachments import get_gateway_priority, get_static_address
 from netsim.scenario.schema.root import Scenario
@@ -54,8 +59,7 @@ def _check_attachable(
     """Report a problem if a service or standalone container may not attach to a network."""
     scenario = collector.scenario
     network = scenario.networks.get(name) or PREDEFINED_NETWORKS[name]
-    driver = find_driver(scenario, name)
-    assert driver is not None
+    driver = get_network_driver(name, network)
     needs_attachable = not is_service and driver.scope == "swarm" and scenario.cluster_store is None
     if name == GWBRIDGE_NAME:
         help = "remove it; Docker attaches this network automatically"

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import copy
 from collections.abc import Iterable
 from functools import lru_cache
 from ipaddress import IPv4Network
@@ -54,8 +55,6 @@ class AddressPool:
         free_count: The number of addresses that are not allocated.
     """
 
-    __slots__ = ("first", "last", "free_count", "next_candidate", "serial", "taken")
-
     def __init__(self, subnet: str, taken: Iterable[int] = (), *, serial: bool = True) -> None:
         """Create an allocator for the addresses of `subnet`.
 
@@ -73,13 +72,8 @@ class AddressPool:
 
     def copy(self) -> AddressPool:
         """Return an independent pool with the same state."""
-        pool: AddressPool = object.__new__(AddressPool)
-        pool.first, pool.last, pool.next_candidate = self.first, self.last, self.next_candidate
-        pool.serial, pool.taken, pool.free_count = (
-            self.serial,
-            set(self.taken),
-            self.free_count,
-        )
+        pool = copy.copy(self)
+        pool.taken = set(self.taken)
         return pool
 
     @property

@@ -25,15 +25,5 @@ class IpvlanDriver(SubinterfaceDriver):
     )
 
     @override
-    def isolation_reason(self, network: NetworkSpec, *, same_node: bool) -> str | None:
-        if same_node and (network.mode or "").endswith("-private"):
-            return "is in private mode, which blocks traffic between containers on one node"
-        return super().isolation_reason(network, same_node=same_node)
-
-    @override
-    def needs_hairpin(self, network: NetworkSpec) -> bool:
-        return (network.mode or "").endswith("-vepa")
-
-    @override
     def local_devices(self, network: NetworkSpec) -> Devices:
         return (Ipvlan((network.mode or "l2").partition("-")[0]),)

@@ -23,16 +23,9 @@ class MacvlanDriver(SubinterfaceDriver):
 
     @override
     def isolation_reason(self, network: NetworkSpec, *, same_node: bool) -> str | None:
-        mode = network.mode or self.modes[0]
-        if same_node and mode == "private":
-            return "is in private mode, which blocks traffic between containers on one node"
-        if same_node and mode == "passthru":
+        if same_node and network.mode == "passthru":
             return "is in passthru mode, which allows only one container per node"
         return super().isolation_reason(network, same_node=same_node)
-
-    @override
-    def needs_hairpin(self, network: NetworkSpec) -> bool:
-        return network.mode == "vepa"
 
     @override
     def local_devices(self, network: NetworkSpec) -> Devices:

@@ -121,13 +121,3 @@ def find_driver(scenario: Scenario, name: str) -> Driver | None:
     if network is None or network.driver not in available_drivers():
         return None
     return get_network_driver(name, network)
-
-
-def list_drivers_including_predefined() -> list[Driver]:
-    """Return the available drivers and the special drivers of Docker's predefined networks."""
-    return [
-        *available_drivers().values(),
-        _PREDEFINED_NETWORK_DRIVERS[DEFAULT_BRIDGE_NAME],
-        _PREDEFINED_NETWORK_DRIVERS[GWBRIDGE_NAME],
-        _INGRESS_DRIVER,
-    ]

@@ -60,9 +60,15 @@ class SubinterfaceDriver(Driver):
 
     @override
     def isolation_reason(self, network: NetworkSpec, *, same_node: bool) -> str | None:
+        if same_node and (network.mode or "").endswith("private"):
+            return "is in private mode, which blocks traffic between containers on one node"
         if not same_node and uses_dummy_parent(network):
             return "is internal, so it is isolated on each node"
         return None
+
+    @override
+    def needs_hairpin(self, network: NetworkSpec) -> bool:
+        return (network.mode or "").endswith("vepa")
 
     @override
     def host_isolation_reason(self, network: NetworkSpec) -> str | None:

@@ -77,7 +77,7 @@ def estimate_connection_usage(model: Model) -> list[ConnectionUsageEstimate]:
         clients = (
             scenario.outside.clients
             if source == OUTSIDE_ENDPOINT
-            else len(_task_names(model, source))
+            else _count_senders(model, source)
         )
         if load.datagram is not None:  # A UDP socket is one flow for as long as it sends.
             new_connections_per_s, keep_alive, clients = 0.0, load.flows, min(clients, load.flows)
@@ -97,7 +97,7 @@ def estimate_connection_usage(model: Model) -> list[ConnectionUsageEstimate]:
                 previous_rate + rate * made.expected_calls_per_request,
             )
     for (caller, call_path), (call, rate) in call_rates.items():
-        tasks = len(_task_names(model, caller))
+        tasks = _count_senders(model, caller)
         new_connections_per_s, keep_alive = _estimate_new_and_open_connections(
             call.connection, rate, tasks
         )
@@ -124,7 +124,7 @@ def estimate_session_connections(model: Model) -> Iterator[ConnectionUsageEstima
         )
         for made in list_session_calls(scenario, load):
             proxied = round(count * made.expected_calls_per_request)
-            tasks = max(1, len(_task_names(model, made.caller)))
+            tasks = max(1, _count_senders(model, made.caller))
             yield ConnectionUsageEstimate(made.caller, made.call.to, 0.0, proxied, tasks, key_path)
 
 
@@ -150,9 +150,9 @@ def _estimate_new_and_open_connections(
     return requests_per_s / uses if uses else 0.0, connection.max_kept_connections * pool_count
 
 
-def _task_names(model: Model, endpoint: str) -> list[str]:
-    tasks = model.services.get(endpoint)
-    return [endpoint] if tasks is None else [task.name for task in tasks]
+def _count_senders(model: Model, source: str) -> int:
+    """Return the number of tasks of a service, or 1 for any other source."""
+    return len(model.services[source]) if source in model.services else 1
 
 
 def nodes_receiving_external_traffic(model: Model) -> list[str]:

@@ -27,22 +27,6 @@ class UnreschedulableTasks(NamedTuple):
     scheduler_error: str
 
 
-def find_irreplaceable_nodes(model: Model) -> dict[str, list[str]]:
-    """Find nodes that run all tasks of a service while no other node could take any of them.
-
-    Args:
-        model: The model to check.
-
-    Returns:
-        The names of those services by node. Only the first of several equivalent nodes is included.
-    """
-    services_by_node: dict[str, list[str]] = {}
-    for nodes, tasks in _find_unreschedulable_tasks(model):
-        if tasks.unreschedulable_task_count == len(model.services[tasks.service]):
-            services_by_node.setdefault(nodes[0].name, []).append(tasks.service)
-    return services_by_node
-
-
 @limit_rule
 def check_tasks_fit_after_node_loss(model: Model) -> Iterator[Limit]:
     """Report tasks that no other node could take over if their node failed.
@@ -50,9 +34,13 @@ def check_tasks_fit_after_node_loss(model: Model) -> Iterator[Limit]:
     Nodes whose failure would have the same effect are reported together.
     """
     nodes_by_outcome: dict[UnreschedulableTasks, list[str]] = defaultdict(list)
-    for nodes, tasks in _find_unreschedulable_tasks(model):
-        if not find_replica_set_of(model.scenario, tasks.service):  # Its peers take over.
-            nodes_by_outcome[tasks] += [node.name for node in nodes]
+    placement = {
+        name: Counter(task.node.name for task in tasks) for name, tasks in model.services.items()
+    }
+    for nodes in _group_equivalent_nodes(model)[:MAX_NODE_FAILURES_TO_CHECK]:
+        for tasks in _reschedule_failed_node_tasks(model, placement, nodes[0]):
+            if not find_replica_set_of(model.scenario, tasks.service):  # Its peers take over.
+                nodes_by_outcome[tasks] += [node.name for node in nodes]
     for tasks, names in nodes_by_outcome.items():
         yield make_limit(
             "single-point.placement",
@@ -137,23 +125,6 @@ def _group_equivalent_nodes(model: Model) -> list[list[SwarmNode]]:
         key = (node.group, *sorted(node.labels.items()), identity, *sorted(counts.items()))
         groups[key].append(node)
     return sorted(groups.values(), key=lambda nodes: -tasks[nodes[0].name].total())
-
-
-def _find_unreschedulable_tasks(
-    model: Model,
-) -> Iterator[tuple[list[SwarmNode], UnreschedulableTasks]]:
-    """Yield the tasks that no other node could take over if their node failed.
-
-    Nodes that differ only in name are checked once. Each item pairs such a group of nodes with the
-    affected tasks of one service.
-    """
-    placement = {
-        name: Counter(task.node.name for task in tasks) for name, tasks in model.services.items()
-    }
-    for nodes in _group_equivalent_nodes(model)[:MAX_NODE_FAILURES_TO_CHECK]:
-        yield from (
-            (nodes, tasks) for tasks in _reschedule_failed_node_tasks(model, placement, nodes[0])
-        )
 
 
 def _reschedule_failed_node_tasks(

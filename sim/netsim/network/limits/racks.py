@@ -9,7 +9,7 @@ from netsim.core.messages import message
 from netsim.network.limits.base import Limit, limit_rule, make_limit
 from netsim.network.limits.hypervisors import BPS_PER_GBPS
 from netsim.network.model.entities import Model, SwarmNode
-from netsim.network.model.fabric import nodes_by_rack, rack_of, site_of
+from netsim.network.model.fabric import nodes_by_rack
 
 
 @limit_rule
@@ -46,7 +46,7 @@ def check_managers_per_failure_domain(model: Model) -> Iterator[Limit]:
     if tolerated == 0:
         return  # `check_manager_quorum` reports this once for the swarm.
     domains = [("hypervisor", node.machine) for node in managers if node.is_virtual_machine] + [
-        (kind, domain_of(model, node))
+        (kind, domain_of(node))
         for kind, domain_of in _iter_fabric_failure_domains(model)
         for node in managers
     ]
@@ -74,11 +74,11 @@ def check_managers_per_failure_domain(model: Model) -> Iterator[Limit]:
 def check_replicas_per_failure_domain(model: Model) -> Iterator[Limit]:
     """Check that no service has all of its replicas in a single rack or a single site."""
     for kind, domain_of in _iter_fabric_failure_domains(model):
-        if len({domain_of(model, node) for node in model.nodes.values()}) < 2:
+        if len({domain_of(node) for node in model.nodes.values()}) < 2:
             continue
         for service, tasks in model.services.items():
             if len(tasks) > 1:
-                counts = Counter(domain_of(model, task.node) for task in tasks)
+                counts = Counter(domain_of(task.node) for task in tasks)
                 domain, count = counts.most_common(1)[0]
                 yield make_limit(
                     f"single-point.{kind}-replicas",
@@ -99,14 +99,12 @@ def check_replicas_per_failure_domain(model: Model) -> Iterator[Limit]:
                 )
 
 
-def _iter_fabric_failure_domains(
-    model: Model,
-) -> Iterator[tuple[str, Callable[[Model, SwarmNode], str]]]:
+def _iter_fabric_failure_domains(model: Model) -> Iterator[tuple[str, Callable[[SwarmNode], str]]]:
     """Yield "rack" and "site", if the network has them, each with a lookup function.
 
     The function returns the name of the rack or site that a node is in.
     """
     if model.fabric.leaf_spine is not None:
-        yield "rack", rack_of
+        yield "rack", model.switch.rack_of
     if model.fabric.wan is not None:
-        yield "site", site_of
+        yield "site", model.switch.site_of

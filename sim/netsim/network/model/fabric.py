@@ -11,21 +11,11 @@ from netsim.scenario.problems import format_yaml_value
 from netsim.scenario.schema.root import Scenario
 
 
-def rack_of(model: Model, node: SwarmNode) -> str:
-    """Return a node's rack, or "" if the fabric has no racks."""
-    return model.switch.rack_of(node)
-
-
-def site_of(model: Model, node: SwarmNode) -> str:
-    """Return a node's site, or "" if the fabric has no WAN."""
-    return model.switch.site_of(node)
-
-
 def nodes_by_rack(model: Model) -> dict[str, list[SwarmNode]]:
     """Return the nodes of each rack. The result is empty if the fabric has no racks."""
     by_rack: dict[str, list[SwarmNode]] = {}
     for node in model.nodes.values() if model.fabric.leaf_spine is not None else ():
-        by_rack.setdefault(rack_of(model, node), []).append(node)
+        by_rack.setdefault(model.switch.rack_of(node), []).append(node)
     return by_rack
 
 

@@ -64,11 +64,10 @@ def build_nodes(scenario: Scenario, problems: ModelProblems) -> dict[str, SwarmN
             }
             name = f"{group}-{i + 1}"
             machine = hypervisor_by_node.get(name, name)
-            node = SwarmNode(
+            nodes[name] = SwarmNode(
                 name=name,
                 index=len(nodes),
                 group=group,
-                index_in_group=i,
                 role=spec.role,
                 cores=spec.cores,
                 profile=scale_to_cpu_socket_count(profile, spec.sockets),
@@ -90,7 +89,6 @@ def build_nodes(scenario: Scenario, problems: ModelProblems) -> dict[str, SwarmN
                 if name in hypervisor_by_node
                 else None,
             )
-            nodes[node.name] = node
     return nodes
 
 

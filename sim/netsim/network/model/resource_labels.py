@@ -37,23 +37,19 @@ def resource_label(name: str) -> Message:
         return message("resource.switch_port", node=device.partition("/")[0])
     if cpu := re.fullmatch(r"cpu(\d*)", device):
         return message("resource.cpu", node=owner, core=cpu[1])
-    service = re.sub(r"\.\d+$", "", owner)
-    if device == "workers":
-        return message("resource.workers", service=service)
-    if device == "threads":
-        return message("resource.threads", service=service)
-    if device == "cpu_limit":
-        return message("resource.cpu_limit", service=service)
-    if device in ("snat_ports", "ephemeral_ports"):
-        return message("bottleneck.ports", path=owner, is_snat=device == "snat_ports")
-    if device == "conntrack":
-        return message("bottleneck.conntrack", node=owner)
-    if device == "connections":
-        return message("resource.connection_limit", service=owner)
-    if device == "pool":
-        return message("resource.connection_pool", client=service)
     if re.search(r"\.tx\d*$", device):
         return message("resource.nic_tx", node=owner)
     if re.search(r"(\.rx|^backlog)\d*$", device):
         return message("resource.nic_rx", node=owner)
-    return message("resource.other", name=name)
+    service = re.sub(r"\.\d+$", "", owner)
+    labels = {
+        "workers": message("resource.workers", service=service),
+        "threads": message("resource.threads", service=service),
+        "cpu_limit": message("resource.cpu_limit", service=service),
+        "snat_ports": message("bottleneck.ports", path=owner, is_snat=True),
+        "ephemeral_ports": message("bottleneck.ports", path=owner, is_snat=False),
+        "conntrack": message("bottleneck.conntrack", node=owner),
+        "connections": message("resource.connection_limit", service=owner),
+        "pool": message("resource.connection_pool", client=service),
+    }
+    return labels.get(device) or message("resource.other", name=name)

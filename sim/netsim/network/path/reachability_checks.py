@@ -6,7 +6,7 @@ from collections.abc import Iterator
 from contextlib import suppress
 from itertools import product
 
-from netsim.network.model.entities import Model, Task
+from netsim.network.model.entities import Model
 from netsim.network.model.problems import ModelProblems
 from netsim.network.path.reachability import (
     Reachability,
@@ -68,11 +68,10 @@ def _sample_sender_per_node(model: Model, source: str) -> list[str]:
     For a service, this is one task per node, because reachability can depend on the node. A single
     task suffices for a service that has a VIP and uses only overlay networks.
     """
-    if source in model.services and _is_overlay_vip_service(model, source):
-        return [task.name for task in model.services[source][:1]]
-    if source in model.services:
-        by_node: dict[str, Task] = {}
-        for task in model.services[source]:
-            by_node.setdefault(task.node.name, task)
-        return [task.name for task in by_node.values()]
-    return [] if source in model.tasks_without_address else [source]
+    if source not in model.services:
+        return [] if source in model.tasks_without_address else [source]
+    tasks = model.services[source]
+    by_node: dict[str, str] = {}
+    for task in tasks[:1] if _is_overlay_vip_service(model, source) else tasks:
+        by_node.setdefault(task.node.name, task.name)
+    return list(by_node.values())

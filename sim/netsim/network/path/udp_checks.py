@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from itertools import product
+
 from netsim.network.model.entities import Model
 from netsim.network.model.problems import ModelProblems
 from netsim.network.path.reachability import UnreachableError, determine_how_target_is_reached
@@ -29,26 +31,19 @@ def largest_datagram_bytes(model: Model, source: str, target: str) -> int | None
 
     Returns None if the source cannot reach the target.
     """
-    sizes_bytes: list[int] = []
     sources = (
         [task.name for task in model.services[source]] if source in model.services else [source]
     )
-    seen = set()
+    sizes_bytes = {}  # By the nodes on the path.
     for src in sources:
         try:
-            reachability = determine_how_target_is_reached(model, src, target)
+            reach = determine_how_target_is_reached(model, src, target)
         except UnreachableError:
             continue  # `check_reachability` reports this.
-        for entry_node in reachability.entry_nodes or (None,):
-            for dst in reachability.candidates:
-                nodes = tuple(
-                    model.tasks[end].node.name if end in model.tasks else end for end in (src, dst)
-                )
-                if (nodes, entry_node) not in seen:
-                    seen.add((nodes, entry_node))
-                    sizes_bytes.append(
-                        build_request_packet_path(
-                            model, reachability, src, dst, entry_node, udp=True
-                        ).mss_bytes
-                    )
-    return min(sizes_bytes, default=None)
+        for entry_node, dst in product(reach.entry_nodes or (None,), reach.candidates):
+            ends = (model.tasks[end].node.name if end in model.tasks else end for end in (src, dst))
+            nodes = (entry_node, *ends)
+            if nodes not in sizes_bytes:
+                path = build_request_packet_path(model, reach, src, dst, entry_node, udp=True)
+                sizes_bytes[nodes] = path.mss_bytes
+    return min(sizes_bytes.values(), default=None)

@@ -14,7 +14,7 @@ from netsim.network.devices.switch import (
     fabric_port_name,
 )
 from netsim.network.model.entities import Model, SwarmNode, nic_tx_queue_name
-from netsim.network.model.fabric import nodes_by_rack, site_of
+from netsim.network.model.fabric import nodes_by_rack
 from netsim.results.metrics.resources import ResourceStatistics
 from netsim.results.records.resource_table import ResourceTable
 from netsim.results.records.run_record import RunRecord
@@ -62,7 +62,7 @@ def _group_nodes_by_failure_domain(model: Model) -> dict[tuple[str, str], list[S
     wan, leaf_spine, nodes = model.fabric.wan, model.fabric.leaf_spine, model.nodes.values()
     domains: dict[tuple[str, str], list[SwarmNode]] = {}
     if wan is not None:
-        domains |= group_by_key(((wan.label, site_of(model, node)), node) for node in nodes)
+        domains |= group_by_key(((wan.label, model.switch.site_of(node)), node) for node in nodes)
     if leaf_spine is not None:
         domains |= {(leaf_spine.label, rack): each for rack, each in nodes_by_rack(model).items()}
     guests = (node for node in nodes if node.is_virtual_machine)

@@ -15,7 +15,6 @@ from netsim.network.devices.switch import (
     fabric_port_name,
 )
 from netsim.network.model.entities import Model, nic_tx_queue_name
-from netsim.network.model.fabric import nodes_by_rack, rack_of, site_of
 from netsim.network.path.routes import build_link_specs_by_resource_name
 from netsim.simulation.dataplane.commands import CommandKind, DataPlaneCommand, LinkState
 
@@ -54,19 +53,14 @@ class ParallelLinkGroups:
             downlinks = {machine: (f"switch/{machine}",) for machine in uplinks}
             self._add_topology_layer([node.machine for node in nodes], uplinks, downlinks)
         if model.fabric.leaf_spine is not None:
-            spines = range(1, model.fabric.leaf_spine.spines + 1)
+            racks = [model.switch.rack_of(node) for node in nodes]
             to_spines, from_spines = (
-                {
-                    rack: tuple(f"{fabric_port_name(rack, kind)}{k}" for k in spines)
-                    for rack in nodes_by_rack(model)
-                }
-                for kind in (DIRECTION_UPLINK, DIRECTION_DOWNLINK)
+                {rack: model.switch.list_spine_ports(rack, direction) for rack in set(racks)}
+                for direction in (DIRECTION_UPLINK, DIRECTION_DOWNLINK)
             )
-            self._add_topology_layer(
-                [rack_of(model, node) for node in nodes], to_spines, from_spines
-            )
+            self._add_topology_layer(racks, to_spines, from_spines)
         if model.fabric.wan is not None:
-            sites = [site_of(model, node) for node in nodes]
+            sites = [model.switch.site_of(node) for node in nodes]
             self._add_topology_layer(
                 sites, {site: (fabric_port_name(site, DIRECTION_WAN),) for site in sites}, {}
             )

@@ -12,7 +12,6 @@ import numpy as np
 
 from netsim.core.arrays import Float64Array, Int64Array
 from netsim.network.model.entities import Model
-from netsim.network.model.fabric import rack_of, site_of
 from netsim.network.path.blockages import list_permanent_drop_rules
 from netsim.network.traffic import DropRule, TrafficKind, encode_drop_rules_as_node_masks
 from netsim.simulation.controlplane import reachability
@@ -78,7 +77,7 @@ class Underlay:
         self.fabric = FabricState.one(
             switch_up=True, base_delay_ps=self.base_delay_ps, cross_rack_delay_ps=2 * fabric.latency
         )
-        node_sites = [site_of(model, node) for node in nodes]
+        node_sites = [model.switch.site_of(node) for node in nodes]
         sites = dict.fromkeys(node_sites)
         wan_delay_ps = [
             [
@@ -97,7 +96,7 @@ class Underlay:
             self.tx_up,
             self.rx_up,
             self.partition_side,
-            assign_ids_to_names([rack_of(model, node) for node in nodes]),
+            assign_ids_to_names([model.switch.rack_of(node) for node in nodes]),
             assign_ids_to_names(node_sites),
             np.array(wan_delay_ps, np.int64),
             self.link_delay_ps,

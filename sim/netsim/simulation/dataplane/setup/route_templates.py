@@ -19,7 +19,6 @@ from netsim.network.devices.switch import (
     fabric_port_name,
 )
 from netsim.network.model.entities import OUTSIDE_ENDPOINT, SwarmNode, nic_tx_queue_name
-from netsim.network.model.fabric import rack_of, site_of
 from netsim.network.path.reachability import Reachability
 from netsim.network.stage import StageExecutionContext
 from netsim.simulation.dataplane.handlers import route_cache
@@ -80,7 +79,7 @@ class RouteTemplateBuilder:
         node = model.nodes.get(name)
         class_key: object = name
         if node is not None:
-            site = site_of(model, node) if wan is not None and wan.between else ""
+            site = model.switch.site_of(node) if wan is not None and wan.between else ""
             class_key = node.group, node.hypervisor_nic is not None, site
         return self._node_equivalence_classes.setdefault(
             class_key, len(self._node_equivalence_classes) + 1
@@ -110,7 +109,7 @@ class RouteTemplateBuilder:
         Compiled code uses them to adapt generic packet routes to this node.
         """
         model, links = self.builder.topology.model, self.builder.link_ids
-        place = f"{rack_of(model, node)} {site_of(model, node)}"
+        place = f"{model.switch.rack_of(node)} {model.switch.site_of(node)}"
         machine = node.machine if node.hypervisor_nic else ""
         fields = {
             "identical_hardware_group_id": self.get_identical_hardware_group_id(node.name),
@@ -136,9 +135,9 @@ class RouteTemplateBuilder:
         """
         model = self.builder.topology.model
         ports = (
-            (rack_of(model, node), DIRECTION_UPLINK),
-            (rack_of(model, node), DIRECTION_DOWNLINK),
-            (site_of(model, node), DIRECTION_WAN),
+            (model.switch.rack_of(node), DIRECTION_UPLINK),
+            (model.switch.rack_of(node), DIRECTION_DOWNLINK),
+            (model.switch.site_of(node), DIRECTION_WAN),
         )
         hypervisor_links: tuple[tuple[str, ...], ...] = ((), ())
         if node.hypervisor_nic is not None:
@@ -280,7 +279,7 @@ class RouteTemplateBuilder:
                     self._list_link_names(node), route_cache.HOP_ON_NODE_LINK_FIRST_CODE
                 ):
                     locations |= dict.fromkeys(names, (kind, role))
-                for place in (rack_of(model, node), site_of(model, node), node.machine):
+                for place in (model.switch.rack_of(node), model.switch.site_of(node), node.machine):
                     locations.setdefault(
                         place, (route_cache.HOP_SAME_FOR_ALL_NODES, NULL_ROW_INDEX)
                     )  # Pure wire delays.
