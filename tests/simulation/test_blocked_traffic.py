@@ -12,7 +12,8 @@ from netsim.analysis.advice.remedies import propose_unblocking_traffic
 from netsim.analysis.loading import loads
 from netsim.network.build import build_model
 from netsim.network.path.unreachable_tasks import list_unreachable_tasks
-from netsim.simulation.controlplane.simulate import build_swarm, collect_failovers
+from netsim.simulation.controlplane.simulate import collect_failovers
+from tests.simulation.controlplane.swarms import build_swarm
 
 #: A proxy on the manager calls three tasks, one on each node (docker/for-linux#91).
 PROXY = """

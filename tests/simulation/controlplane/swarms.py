@@ -13,6 +13,7 @@ import numpy as np
 from netsim.analysis.loading import loads
 from netsim.core.time_units import PS_PER_S
 from netsim.network.build import build_model
+from netsim.network.model.entities import Model
 from netsim.network.model.swarm_constants import (
     DockerdBehavior,
     SwarmConstants,
@@ -20,10 +21,11 @@ from netsim.network.model.swarm_constants import (
     load_swarm_constants,
 )
 from netsim.results.records.run_record import RunRecord
-from netsim.simulation.controlplane.simulate import build_swarm
+from netsim.simulation.controlplane.simulate import build_control_plane
 from netsim.simulation.controlplane.swarm import SwarmCluster
 from netsim.simulation.coupling.connect import connect_data_plane
 from netsim.simulation.dataplane.commands import CommandKind, DataPlaneCommand
+from netsim.simulation.environment import PicosecondEnvironment
 from netsim.simulation.run import simulate
 
 ValueT = TypeVar("ValueT")
@@ -57,6 +59,12 @@ def scenario_yaml(
         HEADER_YAML.format(managers=managers, workers=workers, duration=duration, warmup=warmup)
         + body
     )
+
+
+def build_swarm(model: Model, seed: int, replication: int) -> SwarmCluster:
+    """Create a simulated swarm with its own clock and no traffic, to study its control plane."""
+    env = PicosecondEnvironment(-model.scenario.warmup_ps)
+    return build_control_plane(model, seed, replication, env).swarm
 
 
 @cache

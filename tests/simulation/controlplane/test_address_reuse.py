@@ -17,7 +17,6 @@ import pytest
 from netsim.core.time_units import PS_PER_S
 from netsim.network.build import build_model
 from netsim.results.records.run_record import REQUEST_OUTCOMES, RequestLog
-from netsim.simulation.controlplane.simulate import build_swarm
 from netsim.simulation.dataplane.commands import (
     CommandKind,
     DataPlaneCommand,
@@ -25,7 +24,7 @@ from netsim.simulation.dataplane.commands import (
 )
 from tests.helpers import load_scenario_text
 from tests.simulation.controlplane.loaded_swarms import simulate_with_load
-from tests.simulation.controlplane.swarms import record_commands, swarm_from_yaml
+from tests.simulation.controlplane.swarms import build_swarm, record_commands, swarm_from_yaml
 
 STALE_NODE_YAML = """netsim: 1
 duration: 40s

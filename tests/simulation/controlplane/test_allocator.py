@@ -14,9 +14,8 @@ from netsim.core.time_units import PS_PER_S
 from netsim.network.build import build_model
 from netsim.network.drivers.ipam import int_to_address
 from netsim.simulation.controlplane.managers.store import TaskState
-from netsim.simulation.controlplane.simulate import build_swarm
 from netsim.simulation.controlplane.swarm import SwarmCluster
-from tests.simulation.controlplane.swarms import scenario_yaml, swarm_from_yaml
+from tests.simulation.controlplane.swarms import build_swarm, scenario_yaml, swarm_from_yaml
 
 SERVICES_YAML = """
 networks: {{shop: {{subnet: 10.5.0.0/{mask}}}, back: {{subnet: 10.6.0.0/27}}}}
@@ -69,7 +68,9 @@ def assert_addresses_are_unique(cluster: SwarmCluster) -> None:
             ]
             assert network != name or count == len(local_tasks)
     local_addresses = [
-        item for by_key in allocator.local_addresses.values() for item in by_key.items()
+        (task.node, *item)
+        for task, by_network in allocator.local_addresses.items()
+        for item in by_network.items()
     ]
     assert len(set(local_addresses)) == len(local_addresses)
     for by_key in cluster.agents.containers:

@@ -17,7 +17,6 @@ from netsim.network.build import add_runtime_task, build_model, copy_model_with_
 from netsim.results.metrics.failovers import compute_failover_metrics
 from netsim.results.records.run_record import REQUEST_OUTCOMES, RequestLog, RunRecord
 from netsim.simulation.controlplane.managers.store import TaskState
-from netsim.simulation.controlplane.simulate import build_swarm
 from netsim.simulation.dataplane.commands import CommandKind
 from tests.helpers import load_scenario_text
 from tests.simulation.controlplane.loaded_swarms import (
@@ -25,7 +24,7 @@ from tests.simulation.controlplane.loaded_swarms import (
     simulate_with_load,
     web_scenario_yaml,
 )
-from tests.simulation.controlplane.swarms import record_commands
+from tests.simulation.controlplane.swarms import build_swarm, record_commands
 
 
 def simulate_user_requests(source: str, folder: Path) -> RequestLog:

@@ -14,11 +14,10 @@ import pytest
 from netsim.core.time_units import PS_PER_S
 from netsim.network.build import build_model
 from netsim.results.records.run_record import REQUEST_OUTCOMES, RequestLog, RunRecord
-from netsim.simulation.controlplane.simulate import build_swarm
 from netsim.simulation.dataplane.commands import CommandKind
 from netsim.simulation.run import simulate
 from tests.helpers import load_scenario_text
-from tests.simulation.controlplane.swarms import record_commands
+from tests.simulation.controlplane.swarms import build_swarm, record_commands
 
 DNS_YAML = """netsim: 1
 duration: 20s

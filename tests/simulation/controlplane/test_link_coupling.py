@@ -17,14 +17,19 @@ from netsim.network.build import build_model
 from netsim.network.model.resource_labels import resource_label
 from netsim.results.records.run_record import RunRecord
 from netsim.simulation.controlplane.link_feedback import LinkMonitor
-from netsim.simulation.controlplane.simulate import build_swarm, collect_failovers
+from netsim.simulation.controlplane.simulate import collect_failovers
 from netsim.simulation.controlplane.swarm import SwarmCluster
 from netsim.simulation.dataplane.commands import CommandKind, DataPlaneCommand
 from netsim.simulation.run import SimulationRun
 from tests.helpers import load_scenario_text
 from tests.simulation.controlplane.loaded_swarms import simulate_with_load
 from tests.simulation.controlplane.messages import assert_contains_message
-from tests.simulation.controlplane.swarms import get_member_states, scenario_yaml, swarm_from_yaml
+from tests.simulation.controlplane.swarms import (
+    build_swarm,
+    get_member_states,
+    scenario_yaml,
+    swarm_from_yaml,
+)
 
 PS_PER_MS = PS_PER_S // 1000
 

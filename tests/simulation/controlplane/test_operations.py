@@ -9,8 +9,8 @@ import pytest
 
 from netsim.core.time_units import PS_PER_S
 from netsim.network.build import build_model
-from netsim.simulation.controlplane.simulate import build_swarm
 from tests.helpers import load_scenario_text
+from tests.simulation.controlplane.swarms import build_swarm
 
 SCENARIO_YAML = """netsim: 1
 duration: 60s

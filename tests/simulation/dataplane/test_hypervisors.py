@@ -11,8 +11,8 @@ import netsim
 from netsim.network.build import build_model
 from netsim.results.records.run_record import RunRecord
 from netsim.simulation.controlplane.faults.targets import resolve_nodes
-from netsim.simulation.controlplane.simulate import build_swarm
 from netsim.simulation.dataplane.commands import CommandKind, DataPlaneCommand
+from tests.simulation.controlplane.swarms import build_swarm
 from tests.simulation.dataplane.planes import build_plane, run_to_completion
 
 #: Two nodes that serve requests of 8 ms at a constant rate. The placeholders are each node's cores,

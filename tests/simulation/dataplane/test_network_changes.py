@@ -16,11 +16,10 @@ import pytest
 
 from netsim.network.build import build_model
 from netsim.results.records.run_record import REQUEST_OUTCOMES, RequestLog, RunRecord
-from netsim.simulation.controlplane.simulate import build_swarm
 from netsim.simulation.dataplane.commands import CommandKind
 from netsim.simulation.run import simulate
 from tests.helpers import SECOND_PS, load_scenario_text
-from tests.simulation.controlplane.swarms import record_commands
+from tests.simulation.controlplane.swarms import build_swarm, record_commands
 
 CHANGING_NETWORKS = """netsim: 1
 duration: 3s

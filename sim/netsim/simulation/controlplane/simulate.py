@@ -44,12 +44,6 @@ def build_control_plane(
     return control
 
 
-def build_swarm(model: Model, seed: int, replication: int) -> SwarmCluster:
-    """Create a simulated swarm with its own clock and no traffic, to study its control plane."""
-    env = PicosecondEnvironment(-model.scenario.warmup_ps)
-    return build_control_plane(model, seed, replication, env).swarm
-
-
 def collect_control_plane_results(swarm: SwarmCluster) -> dict[str, Any]:
     """Return a run's control plane results so far: timeline, failovers, outcomes and counters.
 

@@ -75,7 +75,9 @@ class SwarmCluster(SwarmComponent):
         self.failovers = FailoverTimeline(context, self.members, self.views)
 
         self.allocator = AddressAllocator(context)
-        self.scheduler = TaskScheduler(context, self.raft, self.allocator, self.on_task_scheduled)
+        self.scheduler = TaskScheduler(
+            context, self.raft, self.allocator, lambda task: self.tasks.send_assignment(task)
+        )
         self.blockers = MissingTaskCauseTracker(context, self.raft, self.allocator, self.scheduler)
         self.tasks = TaskLifecycle(
             context,
@@ -83,7 +85,7 @@ class SwarmCluster(SwarmComponent):
             self.scheduler,
             self.blockers,
             self.failovers,
-            on_assignment=self.on_assignment_delivered,
+            on_assignment=lambda task: self.agents.handle_assignment(task),
             on_task_end=self.on_task_end,
         )
         self.orchestrator = Orchestrator(context, self.raft, self.tasks, self.blockers)
@@ -160,14 +162,6 @@ class SwarmCluster(SwarmComponent):
         self.underlay.shorten_delays_for_ending_rate_limits(queue_delay_ps, self.env.now_ps)
         if self.underlay.set_congestion(queue_delay_ps, drop_rate):
             self.on_connectivity_change()
-
-    def on_task_scheduled(self, task: StoredTask) -> None:
-        """Send a task to the agent of the node that the scheduler has chosen."""
-        self.tasks.send_assignment(task)
-
-    def on_assignment_delivered(self, task: StoredTask) -> None:
-        """Pass a new or changed assignment to the agent of the task's node."""
-        self.agents.handle_assignment(task)
 
     def on_task_end(self, task: StoredTask) -> None:
         """Have the orchestrator replace a task that has ended or whose node is unavailable.

@@ -12,11 +12,11 @@ from netsim.network.build import build_model
 from netsim.results.records.run_record import REQUEST_OUTCOMES, RunRecord
 from netsim.scenario.problems import ScenarioError
 from netsim.simulation.controlplane.outcomes import evaluate_recovery_outcomes
-from netsim.simulation.controlplane.simulate import build_swarm
 from netsim.simulation.dataplane.commands import CommandKind
 from netsim.simulation.run import simulate
 from tests.helpers import load_scenario_text
 from tests.simulation.controlplane.swarms import (
+    build_swarm,
     find_arrival_times_s,
     record_commands,
     sample_milestone,

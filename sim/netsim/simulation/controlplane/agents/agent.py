@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Generator, Iterable
+from contextlib import suppress
 from functools import partial
 
 import simpy
@@ -84,9 +85,7 @@ class Agents(SwarmComponent):
             self._wake_container_controller(container)
         elif task.state < TaskState.RUNNING and task.is_runnable and task not in self.final_states:
             container = self._add_container(task)
-            container.controller_process = self.env.process(
-                self._manage_container_lifecycle(container)
-            )
+            self._start_controller(container, self._manage_container_lifecycle(container))
 
     def kill_task(self, task: StoredTask, state: TaskState = TaskState.FAILED) -> None:
         """Kill a task's process if it is running, and let the task end in the given state."""
@@ -149,8 +148,8 @@ class Agents(SwarmComponent):
         """
         for task, container in list(self.containers[node].items()):
             if live_restore:
-                container.controller_process = self.env.process(
-                    self._resume_lifecycle_after_live_restore(container)
+                self._start_controller(
+                    container, self._resume_lifecycle_after_live_restore(container)
                 )
                 continue
             self._on_process_exit(container)
@@ -168,10 +167,19 @@ class Agents(SwarmComponent):
         )
         return container
 
+    def _start_controller(self, container: TaskContainer, steps: SimpyProcessGenerator) -> None:
+        """Run `steps` as the container's controller, until they end or are interrupted."""
+
+        def run() -> SimpyProcessGenerator:
+            with suppress(simpy.Interrupt):
+                yield from steps
+
+        container.controller_process = self.env.process(run())
+
     def _wake_container_controller(self, container: TaskContainer) -> None:
         if container.is_undisturbed_initial_container:
             container.is_undisturbed_initial_container = False
-            container.controller_process = self.env.process(self._supervise_container(container))
+            self._start_controller(container, self._supervise_container(container))
         else:
             container.notify_change()
 
@@ -246,29 +254,24 @@ class Agents(SwarmComponent):
     def _manage_container_lifecycle(self, container: TaskContainer) -> SimpyProcessGenerator:
         """Manage a container's whole life: pull the image, start, watch, stop and remove it."""
         task = container.task
-        try:
-            if final_state := (yield from self._prepare_container(container)):
-                yield from self._remove_container_and_report(container, final_state)
-                return
-            self.env.process(self.tasks.report_status(task, TaskState.READY, container.node))
-            while task.desired_state < TaskState.RUNNING:
-                yield container.wait_for_change(self.env)
-            if task.desired_state == TaskState.RUNNING:
-                yield from self.cpus.start_container(
-                    container.node, self._count_overlay_networks(task)
-                )
-                if not self.allocator.allocate_node_local_addresses(task):
-                    self.blockers.report_address_failure(task)
-                    yield from self._remove_container_and_report(container, TaskState.FAILED)
-                    return
-                container.is_alive = container.is_attached_to_networks = True
-                self.networkdb.views.add_tasks([task])
-                self.channel.record_task_start(task, self.allocator.format_addresses(task))
-                self._on_process_start(container, task.spec.image.startup_time)
-                yield from self.health.wait_until_healthy(container)
-            yield from self._supervise_container(container, announce=True)
-        except simpy.Interrupt:
+        if final_state := (yield from self._prepare_container(container)):
+            yield from self._remove_container_and_report(container, final_state)
             return
+        self.env.process(self.tasks.report_status(task, TaskState.READY, container.node))
+        while task.desired_state < TaskState.RUNNING:
+            yield container.wait_for_change(self.env)
+        if task.desired_state == TaskState.RUNNING:
+            yield from self.cpus.start_container(container.node, self._count_overlay_networks(task))
+            if not self.allocator.allocate_node_local_addresses(task):
+                self.blockers.report_address_failure(task)
+                yield from self._remove_container_and_report(container, TaskState.FAILED)
+                return
+            container.is_alive = container.is_attached_to_networks = True
+            self.networkdb.views.add_tasks([task])
+            self.channel.record_task_start(task, self.allocator.format_addresses(task))
+            self._on_process_start(container, task.spec.image.startup_time)
+            yield from self.health.wait_until_healthy(container)
+        yield from self._supervise_container(container, announce=True)
 
     def _resume_lifecycle_after_live_restore(
         self, container: TaskContainer
@@ -278,17 +281,13 @@ class Agents(SwarmComponent):
             yield from self._manage_container_lifecycle(container)
             return
         container.last_healthy_check_at_ps = self.env.now_ps
-        try:
-            if container.task.started_at_ps is None:
-                yield from self.health.wait_until_healthy(container)
-            else:
-                self.health.start_periodic_checks(container)
-            self.health.simulate_checks_if_failing(container)
-        except simpy.Interrupt:
-            return
-        yield from self._supervise_container(
-            container, announce=container.task.started_at_ps is None
-        )
+        is_starting = container.task.started_at_ps is None
+        if is_starting:
+            yield from self.health.wait_until_healthy(container)
+        else:
+            self.health.start_periodic_checks(container)
+        self.health.simulate_checks_if_failing(container)
+        yield from self._supervise_container(container, announce=is_starting)
 
     def _count_overlay_networks(self, task: StoredTask) -> int:
         """Count a task's overlay networks, including the ingress network."""
@@ -330,28 +329,25 @@ class Agents(SwarmComponent):
         With `announce`, the task is first published as a backend and reported as running.
         """
         task = container.task
-        try:
-            if announce and container.is_serving and task.desired_state == TaskState.RUNNING:
-                self.networkdb.publish_task(task)
-                task.started_at_ps = self.env.now_ps
-                self.env.process(self.tasks.report_status(task, TaskState.RUNNING, container.node))
-            while container.is_serving and task.desired_state <= TaskState.RUNNING:
-                yield container.wait_for_change(self.env)
-            if not container.is_alive:
-                yield from self._clean_up_after_exit(container)
-                yield from self._remove_container_and_report(
-                    container, container.exit_state or TaskState.SHUTDOWN
-                )
-            elif container.is_unhealthy:
-                yield from self._drain_and_stop_container(container)
-                yield from self._remove_container_and_report(container, TaskState.FAILED)
-            else:
-                yield self.env.timeout_ps(self.constants.controller_retry_ps)
-                yield from self._drain_and_stop_container(container)
-                yield from self._remove_unused_networks(container)
-                yield from self._remove_container_and_report(container, TaskState.SHUTDOWN)
-        except simpy.Interrupt:
-            return
+        if announce and container.is_serving and task.desired_state == TaskState.RUNNING:
+            self.networkdb.publish_task(task)
+            task.started_at_ps = self.env.now_ps
+            self.env.process(self.tasks.report_status(task, TaskState.RUNNING, container.node))
+        while container.is_serving and task.desired_state <= TaskState.RUNNING:
+            yield container.wait_for_change(self.env)
+        if not container.is_alive:
+            yield from self._clean_up_after_exit(container)
+            yield from self._remove_container_and_report(
+                container, container.exit_state or TaskState.SHUTDOWN
+            )
+        elif container.is_unhealthy:
+            yield from self._drain_and_stop_container(container)
+            yield from self._remove_container_and_report(container, TaskState.FAILED)
+        else:
+            yield self.env.timeout_ps(self.constants.controller_retry_ps)
+            yield from self._drain_and_stop_container(container)
+            yield from self._remove_unused_networks(container)
+            yield from self._remove_container_and_report(container, TaskState.SHUTDOWN)
 
     def _clean_up_after_exit(self, container: TaskContainer) -> SimpyProcessGenerator:
         """Run dockerd's cleanup of an exited container, and withdraw its task from NetworkDB."""

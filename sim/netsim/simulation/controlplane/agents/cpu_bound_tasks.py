@@ -11,6 +11,7 @@ from __future__ import annotations
 
 import math
 from collections.abc import Callable
+from contextlib import suppress
 
 import simpy
 
@@ -80,14 +81,12 @@ class CpuBoundThreadScheduler(MachineCpu):
     def _run_threads(
         self, job: FairShareJob, on_done: Callable[[], None] | None, delay_ps: int
     ) -> SimpyProcessGenerator:
-        try:
+        with suppress(simpy.Interrupt):
             if delay_ps:
                 yield self.env.timeout_ps(delay_ps)
             yield from self.run_job(job)
-        except simpy.Interrupt:
-            return
-        if on_done is not None:
-            on_done()
+            if on_done is not None:
+                on_done()
 
     @property
     def have_threads_run_recently(self) -> bool:

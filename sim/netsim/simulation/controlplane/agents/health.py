@@ -9,6 +9,7 @@ their result depends on the load (`dataplane.handlers.health_checks`).
 from __future__ import annotations
 
 from collections.abc import Callable
+from contextlib import suppress
 
 import simpy
 
@@ -136,7 +137,7 @@ class HealthMonitor(SwarmComponent):
         wait_ps = (
             check.interval - (self.env.now_ps - container.last_healthy_check_at_ps) % check.interval
         )
-        try:
+        with suppress(simpy.Interrupt):
             for _ in range(check.retries):
                 yield self.env.timeout_ps(wait_ps)
                 if not container.is_alive:
@@ -148,7 +149,5 @@ class HealthMonitor(SwarmComponent):
                     min(max(container.failing_check_durations_ps), check.timeout)
                 )
                 wait_ps = check.interval
-        except simpy.Interrupt:
-            return
-        if container.is_alive:
-            self._on_unhealthy(container, message("cause.unhealthy"))
+            if container.is_alive:
+                self._on_unhealthy(container, message("cause.unhealthy"))

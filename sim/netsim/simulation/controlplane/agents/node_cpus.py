@@ -33,10 +33,9 @@ class NodeCpus(SwarmComponent):
         guests: dict[str, dict[int, int]] = {}
         for node in nodes:
             guests.setdefault(node.machine, {})[node.index] = node.cores
+        core_counts = {node.machine: node.physical_machine_core_count for node in nodes}
         by_name = {}
-        for name, cores in {
-            node.machine: node.physical_machine_core_count for node in nodes
-        }.items():
+        for name, cores in core_counts.items():
             background = CompetingBackgroundThreads(
                 partial(self.rng.create_generator, f"other work {name}"),
                 self.constants.background_threads,

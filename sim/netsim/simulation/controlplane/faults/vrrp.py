@@ -18,9 +18,8 @@ from netsim.scenario.schema.ingress import VRRP_OWNER_PRIORITY, TrackScript, Vrr
 from netsim.simulation.controlplane.context import SwarmComponent, SwarmContext
 from netsim.simulation.controlplane.managers.raft import ROLE_LEADER, RaftGroup
 from netsim.simulation.controlplane.reachability import DIRECTION_TX
+from netsim.simulation.dataplane.commands import NEVER_PS
 from netsim.simulation.environment import SimpyProcessGenerator
-
-NEVER_PS = 1 << 62
 
 
 @dataclass(frozen=True, slots=True)

@@ -40,7 +40,7 @@ class AddressAllocator(SwarmComponent):
         super().__init__(context)
         model = self.model
         self.swarm_addresses: dict[StoredTask, dict[str, int]] = {}
-        self.local_addresses: dict[StoredTask, dict[AddressPoolKey, int]] = {}
+        self.local_addresses: dict[StoredTask, dict[str, int]] = {}
         self.balancer_addresses = {
             (name, model.nodes[node].index): address_to_int(address)
             for name, network in model.networks.items()
@@ -68,17 +68,13 @@ class AddressAllocator(SwarmComponent):
         """
         networks = self._get_networks(tasks[0])
         swarm_scoped = [network.name for network in networks if network.driver.scope == "swarm"]
-        local = [network for network in networks if network.driver.scope != "swarm"]
+        local = [network.name for network in networks if network.driver.scope != "swarm"]
         for task, name in zip(tasks, names, strict=True):
             given = self.model.tasks[name].addresses
             self.swarm_addresses[task] = {
                 n: address_to_int(given[n]) for n in swarm_scoped if n in given
             }
-            self.local_addresses[task] = {
-                self._get_pool_key(network, task): address_to_int(given[network.name])
-                for network in local
-                if network.name in given
-            }
+            self.local_addresses[task] = {n: address_to_int(given[n]) for n in local if n in given}
         counts = Counter(task.node for task in tasks if task.node is not None)
         for network in networks:
             if network.driver.has_load_balancer:
@@ -91,16 +87,24 @@ class AddressAllocator(SwarmComponent):
         Returns True on success. If a network has no free address, the task is added to
         `waiting_tasks` and the result is False.
         """
+        is_allocated = self._allocate_addresses(task, "swarm", self.swarm_addresses)
+        if not is_allocated:
+            self.waiting_tasks.append(task)
+        return is_allocated
+
+    def _allocate_addresses(
+        self, task: StoredTask, scope: str, addresses_by_task: dict[StoredTask, dict[str, int]]
+    ) -> bool:
+        """Give a task an address on all of its networks of one scope, or on none of them."""
         addresses: dict[str, int] = {}
         for network in self._get_networks(task):
-            if network.driver.scope == "swarm":
-                address = self._get_pool(network.name).allocate()
+            if network.driver.scope == scope:
+                address = self._get_pool(network.name, task.node).allocate()
                 if address is None:
-                    self._return_to_pools(addresses)
-                    self.waiting_tasks.append(task)
+                    self._return_to_pools(addresses, task.node)
                     return False
                 addresses[network.name] = address
-        self.swarm_addresses[task] = addresses
+        addresses_by_task[task] = addresses
         return True
 
     def attach_node_to_task_networks(self, task: StoredTask) -> None:
@@ -144,14 +148,10 @@ class AddressAllocator(SwarmComponent):
         Returns the network's name and its total number of addresses, or None if no network is full.
         """
         for network in self._get_networks(task):
-            if network.driver.scope == "swarm":
-                pool = self._get_pool(network.name)
-            elif task.node is not None:
-                pool = self._get_pool(*self._get_pool_key(network, task))
-            else:
-                continue
-            if pool.is_full:
-                return network.name, pool.last - pool.first + 1
+            if network.driver.scope == "swarm" or task.node is not None:
+                pool = self._get_pool(network.name, task.node)
+                if pool.is_full:
+                    return network.name, pool.last - pool.first + 1
         return None
 
     def allocate_node_local_addresses(self, task: StoredTask) -> bool:
@@ -159,54 +159,36 @@ class AddressAllocator(SwarmComponent):
 
         Returns False, and allocates nothing, if one of the networks has no free address.
         """
-        addresses = self.local_addresses[task] = {}
-        for network in self._get_networks(task):
-            if network.driver.scope != "swarm":
-                key = self._get_pool_key(network, task)
-                address = self._get_pool(*key).allocate()
-                if address is None:
-                    self.release_node_local_addresses(task)
-                    return False
-                addresses[key] = address
-        return True
+        return self._allocate_addresses(task, "node", self.local_addresses)
 
     def release_node_local_addresses(self, task: StoredTask) -> None:
         """Free a removed container's IP addresses on node-local networks, such as bridges."""
-        for key, address in self.local_addresses.pop(task, {}).items():
-            self._get_pool(*key).release(address)
+        self._return_to_pools(self.local_addresses.pop(task, {}), task.node)
 
     def format_addresses(self, task: StoredTask) -> dict[str, str]:
         """Return all addresses of a started container in dotted notation, by network."""
-        local = {network: address for (network, _), address in self.local_addresses[task].items()}
-        return {
-            name: int_to_address(ip) for name, ip in (self.swarm_addresses[task] | local).items()
-        }
+        addresses = self.swarm_addresses[task] | self.local_addresses[task]
+        return {network: int_to_address(address) for network, address in addresses.items()}
 
-    def _return_to_pools(self, addresses: dict[str, int]) -> None:
+    def _return_to_pools(self, addresses: dict[str, int], node: int | None = None) -> None:
         for network, address in addresses.items():
-            self._get_pool(network).release(address)
+            self._get_pool(network, node).release(address)
 
-    def _get_pool(self, network_name: str, node_name: str = "") -> AddressPool:
+    def _get_pool(self, network_name: str, node: int | None = None) -> AddressPool:
         """Return the IP address pool of a network, copying it from the model on first use.
 
-        For a node-local network, such as a bridge, `node_name` selects that node's own pool.
+        If each node has its own subnet, as for a bridge, `node` selects the pool.
         """
+        network, node_name = self.model.networks[network_name], ""
+        if node is not None and network.driver.has_subnet_per_node:
+            node_name = self.underlay.names[node]
         key = network_name, node_name
         if key not in self._pools:
-            network = self.model.networks[network_name]
             initial = network.pools.get(node_name)
-            pool = self._pools[key] = (
-                create_address_pool(network) if initial is None else initial.copy()
-            )
+            self._pools[key] = create_address_pool(network) if initial is None else initial.copy()
             if initial is None and network_name == GWBRIDGE_NAME:
-                pool.allocate()  # The ingress sandbox has the first address on each node.
+                self._pools[key].allocate()  # The ingress sandbox has the first address.
         return self._pools[key]
-
-    def _get_pool_key(self, network: DeployedNetwork, task: StoredTask) -> AddressPoolKey:
-        assert task.node is not None
-        return network.name, self.underlay.names[
-            task.node
-        ] if network.driver.has_subnet_per_node else ""
 
     def _update_load_balancer_address(self, key: LoadBalancerKey) -> None:
         """Allocate or free the IP address of a node's load balancer on one network.

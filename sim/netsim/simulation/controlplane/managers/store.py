@@ -12,21 +12,18 @@ from netsim.scenario.schema.services import ServiceSpec
 
 
 class TaskState(IntEnum):
-    """The task states of SwarmKit's api/types.proto. A task's state only ever increases."""
+    """The modeled task states of SwarmKit's api/types.proto. A task's state only increases."""
 
     NEW = 0
     PENDING = 64
     ASSIGNED = 192
-    ACCEPTED = 256
     PREPARING = 320
     READY = 384
-    STARTING = 448
     RUNNING = 512
     COMPLETE = 576
     SHUTDOWN = 640
     FAILED = 704
     REJECTED = 768
-    REMOVE = 800
     ORPHANED = 832
 
 
