@@ -45,7 +45,7 @@ class TraceError(NetsimError, ValueError):
     """A trace file cannot be read or is malformed."""
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(slots=True)
 class ReplayResult:
     """How many of a real kernel's IPVS backend choices netsim reproduced in one recorded trace.
 
@@ -55,9 +55,13 @@ class ReplayResult:
         first_difference: A description of the first difference, or "" if there is none.
     """
 
-    choices: int
-    matched: int
-    first_difference: str
+    choices: int = 0
+    matched: int = 0
+    first_difference: str = ""
+
+    def add_difference(self, description: str) -> None:
+        """Note a difference between the kernel and netsim. Only the first one is kept."""
+        self.first_difference = self.first_difference or description
 
     @property
     def is_identical(self) -> bool:
@@ -144,9 +148,7 @@ def replay(trace: Trace) -> ReplayResult:
         return _replay_time_dependent_trace(trace)
     target = int(ipaddress.IPv4Address(trace["vip"].rpartition(":")[0]))
     states = [_KernelIpvsStateHypothesis(create_service(trace), {})]
-    choices = 0
-    matched = 0
-    first_difference = ""
+    result = ReplayResult()
     for step, (op, seen) in enumerate(zip(trace["ops"], trace["results"], strict=True)):
         if any(state.closes_not_yet_seen_by_ipvs for state in states):
             states = _add_hypotheses_for_delayed_fins(states)
@@ -154,18 +156,20 @@ def replay(trace: Trace) -> ReplayResult:
             for state in states:
                 _apply_operation(state, trace, step, op)
             continue
-        choices += 1
+        result.choices += 1
         source = parse_trace_address(trace["src_ip"], src=op[2])
         expected = None if seen == CONNECTION_REFUSED_RESULT else seen
         chosen = [state.service.choose(source, op[3], target) for state in states]
         if expected in chosen:
-            matched += 1
+            result.matched += 1
             states = [
                 state for state, choice in zip(states, chosen, strict=True) if choice == expected
             ]
-        elif not first_difference:
+        else:
             actual = chosen[0] or CONNECTION_REFUSED_RESULT
-            first_difference = f"operation {step} {op}: the kernel chose {seen}, netsim {actual}"
+            result.add_difference(
+                f"operation {step} {op}: the kernel chose {seen}, netsim {actual}"
+            )
         for state in states:
             # Continue with the kernel's choice. UDP always counts as inactive (ip_vs_bind_dest).
             if isinstance(seen, int) and state.service.has_backend(seen):
@@ -175,31 +179,29 @@ def replay(trace: Trace) -> ReplayResult:
     final_counters = [
         state.service.counters() for state in _add_hypotheses_for_delayed_fins(states)
     ]
-    if not first_difference and final not in final_counters:
-        first_difference = f"final counters: the kernel has {final}, netsim {final_counters[0]}"
-    return ReplayResult(choices, matched, first_difference)
+    if final not in final_counters:
+        result.add_difference(f"final counters: the kernel has {final}, netsim {final_counters[0]}")
+    return result
 
 
 def _replay_time_dependent_trace(trace: Trace) -> ReplayResult:
     node = IpvsTraceReplayerWithClock(trace, _scheduler_flags(trace))
-    choices = 0
-    matched = 0
-    first_difference = ""
+    result = ReplayResult()
     drops_at_random = bool(trace.get("sysctls", {}).get("drop_entry"))
     steps = zip(trace["ops"], trace["results"], node.run(), strict=True)
     for step, (op, seen, tables) in enumerate(steps):
         expected = None if seen == CONNECTION_REFUSED_RESULT else seen
         is_match = matches_kernel_result(op, expected, tables, drops_at_random=drops_at_random)
         if op[0] == "open":
-            choices += 1
-            matched += is_match
-        if not is_match and not first_difference:
-            first_difference = f"operation {step} {op}: the kernel gave {seen}, netsim {tables}"
+            result.choices += 1
+            result.matched += is_match
+        if not is_match:
+            result.add_difference(f"operation {step} {op}: the kernel gave {seen}, netsim {tables}")
     final = {int(number): tuple(row) for number, row in trace["final"].items()}
     final_counters = {number: row for number, row in node.counters().items() if number in final}
-    if not first_difference and not drops_at_random and final != final_counters:
-        first_difference = f"final counters: the kernel has {final}, netsim {final_counters}"
-    return ReplayResult(choices, matched, first_difference)
+    if not drops_at_random and final != final_counters:
+        result.add_difference(f"final counters: the kernel has {final}, netsim {final_counters}")
+    return result
 
 
 def _scheduler_flags(trace: Trace) -> int:
