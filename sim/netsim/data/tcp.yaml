@@ -10,7 +10,6 @@ syn_timeout_s: {value: 1, unit: s, source: "TCP_TIMEOUT_INIT, RFC 6298: the wait
 syn_retries: {value: 6, unit: count, source: "net.ipv4.tcp_syn_retries", confidence: high}
 port_probe_s: {value: 0.000000142, unit: s, source: "measured on Linux 7.3: connect() takes about 2 ms when it finds all 14,116 even ports in use; a second series on a busy machine gave 4.5 ms", confidence: low}
 retries2: {value: 15, unit: count, source: "net.ipv4.tcp_retries2", confidence: high}
-time_wait_s: {value: 120, unit: s, source: "nf_conntrack_tcp_timeout_time_wait", confidence: high}
 path_mtu_expiry_s: {value: 600, unit: s, source: "net.ipv4.route.mtu_expires", confidence: high}
 tls_hello_bytes: {value: 330, unit: B, source: "TLS 1.3 ClientHello with usual extensions, RFC 8446", confidence: medium}
 tls_answer_bytes: {value: 3200, unit: B, source: "TLS 1.3 ServerHello to Finished with a chain of two certificates", confidence: medium}

@@ -11,6 +11,7 @@ import numpy as np
 import numpy.typing as npt
 
 from netsim.core.jit.compiled import entry_point
+from netsim.core.jit.records import init_row
 from netsim.network.linux.ipvs import dispatch, service
 from netsim.network.linux.ipvs.layout import (
     EVENT_SERVICE_STARTED,
@@ -123,14 +124,15 @@ class SchedulerHarness:
         Returns:
             The number of the selected backend, or None if no backend is available.
         """
-        packet = first_packet_at(self.memory, PACKET_RECORD_OFFSET)
-        packet.source, packet.source_port, packet.target, packet.now_ps = (
-            source,
-            source_port,
-            target,
-            now_ps,
+        init_row(
+            first_packet_at(self.memory, PACKET_RECORD_OFFSET),
+            source=source,
+            source_port=source_port,
+            target=target,
+            now_ps=now_ps,
+            random=random[0],
+            random_2=random[1],
         )
-        packet.random, packet.random_2 = random
         dest_id = self._call(dispatch.run_scheduler, PACKET_RECORD_OFFSET)
         return None if dest_id < 0 else int(dest_at(self.memory, dest_id).number)
 

@@ -1,4 +1,4 @@
-"""TCP constants from `data/tcp.yaml`, and the retransmission timeouts derived from them."""
+"""TCP constants from `data/tcp.yaml`."""
 
 from __future__ import annotations
 
@@ -22,17 +22,9 @@ class TcpConstants:
     syn_retries: int
     port_probe_ps: int
     retries2: int
-    time_wait_ps: int
     path_mtu_expiry_ps: int
     tls_hello_bytes: int
     tls_answer_bytes: int
-
-    def rto_ps(self, srtt_ps: int, losses: int) -> int:
-        """Return the TCP retransmission timeout for the smoothed round-trip time `srtt_ps`.
-
-        The timeout doubles with each of `losses` consecutive losses, up to a maximum.
-        """
-        return min(self.rto_max_ps, (srtt_ps + self.rto_min_ps) << min(losses, 12))
 
 
 @cache

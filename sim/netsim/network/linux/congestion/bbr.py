@@ -34,11 +34,13 @@ ASSUMED_INITIAL_RTT_PS = 10**9  # 1 ms, assumed before the first sample.
 
 def reset_state(flow: CongestionState) -> None:
     """Reset BBR's estimates and put it in STARTUP mode, for a new connection (bbr_init)."""
-    init_row(flow.bbr)
-    flow.bbr.mode = MODE_STARTUP
-    flow.bbr.min_rtt_ps = NEVER_PS
-    flow.bbr.min_rtt_measured_at_ps = -NEVER_PS
-    flow.bbr.probe_rtt_end_ps = NEVER_PS
+    init_row(
+        flow.bbr,
+        mode=MODE_STARTUP,
+        min_rtt_ps=NEVER_PS,
+        min_rtt_measured_at_ps=-NEVER_PS,
+        probe_rtt_end_ps=NEVER_PS,
+    )
 
 
 def get_pacing_gain(flow: CongestionState) -> int:

@@ -40,12 +40,14 @@ def reset_state(flow: CongestionState) -> None:
 
     The kernel's functions are bictcp_reset and bictcp_hystart_reset.
     """
-    init_row(flow.cubic)
-    flow.cubic.last_update_jiffy = -NEVER_PS
-    flow.cubic.growth_epoch_start_ps = -NEVER_PS
-    flow.cubic.hystart_round_start_ps = NEVER_PS
-    flow.cubic.hystart_last_ack_ps = -NEVER_PS
-    flow.cubic.round_min_rtt_ps = NEVER_PS
+    init_row(
+        flow.cubic,
+        last_update_jiffy=-NEVER_PS,
+        growth_epoch_start_ps=-NEVER_PS,
+        hystart_round_start_ps=NEVER_PS,
+        hystart_last_ack_ps=-NEVER_PS,
+        round_min_rtt_ps=NEVER_PS,
+    )
 
 
 def compute_cube_root(number: int) -> int:

@@ -47,7 +47,7 @@ def init_congestion_state(
     """Initialize the TCP congestion control state of a new connection.
 
     Args:
-        flow: The state to initialize.
+        flow: The state to initialize. All of its fields must be 0.
         algorithm: The `ALGORITHM_*` constant of the congestion control algorithm.
         packets: The initial congestion window, in packets.
         random_key: The seed of the connection's random numbers.
@@ -55,20 +55,14 @@ def init_congestion_state(
     flow.algorithm = algorithm
     flow.cwnd = packets
     flow.ssthresh = INFINITE_SSTHRESH
-    flow.acks_toward_cwnd_increment = 0
     flow.recovery_point_ps = -NEVER_PS
     flow.cwnd_limited_at_ps = -NEVER_PS
-    flow.srtt_ps = 0
     flow.last_sent_ps = -NEVER_PS
     flow.newest_acked_sent_ps = -NEVER_PS
-    flow.min_rtt_ps = 0
     flow.random_key = random_key
     flow.next_send_ps = -NEVER_PS
     flow.delivered_packets_at_skb_send = NO_RATE_SAMPLE
     flow.in_flight_delivery_snapshots.head = -1
-    flow.loss_recovery_state = CA_STATE_OPEN
-    flow.unrecovered_lost_packet_count = 0
-    flow.lost_packets_for_next_recovery = 0
     if algorithm == ALGORITHM_CUBIC:
         cubic.reset_state(flow)
     elif algorithm == ALGORITHM_BBR:

@@ -5,7 +5,7 @@ Callers identify a destination by its number, which stays the same while the lis
 
 from __future__ import annotations
 
-from netsim.core.jit.records import NULL_ROW_INDEX, view_ints_at
+from netsim.core.jit.records import NULL_ROW_INDEX, init_row, view_ints_at
 from netsim.network.linux.conntrack.free_rows import allocate_record, free_record
 from netsim.network.linux.conntrack.layout import (
     CHANGE_ADD_DESTINATION,
@@ -91,10 +91,7 @@ def schedule_destination_change(
     """
     change_id = allocate_record(tables)
     tables.free_record_count -= RECORDS_RESERVED_PER_BACKEND_CHANGE
-    change = destination_change_at(tables, change_id)
-    change.kind = kind
-    change.dest_number = number
-    change.weight = weight
+    init_row(destination_change_at(tables, change_id), kind=kind, dest_number=number, weight=weight)
     insert_by_due_time(tables, balancer_at(tables, balancer_id).changes, change_id, due_ps)
 
 

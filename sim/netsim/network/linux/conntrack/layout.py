@@ -116,7 +116,6 @@ class ConntrackNamespace(Row, line=False):
     """The conntrack counters of one network namespace."""
 
     count: int
-    peak: int
     max_entries: int  # nf_conntrack_max
     has_ipvs: int  # 1 if IPVS runs in this namespace.
     unassured_entry_count: int  # The entries that are not assured, which a full table can evict.

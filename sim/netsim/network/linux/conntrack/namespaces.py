@@ -103,7 +103,6 @@ def add_conntrack_entries(tables: ConntrackState, flow: TrackedFlow) -> None:
             namespace = namespace_at(tables, ids[i])
             namespace.count += 1
             namespace.unassured_entry_count += 1
-            namespace.peak = max(namespace.peak, namespace.count)
             node = conntrack_node_at(tables, namespace.node_id)
             node.count += 1
             node.peak = max(node.peak, node.count)

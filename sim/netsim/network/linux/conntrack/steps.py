@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from netsim.core.jit.records import NULL_ROW_INDEX, view_ints_at
+from netsim.core.jit.records import NULL_ROW_INDEX, init_row, view_ints_at
 from netsim.network.linux.conntrack.destinations import apply_due_destination_changes
 from netsim.network.linux.conntrack.free_rows import allocate_record
 from netsim.network.linux.conntrack.keys import (
@@ -125,20 +125,17 @@ def begin_connection(
         return RESULT_NO_EPHEMERAL_PORT
     flow_id = allocate_record(tables)
     flow = tracked_flow_at(tables, flow_id)
-    flow.state = STATE_NEW
-    flow.closed_by = NOT_CLOSED
-    flow.client = client
-    flow.server = server
-    flow.source = source
-    flow.balancer_id = balancer_id
-    flow.dest_id = NULL_ROW_INDEX
-    flow.active = 0
-    flow.nat_port_pool_id = 0
-    flow.nat_source_port = 0
-    flow.namespaces_with_entry_bitmask = 0
-    flow.template_id = NULL_ROW_INDEX
-    flow.client_packet_count = 0
-    flow.backend_id_of_replaced_ipvs_entry = 0
+    init_row(
+        flow,
+        state=STATE_NEW,
+        closed_by=NOT_CLOSED,
+        client=client,
+        server=server,
+        source=source,
+        balancer_id=balancer_id,
+        dest_id=NULL_ROW_INDEX,
+        template_id=NULL_ROW_INDEX,
+    )
     if old_id != NULL_ROW_INDEX:
         _handle_port_reuse(tables, flow, old_id)
     flow.port = port
@@ -214,14 +211,16 @@ def choose_destination(tables: ConntrackState, flow_id: int, now_ps: int) -> int
         flow.active = 0
         return RESULT_SYN_DELAYED
     balancer = balancer_at(tables, flow.balancer_id)
-    packet = first_packet_at(tables, tables.packet_id)
     tables.random_draw_count += 1
-    packet.source = flow.source
-    packet.source_port = flow.port
-    packet.target = balancer.vip
-    packet.now_ps = now_ps
-    packet.random = hash_pair(tables.random_draw_count, balancer.random_key) & 0xFFFFFFFF
-    packet.random_2 = hash_pair(tables.random_draw_count, ~balancer.random_key) & 0xFFFFFFFF
+    init_row(
+        first_packet_at(tables, tables.packet_id),
+        source=flow.source,
+        source_port=flow.port,
+        target=balancer.vip,
+        now_ps=now_ps,
+        random=hash_pair(tables.random_draw_count, balancer.random_key) & 0xFFFFFFFF,
+        random_2=hash_pair(tables.random_draw_count, ~balancer.random_key) & 0xFFFFFFFF,
+    )
     if balancer.timeout_ps:
         dest_id = _choose_persistent_destination(tables, flow_id, now_ps)
     else:

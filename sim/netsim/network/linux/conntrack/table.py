@@ -9,7 +9,7 @@ import numpy as np
 
 from netsim.core.arrays import Int64Array
 from netsim.core.jit.compiled import entry_point
-from netsim.core.jit.records import NULL_ROW_INDEX
+from netsim.core.jit.records import NULL_ROW_INDEX, init_row
 from netsim.core.time_units import PS_PER_S
 from netsim.network.linux.conntrack import boot, destinations, layout, steps
 from netsim.network.linux.conntrack.keys import (
@@ -202,29 +202,20 @@ class FlowTable:
             self._allocate_zeroed_integers,
             (FirstPacket.WIDTH, RANDOM_DROP_MAX_PACKETS + 1, cursors, cursors),
         )
-        tables = self.tables
-        (
-            tables.first_free_record_id,
-            tables.next_timeout_or_scan_ps,
-            tables.next_gc_scan_ps,
-            tables.next_ipvs_drop_entry_scan_ps,
-        ) = -1, layout.NEVER_PS, layout.NEVER_PS, layout.NEVER_PS
-        (
-            tables.packet_id,
-            tables.drop_entry_counters_offset,
-            tables.ephemeral_port_cursors_offset,
-            tables.port_cursor_index_mask,
-        ) = (
-            packet,
-            rates,
-            first_cursor,
-            cursors - 1,
-        )
-        tables.failed_port_search_cache_offset = full
         times = load_conntrack_timeouts_ps()
-        tables.client_time_wait_ps, tables.gc_scan_interval_ps = (
-            times["client_time_wait"],
-            times["scan"],
+        init_row(
+            self.tables,
+            first_free_record_id=NULL_ROW_INDEX,
+            next_timeout_or_scan_ps=layout.NEVER_PS,
+            next_gc_scan_ps=layout.NEVER_PS,
+            next_ipvs_drop_entry_scan_ps=layout.NEVER_PS,
+            packet_id=packet,
+            drop_entry_counters_offset=rates,
+            ephemeral_port_cursors_offset=first_cursor,
+            port_cursor_index_mask=cursors - 1,
+            failed_port_search_cache_offset=full,
+            client_time_wait_ps=times["client_time_wait"],
+            gc_scan_interval_ps=times["scan"],
         )
         timeouts_ps = {state: times[name] for state, name in _TIMEOUT_NAME_BY_STATE.items()} | {
             layout.STATE_SYN_CONNTRACK_ONLY: times["syn_sent"] - times["syn"],
@@ -295,12 +286,12 @@ class FlowTable:
     def add_node(self) -> int:
         """Create the record that counts a node's conntrack entries, and return its ID."""
         node_id = self._allocate_zeroed_integers(layout.ConntrackNode.WIDTH)
-        node, tables = layout.conntrack_node_at(self.memory, node_id), self.tables
-        node.previously_added_node_id, node.next_gc_scan_ps, tables.last_added_node_id = (
-            tables.last_added_node_id,
-            layout.NEVER_PS,
-            node_id,
+        init_row(
+            layout.conntrack_node_at(self.memory, node_id),
+            previously_added_node_id=self.tables.last_added_node_id,
+            next_gc_scan_ps=layout.NEVER_PS,
         )
+        self.tables.last_added_node_id = node_id
         return node_id
 
     def add_namespace(
@@ -318,17 +309,12 @@ class FlowTable:
         source port.
         """
         namespace_id = self._allocate_zeroed_integers(layout.ConntrackNamespace.WIDTH)
-        namespace = layout.namespace_at(self.memory, namespace_id)
-        (
-            namespace.max_entries,
-            namespace.node_id,
-            namespace.has_ipvs,
-            namespace.can_reuse_time_wait_nat_ports,
-        ) = (
-            max_entries,
-            node,
-            has_ipvs,
-            can_reuse_time_wait_nat_ports,
+        init_row(
+            layout.namespace_at(self.memory, namespace_id),
+            max_entries=max_entries,
+            node_id=node,
+            has_ipvs=has_ipvs,
+            can_reuse_time_wait_nat_ports=can_reuse_time_wait_nat_ports,
         )
         return namespace_id
 
@@ -404,20 +390,17 @@ class FlowTable:
         first = self._allocate_zeroed_integers(len(listed) * DESTINATION_RECORD_WIDTH)
         dest_list = self._allocate_zeroed_integers(capacity)
         balancer = layout.balancer_at(self.memory, balancer_id)
-        balancer.random_key, balancer.vip = key, target
-        balancer.virtual_service_id = virtual_service_id
-        balancer.conn_reuse_mode, balancer.drops_syn_with_reused_port = (
-            reuse_mode,
-            drops_syn_with_reused_port,
-        )
-        (
-            balancer.expire_nodest_conn,
-            balancer.node_id,
-            balancer.keeps_entries_of_removed_backends,
-        ) = (
-            expire_nodest,
-            node,
-            keeps_entries_of_removed_backends,
+        init_row(
+            balancer,
+            random_key=key,
+            vip=target,
+            node_id=node,
+            virtual_service_id=virtual_service_id,
+            conn_reuse_mode=reuse_mode,
+            drops_syn_with_reused_port=drops_syn_with_reused_port,
+            expire_nodest_conn=expire_nodest,
+            keeps_entries_of_removed_backends=keeps_entries_of_removed_backends,
+            drop_entry=drops_entries_at_random,
         )
         for rows in (balancer.changes, balancer.templates):
             rows.head = rows.tail = -1
@@ -428,10 +411,9 @@ class FlowTable:
             )
             balancer.persistence_netmask = (1 << 32) - (1 << (32 - persistence.prefix))
         if drops_entries_at_random:
-            balancer.drop_entry, tables = 1, self.tables
-            if (
-                tables.next_ipvs_drop_entry_scan_ps == layout.NEVER_PS
-            ):  # A pass that is already scheduled keeps its time.
+            tables = self.tables
+            # A pass that is already scheduled keeps its time.
+            if tables.next_ipvs_drop_entry_scan_ps == layout.NEVER_PS:
                 tables.next_ipvs_drop_entry_scan_ps = PS_PER_S
             tables.next_timeout_or_scan_ps = min(
                 tables.next_timeout_or_scan_ps, tables.next_ipvs_drop_entry_scan_ps

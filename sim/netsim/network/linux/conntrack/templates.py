@@ -7,7 +7,7 @@ extension, a new connection also extends it by only one minute.
 
 from __future__ import annotations
 
-from netsim.core.jit.records import NULL_ROW_INDEX, LinkedQueueHeadAndTail
+from netsim.core.jit.records import NULL_ROW_INDEX, LinkedQueueHeadAndTail, init_row
 from netsim.network.linux.conntrack.free_rows import free_record
 from netsim.network.linux.conntrack.keys import (
     find_persistence_template,
@@ -126,15 +126,15 @@ def init_persistence_template(
     """Initialize a persistence template, which keeps a client's network on one IPVS backend."""
     balancer = balancer_at(tables, balancer_id)
     template = persistence_template_at(tables, template_id)
-    template.state = STATE_PERSISTENCE_TEMPLATE
-    template.client = source & balancer.persistence_netmask
-    template.balancer_id = balancer_id
-    template.dest_id = dest_id
-    template.port = 0
-    template.nat_source_port = 0
-    template.connection_count = 0
-    template.idle_since_ps = now_ps
-    template.timeout_ps = balancer.timeout_ps
+    init_row(
+        template,
+        state=STATE_PERSISTENCE_TEMPLATE,
+        client=source & balancer.persistence_netmask,
+        balancer_id=balancer_id,
+        dest_id=dest_id,
+        idle_since_ps=now_ps,
+        timeout_ps=balancer.timeout_ps,
+    )
     dest_at(tables, dest_id).persistconns += 1
     insert_into_hash_table(
         tables, make_persistence_template_key(balancer_id, template.client), template_id
