@@ -17,7 +17,7 @@ from netsim.analysis.loading import loads
 from netsim.core import process_pool
 from netsim.core.cache_dir import explain_unusable_cache_dir, get_or_create_cache_dir
 from netsim.core.jit import code_cache, compiled, llvm
-from netsim.network.linux.conntrack import table
+from netsim.network.linux.conntrack import batches
 from netsim.network.linux.ipvs import cache, dispatch, wrr
 from netsim.simulation.dataplane.handlers import (
     bulk,
@@ -96,7 +96,7 @@ def test_optional_unit_is_compiled_only_for_scenarios_that_need_it(
     assert is_compiled_in(function, unit.job)
     assert not any(
         is_compiled_in(function, _create_compile_job(entry))
-        for entry in (loop.run_events_until, table._start_virtual_service)
+        for entry in (loop.run_events_until, batches.start_virtual_service)
     )
     assert lazy_units.list_lazy_handlers_to_precompile(loads(MINIMAL_SCENARIO)) == []
     assert unit in lazy_units.list_lazy_handlers_to_precompile(

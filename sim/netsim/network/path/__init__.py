@@ -1,6 +1,7 @@
 """The path of a packet between two endpoints, as a list of stages with their costs.
 
 1. `reachability` decides through which network and load balancer a source reaches a target.
+   `attachments` answers its questions about the networks of a task.
    `network_choices` covers containers that change networks, and `dns` covers the name lookup.
 2. `device_route` asks the drivers which devices the packet passes on each node.
 3. `routes` sends a packet along that route. The result is a `netsim.network.stage.PacketPath`.

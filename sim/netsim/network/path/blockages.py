@@ -16,7 +16,8 @@ from netsim.core.messages import Message, message
 from netsim.network.drivers.bridge import GATEWAY_MODE_OPTION, sets_gateway_mode_or_masquerade
 from netsim.network.model.entities import Model, cached_per_model
 from netsim.network.model.required_ports import list_networks_by_traffic_kind
-from netsim.network.path.reachability import HOST_NETWORK_NAME, Reachability
+from netsim.network.path.attachments import HOST_NETWORK_NAME
+from netsim.network.path.reachability import Reachability
 from netsim.network.path.reachability_checks import iter_reachability_by_sender_node
 from netsim.network.traffic import TRAFFIC_BY_FIREWALL_RULE, DropRule, TrafficKind
 from netsim.scenario.engine_defects import load_engine_defects

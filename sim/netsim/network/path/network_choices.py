@@ -11,12 +11,8 @@ from enum import Enum
 
 from netsim.network.drivers.gateway import choose_gateway_network
 from netsim.network.model.entities import OUTSIDE_ENDPOINT, Model
-from netsim.network.path.reachability import (
-    UnreachableError,
-    determine_how_target_is_reached,
-    is_on_host_network,
-    strip_tasks_prefix,
-)
+from netsim.network.path.attachments import is_on_host_network, strip_tasks_prefix
+from netsim.network.path.reachability import UnreachableError, determine_how_target_is_reached
 from netsim.scenario.schema.attachments import get_gateway_priority
 
 

@@ -8,23 +8,33 @@ from typing import Literal
 from netsim.core.errors import NetsimError
 from netsim.network.devices import Nat
 from netsim.network.drivers.bridge import drops_replies_from_other_hosts, get_bridge_gateway_mode
-from netsim.network.drivers.gateway import sort_networks_in_dns_search_order
 from netsim.network.model.entities import (
     OUTSIDE_ENDPOINT,
     DeployedNetwork,
     Model,
-    PublishedPort,
     Task,
     cached_per_model,
+)
+from netsim.network.path.attachments import (
+    HOST_NETWORK_NAME,
+    explain_isolation,
+    find_bridge_to_own_node,
+    find_directly_routed_bridge,
+    find_externally_reachable_network,
+    find_port_publishing_network,
+    find_published_port,
+    is_on_host_network,
+    is_vlan_routed,
+    networks_of_services,
+    refused_if_bridge_is_routed,
+    shared_networks,
+    strip_tasks_prefix,
+    tasks_named,
 )
 from netsim.scenario.call_graph import find_endpoint_publishing_port
 from netsim.scenario.engine_versions import get_engine_behavior_value
 from netsim.scenario.problems import find_closest_name
-from netsim.scenario.schema.attachments import get_gateway_priority
-from netsim.scenario.schema.work import LOCALHOST, TARGET_NODE_SEPARATOR, TASKS_DNS_PREFIX
-
-#: The network of processes that run directly on a node.
-HOST_NETWORK_NAME = "host"
+from netsim.scenario.schema.work import LOCALHOST, TARGET_NODE_SEPARATOR
 
 
 class UnreachableError(NetsimError, ValueError):
@@ -64,12 +74,6 @@ class Reachability:
     egress_network: str = HOST_NETWORK_NAME
     uses_container_address: bool = False
     failure: Literal["timeout", "refused"] | None = None
-
-
-def strip_tasks_prefix(model: Model, name: str) -> str:
-    """Return the service that `tasks.NAME` refers to. Other names are returned unchanged."""
-    short = name.removeprefix(TASKS_DNS_PREFIX)
-    return short if name not in model.services and short in model.services else name
 
 
 def determine_how_target_is_reached(
@@ -129,7 +133,7 @@ def _resolve_node_port(
     model: Model, src: str, name: str, port: str, node: str, requested_network: str | None
 ) -> Reachability:
     """Work out how a source reaches a published port at the address of a specific node."""
-    published, tasks = _find_published_port(model, name, port), model.tasks_of(name)
+    published, tasks = find_published_port(model, name, port), model.tasks_of(name)
     local = [task for task in tasks if task.node.name == node]
     if published is None or (published.mode == "host" and not local):
         raise UnreachableError(f"port {port} is not published on {node}")
@@ -152,7 +156,7 @@ def _resolve_node_port(
             egress_network=egress_network,
             failure=failure,
         )
-    network = _find_port_publishing_network(
+    network = find_port_publishing_network(
         model, local, requested_network if src == OUTSIDE_ENDPOINT else None
     )
     names = tuple(task.name for task in local)
@@ -169,28 +173,8 @@ def _resolve_node_port(
         (),
         network,
         egress_network=egress_network,
-        failure=failure or _refused_if_bridge_is_routed(model, network),
+        failure=failure or refused_if_bridge_is_routed(model, network),
     )
-
-
-def _refused_if_bridge_is_routed(model: Model, network: str) -> Literal["refused"] | None:
-    """Return "refused" if a network's published ports are not open at the node's addresses."""
-    return "refused" if get_bridge_gateway_mode(model.networks[network].spec) == "routed" else None
-
-
-def _find_directly_routed_bridge(model: Model, tasks: list[Task]) -> str | None:
-    """Return a bridge on which other hosts can reach the tasks at the tasks' own addresses.
-
-    The gateway mode "nat-unprotected" opens all ports, and "routed" the published ones. The hosts
-    are assumed to have a route to the bridge's subnet.
-    """
-    for task in tasks[:1]:
-        for name in task.networks:
-            mode = get_bridge_gateway_mode(model.networks[name].spec)
-            is_open = mode == "nat-unprotected" or (mode == "routed" and task.spec.ports)
-            if is_open and can_publish_ports(model, name):
-                return name
-    return None
 
 
 def _resolve_container_to_routed_bridge(
@@ -201,7 +185,7 @@ def _resolve_container_to_routed_bridge(
     This requires the gateway mode "routed" or "nat-unprotected" on that bridge. The target is the
     first of `tasks`. Returns None if `source` cannot reach it this way.
     """
-    network = _find_directly_routed_bridge(model, tasks)
+    network = find_directly_routed_bridge(model, tasks)
     if network is None or source.gateway_network is None:
         return None
     node, names = tasks[0].node, (tasks[0].name,)
@@ -230,8 +214,8 @@ def _resolve_for_external_client(
     if name == OUTSIDE_ENDPOINT:
         raise UnreachableError('the source and the target cannot both be "outside"')
     _require_known_name(model, name)
-    tasks = _tasks_named(model, name)
-    reachability = _find_published_port(model, name, port)
+    tasks = tasks_named(model, name)
+    reachability = find_published_port(model, name, port)
     if reachability is not None and reachability.mode == "ingress":
         return Reachability(
             "ingress",
@@ -244,11 +228,11 @@ def _resolve_for_external_client(
     if reachability is not None and not tasks:
         return Reachability("host", None, (), (), HOST_NETWORK_NAME)
     network = (
-        _find_port_publishing_network(model, tasks, requested_network)
+        find_port_publishing_network(model, tasks, requested_network)
         if reachability is not None
-        else _find_externally_reachable_network(model, tasks)
+        else find_externally_reachable_network(model, tasks)
     )
-    if network is None and (bridge := _find_directly_routed_bridge(model, tasks)):
+    if network is None and (bridge := find_directly_routed_bridge(model, tasks)):
         names = tuple(task.name for task in tasks)
         return Reachability("host", None, names, (), bridge, uses_container_address=True)
     if network is None:
@@ -294,65 +278,15 @@ def uses_node_address(model: Model, reachability: Reachability) -> bool:
     )
 
 
-def _find_published_port(model: Model, endpoint: str, port: str) -> PublishedPort | None:
-    return next((p for p in model.ports_of(endpoint) if not port or str(p.published) == port), None)
-
-
-def _find_port_publishing_network(
-    model: Model, tasks: list[Task], requested_network: str | None = None
-) -> str | None:
-    """Return the network that forwards the tasks' host-mode ports, if there is one.
-
-    Docker uses the network of the default route (updateExternalConnectivity in
-    daemon/libnetwork/sandbox.go).
-    """
-    for task in tasks[:1]:
-        gateway = requested_network or task.gateway_network
-        if gateway is not None and can_publish_ports(model, gateway):
-            return gateway
-    return _find_externally_reachable_network(model, tasks)
-
-
-def can_publish_ports(model: Model, network: str) -> bool:
-    """Return whether a container with its default route on this network can publish ports."""
-    deployed_network = model.networks[network]
-    return deployed_network.driver.publishes_ports and not deployed_network.spec.internal
-
-
-def _find_externally_reachable_network(model: Model, tasks: list[Task]) -> str | None:
-    """Return the network on which the tasks are reachable without a published port, if any."""
-    for name in tasks[0].networks if tasks else ():
-        deployed_network = model.networks[name]
-        if (
-            deployed_network.driver.is_on_underlay
-            and deployed_network.driver.provides_gateway(deployed_network.spec)
-            and _is_vlan_routed(model, deployed_network)
-        ):
-            return name
-    return None
-
-
-def _is_vlan_routed(model: Model, deployed_network: DeployedNetwork) -> bool:
-    """Return whether the fabric routes the network's VLAN. Untagged networks are always routed."""
-    number = deployed_network.driver.vlan(deployed_network.spec)
-    vlans = model.fabric.vlans
-    return number is None or not vlans or (str(number) in vlans and vlans[str(number)].gateway)
-
-
-def _tasks_named(model: Model, name: str) -> list[Task]:
-    """Return the tasks that a name refers to: one task, one container or all of a service."""
-    return [model.tasks[name]] if name in model.tasks else model.tasks_of(name)
-
-
 def _resolve_for_process_on_node(model: Model, src: str, name: str, port: str) -> Reachability:
     if name == OUTSIDE_ENDPOINT or name in model.nodes:
         return Reachability("loopback" if name == src else "direct", None, (name,))
     if name == LOCALHOST:
         return _resolve_node_to_localhost(model, src, port)
     _require_known_name(model, name)
-    tasks = _tasks_named(model, name)
+    tasks = tasks_named(model, name)
     local = [task for task in tasks if task.node.name == src]
-    reachability = _find_published_port(model, name, port) if port else None
+    reachability = find_published_port(model, name, port) if port else None
     if reachability is not None and reachability.mode == "ingress":
         return _resolve_node_to_routing_mesh(model, tasks)
     if local:
@@ -362,9 +296,9 @@ def _resolve_for_process_on_node(model: Model, src: str, name: str, port: str) -
             else _resolve_node_to_host_mode_port(model, local)
         )
     network = (
-        _find_port_publishing_network(model, tasks)
+        find_port_publishing_network(model, tasks)
         if reachability is not None
-        else _find_externally_reachable_network(model, tasks)
+        else find_externally_reachable_network(model, tasks)
     )
     if network is not None:
         return Reachability("host", None, tuple(task.name for task in tasks), (), network)
@@ -386,7 +320,7 @@ def _resolve_node_to_host_mode_port(model: Model, tasks: list[Task]) -> Reachabi
 
     The packet is translated (DNAT) in the iptables OUTPUT chain and then crosses the bridge.
     """
-    network, names = _find_port_publishing_network(model, tasks), tuple(task.name for task in tasks)
+    network, names = find_port_publishing_network(model, tasks), tuple(task.name for task in tasks)
     if network == HOST_NETWORK_NAME:
         return Reachability("loopback", None, names)
     if network is None:
@@ -428,13 +362,13 @@ def _resolve_node_to_localhost(model: Model, src: str, port: str) -> Reachabilit
         if published.mode == "ingress":
             return _resolve_node_to_routing_mesh(model, model.tasks_of(published.endpoint))
         tasks = [task for task in model.tasks_of(published.endpoint) if task.node.name == src]
-        network = _find_port_publishing_network(model, tasks)
+        network = find_port_publishing_network(model, tasks)
         if network == HOST_NETWORK_NAME:
             return Reachability("loopback", None, tuple(task.name for task in tasks))
         if network is not None and model.networks[network].driver.publishes_ports:
             names, failure = (
                 tuple(task.name for task in tasks),
-                _refused_if_bridge_is_routed(model, network),
+                refused_if_bridge_is_routed(model, network),
             )
             return Reachability("proxy", None, names, (), network, failure=failure)
     raise UnreachableError(
@@ -448,7 +382,7 @@ def _resolve_container_to_underlay(
     """Resolve the path from a container to a node or external host, along its default route."""
     gateway = requested_network or source.gateway_network
     if gateway is None and name == source.node.name:
-        gateway = _find_bridge_to_own_node(model, source)
+        gateway = find_bridge_to_own_node(model, source)
     if gateway is None:
         only = "a loopback interface" if "none" in source.networks else "internal networks"
         raise UnreachableError(f"{source.name} has no default route, because it has only {only}")
@@ -459,7 +393,7 @@ def _resolve_container_to_underlay(
             raise UnreachableError(f"network {gateway} {isolation}")
         if gateway == HOST_NETWORK_NAME:
             return Reachability("loopback", None, (name,))
-    elif not _is_vlan_routed(model, deployed_network):
+    elif not is_vlan_routed(model, deployed_network):
         number = deployed_network.driver.vlan(deployed_network.spec)
         raise UnreachableError(f"the switch does not route VLAN {number} (see fabric.vlans)")
     devices = deployed_network.driver.egress_devices(deployed_network.spec)
@@ -469,19 +403,6 @@ def _resolve_container_to_underlay(
     )
     failure: Literal["timeout"] | None = "timeout" if is_dropped else None
     return Reachability("nat" if nat else "routed", None, (name,), (), gateway, failure=failure)
-
-
-def _find_bridge_to_own_node(model: Model, source: Task) -> str | None:
-    """Return a bridge through which a container without a default route reaches its node.
-
-    An internal bridge blocks only forwarding, so the node is reachable unless the bridge is
-    isolated (setupInternalNetworkRules in drivers/bridge/internal/iptabler/network.go).
-    """
-    for name in source.networks:
-        driver, network = model.networks[name].driver, model.networks[name].spec
-        if driver.publishes_ports and driver.host_isolation_reason(network) is None:
-            return name
-    return None
 
 
 def _resolve_host_network_task(
@@ -505,7 +426,7 @@ def _resolve_through_shared_network(
 
     `use_vip` is false for a `tasks.NAME` lookup, which bypasses the service's virtual IP.
     """
-    tasks = _tasks_named(model, name)
+    tasks = tasks_named(model, name)
     if is_on_host_network(model, source, name):
         return _resolve_host_network_task(model, source, name, tasks, requested_network)
     shared = shared_networks(model, source, name)
@@ -518,8 +439,8 @@ def _resolve_through_shared_network(
     first_reason: str | None = None
     for network in shared if requested_network is None else [requested_network]:
         deployed_network = model.networks[network]
-        near = _isolation_reason(model, deployed_network, same_node=True)
-        far = _isolation_reason(model, deployed_network, same_node=False)
+        near = explain_isolation(model, deployed_network, same_node=True)
+        far = explain_isolation(model, deployed_network, same_node=False)
         # The source's node rarely matters, so thousands of tasks can share one cached result.
         known = _reachability_cache(model)
         key = (name, network, use_vip, source.node.name if near != far else "")
@@ -556,41 +477,7 @@ def update_cached_reachability(model: Model, task: Task) -> None:
     for key in [key for key in known if key[0] == task.endpoint]:
         del known[key]
     if task.service is not None:
-        _networks_of_services(model)[task.service].update(task.networks)
-
-
-def reachability_depends_on_source_node(model: Model, network: str) -> bool:
-    """Return whether the containers that a source can reach on a network depend on its node."""
-    near, far = (
-        _isolation_reason(model, model.networks[network], same_node=same) for same in (True, False)
-    )
-    return near != far
-
-
-def is_on_host_network(model: Model, source: Task, name: str) -> bool:
-    """Return whether the named target uses only the host network while the source does not."""
-    tasks = _tasks_named(model, name)
-    return (
-        bool(tasks)
-        and HOST_NETWORK_NAME not in source.networks
-        and _networks_of(model, name) == {HOST_NETWORK_NAME}
-    )
-
-
-def shared_networks(model: Model, source: Task, name: str) -> list[str]:
-    """Return the networks that both `source` and the task or service `name` are attached to.
-
-    They are in the order in which Docker's DNS server searches them. Attachments at any time during
-    the simulation count.
-    """
-    known, swarm = model.networks, model.scenario.cluster_store is None
-    target_networks = _networks_of(model, name)
-    attachments = [
-        (n, known[n].spec, get_gateway_priority(n)) for n in source.networks if n in target_networks
-    ]
-    if len(attachments) < 2:
-        return [network for network, _, _ in attachments]
-    return sort_networks_in_dns_search_order(attachments, is_swarm_mode=swarm)
+        networks_of_services(model)[task.service].update(task.networks)
 
 
 def _resolve_vip_or_task_addresses(
@@ -612,46 +499,6 @@ def _resolve_vip_or_task_addresses(
     return Reachability(
         "direct", None, tuple(task.name for task in tasks), (), deployed_network.name
     )
-
-
-def _isolation_reason(
-    model: Model, deployed_network: DeployedNetwork, *, same_node: bool
-) -> str | None:
-    """Explain why two containers on the same network cannot reach each other.
-
-    The cause is the network's driver or the switch configuration. Returns None if they can.
-    """
-    isolation = deployed_network.driver.isolation_reason(deployed_network.spec, same_node=same_node)
-    if (
-        isolation is None
-        and same_node
-        and deployed_network.driver.needs_hairpin(deployed_network.spec)
-        and not model.fabric.reflective_relay
-    ):
-        return "needs a switch with reflective relay (set fabric.reflective_relay: true)"
-    if isolation is None and not same_node and model.fabric.vlans:
-        number = deployed_network.driver.vlan(deployed_network.spec)
-        if number is not None and str(number) not in model.fabric.vlans:
-            return f"uses VLAN {number}, which is not listed in fabric.vlans"
-    return isolation
-
-
-def _networks_of(model: Model, name: str) -> set[str]:
-    """Return the names of a task's networks or, for a service, those of all its tasks."""
-    if name in model.tasks:
-        return set(model.tasks[name].networks)
-    return _networks_of_services(model).get(name, set())
-
-
-@cached_per_model
-def _networks_of_services(model: Model) -> dict[str, set[str]]:
-    return {
-        name: {
-            *spec.networks,
-            *(network for task in model.tasks_of(name) for network in task.networks),
-        }
-        for name, spec in model.scenario.services.items()
-    }
 
 
 def _task_names_newest_first(tasks: list[Task]) -> tuple[str, ...]:

@@ -20,12 +20,13 @@ from netsim.network.model.mtu_checks import (
     find_routing_mesh_path_mtu_bytes,
     pmtu_black_hole_threshold_bytes,
 )
+from netsim.network.path.attachments import HOST_NETWORK_NAME
 from netsim.network.path.device_route import (
     PacketRouteThroughDevices,
     list_device_crossings,
     plan_route_through_devices,
 )
-from netsim.network.path.reachability import HOST_NETWORK_NAME, Reachability
+from netsim.network.path.reachability import Reachability
 from netsim.network.path_builder import TCP_IP_HEADER_BYTES, PathBuilder
 from netsim.network.stage import LinkSpec, PacketPath
 from netsim.network.traffic import TrafficKind

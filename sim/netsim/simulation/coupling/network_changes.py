@@ -10,6 +10,7 @@ import numpy as np
 from netsim.core.arrays import Int64Array
 from netsim.network.build import TaskAddedDuringRun, add_container_network
 from netsim.network.model.entities import DEFAULT_BRIDGE_NAME, Model
+from netsim.network.path.attachments import can_publish_ports, shared_networks, strip_tasks_prefix
 from netsim.network.path.network_choices import (
     NetworkSelectionMethod,
     find_default_route_network,
@@ -17,12 +18,7 @@ from netsim.network.path.network_choices import (
     initial_networks,
     is_reachable_through,
 )
-from netsim.network.path.reachability import (
-    can_publish_ports,
-    determine_how_target_is_reached,
-    shared_networks,
-    strip_tasks_prefix,
-)
+from netsim.network.path.reachability import determine_how_target_is_reached
 from netsim.scenario.call_graph import iter_calls
 from netsim.simulation.controlplane.context import SwarmComponent
 from netsim.simulation.controlplane.gossip.backend_views import PerNodeLoadBalancerBackends

@@ -15,7 +15,7 @@ from netsim.core.jit.compiled import CompiledFunction, CompileJob, precompile_un
 from netsim.core.jit.python_binding import emit_wrapper_for_python_callers
 from netsim.network.build import build_model
 from netsim.network.drivers.validation import NetworkDriverValidator
-from netsim.network.linux.conntrack import table
+from netsim.network.linux.conntrack import batches
 from netsim.scenario.loader import parse_scenario
 from netsim.scenario.schema.root import Scenario
 from netsim.simulation.dataplane.handlers import (
@@ -59,9 +59,9 @@ ALWAYS_PRECOMPILED_FUNCTIONS = (
 )
 #: The entry points that most scenarios call, including the failure matrix.
 USUALLY_PRECOMPILED_FUNCTIONS = (
-    table._find_balancer_lacking_backend_slot,
-    table._change_destinations,
-    table._rehash_records,
+    batches.find_balancer_lacking_backend_slot,
+    batches.change_destinations,
+    batches.rehash_records,
     meters.write_link_queue_samples,
     changes.power_off_node,
     cpu.kill_threads,
@@ -89,7 +89,7 @@ ENTRY_POINT_MODULES = (
     route_cache,
     sessions,
     skb,
-    table,
+    batches,
 )
 #: The argument types of entry points, by parameter name. All other parameters are integers.
 JIT_TYPE_BY_PARAMETER_NAME: dict[str, jit_types.JitType] = {

@@ -10,5 +10,5 @@ A TCP connection goes through these steps:
 5. `timers` and `steps.expire_entries` time entries out. `scan` and `boot` remove them early.
 
 `datagrams` does the same for UDP. `destinations` changes the lists of backends, and `names` answers
-DNS queries from them. `table` allocates the records and wraps the steps for Python callers.
+DNS queries from them. `table` allocates the records, and changes many at once with `batches`.
 """

@@ -8,23 +8,20 @@ from typing import Any, NamedTuple
 import numpy as np
 
 from netsim.core.arrays import Int64Array
-from netsim.core.jit.compiled import entry_point
 from netsim.core.jit.records import NULL_ROW_INDEX, init_row
 from netsim.core.time_units import PS_PER_S
-from netsim.network.linux.conntrack import boot, destinations, layout, steps
-from netsim.network.linux.conntrack.keys import (
-    insert_into_hash_table,
-    make_client_port_key,
-    make_nat_tuple_key,
-    make_persistence_template_key,
+from netsim.network.linux.conntrack import destinations, layout
+from netsim.network.linux.conntrack.batches import (
+    change_destinations,
+    clear_node_connections,
+    find_balancer_lacking_backend_slot,
+    rehash_records,
+    schedule_destination_changes,
+    start_virtual_service,
 )
 from netsim.network.linux.conntrack.scan import RANDOM_DROP_MAX_PACKETS
-from netsim.network.linux.conntrack.templates import drop_all_persistence_templates
-from netsim.network.linux.ipvs import service
-from netsim.network.linux.ipvs.dispatch import notify_scheduler
 from netsim.network.linux.ipvs.layout import (
     DEST_FLAG_AVAILABLE,
-    EVENT_SERVICE_STARTED,
     Destination,
     FirstPacket,
     VirtualService,
@@ -41,116 +38,8 @@ MAX_EPHEMERAL_PORT_CURSORS = 1 << 16
 INITIAL_FLOW_RECORD_COUNT = 4096
 #: Untouched pages use no memory, whereas growing the array copies all of it.
 INITIAL_TABLE_MEMORY_INTEGERS = 1 << 23
-FLOW_RECORD_WIDTH, DESTINATION_RECORD_WIDTH = layout.TrackedFlow.WIDTH, Destination.WIDTH
+
 _FREE_RECORD_COUNT_OFFSET = layout.ConntrackState.PLACES["free_record_count"]
-
-
-@entry_point
-def _start_virtual_service(
-    table: Int64Array, virtual_service_id: int, first: int, weights: Int64Array
-) -> None:
-    """Start an IPVS virtual service's scheduler and add the service's initial backends.
-
-    The backend records are consecutive and start at offset `first`. `weights` has the weight of
-    each, and a backend with a negative weight is not added.
-    """
-    tables = layout.conntrack_state_at(table)
-    notify_scheduler(tables, virtual_service_id, -1, EVENT_SERVICE_STARTED)
-    for index in range(len(weights) - 1, -1, -1):
-        if weights[index] >= 0:
-            dest_id = first + index * DESTINATION_RECORD_WIDTH
-            service.add_destination(tables, virtual_service_id, dest_id, weights[index], 0)
-
-
-@entry_point
-def _clear_node_connections(
-    table: Int64Array, chunks: Int64Array, balancers: Int64Array, node: int, now_ps: int
-) -> None:
-    """Remove all conntrack entries, IPVS entries and sticky sessions of a rebooted node.
-
-    `chunks` lists the memory blocks that hold flow records, as alternating offsets and record
-    counts. `balancers` holds the IDs of the node's IPVS balancers.
-    """
-    tables = layout.conntrack_state_at(table)
-    steps.expire_entries(tables, now_ps)
-    boot.clear_node_flows_with_timers(tables, node, now_ps)
-    for i in range(0, len(chunks), 2):
-        boot.clear_node_flows_without_timers(tables, chunks[i], chunks[i + 1], node)
-    for i in range(len(balancers)):
-        drop_all_persistence_templates(tables, layout.balancer_at(tables, balancers[i]).templates)
-
-
-@entry_point
-def _find_balancer_lacking_backend_slot(
-    table: Int64Array, balancers: Int64Array, number: int
-) -> int:
-    """Return the first load balancer whose array of backend states is too short, or -1 if none.
-
-    The array is too short if it has no entry for the backend `number`. Only balancers that allocate
-    their backend records on first use have such an array.
-    """
-    tables = layout.conntrack_state_at(table)
-    for i in range(len(balancers)):
-        balancer = layout.balancer_at(tables, balancers[i])
-        backend_state_capacity = virtual_service_at(
-            tables, balancer.virtual_service_id
-        ).backend_state_capacity
-        if balancer.backend_id_list_offset == NULL_ROW_INDEX and backend_state_capacity <= number:
-            return int(balancers[i])
-    return -1
-
-
-@entry_point
-def _change_destinations(table: Int64Array, balancers: Int64Array, changes: Int64Array) -> None:
-    """Add, remove or reweight backends in each of the given IPVS load balancers.
-
-    `changes` is a flat array of triples: backend number, `CHANGE_*` constant and weight.
-    """
-    tables = layout.conntrack_state_at(table)
-    for i in range(len(balancers)):
-        for k in range(0, len(changes), 3):
-            destinations.change_destination(
-                tables, balancers[i], changes[k], changes[k + 1], changes[k + 2]
-            )
-
-
-@entry_point
-def _schedule_destination_changes(
-    table: Int64Array, balancers: Int64Array, dues: Int64Array, number: int, kind: int, weight: int
-) -> None:
-    """Schedule one change to the backend `number` in each of the given IPVS load balancers.
-
-    `kind` is the `CHANGE_*` constant that selects the action. `dues` has the time in picoseconds at
-    which it takes effect in each balancer, or `NEVER_PS` to skip that balancer.
-    """
-    tables = layout.conntrack_state_at(table)
-    for i in range(len(balancers)):
-        if dues[i] < layout.NEVER_PS:
-            destinations.schedule_destination_change(
-                tables, balancers[i], number, kind, weight, dues[i]
-            )
-
-
-@entry_point
-def _rehash_records(table: Int64Array, first: int, rows: int) -> None:
-    """Add `rows` consecutive records, starting at offset `first`, to the conntrack hash table."""
-    tables = layout.conntrack_state_at(table)
-    for i in range(rows):
-        flow_id = first + i * FLOW_RECORD_WIDTH
-        flow = layout.tracked_flow_at(tables, flow_id)
-        if flow.state == layout.STATE_PERSISTENCE_TEMPLATE:
-            insert_into_hash_table(
-                tables, make_persistence_template_key(flow.balancer_id, flow.client), flow_id
-            )
-            continue
-        if flow.port:
-            insert_into_hash_table(
-                tables, make_client_port_key(flow.client, flow.server, flow.port), flow_id
-            )
-        if flow.nat_source_port:
-            insert_into_hash_table(
-                tables, make_nat_tuple_key(flow.nat_port_pool_id, flow.nat_source_port), flow_id
-            )
 
 
 def _round_up_to_power_of_two(count: int) -> int:
@@ -249,12 +138,12 @@ class FlowTable:
         reserved.
         """
         if first is None:
-            first = self._allocate_zeroed_integers(rows * FLOW_RECORD_WIDTH)
+            first = self._allocate_zeroed_integers(rows * layout.TrackedFlow.WIDTH)
         else:
-            self.memory[first : first + rows * FLOW_RECORD_WIDTH] = 0
-        cells, tables = self.memory[first : first + rows * FLOW_RECORD_WIDTH], self.tables
+            self.memory[first : first + rows * layout.TrackedFlow.WIDTH] = 0
+        cells, tables = self.memory[first : first + rows * layout.TrackedFlow.WIDTH], self.tables
         after = cells.view(layout.TrackedFlow.DTYPE)["next"]
-        after[:] = first + np.arange(1, rows + 1) * FLOW_RECORD_WIDTH
+        after[:] = first + np.arange(1, rows + 1) * layout.TrackedFlow.WIDTH
         after[-1], tables.first_free_record_id = tables.first_free_record_id, first
         tables.free_record_count += rows
         self.record_count += rows
@@ -264,7 +153,7 @@ class FlowTable:
         slots = self._allocate_zeroed_integers(size)
         self.tables.hash_table_offset, self.tables.hash_slot_mask = slots, size - 1
         for first, rows in zip(self._chunks[::2], self._chunks[1::2], strict=True):
-            _rehash_records(self.memory, first, rows)
+            rehash_records(self.memory, first, rows)
 
     def grow_ephemeral_port_cursors(self, clients: int) -> None:
         """Double the array of ephemeral port search positions if it has fewer than `clients` items.
@@ -387,7 +276,7 @@ class FlowTable:
         balancer_id = self._allocate_zeroed_integers(layout.IpvsBalancer.WIDTH)
         virtual_service_id = self._allocate_zeroed_integers(VirtualService.WIDTH)
         sched_data = self._allocate_zeroed_integers(own)
-        first = self._allocate_zeroed_integers(len(listed) * DESTINATION_RECORD_WIDTH)
+        first = self._allocate_zeroed_integers(len(listed) * Destination.WIDTH)
         dest_list = self._allocate_zeroed_integers(capacity)
         balancer = layout.balancer_at(self.memory, balancer_id)
         init_row(
@@ -426,15 +315,13 @@ class FlowTable:
             return balancer_id
         balancer.backend_id_list_offset, balancer.dest_count = dest_list, len(listed)
         numbers = np.arange(len(listed)) if order is None else np.array(order, np.int64)
-        self.memory[dest_list:][: len(listed)] = first + numbers * DESTINATION_RECORD_WIDTH
-        rows = self.memory[first : first + len(listed) * DESTINATION_RECORD_WIDTH].view(
-            Destination.DTYPE
-        )
+        self.memory[dest_list:][: len(listed)] = first + numbers * Destination.WIDTH
+        rows = self.memory[first : first + len(listed) * Destination.WIDTH].view(Destination.DTYPE)
         rows["number"], rows["addr"], rows["next"] = np.arange(len(listed)), listed[:, 0], -1
         if scheduler == "rr" and len(listed) and (listed[:, 1] >= 0).all():
             self._build_destination_linked_list(virtual_service_id, first, rows, listed[:, 1])
         else:
-            _start_virtual_service(self.memory, virtual_service_id, first, listed[:, 1].copy())
+            start_virtual_service(self.memory, virtual_service_id, first, listed[:, 1].copy())
         return balancer_id
 
     def _build_destination_linked_list(
@@ -444,7 +331,7 @@ class FlowTable:
 
         This is faster than adding the backends one by one, but does not notify the scheduler.
         """
-        dest_count = first + np.arange(len(rows)) * DESTINATION_RECORD_WIDTH
+        dest_count = first + np.arange(len(rows)) * Destination.WIDTH
         rows["next"][:-1], rows["prev"][1:], rows["prev"][0] = dest_count[1:], dest_count[:-1], -1
         rows["flags"], rows["weight"], rows["last_weight"] = DEST_FLAG_AVAILABLE, weights, weights
         service = virtual_service_at(self.memory, virtual_service_id)
@@ -480,7 +367,7 @@ class FlowTable:
                 state_fields = services + VirtualService.PLACES["sched_data"]
                 self._enlarge_memory_blocks(state_fields, size, new_size)
                 self.memory[services + VirtualService.PLACES["sched_data_size"]] = new_size
-        dest_ids = self._allocate_blocks(len(balancers), DESTINATION_RECORD_WIDTH)
+        dest_ids = self._allocate_blocks(len(balancers), Destination.WIDTH)
         self.memory[dest_ids + Destination.PLACES["number"]] = count
         self.memory[dest_ids + Destination.PLACES["addr"]] = address
         lists = self.memory[balancers + fields["backend_id_list_offset"]]
@@ -509,7 +396,7 @@ class FlowTable:
         size, old = self.tables.hash_slot_mask + 1, self.tables.hash_table_offset
         if 4 * self.record_count > size:
             self._rebuild_hash_table(2 * size)
-            self._add_free_flow_records(size // FLOW_RECORD_WIDTH, old)
+            self._add_free_flow_records(size // layout.TrackedFlow.WIDTH, old)
 
     def reserve_records(self, rows: int) -> None:
         """Allocate more flow records until at least `rows` of them are free."""
@@ -522,7 +409,7 @@ class FlowTable:
         Only balancers that allocate their backend records on first use have such an array.
         """
         while (
-            balancer_id := _find_balancer_lacking_backend_slot(self.memory, balancers, number)
+            balancer_id := find_balancer_lacking_backend_slot(self.memory, balancers, number)
         ) >= 0:
             service_id = layout.balancer_at(self.memory, balancer_id).virtual_service_id
             old = virtual_service_at(self.memory, service_id)
@@ -551,7 +438,7 @@ class FlowTable:
         records = destinations.RECORDS_RESERVED_PER_BACKEND_CHANGE * len(changes)
         self.reserve_records(records * len(balancers))
         self._grow_backend_state_arrays(balancers, max(changes)[0])
-        _change_destinations(self.memory, balancers, np.array(changes, np.int64).ravel())
+        change_destinations(self.memory, balancers, np.array(changes, np.int64).ravel())
 
     def schedule_backend_change(
         self,
@@ -576,10 +463,10 @@ class FlowTable:
             8 + (1 + destinations.RECORDS_RESERVED_PER_BACKEND_CHANGE) * len(lists)
         )
         self._grow_backend_state_arrays(lists, number)
-        _schedule_destination_changes(self.memory, lists, dues, number, kind, weight)
+        schedule_destination_changes(self.memory, lists, dues, number, kind, weight)
 
     def remove_entries_of_node(self, node: int, balancers: Sequence[int], now_ps: int) -> None:
         """Remove all conntrack entries, IPVS entries and sticky sessions of a rebooted node."""
-        _clear_node_connections(
+        clear_node_connections(
             self.memory, np.array(self._chunks), np.array(balancers, np.int64), node, now_ps
         )

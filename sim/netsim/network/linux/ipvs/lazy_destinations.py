@@ -64,9 +64,7 @@ def create_destination(tables: MemoryBlockReference, service: VirtualService, nu
     if number < service.backend_state_capacity:
         set_state(tables, service, number, STATE_RECORD_ALLOCATED)
     dest_id = allocate_record(conntrack_state_at(tables))
-    dest = dest_at(tables, dest_id)
-    init_row(dest)
-    dest.number = number
+    init_row(dest_at(tables, dest_id), number=number)
     return dest_id
 
 

@@ -9,11 +9,11 @@ from dataclasses import replace
 
 from netsim.network.build import find_new_task_networks
 from netsim.network.model.entities import OUTSIDE_ENDPOINT, Model, Task
+from netsim.network.path.attachments import reachability_depends_on_source_node
 from netsim.network.path.reachability import (
     Reachability,
     UnreachableError,
     determine_how_target_is_reached,
-    reachability_depends_on_source_node,
     uses_node_address,
 )
 from netsim.scenario.call_graph import find_endpoint_publishing_port, resolve_target_to_endpoint

@@ -20,7 +20,8 @@ from netsim.network.linux.conntrack.table import FlowTable, PersistenceSettings
 from netsim.network.linux.ipvs.layout import SCHEDULER_FLAG_FALLBACK, SCHEDULER_FLAG_HASH_PORT
 from netsim.network.linux.ipvs.plugin_abi import collect_plugin_warnings
 from netsim.network.model.entities import OUTSIDE_ENDPOINT, Model, Task
-from netsim.network.path.reachability import Reachability, strip_tasks_prefix
+from netsim.network.path.attachments import strip_tasks_prefix
+from netsim.network.path.reachability import Reachability
 from netsim.network.stage import PacketPath
 from netsim.scenario.schema.services import ServiceSpec
 from netsim.scenario.schema.work import DISCOVERY_ONLY_AT_STARTUP

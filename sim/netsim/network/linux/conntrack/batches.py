@@ -1,0 +1,130 @@
+"""Compiled loops with which `FlowTable` changes many records in one call."""
+
+from __future__ import annotations
+
+from netsim.core.arrays import Int64Array
+from netsim.core.jit.compiled import entry_point
+from netsim.core.jit.records import NULL_ROW_INDEX
+from netsim.network.linux.conntrack import boot, destinations, layout, steps
+from netsim.network.linux.conntrack.keys import (
+    insert_into_hash_table,
+    make_client_port_key,
+    make_nat_tuple_key,
+    make_persistence_template_key,
+)
+from netsim.network.linux.conntrack.templates import drop_all_persistence_templates
+from netsim.network.linux.ipvs import service
+from netsim.network.linux.ipvs.dispatch import notify_scheduler
+from netsim.network.linux.ipvs.layout import (
+    EVENT_SERVICE_STARTED,
+    Destination,
+    virtual_service_at,
+)
+
+
+@entry_point
+def start_virtual_service(
+    table: Int64Array, virtual_service_id: int, first: int, weights: Int64Array
+) -> None:
+    """Start an IPVS virtual service's scheduler and add the service's initial backends.
+
+    The backend records are consecutive and start at offset `first`. `weights` has the weight of
+    each, and a backend with a negative weight is not added.
+    """
+    tables = layout.conntrack_state_at(table)
+    notify_scheduler(tables, virtual_service_id, -1, EVENT_SERVICE_STARTED)
+    for index in range(len(weights) - 1, -1, -1):
+        if weights[index] >= 0:
+            dest_id = first + index * Destination.WIDTH
+            service.add_destination(tables, virtual_service_id, dest_id, weights[index], 0)
+
+
+@entry_point
+def clear_node_connections(
+    table: Int64Array, chunks: Int64Array, balancers: Int64Array, node: int, now_ps: int
+) -> None:
+    """Remove all conntrack entries, IPVS entries and sticky sessions of a rebooted node.
+
+    `chunks` lists the memory blocks that hold flow records, as alternating offsets and record
+    counts. `balancers` holds the IDs of the node's IPVS balancers.
+    """
+    tables = layout.conntrack_state_at(table)
+    steps.expire_entries(tables, now_ps)
+    boot.clear_node_flows_with_timers(tables, node, now_ps)
+    for i in range(0, len(chunks), 2):
+        boot.clear_node_flows_without_timers(tables, chunks[i], chunks[i + 1], node)
+    for i in range(len(balancers)):
+        drop_all_persistence_templates(tables, layout.balancer_at(tables, balancers[i]).templates)
+
+
+@entry_point
+def find_balancer_lacking_backend_slot(
+    table: Int64Array, balancers: Int64Array, number: int
+) -> int:
+    """Return the first load balancer whose array of backend states is too short, or -1 if none.
+
+    The array is too short if it has no entry for the backend `number`. Only balancers that allocate
+    their backend records on first use have such an array.
+    """
+    tables = layout.conntrack_state_at(table)
+    for i in range(len(balancers)):
+        balancer = layout.balancer_at(tables, balancers[i])
+        backend_state_capacity = virtual_service_at(
+            tables, balancer.virtual_service_id
+        ).backend_state_capacity
+        if balancer.backend_id_list_offset == NULL_ROW_INDEX and backend_state_capacity <= number:
+            return int(balancers[i])
+    return -1
+
+
+@entry_point
+def change_destinations(table: Int64Array, balancers: Int64Array, changes: Int64Array) -> None:
+    """Add, remove or reweight backends in each of the given IPVS load balancers.
+
+    `changes` is a flat array of triples: backend number, `CHANGE_*` constant and weight.
+    """
+    tables = layout.conntrack_state_at(table)
+    for i in range(len(balancers)):
+        for k in range(0, len(changes), 3):
+            destinations.change_destination(
+                tables, balancers[i], changes[k], changes[k + 1], changes[k + 2]
+            )
+
+
+@entry_point
+def schedule_destination_changes(
+    table: Int64Array, balancers: Int64Array, dues: Int64Array, number: int, kind: int, weight: int
+) -> None:
+    """Schedule one change to the backend `number` in each of the given IPVS load balancers.
+
+    `kind` is the `CHANGE_*` constant that selects the action. `dues` has the time in picoseconds at
+    which it takes effect in each balancer, or `NEVER_PS` to skip that balancer.
+    """
+    tables = layout.conntrack_state_at(table)
+    for i in range(len(balancers)):
+        if dues[i] < layout.NEVER_PS:
+            destinations.schedule_destination_change(
+                tables, balancers[i], number, kind, weight, dues[i]
+            )
+
+
+@entry_point
+def rehash_records(table: Int64Array, first: int, rows: int) -> None:
+    """Add `rows` consecutive records, starting at offset `first`, to the conntrack hash table."""
+    tables = layout.conntrack_state_at(table)
+    for i in range(rows):
+        flow_id = first + i * layout.TrackedFlow.WIDTH
+        flow = layout.tracked_flow_at(tables, flow_id)
+        if flow.state == layout.STATE_PERSISTENCE_TEMPLATE:
+            insert_into_hash_table(
+                tables, make_persistence_template_key(flow.balancer_id, flow.client), flow_id
+            )
+            continue
+        if flow.port:
+            insert_into_hash_table(
+                tables, make_client_port_key(flow.client, flow.server, flow.port), flow_id
+            )
+        if flow.nat_source_port:
+            insert_into_hash_table(
+                tables, make_nat_tuple_key(flow.nat_port_pool_id, flow.nat_source_port), flow_id
+            )

@@ -1,0 +1,185 @@
+"""Which networks tasks are attached to, and what traffic those networks let through."""
+
+from __future__ import annotations
+
+from typing import Literal
+
+from netsim.network.drivers.bridge import get_bridge_gateway_mode
+from netsim.network.drivers.gateway import sort_networks_in_dns_search_order
+from netsim.network.model.entities import (
+    DeployedNetwork,
+    Model,
+    PublishedPort,
+    Task,
+    cached_per_model,
+)
+from netsim.scenario.schema.attachments import get_gateway_priority
+from netsim.scenario.schema.work import TASKS_DNS_PREFIX
+
+#: The network of processes that run directly on a node.
+HOST_NETWORK_NAME = "host"
+
+
+def strip_tasks_prefix(model: Model, name: str) -> str:
+    """Return the service that `tasks.NAME` refers to. Other names are returned unchanged."""
+    short = name.removeprefix(TASKS_DNS_PREFIX)
+    return short if name not in model.services and short in model.services else name
+
+
+def tasks_named(model: Model, name: str) -> list[Task]:
+    """Return the tasks that a name refers to: one task, one container or all of a service."""
+    return [model.tasks[name]] if name in model.tasks else model.tasks_of(name)
+
+
+def _networks_of(model: Model, name: str) -> set[str]:
+    """Return the names of a task's networks or, for a service, those of all its tasks."""
+    if name in model.tasks:
+        return set(model.tasks[name].networks)
+    return networks_of_services(model).get(name, set())
+
+
+@cached_per_model
+def networks_of_services(model: Model) -> dict[str, set[str]]:
+    """Return the networks that any task of each service is attached to."""
+    return {
+        name: {
+            *spec.networks,
+            *(network for task in model.tasks_of(name) for network in task.networks),
+        }
+        for name, spec in model.scenario.services.items()
+    }
+
+
+def is_on_host_network(model: Model, source: Task, name: str) -> bool:
+    """Return whether the named target uses only the host network while the source does not."""
+    tasks = tasks_named(model, name)
+    return (
+        bool(tasks)
+        and HOST_NETWORK_NAME not in source.networks
+        and _networks_of(model, name) == {HOST_NETWORK_NAME}
+    )
+
+
+def shared_networks(model: Model, source: Task, name: str) -> list[str]:
+    """Return the networks that both `source` and the task or service `name` are attached to.
+
+    They are in the order in which Docker's DNS server searches them. Attachments at any time during
+    the simulation count.
+    """
+    known, swarm = model.networks, model.scenario.cluster_store is None
+    target_networks = _networks_of(model, name)
+    attachments = [
+        (n, known[n].spec, get_gateway_priority(n)) for n in source.networks if n in target_networks
+    ]
+    if len(attachments) < 2:
+        return [network for network, _, _ in attachments]
+    return sort_networks_in_dns_search_order(attachments, is_swarm_mode=swarm)
+
+
+def explain_isolation(
+    model: Model, deployed_network: DeployedNetwork, *, same_node: bool
+) -> str | None:
+    """Explain why two containers on the same network cannot reach each other.
+
+    The cause is the network's driver or the switch configuration. Returns None if they can.
+    """
+    isolation = deployed_network.driver.isolation_reason(deployed_network.spec, same_node=same_node)
+    if (
+        isolation is None
+        and same_node
+        and deployed_network.driver.needs_hairpin(deployed_network.spec)
+        and not model.fabric.reflective_relay
+    ):
+        return "needs a switch with reflective relay (set fabric.reflective_relay: true)"
+    if isolation is None and not same_node and model.fabric.vlans:
+        number = deployed_network.driver.vlan(deployed_network.spec)
+        if number is not None and str(number) not in model.fabric.vlans:
+            return f"uses VLAN {number}, which is not listed in fabric.vlans"
+    return isolation
+
+
+def reachability_depends_on_source_node(model: Model, network: str) -> bool:
+    """Return whether the containers that a source can reach on a network depend on its node."""
+    near, far = (
+        explain_isolation(model, model.networks[network], same_node=same) for same in (True, False)
+    )
+    return near != far
+
+
+def is_vlan_routed(model: Model, deployed_network: DeployedNetwork) -> bool:
+    """Return whether the fabric routes the network's VLAN. Untagged networks are always routed."""
+    number = deployed_network.driver.vlan(deployed_network.spec)
+    vlans = model.fabric.vlans
+    return number is None or not vlans or (str(number) in vlans and vlans[str(number)].gateway)
+
+
+def can_publish_ports(model: Model, network: str) -> bool:
+    """Return whether a container with its default route on this network can publish ports."""
+    deployed_network = model.networks[network]
+    return deployed_network.driver.publishes_ports and not deployed_network.spec.internal
+
+
+def find_published_port(model: Model, endpoint: str, port: str) -> PublishedPort | None:
+    """Return the endpoint's published port with this number, or its first if `port` is ""."""
+    return next((p for p in model.ports_of(endpoint) if not port or str(p.published) == port), None)
+
+
+def find_port_publishing_network(
+    model: Model, tasks: list[Task], requested_network: str | None = None
+) -> str | None:
+    """Return the network that forwards the tasks' host-mode ports, if there is one.
+
+    Docker uses the network of the default route (updateExternalConnectivity in
+    daemon/libnetwork/sandbox.go).
+    """
+    for task in tasks[:1]:
+        gateway = requested_network or task.gateway_network
+        if gateway is not None and can_publish_ports(model, gateway):
+            return gateway
+    return find_externally_reachable_network(model, tasks)
+
+
+def find_externally_reachable_network(model: Model, tasks: list[Task]) -> str | None:
+    """Return the network on which the tasks are reachable without a published port, if any."""
+    for name in tasks[0].networks if tasks else ():
+        deployed_network = model.networks[name]
+        if (
+            deployed_network.driver.is_on_underlay
+            and deployed_network.driver.provides_gateway(deployed_network.spec)
+            and is_vlan_routed(model, deployed_network)
+        ):
+            return name
+    return None
+
+
+def find_directly_routed_bridge(model: Model, tasks: list[Task]) -> str | None:
+    """Return a bridge on which other hosts can reach the tasks at the tasks' own addresses.
+
+    The gateway mode "nat-unprotected" opens all ports, and "routed" the published ones. The hosts
+    are assumed to have a route to the bridge's subnet.
+    """
+    for task in tasks[:1]:
+        for name in task.networks:
+            mode = get_bridge_gateway_mode(model.networks[name].spec)
+            is_open = mode == "nat-unprotected" or (mode == "routed" and task.spec.ports)
+            if is_open and can_publish_ports(model, name):
+                return name
+    return None
+
+
+def refused_if_bridge_is_routed(model: Model, network: str) -> Literal["refused"] | None:
+    """Return "refused" if a network's published ports are not open at the node's addresses."""
+    return "refused" if get_bridge_gateway_mode(model.networks[network].spec) == "routed" else None
+
+
+def find_bridge_to_own_node(model: Model, source: Task) -> str | None:
+    """Return a bridge through which a container without a default route reaches its node.
+
+    An internal bridge blocks only forwarding, so the node is reachable unless the bridge is
+    isolated (setupInternalNetworkRules in drivers/bridge/internal/iptabler/network.go).
+    """
+    for name in source.networks:
+        driver, network = model.networks[name].driver, model.networks[name].spec
+        if driver.publishes_ports and driver.host_isolation_reason(network) is None:
+            return name
+    return None
