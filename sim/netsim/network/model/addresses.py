@@ -12,6 +12,7 @@ from dataclasses import dataclass, field
 from functools import cache
 from ipaddress import IPv4Network, collapse_addresses
 
+from netsim.core.grouping import group_by_key
 from netsim.network.drivers.bridge import remove_unsupported_gateway_mode
 from netsim.network.drivers.ipam import (
     AddressPool,
@@ -222,10 +223,7 @@ class AddressAssigner:
     def _assign_from_per_node_subnets(
         self, deployed_network: DeployedNetwork, members: list[Task]
     ) -> None:
-        by_node: dict[str, list[Task]] = {}
-        for task in members:
-            by_node.setdefault(task.node.name, []).append(task)
-        for node, tasks in by_node.items():
+        for node, tasks in group_by_key((task.node.name, task) for task in members).items():
             allocator = _SubnetAllocator(deployed_network, tasks, node)
             if deployed_network.name == GWBRIDGE_NAME:
                 allocator.allocate(1)  # The ingress sandbox has the address after the gateway's.

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from netsim.core.grouping import group_by_key
 from netsim.network.devices.switch import DIRECTION_DOWNLINK, DIRECTION_UPLINK, fabric_port_name
 from netsim.network.model.entities import Model, SwarmNode
 from netsim.network.model.problems import ModelProblems
@@ -13,10 +14,8 @@ from netsim.scenario.schema.root import Scenario
 
 def nodes_by_rack(model: Model) -> dict[str, list[SwarmNode]]:
     """Return the nodes of each rack. The result is empty if the fabric has no racks."""
-    by_rack: dict[str, list[SwarmNode]] = {}
-    for node in model.nodes.values() if model.fabric.leaf_spine is not None else ():
-        by_rack.setdefault(model.switch.rack_of(node), []).append(node)
-    return by_rack
+    nodes = model.nodes.values() if model.fabric.leaf_spine is not None else ()
+    return group_by_key((model.switch.rack_of(node), node) for node in nodes)
 
 
 def find_nodes_targeted_by_fault(model: Model, target: str) -> list[SwarmNode]:

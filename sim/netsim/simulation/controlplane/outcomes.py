@@ -6,6 +6,7 @@ from collections.abc import Sequence
 from typing import Literal
 
 from netsim.core.cause import Cause
+from netsim.core.grouping import group_by_key
 from netsim.core.messages import Message, message
 from netsim.core.time_units import PS_PER_S
 from netsim.results.records.run_record import RecoveryOutcome
@@ -179,9 +180,7 @@ def _explain_missing_replicas(
             )
         )
     }
-    services_by_reason: dict[Message, list[str]] = {}
-    for name, cause in causes.items():
-        services_by_reason.setdefault(cause.message, []).append(name)
+    services_by_reason = group_by_key((cause.message, name) for name, cause in causes.items())
     groups = sorted(services_by_reason.values(), key=len, reverse=True)
     explained = [
         prepend_consequence_to_cause_message(

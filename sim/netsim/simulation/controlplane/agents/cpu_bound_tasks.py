@@ -15,6 +15,7 @@ from contextlib import suppress
 
 import simpy
 
+from netsim.core.grouping import group_by_key
 from netsim.scenario.schema.services import ContainerSpec, ServiceSpec
 from netsim.simulation.controlplane.agents.dockerd_cpu import MachineCpu
 from netsim.simulation.controlplane.agents.fair_share import FairShareJob, compute_fair_share
@@ -133,9 +134,7 @@ class CpuBoundThreadScheduler(MachineCpu):
         The machine's cores are divided max-min fairly between its nodes, and each node's share
         between its containers. The shares are then reduced by contention with requests.
         """
-        jobs_by_node: dict[int, list[FairShareJob]] = {}
-        for job in self.jobs.values():
-            jobs_by_node.setdefault(job.node, []).append(job)
+        jobs_by_node = group_by_key((job.node, job) for job in self.jobs.values())
         demands = {
             node: min(self.node_cores[node], sum(job.max_rate for job in jobs))
             for node, jobs in jobs_by_node.items()

@@ -9,6 +9,7 @@ from functools import cached_property
 
 import numpy as np
 
+from netsim.core.grouping import sum_by_key
 from netsim.simulation.controlplane.agents.fair_share import (
     FairShareJob,
     FairShareResource,
@@ -162,9 +163,7 @@ class DockerdCpu(MachineCpu):
         The daemons get max-min fair shares. Each daemon's share is then split among its operations
         in proportion to the cores that they can use.
         """
-        demands: dict[int, float] = {}
-        for job in self.jobs.values():
-            demands[job.node] = demands.get(job.node, 0.0) + job.max_rate
+        demands = sum_by_key((job.node, job.max_rate) for job in self.jobs.values())
         groups = [(1.0, demand) for demand in demands.values()]
         if self.background is not None:
             groups += [(1.0, 1.0)] * self.background.sample_thread_count(self.env.now_ps)

@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
-from collections import Counter, defaultdict
+from collections import Counter
 from collections.abc import Callable, Generator
 
 import simpy
 
+from netsim.core.grouping import sum_by_key
 from netsim.core.time_units import PS_PER_S
 from netsim.simulation.controlplane.agents.fair_share import (
     FairShareJob,
@@ -91,11 +92,9 @@ class ImagePulls(FairShareResource):
 
     def _allocate_rates_and_set_timer(self) -> None:
         super()._allocate_rates_and_set_timer()
-        rates_bps: dict[int, float] = defaultdict(float)
-        for job in self.jobs.values():
-            rates_bps[job.node] += job.rate
+        rates_bps = sum_by_key((job.node, job.rate) for job in self.jobs.values())
         for node in sorted(rates_bps.keys() | self._reported_bps.keys()):
-            self._record_pull_rate(node, rates_bps[node])
+            self._record_pull_rate(node, rates_bps.get(node, 0.0))
 
     def _record_pull_rate(self, node: int, exact_bps: float) -> None:
         """Tell the data plane how much of a node's link its image downloads now use.

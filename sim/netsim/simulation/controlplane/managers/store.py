@@ -6,6 +6,7 @@ from collections import Counter
 from dataclasses import dataclass, field
 from enum import IntEnum
 
+from netsim.core.grouping import group_by_key
 from netsim.network.model.entities import Model
 from netsim.network.model.ranking import TaskPlacementRanker
 from netsim.scenario.schema.services import ServiceSpec
@@ -154,11 +155,7 @@ class StoredService:
 
         A slot is a replica number, or a node index for a global service.
         """
-        by_slot: dict[int, list[StoredTask]] = {}
-        for task in self.tasks:
-            if task.is_runnable:
-                by_slot.setdefault(task.slot, []).append(task)
-        return by_slot
+        return group_by_key((task.slot, task) for task in self.tasks if task.is_runnable)
 
 
 @dataclass(eq=False, slots=True)
