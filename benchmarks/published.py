@@ -39,8 +39,6 @@ COVERED_FRACTION = 0.9
 #: How much stage costs differ between machines (docs/validation.md, Kernel stage costs). The
 #: published ratios cancel the machine's speed, so they do not contain this spread.
 MACHINE_SPREAD = 1.5
-#: A wider range is of little use. With few figures, one outlier would otherwise set the factors.
-MAX_RANGE_WIDTH = 2.5
 
 
 class Prediction(NamedTuple):
@@ -159,8 +157,7 @@ def derive_cost_factors(rows: Sequence[PublishedComparison]) -> tuple[float, flo
 
     A figure implies the smallest factor with which its range contains it. Figures that no factor
     reaches have other causes and are left out. The spread between machines is added to the slow
-    side as an independent error, because errors on new setups were mostly optimistic. If
-    the product of the factors exceeds `MAX_RANGE_WIDTH`, both shrink in proportion on a log scale.
+    side as an independent error, because errors on new setups were mostly optimistic.
     """
     faster = [next((f for f in COST_FACTORS if row.is_in_range(f, 1)), None) for row in rows]
     slower = [next((f for f in COST_FACTORS if row.is_in_range(1, f)), None) for row in rows]
@@ -168,19 +165,20 @@ def derive_cost_factors(rows: Sequence[PublishedComparison]) -> tuple[float, flo
         float(np.quantile([f for f in side if f is not None], COVERED_FRACTION))
         for side in (faster, slower)
     )
-    slow = math.exp(math.hypot(math.log(slow), math.log(MACHINE_SPREAD)))
-    exponent = min(1, math.log(MAX_RANGE_WIDTH, fast * slow))
-    return fast**exponent, slow**exponent
+    return fast, math.exp(math.hypot(math.log(slow), math.log(MACHINE_SPREAD)))
 
 
-def cross_validate_ranges(rows: Sequence[PublishedComparison]) -> list[tuple[bool, float]]:
+def cross_validate_ranges(
+    rows: Sequence[PublishedComparison], unit: str = "publication"
+) -> list[tuple[bool, float]]:
     """Return for each figure whether its range contains it, and the range's high over its low.
 
-    The factors for a figure are derived from the other publications only.
+    The factors for a figure are derived without its `unit`: its "publication", or only its
+    "source", which is one experiment of a publication.
     """
     outcomes = []
     for row in rows:
-        factors = derive_cost_factors([r for r in rows if r.publication != row.publication])
+        factors = derive_cost_factors([r for r in rows if getattr(r, unit) != getattr(row, unit)])
         low, high = row.get_range(*factors)
         outcomes.append((row.is_in_range(*factors), high / low))
     return outcomes
@@ -198,6 +196,10 @@ def print_range_validation(rows: Sequence[PublishedComparison]) -> None:
     for name, mask in groups.items():
         hits, widths = outcomes[mask].T
         print(f"| {name} | {hits.sum():.0f} of {len(hits)} | {np.median(widths):.2f} |")
+    hits, widths = np.transpose(cross_validate_ranges(rows, "source"))
+    print(
+        f"\nLeaving out one experiment: {hits.sum():.0f} in range, width {np.median(widths):.2f}."
+    )
 
 
 def main() -> None:

@@ -8,6 +8,7 @@ import subprocess
 from base64 import b64encode
 from collections import Counter
 from pathlib import Path
+from types import SimpleNamespace
 from typing import Any
 
 import pytest
@@ -19,6 +20,7 @@ import netsim
 from netsim.analysis.loading import loads
 from netsim.cli.export import ExportFormat, write_exports
 from netsim.network.build import build_model
+from netsim.report.export.openmetrics import format_openmetrics
 from netsim.report.export.otlp import format_otlp_lines
 from netsim.simulation.dataplane.request_tracer import RequestTracer
 from netsim.simulation.run import SimulationRun
@@ -144,23 +146,37 @@ def test_traces_follow_the_protobuf_schema_of_otlp(out: Path) -> None:
     assert (len(span.trace_id), len(span.span_id)) == (16, 8)
 
 
-def test_metrics_have_the_values_of_the_time_series(out: Path, result: netsim.Result) -> None:
+def test_metrics_merge_the_slices_of_one_second(out: Path, result: netsim.Result) -> None:
     families = text_string_to_metric_families((out / "metrics.txt").read_text())
-    rows = [row for row in result.series if row.workload == "users"]
+    samples = {each.name.removeprefix("netsim_"): each.samples for each in families}
 
-    (samples,) = [each.samples for each in families if "started" in each.name]
+    (started,), (p99,) = samples["started_requests_per_second"], samples["latency_p99_seconds"]
 
-    assert [sample.value for sample in samples] == pytest.approx([r.started_per_s for r in rows])
-    assert [
-        float(each.timestamp) - float(samples[0].timestamp) for each in samples
-    ] == pytest.approx([row.t_s for row in rows], abs=1e-3)
+    assert len(result.series) > 1
+    assert started.value == pytest.approx(result.workload_metrics["users"].sent)
+    assert p99.value == max(row.p99_s or 0 for row in result.series)
+
+
+@pytest.mark.parametrize("step_s", [0.25, 1, 2])
+def test_metrics_have_one_sample_per_whole_second(result: netsim.Result, step_s: float) -> None:
+    row = result.series[0]
+    series = [row._replace(t_s=i * step_s, failed_per_s=int(i * step_s)) for i in range(8)]
+
+    text = format_openmetrics(SimpleNamespace(series=series, scenario=result.scenario), 100)  # type: ignore[arg-type]
+
+    samples = [line.split()[1:] for line in text.splitlines() if line.startswith("netsim_failed")]
+    seconds = sorted({int(each.t_s) for each in series})
+    assert samples == [[f"{t_s}.0", str(100 + t_s)] for t_s in seconds]
 
 
 @pytest.mark.skipif(shutil.which("promtool") is None, reason="needs promtool")
-def test_promtool_stores_every_sample(out: Path) -> None:
+def test_promtool_accepts_and_stores_every_sample(out: Path) -> None:
     lines = (out / "metrics.txt").read_text().splitlines()
     create = ["promtool", "tsdb", "create-blocks-from", "openmetrics", "metrics.txt", "blocks"]
 
+    subprocess.run(
+        ["promtool", "check", "metrics"], input="\n".join([*lines, ""]), text=True, check=True
+    )
     table = subprocess.check_output(create, cwd=out, text=True).splitlines()
 
     stored = sum(int(row.split()[4]) for row in table[1:])

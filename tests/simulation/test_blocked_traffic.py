@@ -5,7 +5,9 @@ from __future__ import annotations
 from statistics import fmean
 from typing import Any
 
+import numpy as np
 import pytest
+from scipy.stats import kstest
 
 import netsim
 from netsim.analysis.advice.remedies import propose_unblocking_traffic
@@ -285,6 +287,20 @@ def test_vpn_restart_gets_a_node_behind_nat_marked_down() -> None:
         assert 8 <= event["node_down_s"] <= 16.5
         assert event["replaced_s"] > event["node_down_s"]
         assert event["tasks"] == 2
+
+
+@pytest.mark.slow
+def test_detection_time_has_the_distribution_that_swarmkit_implies() -> None:
+    """The deadline is three periods after the last heartbeat, and a period is 4.5 to 5.5 s."""
+    periods_s = np.linspace(4.5, 5.5, 101)
+
+    def cdf(times_s: Any) -> Any:
+        return np.clip(times_s[:, None] - 2 * periods_s, 0, periods_s).mean(axis=1) / 5
+
+    times_s = [restart_vpn(index, behind_nat=True)["node_down_s"] for index in range(100)]
+
+    assert cdf(np.array([11.0])) == pytest.approx(0.2)
+    assert kstest(times_s, cdf).pvalue > 0.01
 
 
 @pytest.mark.parametrize("run_index", range(2))

@@ -172,6 +172,13 @@ limit:
       The swarm deploys and all nodes are Ready, but some connections always fail. The causes are a node without IPVS, a NIC that
       corrupts VXLAN checksums, and bridge options that close a path.
     fix: Change the setting that the message names.
+  needs-esp:
+    title: Encrypted overlay needs ESP
+    severity: note
+    why: >-
+      Firewall rules for TCP and UDP ports do not allow ESP. Without it, all nodes are Ready and names resolve, but connections to
+      tasks on other nodes time out.
+    fix: Allow IP protocol 50 between the nodes. `netsim check` lists everything that must be open.
   unreachable-tasks:
     title: Some tasks are unreachable
     severity: error

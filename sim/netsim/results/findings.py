@@ -4,9 +4,10 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
 
-from netsim.core.messages import Message
+from netsim.core.messages import Message, message
 from netsim.network.limits import Limit, check_limits
 from netsim.network.model.entities import Model
+from netsim.network.model.required_ports import list_required_ports
 from netsim.results.docker_releases import list_docker_bug_findings
 from netsim.scenario.findings import Finding, load_finding_kinds, make_finding
 from netsim.scenario.ignore_rules import drop_ignored_findings
@@ -40,11 +41,27 @@ def collect_findings(model: Model, warnings: Iterable[Message] = ()) -> list[Fin
         if limit.status != "ok" and not _is_limit_warning_redundant(limit, scenario):
             rules = () if limit.blocks_simulation else scenario.ignore_rules
             findings += drop_ignored_findings([convert_limit_to_finding(limit, scenario)], rules)
-    findings += drop_ignored_findings(list_docker_bug_findings(model), scenario.ignore_rules)
-    findings += drop_ignored_findings(
-        convert_warnings_to_findings(warnings, scenario), scenario.ignore_rules
-    )
+    others = [
+        *list_docker_bug_findings(model),
+        *_list_firewall_findings(model),
+        *convert_warnings_to_findings(warnings, scenario),
+    ]
+    findings += drop_ignored_findings(others, scenario.ignore_rules)
     return sorted(findings, key=lambda finding: finding.rank)
+
+
+def _list_firewall_findings(model: Model) -> list[Finding]:
+    """Return a note if the swarm needs ESP, which rules for TCP and UDP ports do not allow."""
+    scenario = model.scenario
+    return [
+        make_finding(
+            "needs-esp",
+            scenario.get_location(("networks", port.networks[0])),
+            message("firewall.esp", networks=port.networks, port=scenario.swarm.data_path_port),
+        )
+        for port in list_required_ports(model)
+        if port.traffic == "esp" and scenario.underlay.vpn is None
+    ]
 
 
 def _is_limit_warning_redundant(limit: Limit, scenario: Scenario) -> bool:

@@ -183,5 +183,6 @@ class _NetworkAliasResolver:
                 other_networks=sorted(set(map(str, others.values()))),
             )
             location = self.collector.tree.get_position(path)[:2]
-            self.findings.append(make_finding("shared-name", location, detail))
+            fix = message("scenario.fix_shared_name", owners=[*owners, *others])
+            self.findings.append(make_finding("shared-name", location, detail, fix))
         return owners

@@ -69,6 +69,11 @@ def run_workload(
         ("7.3", "8GiB", "tcp_max_tw_buckets", 32768),
         ("7.3", "24GiB", "tcp_max_tw_buckets", 131072),
         ("7.3", "512GiB", "tcp_max_tw_buckets", 262144),
+        ("6.12", "1GiB", "nf_conntrack_max", 8192),
+        ("5.10", "1GiB", "nf_conntrack_max", 32768),
+        ("6.12", "4GiB", "nf_conntrack_max", 65536),
+        ("6.12", "8GiB", "nf_conntrack_max", 262144),
+        ("5.10", "2GiB", "nf_conntrack_buckets", 16384),
         ("7.3", "1GiB", "tcp_rmem_max", 8 * MIB),
         ("7.3", "24GiB", "tcp_rmem_max", 32 * MIB),
         ("6.12", "24GiB", "tcp_rmem_max", 6 * MIB),
@@ -85,6 +90,15 @@ def test_default_follows_version_and_memory(
     model = build_model(load_scenario_text(NEW_CONNECTIONS, tmp_path, settings))
 
     assert model.get_kernel_settings("n-1")[name] == expected
+
+
+def test_profile_value_is_kept_even_if_it_equals_the_default(tmp_path: Path) -> None:
+    (tmp_path / "raised.yaml").write_text("base: stock\nkernel: {nf_conntrack_max: 262144}")
+    settings = {"nodes.n.profile": "raised.yaml", "nodes.n.memory": "2GiB"}
+
+    model = build_model(load_scenario_text(NEW_CONNECTIONS, tmp_path, settings))
+
+    assert model.get_kernel_settings("n-1")["nf_conntrack_max"] == 262144
 
 
 @pytest.mark.parametrize(
@@ -114,11 +128,14 @@ def test_node_with_2_gib_never_runs_out_of_client_ports(tmp_path: Path) -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(("rate", "measured_s"), [(260, 533e-6), (400, 1.4e-3)])
+@pytest.mark.parametrize(("rate", "measured_s"), [(260, 533e-6), (400, 2e-3)])
 def test_connect_is_expensive_beyond_half_of_the_ports(
     rate: int, measured_s: float, tmp_path: Path
 ) -> None:
-    """The mean CPU time of connect(). Repeated measurements differ by a factor of 2."""
+    """The mean CPU time of connect(). Repeated measurements differ by a factor of 2.
+
+    The time at 400/s is inferred from a measurement with a tenth of the ports and the rate.
+    """
     below, beyond = (
         run_workload(NEW_CONNECTIONS, tmp_path, {"load.one.rate": f"{{constant: {each}/s}}"})
         .latency_s["mean"]

@@ -73,6 +73,15 @@ def test_container_reaches_external_hosts_with_the_mtu_of_the_nic() -> None:
     assert "vpn" not in [stage.stage for stage in request.stages]
 
 
+@pytest.mark.parametrize(("underlay", "is_noted"), [("{}", True), (WIREGUARD, False)])
+def test_encrypted_overlay_outside_a_vpn_gets_a_note_about_esp(
+    underlay: str, *, is_noted: bool
+) -> None:
+    findings = netsim.check(loads(SCENARIO % underlay)).findings
+
+    assert ("needs-esp" in [finding.code for finding in findings]) == is_noted
+
+
 def test_check_lists_what_firewalls_must_allow() -> None:
     report = netsim.check(loads(SCENARIO % WIREGUARD + "swarm: {data_path_port: 7789}"))
 

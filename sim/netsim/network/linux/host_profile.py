@@ -17,6 +17,7 @@ from netsim.core.data_files import load_data_table
 from netsim.network.linux.sysctl import (
     KERNEL_VERSION_PATTERN,
     VALID_RANGE_BY_KERNEL_SETTING,
+    ConfiguredValue,
     KernelVersion,
     change_kernel_version,
     load_default_kernel_settings,
@@ -265,8 +266,10 @@ class _ProfileParser:
                 if name == "version":
                     values = change_kernel_version(values, self.parse_kernel_version_setting(value))
                 elif name in VALID_RANGE_BY_KERNEL_SETTING:
-                    values[name] = self.parse_number(
-                        ("kernel", name), value, *VALID_RANGE_BY_KERNEL_SETTING[name]
+                    values[name] = ConfiguredValue(
+                        self.parse_number(
+                            ("kernel", name), value, *VALID_RANGE_BY_KERNEL_SETTING[name]
+                        )
                     )
         return values
 

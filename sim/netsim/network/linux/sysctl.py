@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 import re
 from collections.abc import Mapping
 from functools import cache
@@ -54,6 +55,14 @@ class KernelVersion(float):
         return self.text
 
 
+class ConfiguredValue(float):
+    """A sysctl value that a profile sets. It is kept even if it equals the kernel's default."""
+
+
+def _is_default(value: float, default: float) -> bool:
+    return value == default and not isinstance(value, ConfiguredValue)
+
+
 @cache
 def _load_sysctls() -> Mapping[str, Mapping[str, Any]]:
     return load_data_table("sysctls.yaml")
@@ -83,23 +92,32 @@ def change_kernel_version(kernel: Mapping[str, float], version: KernelVersion) -
     """
     old = _get_kernel_version_defaults(KernelVersion(kernel["version"]))
     new = _get_kernel_version_defaults(version)
-    return {name: new[name] if kernel[name] == old[name] else kernel[name] for name in kernel}
+    return {
+        name: new[name] if _is_default(kernel[name], old[name]) else kernel[name] for name in kernel
+    }
 
 
 def scale_sysctls_to_memory(kernel: Mapping[str, float], memory_bytes: int) -> dict[str, float]:
     """Return a copy of the kernel settings, adjusted to a machine with `memory_bytes` of RAM.
 
     Linux derives the defaults of some limits, such as tcp_max_tw_buckets, from the memory size.
-    These are lowered on a small machine. Settings that differ from the kernel version's default are
-    kept.
+    These are lowered on a small machine. Settings that a profile sets are kept.
     """
     defaults, scaled = _get_kernel_version_defaults(KernelVersion(kernel["version"])), dict(kernel)
     for name, row in _load_sysctls().items():
-        if "memory" in row and kernel[name] == defaults[name]:
-            limit = memory_bytes // row["memory"]["bytes_per_unit"]
-            if row["memory"].get("power_of_two"):
+        rules = [
+            rule
+            for rule in row.get("memory", ())
+            if memory_bytes / 2**30 <= rule.get("max_gib", math.inf)
+            if parse_kernel_version(kernel["version"])
+            < parse_kernel_version(rule.get("before", 100))
+        ]
+        if rules and _is_default(kernel[name], defaults[name]):
+            limit = rules[0].get("value") or memory_bytes // rules[0]["bytes_per_unit"]
+            if rules[0].get("power_of_two"):
                 limit = 1 << (limit - 1).bit_length()
-            scaled[name] = max(VALID_RANGE_BY_KERNEL_SETTING[name][0], min(kernel[name], limit))
+            minimum = rules[0].get("min", VALID_RANGE_BY_KERNEL_SETTING[name][0])
+            scaled[name] = max(minimum, min(kernel[name], limit))
     return scaled
 
 

@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
 from collections.abc import Iterator
 from dataclasses import dataclass
+from statistics import fmean
 
 from prometheus_client.core import GaugeMetricFamily
 from prometheus_client.openmetrics.exposition import generate_latest
@@ -18,12 +20,13 @@ _METRIC_BY_COLUMN = {
     "p50_s": ("netsim_latency_p50_seconds", "Median latency of the requests that succeeded."),
     "p99_s": ("netsim_latency_p99_seconds", "p99 latency of the requests that succeeded."),
 }
-#: Prometheus stores times in milliseconds, and drops further samples within the same one.
-_MS_PER_S = 1000
 
 
 def format_openmetrics(result: ResultData, start_unix_s: int) -> str:
     """Return the text of `metrics.txt`: a gauge for each column of the time series.
+
+    `promtool check metrics` accepts only integer timestamps, so time slices that start in the same
+    second are merged into one sample, with their mean rate and their highest latency.
 
     `start_unix_s` is the Unix time that stands for the start of the measured period.
     """
@@ -40,13 +43,14 @@ class _SeriesCollector:
 
     def collect(self) -> Iterator[GaugeMetricFamily]:
         """Yield each metric, with all samples of one series before those of the next."""
-        rows = {(row.workload, round(row.t_s * _MS_PER_S)): row for row in self.result.series}
         for column, (name, description) in _METRIC_BY_COLUMN.items():
-            family = GaugeMetricFamily(name, description, labels=("scenario", "workload"))
-            for (workload, time_ms), row in sorted(rows.items()):
-                # Tools for the older Prometheus format accept only integers.
-                t_s = time_ms / _MS_PER_S if time_ms % _MS_PER_S else time_ms // _MS_PER_S
+            values = defaultdict(list)
+            for row in self.result.series:
                 if (value := getattr(row, column)) is not None:
-                    labels = self.result.scenario.name, workload
-                    family.add_metric(labels, value, self.start_unix_s + t_s)
+                    values[row.workload, int(row.t_s)].append(value)
+            family = GaugeMetricFamily(name, description, labels=("scenario", "workload"))
+            for (workload, t_s), merged in sorted(values.items()):
+                value = fmean(merged) if column.endswith("_per_s") else max(merged)
+                labels = self.result.scenario.name, workload
+                family.add_metric(labels, value, self.start_unix_s + t_s)
             yield family
