@@ -39,6 +39,8 @@ class DiskBackedRowGroups:
 
     def __iter__(self) -> Iterator[list[Any]]:
         self._write_buffer()
+        # With an index, SQLite sorts only the keys, and only once.
+        self._database.execute("CREATE INDEX IF NOT EXISTS by_key ON groups (key)")
         stored = self._database.execute("SELECT key, rows FROM groups ORDER BY key")
         for _, parts in groupby(stored, itemgetter(0)):
             yield [row for _, rows in parts for row in self._decode(rows)]
