@@ -119,10 +119,11 @@ def estimate_capacity_range(
     groups = [[each] for each in influential]
     if len(influential) != 1:  # Even inputs that matter little leave some uncertainty.
         groups.append(influential or variable)
+    # The last variant has the highest load and takes longest, so it starts first.
     ends = tester.runner.pool.map(
         lambda variant: _simulate_to_refine_max_load(tester, variant, predict(variant)) * load_rps,
-        [vary(group, end) for group in groups for end in (0, 1)],
-    )
+        [vary(group, end) for group in groups for end in (0, 1)][::-1],
+    )[::-1]
     rps, effects = capacity * load_rps, {}
     for each, at_worst, at_best in zip(influential, ends[::2], ends[1::2], strict=False):
         effect = min(rps, at_worst), max(rps, at_best)
