@@ -28,7 +28,7 @@ def _define_json_object(*keys: str, **type_by_key: Any) -> Any:
     The decoder skips all other keys, which is several times faster than building dictionaries. A
     value of type `Raw` stays unparsed.
     """
-    fields = [(key, Any, None) for key in keys]
+    fields: list[Any] = [(key, Any, None) for key in keys]
     fields += [
         (key, Raw, Raw(b"null")) if kind is Raw else (key, kind | None, None)
         for key, kind in type_by_key.items()
