@@ -9,6 +9,7 @@ import pytest
 
 import netsim
 from netsim.analysis.advice.change import ScenarioChange
+from netsim.analysis.advice.remedies import propose_second_replica
 from netsim.cli.main import main
 from netsim.core.messages import message
 from netsim.network.build import build_model
@@ -38,6 +39,18 @@ def test_assumed_connections_stay_below_the_open_file_limit(tmp_path: Path, serv
     model = build_model(netsim.load(write_stack(tmp_path, service)))
 
     assert list(check_open_files(model)) == []
+
+
+@pytest.mark.parametrize(("volumes", "proposals"), [("[]", 1), ("['uploads:/data']", 0)])
+def test_service_with_local_data_gets_no_second_replica(
+    tmp_path: Path, volumes: str, proposals: int
+) -> None:
+    stack = write_stack(
+        tmp_path, f"web: {{image: example/app, ports: ['80:80'], volumes: {volumes}}}"
+    )
+    stack.write_text(stack.read_text() + "volumes: {uploads: {}}\n")
+
+    assert len(list(propose_second_replica(netsim.load(stack), "web"))) == proposals
 
 
 def place(name: str, constraints: str = "", deploy: str = "", placement: str = "") -> str:

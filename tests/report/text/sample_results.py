@@ -233,6 +233,7 @@ def make_with_faults() -> ResultData:
     quorum = Cause(code="no_majority", where="managers", message=fixed_text("there is no quorum"))
     undetected = message(
         "impact.undetected_node",
+        has_late_errors=False,
         node="worker-3",
         gossip_s=6.3,
         is_behind_balancer=True,

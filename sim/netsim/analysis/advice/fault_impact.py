@@ -168,15 +168,20 @@ def _explain_undetected_node(scenario: Scenario, event: FailoverMetrics) -> Caus
         and (node == "leader" or node.rpartition("-")[0] in scenario.nodes)
         and any(load.from_ == OUTSIDE_ENDPOINT for load in scenario.workloads.values())
     )
+    healthcheck_ps = balancer.healthcheck.mean_detection_time_ps if balancer.healthcheck else 0
+    detection_s = max(event.gossip_removed_s.value, healthcheck_ps / PS_PER_S)
+    # Each idle connection of a pool fails when it is next used, which can be long after detection.
+    has_late_errors = (event.outage_s.value or 0) > 2 * detection_s and any(
+        load.connection.kind != "new" for load in scenario.workloads.values()
+    )
     undetected = message(
         "impact.undetected_node",
         node=node,
         # Rounded, so that events which differ only by noise share one cause.
         gossip_s=float(f"{event.gossip_removed_s.value:.3g}"),
         is_behind_balancer=is_behind_balancer,
-        healthcheck_s=balancer.healthcheck.mean_detection_time_ps / PS_PER_S
-        if balancer.healthcheck
-        else None,
+        healthcheck_s=healthcheck_ps / PS_PER_S,
+        has_late_errors=has_late_errors,
     )
     return Cause(code="undetected_node", where=node, message=undetected)
 

@@ -376,11 +376,14 @@ def _propose_timeouts(paths: list[PathTuple]) -> Iterator[ScenarioChange]:
 
 
 def propose_second_replica(scenario: Scenario, where: str) -> Iterator[ScenarioChange]:
-    """Propose a second replica, unless the service is a data store, which would need a cluster."""
+    """Propose a second replica, unless the service stores data, which replicas would not share."""
     service = scenario.services.get(where)
     if service is None or service.replicas != 1 or service.is_global:
         return
-    if not identify_endpoint(scenario, where).is_stateful:
+    has_local_data = any(
+        each.code == "local-data" and where in each.subjects for each in scenario.findings
+    )
+    if not (has_local_data or identify_endpoint(scenario, where).is_stateful):
         note = message("change.must_be_stateless", service=where)
         yield change_replicas(where, 1, 2)._replace(notes=(note,))
 

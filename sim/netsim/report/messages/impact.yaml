@@ -6,6 +6,7 @@ undetected_node: >-
   the swarm kept routing requests to {{ "the leader" if node == "leader" else node }} for {{ gossip_s | duration }}, until gossip detected the failure
   {%- if is_behind_balancer and healthcheck_s %}; the external load balancer also kept sending it traffic for about {{ healthcheck_s | number(2) }} s
   {%- elif is_behind_balancer %}; the external load balancer has no health check and never stopped{% endif %}
+  {%- if has_late_errors %}; later errors came from keep-alive connections that were opened before the failure{% endif %}
 hanging_calls: >-
   calls from {{ caller }} to the lost {{ service }} task hang, because they have no timeout
 dead_connection: >-

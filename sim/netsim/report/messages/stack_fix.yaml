@@ -85,8 +85,8 @@ add_replicas: >-
   {%- if stateful %}For {{ stateful | listed(limit=6) }}, use built-in database
   replication or shared storage. Do not just add replicas: they would not share data.{% endif %}
 unpublish_port: >-
-  Remove the published port. Other services can reach {{ service }}:{{ port }} without it, and ufw
-  does not block it.
+  Remove the published port. Other services can reach {{ service }}:{{ port }} anyway. A host
+  firewall such as ufw does not protect a published port.
 manager_constraint: "Add the placement constraint node.role == manager."
 use_configs: "Use configs, or pin the service to one node."
 create_external: >-

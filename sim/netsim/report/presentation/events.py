@@ -102,7 +102,7 @@ def describe_job_and_session_effects(impact: FailoverMetrics | FailureImpact) ->
             sessions.max_disconnected_s
         )
         rate = format_number(sessions.peak_reconnects_per_s)
-        parts.append(f"{count} sessions down for {longest}, peak {rate} reconnects/s")
+        parts.append(f"{count} disconnections of {longest}, peak {rate} reconnects/s")
     return "; ".join(parts)
 
 

@@ -186,7 +186,8 @@ def list_plan_key_figures(plan: PlanData) -> Iterator[tuple[str, str, str]]:
             resource = replace_node_names(
                 render(resource_label(point.bottleneck)), plan.hostnames | point.hostnames
             )
-            yield "Bottleneck", resource, f"{format_percent(point.utilization, 2)} utilized"
+            usage = f"{format_percent(point.utilization, 2)} utilized"
+            yield "Bottleneck", resource, usage + _describe_tested_load_or_nodes(plan, point)
         if point.errors:
             causes = ", ".join(f"{cause}: {n:,}" for cause, n in sorted(point.errors.items()))
             yield "Errors", format_count(sum(point.errors.values()), "failed request"), causes

@@ -374,8 +374,8 @@ def list_session_tables(result: ResultData) -> Iterator[SectionContentBlock]:
         "Sessions",
         "Connected",
         "Disconnections",
-        "Mean time",
-        "Longest",
+        "Mean gap",
+        "Longest gap",
         "Peak reconnects",
     )
     yield from _truncate_table(header, rows, None, range(1, len(header)))
