@@ -57,8 +57,8 @@ def plan_capacity(
         declare_option(
             "--catalog NAME|FILE",
             "The machine types for --cheapest: aws, azure, digitalocean, gcp, hetzner, ovh or a "
-            "YAML file. Default: the provider of the node group's current machine type. If no type "
-            "is set, all providers whose prices are in the same currency as the group's price.",
+            "YAML file. Default: the provider of the node group's machine type. If the group "
+            "has only a 'price' key, netsim searches all providers that use its currency.",
             PLANNING_HELP_HEADING,
         ),
     ] = None,
@@ -66,8 +66,8 @@ def plan_capacity(
         int,
         declare_option(
             "--n-plus N",
-            "Require the thresholds to be met with any N nodes down. Used alone, this option "
-            "checks the current load and node count.",
+            "Require the thresholds to be met with any N nodes down. Without a search option such "
+            "as --min-nodes, this tests the current cluster at the current load.",
             PLANNING_HELP_HEADING,
             min=0,
             max=10,

@@ -150,9 +150,10 @@ def run_scenario(
     """Simulate a scenario and report its capacity, latency and bottleneck.
 
     Exits with code 0 if all thresholds pass, 99 if one fails and 98 if one is inconclusive, which
-    means that the threshold lies within the confidence interval. Default thresholds require an
-    error rate below 1% and no growing backlog, and rolling updates must finish. Exits with code 4
-    without simulating if a hard limit, such as the size of a subnet, would prevent the deployment.
+    means that the threshold lies within the confidence interval. By default, the error rate must
+    be below 1%, no backlog may grow, workloads must recover from faults, and rolling updates must
+    finish. Exits with code 4 without simulating if a hard limit, such as the size of a subnet,
+    would prevent the deployment.
 
     Examples:
         netsim run scenario.yaml -o out

@@ -71,7 +71,8 @@ processes_need_support: >-
   The program must support this, as gunicorn --workers and pm2 -i do. More cores alone do not help.
 connect_cpu: Accepting connections to {{ service }} takes {{ fraction | percent }} of the CPU time.
 timeout_keeps_connection: >-
-  A request's timeout leaves its connection open. The server must allow pings at this rate.
+  Without pings, a dead connection stays open after a request times out. The server must allow pings
+  at this rate.
 imbalance: >-
   One of the {{ tasks }} tasks of {{ service }} gets {{ share | percent }} of the requests, because
   they share a connection. Also set a maximum connection age, so that clients find new tasks.

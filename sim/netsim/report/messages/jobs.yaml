@@ -3,11 +3,11 @@ no_settings: >-
   netsim does not know how {{ service }} acknowledges the messages of "{{ queue }}". It assumes that
   they return when the connection is reset, and counts them as lost if the node goes silent.
 risk: >-
-  If a task of {{ service }} dies,
+  If a replica of {{ service }} dies,
   {% if is_early %}it loses up to {{ slots | plural("running job") }}{% endif %}
   {{- ", and " if is_early and delay_s is not none }}
   {%- if delay_s is not none %}{{ "up to " ~ prefetch | plural("prefetched job") if is_early else "its jobs" }}
-  can take {{ delay_s | duration }} to return{% endif %}.
+  can take {{ delay_s | duration }} to return to the queue{% endif %}.
   {%- if program %} netsim assumes the default settings of {{ program }}, except for those
   that it finds in the input.{% endif %}
 lost: >-

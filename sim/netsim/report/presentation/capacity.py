@@ -228,8 +228,8 @@ def list_assumptions(summary: Summary) -> Iterator[AssumptionRow]:
         name = EXTERNAL_PROXY_SERVICE_NAME
         yield AssumptionRow(
             name,
-            "a proxy",
-            "(added by netsim in front of the stack)",
+            "1 replica",
+            "(stands in for your own reverse proxy)",
             f"services.{name}",
             is_prominent=True,
         )
@@ -265,7 +265,9 @@ def describe_next_step(summary: Summary) -> str:
     for assumed in summary.assumptions[:1]:
         if assumed.at_low_per_s and assumed.at_high_per_s:
             low, high = sorted((assumed.at_low_per_s, assumed.at_high_per_s))
-            effect = f"This input alone puts the max load at {format_rps_range(low, high, 2)}."
+            effect = (
+                f"Across the plausible values, the max load is {format_rps_range(low, high, 2)}."
+            )
             is_extrapolated = any(note.code == "summary.extrapolated" for note in summary.notes)
             if is_extrapolated and assumed.kind == "cpu_time":
                 return (

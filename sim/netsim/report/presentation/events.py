@@ -21,7 +21,7 @@ ONGOING_ERRORS_END_OF_RUN_MARGIN_S = 1.0
 # The wording and tone of each outcome, the worst first.
 TEXT_AND_TONE_BY_RECOVERY_STATE: dict[RecoveryState | None, tuple[str, Tone]] = {
     "not_recovered": ("did not recover", "bad"),
-    "degraded": ("no full recovery", "warning"),
+    "degraded": ("degraded", "warning"),
     None: ("still recovering at the end", "warning"),
     "recovered": ("recovered", "good"),
 }
@@ -161,6 +161,8 @@ def _describe_event(result: ResultData, event: FailoverMetrics) -> EventRow:
     samples = event.recovered_s.samples
     if event.outcome == "recovered" and recovered_s is not None and None in samples:
         text += f" in {len(samples) - samples.count(None)} of {len(samples)} runs"
+    if event.outcome == "degraded" and event.jobs and event.jobs.lost:
+        text = "degraded (jobs lost)"
     if event.promoted_s is not None and event.promoted_s.value is not None:
         text = f"new primary after {format_seconds(event.promoted_s.value)}, {text}"
     return EventRow(

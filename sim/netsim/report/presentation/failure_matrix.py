@@ -45,7 +45,7 @@ _SHORT_TEXT_BY_CAUSE_CODE = {
     "old_list": "stale task list",
     "grace_period": "tasks killed",
     "unserved": "errors continue",
-    "dead_sessions": "slow detection",
+    "dead_sessions": "sessions hang",
     "memory": "out of memory",
 }
 

@@ -54,6 +54,8 @@ def describe_recommendation(
     if recommendation.duration_s is not None:
         duration = format_duration(recommendation.duration_s)
         notes.append(f"Runs were extended to {duration}, before and after, to see the recovery.")
+    if recommendation.before.sessions and (event := _name_event(result, recommendation)):
+        notes.append(f"The figures are for {event}.")
     if recommendation.runs is not None:
         notes.append(f"The effect is estimated from {format_count(recommendation.runs, 'run')}.")
     overrides = recommendation.set
@@ -68,6 +70,14 @@ def describe_recommendation(
     ]
     title = to_sentence(render(recommendation.title))
     return RecommendationView(title, " ".join(notes), effects, flags, shell_line)
+
+
+def _name_event(result: ResultData, recommendation: Recommendation) -> str:
+    """Name the fault, operation or failure matrix case that a change is for, or return ""."""
+    if recommendation.failover_index is not None:
+        return format_event(result.failovers[recommendation.failover_index])
+    index = recommendation.failure_matrix_index
+    return "" if index is None else format_failure_case_name(result.summary.failure_matrix[index])
 
 
 def _is_clearly_higher(value: float | None, reference: float | None) -> bool:
@@ -95,12 +105,9 @@ def _iter_recommendation_effects(
             format_percent(after.error_rate),
             _is_clearly_higher(after.error_rate, before.error_rate),
         )
-    label, event, row = "Failed requests", "", None
-    if recommendation.failover_index is not None:
-        event = format_event(result.failovers[recommendation.failover_index])
-    elif recommendation.failure_matrix_index is not None:
-        row = result.summary.failure_matrix[recommendation.failure_matrix_index]
-        event = format_failure_case_name(row)
+    label, event = "Failed requests", _name_event(result, recommendation)
+    index = recommendation.failure_matrix_index
+    row = None if index is None else result.summary.failure_matrix[index]
     if event and before.outcome != after.outcome:
         old, new = (
             format_recovery_outcome(each.outcome, each.recovered_s) for each in (before, after)
@@ -121,9 +128,9 @@ def _iter_recommendation_effects(
             getattr(getattr(each, section), field, 0.0) for each in (before, after)
         )
         is_worse = _is_clearly_higher(new_value, old_value)
-        yield RecommendationEffect(
-            caption, format_value(old_value), format_value(new_value), is_worse
-        )
+        was_lost = field == "longest_redelivery_s" and before.jobs and not before.jobs.redelivered
+        old = "never" if was_lost and new_value else format_value(old_value)
+        yield RecommendationEffect(caption, old, format_value(new_value), is_worse)
     if before.p99_s and after.p99_s:
         is_slower = after.p99_s >= MIN_REPORTED_P99_SLOWDOWN_FACTOR * before.p99_s
         if is_slower or recommendation.goal == "capacity":

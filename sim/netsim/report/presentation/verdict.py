@@ -178,4 +178,4 @@ def _iter_run_problem_sentences(result: ResultData) -> Iterator[str]:
     for event in result.failovers:
         if event.outcome == "degraded":
             effects = describe_job_and_session_effects(event)
-            yield f"After {format_event(event)}: {effects or 'no full recovery'}."
+            yield f"After {format_event(event)}: {effects or 'the swarm stays degraded'}."

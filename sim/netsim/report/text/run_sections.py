@@ -405,7 +405,7 @@ def _build_matrix_section(matrix: FailureMatrixView, *, verbose: bool) -> TextSe
     blocks += _truncate_table(("Event", "Effect on jobs and sessions"), effects, limit)
     alike = [(row.label, row.equivalent) for row in matrix.rows if row.equivalent and verbose]
     blocks += _truncate_table(("Event", "Same result for"), alike)
-    scope = "worst result first" if matrix.rows else ""
+    scope = "by result, then failed requests" if matrix.rows else ""
     if any("(" in row.failed_requests for row in matrix.rows[:limit]):
         scope += "; ranges are 95% confidence intervals"
     return TextSection("Failure matrix", scope, blocks)

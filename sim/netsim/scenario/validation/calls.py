@@ -72,7 +72,7 @@ def _check_call(collector: ProblemCollector, path: PathTuple, caller: str, call:
         check_port_number(collector, to_path, port)
     target = name.removeprefix(TASKS_DNS_PREFIX)
     if target != name and target in scenario.containers:
-        text = f'"{TASKS_DNS_PREFIX}" works only for services, but {target} is a container'
+        text = f'"{TASKS_DNS_PREFIX}{target}" needs a service, but {target} is a container'
         collector.report(to_path, "UNKNOWN_SERVICE", text, f'use "to: {target}"')
     elif target in scenario.services or collector.check_reference(
         to_path, name, scenario.endpoints, "service"

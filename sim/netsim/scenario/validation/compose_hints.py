@@ -36,7 +36,7 @@ UNKNOWN_KEY_HINTS: dict[str, dict[str, str]] = {
         "container's network namespace is not supported",
         "network": "write networks: [NAME]",
         "expose": _HINT_FOR_EXPOSE_KEY,
-        "restart_policy": "write restart: on-failure:5",
+        "restart_policy": 'write "restart: on-failure:5" for at most 5 restarts',
         "cpus": _HINT_FOR_CPUS_KEY,
         "replicas": "a standalone container has no replicas; use a service",
         "ip": "write networks: {NAME: {ipv4_address: 10.1.0.9}}",

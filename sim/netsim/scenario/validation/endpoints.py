@@ -75,7 +75,10 @@ def _check_container_links(
 
 def _check_job_service(collector: ProblemCollector, name: str, service: ServiceSpec) -> None:
     if service.is_job and service.image.job_duration is None:
-        text, help = "a job needs a duration for its tasks", "add image: {job_duration: 30s}"
+        text, help = (
+            "a job needs a duration for its tasks",
+            'set "image.job_duration", for example to 30s',
+        )
         collector.report(("services", name), "MISSING", text, help)
     if service.max_concurrent and service.mode != "replicated-job":
         text = f'"max_concurrent" does not apply to a service in mode {service.mode}'

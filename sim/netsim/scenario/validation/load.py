@@ -78,7 +78,7 @@ def _check_key_combination(
             if kinds
             else "the workload sends no traffic"
         )
-        help = 'set exactly one of "rate" (such as 100/s), "users", "sessions" and "bulk"'
+        help = "set exactly one of these keys in it: rate (such as 100/s), users, sessions, bulk"
         collector.report(path, "BAD_LOAD", text, help)
     for key, companions in _PREREQUISITE_KEYS_BY_KEY.items():
         if key in given and given.isdisjoint(companions):
@@ -184,7 +184,7 @@ def _check_port_is_published(
         collector.report(path, "NOT_PUBLISHED", text, help + hint)
     published = [entry.published for entry in spec.ports if entry.published is not None]
     if not published:
-        help = f'add ports: ["{port or 8080}:80"] to {target}'
+        help = f'add ports: ["{port or 8080}:{port or 80}"] to {target}'
         collector.report(path, "NOT_PUBLISHED", f"{target} publishes no port", help)
     elif not port:
         text = 'traffic from outside needs a port number in "to"'
