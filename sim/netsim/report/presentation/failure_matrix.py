@@ -196,8 +196,8 @@ def describe_failure_matrix(result: ResultData) -> FailureMatrixView:
         flag = "--advice none" if is_off else "--no-failure-matrix"
         notes.append(f"Not simulated, because {reason}." if reason else f"Not simulated ({flag}).")
     elif reason:
-        names = map(format_failure_case_name, summary.failure_matrix_skipped)
-        listed = join_with_conjunction(list(names), limit=MAX_SKIPPED_CASES_NAMED)
+        skipped = map(format_failure_case_name, summary.failure_matrix_skipped)
+        listed = join_with_conjunction(skipped, limit=MAX_SKIPPED_CASES_NAMED)
         notes.append(f"{to_sentence(reason)} Left out: {listed}.")
     return FailureMatrixView(rows, notes)
 
