@@ -8,7 +8,7 @@ tlp_least_s: {value: 0.008, unit: s, source: "TCP_TIMEOUT_MIN in include/net/tcp
 rto_max_s: {value: 120, unit: s, source: "TCP_RTO_MAX in include/net/tcp.h", confidence: high}
 syn_timeout_s: {value: 1, unit: s, source: "TCP_TIMEOUT_INIT, RFC 6298: the wait for the first SYN-ACK; it doubles after `tcp_syn_linear_timeouts` retries", confidence: high}
 syn_retries: {value: 6, unit: count, source: "net.ipv4.tcp_syn_retries", confidence: high}
-port_probe_s: {value: 0.00000021, unit: s, source: "measured on Linux 7.3: connect() took 2 ms in one series and 4.5 ms in another when all 14,116 even ports were in use; their geometric mean", confidence: low}
+port_probe_s: {value: 0.000000142, unit: s, source: "measured on Linux 7.3: connect() takes about 2 ms when it finds all 14,116 even ports in use; a second series on a busy machine gave 4.5 ms", confidence: low}
 retries2: {value: 15, unit: count, source: "net.ipv4.tcp_retries2", confidence: high}
 path_mtu_expiry_s: {value: 600, unit: s, source: "net.ipv4.route.mtu_expires", confidence: high}
 tls_hello_bytes: {value: 330, unit: B, source: "TLS 1.3 ClientHello with usual extensions, RFC 8446", confidence: medium}

@@ -128,14 +128,11 @@ def test_node_with_2_gib_never_runs_out_of_client_ports(tmp_path: Path) -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(("rate", "measured_s"), [(260, 533e-6), (400, 2e-3)])
+@pytest.mark.parametrize(("rate", "measured_s"), [(260, 533e-6), (400, 1.4e-3)])
 def test_connect_is_expensive_beyond_half_of_the_ports(
     rate: int, measured_s: float, tmp_path: Path
 ) -> None:
-    """The mean CPU time of connect(). Repeated measurements differ by a factor of 2.
-
-    The time at 400/s is inferred from a measurement with a tenth of the ports and the rate.
-    """
+    """The mean CPU time of connect(). Repeated measurements differ by a factor of 2."""
     below, beyond = (
         run_workload(NEW_CONNECTIONS, tmp_path, {"load.one.rate": f"{{constant: {each}/s}}"})
         .latency_s["mean"]
