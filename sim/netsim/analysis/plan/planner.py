@@ -221,9 +221,15 @@ class CapacityPlanner:
         This also updates the planner's `status`, `limiting_point` and `notes`.
         """
         verdicts: dict[float, SearchPointVerdict] = {}
+
+        def evaluate_once(at: float) -> SearchPointVerdict:
+            if at not in verdicts:
+                verdicts[at] = evaluate(at)
+            return verdicts[at]
+
         while True:
             edge = find_pass_fail_boundary(
-                lambda at: verdicts.get(at) or verdicts.setdefault(at, evaluate(at)),
+                evaluate_once,
                 space,
                 [*verdicts] or start,
                 MAX_BISECTION_EVALUATIONS,

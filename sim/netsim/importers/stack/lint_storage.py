@@ -1,4 +1,4 @@
-"""Finds volumes and bind mounts that lose, split or miss data in a swarm."""
+"""Finds volumes and bind mounts that can lose data or split it between nodes in a swarm."""
 
 from __future__ import annotations
 

@@ -195,7 +195,7 @@ def _decode_jaeger_span(span: Any, processes: Mapping[str, Facts]) -> Span:
     facts = {**_read_json_attributes(span.tags), **processes[span.processID]}
     parent_id, link = "", None
     for reference in sorted(span.references or (), key=attrgetter("refType")):  # CHILD_OF first.
-        if reference.traceID == span.traceID:
+        if _normalize_id(reference.traceID) == trace_id:
             parent_id = parent_id or _normalize_id(reference.spanID)
         else:
             link = link or (_normalize_id(reference.traceID), _normalize_id(reference.spanID))

@@ -131,4 +131,4 @@ no_primary: >-
   {%- else %}its members are cut off from the swarm{% endif %}
 run_ended_in_election: the run ended before replica set "{{ replica_set }}" had a new primary
 member_lost: >-
-  replica set "{{ replica_set }}" is short of a member: {{ cause }}
+  replica set "{{ replica_set }}" has lost a member: {{ cause }}

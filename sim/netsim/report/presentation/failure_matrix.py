@@ -26,6 +26,7 @@ from netsim.results.schema.failure_matrix import (
 MAX_LABEL_LENGTH = 34
 MAX_SKIPPED_CASES_NAMED = 4
 MAX_NODES_NAMED = 3
+MAX_EQUIVALENT_NODES_NAMED = 12
 _TONE_BY_OUTCOME: dict[MatrixOutcome, Tone] = {
     "not_recovered": "bad",
     "degraded": "warning",
@@ -230,7 +231,7 @@ def _describe_row(row: FailureImpact) -> FailureMatrixRow:
     return FailureMatrixRow(
         label=_label_row(row),
         equivalent=join_with_conjunction(
-            row.equivalent[row.target == LEADER_TARGET :], limit=MAX_NODES_NAMED
+            row.equivalent[row.target == LEADER_TARGET :], limit=MAX_EQUIVALENT_NODES_NAMED
         ),
         errors_for=_format_impact_with_interval(row, row.errors_for_s, " s"),
         failed_requests=_format_impact_with_interval(row, row.failed_requests, ""),

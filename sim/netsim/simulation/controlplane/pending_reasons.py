@@ -40,7 +40,7 @@ class TaskFailure:
 def prepend_consequence_to_cause_message(cause: Cause, consequence: Message) -> Cause:
     """Return a copy of a failure cause with its consequence added to the message.
 
-    The new message has the form "consequence: original message".
+    The new message has the form "consequence, because original message".
     """
     combined = message("cause.because", consequence=consequence, reason=cause.message)
     return Cause(code=cause.code, where=cause.where, message=combined)

@@ -201,7 +201,9 @@ def _extrapolate_latency_breakdowns(sums_ps: Float64Array) -> Float64Array:
     """
     known_ps, unknown_ps = sums_ps[:, :-1], sums_ps[:, -1]
     buckets = np.flatnonzero(unknown_ps)
-    sampled = np.flatnonzero(known_ps.any(axis=1)) if len(buckets) else buckets
+    if not len(buckets):
+        return known_ps
+    sampled = np.flatnonzero(known_ps.any(axis=1))
     if len(sampled):
         nearest = np.abs(sampled - buckets[:, np.newaxis]).min(axis=1)
         radii = np.maximum(BREAKDOWN_ESTIMATE_RADIUS_BUCKETS, nearest)

@@ -184,7 +184,8 @@ def select_nearest_address(run: RunState, attempt_id: int, default_index: int) -
     for position in range(records.dest_count):
         dest = get_backend_at_dns_position(tables, records, position)
         if has_dns_record(dest):
-            to_skip -= (dest.addr ^ network_row.source_address).bit_length() == best_suffix_bits
+            if (dest.addr ^ network_row.source_address).bit_length() == best_suffix_bits:
+                to_skip -= 1
             if to_skip < 0:
                 return answer_index
             answer_index += 1

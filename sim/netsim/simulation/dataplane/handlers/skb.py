@@ -208,7 +208,8 @@ def sum_stage_costs(
     Sizes repeat and equal nodes share their stages, so the sums are kept in a direct-mapped cache.
     The result is valid only until the next call.
     """
-    index = (payload_bytes * 40503 >> 7) + first_stage_id & STAGE_SUM_CACHE_SIZE - 1
+    size_hash = (payload_bytes * 40503) >> 7  # Fibonacci hashing: 2**16 / golden ratio.
+    index = (size_hash + first_stage_id) & (STAGE_SUM_CACHE_SIZE - 1)
     sums = run.stage_sum_cache[index]
     if (
         sums.first_stage_id != first_stage_id
@@ -272,9 +273,10 @@ def compute_hop_contention_ps(
         if other_cores or run.stages[stage_id].conntrack_collision_cost_ps:
             cost_ps = compute_stage_processing_time_ps(run, stage_id, payload_bytes, packets)
             cost_ps += extra_ps
-            total_ps += -cost_ps + compute_stage_time_with_contention_ps(
+            contended_ps = compute_stage_time_with_contention_ps(
                 run, hop.link_or_node_id, stage_id, cost_ps, other_cores
             )
+            total_ps += contended_ps - cost_ps
         extra_ps = 0
     return total_ps
 
