@@ -180,3 +180,25 @@ def test_metric_that_doubles_in_every_run_is_worse_without_being_significant(
 
     assert change.p_adjusted > 0.01
     assert change.verdict == verdict
+
+
+@pytest.mark.parametrize(
+    ("after_s", "verdict"),
+    [
+        ([0.0875, 0.0895, 0.089], "worse"),
+        ([0.083, 0.097, 0.086], "unclear"),  # The intervals overlap.
+        ([0.0832, 0.0833, 0.0834], "unclear"),  # They do not, but the change is below 5%.
+    ],
+)
+def test_metric_with_separate_intervals_is_worse_without_being_significant(
+    baseline: ResultData, after_s: list[float], verdict: str
+) -> None:
+    before, after = (
+        baseline.model_copy(update={"samples": baseline.samples | {P99: values}})
+        for values in ([0.081, 0.0797, 0.0804], after_s)
+    )
+
+    change = index_changes(compare_results(before, after))["users.latency.p99"]
+
+    assert change.p_adjusted > 0.01
+    assert change.verdict == verdict

@@ -20,6 +20,7 @@ from netsim.analysis.compare.result import (
 )
 from netsim.analysis.compare.summary_diff import (
     MAX_LOAD_METRIC_NAME,
+    MIN_CAPACITY_CHANGE_FACTOR,
     list_new_failures,
     list_new_findings,
     list_summary_changes,
@@ -28,6 +29,7 @@ from netsim.core.errors import ResultError
 from netsim.core.messages import Message, message
 from netsim.core.metrics import COMPARED_METRICS
 from netsim.core.stats.compare import PerRunValues, adjust_p_values_holm, compare_means
+from netsim.core.stats.intervals import estimate_mean
 from netsim.results.docker_releases import list_release_differences
 from netsim.results.result import ResultData
 from netsim.results.thresholds.verdict import LIMIT_MULTIPLE_FOR_CERTAIN_FAILURE
@@ -274,10 +276,27 @@ def _is_too_large_for_noise(pair: _MetricSamplePair) -> bool:
     return is_large and min(high) > max(low)
 
 
+def _are_intervals_far_apart(pair: _MetricSamplePair) -> bool:
+    """Return whether a workload metric changed by 5% and its confidence intervals do not overlap.
+
+    A paired test of three runs has only two degrees of freedom, so it can miss such a change.
+    """
+    a, b = estimate_mean(pair.samples_a), estimate_mean(pair.samples_b)
+    low, high = sorted((a, b), key=lambda estimate: estimate.value or 0.0)
+    if pair.clear_difference is None or low.high is None or high.low is None:
+        return False
+    is_large = (high.value or 0.0) > MIN_CAPACITY_CHANGE_FACTOR * (low.value or 0.0)
+    return is_large and high.low > low.high + pair.clear_difference
+
+
 def _classify_metric_change(metric: MetricChange, pair: _MetricSamplePair) -> ChangeVerdict:
     is_significant = metric.p_adjusted is not None and metric.p_adjusted < SIGNIFICANCE_LEVEL
     is_large = metric.effect_size > MAX_NEGLIGIBLE_RELATIVE_CHANGE
-    if (is_significant and is_large) or _is_too_large_for_noise(pair):
+    if (
+        (is_significant and is_large)
+        or _is_too_large_for_noise(pair)
+        or _are_intervals_far_apart(pair)
+    ):
         return (
             "changed"
             if not metric.can_be_regression
