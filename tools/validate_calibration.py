@@ -68,7 +68,9 @@ WORDPRESS = Case("WordPress", "wordpress", (6.9, 6.9))
 ASSETS = Case("WordPress, 80% static files", "wordpress-assets", None)
 EXPRESS = Case("Express", "express", (600, 600))
 GITEA = Case("Gitea", "gitea", (5.8, 9.5))
-COLD_START = replace(WORDPRESS, title="WordPress, cold start in the log", recording="cold-start")
+COLD_START = replace(
+    WORDPRESS, title="WordPress, recorded from a cold start", recording="cold-start"
+)
 ONE_RECORDING = (WORDPRESS, COLD_START, ASSETS, EXPRESS, GITEA)
 #: The second load is the highest one measured below half the breaking load. Gitea has none.
 TWO_RECORDINGS = (
@@ -307,7 +309,7 @@ def build_tables() -> dict[str, str]:
         "Application",
         "Recorded at (req/s)",
         "Predicted max load",
-        "Stated range",
+        "Predicted range",
         "Measured",
         "Error",
         "In range",

@@ -5,7 +5,7 @@ advice_interrupted: >-
   {{ "the recommendations were" if has_capacity else "the capacity search was" }} skipped.
 short_warmup: >-
   The warm-up of {{ warmup_s | duration }} is too short for {{ workload }}: its latency takes another
-  {{ transient_s | duration }} to settle. Set `warmup: {{ "%g" | format(suggested_s) }}s`.
+  {{ transient_s | duration }} to settle. Pass `--set warmup={{ "%g" | format(suggested_s) }}s`.
 measured_latency: >-
   The simulation contradicts a measurement: at {{ rps | rps }}, the p50 of "{{ workload }}" was
   {{ measured_s | duration }} in the real system and is {{ simulated_s | duration }} here. Unless you have

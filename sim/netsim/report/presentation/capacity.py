@@ -265,9 +265,7 @@ def describe_next_step(summary: Summary) -> str:
     for assumed in summary.assumptions[:1]:
         if assumed.at_low_per_s and assumed.at_high_per_s:
             low, high = sorted((assumed.at_low_per_s, assumed.at_high_per_s))
-            effect = (
-                f"Across the plausible values, the max load is {format_rps_range(low, high, 2)}."
-            )
+            effect = f"If only this input is off, the max load is {format_rps_range(low, high, 2)}."
             is_extrapolated = any(note.code == "summary.extrapolated" for note in summary.notes)
             if is_extrapolated and assumed.kind == "cpu_time":
                 return (
