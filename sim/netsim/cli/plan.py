@@ -58,7 +58,7 @@ def plan_capacity(
             "--catalog NAME|FILE",
             "The machine types for --cheapest: aws, azure, digitalocean, gcp, hetzner, ovh or a "
             "YAML file. Default: the provider of the node group's machine type. If the group "
-            "has only a 'price' key, netsim searches all providers that use its currency.",
+            "has a price but no type, netsim searches all providers that use its currency.",
             PLANNING_HELP_HEADING,
         ),
     ] = None,

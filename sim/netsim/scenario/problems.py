@@ -7,6 +7,7 @@ from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 
 from netsim.core.errors import NetsimError
+from netsim.core.formatting import format_count
 from netsim.scenario.sanitize import sanitize_strings
 
 MAX_VALUE_CHARS_IN_ERROR = 60
@@ -88,7 +89,7 @@ def format_yaml_value(value: object) -> str:
     if isinstance(value, dict):
         return "a mapping" if value else "an empty mapping"
     if isinstance(value, (list, tuple)):
-        return f"a list of {len(value)}" if value else "an empty list"
+        return f"a list with {format_count(len(value), 'item')}" if value else "an empty list"
     if isinstance(value, float):
         return {"nan": ".nan", "inf": ".inf", "-inf": "-.inf"}.get(str(value), str(value))
     text = str(value)

@@ -8,8 +8,11 @@ from itertools import count
 import pytest
 
 import netsim
+from netsim.analysis.advice.outage_causes import explain_stale_dns
 from netsim.analysis.failure_matrix import build
 from netsim.analysis.loading import loads
+from netsim.core.cause import Cause
+from netsim.core.messages import message
 from netsim.results.schema.base import SampledEstimate
 from netsim.results.schema.failure_matrix import FailureImpact
 from netsim.results.schema.summary import Summary
@@ -253,3 +256,23 @@ def test_quickstart_row_agrees_with_an_explicit_crash(monkeypatch: pytest.Monkey
 def test_rows_agree_with_long_explicit_runs(number: int, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.undo()  # Use the real budget.
     assert [check for check in check_scenario(number) if not check[1]] == []
+
+
+@pytest.mark.parametrize(
+    ("endpoint_mode", "caches", "code"),
+    [
+        ("dnsrr", True, "impact.stale_dns"),
+        ("dnsrr", False, "recovery.unserved"),
+        ("vip", True, "recovery.unserved"),
+    ],
+)
+def test_lasting_errors_are_attributed_to_cached_task_addresses(
+    endpoint_mode: str, code: str, *, caches: bool
+) -> None:
+    overrides = {"services.api.endpoint_mode": endpoint_mode, "load.keeps.dns.cache": caches}
+    scenario = netsim.load(REPO_ROOT / "scenarios" / "dnsrr-crash.yaml", overrides)
+    errors = Cause(
+        code="unserved", where="api", message=message("recovery.unserved", success_rate=0)
+    )
+
+    assert explain_stale_dns(scenario, ["api"], errors).message.code == code

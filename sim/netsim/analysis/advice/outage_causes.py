@@ -15,12 +15,14 @@ from netsim.results.records.run_record import RunRecord
 from netsim.results.schema.failovers import FailoverMetrics
 from netsim.scenario.call_graph import (
     find_required_endpoints,
+    iter_callers,
     iter_calls,
     list_used_endpoints,
     resolve_target_to_endpoint,
 )
 from netsim.scenario.replica_sets import find_replica_set_of
 from netsim.scenario.schema.root import Scenario
+from netsim.scenario.schema.work import TASKS_DNS_PREFIX
 
 #: Errors that end within this time of a recovery step are attributed to the wait for that step.
 MAX_UNEXPLAINED_OUTAGE_S = 5
@@ -82,6 +84,24 @@ def explain_slow_reconnection(
         return None
     since_ps = round((event.at_s + limit_s) * PS_PER_S)
     return next(filter(None, (find_dead_connection_used_after(r, since_ps) for r in records)), None)
+
+
+def explain_stale_dns(scenario: Scenario, services: Sequence[str], cause: Cause) -> Cause:
+    """Add a client's DNS cache to the cause of lasting errors, if it can be the reason.
+
+    This applies if a client keeps the task addresses of one of `services`, which lost tasks. A VIP
+    never changes, so only DNS round robin is affected. Otherwise, `cause` is returned unchanged.
+    """
+    for path, caller in iter_callers(scenario):
+        name = resolve_target_to_endpoint(scenario, caller.to)
+        if name not in services or name not in scenario.services:
+            continue
+        is_dnsrr = scenario.services[name].endpoint_mode == "dnsrr"
+        sees_tasks = is_dnsrr or caller.to.startswith(TASKS_DNS_PREFIX)
+        if sees_tasks and (caller.dns.cache or caller.dns.once):
+            text = message("impact.stale_dns", errors=cause.message, caller=path[1], service=name)
+            return cause.model_copy(update={"message": text})
+    return cause
 
 
 def explain_overload(

@@ -10,7 +10,7 @@ from statistics import fmean
 import numpy as np
 
 from netsim.analysis.advice.fault_impact import explain_failed_requests
-from netsim.analysis.advice.outage_causes import explain_overload
+from netsim.analysis.advice.outage_causes import explain_overload, explain_stale_dns
 from netsim.analysis.advice.steady_state import count_requests
 from netsim.analysis.failure_matrix.cases import Case
 from netsim.analysis.failure_matrix.observation import FailureCaseRun
@@ -54,6 +54,9 @@ def build_failure_matrix_row(case: Case, runs: Sequence[FailureCaseRun]) -> Fail
     elif event.outcome is None and not is_health_check_cause(cause):
         # New tasks start very slowly on a node without spare CPU time.
         cause = explain_overload(runs[0].scenario, event, records) or cause
+    if cause and cause.code == "unserved":
+        lost = (case.description.target, *case.description.services)
+        cause = explain_stale_dns(runs[0].scenario, lost, cause)
     outages_s = [each or 0.0 for each in event.outage_s.samples]
     problems = [run.impact.problem for run in runs]
     # One failure makes a whole window an outage.

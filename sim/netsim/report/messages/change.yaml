@@ -75,7 +75,7 @@ timeout_keeps_connection: >-
   at this rate.
 imbalance: >-
   One of the {{ tasks }} tasks of {{ service }} gets {{ share | percent }} of the requests, because
-  they share a connection. Also set a maximum connection age, so that clients find new tasks.
+  all requests use one connection. Also set a maximum connection age, so that clients find new tasks.
 callers_hang: Without a timeout, calls to a dead task never return.
 slower_detection: Swarm then also takes longer to replace a task that really hangs.
 healthcheck_test: The check must fail until the task can serve requests.

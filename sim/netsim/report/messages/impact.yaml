@@ -12,6 +12,8 @@ hanging_calls: >-
 dead_connection: >-
   clients keep waiting on connections to the lost {{ service }} task, because they cannot detect
   that it is gone
+stale_dns: >-
+  {{ errors }}: "{{ caller }}" caches DNS answers, so it keeps calling the old tasks of {{ service }}
 single_replica: >-
   {{ services | listed }} had no running task for {{ replaced_s | duration }}
 not_ready: >-

@@ -4,7 +4,7 @@
 will_not_deploy: >-
   docker stack deploy will reject this file.
   {%- if export %} {{ export }}{% endif %}
-  {%- if missing_files %} Create {{ missing_files | listed(limit=3) }}.{% endif %}
+  {%- if missing_files %} These files are missing: {{ missing_files | listed(limit=3) }}.{% endif %}
   {%- if error %} Line {{ line }}: {{ error }}{% if fix %} {{ fix }}{% endif %}{% endif %}
   {%- if more %} netsim check lists {{ more | plural("more error") }}.{% endif %}
 docker_error: 'Docker reports "{{ error }}".'

@@ -73,7 +73,7 @@ def describe_max_load(result: ResultData) -> KeyFigure | None:
         headroom = ""
     elif not math.isclose(rps.value or 0.0, factor * summary.load_rps, rel_tol=0.1):
         # The request rate of closed-loop users is not proportional to their number.
-        headroom = f"with {format_number(factor, 2)}x the current users"
+        headroom = f"with {format_number(factor, 2)}x as many virtual users"
     elif factor < 1:
         headroom = f"the current load exceeds this by {format_percent(1 / factor - 1, 2)}"
     elif factor < 2:
@@ -265,7 +265,9 @@ def describe_next_step(summary: Summary) -> str:
     for assumed in summary.assumptions[:1]:
         if assumed.at_low_per_s and assumed.at_high_per_s:
             low, high = sorted((assumed.at_low_per_s, assumed.at_high_per_s))
-            effect = f"If only this input is off, the max load is {format_rps_range(low, high, 2)}."
+            effect = (
+                f"Changing just this value gives a max load of {format_rps_range(low, high, 2)}."
+            )
             is_extrapolated = any(note.code == "summary.extrapolated" for note in summary.notes)
             if is_extrapolated and assumed.kind == "cpu_time":
                 return (

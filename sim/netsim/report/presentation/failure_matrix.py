@@ -180,9 +180,7 @@ def describe_failure_matrix(result: ResultData) -> FailureMatrixView:
             f"Data loss: after a node failure, the new tasks of {names} start with no data."
         )
     if any(row.equivalent for row in rows):
-        notes.append(
-            "Nodes with the same role and tasks give the same result, so only one is listed."
-        )
+        notes.append("A node that is not listed has the same role and tasks as one that is.")
     if any(row.jobs and row.jobs.is_assumed for row in summary.failure_matrix):
         notes.append("The job rate is unknown, so the job counts assume fully busy workers.")
     notes += (
@@ -222,6 +220,8 @@ def _label_row(row: FailureImpact) -> str:
 
 def get_short_cause(row: FailureImpact) -> str:
     """Return the cause of a failure's impact in a few words, or "" if it had no impact."""
+    if row.cause and row.cause.message.code == "impact.stale_dns":
+        return "stale DNS cache"
     code = row.cause.code if row.cause else ""
     return _SHORT_TEXT_BY_CAUSE_CODE.get(code, code.replace("_", " "))
 

@@ -27,7 +27,7 @@ from netsim.scenario.findings import FINDING_WILL_NOT_DEPLOY
 
 # A workload with at least this error rate is mentioned in the verdict.
 MIN_ERROR_RATE_IN_VERDICT = 0.01
-_LABEL_BY_RUN_QUANTILE = {0.5: "median run", 1.0: "worst run"}
+_LABEL_BY_RUN_QUANTILE = {0.5: "median run", 0.95: "95th percentile of the runs", 1.0: "worst run"}
 _ALL_NODES_UP = "all nodes up"
 # Threshold metrics that limit failed requests.
 _ERROR_METRIC_SUFFIXES = (".errors", ".failed", ".outage")
@@ -73,8 +73,6 @@ def format_measured_threshold_value(threshold: ThresholdResult) -> str:
         else format_quantity(number, threshold.unit)
         for number in (threshold.value, threshold.low, threshold.high)
     )
-    if threshold.run_quantile == 0.95:
-        value = f"at most {value} in 95% of runs"
     has_interval = threshold.low is not None and threshold.high is not None
     details = [
         threshold.worst_match,
@@ -162,7 +160,7 @@ def _iter_run_problem_sentences(result: ResultData) -> Iterator[str]:
     rates = {name: each.error_rate.value or 0.0 for name, each in result.workload_metrics.items()}
     worst = max(rates, key=rates.__getitem__, default="")
     if rates.get(worst, 0.0) >= MIN_ERROR_RATE_IN_VERDICT:
-        of_workload = f' of "{worst}"' if len(rates) > 1 else ""
+        of_workload = f' of workload "{worst}"' if len(rates) > 1 else ""
         metrics = [threshold.metric for threshold in result.thresholds if not threshold.implicit]
         is_unchecked = not any(metric.endswith(_ERROR_METRIC_SUFFIXES) for metric in metrics)
         caveat = (

@@ -293,13 +293,16 @@ def _list_unbalanced_services(result: ResultData) -> list[SectionContentBlock]:
         (
             name,
             format_percent(service.busiest_task_share),
-            ", ".join(map(format_number, sorted(service.requests_by_task.values())[::-1][:8])),
+            " / ".join(map(format_number, sorted(service.requests_by_task.values())[::-1][:8])),
         )
         for name, service in result.services.items()
         if service.replicas > 1 and service.busiest_task_share >= MIN_BUSIEST_TASK_SHARE_SHOWN
     ]
     return _truncate_table(
-        ("Service", "Busiest task", "Requests"), rows, MAX_TABLE_ROWS_SHOWN, (1,)
+        ("Service", "Share of the busiest task", "Requests per task"),
+        rows,
+        MAX_TABLE_ROWS_SHOWN,
+        (1,),
     )
 
 
@@ -405,7 +408,7 @@ def _build_matrix_section(matrix: FailureMatrixView, *, verbose: bool) -> TextSe
     blocks += _truncate_table(("Event", "Effect on jobs and sessions"), effects, limit)
     alike = [(row.label, row.equivalent) for row in matrix.rows if row.equivalent and verbose]
     blocks += _truncate_table(("Event", "Same result for"), alike)
-    scope = "by result, then failed requests" if matrix.rows else ""
+    scope = "worst first" if matrix.rows else ""
     if any("(" in row.failed_requests for row in matrix.rows[:limit]):
         scope += "; ranges are 95% confidence intervals"
     return TextSection("Failure matrix", scope, blocks)

@@ -55,7 +55,7 @@ def check_calls(collector: ProblemCollector) -> None:
     cycles = list(_iter_unconditional_call_cycles(graph))
     for names, path in cycles:
         text = f"these calls wait for each other forever: {' -> '.join(names)}"
-        help = 'on one of these calls, set "share" below 100% or set "wait: false"'
+        help = 'make one of these calls conditional ("share" below 100%), or set "wait: false"'
         collector.report(path, "CALL_CYCLE", text, help)
     if not cycles:
         _check_call_cycles_terminate(collector, graph)
