@@ -13,6 +13,7 @@ from netsim.analysis.failure_matrix import build
 from netsim.analysis.loading import loads
 from netsim.core.cause import Cause
 from netsim.core.messages import message
+from netsim.report.presentation.failure_matrix import list_senders_on_lost_nodes
 from netsim.results.schema.base import SampledEstimate
 from netsim.results.schema.failure_matrix import FailureImpact
 from netsim.results.schema.summary import Summary
@@ -276,3 +277,12 @@ def test_lasting_errors_are_attributed_to_cached_task_addresses(
     )
 
     assert explain_stale_dns(scenario, ["api"], errors).message.code == code
+
+
+@pytest.mark.slow
+def test_report_names_clients_that_are_lost_with_their_node() -> None:
+    scenario = netsim.load(REPO_ROOT / "scenarios" / "single-host-bridge.yaml", {"duration": "2s"})
+
+    result = netsim.run(scenario, runs=2, advice="quick")
+
+    assert list_senders_on_lost_nodes(result) == ["client"]

@@ -179,6 +179,8 @@ def describe_failure_matrix(result: ResultData) -> FailureMatrixView:
         notes.append(
             f"Data loss: after a node failure, the new tasks of {names} start with no data."
         )
+    if names := join_with_conjunction(list_senders_on_lost_nodes(result)):
+        notes.append(f"A lost node also stops the load from {names}. Unsent requests do not count.")
     if any(row.equivalent for row in rows):
         notes.append("A node that is not listed has the same role and tasks as one that is.")
     if any(row.jobs and row.jobs.is_assumed for row in summary.failure_matrix):
@@ -263,6 +265,16 @@ def _format_impact_with_interval(row: FailureImpact, estimate: SampledEstimate, 
     if estimate.value and _has_too_few_runs_for_interval(row):
         return f"about {value}{unit}"
     return f"{value}{unit} ({low}-{high})" if estimate.value else f"0{unit}"
+
+
+def list_senders_on_lost_nodes(result: ResultData) -> list[str]:
+    """Return the services and containers that send requests from a node whose loss is simulated."""
+    lost = {name for row in result.summary.failure_matrix for name in row.services}
+    # The first path of a workload starts at its clients. The others are the calls that follow.
+    first_paths = {path.workload: path for path in reversed(result.paths)}
+    workloads = first_paths.keys() & result.summary.load_workloads
+    senders = (first_paths[name].source.partition(".")[0] for name in workloads)
+    return sorted(lost.intersection(senders))
 
 
 def list_services_that_lose_data(result: ResultData) -> list[str]:
