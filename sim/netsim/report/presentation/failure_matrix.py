@@ -182,7 +182,7 @@ def describe_failure_matrix(result: ResultData) -> FailureMatrixView:
     if names := join_with_conjunction(list_senders_on_lost_nodes(result)):
         notes.append(f"A lost node also stops the load from {names}. Unsent requests do not count.")
     if any(row.equivalent for row in rows):
-        notes.append("A node that is not listed has the same role and tasks as one that is.")
+        notes.append("Nodes with the same role and tasks share one row.")
     if any(row.jobs and row.jobs.is_assumed for row in summary.failure_matrix):
         notes.append("The job rate is unknown, so the job counts assume fully busy workers.")
     notes += (
