@@ -35,7 +35,6 @@ USAGE_ERRORS = [
     "sweep sweep.yaml --metric users.errors",
     "sweep sweep.yaml --sensitivity fast",
     "sweep sweep.yaml --sensitivity sobol --samples 12",
-    "compare . .",
     "trace tiny.yaml outside wob:8080",
     "import",
     "import stack.yml --host ssh://node",
@@ -44,7 +43,6 @@ USAGE_ERRORS = [
     "import stack.yml --nodes many",
     "import stack.yml -o tiny.yaml",
     "record",
-    "report missing",
     "schema --sweep --result",
     "init tiny.yaml",
     "init missing/scenario.yaml",
@@ -90,6 +88,27 @@ def test_invalid_scenario_exits_3_with_all_problems(command: str) -> None:
     assert result.exit_code == 3
     assert "UNIT" in result.stderr
     assert "UNKNOWN_KEY" in result.stderr
+
+
+@pytest.mark.parametrize(
+    "command_line",
+    [
+        "report tiny.yaml",
+        "report other.json",
+        "report missing",
+        "verify tiny.yaml --against stack.yml",
+        "verify tiny.yaml --against .",
+        "compare other.json other.json",
+        "compare . .",
+        "run tiny.yaml --baseline stack.yml",
+        "import stack.yml --requests tiny.yaml",
+    ],
+)
+def test_wrong_kind_of_file_exits_3(simulator: FakeSimulator, command_line: str) -> None:
+    Path("other.json").write_text("{}")
+
+    assert invoke(command_line).exit_code == 3
+    assert not simulator.calls
 
 
 @pytest.mark.parametrize("command", ["run", "check"])

@@ -112,12 +112,12 @@ def test_report_regenerates_and_opens_the_page(
     open_browser.assert_called_once_with(page.as_uri())
 
 
-def test_report_of_a_damaged_result_exits_2() -> None:
+def test_report_of_a_damaged_result_exits_3() -> None:
     document = invoke_json("run tiny.yaml")
     del document["workloads"]["users"]["latency_s"]
     Path("result.json").write_text(json.dumps(document))
 
-    assert invoke("report .").exit_code == 2
+    assert invoke("report .").exit_code == 3
 
 
 def test_write_override_without_a_stack_is_rejected_before_simulating() -> None:

@@ -6,7 +6,8 @@ from pathlib import Path
 
 import pytest
 
-from netsim.network.linux.congestion.window import CA_STATE_OPEN, CA_STATE_RECOVERY, NEVER_PS
+from netsim.core.time_units import NEVER_PS
+from netsim.network.linux.congestion.window import CA_STATE_OPEN, CA_STATE_RECOVERY
 from tests.helpers import load_scenario_text, simulate_with_log
 from tests.network.linux.congestion_harness import CongestionHarness
 

@@ -5,7 +5,8 @@ from __future__ import annotations
 import pytest
 
 from netsim.analysis.loading import loads
-from netsim.scenario.call_graph import count_requests_by_endpoint, resolve_target_to_endpoint
+from netsim.scenario.call_graph import resolve_target_to_endpoint
+from netsim.scenario.fan_out import count_requests_by_endpoint
 from tests.scenario.helpers import collect_codes_and_paths
 
 TEXT = """

@@ -8,7 +8,7 @@ import pytest
 
 from netsim.network.build import build_model
 from netsim.results.records.run_record import RunRecord
-from netsim.scenario.call_graph import count_requests_by_endpoint
+from netsim.scenario.fan_out import count_requests_by_endpoint
 from tests.helpers import simulate_data_plane
 from tests.scenarios.shipped_runs import load_shipped
 

@@ -15,8 +15,11 @@ from netsim.scenario.loader import IncludedStack, parse_scenario
 from netsim.scenario.overrides import Overrides
 from netsim.scenario.problems import Problem, ScenarioError
 from netsim.scenario.schema.root import Scenario
-from netsim.scenario.validation.file_kind import reject_non_scenario_file
-from netsim.scenario.yaml_tree import YamlNode, read_text
+from netsim.scenario.validation.file_kind import (
+    read_scenario_or_stack_file,
+    reject_non_scenario_file,
+)
+from netsim.scenario.yaml_tree import YamlNode
 
 _SERVICES_KEY_PATTERN = re.compile(r"^[\"']?services[\"']?\s*:", re.MULTILINE)
 _NETSIM_VERSION_YAML_KEY_PATTERN = re.compile(r"^[\"']?netsim[\"']?\s*:", re.MULTILINE)
@@ -49,7 +52,7 @@ def load(
         8
     """
     file = name = os.fspath(path)
-    text, nodes = read_text(file), Overrides.coerce(overrides).nodes
+    text, nodes = read_scenario_or_stack_file(file), Overrides.coerce(overrides).nodes
     if not _NETSIM_VERSION_YAML_KEY_PATTERN.search(text):
         if _SERVICES_KEY_PATTERN.search(text):
             # Imported here because plain scenarios should not pay for importing it.

@@ -25,7 +25,7 @@ from netsim.importers.live.service_times import FITTED_QUANTILES
 from netsim.importers.live.usage import measure_container_usage, measure_service_usage
 from netsim.importers.stack.assumption_comments import replace_assumed_values
 from netsim.results.result import ResultData
-from netsim.scenario.call_graph import count_requests_by_endpoint
+from netsim.scenario.fan_out import count_requests_by_endpoint
 from netsim.scenario.load_factor import scale_scenario_load
 from netsim.scenario.problems import ScenarioError, format_key_path
 from netsim.scenario.schema.root import Scenario

@@ -9,7 +9,7 @@ from enum import IntEnum
 
 import typer
 
-from netsim.core.errors import Interrupted, NetsimError
+from netsim.core.errors import InputFileError, Interrupted, NetsimError
 from netsim.core.formatting import format_count
 
 # These come from a full, broken or read-only disk, so they are not bugs.
@@ -75,7 +75,7 @@ def report_error(error: BaseException, *, debug: bool = False) -> ExitCode:
         return ExitCode.INTERRUPTED
     if isinstance(error, NetsimError):
         print_stderr(f"error: {error}")
-        return ExitCode.USAGE
+        return ExitCode.INVALID_INPUT if isinstance(error, InputFileError) else ExitCode.USAGE
     if isinstance(error, OSError) and error.errno in _DISK_FAILURE_ERRNOS:
         print_stderr(f"error: {describe_write_error(error.filename or 'standard output', error)}")
         return ExitCode.USAGE

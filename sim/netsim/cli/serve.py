@@ -43,10 +43,11 @@ def serve_what_if_page(
     """
     require_extra("serve", "netsim serve")
     from netsim.report.server.app import WhatIfServer
-    from netsim.scenario.yaml_tree import read_text
+    from netsim.scenario.validation.file_kind import read_scenario_or_stack_file
     from netsim.simulation.runner.precompile import precompile_engine
 
-    read_text(str(file))  # A missing file is an error now. The page shows any other problem.
+    # A missing file is an error now. The page shows any other problem.
+    read_scenario_or_stack_file(str(file))
     try:
         listener = socket.create_server(("127.0.0.1", port))
     except OSError as error:

@@ -11,7 +11,11 @@ class EngineError(NetsimError, ValueError):
     """A simulation option is invalid, or the requested engine cannot run the scenario."""
 
 
-class ResultError(NetsimError, ValueError):
+class InputFileError(NetsimError, ValueError):
+    """An input file cannot be read, is damaged or is of the wrong kind. Commands exit with 3."""
+
+
+class ResultError(InputFileError):
     """A saved result cannot be read, is damaged or has a different schema version."""
 
 

@@ -3,3 +3,5 @@
 from __future__ import annotations
 
 PS_PER_S = 1_000_000_000_000
+#: A time later than any in a simulation. Its negative stands for "long ago".
+NEVER_PS = 1 << 62

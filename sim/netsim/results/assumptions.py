@@ -13,8 +13,8 @@ from netsim.network.model.fabric import nodes_by_rack
 from netsim.network.model.gossip_load import steady_gossip_bps
 from netsim.network.model.swarm_constants import load_swarm_constants
 from netsim.results.docker_releases import list_docker_release_assumptions
-from netsim.scenario.call_graph import compute_call_depth_limit
 from netsim.scenario.engine_versions import get_engine_behavior_value
+from netsim.scenario.fan_out import compute_call_depth_limit
 from netsim.scenario.instance_types import load_machine_catalog
 from netsim.scenario.schema.ingress import LoadBalancerSpec
 from netsim.scenario.schema.root import Scenario

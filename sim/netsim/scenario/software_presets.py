@@ -20,12 +20,12 @@ from pydantic import ValidationError
 from netsim.core.time_units import PS_PER_S
 from netsim.core.units import format_exact_duration, parse_duration
 from netsim.scenario.call_graph import (
-    RequestFanOut,
     iter_endpoint_calls,
     resolve_target_to_endpoint,
     transform_calls,
     transform_endpoints,
 )
+from netsim.scenario.fan_out import RequestFanOut
 from netsim.scenario.programs import identify_endpoint
 from netsim.scenario.queues import compute_consumer_queue_defaults
 from netsim.scenario.replica_sets import (

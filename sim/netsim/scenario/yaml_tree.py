@@ -201,8 +201,13 @@ class YamlNode:
         )
 
 
-def read_text(path: str) -> str:
+def read_text(path: str, on_too_large: Callable[[str, str], None] | None = None) -> str:
     """Read a UTF-8 text file of at most `MAX_FILE_BYTES`.
+
+    Args:
+        path: The file to read.
+        on_too_large: Receives the start and the path of a larger file, so that it can raise a more
+            helpful error than the one about the size.
 
     Raises:
         ScenarioError: The file cannot be read, is too large, or is not text.
@@ -221,6 +226,8 @@ def read_text(path: str) -> str:
         _raise_scenario_error(
             path, "UNREADABLE", f"cannot read the file: {reason[:1].lower()}{reason[1:]}"
         )
+    if on_too_large and len(raw) > MAX_FILE_BYTES:
+        on_too_large(raw.decode("utf-8-sig", "replace"), path)
     return decode_text(raw, path)
 
 

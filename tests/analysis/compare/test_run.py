@@ -60,7 +60,7 @@ def test_scenario_takes_seed_and_runs_from_the_other_result(file: Path) -> None:
 
 
 def test_overrides_cannot_change_a_result(baseline: netsim.Result) -> None:
-    with pytest.raises(netsim.ResultError):
+    with pytest.raises(netsim.EngineError):
         netsim.compare(baseline, baseline, overrides={"services.web.replicas": 2})
 
 

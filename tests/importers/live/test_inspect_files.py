@@ -56,7 +56,7 @@ def test_nodes_combine_with_a_stack_file() -> None:
 def test_incomplete_output_is_an_error(arguments: str) -> None:
     Path("cut.json").write_text(Path("services.json").read_text()[:2000])
 
-    assert invoke(f"import {arguments}").exit_code == 2
+    assert invoke(f"import {arguments}").exit_code == 3
 
 
 @pytest.mark.parametrize("command", ["import", "run", "import stack.yml --requests"])

@@ -16,7 +16,7 @@ from netsim.analysis.verify import verify
 from netsim.importers.live.importer import import_swarm
 from netsim.importers.live.recording import read_recording
 from netsim.importers.stack.assumption_comments import replace_assumed_values
-from netsim.scenario.call_graph import count_requests_by_endpoint
+from netsim.scenario.fan_out import count_requests_by_endpoint
 from tools import validate_calibration as lab
 from tools.validate_calibration import ASSETS, COLD_START, EXPRESS, GITEA, WORDPRESS, Case
 

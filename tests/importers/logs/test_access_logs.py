@@ -13,7 +13,7 @@ import pytest
 
 from netsim.importers.logs.columns import get_timestamp_resolution_s
 from netsim.importers.logs.fast_reader import split_log_block_into_fields
-from netsim.importers.logs.formats import LogReadError
+from netsim.importers.logs.formats import LogFormatError, LogReadError
 from netsim.importers.logs.reader import AccessLog, read_log
 from netsim.importers.logs.traffic import summarize_log
 from tests.helpers import REPO_ROOT
@@ -146,7 +146,7 @@ def test_file_that_is_not_a_log_raises_log_error(tmp_path: Path) -> None:
     (tmp_path / "x.log").write_text("hello\nworld\n")
     with pytest.raises(LogReadError, match="--log-format"):
         read_log(tmp_path / "x.log")
-    with pytest.raises(LogReadError, match="ngin .* nginx, haproxy"):
+    with pytest.raises(LogFormatError, match="ngin .* nginx, haproxy"):
         read_log(tmp_path / "x.log", "ngin=$msec")
     (tmp_path / "x.log").write_text("")
     with pytest.raises(LogReadError):

@@ -10,6 +10,7 @@ import pytest
 import netsim
 from netsim.cli.main import main
 from netsim.scenario.problems import ScenarioError
+from netsim.scenario.yaml_tree import MAX_FILE_BYTES
 from tests.helpers import REPO_ROOT
 
 FILES = REPO_ROOT / "tests" / "data" / "stack" / "files"
@@ -139,6 +140,10 @@ def test_stack_file_run_gives_capacity_range_and_key_assumption(shop: Path) -> N
         ("web:\n  image: nginx\n", "compose"),
         ("FROM nginx\nCOPY . /\n", "Dockerfile"),
         ("# settings\nPORT=80\n", "environment file"),
+        ("<!DOCTYPE html>\n<html></html>\n", "HTML page"),
+        ('{\n "netsim-recording": 1\n}\n', "recording"),
+        ('10.0.0.1 - - [01/Feb/2026:10:00:00 +0000] "GET / HTTP/1.1" 200 5\n', "access log"),
+        ("time_s,workload,p99_s\n0,users,0.01\n", "CSV table"),
     ],
 )
 def test_other_kind_of_file_is_named_in_the_error(text: str, kind: str, tmp_path: Path) -> None:
@@ -149,6 +154,24 @@ def test_other_kind_of_file_is_named_in_the_error(text: str, kind: str, tmp_path
     assert problem.code == "WRONG_FILE_TYPE"
     assert kind.lower() in problem.message.lower()
     assert problem.help
+
+
+@pytest.mark.parametrize(
+    ("start", "code"),
+    [
+        ("<!doctype html>\n", "WRONG_FILE_TYPE"),
+        ('{"schema": 1, "workloads": ', "WRONG_FILE_TYPE"),
+        ("services:\n  web:\n    image: nginx\n", "TOO_LARGE"),
+        ("unknown\n", "TOO_LARGE"),
+    ],
+)
+def test_size_of_a_file_is_the_problem_only_if_its_kind_is_not(
+    start: str, code: str, tmp_path: Path
+) -> None:
+    (tmp_path / "file").write_text(start + "x" * MAX_FILE_BYTES)
+    with pytest.raises(ScenarioError) as raised:
+        netsim.load(tmp_path / "file")
+    assert [problem.code for problem in raised.value.problems] == [code]
 
 
 def test_latency_through_proxy_includes_backend_time(tmp_path: Path) -> None:

@@ -92,6 +92,28 @@ def test_top_level_setting_is_listed_with_its_line(section: str, code: str) -> N
     assert list_entries(f"services: {{web: {{image: a}}}}\n{section}\n") == [(code, "0.yml", 2)]
 
 
+@pytest.mark.parametrize(
+    ("service", "section", "intended"),
+    [
+        ("deploy: {replcas: 3}", "", "replicas"),
+        ("helthcheck: {test: 'true', retries: 2}", "", "healthcheck"),
+        ("deploy: {resources: {limiits: {cpus: '1'}}}", "", "limits"),
+        ("ports: [{target: 80, publisshed: 80}]", "", "published"),
+        ("", "networks: {a: {drivver: overlay}}", "driver"),
+        ("", "nettworks: {a: {driver: overlay}}", "networks"),
+    ],
+)
+def test_misspelled_key_is_only_an_error(service: str, section: str, intended: str) -> None:
+    text = f"services:\n  web:\n    image: a\n    {service}\n{section}\n"
+
+    (error,) = parse_stack([("0.yml", text)], {}).findings
+
+    assert error.code == "deploy-error"
+    assert error.remedy is not None
+    assert error.remedy.params == {"name": intended}
+    assert list_entries(text) == []
+
+
 def test_ordinary_stack_lists_nothing() -> None:
     text = """
 version: "3.8"

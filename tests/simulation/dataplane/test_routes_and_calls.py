@@ -9,7 +9,7 @@ import pytest
 
 from netsim.analysis.loading import loads
 from netsim.results.records.run_record import RunRecord
-from netsim.scenario.call_graph import RequestFanOut, count_requests_by_endpoint
+from netsim.scenario.fan_out import RequestFanOut, count_requests_by_endpoint
 from netsim.scenario.problems import ScenarioError
 from tests.helpers import load_scenario_text, simulate_with_log
 

@@ -21,12 +21,8 @@ from netsim.importers.stack.assumption_comments import replace_assumed_values
 from netsim.importers.stack.draft import EXTERNAL_CLIENT_POOL_SIZE
 from netsim.results.schema.summary import AssumedInput, CapacityRange
 from netsim.scenario.assumptions import Assumption
-from netsim.scenario.call_graph import (
-    count_requests_by_endpoint,
-    iter_endpoint_calls,
-    transform_calls,
-    transform_endpoints,
-)
+from netsim.scenario.call_graph import iter_endpoint_calls, transform_calls, transform_endpoints
+from netsim.scenario.fan_out import count_requests_by_endpoint
 from netsim.scenario.problems import PathTuple, ScenarioError, format_key_path
 from netsim.scenario.schema.connection import ConnectionPolicy
 from netsim.scenario.schema.root import Scenario

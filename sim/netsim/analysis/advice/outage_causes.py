@@ -13,13 +13,8 @@ from netsim.results.metrics.dead_connections import find_dead_connection_used_af
 from netsim.results.metrics.outage import has_high_latency_period
 from netsim.results.records.run_record import RunRecord
 from netsim.results.schema.failovers import FailoverMetrics
-from netsim.scenario.call_graph import (
-    find_required_endpoints,
-    iter_callers,
-    iter_calls,
-    list_used_endpoints,
-    resolve_target_to_endpoint,
-)
+from netsim.scenario.call_graph import iter_callers, iter_calls, resolve_target_to_endpoint
+from netsim.scenario.fan_out import find_required_endpoints, list_used_endpoints
 from netsim.scenario.replica_sets import find_replica_set_of
 from netsim.scenario.schema.root import Scenario
 from netsim.scenario.schema.work import TASKS_DNS_PREFIX

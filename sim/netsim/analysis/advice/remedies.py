@@ -29,7 +29,8 @@ from netsim.analysis.advice.sessions import (
 )
 from netsim.core.messages import message
 from netsim.core.time_units import PS_PER_S
-from netsim.scenario.call_graph import iter_calls, list_used_endpoints, resolve_target_to_endpoint
+from netsim.scenario.call_graph import iter_calls, resolve_target_to_endpoint
+from netsim.scenario.fan_out import list_used_endpoints
 from netsim.scenario.problems import PathTuple, format_key_path
 from netsim.scenario.programs import identify_endpoint
 from netsim.scenario.schema.root import Scenario

@@ -27,7 +27,8 @@ from netsim.results.metrics.cpu_credits import compute_cpu_credit_burn_ratios
 from netsim.results.metrics.health_checks import list_unhealthy_services
 from netsim.results.schema.thresholds import Status, ThresholdResult
 from netsim.results.thresholds.evaluate import evaluate_thresholds
-from netsim.scenario.call_graph import RequestFanOut, list_queue_consumers, list_route_handlers
+from netsim.scenario.call_graph import list_queue_consumers, list_route_handlers
+from netsim.scenario.fan_out import RequestFanOut
 from netsim.scenario.thresholds import parse_thresholds
 
 # Half the width of a 95% confidence interval, in standard errors.

@@ -11,7 +11,7 @@ from netsim.analysis.compare.diff import compare_results
 from netsim.analysis.compare.result import ComparisonData
 from netsim.analysis.loading import load
 from netsim.analysis.run import Execution, ProgressCallbacks, Stopping, run
-from netsim.core.errors import ResultError
+from netsim.core.errors import EngineError
 from netsim.results.io import load_result
 from netsim.results.result import ResultData
 from netsim.scenario.overrides import Overrides
@@ -37,7 +37,7 @@ def compare(
     names = _get_input_name(a), " ".join([_get_input_name(b), *changes.describe()])
     first, second = _load_comparison_input(a, Overrides()), _load_comparison_input(b, changes)
     if isinstance(second, ResultData) and changes != Overrides():
-        raise ResultError(
+        raise EngineError(
             f"--set and --add need a scenario, but {_get_input_name(b)} is a saved result"
         )
     scenarios = [side for side in (first, second) if isinstance(side, Scenario)]

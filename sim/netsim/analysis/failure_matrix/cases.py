@@ -11,7 +11,7 @@ from netsim.network.model.entities import Model
 from netsim.results.records.resource_table import ResourceTable
 from netsim.results.records.run_record import RunRecord
 from netsim.results.schema.failure_matrix import LEADER_TARGET, FailureCase
-from netsim.scenario.call_graph import list_used_endpoints
+from netsim.scenario.fan_out import list_used_endpoints
 from netsim.scenario.replica_sets import find_replica_set_of
 from netsim.scenario.schema.events import OperationSpec
 from netsim.scenario.schema.fault_spec import FaultSpec

@@ -30,11 +30,8 @@ from netsim.analysis.plan.variants import (
 from netsim.core.messages import Message, message
 from netsim.core.prices import HOURS_PER_MONTH
 from netsim.core.time_units import PS_PER_S
-from netsim.scenario.call_graph import (
-    RequestFanOut,
-    find_required_endpoints,
-    list_route_handlers,
-)
+from netsim.scenario.call_graph import list_route_handlers
+from netsim.scenario.fan_out import RequestFanOut, find_required_endpoints
 from netsim.scenario.schema.root import Scenario
 from netsim.scenario.schema.targets import list_targets
 

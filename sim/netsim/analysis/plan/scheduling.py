@@ -12,7 +12,8 @@ from netsim.core.messages import Message, message
 from netsim.network.model.nodes import build_nodes
 from netsim.network.model.problems import ModelProblems
 from netsim.network.model.ranking import TaskPlacementRanker
-from netsim.scenario.call_graph import count_requests_by_endpoint, iter_calls
+from netsim.scenario.call_graph import iter_calls
+from netsim.scenario.fan_out import count_requests_by_endpoint
 from netsim.scenario.schema.root import Scenario
 from netsim.scenario.schema.services import ServiceSpec
 

@@ -30,7 +30,7 @@ from netsim.scenario.problems import (
     suggest_valid_names,
 )
 from netsim.scenario.renamed_keys import rename_deprecated_keys_in_path
-from netsim.scenario.yaml_tree import YamlNode, decode_text, parse_yaml, read_text
+from netsim.scenario.yaml_tree import YamlNode, parse_yaml, read_text
 
 SWEEP_FILE_KEYS = ("scenario", "vary", "design", "points", "seed", "where", "runs")
 #: Old keys and their replacements. They keep working, with a warning.
@@ -79,9 +79,7 @@ def read_sweep_file(path: str | os.PathLike[str]) -> SweepSpec:
     """
     file = os.fspath(path)
     problems: list[Problem] = []
-    tree = parse_yaml(
-        decode_text(read_text(file).encode("utf-8", "surrogatepass"), file), file, problems
-    )
+    tree = parse_yaml(read_text(file), file, problems)
     spec = _SweepReader(tree, problems).read(Path(file).parent)
     if spec is None or problems:
         raise ScenarioError(

@@ -15,7 +15,7 @@ from netsim.importers.live.api_models import (
     parse_services_response,
     parse_stack_names,
 )
-from netsim.importers.live.errors import SwarmReadError
+from netsim.importers.live.errors import SwarmFileError, SwarmReadError
 from netsim.importers.live.importer import import_swarm
 from netsim.importers.live.recording import SwarmRecording
 from netsim.importers.stack.importer import ImportedStack
@@ -69,12 +69,12 @@ def read_inspect_files(paths: Sequence[Path]) -> RecordedSwarm:
             namespaces=parse_stack_names(services),
         )
     except (ValueError, LookupError, TypeError, AttributeError, StopIteration, RecursionError):
-        raise SwarmReadError(
+        raise SwarmFileError(
             f"the output of docker inspect in {', '.join(map(str, paths))} is damaged or "
             "incomplete: save it again"
         ) from None
     if not swarm.services and not swarm.nodes:
-        raise SwarmReadError(
+        raise SwarmFileError(
             f"{paths[0]} describes no service or node: save them with `docker service inspect "
             "$(docker service ls -q)` and `docker node inspect $(docker node ls -q)`"
         )
@@ -108,7 +108,7 @@ def import_inspect_files(
     """
     swarm = read_inspect_files(paths)
     if not swarm.services and not stack_files:
-        raise SwarmReadError(
+        raise SwarmFileError(
             f"{paths[0]} describes only nodes: also pass a stack file, or the output of "
             "`docker service inspect $(docker service ls -q)`"
         )

@@ -17,7 +17,7 @@ from pydantic import TypeAdapter
 
 from netsim.core.arrays import Float64Array
 from netsim.importers.live.api_models import RecordedSwarm
-from netsim.importers.live.errors import SwarmReadError
+from netsim.importers.live.errors import SwarmFileError
 from netsim.importers.logs.traffic import Traffic
 from netsim.scenario.sanitize import sanitize_strings
 
@@ -145,7 +145,7 @@ def read_recording(path: str | os.PathLike[str]) -> SwarmRecording:
     """Read the directory that `netsim record` wrote.
 
     Raises:
-        SwarmReadError: The directory is not a recording, or has another format version.
+        SwarmFileError: The directory is not a recording, or has another format version.
     """
     try:
         swarm = TypeAdapter(RecordedSwarm).validate_python(
@@ -159,12 +159,12 @@ def read_recording(path: str | os.PathLike[str]) -> SwarmRecording:
         )
     except OSError as error:
         reason = (error.strerror or "unknown error").lower()
-        raise SwarmReadError(
+        raise SwarmFileError(
             f"{path} is not a recording ({SWARM_FILE_NAME}: {reason}): create one with "
             "`netsim record`"
         ) from None
     except (ValueError, TypeError, KeyError, AttributeError):
-        raise SwarmReadError(
+        raise SwarmFileError(
             f"the recording {path} is damaged or from another version: record it again"
         ) from None
 

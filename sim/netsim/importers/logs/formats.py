@@ -8,7 +8,7 @@ from functools import cache
 from typing import Any
 
 from netsim.core.data_files import load_data_table
-from netsim.core.errors import NetsimError
+from netsim.core.errors import InputFileError, NetsimError
 
 _HTTP_REQUEST_LINE_PATTERN = r'(?:(?P<method>[A-Z]+) (?P<path>[^ ?"\n]*))?[^"\n]*+'
 _COMMON_LOG_TIMESTAMP_PATTERN = (
@@ -29,8 +29,12 @@ _FIELD_PATTERNS = {
 _TIMESTAMP_TYPES_BY_PREFERENCE = ("start ms", "at s", "at iso", "at haproxy", "at clf")
 
 
-class LogReadError(NetsimError, ValueError):
+class LogReadError(InputFileError):
     """An access log or load test result cannot be read."""
+
+
+class LogFormatError(NetsimError, ValueError):
+    """The value of `--log-format` is invalid."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -81,7 +85,7 @@ def compile_log_format(program: str, text: str) -> LogFormat:
             for name, item in load_log_format_catalog().items()
             if "token" in item and name != "any"
         )
-        raise LogReadError(f"unknown program {program} in --log-format: use one of {known}")
+        raise LogFormatError(f"unknown program {program} in --log-format: use one of {known}")
     text = program_info["formats"].get(text, text)
     several = [
         re.escape(item)
@@ -92,7 +96,7 @@ def compile_log_format(program: str, text: str) -> LogFormat:
     given = [program_info["fields"].get(item, "") for item in tokens.findall(text)]
     kinds = _keep_most_precise_duplicate_fields(given)
     if not any(kinds):
-        raise LogReadError(
+        raise LogFormatError(
             f"the log format {text} has no {program} field that netsim can use, "
             f"such as {next(iter(program_info['fields']))}"
         )

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterator
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import cache
 from typing import Any
 
@@ -55,6 +55,7 @@ class SchemaViolation:
         location: The file and line of the value.
         is_type_error: Whether the value has the wrong type.
         fix: What to do about it.
+        misspelled_key: The key below `path` that is unknown but close to a valid one, if any.
     """
 
     path: PathTuple
@@ -62,6 +63,7 @@ class SchemaViolation:
     location: YamlNode | tuple[str, int]
     is_type_error: bool = False
     fix: Message | None = None
+    misspelled_key: str | None = None
 
     @property
     def docker_error(self) -> str:
@@ -251,27 +253,26 @@ class _SchemaValidator:
             if name in known:
                 yield from self.validate(entry.value, settings[name], (*path, name), location)
             elif not ("..." in known or ("x-" in known and name.startswith("x-"))):
-                fix = (
-                    message(
-                        "stack_fix.newer_version",
-                        version=_format_minimum_compose_version(settings[name]),
+                violation = SchemaViolation(
+                    path, f"Additional property {name} is not allowed", location
+                )
+                if name in settings:
+                    version = _format_minimum_compose_version(settings[name])
+                    yield replace(
+                        violation, fix=message("stack_fix.newer_version", version=version)
                     )
-                    if name in settings
-                    else _suggest_key(name, [key for key in settings if key in known])
-                )
-                yield SchemaViolation(
-                    path, f"Additional property {name} is not allowed", location, fix=fix
-                )
+                else:
+                    yield _suggest_key(violation, name, [key for key in settings if key in known])
 
 
-def _suggest_key(name: str, valid_keys: list[str]) -> Message | None:
+def _suggest_key(violation: SchemaViolation, name: str, valid_keys: list[str]) -> SchemaViolation:
+    """Add a fix to the violation about the unknown key `name`, if there is a short one."""
     if closest := find_closest_name(name, valid_keys):
-        return message("stack_fix.did_you_mean", name=closest)
-    return (
-        message("stack_fix.valid_keys", keys=valid_keys)
-        if len(valid_keys) <= MAX_NAMES_IN_SUGGESTION
-        else None
-    )
+        fix = message("stack_fix.did_you_mean", name=closest)
+        return replace(violation, fix=fix, misspelled_key=name)
+    if len(valid_keys) <= MAX_NAMES_IN_SUGGESTION:
+        return replace(violation, fix=message("stack_fix.valid_keys", keys=valid_keys))
+    return violation
 
 
 def _find_duplicate_list_items(

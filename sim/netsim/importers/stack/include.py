@@ -29,6 +29,7 @@ from netsim.scenario.problems import (
 )
 from netsim.scenario.schema.root import Scenario
 from netsim.scenario.schema.types import NAME_REGEX
+from netsim.scenario.validation.file_kind import read_scenario_or_stack_file
 from netsim.scenario.yaml_tree import YamlEntry, YamlNode, read_text
 
 
@@ -146,7 +147,10 @@ def _read_stacks(files_by_stack: dict[str, list[str]], env_files: list[str]) -> 
 
     `files_by_stack` maps each stack's name to its files. A single unnamed stack has the key "".
     """
-    texts = {name: [(p, read_text(p)) for p in paths] for name, paths in files_by_stack.items()}
+    texts = {
+        name: [(p, read_scenario_or_stack_file(p)) for p in paths]
+        for name, paths in files_by_stack.items()
+    }
     variables = read_environment_variables(env_files)
     stacks = {name: parse_stack(each, variables) for name, each in texts.items()}
     return stacks[""] if "" in stacks else combine_stacks(stacks)

@@ -56,6 +56,8 @@ class Stack:
         missing_required_variables: The missing variables that the files mark as required.
         ignore_rules: The `x-netsim` rules of all files.
         unread_settings: The other top-level keys, and the `profiles` of skipped services.
+        misspelled_keys: The paths, without list indexes, of keys that Docker rejects as unknown
+            and that are close to a valid key.
         parts: If this combines several stacks on one swarm, those stacks by name.
         origins: The one of those stacks that each service comes from.
     """
@@ -70,6 +72,7 @@ class Stack:
     missing_required_variables: Sequence[str] = ()
     ignore_rules: Sequence[IgnoreRule] = ()
     unread_settings: Sequence[tuple[str, YamlNode]] = ()
+    misspelled_keys: Sequence[PathTuple] = ()
     parts: Mapping[str, Stack] = field(default_factory=dict)
     origins: Mapping[str, Stack] = field(default_factory=dict)
 
@@ -139,6 +142,7 @@ def parse_stack(
     version, written = None, ""
     ignore_rules: list[IgnoreRule] = []
     unread: list[tuple[str, YamlNode]] = []
+    misspelled: list[PathTuple] = []
     for file, text in texts:
         tree = _parse_yaml(file, text, findings)
         written = written or format_scalar(tree.get_value("version"))
@@ -150,7 +154,7 @@ def parse_stack(
         version = version or declared
         _log_forbidden_keys(tree, findings)
         tree = interpolator.interpolate(tree)
-        _log_schema_violations(tree, version, findings)
+        misspelled += _log_schema_violations(tree, version, findings)
         _log_ignored_keys(tree, findings)
         rules, invalid_rules = read_ignore_rules(tree)
         ignore_rules += rules
@@ -183,6 +187,7 @@ def parse_stack(
         interpolator.missing_required_variables,
         ignore_rules,
         unread,
+        misspelled,
     )
 
 
@@ -235,7 +240,8 @@ def _log_forbidden_keys(tree: YamlNode, findings: FindingLog) -> None:
                 )
 
 
-def _log_schema_violations(tree: YamlNode, version: str, findings: FindingLog) -> None:
+def _log_schema_violations(tree: YamlNode, version: str, findings: FindingLog) -> list[PathTuple]:
+    """Log what Docker's schema rejects, and return the paths of the misspelled keys."""
     if version not in load_compose_schema()["versions"]:
         node = tree.get_child("version")
         newest = load_compose_schema()["versions"][-1]
@@ -249,10 +255,15 @@ def _log_schema_violations(tree: YamlNode, version: str, findings: FindingLog) -
     forbidden = {
         f"Additional property {key} is not allowed" for key in load_compose_schema()["forbidden"]
     }
+    misspelled: list[PathTuple] = []
     for violation in find_schema_violations(tree, version):
         if len(violation.path) == 2 and violation.text in forbidden:
             continue  # `_log_forbidden_keys` has reported it, with a better fix.
         findings.add_docker_rejection(violation.location, violation.docker_error, violation.fix)
+        if violation.misspelled_key:
+            keys = (key for key in violation.path if isinstance(key, str))
+            misspelled.append((*keys, violation.misspelled_key))
+    return misspelled
 
 
 def _log_ignored_keys(tree: YamlNode, findings: FindingLog) -> None:

@@ -1,7 +1,8 @@
 """Lists the settings of a stack that can affect performance or availability but are not simulated.
 
 Every value in the stack is matched against the allow-list in `data/modeled_keys.yaml`, so a key
-that netsim has never heard of is reported instead of being dropped.
+that netsim has never heard of is reported instead of being dropped. A misspelled key is not a
+setting: it is reported only as an error that stops `docker stack deploy`.
 """
 
 from __future__ import annotations
@@ -38,9 +39,10 @@ def find_unmodeled_settings(stack: Stack) -> Iterator[Finding]:
             for spelling in options.unreadable
         ]
         for path, leaf in node.iter_leaves():
-            if leaf.value is None:
+            keys = [part for part in path if isinstance(part, str)]
+            if leaf.value is None or _is_misspelled(stack, (section, *filter(None, [name]), *keys)):
                 continue
-            key = ".".join(part for part in path if isinstance(part, str))
+            key = ".".join(keys)
             # The long syntax of a port has lost the address, but the original text has it.
             value = leaf.text if key.startswith("ports.") else format_scalar(leaf.value)
             code, shown = _classify_stack_setting(f"{section}.{key}".rstrip(".") + f"={value}")
@@ -58,6 +60,11 @@ def find_unmodeled_settings(stack: Stack) -> Iterator[Finding]:
                 owner=name if section == "services" else name and f"{section[:-1]} {name}",
             )
             yield make_finding(code, leaf, detail)
+
+
+def _is_misspelled(stack: Stack, path: tuple[str, ...]) -> bool:
+    """Return whether a path leads through a misspelled key."""
+    return any(path[: len(typo)] == typo for typo in stack.misspelled_keys)
 
 
 def _iter_definitions(stack: Stack) -> Iterator[tuple[str, str, YamlNode]]:

@@ -24,12 +24,8 @@ from netsim.network.linux.sysctl import (
 from netsim.network.linux.tcp import load_tcp_constants
 from netsim.network.model.entities import OUTSIDE_ENDPOINT, Model
 from netsim.network.path.reachability import UnreachableError, determine_how_target_is_reached
-from netsim.scenario.call_graph import (
-    RequestFanOut,
-    iter_callers,
-    list_session_calls,
-    resolve_target_to_endpoint,
-)
+from netsim.scenario.call_graph import iter_callers, resolve_target_to_endpoint
+from netsim.scenario.fan_out import RequestFanOut, list_session_calls
 from netsim.scenario.problems import PathTuple
 from netsim.scenario.schema.connection import ConnectionPolicy
 from netsim.scenario.schema.load import WorkloadSpec

@@ -16,7 +16,8 @@ from netsim.network.limits.connections import (
 )
 from netsim.network.model.entities import OUTSIDE_ENDPOINT, Model
 from netsim.network.path_builder import TCP_IP_HEADER_BYTES
-from netsim.scenario.call_graph import RequestFanOut, resolve_target_to_endpoint
+from netsim.scenario.call_graph import resolve_target_to_endpoint
+from netsim.scenario.fan_out import RequestFanOut
 
 BPS_PER_MBPS = 1e6
 #: Header and payload sizes of a full overlay packet at an MTU of 1500. ACKs and retransmissions

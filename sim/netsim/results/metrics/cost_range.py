@@ -17,7 +17,7 @@ from netsim.network.linux.host_profile import STAGE_DESCRIPTIONS
 from netsim.network.model.entities import OUTSIDE_ENDPOINT, Model
 from netsim.results.schema.resources import ResourceMetrics
 from netsim.results.schema.workloads import ValueRange, WorkloadMetrics
-from netsim.scenario.call_graph import count_requests_by_endpoint
+from netsim.scenario.fan_out import count_requests_by_endpoint
 from netsim.scenario.schema.load import WorkloadSpec
 
 _LATENCY_COMPONENTS_USING_CPU = frozenset({*STAGE_DESCRIPTIONS, "app.work"}).difference(

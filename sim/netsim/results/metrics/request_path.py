@@ -9,7 +9,7 @@ from netsim.network.model.entities import Model
 from netsim.network.path.reachability import UnreachableError
 from netsim.network.path.trace import trace
 from netsim.results.schema.setup import PathStage, RequestPath
-from netsim.scenario.call_graph import RequestFanOut
+from netsim.scenario.fan_out import RequestFanOut
 
 MAX_TRACED_PATHS = 8
 

@@ -8,14 +8,12 @@ from collections.abc import Iterator
 from typing import NamedTuple
 
 from netsim.scenario.call_graph import (
-    MAX_CALL_DEPTH,
-    NEGLIGIBLE_REQUEST_COUNT,
-    RouteHandlerKey,
     iter_calls,
     list_queue_consumers,
     list_route_handlers,
     resolve_target_to_endpoint,
 )
+from netsim.scenario.fan_out import MAX_CALL_DEPTH, NEGLIGIBLE_REQUEST_COUNT, RouteHandlerKey
 from netsim.scenario.problems import PathTuple, suggest_valid_names
 from netsim.scenario.schema.root import Scenario
 from netsim.scenario.schema.work import TASKS_DNS_PREFIX, CallSpec

@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 
 from netsim.scenario.problems import Problem, ScenarioError
+from netsim.scenario.yaml_tree import read_text
 
 _HELP_FOR_CI_CONFIG_FILE = "see docs/howto/ci.md for how to run netsim in a pipeline"
 K6_SCRIPT_PATTERN = r"""(\bfrom\s+|\brequire\()["']k6[/"']"""
@@ -12,8 +13,32 @@ K6_SCRIPT_HELP = (
     'netsim reads the results of a test: run "k6 run --out json=k6.json SCRIPT", then '
     '"netsim import STACK_FILE --requests k6.json"'
 )
+#: The top-level keys that mark a scenario or a stack file.
+_OWN_KEY_PATTERN = re.compile(r"""^["']?(netsim|services)["']?\s*:""", re.MULTILINE)
+#: How much of an oversized file is searched for signatures.
+_MAX_SIGNATURE_CHARS = 2**16
 #: The patterns that must all occur in the file, its description, and the help line.
 _NON_SCENARIO_FILE_SIGNATURES: tuple[tuple[tuple[str, ...], str, str], ...] = (
+    (
+        (r"(?i)\A\s*<(!doctype html|html)",),
+        "an HTML page",
+        "open it in a browser, and pass the YAML file that describes your swarm",
+    ),
+    (
+        (r"\A\s*\{", r'"netsim-recording": '),
+        "part of a recording",
+        'pass its directory to "netsim import"',
+    ),
+    (
+        (r"\A.{1,200}\[\d\d/\w{3}/\d{4}:",),
+        "an access log",
+        'pass it to "netsim import STACK_FILE --requests"',
+    ),
+    (
+        (r"\A\w+(,\w+)+\r?$",),
+        "a CSV table",
+        "pass the YAML file that describes your swarm",
+    ),
     (
         (r"^\s*\{", r'"schema": ', r'"workloads": '),
         "a netsim result",
@@ -68,3 +93,18 @@ def reject_non_scenario_file(text: str, file: str) -> None:
         if all(re.search(pattern, text, re.MULTILINE) for pattern in patterns):
             reason = f"this looks like {description}, not a scenario or a stack file"
             raise ScenarioError([Problem(file, 1, 1, "WRONG_FILE_TYPE", "", reason, help)])
+
+
+def read_scenario_or_stack_file(path: str) -> str:
+    """Return the text of a file that should be a scenario or a stack file.
+
+    Raises:
+        ScenarioError: The file cannot be read. If it is too large and of a well-known other kind,
+            such as an HTML report, the problem names the kind instead of the size.
+    """
+    return read_text(path, on_too_large=_reject_large_file_of_other_kind)
+
+
+def _reject_large_file_of_other_kind(text: str, file: str) -> None:
+    if not _OWN_KEY_PATTERN.search(text):
+        reject_non_scenario_file(text[:_MAX_SIGNATURE_CHARS], file)

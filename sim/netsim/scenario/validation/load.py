@@ -2,10 +2,13 @@
 
 from __future__ import annotations
 
+import re
+
 from netsim.core.formatting import format_count, join_with_conjunction
 from netsim.scenario.call_graph import (
     find_endpoint_publishing_port,
     iter_endpoint_calls,
+    list_port_publishers,
 )
 from netsim.scenario.problems import PathTuple, suggest_valid_names
 from netsim.scenario.programs import identify_endpoint
@@ -16,6 +19,8 @@ from netsim.scenario.validation.collector import ProblemCollector
 from netsim.scenario.validation.networks import check_shared_network
 from netsim.scenario.validation.targets import TASK_NAME_PATTERN
 
+#: The names and addresses under which a host reaches itself.
+_LOOPBACK_PATTERN = re.compile(r"localhost|127(\.\d+){3}|0\.0\.0\.0")
 #: Keys that are valid only together with at least one of some other keys.
 _PREREQUISITE_KEYS_BY_KEY = {
     "think_time": ("users",),
@@ -137,12 +142,31 @@ def _resolve_workload_target(
         return None
     if name == LOCALHOST and workload.from_ in collector.scenario.node_names():
         return LOCALHOST
+    if _LOOPBACK_PATTERN.fullmatch(name) and name not in collector.scenario.endpoints:
+        _report_loopback_target(collector, path, workload)
+        return None
     service = name.removeprefix(TASKS_DNS_PREFIX)
     return (
         service
         if service in collector.scenario.services
         else _resolve_source_or_target_name(collector, path, name)
     )
+
+
+def _report_loopback_target(
+    collector: ProblemCollector, path: PathTuple, workload: WorkloadSpec
+) -> None:
+    """Report a target such as `127.0.0.1:80`, and suggest the spelling that reaches the port."""
+    scenario, (host, _, port) = collector.scenario, workload.to.partition(":")
+    if workload.from_ in scenario.node_names():
+        text, target = f'"{host}" is an IP address, not a name', f"{LOCALHOST}:{port or 'PORT'}"
+    else:
+        text = f'"{host}" is the sender itself; only a node can send to {LOCALHOST}'
+        publishers = list_port_publishers(scenario, port)
+        target = publishers[0] if publishers else "SERVICE"
+        if workload.from_ == "outside":
+            target += f":{port if publishers else 'PUBLISHED_PORT'}"
+    collector.report(path, "UNKNOWN_TARGET", text, f"write to: {target}")
 
 
 def _check_target_is_reachable(

@@ -8,11 +8,10 @@ import numpy as np
 
 from netsim.core.arrays import Float64Array, Int64Array
 from netsim.core.messages import Message, message
-from netsim.core.time_units import PS_PER_S
+from netsim.core.time_units import NEVER_PS, PS_PER_S
 from netsim.network.model.resource_labels import resource_label
 from netsim.network.model.swarm_constants import load_swarm_constants
 from netsim.simulation.controlplane.transmitters import ParallelLinkGroups
-from netsim.simulation.dataplane.commands import NEVER_PS
 from netsim.simulation.dataplane.engine import DataPlane
 from netsim.simulation.environment import PicosecondEnvironment, SimpyProcessGenerator
 

@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
+from netsim.core.time_units import NEVER_PS
 from netsim.network.traffic import TrafficKind
 from netsim.scenario.call_graph import iter_calls, resolve_target_to_endpoint
 from netsim.simulation.controlplane.context import SwarmComponent, SwarmContext
-from netsim.simulation.dataplane.commands import NEVER_PS, CommandKind, DataPlaneCommand
+from netsim.simulation.dataplane.commands import CommandKind, DataPlaneCommand
 from netsim.simulation.environment import SimpyProcessGenerator
 
 

@@ -11,13 +11,13 @@ from collections.abc import Iterable
 import numpy as np
 
 from netsim.core.arrays import Float64Array, Int64Array
+from netsim.core.time_units import NEVER_PS
 from netsim.network.model.entities import Model
 from netsim.network.path.blockages import list_permanent_drop_rules
 from netsim.network.traffic import DropRule, TrafficKind, encode_drop_rules_as_node_masks
 from netsim.simulation.controlplane import reachability
 from netsim.simulation.controlplane.reachability import Bools, FabricState, UnderlayArrays
 from netsim.simulation.controlplane.transmitters import ParallelLinkGroups, assign_ids_to_names
-from netsim.simulation.dataplane.commands import NEVER_PS
 
 #: One-way delay through the network stacks of two idle hosts: half of an 80 us round trip.
 HOST_STACK_DELAY_PS = 40_000_000

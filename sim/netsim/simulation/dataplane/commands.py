@@ -14,9 +14,6 @@ from netsim.core.arrays import Int64Array
 from netsim.network.build import TaskAddedDuringRun
 from netsim.network.traffic import DropRule
 
-#: The time of something that never happens.
-NEVER_PS = 1 << 62
-
 
 class CommandKind(IntEnum):
     """The kinds of change that the control plane or a fault can make to the data plane.

@@ -24,7 +24,7 @@ from netsim.network.linux.sysctl import get_tcp_window_limits, load_default_kern
 from netsim.network.model.entities import OUTSIDE_ENDPOINT
 from netsim.network.path.dns import load_dns_constants
 from netsim.results.records.histogram import BUCKET_COUNT
-from netsim.scenario.call_graph import compute_call_depth_limit
+from netsim.scenario.fan_out import compute_call_depth_limit
 from netsim.simulation.dataplane import tables
 from netsim.simulation.dataplane.commands import ReusedIpAddressOwner
 from netsim.simulation.dataplane.handlers import (

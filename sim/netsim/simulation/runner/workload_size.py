@@ -23,7 +23,8 @@ from netsim.network.model.fabric import find_nodes_targeted_by_fault
 from netsim.network.path.reachability import UnreachableError, determine_how_target_is_reached
 from netsim.network.path.routes import build_request_packet_path
 from netsim.network.path.trace import trace
-from netsim.scenario.call_graph import RequestFanOut, resolve_target_to_endpoint
+from netsim.scenario.call_graph import resolve_target_to_endpoint
+from netsim.scenario.fan_out import RequestFanOut
 from netsim.scenario.schema.connection import ConnectionPolicy
 from netsim.scenario.schema.load import ArrivalRate, WorkloadSpec
 from netsim.scenario.schema.root import Scenario

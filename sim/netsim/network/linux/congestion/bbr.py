@@ -8,6 +8,7 @@ Policer detection is not modeled. Gains are in 256ths, and rates in packets per 
 from __future__ import annotations
 
 from netsim.core.jit.records import init_row
+from netsim.core.time_units import NEVER_PS
 from netsim.network.linux.congestion.bbr_model import (
     GAIN_FIXED_POINT_SCALE,
     RATE_FIXED_POINT_BITS,
@@ -15,7 +16,7 @@ from netsim.network.linux.congestion.bbr_model import (
     compute_tso_packets_per_skb,
     update_bandwidth,
 )
-from netsim.network.linux.congestion.window import CA_STATE_OPEN, NEVER_PS, CongestionState
+from netsim.network.linux.congestion.window import CA_STATE_OPEN, CongestionState
 from netsim.network.linux.conntrack.keys import hash_pair
 
 MODE_STARTUP, MODE_DRAIN, MODE_PROBE_BW, MODE_PROBE_RTT = range(4)

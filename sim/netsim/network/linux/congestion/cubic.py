@@ -8,8 +8,9 @@ the function counts time in 1/1024 s, and its slope is updated once per jiffy.
 from __future__ import annotations
 
 from netsim.core.jit.records import init_row
+from netsim.core.time_units import NEVER_PS
 from netsim.network.linux.congestion.growth import grow_additively
-from netsim.network.linux.congestion.window import NEVER_PS, CongestionState
+from netsim.network.linux.congestion.window import CongestionState
 
 LOSS_DECREASE_NUMERATOR, LOSS_DECREASE_DENOMINATOR = 717, 1024  # beta, BICTCP_BETA_SCALE
 CUBIC_GROWTH_COEFFICIENT = 41  # bic_scale: C is 10 * 41 / 1024

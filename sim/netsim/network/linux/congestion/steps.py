@@ -7,6 +7,7 @@ of the earlier packets then says nothing about them, but the ACK of any later sk
 
 from __future__ import annotations
 
+from netsim.core.time_units import NEVER_PS
 from netsim.network.linux.congestion import bbr, cubic, reno
 from netsim.network.linux.congestion.bbr_model import (
     NO_RATE_SAMPLE,
@@ -24,7 +25,6 @@ from netsim.network.linux.congestion.window import (
     CA_STATE_OPEN,
     CA_STATE_RECOVERY,
     INFINITE_SSTHRESH,
-    NEVER_PS,
     CongestionState,
 )
 

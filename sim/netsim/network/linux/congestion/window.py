@@ -106,7 +106,5 @@ ALGORITHM_CUBIC, ALGORITHM_RENO, ALGORITHM_BBR = range(3)
 #: The congestion states TCP_CA_Open, TCP_CA_Recovery and TCP_CA_Loss.
 CA_STATE_OPEN, CA_STATE_RECOVERY, CA_STATE_LOSS = range(3)
 
-#: A time later than any in a simulation.
-NEVER_PS = 1 << 62
 #: A threshold that no window reaches (TCP_INFINITE_SSTHRESH in include/net/tcp.h).
 INFINITE_SSTHRESH = 0x7FFFFFFF

@@ -5,6 +5,7 @@ from __future__ import annotations
 from netsim.core.arrays import Int64Array
 from netsim.core.jit.compiled import entry_point
 from netsim.core.jit.records import NULL_ROW_INDEX
+from netsim.core.time_units import NEVER_PS
 from netsim.network.linux.conntrack import boot, destinations, layout, steps
 from netsim.network.linux.conntrack.keys import (
     insert_into_hash_table,
@@ -102,7 +103,7 @@ def schedule_destination_changes(
     """
     tables = layout.conntrack_state_at(table)
     for i in range(len(balancers)):
-        if dues[i] < layout.NEVER_PS:
+        if dues[i] < NEVER_PS:
             destinations.schedule_destination_change(
                 tables, balancers[i], number, kind, weight, dues[i]
             )

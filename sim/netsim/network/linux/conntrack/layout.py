@@ -223,5 +223,3 @@ RESULT_NO_NAT_PORT, RESULT_NO_EPHEMERAL_PORT, RESULT_SYN_DELAYED = -3, -4, -5
 RESULT_DESTINATION_REMOVED, RESULT_NO_CONNTRACK_ENTRY = -6, 1
 #: The value of `nat_port_pool_id` that selects the tuples of the flow's IPVS destination.
 NAT_PORT_POOL_PER_BACKEND = 1
-#: A time later than any in a simulation.
-NEVER_PS = 1 << 62

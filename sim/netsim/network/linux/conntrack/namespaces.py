@@ -10,10 +10,10 @@ are 95% full (`gc_worker`).
 from __future__ import annotations
 
 from netsim.core.jit.records import NULL_ROW_INDEX, view_ints_at
+from netsim.core.time_units import NEVER_PS
 from netsim.network.linux.conntrack.keys import draw_random
 from netsim.network.linux.conntrack.layout import (
     MAX_NAMESPACES_PER_FLOW,
-    NEVER_PS,
     STATE_SYN_CONNTRACK_ONLY,
     STATE_SYN_RECV,
     STATE_SYN_SENT,

@@ -3,11 +3,10 @@
 from __future__ import annotations
 
 from netsim.core.jit.records import NULL_ROW_INDEX, view_ints_at
-from netsim.core.time_units import PS_PER_S
+from netsim.core.time_units import NEVER_PS, PS_PER_S
 from netsim.network.linux.conntrack.keys import draw_random
 from netsim.network.linux.conntrack.layout import (
     MAX_NAMESPACES_PER_FLOW,
-    NEVER_PS,
     STATE_CLOSE,
     STATE_ESTABLISHED,
     STATE_SYN_RECV,

@@ -9,7 +9,7 @@ import numpy as np
 
 from netsim.core.arrays import Int64Array
 from netsim.core.jit.records import NULL_ROW_INDEX, init_row
-from netsim.core.time_units import PS_PER_S
+from netsim.core.time_units import NEVER_PS, PS_PER_S
 from netsim.network.linux.conntrack import destinations, layout
 from netsim.network.linux.conntrack.batches import (
     change_destinations,
@@ -95,9 +95,9 @@ class FlowTable:
         init_row(
             self.tables,
             first_free_record_id=NULL_ROW_INDEX,
-            next_timeout_or_scan_ps=layout.NEVER_PS,
-            next_gc_scan_ps=layout.NEVER_PS,
-            next_ipvs_drop_entry_scan_ps=layout.NEVER_PS,
+            next_timeout_or_scan_ps=NEVER_PS,
+            next_gc_scan_ps=NEVER_PS,
+            next_ipvs_drop_entry_scan_ps=NEVER_PS,
             packet_id=packet,
             drop_entry_counters_offset=rates,
             ephemeral_port_cursors_offset=first_cursor,
@@ -178,7 +178,7 @@ class FlowTable:
         init_row(
             layout.conntrack_node_at(self.memory, node_id),
             previously_added_node_id=self.tables.last_added_node_id,
-            next_gc_scan_ps=layout.NEVER_PS,
+            next_gc_scan_ps=NEVER_PS,
         )
         self.tables.last_added_node_id = node_id
         return node_id
@@ -302,7 +302,7 @@ class FlowTable:
         if drops_entries_at_random:
             tables = self.tables
             # A pass that is already scheduled keeps its time.
-            if tables.next_ipvs_drop_entry_scan_ps == layout.NEVER_PS:
+            if tables.next_ipvs_drop_entry_scan_ps == NEVER_PS:
                 tables.next_ipvs_drop_entry_scan_ps = PS_PER_S
             tables.next_timeout_or_scan_ps = min(
                 tables.next_timeout_or_scan_ps, tables.next_ipvs_drop_entry_scan_ps

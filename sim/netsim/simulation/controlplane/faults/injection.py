@@ -9,7 +9,7 @@ import simpy
 
 from netsim.core.cause import Cause
 from netsim.core.messages import message
-from netsim.core.time_units import PS_PER_S
+from netsim.core.time_units import NEVER_PS, PS_PER_S
 from netsim.network.model.fabric import nodes_by_rack
 from netsim.network.model.required_ports import list_required_ports
 from netsim.network.traffic import TRAFFIC_BY_FIREWALL_RULE, DropRule, TrafficKind
@@ -23,7 +23,6 @@ from netsim.simulation.controlplane.faults.targets import resolve_nodes, resolve
 from netsim.simulation.controlplane.managers.store import StoredTask
 from netsim.simulation.controlplane.reachability import DIRECTION_RX, DIRECTION_TX
 from netsim.simulation.controlplane.swarm import SwarmCluster
-from netsim.simulation.dataplane.commands import NEVER_PS
 from netsim.simulation.environment import SimpyProcessGenerator
 
 DEFAULT_FLAP_CYCLES = 5

@@ -11,6 +11,7 @@ import numpy as np
 
 from netsim.core.arrays import Float64Array, Int64Array
 from netsim.core.jit.compiled import entry_point
+from netsim.core.time_units import NEVER_PS
 from netsim.network.model.gossip_load import push_pull_interval_ps
 from netsim.network.model.swarm_constants import SwarmConstants
 from netsim.simulation.controlplane.context import SwarmComponent, SwarmContext
@@ -22,7 +23,6 @@ from netsim.simulation.controlplane.gossip.views import (
     CHANGE_BECAME_DEAD,
     MEMBER_ALIVE,
     MEMBER_DEAD,
-    NEVER_PS,
     NO_NODE,
     PICK_FROM_GOSSIP_TARGETS,
 )

@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import math
 
+from netsim.core.time_units import NEVER_PS
 from netsim.simulation.controlplane.gossip.broadcasts import count_sent_packet
 from netsim.simulation.controlplane.gossip.draws import (
     draw_datagram_delivery_success,
@@ -23,7 +24,6 @@ from netsim.simulation.controlplane.gossip.suspicion import (
 from netsim.simulation.controlplane.gossip.views import (
     MEMBER_DEAD,
     MEMBER_SUSPECT,
-    NEVER_PS,
     NO_NODE,
     PICK_FROM_ALIVE_MEMBERS,
     get_belief_about_member,

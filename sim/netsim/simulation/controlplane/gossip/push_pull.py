@@ -8,6 +8,7 @@ reconnectNode). In all functions, `state` is a `MemberlistState`.
 
 from __future__ import annotations
 
+from netsim.core.time_units import NEVER_PS
 from netsim.simulation.controlplane.gossip.draws import draw_uniform
 from netsim.simulation.controlplane.gossip.suspicion import (
     mark_alive,
@@ -17,7 +18,6 @@ from netsim.simulation.controlplane.gossip.suspicion import (
 from netsim.simulation.controlplane.gossip.views import (
     MEMBER_ALIVE,
     MEMBER_DEAD,
-    NEVER_PS,
     NO_NODE,
     PICK_FROM_ALIVE_MEMBERS,
     get_belief_about_member,

@@ -13,6 +13,7 @@ import math
 import numpy as np
 
 from netsim.core.arrays import Int64Array
+from netsim.core.time_units import NEVER_PS
 from netsim.network.model.swarm_constants import SwarmConstants
 from netsim.simulation.controlplane.gossip.broadcasts import (
     add_delayed_message,
@@ -26,7 +27,6 @@ from netsim.simulation.controlplane.gossip.views import (
     MEMBER_ALIVE,
     MEMBER_DEAD,
     MEMBER_SUSPECT,
-    NEVER_PS,
     allocate_belief_row_for_member,
     get_belief_about_member,
 )

@@ -22,7 +22,7 @@ from netsim.simulation.controlplane.reachability import Bools, UnderlayArrays
 MEMBER_ALIVE, MEMBER_SUSPECT, MEMBER_DEAD = 0, 1, 2
 #: Flags of `MemberBelief.unprocessed_change_flags`.
 CHANGE_BECAME_DEAD, CHANGE_BECAME_ALIVE = 1, 2
-NEVER_PS, NO_NODE = 1 << 62, -1
+NO_NODE = -1
 #: The sets from which a node picks peers. memberlist gossips to members that are not dead or died
 #: recently, and NetworkDB to members that are not dead and whose attachments it knows.
 PICK_FROM_ALIVE_MEMBERS, PICK_FROM_GOSSIP_TARGETS, PICK_FROM_NETWORKDB_PEERS = range(3)

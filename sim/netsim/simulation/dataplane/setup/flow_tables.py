@@ -13,6 +13,7 @@ import numpy as np
 from netsim.core.arrays import Int64Array
 from netsim.core.jit.records import NULL_ROW_INDEX
 from netsim.core.messages import Message, message
+from netsim.core.time_units import NEVER_PS
 from netsim.network.drivers.ipam import address_to_int
 from netsim.network.linux import sysctl as sysctls
 from netsim.network.linux.conntrack import layout
@@ -25,7 +26,7 @@ from netsim.network.path.reachability import Reachability
 from netsim.network.stage import PacketPath
 from netsim.scenario.schema.services import ServiceSpec
 from netsim.scenario.schema.work import DISCOVERY_ONLY_AT_STARTUP
-from netsim.simulation.dataplane.commands import NEVER_PS, CommandKind, DataPlaneCommand
+from netsim.simulation.dataplane.commands import CommandKind, DataPlaneCommand
 from netsim.simulation.dataplane.keys import hash_name
 from netsim.simulation.dataplane.setup.backend_sets import BackendSet
 

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from netsim.core.time_units import NEVER_PS
 from netsim.network.linux.cpu_speed import CPU_QUOTA_PERIOD_PS
-from netsim.simulation.dataplane.commands import NEVER_PS
 from netsim.simulation.dataplane.keys import hash_name
 from netsim.simulation.dataplane.setup.resources import ResourceInventory
 
