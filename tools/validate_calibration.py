@@ -31,6 +31,7 @@ from netsim.importers.live.cost_fit import CpuUsageAtLoad, fit_cpu_cost
 from netsim.importers.live.importer import import_swarm
 from netsim.importers.live.recording import SwarmRecording, read_recording
 from netsim.scenario.overrides import Overrides
+from netsim.scenario.programs import identify_program
 from netsim.scenario.replace import replace_values
 from netsim.scenario.schema.load import ArrivalRate
 
@@ -277,7 +278,9 @@ def forecast_program(run: dict[str, Any]) -> tuple[float, float, float]:
     """
     light, limit = run["light"], run["cpu_limit"]
     totals = np.array([[light["duration_s"]], [light["requests"]], [light["app"]["cpu_s"]]])
-    cost = fit_cpu_cost([CpuUsageAtLoad(totals[0], totals[1], totals[2], limit)], 1)
+    cost = fit_cpu_cost(
+        [CpuUsageAtLoad(totals[0], totals[1], totals[2], limit)], 1, identify_program(run["name"])
+    )
     return limit / cost.cpu_s, limit / cost.high_s, limit / cost.low_s
 
 

@@ -10,6 +10,7 @@ on a new connection. The script chooses all loads, and takes about four minutes 
 1. Two recordings are at 15% and 40% of the capacity that a short pilot test shows.
 2. Five load tests aim at utilizations of 30% to 75% of the busiest CPU limit.
 3. A closed-loop test gives the breaking load, which is the rate of responses at saturation.
+4. An open-loop test at 110% of that rate shows whether the kind of test affects the breaking load.
 
 The speed of a virtual CPU drifts by about 20% within a minute, even on an idle machine. Each load
 is therefore applied in four slices that alternate with those of the other loads.
@@ -47,6 +48,7 @@ GENERATOR_CPU, SERVER_CPU = 0, 1
 CPU_LIMITS = {"web": 0.25, "app": 0.5, "backend": 0.25}
 RECORDED_LOAD_FRACTIONS = {"light": 0.15, "medium": 0.4}
 TARGET_UTILIZATIONS = (0.3, 0.45, 0.55, 0.65, 0.75)
+OVERLOAD_FACTOR = 1.1
 SLICES_PER_LOAD, CLOSED_LOOP_CLIENTS = 4, 16
 RECORDING_SLICE_S, LOAD_TEST_SLICE_S, SATURATION_SLICE_S, REQUEST_TIMEOUT_S = 9, 7, 5, 10.0
 
@@ -140,6 +142,8 @@ def measure_series(program: dict[str, Any], cgroups: dict[str, Cgroup]) -> dict[
             fraction = np.interp(target, utilizations, [0, *RECORDED_LOAD_FRACTIONS.values(), 1])
             measure(f"{target:.0%}", fraction, LOAD_TEST_SLICE_S)
         measure("saturated", 0, SATURATION_SLICE_S)
+        closed_loop_rps = len(phases["saturated"][-1]["outcomes"]) / SATURATION_SLICE_S
+        measure("overloaded", OVERLOAD_FACTOR * closed_loop_rps / capacity_rps, SATURATION_SLICE_S)
     return {
         "phases": phases,
         "memory_mib": {name: cgroup.read_memory_mib() for name, cgroup in cgroups.items()},

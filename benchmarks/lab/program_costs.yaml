@@ -296,3 +296,46 @@ programs:
       curl -sf --retry 20 --retry-all-errors --retry-delay 1 -o /dev/null -F file=@blob localhost:8080/lab/
     paths: [/lab/blob]
     expect: xxxx
+
+  # These were chosen for a blind test with load_series.py, and played no part in any constant.
+  influxdb:
+    # An import would not assume that nginx calls the image of a database.
+    container: {Image: "golang:1.19", Args: [influxd]}
+    apt: [influxdb=1.6.7~rc0-1+b13]
+    setup: |
+      printf '%s\n' 'reporting-enabled = false' '[meta]' 'dir = "meta"' '[data]' 'dir = "data"' \
+        'wal-dir = "wal"' '[http]' 'bind-address = "127.0.0.1:8080"' > config.toml
+    command: influxd -config config.toml 2> log
+    prepare: |
+      curl -sf -o /dev/null localhost:8080/query -d 'q=CREATE DATABASE lab'
+      seq 0 14399 | awk '{print "cpu,host=h" $1 % 10 " load=" $1 % 97, int($1 / 10)}' |
+        curl -sf 'localhost:8080/write?db=lab&precision=m' --data-binary @-
+    paths: ["/query?db=lab&q=SELECT+mean(load)+FROM+cpu+WHERE+time>=0+AND+time<1d+GROUP+BY+time(1h),host"]
+    expect: '"host":"h9"'
+  shaarli:
+    container: {Image: "php:8.2-apache"}
+    apt: [shaarli=0.12.1+dfsg-8+deb12u2]
+    setup: a2enmod -q rewrite; rm -f /var/lib/shaarli/data/*.php
+    command: *apache
+    prepare: |
+      curl -sfL -b jar -c jar -o /dev/null localhost:8080/shaarli/install
+      curl -sf -b jar -o /dev/null localhost:8080/shaarli/install \
+        -d 'setlogin=lab&setpassword=lab&continent=UTC&city=UTC&title=Lab&language=en'
+      token=$(curl -sf -b jar -c jar localhost:8080/shaarli/login | sed -n 's/.*name="token" value="\(\w*\).*/\1/p' | head -1)
+      curl -sfL -b jar -c jar -o /dev/null localhost:8080/shaarli/login -d "login=lab&password=lab&token=$token"
+    paths: [/shaarli/]
+    expect: linklist-item
+  devpi:
+    container: {Image: example/devpi, Args: [devpi-server]}
+    pip: [devpi-server==6.22.0, devpi-client==7.3.0]
+    setup: $LAB/devpi/bin/devpi-init --serverdir data --no-root-pypi > log
+    command: $LAB/devpi/bin/devpi-server --serverdir data --host 127.0.0.1 --port 8080 > log
+    prepare: |
+      for i in $(seq 20); do
+        mkdir lab-1.$i; printf 'Metadata-Version: 1.1\nName: lab\nVersion: 1.%s\n' $i > lab-1.$i/PKG-INFO
+        tar czf lab-1.$i.tar.gz lab-1.$i
+      done
+      for command in 'use http://localhost:8080' 'login root --password=' 'index -c lab' 'use root/lab' \
+        'upload lab-*.tar.gz'; do $LAB/devpi/bin/devpi --clientdir client $command > client.log; done
+    paths: [/root/lab/+simple/lab/]
+    expect: lab-1.20.tar.gz

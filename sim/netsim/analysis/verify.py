@@ -28,6 +28,7 @@ from netsim.results.result import ResultData
 from netsim.scenario.fan_out import count_requests_by_endpoint
 from netsim.scenario.load_factor import scale_scenario_load
 from netsim.scenario.problems import ScenarioError, format_key_path
+from netsim.scenario.programs import identify_program
 from netsim.scenario.schema.root import Scenario
 
 #: CPU usage below this number of cores is too small for its relative error to matter.
@@ -197,12 +198,14 @@ def _estimate_idle_cpu_usage_by_service(recording: SwarmRecording) -> dict[str, 
     The result is keyed by the Docker service name.
     """
     idle_cores = {}
-    for service in recording.swarm.services:
+    for service, spec in recording.swarm.services.items():
         levels = list(
             split_into_load_levels(recording, service, recording.get_max_cpus_per_task(service))
         )
         if any(level.rps for level in levels):
-            idle_cores[service] = fit_cpu_cost(levels, 1).idle_cpus
+            idle_cores[service] = fit_cpu_cost(
+                levels, 1, identify_program(spec.get("image", ""))
+            ).idle_cpus
     return idle_cores
 
 

@@ -9,6 +9,7 @@ from pathlib import Path
 import numpy as np
 import pytest
 
+from netsim.analysis.calibration import simulate_imported_scenario
 from netsim.analysis.loading import loads
 from netsim.cli.main import main
 from netsim.importers.live.api_models import (
@@ -23,6 +24,7 @@ from netsim.importers.live.importer import import_swarm
 from netsim.importers.live.recording import SwarmRecording
 from netsim.importers.logs.reader import read_log
 from netsim.importers.logs.traffic import Traffic, summarize_log
+from netsim.scenario.programs import identify_program
 
 START_S, STEP_S, COLD_AFTER_S = 1000.0, 3.0, 0.006
 LOG_FORMAT = 'nginx=$msec $request_time "$request" $status $body_bytes_sent'
@@ -55,9 +57,9 @@ def record(
     return SwarmRecording(swarm, traffic)
 
 
-def fit(*recordings: SwarmRecording) -> CpuCost:
+def fit(*recordings: SwarmRecording, image: str = "own/app") -> CpuCost:
     levels = [level for each in recordings for level in split_into_load_levels(each, "app", 1.0)]
-    return fit_cpu_cost(levels, 1)
+    return fit_cpu_cost(levels, 1, identify_program(image))
 
 
 def test_second_load_finds_the_cost_at_saturation_and_narrows_the_range() -> None:
@@ -82,8 +84,21 @@ def test_ramp_separates_idle_usage_from_requests() -> None:
 def test_steady_load_gives_no_idle_usage_without_evidence() -> None:
     cost = fit(record([3] * 20, 0.05))
 
-    assert (cost.idle_cpus, cost.wakeup_s) == (0, 0)
-    assert cost.cpu_s == pytest.approx(0.05, rel=0.03)
+    assert cost.idle_cpus == 0
+    assert cost.cpu_s + cost.wakeup_s == pytest.approx(0.05, rel=0.03)
+
+
+@pytest.mark.parametrize(
+    ("image", "light_s", "saturated_s"),
+    [("node:22", 0.003, 0.0017), ("python:3", 0.0032, 0.0027), ("node:22", 0.03, 0.028)],
+)
+def test_runtime_and_request_length_determine_the_expected_saving(
+    image: str, light_s: float, saturated_s: float
+) -> None:
+    """The first two pairs of CPU times were measured for Verdaccio and for Flask."""
+    cost = fit(record([10] * 20, light_s), image=image)
+
+    assert cost.cpu_s == pytest.approx(saturated_s, rel=0.15)
 
 
 def test_cost_that_rises_with_the_load_is_taken_from_the_higher_load() -> None:
@@ -170,3 +185,18 @@ def test_response_times_come_from_the_busiest_recording_without_queues(
     work = loads(import_swarm(recordings).to_yaml()[0]).services["app"].work
 
     assert (work.io_wait.mean > work.cpu.mean / 5) == has_io_wait
+
+
+@pytest.mark.slow
+def test_pause_in_one_of_two_recordings_counts_less_than_in_both() -> None:
+    def import_cv(*p99s_s: float) -> float:
+        recordings = []
+        for rps, p99_s in zip((5, 20), p99s_s, strict=True):
+            recording = record([rps] * 20, 0.01)
+            latency_s = {"mean": 0.011, "p50": 0.01, "p90": 0.02, "p99": p99_s}
+            traffic = replace(recording.traffic, latency_s=latency_s, low_load_latency_s=latency_s)
+            recordings.append(replace(recording, traffic=traffic))
+        imported = import_swarm(recordings, simulate=simulate_imported_scenario)
+        return loads(imported.to_yaml()[0]).services["app"].work.cpu.cv
+
+    assert import_cv(0.03, 0.15) < 0.8 * import_cv(0.15, 0.15)

@@ -69,8 +69,13 @@ def test_a_recording_has_no_secrets_and_gives_the_same_scenario(
     assert float(actual["load"]["users"]["rate"].removesuffix("/s")) == pytest.approx(
         RATE, rel=0.04
     )
-    cost = actual["services"]["api"]["work"]["cpu"]["exponential"]["mean"]
-    assert float(cost.removesuffix("us")) == pytest.approx(0.4 / RATE * 1e6, rel=0.05)
+    work = actual["services"]["api"]["work"]
+    cost_us, wakeup_us = (
+        float(each.removesuffix("us"))
+        for each in (work["cpu"]["exponential"]["mean"], work["wakeup_cpu"])
+    )
+    # At this load, a request pays about 80% of the wake-up cost.
+    assert cost_us + 0.8 * wakeup_us == pytest.approx(0.4 / RATE * 1e6, rel=0.05)
     assert read_recording(folder).traffic.unparsed_lines == 1  # type: ignore[union-attr]
 
 

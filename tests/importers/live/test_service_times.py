@@ -19,8 +19,8 @@ from netsim.importers.live.importer import import_swarm
 from netsim.importers.live.recording import SwarmRecording
 from netsim.importers.live.service_times import (
     CFS_PERIOD_S,
+    ResponseTimeModel,
     compute_elapsed_s_under_cpu_limit,
-    fit_cpu_and_io_wait_to_latencies,
 )
 from netsim.importers.logs.reader import read_log
 from netsim.importers.logs.traffic import Traffic, summarize_log
@@ -40,7 +40,7 @@ def test_fit_recovers_known_variability_and_wait() -> None:
     times = dict(
         zip(("p50", "p90", "p99"), np.quantile(total, (0.5, 0.9, 0.99)).tolist(), strict=True)
     )
-    cv, waits_s, wait_cv = fit_cpu_and_io_wait_to_latencies(costs, times, [1.0] * 3)
+    cv, waits_s, wait_cv = ResponseTimeModel(costs, [1.0] * 3).fit_latencies(times)
     assert cv == pytest.approx(0.5, abs=0.15)
     assert waits_s == pytest.approx(0.004, rel=0.25)
     assert wait_cv == pytest.approx(1.5, rel=0.3)

@@ -5,3 +5,9 @@ cost:
   source: >-
     estimated (low confidence), because the cost depends on the application's own code. Fifteen
     measured applications took from 0.4 ms (Express) to 180 ms (Redmine), with a median of 7 ms
+wakeup_fraction:
+  value: 0.23
+  log_sd: 1.0
+  source: >-
+    measured (low confidence): 0.7 ms of 3 ms, the median saving at saturation of programs of any
+    runtime that take less than 5 ms per request

@@ -14,3 +14,9 @@ work.threads:
   formula: gomaxprocs
   source: >-
     documented: the number of threads that run Go code at once
+wakeup_fraction:
+  value: 0.7
+  log_sd: 0.6
+  source: >-
+    measured (medium confidence): at saturation, SeaweedFS, the Docker registry, Caddy, Prometheus
+    and Traefik saved 41% to 56% of their CPU time per request

@@ -17,3 +17,9 @@ work.workers:
   source: >-
     documented: the request threads of Spring Boot's Tomcat. The JVM uses all CPUs, and
     -XX:ActiveProcessorCount only sizes its own pools
+wakeup_fraction:
+  value: 0.7
+  log_sd: 0.6
+  source: >-
+    measured (low confidence): at saturation, Tomcat saved 71% of its CPU time per request, some of
+    it probably through further compilation

@@ -18,3 +18,9 @@ cost:
   source: >-
     estimated (low confidence), because the cost depends on the application's own code. DokuWiki
     took 6.7 ms, Adminer 8 ms, MediaWiki 44 ms and WordPress 52 to 80 ms
+wakeup_fraction:
+  value: 0.1
+  log_sd: 1.0
+  source: >-
+    measured (medium confidence) in Apache: at saturation, Adminer, MediaWiki, DokuWiki, phpMyAdmin
+    and Roundcube saved up to 13% of their CPU time per request

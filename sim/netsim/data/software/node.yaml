@@ -1,5 +1,5 @@
 description: Node.js with its built-in HTTP server and no SIGTERM handler
-images: [node, ghost, node-red]
+images: [node, ghost, node-red, verdaccio]
 commands: [node, nodejs, npm, npx, yarn, pnpm, next start]
 open_files: 524288  # PlatformInit in src/node.cc raises the soft limit.
 measured_on: Node 20.20.2 on Debian 12
@@ -27,3 +27,9 @@ cost:
     estimated (low confidence), because the cost depends on the application's own code. Small
     endpoints took 0.4 to 1.1 ms with Express, Fastify and Node-RED. Server-side rendering was not
     measured
+wakeup_fraction:
+  value: 0.7
+  log_sd: 0.6
+  source: >-
+    measured (medium confidence): at saturation, Node-RED saved 37% to 39% of its CPU time per
+    request, Verdaccio 37% to 44%, Fastify 53% and Express 74%

@@ -11,3 +11,9 @@ cost:
   source: >-
     estimated (low confidence), because the cost depends on the application's own code. With a
     database, Flask took 2.7 ms, FastAPI 4.3 ms, Wagtail 12 to 24 ms and the Django admin site 31 ms
+wakeup_fraction:
+  value: 0.1
+  log_sd: 1.0
+  source: >-
+    measured (low confidence): at saturation, FastAPI saved 7% of its CPU time per request and Flask
+    14%, and Radicale used 28% more

@@ -19,12 +19,13 @@ from netsim.importers.live.recording import SwarmRecording
 from netsim.importers.live.routes import LoggedRoute, find_distinct_routes, write_routes
 from netsim.importers.live.service_times import (
     MIN_COEFFICIENT_OF_VARIATION,
-    fit_cpu_and_io_wait_to_latencies,
+    ResponseTimeModel,
+    compute_misfit,
 )
 from netsim.importers.stack.draft import ScenarioDraft
 
-#: How many fits to the response times are simulated, and by how much each corrects the next one.
-LATENCY_FIT_SIMULATION_COUNT, MAX_LATENCY_CORRECTION_FACTOR = 3, 2.0
+#: The most fits to the response times that are simulated. Each corrects the next one.
+LATENCY_FIT_SIMULATION_COUNT = 4
 #: Above this utilization, response times are mostly queueing and say little about service times.
 MAX_UTILIZATION_TO_CORRECT_LATENCY = 0.6
 
@@ -48,6 +49,15 @@ DraftSimulator = Callable[[float], CalibrationRunResult | None]
 
 def _is_light(level: CpuUsageAtLoad) -> bool:
     return level.cpus < MAX_UTILIZATION_TO_CORRECT_LATENCY * level.available_cpus
+
+
+def _get_server_latencies_s(recording: SwarmRecording) -> dict[str, Mapping[str, float]]:
+    """Return the response times that a server logged, by URL route and under "" for all routes."""
+    traffic = recording.traffic
+    if not (traffic and traffic.latency_s and traffic.low_load_latency_s) or traffic.is_client_side:
+        return {}
+    routes = {name: each["latency"] for name, each in traffic.routes.items() if each["latency"]}
+    return {"": traffic.latency_s, **routes}
 
 
 @dataclass(slots=True)
@@ -106,16 +116,10 @@ class Calibration:
         instead if the busiest one has queues, a varying load or no response times from a server.
         """
         busiest = self.recordings[-1]
-        traffic = busiest.traffic
-        is_usable = traffic and traffic.low_load_latency_s and not traffic.is_client_side
+        is_usable = _get_server_latencies_s(busiest)
         is_steady = busiest.compute_peak_rps() == busiest.compute_rps()
         is_light = all(_is_light(each.heaviest) for each in self.measured.values())
         return busiest if is_usable and is_steady and is_light else self.recordings[0]
-
-    def _get_latency_level(self, service: MeasuredService) -> CpuUsageAtLoad:
-        """Return a service's CPU usage at the load of the response times that are fitted."""
-        is_quietest = self._latency_recording is self.recordings[0]
-        return service.lightest if is_quietest else service.heaviest
 
     def _add_header_comment(self, sentence: str) -> None:
         self.draft.header_comment_sentences.append(sentence)
@@ -179,80 +183,75 @@ class Calibration:
             self.measured[name] = service.subtract_overhead(overhead_s)
 
     def _fit_response_times(self, simulate: DraftSimulator) -> float:
-        """Fit CPU time variability and an I/O wait to the response times in a recording.
+        """Fit CPU time variability and an I/O wait to the response times in the recordings.
 
-        The fit ignores queueing and the network. To allow for them, the result is simulated, and
-        the fit is repeated with targets scaled by the ratio of measured to simulated response
-        times. The best fit is written to the draft.
+        The first fit ignores queueing and the network. Each fit is then simulated at the load of
+        each recording, which corrects the next one. The best fit is written to the draft.
 
         Returns:
             The mean I/O wait in seconds.
         """
-        recording = self._latency_recording
-        traffic, rps = recording.traffic, recording.compute_rps()
-        if traffic is None or not traffic.latency_s or not traffic.low_load_latency_s:
+        main = self._latency_recording
+        if not (main.traffic and main.traffic.latency_s and main.traffic.low_load_latency_s):
             return 0.0
         dynamic = {
             name: each for name, each in self.routes.items() if each.weight and each.latency_s
         }
-        dynamic = dynamic or {"": LoggedRoute(1.0, traffic.latency_s, 1.0)}
-        keys = recording.list_reliable_percentiles(self._backend_request_fraction / len(dynamic))
+        dynamic = dynamic or {"": LoggedRoute(1.0, main.traffic.latency_s, 1.0)}
+        keys = main.list_reliable_percentiles(self._backend_request_fraction / len(dynamic))
 
-        def average(latency_s: Mapping[str, Mapping[str, float]]) -> Any:
-            """The percentiles for a route of weight 1, as a geometric mean over the routes."""
+        def average(latencies_s: Sequence[Mapping[str, Mapping[str, float]]]) -> Any:
+            """The percentiles for a route of weight 1, as a geometric mean of routes and loads."""
             rows = [
-                [max(latency_s[name][key], 1e-6) / route.weight for key in keys]
+                [
+                    [max(each[name][key], 1e-6) / route.weight for key in keys]
+                    for each in latencies_s
+                ]
                 for name, route in dynamic.items()
             ]
-            return np.exp(
-                np.average(np.log(rows), axis=0, weights=[each.share for each in dynamic.values()])
-            )
+            shares = [each.share for each in dynamic.values()]
+            return np.exp(np.average(np.log(rows).mean(axis=1), axis=0, weights=shares))
 
-        measured_s = average({name: route.latency_s for name, route in dynamic.items()})
-        target_s = measured_s if self.routes else average({"": traffic.low_load_latency_s})
+        # One pause can set the p99 of a short recording, so all comparable recordings count.
+        measured_by_rps = {
+            rps: latency_s
+            for each in self.recordings[: self.recordings.index(main) + 1]
+            if (rps := each.compute_rps()) == each.compute_peak_rps()
+            and rps
+            and dynamic.keys() <= (latency_s := _get_server_latencies_s(each)).keys()
+        }
+        target_s = average([_get_server_latencies_s(main) | {"": main.traffic.low_load_latency_s}])
+        measured_s = average([*measured_by_rps.values()]) if measured_by_rps else target_s
         if not 1e-5 < target_s[0] < target_s[-1]:
             return 0.0
-        is_light = all(_is_light(each.lightest) for each in self.measured.values())
-        can_correct = is_light and recording.compute_peak_rps() == rps
-        fit = self._fit_without_queueing(dict(zip(keys, target_s, strict=True)))
-        error_by_fit = {}
-        for _ in range(LATENCY_FIT_SIMULATION_COUNT * can_correct):
+        can_correct = measured_by_rps and all(
+            _is_light(each.lightest) for each in self.measured.values()
+        )
+        model = self._build_response_time_model()
+        fit = model.fit_latencies(dict(zip(keys, np.minimum(target_s, measured_s), strict=True)))
+        expected_s, error_by_fit = dict(zip(keys, measured_s, strict=True)), {}
+        for _ in range(LATENCY_FIT_SIMULATION_COUNT if can_correct else 0):
             self._write_cpu_time_and_io_wait(*fit)
-            simulated = simulate(rps) if rps else None
-            if simulated is None or not dynamic.keys() <= simulated.latency_s.keys():
+            simulated = [each.latency_s if each else {} for each in map(simulate, measured_by_rps)]
+            if not all(dynamic.keys() <= each.keys() for each in simulated):
                 break
-            ratio = measured_s / average(simulated.latency_s)
-            error_by_fit[fit] = float((np.log(ratio) ** 2).sum())
-            cv, wait_s, wait_cv = fit
-            if not wait_s and ratio.max() < 1:  # Only less variation can still shorten the queues.
-                fit = max(MIN_COEFFICIENT_OF_VARIATION, round(cv / 2, 2)), 0.0, wait_cv
-                continue
-            target_s = target_s * np.clip(
-                ratio, 1 / MAX_LATENCY_CORRECTION_FACTOR, MAX_LATENCY_CORRECTION_FACTOR
-            )
-            fit = self._fit_without_queueing(
-                dict(zip(keys, np.maximum.accumulate(target_s), strict=True))
-            )
+            error_by_fit[fit] = compute_misfit(fit, average(simulated), expected_s)
+            model.add_simulation(fit, dict(zip(keys, average(simulated), strict=True)))
+            if (fit := model.fit_latencies(expected_s)) in error_by_fit:
+                break
         fit = min(error_by_fit, key=error_by_fit.__getitem__, default=fit)
         self._write_cpu_time_and_io_wait(*fit)
-        return fit[1]
+        return fit.wait_s
 
-    def _fit_without_queueing(self, latency_s: Mapping[str, float]) -> tuple[float, float, float]:
-        """Fit CPU time variability and I/O wait to latency percentiles, assuming no queueing.
-
-        Args:
-            latency_s: The response time in seconds by percentile, such as "p50".
-
-        Returns:
-            The coefficient of variation (CV) of the CPU times, the mean I/O wait in seconds, and
-            the CV of that wait.
-        """
+    def _build_response_time_model(self) -> ResponseTimeModel:
+        """Return a model with the CPU times at the load of the response times to be fitted."""
         is_proxied = self.application != self.entry_point
+        is_quietest = self._latency_recording is self.recordings[0]
         cpu_times_s = [
-            each.compute_cpu_s_per_call(self._get_latency_level(each))
+            each.compute_cpu_s_per_call(each.lightest if is_quietest else each.heaviest)
             * each.calls_per_request
             / (1 if is_proxied and name == self.entry_point else self._backend_request_fraction)
             for name, each in self.measured.items()
         ]
         limits = [each.cpu_limit or 1.0 for each in self.measured.values()]
-        return fit_cpu_and_io_wait_to_latencies(cpu_times_s, latency_s, limits)
+        return ResponseTimeModel(cpu_times_s, limits)

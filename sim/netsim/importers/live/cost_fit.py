@@ -16,11 +16,11 @@ import numpy as np
 from netsim.core.arrays import Float64Array
 from netsim.core.data_files import load_data_table
 from netsim.importers.live.recording import SwarmRecording, label_load_levels
+from netsim.scenario.programs import Program
 
 SATURATED_UTILIZATION = 0.95
 #: The number of values that are tried for the idle CPU usage and for the wake-up cost.
-CPU_FIT_GRID_SIZE = 40
-MAX_WAKEUP_CPU_S = 0.01
+CPU_FIT_GRID_SIZE = 60
 #: Idle usage or a wake-up cost below this fraction of the CPU usage counts as part of the request.
 MIN_SIGNIFICANT_CPU_FRACTION = 0.05
 
@@ -150,7 +150,9 @@ def split_into_load_levels(
         )
 
 
-def fit_cpu_cost(levels: Sequence[CpuUsageAtLoad], calls_per_request: float) -> CpuCost:
+def fit_cpu_cost(
+    levels: Sequence[CpuUsageAtLoad], calls_per_request: float, program: Program
+) -> CpuCost:
     """Fit a service's idle CPU usage, CPU time per call and wake-up cost to its measured usage.
 
     The wake-up cost is the extra CPU time of a call that finds the task idle.
@@ -159,6 +161,7 @@ def fit_cpu_cost(levels: Sequence[CpuUsageAtLoad], calls_per_request: float) -> 
         levels: The CPU usage at each measured request rate. At least one rate must be above 0.
         calls_per_request: How often an external request calls the service. Above 2, the calls are
             taken to arrive in a burst, and the wake-up cost is 0.
+        program: The service's software, whose runtime determines the expected wake-up cost.
     """
     rps, cpus = (np.array([getattr(each, key) for each in levels]) for key in ("rps", "cpus"))
     rps, cpus = rps * calls_per_request, np.maximum(cpus, 1e-9)
@@ -168,10 +171,18 @@ def fit_cpu_cost(levels: Sequence[CpuUsageAtLoad], calls_per_request: float) -> 
     max_wakeup_s = (
         get_calibration_constant("max_wakeup_fraction") * light_cost_s / max(cold[lightest], 0.5)
     )
-    idle, idle_prior = _build_prior("idle_cpus_median", "idle_cpus_log_sd", cpus.min())
-    wakeup, wakeup_prior = _build_prior(
-        "wakeup_cpu_median_s", "wakeup_cpu_log_sd", min(max_wakeup_s, MAX_WAKEUP_CPU_S)
+    idle, idle_prior = _build_prior(
+        get_calibration_constant("idle_cpus_median"),
+        get_calibration_constant("idle_cpus_log_sd"),
+        cpus.min(),
     )
+    # Refilling the caches takes a bounded time, so long requests save a smaller part.
+    fraction = program.facts["wakeup_fraction"]
+    median_s = max(
+        fraction["value"] * min(light_cost_s, get_calibration_constant("short_request_cpu_s")),
+        get_calibration_constant("long_request_wakeup_fraction") * light_cost_s,
+    )
+    wakeup, wakeup_prior = _build_prior(median_s, fraction["log_sd"], max_wakeup_s)
     wakeup *= calls_per_request <= 2
 
     def solve(idle_cpus: Float64Array, wakeup_s: Float64Array) -> Float64Array:
@@ -210,17 +221,12 @@ def fit_cpu_cost(levels: Sequence[CpuUsageAtLoad], calls_per_request: float) -> 
     return CpuCost(cpu_s, low_s, high_s, wakeup_s, idle_cpus, utilization)
 
 
-def _build_prior(median: str, log_sd: str, highest: float) -> tuple[Float64Array, Float64Array]:
-    """Return evenly spaced values up to `highest`, and their probabilities under a lognormal prior.
-
-    `median` and `log_sd` name the constants that define the prior.
-    """
+def _build_prior(median: float, log_sd: float, highest: float) -> tuple[Float64Array, Float64Array]:
+    """Return a grid of values up to `highest`, and their probabilities under a lognormal prior."""
     from scipy.special import ndtr
 
     edges = np.linspace(0, highest, CPU_FIT_GRID_SIZE + 1)[1:]
-    below = ndtr(
-        np.log(edges / get_calibration_constant(median)) / get_calibration_constant(log_sd)
-    )
+    below = ndtr(np.log(edges / median) / log_sd)
     return edges - edges[0] / 2, np.diff(below, prepend=0)
 
 

@@ -131,7 +131,7 @@ def measure_services(
             ]
             basis = f"{usage.cores:.3g} CPUs used over {usage.seconds:.0f} s at {rps:.4g} req/s"
             basis += "" if is_load_known else " (assumed)"
-        cost = _add_connect_cpu_to_upper_bound(fit_cpu_cost(levels, calls), program, calls)
+        cost = _add_connect_cpu_to_upper_bound(fit_cpu_cost(levels, calls, program), program, calls)
         if not any(loads) and not is_load_known:  # Nothing can be said about a range.
             cpu_s = usage.cores / rates[name]
             cost = CpuCost(cpu_s, cpu_s, cpu_s, 0.0, 0.0, cost.utilization)

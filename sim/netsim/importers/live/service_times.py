@@ -2,10 +2,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
-from typing import Any
+from collections.abc import Iterable, Mapping, Sequence
+from typing import Any, NamedTuple
 
 import numpy as np
+
+from netsim.core.arrays import Float64Array
+from netsim.importers.live.cost_fit import get_calibration_constant
 
 #: The number of random requests in a fit, and the quantiles that are compared.
 RANDOM_REQUESTS_PER_FIT, FITTED_QUANTILES = 4000, {"p50": 0.5, "p90": 0.9, "p99": 0.99}
@@ -13,66 +16,122 @@ RANDOM_REQUESTS_PER_FIT, FITTED_QUANTILES = 4000, {"p50": 0.5, "p90": 0.9, "p99"
 CFS_PERIOD_S = 0.1
 #: Bounds of the coefficient of variation. A fit beyond them reflects some other effect.
 MIN_COEFFICIENT_OF_VARIATION, MAX_COEFFICIENT_OF_VARIATION = 0.05, 3.0
-#: Of the fits that match equally well, this weight selects one with typical variation.
-TYPICAL_VARIATION_WEIGHT = 0.001
 
 
-def fit_cpu_and_io_wait_to_latencies(
-    cpu_times_s: Sequence[float], times: Mapping[str, float], limits: Sequence[float]
-) -> tuple[float, float, float]:
-    """Fit lognormal CPU times and an I/O wait to response time quantiles, on a log scale.
+class ServiceTimeFit(NamedTuple):
+    """The parameters of lognormal CPU times and of a lognormal I/O wait.
+
+    Attributes:
+        cv: The coefficient of variation of each service's CPU time.
+        wait_s: The mean I/O wait of a request.
+        wait_cv: The coefficient of variation of the wait.
+    """
+
+    cv: float
+    wait_s: float
+    wait_cv: float
+
+
+class ResponseTimeModel:
+    """A fast estimate of response times from a fixed random sample of requests.
+
+    The requests do not queue. Results of the full simulation correct the estimate for that.
 
     Args:
         cpu_times_s: The mean CPU time per request of each service.
-        times: The p50, the p90 and optionally the p99 of the response time, in seconds.
         limits: The CPU limit of each service.
-
-    Returns:
-        The coefficient of variation (CV) of the CPU times, the mean wait in seconds, and its CV.
     """
-    from scipy.optimize import minimize
 
-    rng = np.random.default_rng(1)
-    normal = rng.standard_normal((len(cpu_times_s) + 1, RANDOM_REQUESTS_PER_FIT))
-    begins = CFS_PERIOD_S * rng.random((len(cpu_times_s), RANDOM_REQUESTS_PER_FIT))
-    expected = np.log(list(times.values()))
-    quantiles = [FITTED_QUANTILES[name] for name in times]
-    first = np.log([0.4, 1.0, 1.0])
-    free_s = max(times["p50"] - sum(cpu_times_s), times["p50"] / 100)
-
-    def scale_to_lognormal(cv: float, row: Any) -> Any:
-        width = np.log1p(cv**2)
-        return np.exp(np.sqrt(width) * row - width / 2)
-
-    def decode_parameters(point: Any) -> tuple[float, float, float]:
-        cv, wait_cv = np.clip(
-            np.exp(point[[0, 2]]), MIN_COEFFICIENT_OF_VARIATION, MAX_COEFFICIENT_OF_VARIATION
+    def __init__(self, cpu_times_s: Sequence[float], limits: Sequence[float]) -> None:
+        rng, shape = np.random.default_rng(1), (len(cpu_times_s), RANDOM_REQUESTS_PER_FIT)
+        self._cpu_normals, self._wait_normals = np.split(
+            rng.standard_normal((shape[0] + 1, shape[1])), [-1]
         )
-        return float(cv), float(free_s * np.exp(point[1])), float(wait_cv)
+        self._starts_s = CFS_PERIOD_S * rng.random(shape)
+        self._cpu_times_s, self._limits = cpu_times_s, limits
+        self._corrections_by_cv: dict[float, Float64Array] = {}
 
-    def compute_error(point: Any) -> float:
-        cv, waits_s, wait_cv = decode_parameters(point)
-        total = waits_s * scale_to_lognormal(wait_cv, normal[-1])
-        for cost, row, start_s, cores in zip(cpu_times_s, normal, begins, limits, strict=False):
-            total += compute_elapsed_s_under_cpu_limit(
-                cost * scale_to_lognormal(cv, row), start_s, cores
+    def add_simulation(self, fit: ServiceTimeFit, latency_s: Mapping[str, float]) -> None:
+        """Correct later fits, which must use the same percentiles, by the simulation of `fit`."""
+        unqueued_s = self._compute_unqueued_s(fit, latency_s)
+        self._corrections_by_cv[fit.cv] = np.log([*latency_s.values()] / unqueued_s)
+
+    def _compute_unqueued_s(self, fit: ServiceTimeFit, names: Iterable[str]) -> Float64Array:
+        """Return the percentiles of the response time that `names` lists, such as "p50"."""
+        total_s = fit.wait_s * _scale_to_lognormal(fit.wait_cv, self._wait_normals)
+        for cpu_s, normals, start_s, limit in zip(
+            self._cpu_times_s, self._cpu_normals, self._starts_s, self._limits, strict=True
+        ):
+            work_s = cpu_s * _scale_to_lognormal(fit.cv, normals)
+            total_s += compute_elapsed_s_under_cpu_limit(work_s, start_s, limit)
+        return np.asarray(np.quantile(total_s, [FITTED_QUANTILES[name] for name in names]))
+
+    def fit_latencies(self, latency_s: Mapping[str, float]) -> ServiceTimeFit:
+        """Fit the p50, the p90 and optionally the p99 of the response time, on a log scale."""
+        from scipy.optimize import minimize
+
+        p50_s, typical_cv = latency_s["p50"], get_calibration_constant("cpu_time_cv_median")
+        free_s = max(p50_s - sum(self._cpu_times_s), p50_s / 10)
+        cvs = sorted(self._corrections_by_cv) or [typical_cv]
+        corrections = [self._corrections_by_cv.get(cv, np.zeros(len(latency_s))) for cv in cvs]
+
+        def decode_parameters(point: Any) -> ServiceTimeFit:
+            cv, wait_cv = np.clip(
+                np.exp(point[[0, 2]]), MIN_COEFFICIENT_OF_VARIATION, MAX_COEFFICIENT_OF_VARIATION
             )
-        error = ((np.log(np.quantile(total, quantiles)) - expected) ** 2).sum()
-        return float(error + TYPICAL_VARIATION_WEIGHT * ((point - first)[[0, 2]] ** 2).sum())
+            return ServiceTimeFit(cv, float(np.exp(point[1])), wait_cv)
 
-    around = first + np.vstack([np.zeros(3), np.diag([0.5, 0.5, 0.5])])
-    best = minimize(
-        compute_error,
-        first,
-        method="Nelder-Mead",
-        options={"initial_simplex": around, "xatol": 0.01},
+        def compute_error(point: Any) -> float:
+            fit = decode_parameters(point)
+            # Queueing depends mostly on the variation of the CPU times.
+            correction = [np.interp(fit.cv, cvs, each) for each in np.transpose(corrections)]
+            actual_s = self._compute_unqueued_s(fit, latency_s) * np.exp(correction)
+            return compute_misfit(fit, actual_s, latency_s)
+
+        # A long tail can come from the CPU time or from the wait, and each is a local minimum.
+        results = [
+            minimize(
+                compute_error,
+                start,
+                method="Nelder-Mead",
+                options={
+                    "initial_simplex": start + np.eye(4, 3, -1) / 2,
+                    "xatol": 0.02,
+                    "fatol": 0.01,
+                },
+            )
+            for start in np.log([[typical_cv, free_s, 1.0], [2.0, free_s, 1.0]])
+        ]
+        cv, wait_s, wait_cv = decode_parameters(min(results, key=lambda each: each.fun).x)
+        return ServiceTimeFit(
+            float(f"{cv:.2g}"), wait_s if wait_s > p50_s / 50 else 0.0, float(f"{wait_cv:.2g}")
+        )
+
+
+def compute_misfit(fit: ServiceTimeFit, actual_s: Any, expected_s: Mapping[str, float]) -> float:
+    """Return the sum of the squared errors of a fit, each in units of its standard deviation.
+
+    Higher percentiles and very short times are less certain, so they count less. An unusual
+    coefficient of variation counts as an error too, and is chosen only if the percentiles need it.
+
+    Args:
+        fit: The parameters.
+        actual_s: The response time percentiles that they lead to, in the order of `expected_s`.
+        expected_s: The percentiles to be matched, by name.
+    """
+    get, times_s = get_calibration_constant, np.array(list(expected_s.values()))
+    log_sd = np.hypot([get(f"{key}_log_sd") for key in expected_s], get("log_error_s") / times_s)
+    return float(
+        ((np.log(actual_s / times_s) / log_sd) ** 2).sum()
+        + (np.log(fit.cv / get("cpu_time_cv_median")) / get("cpu_time_cv_log_sd")) ** 2
+        + (np.log(fit.wait_cv) / get("wait_cv_log_sd")) ** 2
     )
-    cv, waits_s, wait_cv = decode_parameters(best.x)
-    return (
-        float(f"{cv:.2g}"),
-        waits_s if waits_s > times["p50"] / 50 else 0.0,
-        float(f"{wait_cv:.2g}"),
-    )
+
+
+def _scale_to_lognormal(cv: float, normals: Any) -> Any:
+    """Convert standard normal values to lognormal ones with a mean of 1."""
+    variance = np.log1p(cv**2)
+    return np.exp(np.sqrt(variance) * normals - variance / 2)
 
 
 def compute_elapsed_s_under_cpu_limit(work: Any, start_s: Any, cores: float) -> Any:
