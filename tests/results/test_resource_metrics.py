@@ -8,13 +8,13 @@ import pytest
 
 import netsim
 from netsim.analysis.loading import loads
-from netsim.testing.minimal_scenario import MINIMAL_SCENARIO
 from tests.results.fake_results import (
     make_resource_record,
     make_result,
     make_result_from,
     make_run_record,
 )
+from tools.minimal_scenario import MINIMAL_SCENARIO
 
 BONDED_NIC = """netsim: 1
 duration: 1s

@@ -15,11 +15,11 @@ import typer
 from netsim.results.io import write_text_files
 from netsim.scenario.yaml_tree import parse_yaml
 from netsim.simulation.runner.precompile import precompile_engine
-from netsim.testing.minimal_scenario import MINIMAL_SCENARIO
 from tools.fuzz.harness import FUZZ_TARGETS, FuzzOutcome, run_isolated
 from tools.fuzz.mutations import mutate_tree
 from tools.fuzz.schema_values import load_scenario_schema
 from tools.fuzz.shrinking import shrink_input
+from tools.minimal_scenario import MINIMAL_SCENARIO
 
 MAX_PRINTED_CHARACTERS = 2000
 

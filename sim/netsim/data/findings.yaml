@@ -430,7 +430,7 @@ simulation:
     title: IPVS scheduler plug-in has a problem
     messages: [run_warning.scheduler_interpreted, run_warning.scheduler_failed]
     why: A third-party scheduler could not be compiled, or raised an exception.
-    fix: Run the contract tests in netsim.testing on the scheduler.
+    fix: Check the scheduler against the rules in docs/howto/plugins.md.
   flow-accuracy:
     title: Flow engine may be inaccurate
     messages: [flow.same_node, flow.several_bottlenecks, flow.queued_acks, flow.saturated_cpu]

@@ -3,7 +3,6 @@
 - `drivers`: `DriverContract`, the tests that every network driver must pass.
 - `ipvs`: replays traces of a real kernel's IPVS. It uses `ipvs_service`, a Python interface to the
   schedulers, and `ipvs_tables` for traces that depend on time.
-- `minimal_scenario`: a small input for smoke tests.
 """
 
 from netsim.testing.drivers import DriverContract, installed

@@ -110,10 +110,10 @@ def test_verify_passes_imported_model_and_fails_wrong_one(
 def test_import_rejects_directory_that_is_not_a_recording(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    assert main(["import", str(tmp_path)]) == 2
+    assert main(["import", str(tmp_path)]) == 3
     assert "swarm.json" in capsys.readouterr().err
     (tmp_path / "swarm.json").write_text('{"netsim-recording": 7}')
-    assert main(["import", str(tmp_path)]) == 2
+    assert main(["import", str(tmp_path)]) == 3
     assert "record it again" in capsys.readouterr().err
 
 

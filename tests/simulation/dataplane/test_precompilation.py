@@ -29,7 +29,7 @@ from netsim.simulation.dataplane.handlers import (
     udp,
 )
 from netsim.simulation.runner.precompile import _create_compile_job, precompile_engine
-from netsim.testing.minimal_scenario import MINIMAL_SCENARIO
+from tools.minimal_scenario import MINIMAL_SCENARIO
 
 
 def start_netsim(cache_dir: Path, *args: str) -> subprocess.Popen[str]:

@@ -136,11 +136,6 @@ def label_load_levels(duration_s: Float64Array, requests: Float64Array) -> Float
     return np.asarray(np.ceil(np.log(rps / rps.max()) / np.log(LOAD_LEVEL_RATIO)) - 1)
 
 
-def is_recording_directory(path: str | os.PathLike[str]) -> bool:
-    """Return whether a path is a directory that `netsim record` wrote."""
-    return (Path(path) / SWARM_FILE_NAME).is_file()
-
-
 def read_recording(path: str | os.PathLike[str]) -> SwarmRecording:
     """Read the directory that `netsim record` wrote.
 

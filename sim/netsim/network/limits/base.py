@@ -135,11 +135,6 @@ def check_limits(model: Model) -> Sequence[Limit]:
     return sorted(limits, key=lambda limit: get_args(LimitStatus).index(limit.status))
 
 
-def scenario_key_path_of_endpoint(model: Model, endpoint: str) -> PathTuple:
-    """Return the path in the scenario file that defines a service or standalone container."""
-    return ("services" if endpoint in model.scenario.services else "containers", endpoint)
-
-
 def scenario_key_path_of_network(model: Model, network: str) -> PathTuple:
     """Return the path in the scenario file at which a network is defined.
 

@@ -14,7 +14,7 @@ from typing import NamedTuple
 
 from netsim.core.messages import message
 from netsim.core.time_units import PS_PER_S
-from netsim.network.limits.base import Limit, limit_rule, make_limit, scenario_key_path_of_endpoint
+from netsim.network.limits.base import Limit, limit_rule, make_limit
 from netsim.network.linux.sysctl import (
     can_evict_closing_nat_entries,
     count_ephemeral_ports,
@@ -97,7 +97,7 @@ def estimate_connection_usage(model: Model) -> list[ConnectionUsageEstimate]:
         new_connections_per_s, keep_alive = _estimate_new_and_open_connections(
             call.connection, rate, tasks
         )
-        full_path = (*scenario_key_path_of_endpoint(model, caller), *call_path)
+        full_path = (*model.scenario.get_endpoint_path(caller), *call_path)
         demands.append(
             ConnectionUsageEstimate(
                 caller, call.to, new_connections_per_s, keep_alive, max(1, tasks), full_path
@@ -130,7 +130,7 @@ def peak_request_rate(load: WorkloadSpec) -> float:
     The result is 0 for simulated users without think time, whose rate depends on the response time.
     """
     if load.rate is not None:
-        return max(rate for _, rate in load.rate.points)
+        return load.rate.peak_per_s
     think_s = load.think_time.mean / PS_PER_S
     return (load.users or 0) / think_s if think_s > 0 else 0.0
 

@@ -6,7 +6,7 @@ from collections.abc import Iterator
 from typing import Literal, NamedTuple
 
 from netsim.core.messages import message
-from netsim.network.limits.base import Limit, limit_rule, make_limit, scenario_key_path_of_endpoint
+from netsim.network.limits.base import Limit, limit_rule, make_limit
 from netsim.network.limits.connections import estimate_session_connections
 from netsim.network.limits.open_files import check_open_files, open_file_limit
 from netsim.network.model.entities import Model, Task, cached_per_model
@@ -82,7 +82,7 @@ def check_max_connections(model: Model) -> Iterator[Limit]:
         if sessions:  # Idle pooled connections are negligible next to them.
             used = round(sessions / tasks)
             detail = message("sessions.limit", server=server, used=used, max=maximum)
-            path, fix = scenario_key_path_of_endpoint(model, server), message("sessions.fix_limit")
+            path, fix = model.scenario.get_endpoint_path(server), message("sessions.fix_limit")
             yield make_limit("connections", server, used, maximum, path, detail, fix)
         elif calling_tasks:
             used = round(connections / tasks)
@@ -91,7 +91,7 @@ def check_max_connections(model: Model) -> Iterator[Limit]:
                 server,
                 used,
                 maximum,
-                scenario_key_path_of_endpoint(model, server),
+                model.scenario.get_endpoint_path(server),
                 message(
                     "limit.max_connections",
                     server=server,

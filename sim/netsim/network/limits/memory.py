@@ -11,7 +11,6 @@ from netsim.network.limits.base import (
     busiest_node_per_group,
     limit_rule,
     make_limit,
-    scenario_key_path_of_endpoint,
 )
 from netsim.network.model.entities import Model
 
@@ -29,7 +28,7 @@ def check_container_memory(model: Model) -> Iterator[Limit]:
                 name,
                 round(used_bytes / BYTES_PER_MIB),
                 round(max_bytes / BYTES_PER_MIB),
-                (*scenario_key_path_of_endpoint(model, name), "resources", "limits", "memory"),
+                (*model.scenario.get_endpoint_path(name), "resources", "limits", "memory"),
                 message("limit.task_memory", name=name, used_bytes=used_bytes, max_bytes=max_bytes),
                 message("limit.fix_task_memory"),
                 is_hard=True,

@@ -12,7 +12,6 @@ from netsim.network.limits.base import (
     Limit,
     limit_rule,
     make_limit,
-    scenario_key_path_of_endpoint,
 )
 from netsim.network.limits.connections import estimate_connection_usage
 from netsim.network.model.entities import Model
@@ -81,7 +80,7 @@ def check_open_files(model: Model) -> Iterator[Limit]:
                 endpoint,
                 round(used),
                 maximum,
-                scenario_key_path_of_endpoint(model, endpoint),
+                model.scenario.get_endpoint_path(endpoint),
                 message("limit.open_files", name=endpoint, used=round(used), max=maximum),
                 message("limit.fix_open_files"),
             )

@@ -7,7 +7,7 @@ from collections.abc import Iterator
 
 from netsim.core.messages import message
 from netsim.network.build import FIRST_DYNAMIC_PORT, LAST_DYNAMIC_PORT
-from netsim.network.limits.base import Limit, limit_rule, make_limit, scenario_key_path_of_endpoint
+from netsim.network.limits.base import Limit, limit_rule, make_limit
 from netsim.network.model.entities import Model, PublishedPort
 from netsim.scenario.problems import PathTuple
 
@@ -113,4 +113,4 @@ def _scenario_key_path_of_port(model: Model, port: PublishedPort) -> PathTuple:
         for index, declared in enumerate(spec.ports)
         if (declared.published, declared.protocol) == (port.published, port.protocol)
     ]
-    return (*scenario_key_path_of_endpoint(model, port.endpoint), "ports", *indexes[:1])
+    return (*model.scenario.get_endpoint_path(port.endpoint), "ports", *indexes[:1])

@@ -11,8 +11,9 @@ free memory (Choudhury and Hahne, Dynamic Queue Length Thresholds for Shared-Mem
 
 from __future__ import annotations
 
+from netsim.core.time_units import PS_PER_US
+
 MILLION = 10**6
-PS_PER_US = 10**6
 THOUSAND = 1000
 MAX_QUEUE_DRAIN_TIME_NS = 10**7  # 10 ms, so that the product with any rate fits in 64 bits.
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
+from netsim.core.time_units import PS_PER_NS
 from netsim.network.model.entities import Model
 from netsim.network.path.dns import compute_dns_lookup_cost, plan_dns_lookup
 from netsim.network.path.reachability import (
@@ -21,7 +22,6 @@ from netsim.network.stage import LinkSpec, PacketPath, StageExecutionContext
 
 DEFAULT_PAYLOAD_BYTES = 100
 MIN_FRAME_BYTES = 84  # The shortest Ethernet frame, with preamble and inter-frame gap.
-PS_PER_NS = 1000
 
 
 def trace(

@@ -9,6 +9,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any
 
+from netsim.core.time_units import PS_PER_NS
 from netsim.report.html.network_layers import find_network_layer_of_packet_stage
 from netsim.results.records.attempt_trace import (
     TRACE_SAMPLING_RANDOM_BITS,
@@ -19,7 +20,6 @@ from netsim.results.records.attempt_trace import (
 
 _INTERNAL, _SERVER, _CLIENT, _PRODUCER, _CONSUMER = range(1, 6)  # The span kinds of OTLP.
 _STATUS_CODE_ERROR = 2
-_PS_PER_NS = 1000
 
 
 def format_otlp_lines(traces: Sequence[RequestTrace], scenario: str, start_unix_s: int) -> str:
@@ -194,7 +194,7 @@ class _TraceWriter:
     ) -> _ParentSpan:
         self.span_count += 1
         span_id = f"{self.trace_id[-8:]}{self.span_count:08x}"
-        start_ns, end_ns = (self.origin_ns + time_ps // _PS_PER_NS for time_ps in times_ps)
+        start_ns, end_ns = (self.origin_ns + time_ps // PS_PER_NS for time_ps in times_ps)
         span = {
             "traceId": self.trace_id,
             "spanId": span_id,

@@ -6,7 +6,7 @@ from typing import Annotated, Any
 from pydantic import BeforeValidator, Field
 
 from netsim.core.data_files import load_data_table
-from netsim.core.time_units import PS_PER_S
+from netsim.core.time_units import PS_PER_MS, PS_PER_S, PS_PER_US
 from netsim.core.units import UnitError, parse_duration, parse_fraction, parse_size
 from netsim.scenario.engine_versions import get_default_release, list_releases, parse_release
 from netsim.scenario.instance_types import apply_machine_defaults, load_machine_catalog
@@ -43,8 +43,6 @@ from netsim.scenario.schema.types import (
 from netsim.scenario.vpns import load_vpns
 
 BPS_PER_GBIT = 10**9
-PS_PER_US = 10**6
-PS_PER_MS = 10**9
 #: The data plane counts credit in millionths of a byte, which must fit in 64 bits.
 MAX_BURST_CREDIT_BYTES = 4 * 2**40
 #: Docker Engine needs Linux 3 or later.

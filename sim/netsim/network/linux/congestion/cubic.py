@@ -8,7 +8,7 @@ the function counts time in 1/1024 s, and its slope is updated once per jiffy.
 from __future__ import annotations
 
 from netsim.core.jit.records import init_row
-from netsim.core.time_units import NEVER_PS
+from netsim.core.time_units import NEVER_PS, PS_PER_MS
 from netsim.network.linux.congestion.growth import grow_additively
 from netsim.network.linux.congestion.window import CongestionState
 
@@ -24,7 +24,6 @@ RENO_FRIENDLY_SCALE = (
 MAX_CUBIC_TIME_OFFSET = 200_000  # 195 s in 1/1024 s, so that its cube fits in 64 bits.
 CUBIC_TIME_UNIT_PS = 10**12 // 1024
 JIFFY_PS = 4 * 10**9  # CONFIG_HZ=250, as in Debian 12 and Ubuntu 22.04
-PS_PER_MS = 10**9
 HYSTART_MIN_CWND_PACKETS = 16  # hystart_low_window
 HYSTART_MIN_SAMPLES = 8  # HYSTART_MIN_SAMPLES
 HYSTART_ACK_DELTA_PS = 2 * PS_PER_MS  # hystart_ack_delta_us

@@ -319,8 +319,7 @@ class PerNodeLoadBalancerBackends(SwarmComponent):
         The observer removed these backends when it declared the owner dead.
         """
         for task in self.channel.tasks_by_node.get(owner, ()):
-            if self._table.is_missing_on_node[task.id, observer] and self._is_serving(task):
-                self._change_backend_without_gossip(CommandKind.BACKEND_ADD, task, observer)
+            self.release_withheld_backend(observer, task)
 
     def on_daemon_start(self, node: int) -> None:
         """Update the load balancer backends after dockerd has restarted on a node.
