@@ -7,6 +7,7 @@ import time
 from collections.abc import Callable, Sequence
 from contextlib import ExitStack
 from dataclasses import dataclass
+from functools import cache
 
 from netsim.analysis.advice.advise import (
     ADVICE_LEVELS,
@@ -15,7 +16,7 @@ from netsim.analysis.advice.advise import (
     build_capacity_and_advice_summary,
 )
 from netsim.analysis.early_stopping import build_early_stopping_rules
-from netsim.analysis.failure_matrix.build import start_failure_matrix
+from netsim.analysis.failure_matrix.build import count_useful_worker_processes, start_failure_matrix
 from netsim.analysis.loading import load
 from netsim.analysis.progress import ProgressTracker
 from netsim.core.errors import EngineError
@@ -74,10 +75,14 @@ class Execution:
             `$NETSIM_JOBS`, or else the number of cores, as far as memory allows. A sweep uses
             processes, and everything else uses threads.
         dask_address: The address of a Dask scheduler whose workers are used instead.
+        may_fork: Whether the failure matrix of a small swarm may run in forked processes, which is
+            faster than threads. This needs Linux, and is unsafe if the program has threads of its
+            own that hold locks. The `netsim` command allows it.
     """
 
     jobs: int = 0
     dask_address: str | None = None
+    may_fork: bool = False
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -172,8 +177,6 @@ def run(
         if interrupted or rule.stop_reason:
             break
     scenario, wall_s = model.scenario, time.perf_counter() - started_at_s
-    result = build_result(model, records, work.engine, wall_s, baseline=baseline)
-
     overrides = scenario.overrides
     is_cut_short = early_stops and (interrupted or rule.stop_reason)
     command = RunCommand(
@@ -191,18 +194,24 @@ def run(
     )
     precision = None if interrupted else rule.build_report()
     update = {"interrupted": interrupted, "command": command, "precision": precision}
-    result = result.model_copy(update={"manifest": result.manifest.model_copy(update=update)})
 
-    def show(summary: Summary) -> None:
-        if progress.on_partial_result is not None:
+    @cache  # The first call takes a while, so it comes after the failure matrix has started.
+    def get_result() -> ResultData:
+        result = build_result(model, records, work.engine, wall_s, baseline=baseline)
+        return result.model_copy(update={"manifest": result.manifest.model_copy(update=update)})
+
+    def show(summary: Summary | None) -> None:
+        result = get_result()
+        if level != "none" and not interrupted and progress.on_partial_result:
+            summary = summary or build_capacity_and_advice_summary(completed, "none", lambda: False)
             progress.on_partial_result(_complete_result(model, result, summary, []))
 
     with ThreadPool(work.threads) as pool:
         completed = CompletedSimulation(scenario, model, records, work.engine, pool)
-        if level != "none" and not interrupted and progress.on_partial_result:
-            show(build_capacity_and_advice_summary(completed, "none", lambda: False))
+        may_fork = execution.may_fork and not (interrupted or execution.dask_address)
+        processes = count_useful_worker_processes(completed, work.threads) if may_fork else 0
         summary, is_summary_complete = _analyze(
-            completed, command, tracker, show, is_interrupted=interrupted
+            completed, command, tracker, show, processes, is_interrupted=interrupted
         )
     skipped = message("run_warning.advice_interrupted", has_capacity=summary.capacity is not None)
     warnings = [] if is_summary_complete else [skipped]
@@ -211,18 +220,23 @@ def run(
         warnings = [message("run_warning.interrupted", completed=len(records), planned=planned)]
     else:
         tracker.finish()
-    return _complete_result(model, result, summary, warnings)
+    return _complete_result(model, get_result(), summary, warnings)
 
 
 def _analyze(
     completed: CompletedSimulation,
     command: RunCommand,
     tracker: ProgressTracker,
-    on_capacity: Callable[[Summary], None],
+    show: Callable[[Summary | None], None],
+    processes: int,
     *,
     is_interrupted: bool,
 ) -> tuple[Summary, bool]:
     """Find the maximum load, recommended changes and the impact of node failures and updates.
+
+    The failure matrix starts once the maximum load is known. If it has `processes` of its own, it
+    starts at once, because they get only the CPU time that the search leaves. `show` is called with
+    None before the search, and with the summary so far once the maximum load is known.
 
     Returns:
         The result's summary, and whether the search for the maximum load and for changes ran to
@@ -233,27 +247,31 @@ def _analyze(
     finish_matrix: list[Callable[[Summary], Summary]] = []
     with_capacity: list[Summary] = []
 
-    def start_matrix(summary: Summary) -> None:
+    def start_matrix(failing_workloads: Sequence[str] = (), processes: int = 0) -> None:
         if command.failure_matrix and level != "none" and not finish_matrix:
             matrix = start_failure_matrix(
                 completed,
                 level,
                 should_stop,
                 tracker.report_failure_matrix_progress,
-                summary.failing_workloads,
+                failing_workloads,
+                processes=processes,
             )
             finish_matrix.append(stack.enter_context(matrix))
 
     def show_capacity_and_start_matrix(summary: Summary) -> None:
         if not should_stop():
             with_capacity.append(summary)
-            on_capacity(summary)
-            start_matrix(summary)
+            show(summary)
+            start_matrix()
 
     def should_stop() -> bool:
         return is_interrupted or flag.is_set()
 
     with catch_first_ctrl_c() as flag, ExitStack() as stack:
+        if processes:
+            start_matrix(processes=processes)
+        show(None)
         summary = build_capacity_and_advice_summary(
             completed,
             "none" if is_interrupted else level,
@@ -267,7 +285,10 @@ def _analyze(
         elif not is_complete:
             summary = build_capacity_and_advice_summary(completed, "none", lambda: False)
         tracker.finish_trials()
-        start_matrix(summary)
+        if summary.failing_workloads:  # A matrix that has started includes them.
+            stack.close()
+            finish_matrix.clear()
+        start_matrix(summary.failing_workloads)
         return finish_matrix[0](summary) if finish_matrix else summary, is_complete
 
 

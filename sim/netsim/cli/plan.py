@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import Annotated
 
@@ -139,11 +140,14 @@ def plan_capacity(
     from netsim.analysis.run import Execution, ProgressCallbacks
     from netsim.api.plan import plan
     from netsim.core.units import parse_relative_precision
+    from netsim.report.html.charts import create_figure
     from netsim.report.text.plan import render_plan_text
 
     margin = options.parse_quantity("--tolerance", tolerance, parse_relative_precision)
     create_output_directory(out)
-    with show_search_progress(margin, quiet=quiet) as on_point:
+    with show_search_progress(margin, quiet=quiet) as on_point, ThreadPoolExecutor(1) as loader:
+        if out is not None:
+            loader.submit(create_figure)  # Plotly is slow to import, which can overlap with runs.
         result = plan(
             file,
             max_load=max_load,

@@ -189,7 +189,7 @@ def run_scenario(
             failure_matrix=failure_matrix,
             baseline=baseline,
             stopping=stopping,
-            execution=Execution(jobs=jobs, dask_address=dask),
+            execution=Execution(jobs=jobs, dask_address=dask, may_fork=True),
             progress=progress,
         )
     report_path = save_report(result, out)

@@ -3,12 +3,17 @@
 from __future__ import annotations
 
 import gc
+import mmap
 import multiprocessing
 import os
 import signal
+import sys
 import threading
-from collections.abc import Callable
-from concurrent.futures import ProcessPoolExecutor
+from collections.abc import Callable, Iterator
+from concurrent.futures import ProcessPoolExecutor, wait
+from concurrent.futures.process import BrokenProcessPool
+from contextlib import contextmanager, suppress
+from functools import partial
 from multiprocessing.context import SpawnContext, SpawnProcess
 from typing import Any
 
@@ -16,6 +21,12 @@ from typing import Any
 #: large run allocates about a million long-lived objects, and with the default thresholds the
 #: garbage collector scans them again and again.
 GC_THRESHOLDS = (100_000, 20, 10)
+#: Forked workers get about a third of the CPU share of their parent when both need a core.
+FORKED_WORKER_NICE_INCREMENT = 5
+STOP_POLL_INTERVAL_S = 0.05
+
+#: In a forked worker, the function that it calls for each task.
+_inherited_function: Callable[..., Any]
 
 
 def count_usable_cores() -> int:
@@ -56,6 +67,63 @@ def create_process_pool(
         *args: The arguments of `initializer`.
     """
     return ProcessPoolExecutor(max_workers, _WorkerContext(), _init_worker, (initializer, args))
+
+
+@contextmanager
+def fork_background_workers(
+    function: Callable[..., Any], count: int, stop: Callable[[], bool]
+) -> Iterator[Callable[..., Any]]:
+    """Fork low-priority processes that call `function`, with a copy of all the data that it uses.
+
+    They start within milliseconds and have their own GIL. Use this only on Linux, and only while
+    no other thread can hold a lock that `function` needs.
+
+    Args:
+        function: Its first argument is a function that returns True if the call should end early.
+            Its other arguments and its result must be picklable.
+        count: The number of processes.
+        stop: Returns True to make the calls end early.
+
+    Yields:
+        A function that takes the other arguments, and waits for the result of a worker. Any thread
+        can call it. If the workers could not start or one has died, it calls `function` itself.
+    """
+    shared_stop_flag = mmap.mmap(-1, 1)
+    inherited = (_init_forked_worker, (partial(function, lambda: bool(shared_stop_flag[0])),))
+    context = multiprocessing.get_context("fork")
+
+    def call(*args: Any) -> Any:
+        with suppress(BrokenProcessPool):
+            future = executor.submit(_call_inherited_function, *args)
+            while wait([future], STOP_POLL_INTERVAL_S).not_done:
+                shared_stop_flag[0] = stop()
+            return future.result()
+        return function(stop, *args)
+
+    other_children = set(multiprocessing.active_children())
+    try:
+        executor = ProcessPoolExecutor(count, context, _init_worker, inherited)
+        executor.submit(int)  # The first task forks all workers, before any more threads start.
+    except (OSError, NotImplementedError):  # A container may lack semaphores or limit processes.
+        for child in set(multiprocessing.active_children()) - other_children:
+            child.kill()
+        yield partial(function, stop)
+    else:
+        with executor:
+            yield call
+
+
+def _init_forked_worker(function: Callable[..., Any]) -> None:
+    global _inherited_function
+    _inherited_function = function
+    os.nice(FORKED_WORKER_NICE_INCREMENT)
+    gc.freeze()  # A collection would copy every page that has an inherited object.
+    # A worker flushes these when it exits, but the parent's progress bar may have locked them.
+    sys.stdout = sys.stderr = None
+
+
+def _call_inherited_function(*args: Any) -> Any:
+    return _inherited_function(*args)
 
 
 def _init_worker(initializer: Callable[..., object] | None, args: tuple[Any, ...]) -> None:

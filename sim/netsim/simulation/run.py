@@ -75,6 +75,8 @@ class SimulationRun:
         may_lag: Whether the data plane may fall behind `env.now` until it gets a command or an
             urgent event is due. Every process that reads it must then wait for an urgent event,
             such as `env.next_sample`, which rules out user code.
+        is_trial: Whether this is an internal run, which splits the latency of only some requests
+            by cause. That is faster, and changes no other result. `ideal_swarm` implies it.
 
     Attributes:
         data_plane: None if the scenario has faults or operations but no load.
@@ -95,6 +97,7 @@ class SimulationRun:
         ideal_swarm: bool = False,
         is_finished: Callable[[SimulationRun], bool] | None = None,
         may_lag: bool = False,
+        is_trial: bool = False,
     ) -> None:
         scenario = self.scenario = model.scenario
         self.model, self.seed, self.replication = model, seed, replication
@@ -114,7 +117,7 @@ class SimulationRun:
             topology = Topology(scenario, model, seed, replication, keep_requests=keep_requests)
             interpreter = create_interpreter(engine)
             self.data_plane = DataPlane(topology, self._progress, interpreter)
-            is_trial = ideal_swarm or is_finished is not None
+            is_trial |= ideal_swarm
             if not keep_requests and _can_sample_latency_breakdowns(scenario, is_trial=is_trial):
                 self.data_plane.enable_latency_breakdown_sampling()
             self.env.process(self._advance_data_plane(self.data_plane))

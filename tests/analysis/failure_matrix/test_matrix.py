@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import sys
 from functools import cache
 from itertools import count
 
@@ -237,6 +238,29 @@ def test_result_does_not_depend_on_the_number_of_threads() -> None:
 
     assert one.summary == two.summary
     assert (one.thresholds[0].status, one.summary.result) == ("pass", "pass")
+
+
+@pytest.mark.slow
+@pytest.mark.skipif(sys.platform != "linux", reason="only Linux can fork safely")
+@pytest.mark.parametrize(
+    "workload",
+    ["", "  lost: {from: outside, to: 'web:80', rate: 5/s, timeout: 1us}"],
+    ids=["healthy", "with-a-failing-workload"],
+)
+def test_forked_workers_give_the_same_result_as_threads(
+    monkeypatch: pytest.MonkeyPatch, workload: str
+) -> None:
+    monkeypatch.setattr("netsim.analysis.run.count_useful_worker_processes", lambda *_: 2)
+    scenario = loads(SHOP + workload)
+
+    threaded, forked = (
+        netsim.run(scenario, advice="quick", execution=netsim.Execution(may_fork=may_fork))
+        for may_fork in (False, True)
+    )
+
+    assert threaded.summary.failure_matrix
+    assert bool(threaded.summary.failing_workloads) == bool(workload)
+    assert forked.summary == threaded.summary
 
 
 @pytest.mark.slow

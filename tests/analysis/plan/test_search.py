@@ -137,8 +137,8 @@ load: {jobs: {from: src, to: a, rate: {constant: 5/s}, connection: {pool: 1}}}
     plan = netsim.plan(file, max_load="jobs", thresholds=["jobs.throughput < 6/s"], search=search)
 
     assert plan.summary.low <= 6 <= plan.summary.high
-    assert [point.runs for point in seen if point.at == plan.summary.value] == [2, 5]
-    assert [point.runs for point in plan.points if point.at == plan.summary.value] == [5]
+    assert [point.runs for point in seen if point.at == plan.summary.value] == [2, 4]
+    assert [point.runs for point in plan.points if point.at == plan.summary.value] == [4]
 
 
 def compute_mva_response_time_s(users: int, think_s: float, service_s: float) -> float:

@@ -145,6 +145,7 @@ def build_capacity_and_advice_summary(
     # The compiled engine gives the same numbers as the reference engine, 100 times as fast.
     run = run._replace(engine=run.engine.replace("reference", "fast"))
     with TrialRunner(run.engine, run.records[0].seed, [1], run.threads, stop, on_trial) as runner:
+        runner.share_packet_routes(run.model)
         events = sum(record.events for record in run.records)
         runner.event_budget = _LIMITS_BY_ADVICE_LEVEL[level].trial_to_original_events_ratio * max(
             MIN_BASE_EVENT_COUNT_FOR_TRIAL_BUDGET, events

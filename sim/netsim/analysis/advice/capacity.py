@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import math
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, replace
 
 from netsim.analysis.advice.bisection import (
@@ -20,6 +20,7 @@ from netsim.analysis.advice.steady_state import (
 )
 from netsim.analysis.advice.sustainability import (
     CI_HALF_WIDTH_IN_STANDARD_ERRORS,
+    OVERLOADED_UTILIZATION,
     QUEUEING_ONSET_UTILIZATION,
     TrialOutcome,
     judge_whether_trial_sustained_load,
@@ -41,6 +42,7 @@ SEARCH_RELATIVE_TOLERANCE = 0.08
 # The noise of short trials widens the interval by more than this anyway.
 EXPENSIVE_SEARCH_RELATIVE_TOLERANCE = 0.15
 MAX_SEARCH_TRIALS = 9
+MAX_LOAD_RATIO_FOR_UTILIZATION_LAW = 1.2
 # A calculated limit counts as the bottleneck unless trials fail this much earlier. A long trial
 # can run into that limit itself.
 ANALYTICAL_CAPACITY_MARGIN_FACTOR = 1.1
@@ -160,7 +162,8 @@ def find_capacity(
         runs: The number of runs that the user's own simulation of the scenario had. With more runs,
             each step is simulated for longer.
         current: Measurements at the scenario's own load. If None, that load is simulated first.
-        guide: The search for a similar scenario, which helps to choose the loads to try.
+        guide: The search for a similar scenario, which helps to choose the loads to try. With it,
+            an expensive load that must saturate the hardware fails without a trial or an outcome.
 
     Returns:
         The maximum load and the outcome of each step. None if the scenario is invalid or the
@@ -176,6 +179,8 @@ def find_capacity(
 
     def evaluate(factor: float) -> SearchPointVerdict:
         if factor not in outcomes:
+            if guide and length.is_expensive and _must_saturate(outcomes, factor, objectives):
+                return SearchPointVerdict("fail")
             try:
                 outcomes[factor] = tester.evaluate(scenario, factor)
             except ScenarioError:  # The load is higher than a scenario allows.
@@ -209,7 +214,8 @@ def find_capacity(
             predicted *= max(1.0, guide.sustained_load_factor / earlier)
         space = space._replace(relative_tolerance=EXPENSIVE_SEARCH_RELATIVE_TOLERANCE)
         first_loads += map(space.clamp, (predicted, predicted * (1 + space.relative_tolerance)))
-        runner.pool.map(evaluate, dict.fromkeys(first_loads[1:]))
+        if not guide:  # Otherwise the first of them may make the second unnecessary.
+            runner.pool.map(evaluate, dict.fromkeys(first_loads[1:]))
     bracket = find_pass_fail_boundary(
         evaluate,
         space,
@@ -233,6 +239,26 @@ def find_capacity(
     outcomes = dict(sorted(outcomes.items()))  # Parallel trials finish in any order.
     search = CapacitySearchResult(Estimate(value, low, high), length, outcomes)
     return _cap_capacity_at_resource_exhaustion(search, limit) if limit and limit_usage else search
+
+
+def _must_saturate(
+    outcomes: Mapping[float, TrialOutcome], factor: float, objectives: ServiceLevelObjectives
+) -> bool:
+    """Return whether the utilization law shows that the load `factor` overloads the hardware.
+
+    The law is applied only to a trial that passed at a slightly lower load. The noise of that trial
+    is left to the caller, which widens the confidence interval by it.
+    """
+    return any(
+        judge_whether_trial_sustained_load(
+            outcome.trial, objectives, margin=OVERLOADED_UTILIZATION * factor / load - 1
+        ).status
+        == "fail"
+        for load, outcome in outcomes.items()
+        if outcome.trial
+        and outcome.status == "pass"
+        and 1 <= load < factor <= load * MAX_LOAD_RATIO_FOR_UTILIZATION_LAW
+    )
 
 
 def _cap_capacity_at_resource_exhaustion(

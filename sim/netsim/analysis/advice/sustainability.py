@@ -142,7 +142,11 @@ class _OverloadEvidence(NamedTuple):
 
 
 def judge_whether_trial_sustained_load(
-    trial: Trial, objectives: ServiceLevelObjectives, *, use_intervals: bool = False
+    trial: Trial,
+    objectives: ServiceLevelObjectives,
+    *,
+    use_intervals: bool = False,
+    margin: float = 0.0,
 ) -> TrialOutcome:
     """Judge whether a trial sustained its load.
 
@@ -151,13 +155,14 @@ def judge_whether_trial_sustained_load(
         objectives: The thresholds to meet.
         use_intervals: Whether to judge by confidence intervals, which can be inconclusive, instead
             of by the measured values.
+        margin: The fraction by which utilization must stay below saturation. With intervals, it
+            follows from the noise of the runs instead.
     """
     runs = len(trial.records)
     if trial.metrics.workloads and not any(each.sent for each in trial.metrics.workloads.values()):
         return TrialOutcome("inconclusive", reason=message("overload.nothing_observed"))
     thresholds = evaluate_thresholds(trial.scenario, trial.metrics)
     outcome = TrialOutcome("pass", trial, thresholds)
-    margin = 0.0
     if use_intervals:
         outcome.status = objectives.judge_thresholds_by_confidence_intervals(
             outcome.threshold_estimates, runs

@@ -5,6 +5,7 @@ from __future__ import annotations
 import math
 import threading
 from collections.abc import Callable, Sequence
+from dataclasses import replace
 
 from netsim.analysis.advice.bisection import MAX_SEQUENTIAL_TESTS_PER_SEARCH_POINT
 from netsim.analysis.advice.objectives import ServiceLevelObjectives
@@ -12,6 +13,7 @@ from netsim.analysis.advice.sustainability import TrialOutcome, judge_whether_tr
 from netsim.analysis.advice.trial import Trial
 from netsim.core.messages import message
 from netsim.network.build import build_model
+from netsim.network.model.entities import Model
 from netsim.results.records.run_record import RunRecord
 from netsim.scenario.problems import ScenarioError
 from netsim.scenario.schema.root import Scenario
@@ -24,13 +26,13 @@ from netsim.simulation.runner.run import (
 )
 from netsim.simulation.runner.threads import ThreadPool
 
-# The number of runs at the first checkpoint of a plan.
-MIN_RUNS_BEFORE_FIRST_THRESHOLD_CHECK = 5
-# A search can screen a point with this many runs first.
-RUNS_FOR_QUICK_VERDICT = 2
+# The number of runs at the first checkpoint of a plan. An even number leaves no core idle.
+MIN_RUNS_BEFORE_FIRST_THRESHOLD_CHECK = 4
 # All runs of a scenario are repeated for a recommendation only if that takes a few seconds.
 MAX_RUNS_FOR_CHEAP_RERUN = 10
 MAX_EVENTS_FOR_CHEAP_RERUN = 2.5e6
+# Variants that differ only in these scenario keys have the same packet routes.
+KEYS_THAT_KEEP_ROUTES = ("duration", "warmup", "load", "thresholds", "faults", "operations")
 
 
 def plan_run_counts_for_threshold_checks(min_runs: int, max_runs: int) -> list[int]:
@@ -95,6 +97,7 @@ class TrialRunner:
         self.runs = self.events = 0
         self.event_budget = math.inf
         self._on_trial, self._count_lock = on_trial, threading.Lock()
+        self._packet_routes_by_swarm: list[tuple[list[object], dict[object, object]]] = []
 
     def __enter__(self) -> TrialRunner:
         """Return the runner itself."""
@@ -114,34 +117,28 @@ class TrialRunner:
         self,
         scenario: Scenario,
         objectives: ServiceLevelObjectives,
-        is_clear: Callable[[TrialOutcome], bool] | None = None,
+        runs: int | None = None,
     ) -> TrialOutcome:
         """Simulate a scenario without faults, adding runs until it clearly passes or fails.
 
         Args:
             scenario: The variant, with the thresholds of `objectives`.
             objectives: The thresholds to meet.
-            is_clear: Receives the outcome of the first two runs, judged by their values, and
-                returns True to accept it without further runs.
+            runs: A fixed number of runs to judge by their values, instead of the checkpoints.
 
         Returns:
             The outcome. An invalid variant fails, and an interrupted one is inconclusive.
         """
         try:
-            model = build_model(scenario)
+            model = self.share_packet_routes(build_model(scenario))
         except ScenarioError as error:
             reason = message("overload.invalid", problem=error.problems[0].summary)
             return TrialOutcome("fail", reason=reason)
         job = SimulationJob(model, check_engine(self.engine, scenario), self.seed, ideal_swarm=True)
-        use_intervals = self.checkpoints[-1] > 1
+        use_intervals = not runs and self.checkpoints[-1] > 1
         records: list[RunRecord] = []
         outcome = TrialOutcome("inconclusive")
-        screening = (
-            [RUNS_FOR_QUICK_VERDICT]
-            if is_clear and self.checkpoints[0] > RUNS_FOR_QUICK_VERDICT
-            else []
-        )
-        for total in (*screening, *self.checkpoints):
+        for total in [runs] if runs else self.checkpoints:
             batch = simulate_replication_batch(
                 job, range(len(records), total), self.pool, self.stop
             )
@@ -152,11 +149,6 @@ class TrialRunner:
             trial = Trial(
                 scenario, model, records, skip_resource_confidence_intervals=not use_intervals
             )
-            if total in screening:
-                rough = judge_whether_trial_sustained_load(trial, objectives)
-                if is_clear and is_clear(rough):
-                    return rough
-                continue
             outcome = judge_whether_trial_sustained_load(
                 trial, objectives, use_intervals=use_intervals
             )
@@ -185,10 +177,21 @@ class TrialRunner:
         Raises:
             ScenarioError: The variant is invalid.
         """
-        simulate = get_simulator(engine, is_finished=is_finished)
-        record = simulate(scenario, build_model(scenario), self.seed, run_index, None, self.stop)
+        simulate = get_simulator(engine, is_finished=is_finished, is_trial=True)
+        model = self.share_packet_routes(build_model(scenario))
+        record = simulate(scenario, model, self.seed, run_index, None, self.stop)
         self._update_run_and_event_counts([record])
         return record if record.complete else None
+
+    def share_packet_routes(self, model: Model) -> Model:
+        """Let a model share its packet routes with the trials of the same swarm, and return it."""
+        keys = (key for key in Scenario.model_fields if key not in KEYS_THAT_KEEP_ROUTES)
+        swarm = [getattr(model.scenario, key) for key in keys]
+        for other, routes in self._packet_routes_by_swarm:
+            if other == swarm:
+                return replace(model, packet_routes=routes)
+        self._packet_routes_by_swarm.append((swarm, model.packet_routes))
+        return model
 
     def _update_run_and_event_counts(self, records: Sequence[RunRecord]) -> None:
         with self._count_lock:

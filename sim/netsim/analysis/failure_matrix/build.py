@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 import math
+import sys
 from collections.abc import Callable, Iterator, Sequence
-from contextlib import contextmanager
+from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass, field, replace
 from functools import partial
 from itertools import chain, count, groupby, islice
@@ -19,10 +20,15 @@ from netsim.analysis.advice.remedies import REMEDY_PROPOSERS_BY_CAUSE
 from netsim.analysis.advice.steady_state import count_requests, to_steady_state
 from netsim.analysis.advice.trial_runner import TrialRunner
 from netsim.analysis.failure_matrix.cases import Case, list_cases
-from netsim.analysis.failure_matrix.observation import FailureCaseRun, FailureCaseSimulator
+from netsim.analysis.failure_matrix.observation import (
+    CostedFailureCaseRun,
+    FailureCaseRun,
+    FailureCaseSimulator,
+)
 from netsim.analysis.failure_matrix.rows import build_failure_matrix_row
 from netsim.core.cause import Cause
 from netsim.core.messages import Message, message
+from netsim.core.process_pool import count_usable_cores, fork_background_workers
 from netsim.core.time_units import PS_PER_S
 from netsim.network.build import build_model
 from netsim.results.metrics.recovery import find_message_backlogs
@@ -61,6 +67,22 @@ MIN_OUTAGE_TO_SEEK_FIX_S = 1
 #: A swarm that fails with all nodes up answers less than this fraction of the requests.
 MIN_BASELINE_SUCCESS_RATE = 0.95
 MAX_BASELINE_DURATION_PS = 20 * PS_PER_S
+#: Processes are forked only for swarms so small that a further copy needs little memory.
+MAX_EVENTS_PER_FORKED_CASE, MAX_TASKS_TO_FORK, MAX_FORKED_WORKERS = 5e6, 300, 8
+
+
+def count_useful_worker_processes(run: CompletedSimulation, threads: int) -> int:
+    """Return how many processes to fork for the failure matrix, or 0 if threads are better.
+
+    Cases of a small swarm spend about half their time in Python, which threads cannot share. The
+    processes run alongside the `threads` of the other trials, so none are used if the user or the
+    memory limits the number of jobs.
+    """
+    record = run.records[0]
+    events = record.events * TYPICAL_FAILURE_CASE_DURATION_S * PS_PER_S / (record.simulated_ps or 1)
+    is_small = events <= MAX_EVENTS_PER_FORKED_CASE and len(run.model.tasks) <= MAX_TASKS_TO_FORK
+    can_fork = sys.platform == "linux" and threads >= count_usable_cores() > 1
+    return min(threads, MAX_FORKED_WORKERS) if is_small and can_fork else 0
 
 
 def add_failure_matrix(
@@ -94,8 +116,10 @@ def start_failure_matrix(
     stop: Callable[[], bool],
     on_progress: Callable[[float], None],
     failing_workloads: Sequence[str] = (),
+    *,
+    processes: int = 0,
 ) -> Iterator[Callable[[Summary], Summary]]:
-    """Start simulating each node crash and rolling update in background threads.
+    """Start simulating each node crash and rolling update in the background.
 
     Args:
         run: The finished runs of the user's scenario.
@@ -103,6 +127,8 @@ def start_failure_matrix(
         stop: Returns True to interrupt the simulation.
         on_progress: Receives the fraction of the work that is done, from 0 to 1.
         failing_workloads: Workloads to leave out because they fail at any load.
+        processes: The number of low-priority processes to fork for the cases, which requires that
+            no simulation is in progress. With 0, the cases share the threads of `run`.
 
     Yields:
         A function that finishes the simulations. It takes a summary and returns a copy with their
@@ -114,21 +140,32 @@ def start_failure_matrix(
     )
     scenario = to_steady_state(remove_workloads(run.scenario, failing_workloads))
     scenario = scenario.model_copy(update={"thresholds": ()})
-    with TrialRunner("fast", run.records[0].seed, [1], run.threads, stop) as runner:
+    # With processes, the threads only wait for them, and keep the next case ready.
+    threads = processes + 2 if processes else run.threads
+    # The runner ends its threads first, which makes the processes stop.
+    with (
+        ExitStack() as stack,
+        TrialRunner("fast", run.records[0].seed, [1], threads, stop) as runner,
+    ):
+        runner.share_packet_routes(run.model)
         observer = _create_failure_case_simulator(scenario, run, runner)
         if isinstance(observer, Message):
             yield lambda summary: summary.model_copy(update={"failure_matrix_note": observer})
-        else:
-            factor = THOROUGH_BUDGET_FACTOR if is_thorough else 1
-            builder = _FailureMatrixBuilder(observer, run, factor, on_progress)
-            yield partial(_finish_failure_matrix, builder, level)
+            return
+        workers = fork_background_workers(observer.observe_separately, processes, runner.stop)
+        observe_in_worker = stack.enter_context(workers) if processes else None
+        factor = THOROUGH_BUDGET_FACTOR if is_thorough else 1
+        builder = _FailureMatrixBuilder(observer, observe_in_worker, run, factor, on_progress)
+        simulate = builder.simulate_failure_cases
+        wait = runner.pool.start(simulate).result if processes else simulate
+        yield partial(_finish_failure_matrix, builder, wait, level)
 
 
 def _finish_failure_matrix(
-    builder: _FailureMatrixBuilder, level: AdviceLevel, summary: Summary
+    builder: _FailureMatrixBuilder, wait: Callable[[], None], level: AdviceLevel, summary: Summary
 ) -> Summary:
     runner, stop = builder.observer.runner, builder.observer.runner.stop
-    builder.simulate_failure_cases()
+    wait()
     rows = builder.list_rows_worst_first()
     recommendations = list(summary.recommendations)
     fixes = builder.find_fixes(rows, MAX_ROWS_WITH_FIXES[level])
@@ -150,7 +187,9 @@ def _finish_failure_matrix(
             "failure_matrix_skipped": tuple(skipped.values()),
             "failure_matrix_note": note if skipped else None,
             "recommendations": tuple(recommendations),
-            "trials": summary.trials + runner.runs,
+            "trials": summary.trials
+            + runner.runs
+            + sum(s.simulation_count for s in builder.series),
         }
     )
 
@@ -201,6 +240,7 @@ class _FailureCaseRuns:
     run_indexes: Iterator[int]
     runs: list[FailureCaseRun] = field(default_factory=list)
     work: float = 0.0  # Of the last run, in events.
+    simulation_count: int = 0  # Includes those without load.
 
     @property
     def row(self) -> FailureImpact:
@@ -217,11 +257,13 @@ class _FailureMatrixBuilder:
     def __init__(
         self,
         observer: FailureCaseSimulator,
+        observe_in_worker: Callable[..., CostedFailureCaseRun] | None,
         run: CompletedSimulation,
         budget_factor: float,
         on_progress: Callable[[float], None],
     ) -> None:
         self.observer, self.seed = observer, observer.runner.seed
+        self._observe_in_worker = observe_in_worker
         self.max_runs = max(MIN_RUNS_PER_CASE, len(run.records))
         events = sum(record.events for record in run.records)
         self.first_runs_budget, self.further_runs_budget = (
@@ -303,13 +345,18 @@ class _FailureMatrixBuilder:
         The run is appended to `series`. `budgets` are the optional `max_work` and
         `fallback_event_budget` of `FailureCaseSimulator.observe`. Any thread can call this method.
         """
-        observer = replace(self.observer, work=0.0)
-        if not observer.runner.stop():
-            index = next(series.run_indexes)
-            if run := observer.observe(observer.model.scenario, series.case, index, *budgets):
-                series.runs.append(run)
-                series.case, series.work = run.case, observer.work
-        return observer.work
+        observer, stop = self.observer, self.observer.runner.stop
+        if stop():
+            return 0.0
+        observe = self._observe_in_worker or partial(observer.observe_separately, stop)
+        run, work, simulation_count = observe(series.case, next(series.run_indexes), *budgets)
+        series.simulation_count += simulation_count
+        if run:
+            series.runs.append(run)
+            series.case, series.work = run.case, work
+            for _ in range(round(run.observed_s) if self._observe_in_worker else 0):
+                observer.on_second()  # A worker cannot report its progress.
+        return work
 
     def list_rows_worst_first(self) -> list[tuple[FailureImpact, _FailureCaseRuns]]:
         """Return the impact and the runs of each simulated node failure or update, worst first.
@@ -415,5 +462,5 @@ class _FailureMatrixBuilder:
                 ),
             )
         index = next(islice(case.iter_run_indexes(model, self.seed), number, None))
-        run = self.observer.observe(scenario, case, index)
+        run = self.observer.observe(scenario, replace(case, swarm_recovery_s=None), index)
         return run.record if run else None

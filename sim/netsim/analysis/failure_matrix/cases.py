@@ -31,12 +31,14 @@ class Case:
         services_only_on_this_node: The services that get requests and have all their tasks on that
             node.
         sampled_tasks: For an update that is too long to simulate, the only tasks to replace.
+        swarm_recovery_s: How long the swarm took to recover in an earlier run, if it did.
     """
 
     description: FailureCase
     subject: str
     services_only_on_this_node: tuple[str, ...] = ()
     sampled_tasks: tuple[str, ...] = ()
+    swarm_recovery_s: float | None = None
 
     @property
     def label(self) -> str:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import math
 from collections.abc import Callable
+from copy import copy
 from dataclasses import dataclass, field, replace
 from typing import NamedTuple
 
@@ -72,6 +73,10 @@ class FailureCaseRun(NamedTuple):
     simulated_fraction: float
 
 
+#: A run, if there is one, with its cost in simulated events and its number of simulations.
+CostedFailureCaseRun = tuple[FailureCaseRun | None, float, int]
+
+
 @dataclass
 class FailureCaseSimulator:
     """Simulates single node failures and updates, and tracks how much computation they take.
@@ -111,6 +116,20 @@ class FailureCaseSimulator:
             + NODE_SETUP_COST_IN_EVENTS * nodes
             + TASK_SETUP_COST_IN_EVENTS * tasks
         )
+
+    def observe_separately(
+        self, stop: Callable[[], bool], case: Case, run_index: int, *budgets: float
+    ) -> CostedFailureCaseRun:
+        """Call `observe` for the unchanged swarm, and return its cost instead of adding it up.
+
+        This object stays the same, so any thread or forked process can make the call. `stop`
+        returns True to interrupt it.
+        """
+        runner = copy(self.runner)
+        runner.stop, runner.runs = stop, 0
+        observer = replace(self, runner=runner, work=0.0)
+        run = observer.observe(self.model.scenario, case, run_index, *budgets)
+        return run, observer.work, runner.runs
 
     def observe(
         self,
@@ -176,24 +195,30 @@ class FailureCaseSimulator:
                 return self.observe(scenario, case, run_index, fallback_event_budget)
             return None
 
-        # Without load, a run costs little and shows when the last task is replaced.
-        swarm, busy_s = None, 0.0
-        for horizon_s in CONTROL_PLANE_RUN_DURATIONS_S:
-            swarm = (
-                simulate(horizon_s, has_swarm_recovered, load=False)
-                if is_affordable(busy_s)
-                else None
-            )
-            if swarm is None or swarm.impact.outcome.state is not None:
-                break
-            swarm, busy_s = None, horizon_s
-        if swarm is None:
-            return sample_update(busy_s) if busy_s and not self.runner.stop() else None
-        if _is_service_permanently_down(case, swarm.impact.outcome):
-            observed_s = PERMANENT_OUTAGE_OBSERVATION_S
-            return simulate(observed_s) if is_affordable(observed_s) else None
-        recovered_s = swarm.impact.recovered_s
-        settled_s = recovered_s or float(str(swarm.record.timeline[-1]["t_s"])) - lead_s
+        if recovered_s := case.swarm_recovery_s:
+            # The run shows for itself when the swarm has recovered. It counts as much as the first.
+            settled_s, earliest_s = recovered_s, 1.0
+            self.work += self.estimate_cost_in_events(0) / 2
+        else:
+            # Without load, a run costs little and shows when the last task is replaced.
+            swarm, busy_s = None, 0.0
+            for horizon_s in CONTROL_PLANE_RUN_DURATIONS_S:
+                swarm = (
+                    simulate(horizon_s, has_swarm_recovered, load=False)
+                    if is_affordable(busy_s)
+                    else None
+                )
+                if swarm is None or swarm.impact.outcome.state is not None:
+                    break
+                swarm, busy_s = None, horizon_s
+            if swarm is None:
+                return sample_update(busy_s) if busy_s and not self.runner.stop() else None
+            if _is_service_permanently_down(case, swarm.impact.outcome):
+                observed_s = PERMANENT_OUTAGE_OBSERVATION_S
+                return simulate(observed_s) if is_affordable(observed_s) else None
+            recovered_s = swarm.impact.recovered_s
+            settled_s = recovered_s or float(str(swarm.record.timeline[-1]["t_s"])) - lead_s
+            case, earliest_s = replace(case, swarm_recovery_s=recovered_s), settled_s
         horizon_s = CLIENT_HORIZON_TO_SETTLING_TIME_RATIO * settled_s
         horizon_s = min(max(horizon_s, MIN_CLIENT_RECOVERY_WAIT_S), MAX_CLIENT_RECOVERY_WAIT_S)
         quiet_s = min(
@@ -203,7 +228,7 @@ class FailureCaseSimulator:
         if not is_affordable(settled_s + quiet_s):
             return sample_update(settled_s) if recovered_s else None
         watch = _ClientRecoveryDetector(
-            self.baseline, lead_s + settled_s, math.ceil(quiet_s), recovered_s is not None
+            self.baseline, lead_s + earliest_s, math.ceil(quiet_s), recovered_s is not None
         )
 
         def have_clients_recovered(run: SimulationRun) -> bool:
@@ -230,7 +255,8 @@ class FailureCaseSimulator:
         tasks = case.sampled_tasks or sorted(requests, key=requests.__getitem__, reverse=True)
         batch = self.model.scenario.services[case.subject].update_config.parallelism or len(tasks)
         count = max(1, int(min(fraction * len(tasks), len(tasks) - 1) / batch)) * batch
-        return replace(case, sampled_tasks=tuple(tasks[:count])) if count < len(tasks) else None
+        smaller = replace(case, sampled_tasks=tuple(tasks[:count]), swarm_recovery_s=None)
+        return smaller if count < len(tasks) else None
 
     def _count_requests_by_task(self, service: str) -> dict[str, int]:
         """Return how many requests each task of a service gets in the baseline, but at least 1."""
@@ -277,12 +303,12 @@ def _is_service_permanently_down(case: Case, outcome: RecoveryOutcome) -> bool:
 class _ClientRecoveryDetector:
     """Ends the simulation of a failure early once clients appear to be served normally again.
 
-    It only saves time. If the record of the run shows otherwise, the run is repeated in full. Two
-    attributes come from a preliminary run of the same failure without any requests.
+    It only saves time. If the record of the run shows otherwise, the run is repeated in full. The
+    preliminary run is one of the same failure without any requests.
 
     Attributes:
         baseline: A run without the failure, which gives the normal throughput and error rate.
-        settled_s: The time at which the control plane finished reacting in the preliminary run.
+        settled_s: The time before which the control plane is known not to finish reacting.
         quiet_s: How long throughput and error rate must have been normal before the run ends.
         awaits_swarm: Whether to wait until the swarm has recovered too. This is true if it
             recovered in the preliminary run.

@@ -6,7 +6,7 @@ import math
 from collections import Counter
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
-from functools import partial
+from itertools import chain
 
 from netsim.analysis.advice.bisection import (
     SearchPointVerdict,
@@ -18,8 +18,16 @@ from netsim.analysis.advice.objectives import (
     ServiceLevelObjectives,
     parse_scenario_threshold,
 )
-from netsim.analysis.advice.steady_state import TrialDurationPolicy
-from netsim.analysis.advice.sustainability import TrialOutcome
+from netsim.analysis.advice.steady_state import (
+    MIN_TRIAL_REQUESTS,
+    TrialDurationPolicy,
+    get_peak_rates,
+)
+from netsim.analysis.advice.sustainability import (
+    CI_HALF_WIDTH_IN_STANDARD_ERRORS,
+    TrialOutcome,
+    judge_whether_trial_sustained_load,
+)
 from netsim.analysis.advice.trial import Trial
 from netsim.analysis.advice.trial_runner import (
     TrialRunner,
@@ -44,6 +52,7 @@ from netsim.analysis.rejections import describe_first_exceeded_hard_limit, descr
 from netsim.analysis.result_base import get_hostnames
 from netsim.core.errors import EngineError
 from netsim.core.messages import Message, message
+from netsim.core.time_units import PS_PER_S
 from netsim.scenario.load_factor import scale_scenario_load
 from netsim.scenario.problems import ScenarioError
 from netsim.scenario.schema.root import Scenario
@@ -55,9 +64,10 @@ MAX_NODE_COUNT_FACTOR = 64
 MAX_BISECTION_EVALUATIONS = 40
 #: At every load, a run has as many requests as the scenario itself, but at least this many.
 MIN_REQUESTS_PER_RUN = 5000.0
-#: Two runs suffice for a request rate only if the worst metric is beyond these multiples of its
-#: limit.
-QUICK_PASS_METRIC_TO_LIMIT_RATIO, QUICK_FAIL_METRIC_TO_LIMIT_RATIO = 0.85, 3.0
+#: A request rate is first screened by this many runs, each with this fraction of the requests.
+SCREENING_RUN_COUNT, SCREENING_LENGTH_FRACTION = 2, 0.25
+#: Their verdict is clear if the worst metric is beyond these multiples of its limit.
+CLEAR_PASS_METRIC_TO_LIMIT_RATIO, CLEAR_FAIL_METRIC_TO_LIMIT_RATIO = 0.85, 1.5
 #: Ordered from best to worst.
 _STATUSES_BEST_FIRST = ("pass", "inconclusive", "fail")
 
@@ -99,15 +109,17 @@ class CapacityPlanner:
 
     #: The simulations of the latest point: one for each set of failed nodes.
     latest_trials: list[Trial] = field(default_factory=list)
-    #: Whether points far from the answer get fewer runs. Node counts are too coarse for that.
-    allows_quick_verdicts: bool = False
-    #: The loads that have passed with fewer runs. Any of them gets all runs to become the answer.
-    quick_passes: set[float | None] = field(default_factory=set)
+    #: Whether short runs guide the search. Node counts are too coarse for that.
+    allows_screening: bool = False
+    #: The loads that were only screened. Any of them gets all runs before the answer rests on it.
+    screened_loads: set[float | None] = field(default_factory=set)
+    #: Whether screening may decide close cases too. It may until all runs first contradict it.
+    trusts_screening: bool = True
 
     def find_max_load(self, scenario: Scenario, name: str) -> PlanSummary:
         """Find the highest rate or user count of workload `name` that meets all thresholds."""
         workload, tolerance = scenario.load[name], self.options.tolerance
-        length, self.allows_quick_verdicts = None, workload.rate is not None
+        length, self.allows_screening = None, workload.rate is not None
         if workload.rate is not None:
             current = workload.rate.peak_per_s
             low, high = current / MAX_LOAD_FACTOR, min(current * MAX_LOAD_FACTOR, 1e9)
@@ -227,22 +239,31 @@ class CapacityPlanner:
                 verdicts[at] = evaluate(at)
             return verdicts[at]
 
-        while True:
+        def search(*, check_monotonic: bool) -> SearchResult:
+            """Bisect until every point that the result rests on has had all its runs."""
             edge = find_pass_fail_boundary(
                 evaluate_once,
                 space,
                 [*verdicts] or start,
                 MAX_BISECTION_EVALUATIONS,
                 self.runner.stop,
+                check_monotonic=check_monotonic,
             )
-            at = edge.passing_bound
-            if at is None or at not in self.quick_passes or self.runner.stop():
-                break
+            decisive = (edge.passing_bound, edge.failing_bound, *chain(*edge.non_monotonic_pairs))
+            at = next((each for each in decisive if each in self.screened_loads), None)
+            if at is None or self.runner.stop():
+                return edge
             self.evaluated_points = [point for point in self.evaluated_points if point.at != at]
-            self.quick_passes.remove(at)
-            self.allows_quick_verdicts = False
-            verdicts[at] = evaluate(at)
-            self.allows_quick_verdicts = True
+            self.screened_loads.remove(at)
+            self.allows_screening = False
+            screened, verdicts[at] = verdicts[at], evaluate(at)
+            self.trusts_screening &= screened.status == verdicts[at].status
+            self.allows_screening = True
+            return search(check_monotonic=check_monotonic)
+
+        if self.allows_screening:
+            search(check_monotonic=False)
+        edge = search(check_monotonic=True)
         self.non_monotonic_pairs = edge.non_monotonic_pairs
         self.limiting_point = next(
             (point for point in self.evaluated_points if point.at == edge.failing_bound), None
@@ -341,18 +362,33 @@ class CapacityPlanner:
         if self.options.on_point is not None:
             self.options.on_point(point)
 
-    def _accept_quick_verdict(self, at: float | None, outcome: TrialOutcome) -> bool:
-        """Return whether the first two runs at the load `at` show that the answer is elsewhere."""
+    def _screen(self, scenario: Scenario, at: float | None) -> TrialOutcome | None:
+        """Return the outcome of short runs at the load `at`, if it can guide the search."""
+        rates = get_peak_rates(scenario)
+        requests = SCREENING_LENGTH_FRACTION * sum(rates.values()) * scenario.duration / PS_PER_S
+        length = TrialDurationPolicy(rates, max(requests, MIN_TRIAL_REQUESTS))
+        short = length.copy_scenario_with_trial_duration(scenario, 1.0)
+        outcome = self.runner.evaluate(short, self.objectives, SCREENING_RUN_COUNT)
+        if outcome.trial:
+            # The runs that confirm the answer leave this margin for their own sampling noise.
+            fraction = short.duration / scenario.duration / self.runner.checkpoints[0]
+            noise = outcome.trial.utilization_relative_standard_error * math.sqrt(fraction)
+            margin = CI_HALF_WIDTH_IN_STANDARD_ERRORS * noise
+            outcome = judge_whether_trial_sustained_load(
+                outcome.trial, self.objectives, margin=margin
+            )
         if outcome.log_ratio_to_limit is None:
-            return False
+            return None
         ratio = math.exp(outcome.log_ratio_to_limit)
         if outcome.status == "fail":
-            return ratio >= QUICK_FAIL_METRIC_TO_LIMIT_RATIO
-        headroom = (outcome.predict_capacity(1.0) or 1.0) - 1
-        is_clear = ratio <= QUICK_PASS_METRIC_TO_LIMIT_RATIO and headroom > self.options.tolerance
-        if is_clear:
-            self.quick_passes.add(at)
-        return is_clear
+            is_clear = ratio >= CLEAR_FAIL_METRIC_TO_LIMIT_RATIO
+        else:
+            room = (outcome.predict_capacity(1.0) or 1.0) - 1
+            is_clear = ratio <= CLEAR_PASS_METRIC_TO_LIMIT_RATIO and room > self.options.tolerance
+        if not (is_clear or self.trusts_screening):
+            return None
+        self.screened_loads.add(at)
+        return outcome
 
     def _simulate(self, scenario: Scenario, at: float | None) -> TrialOutcome:
         """Simulate a modified scenario and return whether it meets the plan's thresholds.
@@ -373,8 +409,8 @@ class CapacityPlanner:
             return TrialOutcome("inconclusive", reason=describe_invalid_scenario(error))
         if reason is not None:
             return TrialOutcome("fail", reason=reason)
-        is_clear = partial(self._accept_quick_verdict, at) if self.allows_quick_verdicts else None
-        outcome = self.runner.evaluate(scenario, self.objectives, is_clear)
+        screened = self._screen(scenario, at) if self.allows_screening else None
+        outcome = screened or self.runner.evaluate(scenario, self.objectives)
         # Burst credit and ports take longer to run out than a run lasts.
         for each in outcome.trial.bottleneck_candidates if outcome.trial else ():
             is_exhausted = each.is_utilization_analytical_estimate and each.utilization > 1

@@ -163,6 +163,7 @@ class Model:
         ingress_network: The name of the routing mesh's network.
         tasks_without_address: Names of the tasks that never start because a subnet is full. They
             appear in no other attribute.
+        packet_routes: A cache of the packet routes between nodes. Copies of the model share it.
         switch: The device that implements `fabric`.
         cached_function_results: Storage for `cached_per_model`.
     """
@@ -178,6 +179,7 @@ class Model:
     ports: tuple[PublishedPort, ...]
     ingress_network: str = INGRESS_NETWORK_NAME
     tasks_without_address: tuple[str, ...] = ()
+    packet_routes: dict[object, Any] = field(default_factory=dict, repr=False, compare=False)
     switch: Switch = field(init=False, repr=False, compare=False)
     cached_function_results: dict[str, Any] = field(
         default_factory=dict, init=False, repr=False, compare=False

@@ -73,7 +73,13 @@ def create_figure(height_px: int = 260, **layout: Any) -> Figure:
         "xaxis": axis,
         "yaxis": axis,
     }
-    return Figure(layout=theme).update_layout(layout)
+    return Figure(layout=_merge_properties(theme, layout))  # Much faster than `update_layout`.
+
+
+def _merge_properties(old: Any, new: Any) -> Any:
+    if isinstance(old, dict) and isinstance(new, dict):
+        return old | {key: _merge_properties(old.get(key), value) for key, value in new.items()}
+    return new
 
 
 def build_axis(unit: str, title: str = "", values: Iterable[float | None] = ()) -> dict[str, Any]:

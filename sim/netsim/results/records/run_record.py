@@ -10,12 +10,12 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 from functools import cached_property
 from types import SimpleNamespace
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
 import numpy as np
 import numpy.typing as npt
 
-from netsim.core.arrays import Float64Array, Int64Array
+from netsim.core.arrays import Float64Array, Int64Array, allocate_sparse_zeros
 from netsim.core.cause import Cause
 from netsim.core.messages import Message
 from netsim.core.time_units import PS_PER_S
@@ -161,6 +161,21 @@ class WorkloadRecord:
     def counts_by_bucket(self) -> Int64Array:
         """The number of completed requests in each latency bucket, over all time slices."""
         return np.asarray(self.histogram.sum(axis=0, dtype=np.int64))
+
+    def __getstate__(self) -> dict[str, Any]:
+        """Return the state to pickle, without the megabytes of empty latency buckets."""
+        used = np.flatnonzero(self.counts_by_bucket)
+        packed = {"histogram": self.histogram[:, used], "components_ps": self.components_ps[used]}
+        return vars(self) | packed
+
+    def __setstate__(self, state: dict[str, Any]) -> None:
+        """Restore a pickled record."""
+        vars(self).update(state)
+        used, count = np.flatnonzero(self.counts_by_bucket), len(self.counts_by_bucket)
+        self.histogram = allocate_sparse_zeros((len(self.histogram), count), np.int32)
+        self.components_ps = allocate_sparse_zeros((count, len(LATENCY_COMPONENTS)), np.float64)
+        self.histogram[:, used] = state["histogram"]
+        self.components_ps[used] = state["components_ps"]
 
     @property
     def log(self) -> RequestLog:

@@ -70,6 +70,11 @@ MIN_ROUTE_TABLE_CAPACITY_INTS, ROUTE_TABLE_CAPACITY_INTS_PER_NODE = 1 << 16, 1 <
 ROUTE_INTS_RESERVED_PER_NODE = 3 << 12
 #: The initial number of route cache entries: the minimum, and the amount per node.
 MIN_ROUTE_CACHE_ENTRIES, ROUTE_CACHE_ENTRIES_PER_NODE = 1 << 12, 1 << 8
+#: Nodes with many tasks use more routes, and growing the route tables moves all tables. They are
+#: therefore sized as if no node had more than this many tasks, for up to this many nodes.
+TASKS_PER_NODE_FOR_ROUTE_TABLES, MAX_NODES_ASSUMED_FOR_ROUTE_TABLES = 4, 511
+#: Swarms of up to this size rarely outgrow a compact first array, which is quicker to allocate.
+MAX_TASKS_FOR_COMPACT_TABLES = 100
 #: Stands in the builder's tables for a row that compiled code has created.
 EMPTY_PLACEHOLDER_ROW = pack_int64_row(())
 #: The contents of a table in the builder: whole rows, or single integers.
@@ -131,9 +136,13 @@ class DataPlaneMemory:
             "connection_routes_table": builder.connection_routes_table,
             "route_templates": builder.templates.rows,
         }
+        assumed_nodes = len(topology.servers) // TASKS_PER_NODE_FOR_ROUTE_TABLES
+        self._route_node_count = max(
+            len(topology.model.nodes), min(assumed_nodes, MAX_NODES_ASSUMED_FOR_ROUTE_TABLES)
+        )
         self.route_cache_size = max(
             MIN_ROUTE_CACHE_ENTRIES,
-            ROUTE_CACHE_ENTRIES_PER_NODE << len(topology.model.nodes).bit_length(),
+            ROUTE_CACHE_ENTRIES_PER_NODE << self._route_node_count.bit_length(),
         )
         self.histograms: npt.NDArray[np.int32] = np.zeros(0, np.int32)
         topology.flow_tables.table.reserve_records(self._spare_rows)
@@ -345,11 +354,10 @@ class DataPlaneMemory:
                 if name == "routes"
                 else ROUTE_TABLE_CAPACITY_INTS_PER_NODE
             )
-            size = max(
-                MIN_ROUTE_TABLE_CAPACITY_INTS, per_node * len(self.topology.model.nodes), 3 * size
-            )
+            size = max(MIN_ROUTE_TABLE_CAPACITY_INTS, per_node * self._route_node_count, 3 * size)
         elif name != "route_cache":  # The hash table is rebuilt when its size changes.
-            size *= 4
+            is_small = len(self.topology.servers) <= MAX_TASKS_FOR_COMPACT_TABLES
+            size *= 2 if is_small and not self.capacity_cells else 4
         return -(-size // INT64_WORDS_PER_CACHE_LINE) * INT64_WORDS_PER_CACHE_LINE
 
     def _move_tables_to_new_array(self, used_cells: dict[str, int]) -> None:

@@ -164,7 +164,9 @@ class RequestAggregator:
                 self.finished[i],
                 self.latency[i],
                 self.histogram[i],
-                _extrapolate_latency_breakdowns(self.breakdowns[i]),
+                _extrapolate_latency_breakdowns(
+                    self.breakdowns[i], np.flatnonzero(self.histogram[i].any(axis=0))
+                ),
                 self.outage[i, :buckets, :2],
                 self.outage[i, :buckets, 2:],
                 int(completed[i]),
@@ -191,19 +193,20 @@ class RequestAggregator:
         )
 
 
-def _extrapolate_latency_breakdowns(sums_ps: Float64Array) -> Float64Array:
+def _extrapolate_latency_breakdowns(sums_ps: Float64Array, used: Int64Array) -> Float64Array:
     """Estimate the latency by cause of all requests from the sample for which it was recorded.
 
     `sums_ps` has a row for each latency histogram bucket and a column for each cause. Its last
     column is the total latency of the requests outside the sample. That total is divided among the
     causes in the proportions of the sampled requests in nearby buckets. The array is changed in
-    place, and returned without the last column.
+    place, and returned without the last column. Only the `used` rows, which have requests, are
+    read, because reading the others would make the kernel map their pages.
     """
     known_ps, unknown_ps = sums_ps[:, :-1], sums_ps[:, -1]
-    buckets = np.flatnonzero(unknown_ps)
+    buckets = used[unknown_ps[used] != 0]
     if not len(buckets):
         return known_ps
-    sampled = np.flatnonzero(known_ps.any(axis=1))
+    sampled = used[known_ps[used].any(axis=1)]
     if len(sampled):
         nearest = np.abs(sampled - buckets[:, np.newaxis]).min(axis=1)
         radii = np.maximum(BREAKDOWN_ESTIMATE_RADIUS_BUCKETS, nearest)

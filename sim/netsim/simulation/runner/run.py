@@ -201,8 +201,8 @@ def run_replications(
         WorkerPool(dask_address) if dask_address else ThreadPool(job.threads) as pool,
     ):
         if isinstance(pool, ThreadPool):
-            # The first call imports SciPy, which is slow but can overlap with the event loop.
-            pool.start(partial(t_quantile, 0.975, 1))
+            # The first call imports SciPy, which is slow but can overlap with the last run.
+            pool.filler_calls.append(partial(t_quantile, 0.975, 1))
         while True:
             records += simulate_replication_batch(
                 job,

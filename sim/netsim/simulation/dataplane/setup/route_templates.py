@@ -20,6 +20,7 @@ from netsim.network.devices.switch import (
 )
 from netsim.network.model.entities import OUTSIDE_ENDPOINT, SwarmNode, nic_tx_queue_name
 from netsim.network.path.reachability import Reachability
+from netsim.network.path.routes import is_node_forwarding_packets
 from netsim.network.stage import StageExecutionContext
 from netsim.simulation.dataplane.handlers import route_cache
 from netsim.simulation.dataplane.setup.client import SimulatedClient
@@ -53,6 +54,11 @@ NODE_ROW_LINK_FIELD_NAMES = (
     "hypervisor_nic_link_id",
     "hypervisor_port_link_id",
 )
+
+
+def _get_route_kind(reach: Reachability) -> tuple[object, ...]:
+    """Return the properties of a way to reach a target that determine its packet routes."""
+    return reach.kind, reach.network, reach.egress_network, reach.uses_container_address
 
 
 class RouteTemplateBuilder:
@@ -91,17 +97,8 @@ class RouteTemplateBuilder:
         That requires similar `source` nodes, the same protocol and the same way of reaching the
         target. Packet routes are built once for each group.
         """
-        return self._route_classes.setdefault(
-            (
-                self.get_identical_hardware_group_id(source),
-                reach.kind,
-                reach.network,
-                reach.egress_network,
-                reach.uses_container_address,
-                udp,
-            ),
-            len(self._route_classes) + 1,
-        )
+        key = self.get_identical_hardware_group_id(source), _get_route_kind(reach), udp
+        return self._route_classes.setdefault(key, len(self._route_classes) + 1)
 
     def build_node_row_routing_fields(self, node: SwarmNode) -> dict[str, int]:
         """Return the `NodeRow` values that say where a node is: its rack, hypervisor and links.
@@ -172,8 +169,12 @@ class RouteTemplateBuilder:
             entry,
             topology.servers[target].node if target in topology.servers else target,
         )
-        routes = ConnectionRoutes(
-            topology.model, reach, client.source, target, entry, udp=client.settings.is_udp
+        model, is_udp = topology.model, client.settings.is_udp
+        ends = (model.nodes[name] for name in nodes if name in model.nodes)
+        forwarding = tuple(is_node_forwarding_packets(model, node) for node in ends)
+        key = nodes, forwarding, _get_route_kind(reach), is_udp
+        routes = model.packet_routes.get(key) or ConnectionRoutes(
+            model, reach, client.source, target, entry, udp=is_udp
         )
         locations, is_node_specific = self._map_names_to_hop_locations(nodes), False
         row = self.rows.add(
@@ -197,10 +198,10 @@ class RouteTemplateBuilder:
             )
             first = route_cache.ROUTE_TEMPLATE_NAMESPACES_OFFSET + 2 * number
             self.rows.rows[row][first : first + 2] = pack_int64_row(pair)
-        return row, is_node_specific or (
-            routes.conntrack_path.snat_node is not None
-            and routes.conntrack_path.snat_node not in nodes
-        )
+        is_node_specific |= routes.conntrack_path.snat_node not in (None, *nodes)
+        if not is_node_specific:  # A large swarm can have too many of the others to keep.
+            model.packet_routes[key] = routes
+        return row, is_node_specific
 
     def _are_ports_hidden_by_ipsec(self, reach: Reachability) -> bool:
         """Return whether IPsec encryption hides a connection's port numbers from flow hashing.

@@ -1,0 +1,44 @@
+"""Trials reuse the packet routes of earlier ones only where those are the same."""
+
+from __future__ import annotations
+
+import pickle
+
+import numpy as np
+import pytest
+
+from netsim.analysis.advice.trial_runner import TrialRunner
+from netsim.analysis.loading import loads
+from netsim.results.records.run_record import WorkloadRecord
+
+SCENARIO = """netsim: 1
+duration: 1s
+warmup: 0s
+nodes: {node: {count: 2, role: manager}}
+services: {web: {ports: ['80:80']}}
+load: {users: {from: outside, to: 'web:80', rate: 50/s, response_size: 20KiB}}
+"""
+
+
+def simulate_last(*variants: dict[str, str]) -> WorkloadRecord:
+    """Simulate the variants in turn with one runner, and return the requests of the last one."""
+    with TrialRunner("fast", 1, [1], 1, lambda: False) as runner:
+        records = [runner.simulate(loads(SCENARIO, overrides=each), "fast", 0) for each in variants]
+    return records[-1].workloads["users"]
+
+
+@pytest.mark.parametrize("change", [{"load.users.rate": "70/s"}, {"nodes.node.nic.mtu": "1200"}])
+def test_trial_does_not_depend_on_earlier_trials(change: dict[str, str]) -> None:
+    alone, after_another = simulate_last(change), simulate_last({}, change)
+
+    assert np.array_equal(alone.components_ps, after_another.components_ps)
+
+
+def test_pickled_record_is_small_and_keeps_its_latencies() -> None:
+    record = simulate_last({})
+
+    data = pickle.dumps(record)
+
+    assert len(data) < record.components_ps.nbytes / 10
+    assert np.array_equal(pickle.loads(data).histogram, record.histogram)
+    assert np.array_equal(pickle.loads(data).components_ps, record.components_ps)

@@ -1,0 +1,60 @@
+"""Forked workers call an inherited function, can be stopped, and are not essential."""
+
+from __future__ import annotations
+
+import multiprocessing
+import os
+import sys
+import time
+from collections.abc import Callable
+
+import pytest
+
+from netsim.core import process_pool
+from netsim.core.process_pool import fork_background_workers
+
+pytestmark = pytest.mark.skipif(sys.platform != "linux", reason="only Linux can fork safely")
+
+
+def test_worker_calls_a_function_that_cannot_be_pickled() -> None:
+    offset = 40
+
+    with fork_background_workers(lambda _, x: (offset + x, os.getpid()), 2, lambda: False) as call:
+        total, pid = call(2)
+
+    assert total == 42
+    assert pid != os.getpid()
+    assert pid not in [child.pid for child in multiprocessing.active_children()]
+
+
+def test_stop_in_the_parent_reaches_the_worker() -> None:
+    parent = os.getpid()
+
+    def wait_for_stop(stop: Callable[[], bool]) -> bool:
+        give_up_at_s = time.monotonic() + 60
+        while not stop() and time.monotonic() < give_up_at_s:
+            time.sleep(0.01)
+        return stop()
+
+    with fork_background_workers(wait_for_stop, 1, lambda: os.getpid() == parent) as call:
+        assert call()
+
+
+def test_parent_makes_the_calls_once_a_worker_has_died() -> None:
+    parent = os.getpid()
+
+    def die_in_worker(_: object) -> int:
+        return parent if os.getpid() == parent else os._exit(1)
+
+    with fork_background_workers(die_in_worker, 1, lambda: False) as call:
+        assert [call(), call()] == [parent, parent]
+
+
+def test_parent_makes_the_calls_if_no_worker_can_start(monkeypatch: pytest.MonkeyPatch) -> None:
+    def refuse(*_: object) -> None:
+        raise OSError("no shared memory")
+
+    monkeypatch.setattr(process_pool, "ProcessPoolExecutor", refuse)
+
+    with fork_background_workers(lambda _: os.getpid(), 1, lambda: False) as call:
+        assert call() == os.getpid()
