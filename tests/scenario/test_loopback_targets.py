@@ -30,5 +30,5 @@ def test_hint_names_a_target_that_loads(source: str, target: str, spelling: str)
         loads(SCENARIO % (source, target))
 
     (problem,) = raised.value.problems
-    assert problem.help.split()[-1] == spelling
+    assert problem.help.split()[-1].strip('"') == spelling
     assert loads(SCENARIO % (source, spelling)).load["users"].to == spelling

@@ -79,6 +79,18 @@ def find_endpoint_publishing_port(
     return min(owners, key=lambda owner: owner[:2])[2] if owners else None
 
 
+def format_name_with_kind(scenario: Scenario, name: str) -> str:
+    """Quote a name for an error message and say what it refers to, as in `service "web"`."""
+    group, _, number = name.rpartition("-")
+    matches = {
+        "service ": name in scenario.services,
+        "container ": name in scenario.containers,
+        "task ": name.partition(".")[0] in scenario.services,
+        "node ": group in scenario.nodes and number.isdigit(),
+    }
+    return next((kind for kind, is_match in matches.items() if is_match), "") + f'"{name}"'
+
+
 def format_target_for_display(target: str) -> str:
     """Return a target as the user wrote it: `node-2:80` for the internal `web:80@node-2`."""
     if isinstance(target, MultiServiceTarget):

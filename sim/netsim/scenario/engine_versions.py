@@ -147,7 +147,10 @@ def parse_release(value: Any) -> str:
         UnitError: The version is malformed or its release series is not known.
     """
     known = list_releases()
-    expected = f"a Docker Engine version from {known[0]} to {known[-2]}, or {known[-1]}"
+    expected = (
+        f"a Docker Engine version from {known[0]} to {known[-2]} "
+        f'(or "{known[-1]}" for the development branch)'
+    )
     value = str(value) if type(value) is int else convert_float_to_release_string(value)
     if not isinstance(value, str):
         raise UnitError("WRONG_TYPE", expected)

@@ -109,13 +109,13 @@ class _OverrideWriter:
                 if key is None:
                     name, items = format_key_path(path), f"a list of {len(value)}"
                     help = "select an item by its index, starting at [0]"
-                    self._abort(f"{name} is {items} and has no item {parts[0]}", help)
+                    self._abort(f'"{name}" is {items} and has no item {parts[0]}', help)
             elif isinstance(value, dict | None):
                 key, used = self._resolve_key(path, value or {}, parts)
             else:
                 name, found = format_key_path(path), format_yaml_value(value)
-                help = f"set {name} as a whole"
-                self._abort(f'{name} is the single value {found} and has no "{parts[0]}"', help)
+                help = f'set "{name}" as a whole'
+                self._abort(f'"{name}" is the single value {found} and has no "{parts[0]}"', help)
             path, parts = (*path, key), parts[used:]
         return path
 
@@ -138,13 +138,13 @@ class _OverrideWriter:
         if self.option == "--add":
             return (0 if _parse_list_index(key, 1) == 0 else key), 1
         closest = self._find_closest_path(parent, [*entries, *(valid_keys or ())], parts)
-        hint = f"did you mean {closest}?" if closest else ""
+        hint = f'did you mean "{closest}"?' if closest else ""
         name = format_yaml_value(key)
         if valid_keys is None:
             help = f"{hint} use --add {self.path} to create it".strip()
-            self._abort(f'{format_key_path(parent)} has no entry "{name}"', help)
+            self._abort(f'"{format_key_path(parent)}" has no entry {name}', help)
         problem = Problem(
-            self.origin, 0, 0, "UNKNOWN_KEY", self.path, f'unknown key "{name}"', hint or None
+            self.origin, 0, 0, "UNKNOWN_KEY", self.path, f"unknown key {name}", hint or None
         )
         raise ScenarioError([problem])
 

@@ -79,7 +79,11 @@ def _inline_csv_file(node: YamlNode) -> str:
     options: dict[str, Any] = value if isinstance(value, dict) else {"series": value}
     name, speed = options.pop("series"), options.pop("speed", 1)
     if options:
-        raise UnitError("UNKNOWN_KEY", 'the key "series" or "speed"', found=next(iter(options)))
+        raise UnitError(
+            "UNKNOWN_KEY",
+            'the key "series" or "speed"',
+            found=format_yaml_value(next(iter(options))),
+        )
     if type(speed) not in (int, float) or not 0 < speed <= 1e6:
         expected = "a positive speed, such as 60 to replay an hour in a minute"
         raise UnitError("BAD_VALUE", expected, found=format_yaml_value(speed))

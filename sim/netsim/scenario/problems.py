@@ -7,7 +7,7 @@ from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 
 from netsim.core.errors import NetsimError
-from netsim.core.formatting import format_count
+from netsim.core.formatting import format_count, join_with_conjunction
 from netsim.scenario.sanitize import sanitize_strings
 
 MAX_VALUE_CHARS_IN_ERROR = 60
@@ -81,7 +81,7 @@ def format_expected_vs_found_message(expected: str, found: str) -> str:
 
 
 def format_yaml_value(value: object) -> str:
-    """Format a YAML value for an error message, shortened and on one line."""
+    """Format a YAML value for an error message: shortened, on one line, and quoted if a string."""
     if value is None:
         return "nothing"
     if isinstance(value, bool):
@@ -92,7 +92,12 @@ def format_yaml_value(value: object) -> str:
         return f"a list with {format_count(len(value), 'item')}" if value else "an empty list"
     if isinstance(value, float):
         return {"nan": ".nan", "inf": ".inf", "-inf": "-.inf"}.get(str(value), str(value))
-    text = str(value)
+    text = shorten_text(str(value))
+    return f'"{text}"' if value and isinstance(value, str) else text
+
+
+def shorten_text(text: str) -> str:
+    """Shorten text for an error message, and escape it if it is not printable on one line."""
     if text == "":
         return "an empty string"
     short = (
@@ -100,14 +105,17 @@ def format_yaml_value(value: object) -> str:
         if len(text) <= MAX_VALUE_CHARS_IN_ERROR
         else text[: MAX_VALUE_CHARS_IN_ERROR - 3] + "..."
     )
-    if isinstance(value, str) and not short.isprintable():
-        short = short.encode("unicode_escape").decode("ascii")
-    return f'"{short}"' if isinstance(value, str) and short != short.strip() else short
+    return short if short.isprintable() else short.encode("unicode_escape").decode("ascii")
+
+
+def join_quoted(names: Iterable[str], conjunction: str = "and") -> str:
+    """Quote names and join them as in a sentence: `"a", "b" and "c"`."""
+    return join_with_conjunction((f'"{name}"' for name in names), conjunction)
 
 
 def format_key_path(path: Iterable[str | int]) -> str:
     """Format a key path as users write it, such as `services.web.ports[0].target`."""
-    parts = (f"[{p}]" if isinstance(p, int) else f".{format_yaml_value(p)}" for p in path)
+    parts = (f"[{p}]" if isinstance(p, int) else f".{shorten_text(p)}" for p in path)
     return "".join(parts).removeprefix(".")
 
 
@@ -128,11 +136,11 @@ def find_closest_name(name: object, valid_names: Iterable[str]) -> str | None:
 def suggest_closest_name(name: object, valid_names: Iterable[str]) -> str | None:
     """Return a "did you mean" help line for a misspelled name, or None if no name is close."""
     closest = find_closest_name(name, valid_names)
-    return closest and f"did you mean {closest}?"
+    return closest and f'did you mean "{closest}"?'
 
 
 def suggest_valid_names(
-    name: object, valid_names: Iterable[str], what: str = "names"
+    name: object, valid_names: Iterable[str], what: str = "names", adjective: str = "valid"
 ) -> str | None:
     """Build the help line for an unknown name.
 
@@ -140,13 +148,16 @@ def suggest_valid_names(
         name: The name that the user wrote.
         valid_names: The names that would have been accepted.
         what: A plural noun for these names, such as "services".
+        adjective: The word before that noun. Use another if some of the names may be rejected.
 
     Returns:
         The closest match if there is one, else all valid names if they are few, else None.
     """
     valid = list(valid_names)
     listing = (
-        f"valid {what}: {', '.join(valid)}" if 0 < len(valid) <= MAX_NAMES_IN_SUGGESTION else None
+        f"{adjective} {what}: {', '.join(valid)}"
+        if 0 < len(valid) <= MAX_NAMES_IN_SUGGESTION
+        else None
     )
     # A wrong number, as in worker-7, is not a typo, so the closest name would be a bad guess.
     if listing and str(name)[-1:].isdigit():

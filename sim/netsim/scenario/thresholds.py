@@ -13,11 +13,12 @@ from fnmatch import fnmatchcase
 
 from netsim.core import units
 from netsim.core.errors import NetsimError
-from netsim.core.formatting import join_with_conjunction
 from netsim.core.metrics import LATENCY_STATISTICS, WORKLOAD_METRICS
 from netsim.core.time_units import PS_PER_S
 from netsim.scenario.problems import (
     format_expected_vs_found_message,
+    format_yaml_value,
+    join_quoted,
     suggest_closest_name,
     suggest_valid_names,
 )
@@ -199,13 +200,13 @@ def _parse_unquoted_threshold(text: str, workloads: list[str], nodes: list[str])
         try:
             value = _parse_threshold_limit_value(kind, metric, limit)
         except units.UnitError as error:
-            reason = format_expected_vs_found_message(error.expected, limit)
+            reason = format_expected_vs_found_message(error.expected, f'"{limit}"')
             raise ThresholdSyntaxError(error.code, reason, error.help, column) from None
     elif (
         kind in ("bottleneck", "failover", "failure_matrix", "queue", "session")
         or metric == "drops"
     ):
-        reason = f"{match['metric']} cannot be compared with a baseline"
+        reason = f'the metric "{match["metric"]}" cannot be compared with a baseline'
         raise ThresholdSyntaxError("BAD_THRESHOLD", reason, "use an absolute limit", column)
     else:
         change = (
@@ -225,7 +226,9 @@ def _parse_percent_change(text: str, column: int) -> float:
     """Convert `5%` or `+5%` to a fraction of the baseline's value."""
     if match := _PERCENT_CHANGE_PATTERN.fullmatch(text.strip()):
         return float(match[1]) / 100
-    reason = format_expected_vs_found_message("a percentage such as +5%", text.strip() or "nothing")
+    reason = format_expected_vs_found_message(
+        "a percentage such as +5%", format_yaml_value(text.strip() or None)
+    )
     help = 'to limit a decrease, name the metric, as in "users.throughput > baseline - 5%"'
     raise ThresholdSyntaxError("UNIT", reason, help if text.startswith("-") else None, column)
 
@@ -299,10 +302,9 @@ class _MetricNameParser:
     def _require_valid_name_part(self, index: int, name: str, options: Collection[str]) -> None:
         if name not in options:
             expected = (
-                f"{join_with_conjunction(options, 'or') or 'nothing'} after "
-                f'"{".".join(self.parts[:index])}"'
+                f'{join_quoted(options, "or") or "nothing"} after "{".".join(self.parts[:index])}"'
             )
-            reason = format_expected_vs_found_message(expected, name or "nothing")
+            reason = format_expected_vs_found_message(expected, format_yaml_value(name or None))
             help = suggest_closest_name(name, options)
             raise ThresholdSyntaxError("BAD_THRESHOLD", reason, help, self._get_column(index))
 

@@ -21,6 +21,7 @@ from netsim.scenario.problems import (
     ScenarioError,
     format_key_path,
     format_yaml_value,
+    shorten_text,
 )
 from netsim.scenario.sanitize import escape_control_characters
 
@@ -53,6 +54,19 @@ _FORBIDDEN_CHARACTER_PATTERN = re.compile(
     "[\x00-\x08\x0b\x0c\x0e-\x1f\x7f-\x84\x86-\x9f\ud800-\udfff\ufeff\ufffe\uffff]"
 )
 _QUOTE_WIDTH_BY_STYLE = {"'": 1, '"': 1, "|": None, ">": None}
+#: Help lines for syntax errors, by a part of PyYAML's message. The first match is used.
+_HELP_BY_YAML_ERROR_PART = {
+    "expected ',' or '}'": 'a "{" before this point is not closed with "}", or a comma is missing',
+    "expected ',' or ']'": 'a "[" before this point is not closed with "]", or a comma is missing',
+    "flow node": 'a value is missing, or a "{" or "[" before this point is not closed',
+    "quoted scalar found unexpected": "a quotation mark before this point is not closed",
+    "unknown escape": "use single quotes around text that contains a backslash",
+    "simple key": 'a key before this point needs a colon and a space after it, as in "key: value"',
+    "mapping values": 'check the indentation, and put quotes around a value that contains ": "',
+    "cannot start any token": "put quotes around a value that starts with this character",
+    "scanning an alias": 'put quotes around a value that starts with "*"',
+    "<block": "check the indentation",
+}
 
 Scalar = str | int | float | bool | None
 
@@ -327,8 +341,16 @@ def parse_without_libyaml(
                 file, "TAB", "YAML does not allow a tab here", position, "use spaces instead"
             )
         context = getattr(error, "context", None)
+        reason = reason.replace("'<stream end>'", "the end of the file")
         prefix = f"invalid YAML {context}" if str(context).startswith("while") else "invalid YAML"
-        help = "check the indentation" if "<block" in reason else None
+        help = next(
+            (
+                hint
+                for part, hint in _HELP_BY_YAML_ERROR_PART.items()
+                if part in f"{context} {reason}"
+            ),
+            None,
+        )
         _raise_scenario_error(file, "SYNTAX", f"{prefix}: {reason[:200]}", position, help)
     finally:
         loader.dispose()
@@ -479,7 +501,7 @@ class _TreeBuilder:
                     )
                     self._report("WRONG_TYPE", text, position, key=key)
         elif key in entries:
-            text = f'duplicate key "{format_yaml_value(key)}"'
+            text = f"duplicate key {format_yaml_value(key)}"
             help = f"remove this one or the one on line {entries[key].line}"
             self._report("DUPLICATE_KEY", text, position, help, key)
         else:
@@ -489,19 +511,23 @@ class _TreeBuilder:
     def _add_child_size(self, parent: YamlNode, child: YamlNode, position: LineAndColumn) -> None:
         parent.size += child.size
         if parent.size > MAX_VALUES_PER_DOCUMENT:
-            text = f"aliases expand to more than {MAX_VALUES_PER_DOCUMENT} values"
+            text = f"the YAML aliases (*NAME) expand to more than {MAX_VALUES_PER_DOCUMENT} values"
             _raise_scenario_error(self.file, "ALIAS_BOMB", text, position)
 
     def _resolve_alias(self, anchor: str | None, position: LineAndColumn) -> YamlNode:
-        name = format_yaml_value(anchor)
+        name = shorten_text(anchor or "")
         if anchor not in self.anchors and any(outer.anchor == anchor for outer in self.stack):
             _raise_scenario_error(
-                self.file, "ALIAS_CYCLE", f"the alias *{name} refers to itself", position
+                self.file,
+                "ALIAS_CYCLE",
+                f'the YAML alias "*{name}" refers to itself',
+                position,
+                f'move it out of the value that has the anchor "&{name}"',
             )
         if anchor not in self.anchors:
-            help = f"define the anchor &{name} before this line"
+            help = f'define the anchor "&{name}" before this line'
             _raise_scenario_error(
-                self.file, "UNKNOWN_ALIAS", f"unknown alias *{name}", position, help
+                self.file, "UNKNOWN_ALIAS", f'unknown YAML alias "*{name}"', position, help
             )
         return self.anchors[anchor]
 

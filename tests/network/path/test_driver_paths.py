@@ -203,16 +203,16 @@ EXPECTED_PATHS = [
 ]
 #: Source, target, and a part of the error that identifies the reason.
 UNREACHABLE_PAIRS = [
-    ("br-a", "br-c", "br is a bridge"),
+    ("br-a", "br-c", '"br" is a bridge'),
     ("br-a", "noicc-a", "no network in common"),
-    ("noicc-a", "noicc-b", "icc: false"),
+    ("noicc-a", "noicc-b", '"icc" set to false'),
     ("inbr-a", "outside", "only internal networks"),
     ("shut-a", "outside", "only internal networks"),
-    ("mac-a", "m-1", "uses macvlan"),
-    ("m-1", "mac-a", "uses macvlan"),
-    ("ip3-a", "m-1", "uses ipvlan"),
+    ("mac-a", "m-1", 'driver "macvlan"'),
+    ("m-1", "mac-a", 'driver "macvlan"'),
+    ("ip3-a", "m-1", 'driver "ipvlan"'),
     ("priv-a", "priv-b", "private"),
-    ("dummy-a", "dummy-c", "dummy is internal"),
+    ("dummy-a", "dummy-c", '"dummy" is internal'),
     ("dummy-a", "outside", "only internal networks"),
     ("mac60-a", "outside", "VLAN 60"),
     ("outside", "mac60-a", "publishes no port"),
@@ -220,13 +220,13 @@ UNREACHABLE_PAIRS = [
     ("none-a", "outside", "loopback"),
     ("outside", "br-b", "publishes no port"),
     ("outside", "plain-a", "publishes no port"),
-    ("m-1", "localhost:7777", "7777 is not published on m-1"),
-    ("m-2", "localhost:7000", "7000 is not published on m-2"),
+    ("m-1", "localhost:7777", '7777 is not published on node "m-1"'),
+    ("m-2", "localhost:7000", '7000 is not published on node "m-2"'),
     ("m-2", "br-b", "publishes no port"),
     ("m-2", "br-a", "br-a:7000"),
     ("br-a", "onhost", "on 3 nodes"),
     ("shut-a", "host-c", "only internal networks"),
-    ("mac-a", "host-a", "uses macvlan"),
+    ("mac-a", "host-a", 'driver "macvlan"'),
 ]
 
 

@@ -85,7 +85,7 @@ def test_node_port_reaches_its_publisher_through_that_node(
 
 @pytest.mark.parametrize("src", ["a", "vm-1", "outside"])
 def test_unpublished_node_port_is_rejected(src: str, tmp_path: Path) -> None:
-    with pytest.raises(UnreachableError, match=r"81 is not published on vm-3"):
+    with pytest.raises(UnreachableError, match='81 is not published on node "vm-3"'):
         determine_how_target_is_reached(
             build_model(load_scenario_text(SCENARIO, tmp_path)), src, "vm-3:81"
         )

@@ -268,7 +268,7 @@ def test_candidates_are_newest_first() -> None:
     ("src", "target", "reason"),
     [
         ("outside", "db:5432", "publishes no port"),
-        ("outside", "web:80", "web:8080 or web:9090"),
+        ("outside", "web:80", '"web:8080" or "web:9090"'),
         ("web.1", "vault", "no network in common"),
         ("one", "far", "different nodes"),
         ("vault.1", "outside", "internal"),

@@ -63,7 +63,7 @@ def test_override_problems_show_option_instead_of_file() -> None:
 
     assert "\n".join(problem.text() for problem in problems).splitlines() == [
         '--set nodes.m.cors: UNKNOWN_KEY nodes.m.cors: unknown key "cors"',
-        "  help: did you mean nodes.m.cores?",
+        '  help: did you mean "nodes.m.cores"?',
         "--set duration:1:1: UNIT duration: expected a duration with a unit, such as 250us, 5s or "
         "2m, got 5",
         "  help: add a unit, as in 5ms or 5s",

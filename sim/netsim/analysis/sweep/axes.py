@@ -109,7 +109,8 @@ def parse_axis(value: object) -> SweepAxis:
     high, high_unit = _parse_range_bound(value, "to")
     if unit != high_unit:
         raise AxisError(
-            f'"from" and "to" must use the same unit, got {value["from"]} and {value["to"]}'
+            f'"from" and "to" must use the same unit, got {format_yaml_value(value["from"])} '
+            f"and {format_yaml_value(value['to'])}"
         )
     steps, is_logarithmic = value.get("steps", DEFAULT_RANGE_STEPS), value.get("log", False)
     if type(steps) is not int or not 1 <= steps <= MAX_SWEEP_POINTS:
@@ -122,7 +123,9 @@ def parse_axis(value: object) -> SweepAxis:
     if low > high:
         raise AxisError(f'"from" ({value["from"]}) is greater than "to" ({value["to"]})')
     if is_logarithmic and low <= 0:
-        raise AxisError(f"a logarithmic range must start above 0, got {value['from']}")
+        raise AxisError(
+            f"a logarithmic range must start above 0, got {format_yaml_value(value['from'])}"
+        )
     is_integer = isinstance(value["from"], int) and isinstance(value["to"], int)
     return RangeAxis(low, high, unit, steps, is_integer, is_logarithmic)
 

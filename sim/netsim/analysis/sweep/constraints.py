@@ -84,7 +84,7 @@ class SweepConstraint:
             ) from None
         self._check_syntax_is_allowed(self._tree)
         if not isinstance(self._tree, (ast.Compare, ast.BoolOp, ast.UnaryOp)):
-            raise ConstraintError(f"expected a comparison, got {text.strip()}", 1)
+            raise ConstraintError(f'expected a comparison, got "{text.strip()}"', 1)
 
     def is_satisfied_by(self, values: Mapping[str, str]) -> bool:
         """Return whether one combination of sweep parameter values satisfies this constraint.

@@ -27,6 +27,7 @@ from netsim.scenario.problems import (
     ScenarioError,
     format_key_path,
     format_yaml_value,
+    shorten_text,
     suggest_valid_names,
 )
 from netsim.scenario.renamed_keys import rename_deprecated_keys_in_path
@@ -110,7 +111,7 @@ class _SweepReader:
         for key in root.keys() - {"sweep"}:
             location = self._tree.get_position((key,), of_key=True)
             text = 'a sweep file has only the top-level key "sweep"'
-            self._problems.append(Problem(*location, "UNKNOWN_KEY", format_yaml_value(key), text))
+            self._problems.append(Problem(*location, "UNKNOWN_KEY", shorten_text(key), text))
         self._settings = root["sweep"]
         runs_key = "runs"
         for key in self._settings:
@@ -197,7 +198,7 @@ class _SweepReader:
         sample_count = self._read_integer("points", 1, MAX_SWEEP_POINTS)
         grid_size = math.prod(len(axis.list_grid_values()) for axis in axes.values())
         if design not in SAMPLING_DESIGNS:
-            text = f"expected grid, lhs or sobol, got {format_yaml_value(design)}"
+            text = f'expected "grid", "lhs" or "sobol", got {format_yaml_value(design)}'
             self._report_problem(("design",), "BAD_VALUE", text)
         elif design != "grid" and self._settings.get("points") is None:
             help = 'add the number of points to sample, such as "points: 50"'

@@ -63,16 +63,18 @@ def _check_attachable(
     needs_attachable = not is_service and driver.scope == "swarm" and scenario.cluster_store is None
     if name == GWBRIDGE_NAME:
         help = "remove it; Docker attaches this network automatically"
-        collector.report(path, "NETWORK_SCOPE", f'cannot attach to "{name}" directly', help)
+        collector.report(path, "NETWORK_SCOPE", f'cannot attach to network "{name}" directly', help)
     elif network.ingress:
         problem = f'cannot attach to the ingress network "{name}" directly'
         collector.report(path, "NETWORK_SCOPE", problem, "publish a port instead")
     elif is_service and not driver.supports_services:
-        problem = f'a service cannot attach to "{name}", because that network is local to one node'
+        problem = f'a service cannot attach to network "{name}", because it is local to one node'
         collector.report(path, "NETWORK_SCOPE", problem, "use an overlay network")
     elif needs_attachable and not network.attachable:
-        problem = f'a standalone container cannot join "{name}", because it is not attachable'
-        collector.report(path, "NOT_ATTACHABLE", problem, f"set networks.{name}.attachable: true")
+        problem = f'a standalone container cannot join network "{name}", which is not attachable'
+        collector.report(
+            path, "NOT_ATTACHABLE", problem, f'set "attachable: true" on network "{name}"'
+        )
 
 
 def _report_uncombinable_network(collector: ProblemCollector, path: PathTuple, name: str) -> None:
@@ -96,7 +98,9 @@ def _check_connect_operations(collector: ProblemCollector) -> None:
             if operation.disconnect is not None:
                 connected[name].discard(network)
                 if not was_connected:
-                    problem = f'container "{name}" is not connected to "{network}" at this time'
+                    problem = (
+                        f'container "{name}" is not connected to network "{network}" at this time'
+                    )
                     help = "connect it earlier, or remove this operation"
                     collector.report(path, "NOT_CONNECTED", problem, help)
                 continue
@@ -110,12 +114,14 @@ def _check_connect_operations(collector: ProblemCollector) -> None:
                 collector.report(
                     path,
                     "BAD_VALUE",
-                    f'container "{name}" cannot change its ipv4_address or gw_priority on '
-                    f'"{network}" during a run',
+                    f'container "{name}" cannot change its "ipv4_address" or "gw_priority" on '
+                    f'network "{network}" during a run',
                     "use the same values each time it connects",
                 )
             if was_connected:
-                problem = f'container "{name}" is already connected to "{network}" at this time'
+                problem = (
+                    f'container "{name}" is already connected to network "{network}" at this time'
+                )
                 help = "disconnect it first, or remove this operation"
                 collector.report(path, "ALREADY_CONNECTED", problem, help)
             elif exclusive := connected[name] & {"host", "none"}:

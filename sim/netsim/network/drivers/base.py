@@ -135,7 +135,8 @@ class Driver(Protocol):
         """Explain why two endpoints of the network cannot reach each other.
 
         Returns:
-            A phrase that continues "network NAME ...", or None if they can.
+            A phrase that continues "network NAME ...", ideally with a fix after a semicolon, or
+            None if they can.
         """
         return None if same_node else "is local to each node"
 

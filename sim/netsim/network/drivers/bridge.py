@@ -53,15 +53,15 @@ class BridgeDriver(Driver):
             yield DriverProblem(
                 ("options", GATEWAY_MODE_OPTION),
                 "BAD_VALUE",
-                f'unknown gateway mode "{format_yaml_value(mode)}"',
-                f"use one of {', '.join(GATEWAY_MODES)}",
+                f"unknown gateway mode {format_yaml_value(mode)}",
+                f"valid modes: {', '.join(GATEWAY_MODES)}",
             )
         if mode == "isolated" and not network.internal:
             yield DriverProblem(
                 ("options", GATEWAY_MODE_OPTION),
                 "BAD_VALUE",
                 'gateway mode "isolated" is only valid for an internal network',
-                "set internal: true",
+                'set "internal: true" on the network',
             )
 
     @override
@@ -71,15 +71,17 @@ class BridgeDriver(Driver):
     @override
     def isolation_reason(self, network: NetworkSpec, *, same_node: bool) -> str | None:
         if not same_node:
-            return "is a bridge, which is local to each node"
+            return "is a bridge, which is local to each node; use an overlay network"
         if network.icc and is_option_enabled(network, INTER_CONTAINER_TRAFFIC_OPTION, default=True):
             return None
-        return "has icc: false, which blocks traffic between its containers"
+        return 'has "icc" set to false, which blocks traffic between its containers; set it to true'
 
     @override
     def host_isolation_reason(self, network: NetworkSpec) -> str | None:
         return (
-            "is isolated from the node" if get_bridge_gateway_mode(network) == "isolated" else None
+            'is isolated from the node; remove its gateway mode "isolated"'
+            if get_bridge_gateway_mode(network) == "isolated"
+            else None
         )
 
     @override

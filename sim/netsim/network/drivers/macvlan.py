@@ -24,7 +24,9 @@ class MacvlanDriver(SubinterfaceDriver):
     @override
     def isolation_reason(self, network: NetworkSpec, *, same_node: bool) -> str | None:
         if same_node and network.mode == "passthru":
-            return "is in passthru mode, which allows only one container per node"
+            return (
+                'is in mode "passthru", which allows only one container per node; use mode "bridge"'
+            )
         return super().isolation_reason(network, same_node=same_node)
 
     @override

@@ -17,8 +17,8 @@ class NullDriver(Driver):
 
     @override
     def isolation_reason(self, network: NetworkSpec, *, same_node: bool) -> str | None:
-        return "has only a loopback interface"
+        return "has only a loopback interface; use another network"
 
     @override
     def host_isolation_reason(self, network: NetworkSpec) -> str | None:
-        return "has only a loopback interface"
+        return "has only a loopback interface; use another network"

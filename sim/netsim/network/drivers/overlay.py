@@ -23,7 +23,7 @@ from netsim.network.drivers.base import (
     is_option_enabled,
     parse_mtu_option,
 )
-from netsim.scenario.problems import format_yaml_value
+from netsim.scenario.problems import format_yaml_value, join_quoted
 from netsim.scenario.schema.networks import NetworkSpec
 
 ENCAPSULATION_OPTION = "encapsulation"
@@ -51,8 +51,8 @@ class OverlayDriver(Driver):
             yield DriverProblem(
                 ("options", ENCAPSULATION_OPTION),
                 "BAD_VALUE",
-                f'unknown encapsulation "{format_yaml_value(kind)}"',
-                f"use {' or '.join(TUNNELS_BY_PROTOCOL)}",
+                f"unknown encapsulation {format_yaml_value(kind)}",
+                f"use {join_quoted(TUNNELS_BY_PROTOCOL, 'or')}",
             )
         for key in ("internal", "attachable"):
             if network.ingress and getattr(network, key):

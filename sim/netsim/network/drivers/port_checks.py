@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from netsim.network.drivers.gateway import choose_gateway_network
 from netsim.network.drivers.registry import DEFAULT_BRIDGE_NAME, PREDEFINED_NETWORKS, find_driver
-from netsim.scenario.problems import PathTuple
+from netsim.scenario.problems import PathTuple, join_quoted
 from netsim.scenario.schema.attachments import get_gateway_priority
 from netsim.scenario.schema.networks import PublishedPortSpec
 from netsim.scenario.validation.collector import ProblemCollector
@@ -24,14 +24,14 @@ def check_published_ports(collector: ProblemCollector) -> None:
                     "HOST_INGRESS",
                     "a service on the host network cannot publish a port in ingress mode, so the "
                     "swarm would reject every task",
-                    "set mode: host on this port",
+                    'set "mode: host" on this port',
                 )
     for name, container in scenario.containers.items():
         for index, port in enumerate(container.ports):
             path = ("containers", name, "ports", index)
             if port.mode == "ingress" and "mode" in port.model_fields_set:
                 problem = "a standalone container cannot publish a port through the routing mesh"
-                help = "set mode: host, or use a service"
+                help = 'set "mode: host", or use a service'
                 collector.report((*path, "mode"), "BAD_VALUE", problem, help)
             _check_host_mode_port(collector, path, scenario.list_container_networks(name), port)
 
@@ -57,9 +57,9 @@ def _check_host_mode_port(
         collector.report(
             path,
             "CANNOT_PUBLISH",
-            f"cannot publish a port, because no attached network ({', '.join(networks)}) has "
-            "external access",
-            "attach a network that is not internal",
+            "cannot publish a port, because there is no external access through network "
+            + join_quoted(networks, "or"),
+            'attach a bridge or overlay network without "internal: true", or remove the port',
         )
     elif not driver.publishes_ports and port.published not in (None, port.target):
         collector.report(

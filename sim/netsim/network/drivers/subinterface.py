@@ -39,15 +39,15 @@ class SubinterfaceDriver(Driver):
                 ("parent",),
                 "MISSING",
                 f"this {self.name} network needs a parent interface",
-                'set "parent", for example to eth0 or eth0.50, or set internal: true for a network '
+                'add a key such as "parent: eth0", or set "internal: true" for a network '
                 "that is isolated on each node",
             )
         elif network.parent is not None and (match is None or int(match[2] or 1) > Vlan.max_id):
             yield DriverProblem(
                 ("parent",),
                 "BAD_VALUE",
-                f'invalid parent interface "{format_yaml_value(network.parent)}"',
-                f"use a name such as eth0, or eth0.50 for VLAN 50 (IDs are 1 to {Vlan.max_id})",
+                f"invalid parent interface {format_yaml_value(network.parent)}",
+                f'use a name such as "eth0", or "eth0.50" for VLAN 50 (IDs are 1 to {Vlan.max_id})',
             )
 
     @override
@@ -61,9 +61,12 @@ class SubinterfaceDriver(Driver):
     @override
     def isolation_reason(self, network: NetworkSpec, *, same_node: bool) -> str | None:
         if same_node and (network.mode or "").endswith("private"):
-            return "is in private mode, which blocks traffic between containers on one node"
+            return (
+                f'is in mode "{network.mode}", which blocks traffic between containers on one '
+                "node; use a mode that is not private"
+            )
         if not same_node and uses_dummy_parent(network):
-            return "is internal, so it is isolated on each node"
+            return 'is internal, so it is isolated on each node; remove "internal" and set "parent"'
         return None
 
     @override
@@ -72,7 +75,10 @@ class SubinterfaceDriver(Driver):
 
     @override
     def host_isolation_reason(self, network: NetworkSpec) -> str | None:
-        return f"uses {self.name}, which blocks traffic between a container and its own node"
+        return (
+            f'uses driver "{self.name}", which blocks traffic between a container and its own '
+            "node; use a bridge network for this traffic"
+        )
 
     @override
     def vlan(self, network: NetworkSpec) -> int | None:

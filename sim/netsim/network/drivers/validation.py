@@ -27,7 +27,7 @@ from netsim.network.drivers.registry import (
 from netsim.network.drivers.scheduler_checks import check_ipvs_scheduler_settings
 from netsim.network.drivers.subinterface import parent_nic_name
 from netsim.scenario.engine_versions import get_engine_behavior_value
-from netsim.scenario.problems import format_yaml_value, suggest_valid_names
+from netsim.scenario.problems import format_yaml_value, join_quoted, suggest_valid_names
 from netsim.scenario.schema.attachments import get_gateway_priority
 from netsim.scenario.schema.networks import NetworkSpec
 from netsim.scenario.schema.root import Scenario
@@ -120,20 +120,22 @@ def _check_network(collector: ProblemCollector, name: str, network: NetworkSpec)
             collector.report(
                 (*path, key),
                 "UNSUPPORTED_OPTION",
-                f'the {network.driver} driver does not support "{key}"',
-                f"remove it, or use the {' or '.join(supporting)} driver",
+                f'driver "{network.driver}" does not support the key "{key}"',
+                f"remove it, or use driver {join_quoted(supporting, 'or')}",
             )
     if network.mode is not None and network.mode not in driver.modes:
         collector.report(
             (*path, "mode"),
             "BAD_VALUE",
-            f'the {network.driver} driver has no mode "{format_yaml_value(network.mode)}"',
-            f"use one of {', '.join(driver.modes)}" if driver.modes else 'remove "mode"',
+            f'driver "{network.driver}" has no mode {format_yaml_value(network.mode)}',
+            f"valid modes: {', '.join(driver.modes)}" if driver.modes else 'remove "mode"',
         )
     _check_driver_options(collector, name, network, driver)
     if network.ingress and network.driver != "overlay":
-        problem = f"an ingress network must span the swarm, which {network.driver} cannot do"
-        collector.report((*path, "driver"), "BAD_VALUE", problem, "set driver: overlay")
+        problem = (
+            f'an ingress network must span the swarm, which driver "{network.driver}" cannot do'
+        )
+        collector.report((*path, "driver"), "BAD_VALUE", problem, 'set "driver: overlay"')
     if network.subnet is not None:
         _check_subnet(collector, name, IPv4Network(network.subnet), driver)
     for rejected in driver.validate(network):
@@ -147,17 +149,17 @@ def _check_driver_options(
         path = ("networks", name, "options", key)
         if key not in driver.options:
             problem = (
-                f'netsim does not accept "{format_yaml_value(key)}" under "options" '
-                f"for the {network.driver} driver"
+                f'netsim does not accept {format_yaml_value(key)} under "options" '
+                f'for driver "{network.driver}"'
             )
             collector.report(path, "UNKNOWN_OPTION", problem, _help_for_unknown_option(key, driver))
         if key == MTU_OPTION and network.mtu is not None:
             collector.report(
                 path,
                 "BAD_VALUE",
-                'the network sets both "mtu" and the MTU option',
-                'remove one: "mtu" is the MTU inside containers, and on an overlay the option is '
-                "the MTU between nodes",
+                f'the network sets both the key "mtu" and the option "{MTU_OPTION}"',
+                'set either "mtu" (the MTU inside containers) or the option (on an overlay, the '
+                "MTU between nodes), not both",
             )
         if key == MTU_OPTION and not 576 <= (parse_mtu_option(network) or 0) <= 65_535:
             collector.report_mismatch(path, "BAD_VALUE", "an MTU from 576 to 65535 bytes", value)
@@ -171,9 +173,9 @@ def _check_driver_options(
 def _help_for_unknown_option(key: str, driver: Driver) -> str | None:
     """Return a help line for an option that a driver does not have."""
     if key in SCENARIO_KEY_BY_DOCKER_OPTION and driver.has_parent:
-        return f"set it directly on the network, for example {SCENARIO_KEY_BY_DOCKER_OPTION[key]}"
+        return f'set it directly on the network, for example "{SCENARIO_KEY_BY_DOCKER_OPTION[key]}"'
     if others := [other.name for other in available_drivers().values() if key in other.options]:
-        return f"remove it, or use the {' or '.join(others)} driver"
+        return f"remove it, or use driver {join_quoted(others, 'or')}"
     return suggest_valid_names(key, sorted(driver.options), "options")
 
 
@@ -186,7 +188,7 @@ def _check_subnet(
     """
     path, scenario = ("networks", name, "subnet"), collector.scenario
     if subnet.prefixlen > _min_setting_across_engine_versions(scenario, "smallest_subnet"):
-        help = "use a /30 or larger; a /31 needs Docker Engine 23.0 or later (swarm.engine)"
+        help = 'use a /30 or a larger subnet; for a /31, set "swarm.engine" to 23.0 or later'
         collector.report(path, "BAD_SUBNET", f"subnet {subnet} is too small", help)
     for other in (
         (DEFAULT_BRIDGE_NAME, GWBRIDGE_NAME)
@@ -195,7 +197,9 @@ def _check_subnet(
     ):
         reserved = PREDEFINED_NETWORKS[other].subnet
         if driver.scope == "node" and subnet.overlaps(IPv4Network(reserved)):
-            problem = f'subnet {subnet} overlaps {reserved}, which Docker uses for "{other}"'
+            problem = (
+                f'subnet {subnet} overlaps {reserved}, which Docker uses for network "{other}"'
+            )
             collector.report(path, "SUBNET_OVERLAP", problem, "choose a different subnet")
 
 
@@ -244,6 +248,7 @@ def _check_parent_interfaces(collector: ProblemCollector) -> None:
             collector.report(
                 path,
                 "PARENT_CLASH",
-                f'cannot share {network.parent} with the {other.driver} network "{other_name}"',
-                f"use a different parent, such as {nic}.N, where N is an unused VLAN ID",
+                f'cannot share the parent interface "{network.parent}" with the {other.driver} '
+                f'network "{other_name}"',
+                f'use a different parent, such as "{nic}.N", where N is an unused VLAN ID',
             )

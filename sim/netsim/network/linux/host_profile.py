@@ -28,6 +28,7 @@ from netsim.scenario.problems import (
     ScenarioError,
     format_expected_vs_found_message,
     format_yaml_value,
+    shorten_text,
     suggest_valid_names,
 )
 from netsim.scenario.yaml_tree import YamlNode, parse_yaml, read_text
@@ -207,7 +208,7 @@ class _ProfileParser:
             return False
         for key in value:
             if key not in valid_keys:
-                problem = f'unknown key "{format_yaml_value(key)}"'
+                problem = f"unknown key {format_yaml_value(key)}"
                 help = suggest_valid_names(key, valid_keys, "keys")
                 self.report((*path, key), "UNKNOWN_KEY", problem, help, of_key=True)
         return True
@@ -222,7 +223,7 @@ class _ProfileParser:
         if base_name in BUILT_IN_PROFILES:
             base = _load_built_in_profile(str(base_name))
         elif base_name not in (None, "zero"):
-            problem = f'unknown base profile "{format_yaml_value(base_name)}"'
+            problem = f"unknown base profile {format_yaml_value(base_name)}"
             self.report(
                 ("base",),
                 "BAD_VALUE",
@@ -243,10 +244,10 @@ class _ProfileParser:
             }
             if required := [name for name in missing if name not in OPTIONAL_STAGES]:
                 problem = f'the profile has no cost for stage "{required[0]}"'
-                help = "add the stage, or inherit the missing costs with base: stock"
+                help = 'add the stage, or inherit the missing costs with "base: stock"'
                 self.report(("stages",), "MISSING", problem, help)
         return HostProfile(
-            format_yaml_value(data.get("name", os.path.splitext(os.path.basename(self.file))[0])),
+            shorten_text(str(data.get("name", os.path.splitext(os.path.basename(self.file))[0]))),
             " ".join(str(data.get("description") or "").split()),
             self.parse_cpu_time_slice_ps(data["quantum"]) if "quantum" in data else base.quantum_ps,
             stages,

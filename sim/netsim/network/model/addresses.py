@@ -86,9 +86,9 @@ def create_networks_with_subnets(
                     else ("swarm", "default_addr_pool")
                 )
                 pool_setting = (
-                    "swarm.default_addr_pool"
+                    '"swarm.default_addr_pool"'
                     if deployed_network.driver.scope == "swarm"
-                    else "default-address-pools in daemon.json (netsim assumes Docker's defaults)"
+                    else '"default-address-pools" in daemon.json (netsim assumes the defaults)'
                 )
                 problems.report(
                     path,
@@ -209,15 +209,19 @@ class AddressAssigner:
         for name, node in self.full_subnet_node_by_network.items():
             deployed_network = self.deployed_networks[name]
             is_declared = name in problems.scenario.networks
+            needed = deployed_network.requested_address_counts[node]
+            # The network and broadcast addresses cannot be assigned.
+            prefix = 32 - (needed + 1).bit_length()
             problems.report(
                 ("networks", name) if is_declared else ("swarm", "default_addr_pool_mask_length"),
                 "SUBNET_FULL",
-                f'network "{name}"{node and f" on {node}"} needs '
-                f"{deployed_network.requested_address_counts[node]} IP addresses, but its subnet "
-                f"{deployed_network.subnet} has {usable_address_count(deployed_network.subnet)}",
-                "give the network a larger subnet"
+                f'network "{name}" needs {needed} IP addresses'
+                + (node and f' on node "{node}"')
+                + f", but its subnet {deployed_network.subnet} has only "
+                f"{usable_address_count(deployed_network.subnet)}",
+                f'set "subnet" to a /{prefix} ({2 ** (32 - prefix) - 2} addresses) or a larger one'
                 if is_declared
-                else "set swarm.default_addr_pool_mask_length: 20",
+                else f'set "swarm.default_addr_pool_mask_length" to {prefix} or less',
             )
 
     def _assign_from_per_node_subnets(

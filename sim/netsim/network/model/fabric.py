@@ -80,7 +80,7 @@ def check_rack_and_site_labels(scenario: Scenario, problems: ModelProblems) -> N
                 problems.report(
                     ("fabric", "wan", "between", pair),
                     "BAD_VALUE",
-                    f'"{format_yaml_value(pair)}" is not a pair of two different sites',
+                    f"{format_yaml_value(pair)} is not a pair of two different sites",
                     f"write it as SITE/SITE; the sites are {', '.join(known)}",
                 )
     if leaf_spine is None or wan is None or problems.problems:
@@ -94,7 +94,7 @@ def check_rack_and_site_labels(scenario: Scenario, problems: ModelProblems) -> N
                     ("nodes", group, "labels"),
                     "BAD_VALUE",
                     f'{leaf_spine.label} "{rack}" is in both {wan.label} "{sites[rack]}" and '
-                    f'"{site}"',
+                    f'{wan.label} "{site}"',
                     f"use different {leaf_spine.label} names in each {wan.label}",
                 )
                 return

@@ -17,7 +17,7 @@ from netsim.network.linux.sysctl import (
     has_pmtu_checksum_bug,
     has_tunnel_pmtu_discovery,
 )
-from netsim.network.model.entities import DeployedNetwork, Model, SwarmNode
+from netsim.network.model.entities import INGRESS_NETWORK_NAME, DeployedNetwork, Model, SwarmNode
 from netsim.network.model.problems import ModelProblems
 
 INTERNET_MTU_BYTES = 1500
@@ -165,8 +165,14 @@ def check_packet_sizes(model: Model, problems: ModelProblems) -> None:
     for packet in iter_largest_packet_per_network(model):
         if packet.is_oversize and not model.scenario.ignores_limits:
             name, node = packet.network.name, packet.node
-            device = node.name if node.effective_mtu_bytes == node.nic.mtu else "the fabric"
-            help = f"set networks.{name}.mtu: {largest_fitting_mtu(packet)}"
+            device = (
+                f'node "{node.name}"' if node.effective_mtu_bytes == node.nic.mtu else "the fabric"
+            )
+            help = f'set "mtu: {largest_fitting_mtu(packet)}" on ' + (
+                'a new network with "ingress: true"'
+                if name == INGRESS_NETWORK_NAME
+                else f'network "{name}"'
+            )
             if pmtu_black_hole_threshold_bytes(packet.network, node) is not None:
                 fixed = ", ".join(
                     f"{major}.{minor}.{patch}"

@@ -8,6 +8,7 @@ from collections.abc import Iterable
 from netsim.network.model.entities import SwarmNode
 from netsim.network.model.problems import ModelProblems
 from netsim.network.model.ranking import TaskPlacementRanker
+from netsim.scenario.problems import join_quoted
 from netsim.scenario.schema.services import ServiceSpec
 
 
@@ -44,10 +45,10 @@ class InitialTaskPlacer(TaskPlacementRanker):
             help = "add nodes, or relax the service's reservations and placement rules"
             if not eligible and service.placement.constraints:
                 path += ("placement",)
-                help = f"no node matches {' and '.join(service.placement.constraints)}"
+                help = f"no node matches {join_quoted(service.placement.constraints)}"
                 if "node.labels." in help:
                     help += '; add the label under "labels" of a node group'
             reason = self.explain_no_suitable_node(service, tasks_by_node, rejecting_nodes)
-            problem = f"cannot schedule task {name}.{len(placed) + 1}: {reason}"
+            problem = f'cannot schedule task "{name}.{len(placed) + 1}": {reason}'
             self.problems.report(path, "NO_SUITABLE_NODE", problem, help)
         return placed

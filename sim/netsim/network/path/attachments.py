@@ -90,11 +90,17 @@ def explain_isolation(
         and deployed_network.driver.needs_hairpin(deployed_network.spec)
         and not model.fabric.reflective_relay
     ):
-        return "needs a switch with reflective relay (set fabric.reflective_relay: true)"
+        return (
+            "needs a switch that sends frames back to the node they came from; "
+            'set "reflective_relay: true" under "fabric"'
+        )
     if isolation is None and not same_node and model.fabric.vlans:
         number = deployed_network.driver.vlan(deployed_network.spec)
         if number is not None and str(number) not in model.fabric.vlans:
-            return f"uses VLAN {number}, which is not listed in fabric.vlans"
+            return (
+                f"uses VLAN {number}, which the switch does not forward; "
+                f'add "{number}: {{}}" under "fabric.vlans"'
+            )
     return isolation
 
 

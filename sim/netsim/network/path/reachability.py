@@ -31,9 +31,9 @@ from netsim.network.path.attachments import (
     strip_tasks_prefix,
     tasks_named,
 )
-from netsim.scenario.call_graph import find_endpoint_publishing_port
+from netsim.scenario.call_graph import find_endpoint_publishing_port, format_name_with_kind
 from netsim.scenario.engine_versions import get_engine_behavior_value
-from netsim.scenario.problems import find_closest_name
+from netsim.scenario.problems import find_closest_name, join_quoted
 from netsim.scenario.schema.work import LOCALHOST, TARGET_NODE_SEPARATOR
 
 
@@ -107,7 +107,7 @@ def _resolve_reachability(
     if port and name in model.nodes:
         endpoint = find_endpoint_publishing_port(model.scenario, target)
         if endpoint is None:
-            raise UnreachableError(f"port {port} is not published on {name}")
+            raise _port_not_on_node_error(port, name)
         return _resolve_node_port(model, src, endpoint, port, name, requested_network)
     if node:
         return _resolve_node_port(model, src, name, port, node, requested_network)
@@ -136,7 +136,7 @@ def _resolve_node_port(
     published, tasks = find_published_port(model, name, port), model.tasks_of(name)
     local = [task for task in tasks if task.node.name == node]
     if published is None or (published.mode == "host" and not local):
-        raise UnreachableError(f"port {port} is not published on {node}")
+        raise _port_not_on_node_error(port, node)
     egress = (
         _resolve_container_to_underlay(model, model.tasks[src], node, requested_network)
         if src in model.tasks
@@ -344,9 +344,9 @@ def _resolve_node_to_local_tasks(model: Model, src: str, tasks: list[Task]) -> R
         ):
             return Reachability("node", None, names, (), network)
     raise UnreachableError(
-        f"network {tasks[0].networks[0]} {isolation}"
+        f'network "{tasks[0].networks[0]}" {isolation}'
         if isolation
-        else f"none of the networks of {names[0]} has an interface on {src}"
+        else f'no network of "{names[0]}" has an interface on node "{src}"; publish a port'
     )
 
 
@@ -371,8 +371,10 @@ def _resolve_node_to_localhost(model: Model, src: str, port: str) -> Reachabilit
                 refused_if_bridge_is_routed(model, network),
             )
             return Reachability("proxy", None, names, (), network, failure=failure)
-    raise UnreachableError(
-        f"port {port} is not published on {src}" if port else "localhost needs a port number"
+    raise (
+        _port_not_on_node_error(port, src)
+        if port
+        else UnreachableError('"localhost" needs a port number, as in "localhost:8080"')
     )
 
 
@@ -385,17 +387,23 @@ def _resolve_container_to_underlay(
         gateway = find_bridge_to_own_node(model, source)
     if gateway is None:
         only = "a loopback interface" if "none" in source.networks else "internal networks"
-        raise UnreachableError(f"{source.name} has no default route, because it has only {only}")
+        raise UnreachableError(
+            f"{format_name_with_kind(model.scenario, source.name)} has no default route, because "
+            f'it has only {only}; attach it to a network without "internal: true"'
+        )
     deployed_network = model.networks[gateway]
     if name == source.node.name:
         isolation = deployed_network.driver.host_isolation_reason(deployed_network.spec)
         if isolation is not None:
-            raise UnreachableError(f"network {gateway} {isolation}")
+            raise UnreachableError(f'network "{gateway}" {isolation}')
         if gateway == HOST_NETWORK_NAME:
             return Reachability("loopback", None, (name,))
     elif not is_vlan_routed(model, deployed_network):
         number = deployed_network.driver.vlan(deployed_network.spec)
-        raise UnreachableError(f"the switch does not route VLAN {number} (see fabric.vlans)")
+        raise UnreachableError(
+            f"the switch does not route VLAN {number}; "
+            f'set "{number}: {{gateway: true}}" under "fabric.vlans"'
+        )
     devices = deployed_network.driver.egress_devices(deployed_network.spec)
     nat = name != source.node.name and any(isinstance(device, Nat) for device in devices)
     is_dropped = name != source.node.name and drops_replies_from_other_hosts(
@@ -411,8 +419,8 @@ def _resolve_host_network_task(
     """Work out how a container reaches a task on the host network, at that task's node address."""
     if len(tasks) > 1:
         raise UnreachableError(
-            f"{name} uses the host network on {len(tasks)} nodes and so has no single address; "
-            f"name one of its tasks, such as {tasks[0].name}"
+            f'service "{name}" uses the host network on {len(tasks)} nodes and so has no single '
+            f'address; name one of its tasks, such as "{tasks[0].name}"'
         )
     (task,) = tasks
     reachability = _resolve_container_to_underlay(model, source, task.node.name, requested_network)
@@ -434,7 +442,7 @@ def _resolve_through_shared_network(
         return routed
     if not shared:
         raise UnreachableError(
-            f"{source.name} and {name} have no network in common; attach both to the same network"
+            f'"{source.name}" and "{name}" have no network in common; attach both to one network'
         )
     first_reason: str | None = None
     for network in shared if requested_network is None else [requested_network]:
@@ -460,9 +468,9 @@ def _resolve_through_shared_network(
                 ),
             )
         for _, isolation in attached[:1]:
-            first_reason = first_reason or f"network {network} {isolation}"
+            first_reason = first_reason or f'network "{network}" {isolation}'
     where = "the same node" if tasks[0].node is source.node else "different nodes"
-    raise UnreachableError(f"{source.name} and {name} are on {where}, and {first_reason}")
+    raise UnreachableError(f'"{source.name}" and "{name}" are on {where}, and {first_reason}')
 
 
 @cached_per_model
@@ -521,11 +529,20 @@ def _unknown_name_error(model: Model, name: str) -> UnreachableError:
 
 def _make_no_published_port_error(model: Model, name: str) -> UnreachableError:
     if ports := [f"{name}:{port.published}" for port in model.ports_of(name)]:
-        return UnreachableError(f"{name} is only reachable at {' or '.join(ports)}")
-    return UnreachableError(f'{name} publishes no port; add one under "ports"')
+        return UnreachableError(f'"{name}" is only reachable at {join_quoted(ports, "or")}')
+    return UnreachableError(
+        f'{format_name_with_kind(model.scenario, name)} publishes no port; add one under "ports"'
+    )
+
+
+def _port_not_on_node_error(port: str, node: str) -> UnreachableError:
+    return UnreachableError(
+        f'port {port} is not published on node "{node}"; publish it in ingress mode, or use a '
+        "node that publishes it"
+    )
 
 
 def _no_publishing_network_error(name: str) -> UnreachableError:
     return UnreachableError(
-        f"no network of {name} can forward a published port; attach one that is not internal"
+        f'no network of "{name}" can forward a published port; attach one that is not internal'
     )

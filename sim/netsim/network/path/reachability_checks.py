@@ -13,7 +13,11 @@ from netsim.network.path.reachability import (
     UnreachableError,
     determine_how_target_is_reached,
 )
-from netsim.scenario.call_graph import format_target_for_display, iter_clients
+from netsim.scenario.call_graph import (
+    format_name_with_kind,
+    format_target_for_display,
+    iter_clients,
+)
 from netsim.scenario.problems import PathTuple
 from netsim.scenario.schema.targets import list_targets
 
@@ -25,7 +29,10 @@ def check_reachability(model: Model, problems: ModelProblems) -> None:
             try:
                 determine_how_target_is_reached(model, name, target)
             except UnreachableError as error:
-                problem = f'"{source}" cannot reach "{format_target_for_display(target)}"'
+                problem = " cannot reach ".join(
+                    format_name_with_kind(model.scenario, end)
+                    for end in (source, format_target_for_display(target))
+                )
                 problems.report(path, "UNREACHABLE", problem, str(error))
                 break
 

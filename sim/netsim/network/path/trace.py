@@ -45,16 +45,16 @@ def trace(
     if src in model.services:
         tasks = model.services[src]
         if not tasks:
-            raise UnreachableError(f"{src} has no running task to send the request")
+            raise UnreachableError(f'service "{src}" has no running task to send the request')
         src = tasks[0].name
     reachability = determine_how_target_is_reached(model, src, dst)
     if not reachability.candidates:
-        raise UnreachableError(f"{dst} has no running task to receive the request")
+        raise UnreachableError(f'"{dst}" has no running task to receive the request')
     if reachability.failure is not None:
         effect = "time out" if reachability.failure == "timeout" else "are refused"
         raise UnreachableError(
-            f"connections from {src} to {dst} {effect} because of a bridge's gateway mode or "
-            "masquerading option"
+            f'connections from "{src}" to "{dst}" {effect} because of the gateway mode or '
+            "masquerading option of a bridge network"
         )
     entry_node = reachability.entry_nodes[0] if reachability.entry_nodes else None
     target = reachability.candidates[0]

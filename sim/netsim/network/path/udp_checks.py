@@ -22,7 +22,7 @@ def check_datagram_sizes(model: Model, problems: ModelProblems) -> None:
                 "UNSUPPORTED",
                 f"datagrams of {load.datagram} bytes would be fragmented, which netsim cannot "
                 f"simulate; one packet holds {max_bytes} bytes on this path",
-                f"set load.{name}.datagram: {max_bytes}B, or raise the MTU",
+                f'set "datagram: {max_bytes}B", or raise the MTU',
             )
 
 

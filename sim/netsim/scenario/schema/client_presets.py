@@ -55,7 +55,10 @@ def expand_client_preset(caller: Any) -> Any:
         return caller
     name, given = caller.get("client"), caller.get("client_options") or {}
     if given and name is None:
-        text, help = '"client_options" requires "client"', "name the library, as in client: grpcio"
+        text, help = (
+            'the key "client_options" requires the key "client"',
+            'name the library, as in "client: grpcio"',
+        )
         raise make_schema_error("BAD_VALUE", text, help=help, at=("client_options",))
     if name is None or name not in list_client_presets() or not isinstance(given, dict):
         return caller  # The fields report their own errors.
@@ -71,7 +74,7 @@ def expand_client_preset(caller: Any) -> Any:
             defaults = _merge(defaults, value)
     if "session" in defaults and "sessions" not in caller:
         text = f'the client "{name}" applies only to a workload with "sessions"'
-        help = "add sessions to the workload; a proxy's call needs no client to pass them on"
+        help = 'add "sessions" to the workload; a proxy passes sessions on without "client"'
         raise make_schema_error("BAD_VALUE", text, help=help, at=("client",))
     return _merge(defaults, caller)
 
@@ -86,7 +89,7 @@ def _parse_options(name: str, given: dict[str, Any]) -> dict[str, Any]:
             help = suggest_closest_name(key, declared) or (
                 f"the modeled options are {join_with_conjunction(declared)}"
             )
-            text = f'{name} has no modeled option "{key}"'
+            text = f'client "{name}" has no modeled option "{key}"'
             raise make_schema_error("UNKNOWN_KEY", text, help=help, at=at)
         try:
             options[key] = None if value is None else _parse_option(declared[key]["type"], value)

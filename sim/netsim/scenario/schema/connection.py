@@ -190,15 +190,17 @@ class PoolForm(InputForm):
         misplaced = sorted(given & _POOL_ONLY_KEYS)
         if policy.is_channel:
             if misplaced:
-                text = f'"{misplaced[0]}" applies only to a pool that lends its connections'
-                help = "remove it, or remove streams, balance, reconnect and on_timeout: keep"
+                text = f'"{misplaced[0]}" applies only to a pool with one request per connection'
+                help = (
+                    'remove it, or remove "streams", "balance", "reconnect" and "on_timeout: keep"'
+                )
                 raise make_schema_error("BAD_VALUE", text, help=help, at=(misplaced[0],))
             return policy
         if "pool" in given:
             return policy
         if misplaced := misplaced or sorted(given & {"max_idle", "max_age"}):
-            text = f'"{misplaced[0]}" requires a pool'
-            help = "add the pool's size, such as pool: 100"
+            text = f'the key "{misplaced[0]}" requires a connection pool'
+            help = 'add the size of the pool, such as "pool: 100"'
             raise make_schema_error("BAD_VALUE", text, help=help, at=(misplaced[0],))
         return replace(policy, kind="new", requests=1)
 

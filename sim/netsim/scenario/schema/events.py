@@ -4,8 +4,7 @@ from typing import Annotated, Any, ClassVar
 
 from pydantic import Field, PrivateAttr
 
-from netsim.core.formatting import join_with_conjunction
-from netsim.scenario.problems import suggest_closest_name
+from netsim.scenario.problems import join_quoted, suggest_closest_name
 from netsim.scenario.schema.attachments import SingleNetworkAttachment
 from netsim.scenario.schema.types import (
     DurationPs,
@@ -42,7 +41,7 @@ class ScheduledEvent(SchemaModel):
             raise make_schema_error("WRONG_TYPE", expected=f"a mapping such as {cls.example}")
         given = [verb for verb in cls.verbs if verb in value]
         if len(given) > 1:
-            text = f"{join_with_conjunction(given)} cannot be combined in one entry"
+            text = f"the actions {join_quoted(given)} cannot be combined in one entry"
             raise make_schema_error("BAD_VALUE", text, help="write a separate list entry for each")
         if not given:
             unknown = next((key for key in value if key not in cls.get_fields_by_key()), None)
@@ -52,7 +51,10 @@ class ScheduledEvent(SchemaModel):
             )
             raise make_schema_error("BAD_VALUE", text, help=help)
         if value[given[0]] is None:
-            text, help = f'"{given[0]}" has no target', f"add one, as in {cls.example}"
+            text, help = (
+                f'the action "{given[0]}" has no target',
+                f'name the node, service or other target after "{given[0]}:"',
+            )
             raise make_schema_error("WRONG_TYPE", text, help=help, at=(given[0],))
         return value
 

@@ -55,7 +55,8 @@ from netsim.scenario.yaml_tree import YamlNode
 
 def _parse_scenario_format_version(value: Any) -> int:
     if type(value) is not int or value != 1:
-        raise UnitError("VERSION", "scenario version 1")
+        help = 'write "netsim: 1", or upgrade netsim if the file was written for a newer version'
+        raise UnitError("VERSION", "version 1 of the scenario format", help)
     return 1
 
 
@@ -223,7 +224,7 @@ class Scenario(SchemaModel):
     @classmethod
     def _require_nodes(cls, value: Any) -> Any:
         if isinstance(value, dict) and "nodes" in value and value["nodes"] in ({}, None):
-            help = "add a node group, such as manager: {role: manager}"
+            help = 'add a node group, such as "manager: {role: manager}"'
             raise make_schema_error(
                 "BAD_VALUE", "the scenario has no nodes", help=help, at=("nodes",)
             )

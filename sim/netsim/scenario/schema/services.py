@@ -71,7 +71,7 @@ def parse_constraint(value: Any) -> str:
         help = "use node.role, node.hostname, node.labels.NAME or engine.labels.NAME"
         raise UnitError("BAD_CONSTRAINT", expected, help)
     if key == "node.role" and operand not in ("worker", "manager"):
-        raise UnitError("BAD_CONSTRAINT", "the role worker or manager", found=operand)
+        raise UnitError("BAD_CONSTRAINT", 'the role "worker" or "manager"', found=f'"{operand}"')
     return f"{key} {operator} {operand}"
 
 

@@ -18,10 +18,9 @@ from pydantic.fields import FieldInfo
 from pydantic_core import CoreSchema, PydanticCustomError, core_schema
 
 from netsim.core import units
-from netsim.core.formatting import join_with_conjunction
 from netsim.core.prices import PRICE_PATTERN, Price, parse_price
 from netsim.core.units import UnitError
-from netsim.scenario.problems import PathTuple, format_yaml_value, suggest_closest_name
+from netsim.scenario.problems import PathTuple, format_yaml_value, join_quoted, suggest_closest_name
 
 JsonSchema = dict[str, Any]
 
@@ -120,7 +119,7 @@ def choice(*options: str) -> ValueParser:
         if isinstance(value, str) and value in options:
             return value
         raise UnitError(
-            "BAD_VALUE", join_with_conjunction(options, "or"), suggest_closest_name(value, options)
+            "BAD_VALUE", join_quoted(options, "or"), suggest_closest_name(value, options)
         )
 
     return ValueParser(parse, {"type": "string", "enum": list(options)})
@@ -202,7 +201,7 @@ def _parse_flag(value: Any) -> bool:
     if isinstance(value, bool):
         return value
     meant = {"yes": "true", "on": "true", "no": "false", "off": "false"}.get(str(value).lower())
-    raise UnitError("WRONG_TYPE", "true or false", meant and f"write {meant}")
+    raise UnitError("WRONG_TYPE", "true or false", meant and f'write {meant} instead of "{value}"')
 
 
 def _parse_restart_policy(value: Any) -> str:
@@ -215,7 +214,7 @@ def _parse_restart_policy(value: Any) -> str:
     code = "BAD_VALUE" if isinstance(value, str) else "WRONG_TYPE"
     raise UnitError(
         code,
-        join_with_conjunction([*policies, "on-failure:N"], "or"),
+        join_quoted([*policies, "on-failure:N"], "or"),
         suggest_closest_name(value, policies),
     )
 
@@ -238,11 +237,14 @@ def _parse_subnet(value: Any) -> str:
     try:
         network = IPv4Network(value, strict=False)
     except ValueError:
-        raise UnitError("BAD_SUBNET", expected) from None
+        help = "only IPv4 is simulated; remove the IPv6 subnet" if "::" in value else None
+        raise UnitError("BAD_SUBNET", expected, help) from None
     if "/" not in value:
         raise UnitError("BAD_SUBNET", expected, f"write {value}/24")
     if str(network) != value:
-        raise UnitError("BAD_SUBNET", "a subnet without host bits", f"write {network}")
+        raise UnitError(
+            "BAD_SUBNET", "a subnet that starts at its network address", f"write {network}"
+        )
     if network.prefixlen > 31:  # The driver checks know which engine versions accept a /31.
         help = "a network needs addresses for its gateway and at least one container"
         raise UnitError("BAD_SUBNET", "a prefix length of at most 31", help)
@@ -405,7 +407,7 @@ class SchemaModel(BaseModel):
             return {}
         if isinstance(value, (dict, cls)):
             return value
-        keys = join_with_conjunction(list(cls.get_fields_by_key())[:3])
+        keys = join_quoted(list(cls.get_fields_by_key())[:3])
         expected = cls.expected_description or f"a mapping with keys such as {keys}"
         raise make_schema_error("WRONG_TYPE", expected=expected)
 
@@ -431,7 +433,7 @@ class InputForm(SchemaModel):
 
 def require_single_key(mapping: Mapping[str, Any], valid_keys: Collection[str]) -> None:
     """Raise a schema error unless a mapping has exactly one key and that key is valid."""
-    options = join_with_conjunction(valid_keys, "or")
+    options = join_quoted(valid_keys, "or")
     if len(mapping) != 1:
         found = f"{len(mapping)} keys"
         raise make_schema_error("BAD_VALUE", expected=f"exactly one of {options}", found=found)

@@ -8,6 +8,7 @@ from collections.abc import Iterator
 from typing import NamedTuple
 
 from netsim.scenario.call_graph import (
+    format_name_with_kind,
     iter_calls,
     list_queue_consumers,
     list_route_handlers,
@@ -52,7 +53,7 @@ def check_calls(collector: ProblemCollector) -> None:
     graph = _build_awaited_call_graph(scenario)
     cycles = list(_iter_unconditional_call_cycles(graph))
     for names, path in cycles:
-        text = f"these calls wait for each other forever: {' -> '.join(names)}"
+        text = 'these calls wait for each other forever: "{}"'.format('" -> "'.join(names))
         help = 'make one of these calls conditional ("share" below 100%), or set "wait: false"'
         collector.report(path, "CALL_CYCLE", text, help)
     if not cycles:
@@ -70,7 +71,7 @@ def _check_call(collector: ProblemCollector, path: PathTuple, caller: str, call:
         check_port_number(collector, to_path, port)
     target = name.removeprefix(TASKS_DNS_PREFIX)
     if target != name and target in scenario.containers:
-        text = f'"{TASKS_DNS_PREFIX}{target}" needs a service, but {target} is a container'
+        text = f'"{TASKS_DNS_PREFIX}{target}" needs a service, but "{target}" is a container'
         collector.report(to_path, "UNKNOWN_SERVICE", text, f'use "to: {target}"')
     elif target in scenario.services or collector.check_reference(
         to_path, name, scenario.endpoints, "service"
@@ -80,7 +81,7 @@ def _check_call(collector: ProblemCollector, path: PathTuple, caller: str, call:
             collector.report(to_path, "BAD_VALUE", text, f'use "to: {TASKS_DNS_PREFIX}{call.to}"')
         if call.active_check is not None and not call.discovery:
             text = '"active_check" requires a list of tasks that is polled'
-            collector.report((*path, "active_check"), "MISSING", text, "add discovery: 15s")
+            collector.report((*path, "active_check"), "MISSING", text, 'add "discovery: 15s"')
         check_url_route_exists(collector, path, target, call.route)
         check_shared_network(collector, to_path, caller, target)
 
@@ -93,7 +94,7 @@ def check_port_number(collector: ProblemCollector, path: PathTuple, port: str) -
     if re.fullmatch("[0-9]{1,9}", port) and 0 < int(port) < 65536:
         return True
     if "]" in port:
-        hint = "use a name such as localhost; netsim simulates the connection over IPv4"
+        hint = 'use a name such as "localhost"; netsim simulates the connection over IPv4'
         collector.report(path, "UNSUPPORTED", "IPv6 addresses are not modeled", hint)
         return False
     collector.report_mismatch(path, "BAD_VALUE", "a port from 1 to 65535 after the colon", port)
@@ -109,10 +110,15 @@ def check_url_route_exists(
         help = (
             suggest_valid_names(route, routes, "routes")
             if routes
-            else f"add routes: {{{route}: {{}}}} to it"
+            else f'add "routes: {{{route}: {{}}}}" to it'
         )
         key = "to" if collector.tree.find((*path, "route")) is None else "route"
-        collector.report((*path, key), "UNKNOWN_ROUTE", f"{target} has no route {route}", help)
+        collector.report(
+            (*path, key),
+            "UNKNOWN_ROUTE",
+            f'{format_name_with_kind(collector.scenario, target)} has no route "{route}"',
+            help,
+        )
 
 
 def _check_url_route_fractions(collector: ProblemCollector, name: str) -> None:
@@ -165,8 +171,8 @@ def _check_call_cycles_terminate(
     if requests:
         busiest = max(requests, key=requests.__getitem__)
         path = graph[busiest][0].path if graph[busiest] else ("services", busiest[0])
-        text = f"a cycle of calls through {busiest[0]} multiplies requests without end"
-        help = "lower the share or count of a call in the cycle, or set wait: false"
+        text = f'a cycle of calls through "{busiest[0]}" multiplies requests without end'
+        help = 'lower the "share" or "count" of a call in the cycle, or set "wait: false"'
         collector.report(path, "CALL_CYCLE", text, help)
 
 
@@ -200,7 +206,7 @@ def check_queues(collector: ProblemCollector) -> None:
             ("queues", name, "at"), queue.at, services, "service"
         )
         if has_broker and not list_queue_consumers(collector.scenario, name):
-            text, help = "no service consumes this queue", f"add consume: {name} to a service"
+            text, help = "no service consumes this queue", f'add "consume: {name}" to a service'
             collector.report(("queues", name), "BAD_VALUE", text, help, of_key=True)
     for name, service in services.items():
         path = ("services", name, "consume")

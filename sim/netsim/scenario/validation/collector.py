@@ -104,11 +104,11 @@ class ProblemCollector:
         names = list(valid_names)
         if name not in names:
             help = (
-                suggest_valid_names(name, names, f"{kind}s")
+                suggest_valid_names(name, names, f"{kind}s", "known")
                 if names
                 else f"the scenario has no {kind}s"
             )
             self.report(
-                path, f"UNKNOWN_{kind.upper()}", f'unknown {kind} "{format_yaml_value(name)}"', help
+                path, f"UNKNOWN_{kind.upper()}", f"unknown {kind} {format_yaml_value(name)}", help
             )
         return name in names

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from netsim.scenario.call_graph import format_name_with_kind
 from netsim.scenario.problems import PathTuple
 from netsim.scenario.schema.networks import BUILT_IN_NETWORKS
 from netsim.scenario.schema.services import Autoscale, ContainerSpec, EndpointSpec, ServiceSpec
@@ -60,16 +61,19 @@ def _check_container_links(
         if link == name:
             collector.report(path, "BAD_VALUE", "a container cannot link to itself", "remove it")
         elif link in containers and link not in local:
-            text = f"{link} runs on {containers[link].node}, but links work only within one node"
-            help = f"move it to {container.node}, or use an overlay network"
+            text = (
+                f'container "{link}" runs on node "{containers[link].node}", but links work '
+                "only within one node"
+            )
+            help = f'move it to node "{container.node}", or use an overlay network'
             collector.report(path, "LINK_ACROSS_NODES", text, help)
         elif collector.check_reference(path, link, local, "container"):
             linked = containers[link]
             if name in linked.links and order.index(link) > order.index(name):
-                text = f"{name} and {link} link to each other, so neither can start first"
+                text = f'containers "{name}" and "{link}" link to each other, so neither can start'
                 collector.report(path, "LINK_CYCLE", text, "remove one of the links")
             elif set(container.networks or ["bridge"]).isdisjoint(linked.networks or ["bridge"]):
-                text = f"{name} cannot link to {link} because they have no network in common"
+                text = f'the linked containers "{name}" and "{link}" have no network in common'
                 collector.report(path, "NO_COMMON_NETWORK", text, "attach both to the same network")
 
 
@@ -81,8 +85,8 @@ def _check_job_service(collector: ProblemCollector, name: str, service: ServiceS
         )
         collector.report(("services", name), "MISSING", text, help)
     if service.max_concurrent and service.mode != "replicated-job":
-        text = f'"max_concurrent" does not apply to a service in mode {service.mode}'
-        help = "remove it, or set mode: replicated-job"
+        text = f'"max_concurrent" does not apply to a service in mode "{service.mode}"'
+        help = 'remove it, or set "mode: replicated-job"'
         collector.report(("services", name, "max_concurrent"), "BAD_VALUE", text, help)
 
 
@@ -91,8 +95,8 @@ def _check_autoscale(
 ) -> None:
     path = ("services", name, "autoscale")
     if service.mode != "replicated":
-        text = f"a service in mode {service.mode} cannot be autoscaled"
-        collector.report(path, "BAD_VALUE", text, 'set mode: replicated, or remove "autoscale"')
+        text = f'a service in mode "{service.mode}" cannot be autoscaled'
+        collector.report(path, "BAD_VALUE", text, 'set "mode: replicated", or remove "autoscale"')
     if not collector.scenario.load:
         text = "autoscaling needs traffic to measure, but there is no workload"
         help = 'add a workload under "load", or remove "autoscale"'
@@ -108,12 +112,12 @@ def _check_autoscale(
         collector.report_mismatch((*path, "target"), "BAD_VALUE", "a target greater than zero", 0)
     if rule.target.workers is not None and "workers" not in service.work.model_fields_set:
         text = "a target for worker utilization needs the number of workers per task"
-        help = "add work: {workers: 8} to the service, or use a target such as {requests: 50/s}"
+        help = 'add "work: {workers: 8}" to the service, or use a target such as {requests: 50/s}'
         collector.report((*path, "target", "workers"), "MISSING", text, help)
     for index, operation in enumerate(collector.scenario.operations):
         if name in (operation.scale or {}):
-            text = f"{name} is autoscaled, so the autoscaler would undo this operation"
-            help = 'remove the operation or "autoscale"'
+            text = f'service "{name}" is autoscaled, so the autoscaler would undo this operation'
+            help = 'remove this operation, or remove "autoscale" from the service'
             collector.report(("operations", index, "scale", name), "BAD_VALUE", text, help)
 
 
@@ -122,7 +126,10 @@ def check_published_ports(collector: ProblemCollector) -> None:
     scenario = collector.scenario
 
     def report_clash(path: PathTuple, key: tuple[int, str], owner: str) -> None:
-        text = f'port {key[0]}/{key[1]} is already published by "{owner}"'
+        text = (
+            f"port {key[0]}/{key[1]} is already published by "
+            f"{format_name_with_kind(scenario, owner)}"
+        )
         collector.report(path, "PORT_CLASH", text, "publish a different port")
 
     first_service: dict[tuple[int, str], tuple[str, str]] = {}
@@ -142,8 +149,10 @@ def check_published_ports(collector: ProblemCollector) -> None:
             if port.mode == "ingress":
                 mesh_ports.add(port.published)
             if port.mode == "ingress" and service.endpoint_mode == "dnsrr":
-                text = "the routing mesh needs a VIP, but endpoint_mode dnsrr has none"
-                help = "publish the port with mode: host, or use endpoint_mode: vip"
+                text = (
+                    'the routing mesh needs a virtual IP, but "endpoint_mode: dnsrr" provides none'
+                )
+                help = 'publish the port with "mode: host", or use "endpoint_mode: vip"'
                 collector.report(path, "DNSRR_INGRESS", text, help)
     first_container: dict[tuple[str, int, str], str] = {}
     for name, container in scenario.containers.items():

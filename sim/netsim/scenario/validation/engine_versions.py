@@ -23,12 +23,12 @@ def check_engine_versions(collector: ProblemCollector) -> None:
                 ("services", name, "healthcheck", "start_interval"),
                 "ENGINE",
                 f'"start_interval" requires Docker Engine 25.0, but some nodes run {too_old[0]}',
-                "remove it, or set swarm.engine to a newer version",
+                'remove it, or set "swarm.engine" to a newer version',
                 of_key=True,
             )
     for group, release in releases.items():
         if scenario.cluster_store is not None and not release.startswith(list_releases()[0]):
             section = ("nodes", group) if scenario.nodes[group].engine else ("swarm",)
             text = f'Docker Engine {release} does not support "cluster_store" (removed in 23.0)'
-            help = f'set engine: "{list_releases()[0]}", or use swarm mode'
+            help = f'set "engine" to "{list_releases()[0]}", or remove "cluster_store"'
             collector.report((*section, "engine"), "ENGINE", text, help)

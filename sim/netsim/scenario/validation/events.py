@@ -48,8 +48,13 @@ def _check_operation(
     for name in operation.scale or {}:
         exists = collector.check_reference((*path, name), name, services, "service")
         if exists and services[name].is_global:
-            text = f"{name} cannot be scaled because its mode is {services[name].mode}"
-            collector.report((*path, name), "BAD_VALUE", text, "make it a replicated service")
+            text = f'service "{name}" cannot be scaled because its mode is "{services[name].mode}"'
+            collector.report(
+                (*path, name),
+                "BAD_VALUE",
+                text,
+                'set "mode: replicated" on the service, or remove this operation',
+            )
     for name in operation.update or {}:
         if collector.check_reference((*path, name), name, services, "service"):
             _check_service_update(collector, (*path, name), name, operation)
@@ -70,5 +75,5 @@ def _check_service_update(
     for index, network in enumerate(dict(operation.list_network_updates()).get(name, ())):
         collector.check_reference((*path, "networks", index), network, known, "network")
     if update.get("mode", mode) != mode:
-        text = f"an update cannot change the mode of a service, and {name} is {mode}"
-        collector.report((*path, "mode"), "BAD_VALUE", text, 'remove "mode"')
+        text = f'an update cannot change the mode of service "{name}", which is "{mode}"'
+        collector.report((*path, "mode"), "BAD_VALUE", text, 'remove "mode" from the update')

@@ -2,8 +2,7 @@
 
 from __future__ import annotations
 
-from netsim.core.formatting import join_with_conjunction
-from netsim.scenario.problems import PathTuple, suggest_valid_names
+from netsim.scenario.problems import PathTuple, join_quoted, suggest_valid_names
 from netsim.scenario.schema.fault_spec import FAULT_KINDS, FaultSpec
 from netsim.scenario.validation.collector import ProblemCollector
 from netsim.scenario.validation.targets import (
@@ -24,11 +23,11 @@ def check_fault(collector: ProblemCollector, path: PathTuple, fault: FaultSpec) 
     for option in FaultSpec.model_fields:
         verbs = sorted(verb for verb, kind in FAULT_KINDS.items() if option in kind.options)
         if verbs and option in fault.model_fields_set and fault.verb not in verbs:
-            valid = join_with_conjunction((f'"{verb}"' for verb in verbs), "or")
+            valid = join_quoted(verbs, "or")
             collector.report(
                 (*path, option),
                 "BAD_VALUE",
-                f'"{option}" is not valid for fault type "{fault.verb}"',
+                f'the key "{option}" is not valid for fault type "{fault.verb}"',
                 f"remove it; it is valid only for fault type {valid}",
             )
     target_path = (*path, fault.verb)
@@ -38,10 +37,10 @@ def check_fault(collector: ProblemCollector, path: PathTuple, fault: FaultSpec) 
         case "link_down" if fault.cable is not None:
             _check_bond_link(collector, (*path, "cable"), fault.target, fault.cable)
         case "block" if fault.traffic is None:
-            text = "a block fault needs the kind of traffic to drop"
-            collector.report(path, "MISSING", text, "add a key such as traffic: vxlan")
+            text = 'a "block" fault needs the kind of traffic to drop'
+            collector.report(path, "MISSING", text, 'add a key such as "traffic: vxlan"')
         case "restart_vpn" if collector.scenario.underlay.vpn is None:
-            text, help = "the nodes have no VPN to restart", "add underlay: {vpn: wireguard}"
+            text, help = "the nodes have no VPN to restart", 'add "underlay: {vpn: wireguard}"'
             collector.report(target_path, "BAD_VALUE", text, help)
         case "partition":
             _check_partition_groups(collector, target_path, fault.target)
@@ -70,8 +69,8 @@ def _check_bond_link(collector: ProblemCollector, path: PathTuple, target: str, 
         collector.report(
             path,
             "OUT_OF_RANGE",
-            f"{target} has no bonded NIC with a link number {cable}",
-            "configure the node's nic.bond, or remove cable to take down the whole NIC",
+            f'node "{target}" has no bonded NIC with a link number {cable}',
+            'set "nic.bond" on the node group, or remove "cable" to take down the whole NIC',
         )
 
 
@@ -89,7 +88,7 @@ def _check_partition_groups(
                 collector.report(
                     name_path,
                     "BAD_VALUE",
-                    f"{name} appears more than once in the partition",
+                    f'node "{name}" appears more than once in the partition',
                     "list each node in only one group",
                 )
             seen.add(name)
@@ -110,7 +109,7 @@ def _check_switch_down_target(
         hint = (
             suggest_valid_names(rack, racks, "racks")
             if racks
-            else "define racks with fabric.leaf_spine"
+            else 'define racks with "fabric.leaf_spine"'
         )
         collector.report_mismatch(
             path, "UNKNOWN_SWITCH", "the name of a rack, or true for all switches", rack, hint
@@ -128,7 +127,9 @@ def _check_has_healthcheck(collector: ProblemCollector, path: PathTuple, target:
     healthcheck = collector.scenario.services[service].enabled_healthcheck
     updates = [(o.update or {}).get(service, {}) for o in collector.scenario.operations]
     if healthcheck is None and not any("healthcheck" in update for update in updates):
-        hint = f'add a health check to "{service}", such as healthcheck: {{interval: 10s}}'
+        hint = (
+            f'add a health check to service "{service}", such as "healthcheck: {{interval: 10s}}"'
+        )
         collector.report(
             path,
             "BAD_VALUE",
@@ -150,12 +151,12 @@ def _check_random_fault(collector: ProblemCollector, path: PathTuple, fault: Fau
             path,
             "MISSING",
             "a random fault needs a mean time between failures",
-            "add a key such as mtbf: 1h",
+            'add a key such as "mtbf: 1h"',
         )
     if fault.mttr is None and target not in scenario.services:
         collector.report(
             path,
             "MISSING",
             "random node failures need a mean time to repair",
-            "add a key such as mttr: 5m",
+            'add a key such as "mttr: 5m"',
         )

@@ -29,7 +29,7 @@ def check_replica_sets(collector: ProblemCollector) -> None:
                 here = (*path, key, index)
                 collector.check_reference(here, service, scenario.services, "service")
                 if service in services[:index] or (key == "members" and service in owners):
-                    text = f'"{service}" is already listed in "{owners.get(service, name)}"'
+                    text = f'service "{service}" is already listed in "{owners.get(service, name)}"'
                     collector.report(here, "BAD_VALUE", text, "remove it")
         owners |= dict.fromkeys(spec.members, name)
         _check_replica_set_software(collector, path, spec)
@@ -41,8 +41,8 @@ def _check_replica_set_software(
     program = identify_replica_set_software(spec)
     if "replica_set.failover" not in program.facts and (spec.software or not spec.failover):
         names = sorted(n for n, f in load_program_files().items() if "replica_set.failover" in f)
-        text = f"{spec.software or 'the replica set'} has no failover time"
-        fix = f"set either failover, such as 10s, or software: {' | '.join(names)}"
+        text = f'netsim does not know the failover time of replica set "{path[-1]}"'
+        fix = f'set either "failover" (such as 10s) or "software" (one of {", ".join(names)})'
         collector.report((*path, "software") if spec.software else path, "MISSING", text, fix)
         return
     known = program.facts["options"]
@@ -52,7 +52,7 @@ def _check_replica_set_software(
             help = suggest_valid_names(key, known, "options") if known else 'set "software"'
             collector.report(here, "UNKNOWN_KEY", f'unknown option "{key}"', help, of_key=True)
         elif program.parse_option(key, value) is None:
-            collector.report_mismatch(here, "BAD_VALUE", f"a valid value for {key}", value)
+            collector.report_mismatch(here, "BAD_VALUE", f'a valid value for "{key}"', value)
 
 
 def check_multi_service_targets(collector: ProblemCollector) -> None:
@@ -79,7 +79,7 @@ def check_multi_service_targets(collector: ProblemCollector) -> None:
         elif getattr(client, "discovery", None) is not None:
             reason, help = '"discovery" lists the tasks of one service', 'remove "discovery"'
         elif isinstance(client, WorkloadSpec) and (client.bulk or client.datagram):
-            reason, help = "the workload sends no requests", f"send to {names[0]}"
+            reason, help = "the workload sends no requests", f'send to service "{names[0]}"'
         else:
             continue
         text = f'cannot simulate traffic to "{group.name}", because {reason}'

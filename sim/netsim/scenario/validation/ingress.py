@@ -30,7 +30,7 @@ def check_load_balancer(collector: ProblemCollector) -> None:
     for key in ("algorithm", "healthcheck"):
         if key in balancer.model_fields_set:
             text = f'"{key}" cannot be combined with "vrrp", where one node gets all traffic'
-            help = f'remove "{key}"; use vrrp.track_script for health checks'
+            help = f'remove "{key}"; use "vrrp.track_script" for health checks'
             collector.report((*_LOAD_BALANCER_KEY_PATH, key), "BAD_VALUE", text, help, of_key=True)
     _check_vrrp(collector, balancer.vrrp, names if balancer.nodes == "all" else [*balancer.nodes])
 
@@ -45,12 +45,12 @@ def _check_vrrp(collector: ProblemCollector, vrrp: VrrpSpec, members: list[str])
             f"a multiple of {format_exact_duration(resolution_ps)} up to "
             f"{format_exact_duration(max_ps)} for VRRP version {vrrp.version}",
             format_exact_duration(vrrp.advert_int),
-            "version: 3 allows multiples of 10ms" if vrrp.version == 2 else None,
+            'set "version: 3" to allow multiples of 10ms' if vrrp.version == 2 else None,
         )
     for name in vrrp.priorities:
         if name not in members:
-            text = f'"{name}" is not one of the nodes of the load balancer'
-            help = suggest_valid_names(name, members, "nodes")
+            text = f'the load balancer does not include a node "{name}"'
+            help = suggest_valid_names(name, members, "nodes", "listed")
             collector.report((*path, "priorities", name), "UNKNOWN_NODE", text, help, of_key=True)
     if vrrp.nopreempt and vrrp.preempt_delay:
         text = '"preempt_delay" has no effect with "nopreempt"'
@@ -59,6 +59,6 @@ def _check_vrrp(collector: ProblemCollector, vrrp: VrrpSpec, members: list[str])
     workers = [n for n in members if n in names and groups[n.rpartition("-")[0]].role == "worker"]
     for index, script in enumerate(vrrp.track_script):
         if script.script == "quorum" and workers:
-            text = f'the script "quorum" always fails on a worker such as {workers[0]}'
-            help = "use script: dockerd, or list only managers as the load balancer's nodes"
+            text = f'the script "quorum" always fails on a worker node such as "{workers[0]}"'
+            help = 'use "script: dockerd", or list only managers as the nodes of the load balancer'
             collector.report((*path, "track_script", index, "script"), "BAD_VALUE", text, help)

@@ -7,10 +7,11 @@ import re
 from netsim.core.formatting import format_count, join_with_conjunction
 from netsim.scenario.call_graph import (
     find_endpoint_publishing_port,
+    format_name_with_kind,
     iter_endpoint_calls,
     list_port_publishers,
 )
-from netsim.scenario.problems import PathTuple, suggest_valid_names
+from netsim.scenario.problems import PathTuple, join_quoted, suggest_valid_names
 from netsim.scenario.programs import identify_endpoint
 from netsim.scenario.schema.load import WorkloadSpec
 from netsim.scenario.schema.work import LOCALHOST, TASKS_DNS_PREFIX
@@ -68,7 +69,7 @@ def _check_proxies_can_pass_sessions(collector: ProblemCollector) -> None:
             and identify_endpoint(scenario, name).role == "proxy"
         ):
             text = "a proxy cannot pass sessions on with these connection settings"
-            help = "use connection: new, or a pool without streams, keepalive and reconnect"
+            help = 'use "connection: new", or a pool without "streams", "keepalive" and "reconnect"'
             collector.report(path, "UNSUPPORTED", text, help)
 
 
@@ -76,31 +77,33 @@ def _check_key_combination(
     collector: ProblemCollector, path: PathTuple, workload: WorkloadSpec
 ) -> None:
     given = {key for key in workload.model_fields_set if getattr(workload, key) is not None}
-    kinds = [f'"{key}"' for key in ("rate", "users", "sessions", "bulk") if key in given]
+    kinds = [key for key in ("rate", "users", "sessions", "bulk") if key in given]
     if len(kinds) != 1:
         text = (
-            f"{join_with_conjunction(kinds)} cannot be combined"
+            f"the keys {join_quoted(kinds)} cannot be combined"
             if kinds
             else "the workload sends no traffic"
         )
-        help = "set exactly one of these keys in it: rate (such as 100/s), users, sessions, bulk"
+        help = 'set exactly one of the keys "rate" (such as 100/s), "users", "sessions" and "bulk"'
         collector.report(path, "BAD_LOAD", text, help)
     for key, companions in _PREREQUISITE_KEYS_BY_KEY.items():
         if key in given and given.isdisjoint(companions):
-            names = join_with_conjunction((f'"{name}"' for name in companions), "or")
-            help = f'add {names}, or remove "{key}"'
-            collector.report((*path, key), "BAD_LOAD", f'"{key}" requires {names}', help)
+            names = join_quoted(companions, "or")
+            help = f'add {names} to the workload, or remove "{key}"'
+            collector.report(
+                (*path, key), "BAD_LOAD", f'the key "{key}" requires the key {names}', help
+            )
     for kind, excluded in _INCOMPATIBLE_KEYS_BY_KEY.items():
         for key in excluded:
             if kind in given and key in given:
-                text = f'"{key}" applies only to requests, not to a "{kind}" workload'
+                text = f'the key "{key}" applies only to requests, not to a "{kind}" workload'
                 collector.report((*path, key), "BAD_LOAD", text, f'remove "{key}"')
     if workload.sessions and workload.from_ != "outside":
-        text, help = "sessions can only come from outside the swarm", "write from: outside"
+        text, help = "sessions can only come from outside the swarm", 'write "from: outside"'
         collector.report((*path, "from"), "BAD_LOAD", text, help)
     if workload.from_ == "outside" and "dns" in given:
         text = "external clients do not use Docker's DNS"
-        help = 'remove "dns"; outside.load_balancer decides which node they connect to'
+        help = 'remove "dns"; "outside.load_balancer" decides which node they connect to'
         collector.report((*path, "dns"), "BAD_LOAD", text, help)
     if workload.rate is not None and not any(rate for _, rate in workload.rate.points):
         text, help = "the rate is always zero", "raise the rate, or remove the workload"
@@ -128,7 +131,7 @@ def _resolve_source_or_target_name(
     service = scenario.services[match[1]]
     if service.mode == "replicated" and int(match[2]) > service.replicas:
         replicas = format_count(service.replicas, "replica")
-        text = f'"{name}" does not exist; "{match[1]}" has only {replicas}'
+        text = f'task "{name}" does not exist; service "{match[1]}" has only {replicas}'
         collector.report(path, "UNKNOWN_TASK", text)
         return None
     return match[1]
@@ -161,12 +164,12 @@ def _report_loopback_target(
     if workload.from_ in scenario.node_names():
         text, target = f'"{host}" is an IP address, not a name', f"{LOCALHOST}:{port or 'PORT'}"
     else:
-        text = f'"{host}" is the sender itself; only a node can send to {LOCALHOST}'
+        text = f'"{host}" can be the target only if "from" is a node'
         publishers = list_port_publishers(scenario, port)
         target = publishers[0] if publishers else "SERVICE"
         if workload.from_ == "outside":
             target += f":{port if publishers else 'PUBLISHED_PORT'}"
-    collector.report(path, "UNKNOWN_TARGET", text, f"write to: {target}")
+    collector.report(path, "UNKNOWN_TARGET", text, f'write "to: {target}"')
 
 
 def _check_target_is_reachable(
@@ -178,19 +181,19 @@ def _check_target_is_reachable(
             check_shared_network(collector, path, source, target)
     elif workload.to.startswith(TASKS_DNS_PREFIX) and target in scenario.services:
         text = f'names that start with "{TASKS_DNS_PREFIX}" resolve only inside containers'
-        collector.report(path, "BAD_LOAD", text, f"use a published port, as in {target}:8080")
+        collector.report(path, "BAD_LOAD", text, f'use a published port, as in "{target}:8080"')
     elif target in endpoints:
         # Without a port, a node reaches its local containers at their bridge addresses.
         if source == "outside" or ":" in workload.to:
             _check_port_is_published(collector, path, workload, target)
     elif source == target == "outside":
         text = "the source and the target are both outside the swarm"
-        collector.report(path, "BAD_LOAD", text, "send to a published port, as in web:8080")
+        collector.report(path, "BAD_LOAD", text, 'send to a published port, as in "web:8080"')
     elif source == "outside" and not find_endpoint_publishing_port(
         scenario, workload.to, workload.protocol
     ):
-        text = f"no service or container is published at {workload.to}"
-        collector.report(path, "BAD_LOAD", text, "send to a published port, as in web:8080")
+        text = f'no service or container is published at "{workload.to}"'
+        collector.report(path, "BAD_LOAD", text, 'send to a published port, as in "web:8080"')
 
 
 def _check_port_is_published(
@@ -199,20 +202,23 @@ def _check_port_is_published(
     spec = collector.scenario.endpoints[target]
     if any(map(collector.driver_checker.is_reachable_from_outside, spec.networks)):
         return
-    port = workload.to.partition(":")[2]
+    port, owner = workload.to.partition(":")[2], format_name_with_kind(collector.scenario, target)
     protocols = {entry.protocol for entry in spec.ports if port in ("", str(entry.published))}
     if protocols and workload.protocol not in protocols:
-        text = f"the workload uses {workload.protocol}, but {workload.to} is {min(protocols)}"
-        help = f"publish the port with protocol: {workload.protocol}"
-        hint = "" if workload.datagram else ", or send UDP with datagram: 1200B"
+        text = (
+            f'the workload uses {workload.protocol.upper()}, but "{workload.to}" is published as '
+            f"a {min(protocols).upper()} port"
+        )
+        help = f'publish the port with "protocol: {workload.protocol}"'
+        hint = "" if workload.datagram else ', or add "datagram: 1200B" to the workload to send UDP'
         collector.report(path, "NOT_PUBLISHED", text, help + hint)
     published = [entry.published for entry in spec.ports if entry.published is not None]
     if not published:
-        help = f'add ports: ["{port or 8080}:{port or 80}"] to {target}'
-        collector.report(path, "NOT_PUBLISHED", f"{target} publishes no port", help)
+        help = f'add ports: ["{port or 8080}:{port or 80}"] to {owner}'
+        collector.report(path, "NOT_PUBLISHED", f"{owner} publishes no port", help)
     elif not port:
         text = 'traffic from outside needs a port number in "to"'
-        collector.report(path, "NOT_PUBLISHED", text, f"write {target}:{published[0]}")
+        collector.report(path, "NOT_PUBLISHED", text, f'write "to: {target}:{published[0]}"')
     elif int(port) not in published:
         help = f"use port {join_with_conjunction(dict.fromkeys(published), 'or')}"
-        collector.report(path, "NOT_PUBLISHED", f"{target} does not publish port {port}", help)
+        collector.report(path, "NOT_PUBLISHED", f"{owner} does not publish port {port}", help)

@@ -4,8 +4,9 @@ from __future__ import annotations
 
 from ipaddress import IPv4Network, collapse_addresses
 
-from netsim.core.formatting import format_count, join_with_conjunction
-from netsim.scenario.problems import PathTuple
+from netsim.core.formatting import format_count
+from netsim.scenario.call_graph import format_name_with_kind
+from netsim.scenario.problems import PathTuple, join_quoted
 from netsim.scenario.schema.networks import BUILT_IN_NETWORKS
 from netsim.scenario.validation.collector import ProblemCollector
 
@@ -21,13 +22,13 @@ def check_networks(collector: ProblemCollector) -> None:
     subnets: dict[str, IPv4Network] = {}
     for name, network in collector.scenario.networks.items():
         if name in RESERVED_NETWORKS:
-            text = f'Docker creates the network "{name}" itself'
+            text = f'the name "{name}" is reserved for a network that Docker creates itself'
             help = "choose another name"
             collector.report(("networks", name), "RESERVED_NAME", text, help, of_key=True)
         if network.subnet is not None:
             subnet = IPv4Network(network.subnet)
             if other := next((n for n, used in subnets.items() if used.overlaps(subnet)), None):
-                text = f'{subnet} overlaps the subnet {subnets[other]} of network "{other}"'
+                text = f'subnet {subnet} overlaps the subnet {subnets[other]} of network "{other}"'
                 help = 'choose another subnet, or remove "subnet" to have one assigned'
                 collector.report(("networks", name, "subnet"), "SUBNET_OVERLAP", text, help)
             subnets[name] = subnet
@@ -47,7 +48,7 @@ def _check_address_pool(collector: ProblemCollector) -> None:
             "SUBNET_SMALL",
             f"the overlay networks, including ingress, need {format_count(needed, 'subnet')} of "
             f"size /{prefix}, but the pool has room for {available}",
-            "use a larger pool or raise default_addr_pool_mask_length",
+            'use a larger pool, or raise "default_addr_pool_mask_length" for smaller subnets',
         )
 
 
@@ -69,11 +70,13 @@ def check_shared_network(
     if source == target or any(map(collector.driver_checker.is_reachable_by_name, shared)):
         return
     container = scenario.containers.get(source)
+    sender, receiver = (format_name_with_kind(scenario, name) for name in (source, target))
     if shared and not (container and target in container.links):
         text = (
-            f'"{source}" cannot resolve "{target}": the built-in network "{shared[0]}" has no DNS'
+            f"{sender} cannot resolve the name of {receiver}, because the built-in network "
+            f'"{shared[0]}" has no DNS'
         )
-        link = f", or set containers.{source}.links: [{target}]" if container else ""
+        link = f', or add "links: [{target}]" to {sender}' if container else ""
         collector.report(
             path, "NAME_NOT_RESOLVED", text, f"attach both to a user-defined network{link}"
         )
@@ -81,8 +84,7 @@ def check_shared_network(
         collector.report(
             path,
             "NO_COMMON_NETWORK",
-            f"{source} (on {join_with_conjunction(source_networks) or 'no network'}) and {target} "
-            f"(on {join_with_conjunction(target_networks) or 'no network'}) have no "
-            "network in common",
+            f"{sender} (attached to {join_quoted(source_networks) or 'nothing'}) and {receiver} "
+            f"(attached to {join_quoted(target_networks) or 'nothing'}) have no network in common",
             "attach both to the same network",
         )

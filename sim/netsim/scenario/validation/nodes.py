@@ -16,14 +16,14 @@ def check_infrastructure(collector: ProblemCollector) -> None:
     """Report problems in a scenario's node groups, hypervisors and other infrastructure."""
     scenario = collector.scenario
     if scenario.services and all(group.role != "manager" for group in scenario.nodes.values()):
-        text, help = "services need a swarm manager", "set role: manager on a node group"
+        text, help = "services need a swarm manager", 'set "role: manager" on a node group'
         collector.report(("nodes",), "NO_MANAGER", text, help)
     if (count := len(scenario.node_names())) > MAX_NODES:
         collector.report_mismatch(("nodes",), "OUT_OF_RANGE", f"at most {MAX_NODES} nodes", count)
     fabric = scenario.fabric
     if fabric.rate is not None and (fabric.leaf_spine or fabric.wan):
         text = '"rate" applies only to a fabric with a single switch'
-        help = "use leaf_spine.uplink or wan.rate to limit the traffic between switches"
+        help = 'use "leaf_spine.uplink" or "wan.rate" to limit the traffic between switches'
         collector.report(("fabric", "rate"), "BAD_VALUE", text, help)
     _check_hypervisors(collector)
     _check_node_groups(collector)
@@ -45,7 +45,7 @@ def _check_hypervisors(collector: ProblemCollector) -> None:
                 collector.check_reference(path, pattern, names, "node")
             for node in nodes:
                 if node in host_by_node:
-                    text = f"{node} already runs on the hypervisor {host_by_node[node]}"
+                    text = f'node "{node}" already runs on hypervisor "{host_by_node[node]}"'
                     collector.report(path, "BAD_VALUE", text, "list each node only once")
                 host_by_node.setdefault(node, name)
 
@@ -93,10 +93,12 @@ def _check_cluster_store(collector: ProblemCollector, store: ClusterStore) -> No
         report_swarm_feature("a service", "services", name)
     for name, group in scenario.nodes.items():
         if group.role == "manager":
-            report_swarm_feature("a manager", "nodes", name, "role", of_key=False)
+            report_swarm_feature("a manager node", "nodes", name, "role", of_key=False)
     for index, operation in enumerate(scenario.operations):
         if operation.verb not in ("connect", "disconnect"):
-            report_swarm_feature(f'"{operation.verb}"', "operations", index, operation.verb)
+            report_swarm_feature(
+                f'the operation "{operation.verb}"', "operations", index, operation.verb
+            )
     for index, pattern in enumerate(store.nodes):
         if not fnmatch.filter(names, pattern):
             collector.check_reference(("cluster_store", "nodes", index), pattern, names, "node")

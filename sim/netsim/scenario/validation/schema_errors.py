@@ -17,7 +17,7 @@ from netsim.scenario.validation.compose_hints import UNKNOWN_KEY_HINTS
 from netsim.scenario.yaml_tree import YamlNode
 
 _EXPECTED_TEXT_BY_ERROR_TYPE = {
-    "dict_type": "a mapping",
+    "dict_type": "a mapping of keys to values",
     "tuple_type": "a list",
     "list_type": "a list",
     "string_type": "a string",
@@ -62,7 +62,7 @@ def _convert_error_to_problem(tree: YamlNode, error: ErrorDetails, base: PathTup
         if model is not None:
             hint = UNKNOWN_KEY_HINTS.get(model.__name__, {}).get(key)
             help = hint or suggest_valid_names(key, model.get_fields_by_key(), "keys")
-        text = f'unknown key "{format_yaml_value(key)}"'
+        text = f"unknown key {format_yaml_value(key)}"
         return tree.create_problem(path, "UNKNOWN_KEY", text, help, of_key=True)
     if error["type"] == "missing":
         text = f'the required key "{error["loc"][-1]}" is missing'

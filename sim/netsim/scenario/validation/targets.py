@@ -56,7 +56,7 @@ def check_single_node_target(collector: ProblemCollector, path: PathTuple, targe
         help = suggest_valid_names(
             target, [*names, *(f"random({group})" for group in groups)], "targets"
         )
-        fallback = "use a node name, leader or random(GROUP)"
+        fallback = 'use a node name, "leader" or "random(GROUP)"'
         collector.report(path, "UNKNOWN_NODE", f'unknown node "{target}"', help or fallback)
 
 
@@ -76,7 +76,7 @@ def check_task_target(
     if service is None and target not in containers:
         forms = [form.format(name) for form in ("{}.1", "{}", "random({})") for name in services]
         help = suggest_valid_names(target, [*forms, *containers], "targets")
-        fallback = "use a task such as web.1, a service, or random(SERVICE)"
+        fallback = 'use a task such as "web.1", a service name, or "random(SERVICE)"'
         collector.report(path, "UNKNOWN_TASK", f'unknown task "{target}"', help or fallback)
     return service
 
@@ -95,6 +95,6 @@ def _check_service_or_task(collector: ProblemCollector, path: PathTuple, target:
     max_replicas = max([service.replicas, *scaled])
     if not service.is_global and int(match[2]) > max_replicas:
         replicas = format_count(max_replicas, "replica")
-        text = f'"{target}" does not exist; "{name}" has at most {replicas}'
+        text = f'task "{target}" does not exist; service "{name}" has at most {replicas}'
         collector.report(path, "UNKNOWN_TASK", text)
     return name

@@ -83,11 +83,15 @@ def _iter_unsupported_endpoint_features(scenario: Scenario) -> Iterator[Unsuppor
         for index, port in enumerate(spec.ports):
             if port.protocol == "sctp":
                 path = (*scenario.get_endpoint_path(name), "ports", index, "protocol")
-                yield UnsupportedFeature(path, "SCTP", "use tcp or udp")
+                yield UnsupportedFeature(path, "SCTP", 'use protocol "tcp" or "udp"')
     for name, container in scenario.containers.items():
         if container.image.job_duration is not None:
             path = ("containers", name, "image", "job_duration")
-            yield UnsupportedFeature(path, "a standalone container that exits", "use a service")
+            yield UnsupportedFeature(
+                path,
+                "a standalone container that exits",
+                'remove "job_duration", or use a service with "mode: replicated-job"',
+            )
     for name, service in scenario.services.items():
         for index, constraint in enumerate(service.placement.constraints):
             if not constraint.startswith(_SUPPORTED_CONSTRAINT_PREFIXES):
@@ -107,14 +111,12 @@ def _iter_unsupported_workload_features(scenario: Scenario) -> Iterator[Unsuppor
         uses_vrrp = workload.from_ == "outside" and scenario.outside.load_balancer.vrrp
         if uses_vrrp and not (target in scenario.services and "ingress" in modes):
             text = "traffic through a VRRP address to a port outside the routing mesh"
-            yield UnsupportedFeature(path, text, "publish the port with mode: ingress")
+            yield UnsupportedFeature(path, text, 'publish the port with "mode: ingress"')
         if workload.datagram is not None and len(modes) > 1:
-            text = f"datagrams to {workload.to}, which is published in both ingress and host mode"
+            text = f'datagrams to "{workload.to}", which is published in both ingress and host mode'
             yield UnsupportedFeature(path, text, "publish the port in one mode")
         if workload.to in nodes:
-            help = (
-                "send to a container on that node; networks: [host] uses the node's network stack"
-            )
+            help = 'send to a container on that node, such as one with "networks: [host]"'
             yield UnsupportedFeature(path, "traffic to a node itself", help)
 
 
@@ -124,7 +126,7 @@ def _iter_unsupported_service_updates(scenario: Scenario) -> Iterator[Unsupporte
             for key in filter(update.__contains__, NON_UPDATABLE_SERVICE_KEYS):
                 yield UnsupportedFeature(
                     ("operations", index, "update", name, key),
-                    f'an update of "{key}" under load',
+                    f'an update of "{key}" in a scenario that has workloads',
                     f'remove "{key}" from the update, or remove the workloads',
                 )
 
@@ -152,14 +154,14 @@ def _iter_updates_breaking_connectivity(scenario: Scenario) -> Iterator[Unsuppor
                 if name in (source, target) and not networks[source] & networks[target]:
                     yield UnsupportedFeature(
                         ("operations", index, "update", name, "networks"),
-                        f"an update that leaves {source} and {target} without a common network",
+                        f'an update after which "{source}" and "{target}" share no network',
                         "first add the new network to both, then remove the old one",
                     )
 
 
 def iter_features_unsupported_with_task_changes(scenario: Scenario) -> Iterator[UnsupportedFeature]:
     """Yield the features that cannot be simulated if tasks or nodes change during the run."""
-    when = "together with faults or operations"
+    when = "in a scenario that has faults or operations"
     endpoints = scenario.endpoints
     on_host = {name for name, spec in scenario.services.items() if spec.networks == ("host",)}
     # Such a service is reached at its node's address. A replacement task may be on another node.
@@ -167,8 +169,8 @@ def iter_features_unsupported_with_task_changes(scenario: Scenario) -> Iterator[
         () if scenario.has_only_connect_events else _iter_source_target_pairs(scenario)
     ):
         if target in on_host and source in endpoints and "host" not in endpoints[source].networks:
-            text = f"traffic from a container to {target} on the host network {when}"
-            yield UnsupportedFeature(path, text, f"attach {target} to an overlay network")
+            text = f'traffic from a container to service "{target}" on the host network {when}'
+            yield UnsupportedFeature(path, text, f'attach "{target}" to an overlay network')
     for name, workload in scenario.load.items():
         path, address = ("load", name, "to"), format_target_for_display(workload.to)
         target, _, port = address.partition(":")
@@ -186,9 +188,9 @@ def iter_features_unsupported_with_task_changes(scenario: Scenario) -> Iterator[
         )
         if workload.from_ in scenario.node_names():
             if is_host_port or is_local_host_port:
-                text = f"traffic from a node to the host-mode port {address} {when}"
+                text = f'traffic from a node to the host-mode port "{address}" {when}'
                 help = 'set "from: outside", or publish the port with "mode: ingress"'
                 yield UnsupportedFeature(path, text, help)
         elif is_host_port and owner and workload.from_ != "outside":
-            text = f"traffic from a container to the host-mode port {address} {when}"
-            yield UnsupportedFeature(path, text, f"call {owner} by name, or use mode: ingress")
+            text = f'traffic from a container to the host-mode port "{address}" {when}'
+            yield UnsupportedFeature(path, text, f'call "{owner}" by name, or use "mode: ingress"')

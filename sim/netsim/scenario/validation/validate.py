@@ -65,7 +65,7 @@ def _check_max_runs_and_max_time(collector: ProblemCollector) -> None:
         for key in ("max_runs", "max_time"):
             if getattr(scenario, key) is not None:
                 text = f'"{key}" has no effect without "precision"'
-                help = 'add precision: 5%, or use "runs" for a fixed number of runs'
+                help = 'add "precision: 5%", or use "runs" for a fixed number of runs'
                 collector.report((key,), "MISSING", text, help, of_key=True)
     elif scenario.max_runs is not None and scenario.max_runs < scenario.runs:
         text = f'"max_runs" must be at least "runs" ({scenario.runs})'
