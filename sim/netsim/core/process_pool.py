@@ -12,7 +12,7 @@ import threading
 from collections.abc import Callable, Iterator
 from concurrent.futures import ProcessPoolExecutor, wait
 from concurrent.futures.process import BrokenProcessPool
-from contextlib import contextmanager, suppress
+from contextlib import contextmanager, nullcontext, suppress
 from functools import partial
 from multiprocessing.context import SpawnContext, SpawnProcess
 from typing import Any
@@ -71,7 +71,10 @@ def create_process_pool(
 
 @contextmanager
 def fork_background_workers(
-    function: Callable[..., Any], count: int, stop: Callable[[], bool]
+    function: Callable[..., Any],
+    count: int,
+    stop: Callable[[], bool],
+    slots: threading.Semaphore | None = None,
 ) -> Iterator[Callable[..., Any]]:
     """Fork low-priority processes that call `function`, with a copy of all the data that it uses.
 
@@ -83,6 +86,7 @@ def fork_background_workers(
             Its other arguments and its result must be picklable.
         count: The number of processes.
         stop: Returns True to make the calls end early.
+        slots: Limits the number of calls that are in progress at the same time.
 
     Yields:
         A function that takes the other arguments, and waits for the result of a worker. Any thread
@@ -93,7 +97,7 @@ def fork_background_workers(
     context = multiprocessing.get_context("fork")
 
     def call(*args: Any) -> Any:
-        with suppress(BrokenProcessPool):
+        with slots or nullcontext(), suppress(BrokenProcessPool):
             future = executor.submit(_call_inherited_function, *args)
             while wait([future], STOP_POLL_INTERVAL_S).not_done:
                 shared_stop_flag[0] = stop()

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import math
 import sys
+import threading
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass, field, replace
@@ -152,12 +153,20 @@ def start_failure_matrix(
         if isinstance(observer, Message):
             yield lambda summary: summary.model_copy(update={"failure_matrix_note": observer})
             return
-        workers = fork_background_workers(observer.observe_separately, processes, runner.stop)
+        # One core stays free for the capacity search, until the caller waits for the matrix.
+        slots = threading.Semaphore(max(1, processes - 1))
+        function = observer.observe_separately
+        workers = fork_background_workers(function, processes, runner.stop, slots)
         observe_in_worker = stack.enter_context(workers) if processes else None
         factor = THOROUGH_BUDGET_FACTOR if is_thorough else 1
         builder = _FailureMatrixBuilder(observer, observe_in_worker, run, factor, on_progress)
         simulate = builder.simulate_failure_cases
-        wait = runner.pool.start(simulate).result if processes else simulate
+        result = runner.pool.start(simulate).result if processes else simulate
+
+        def wait() -> None:
+            slots.release(processes + 1)
+            result()
+
         yield partial(_finish_failure_matrix, builder, wait, level)
 
 
