@@ -30,7 +30,7 @@ load:
 faults:
   - {at: 5s, crash: worker-3}
 thresholds:
-  - failover.gossip_removed < 10s
+  - failover.rerouted < 10s
   - asks.errors < 2%
   - asks.outage < 10s
   - keeps.errors > 5%

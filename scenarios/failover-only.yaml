@@ -16,6 +16,6 @@ services:
 faults:
   - {at: 5s, crash: worker-3}
 thresholds:
-  - failover.gossip_removed < 12s
+  - failover.rerouted < 12s
   - failover.node_down < 17s
   - failover.replaced < 24s

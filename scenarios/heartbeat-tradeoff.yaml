@@ -18,4 +18,4 @@ faults:
   - {at: 5s, link_down: worker-1, for: 12s}
   - {at: 40s, crash: worker-3}
 thresholds:
-  - failover.gossip_removed < 12s
+  - failover.rerouted < 12s

@@ -29,6 +29,6 @@ load:
 faults:
   - {at: 5s, crash: hv-b, for: 20s}
 thresholds:
-  - failover.gossip_removed < 18s
+  - failover.rerouted < 18s
   - users.outage < 14s
   - users.errors < 9%

@@ -17,4 +17,4 @@ faults:
 thresholds:
   - failover.leader_elected.p50 > 8s
   - failover.leader_elected.p50 < 20s
-  - failover.gossip_removed < 10s
+  - failover.rerouted < 10s

@@ -24,7 +24,7 @@ load:
 faults:
   - {at: 5s, crash: worker-3}
 thresholds:
-  - failover.gossip_removed < 10s
+  - failover.rerouted < 10s
   - failover.replaced < 24s
   - users.outage < 12s
   - users.errors < 5%

@@ -17,7 +17,7 @@ faults:
     partition: [[worker-1, worker-2], [manager-1, manager-2, manager-3, worker-3, worker-4, worker-5, worker-6]]
     for: 60s
 thresholds:
-  - failover.gossip_removed < 15s
+  - failover.rerouted < 15s
   - failover.replaced < 25s
   - failover.node_back.p50 > 60s
   - failover.node_back < 75s

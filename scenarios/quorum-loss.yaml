@@ -17,5 +17,5 @@ faults:
   - {at: 5s, crash: manager-2}
   - {at: 20s, crash: worker-1}
 thresholds:
-  - failover.gossip_removed < 17s
+  - failover.rerouted < 17s
   - failover.replaced.p50 > 50s

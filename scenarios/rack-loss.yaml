@@ -24,7 +24,7 @@ load:
 faults:
   - {at: 5s, crash: rack=b, for: 20s}
 thresholds:
-  - failover.gossip_removed < 14s
+  - failover.rerouted < 14s
   - failover.replaced < 28s
   - users.outage < 14s
   - users.errors < 6%

@@ -33,7 +33,7 @@ load:
 faults:
   - {at: 5s, crash: worker-7}
 thresholds:
-  - failover.gossip_removed < 11s
+  - failover.rerouted < 11s
   - failover.replaced < 27s
   - users.latency.p99 < 120ms
   - users.errors < 6%

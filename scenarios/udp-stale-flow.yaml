@@ -1,6 +1,6 @@
 # Log shipping over UDP. Each sender uses a single socket, so IPVS pins its flow to one collector. A
 # worker with two of the ten collectors crashes, and a fifth of all datagrams are lost until gossip
-# removes those backends (failover.gossip_removed). The flows are then rebalanced, because Docker
+# removes those backends (failover.rerouted). The flows are then rebalanced, because Docker
 # sets net.ipv4.vs.expire_nodest_conn=1. With 0, the loss would never end, as each datagram keeps
 # the IPVS entry alive for another 300 s.
 # Later, another worker is drained. Weight 0 keeps new flows away, but existing flows still go to
@@ -34,6 +34,6 @@ faults:
 operations:
   - {at: 70s, drain: worker-4}
 thresholds:
-  - failover.gossip_removed < 12s
+  - failover.rerouted < 12s
   - logs.errors < 3%
   - lost.errors > 15%

@@ -38,3 +38,4 @@ expect:
   - stations.*.utilisation < 90%
   - failover.whole < 30s
   - failover.exit_seen_s.max < 1s
+  - failover.gossip_removed < 10s

@@ -59,8 +59,8 @@ def run_scenario(
         str | None,
         declare_option(
             "--advice LEVEL",
-            "How thoroughly to search for the maximum load, the bottleneck and fixes: none, quick "
-            "or full. Default: quick.",
+            "How much analysis follows the simulation: none, quick (default) or full. The analysis "
+            "finds the maximum load, the bottleneck, the failure matrix and recommendations.",
             ANALYSIS_HELP_HEADING,
         ),
     ] = None,

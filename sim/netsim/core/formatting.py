@@ -10,6 +10,7 @@ from collections.abc import Callable, Iterable, Sequence
 #: Shown in place of a value that is not known.
 MISSING_VALUE_TEXT = "-"
 
+_MIN_SECONDS_SHOWN_AS_MINUTES = 1800
 _DURATION_UNITS = ((1.0, "s"), (1e-3, "ms"), (1e-6, "µs"), (1e-9, "ns"))
 _BIT_RATE_UNITS = (
     (1e12, "Tbit/s"),
@@ -47,7 +48,9 @@ def _format_in_largest_unit(value: float | None, units: Sequence[tuple[float, st
 
 
 def format_duration(seconds: float | None) -> str:
-    """Format a duration in seconds, such as `12.3 ms` or `1,090 s`."""
+    """Format a duration in seconds, such as `12.3 ms`, `1,090 s` or `60.3 min`."""
+    if seconds is not None and seconds >= _MIN_SECONDS_SHOWN_AS_MINUTES:
+        return f"{format_number(seconds / 60)} min"
     return "0 s" if seconds == 0 else _format_in_largest_unit(seconds, _DURATION_UNITS)
 
 

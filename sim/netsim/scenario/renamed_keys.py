@@ -53,7 +53,11 @@ RENAMED_KEYS: dict[str, dict[str, str]] = {
     # The parts of the metric names in thresholds.
     "metric": {"stations": "resources"},
     r"metric\.(bottleneck|resources)": {"utilisation": "utilization"},
-    r"metric\.failover": {"whole": "recovery_time", "exit_seen": "exit_detected"},
+    r"metric\.failover": {
+        "whole": "recovery_time",
+        "exit_seen": "exit_detected",
+        "gossip_removed": "rerouted",
+    },
 }
 _DEPRECATED_KEY_NAMES = frozenset(old for names in RENAMED_KEYS.values() for old in names)
 

@@ -29,7 +29,7 @@ from netsim.scenario.schema.root import Scenario
 WORKLOAD_METRIC_NAMES = tuple(dict.fromkeys(name.partition(".")[0] for name in WORKLOAD_METRICS))
 FAILOVER_METRICS = (
     "exit_detected",
-    "gossip_removed",
+    "rerouted",
     "node_down",
     "leader_elected",
     "replaced",
@@ -39,6 +39,8 @@ FAILOVER_METRICS = (
     "promoted",
     "outage",
 )
+#: The failover metrics whose field in a result is not their name followed by `_s`.
+RESULT_FIELD_BY_FAILOVER_METRIC = {"recovery_time": "recovered_s", "rerouted": "gossip_removed_s"}
 #: The start of a threshold that limits the regression of every metric.
 BASELINE_THRESHOLD_PREFIX = "baseline: "
 

@@ -126,7 +126,7 @@ def test_assumed_inputs_are_linked_from_the_first_screen() -> None:
     page = ParsedPage(render_run(result.model_copy(update={"summary": summary})))
 
     assert page.count("#summary a[href='#assumptions']") == 1
-    assert page.get_texts("#assumptions tbody code") == [assumed.path]
+    assert page.get_texts("#assumptions tbody code") == [f"--cpu {assumed.name}=TIME"]
     assert render("steady").count("#summary a[href='#assumptions']") == 0
 
 

@@ -106,7 +106,7 @@ def test_flags_of_a_recommendation_survive_the_shell() -> None:
 def test_recommendation_omits_a_cost_that_does_not_change() -> None:
     effects = build_run_view(samples.make_near_capacity()).recommendations[1].effects
 
-    assert [effect.label for effect in effects] == ["Max load", "p99"]
+    assert [effect.label for effect in effects] == ["Max load", "p99 latency"]
 
 
 def test_github_command_escapes_separators() -> None:
@@ -141,7 +141,7 @@ def test_verdict_does_not_name_a_hidden_leader_row() -> None:
 
     view = build_run_view(make_result({"failure_matrix": rows}))
 
-    assert [row.label for row in view.matrix.rows] == ["lose manager-1"]
+    assert [row.label for row in view.matrix.rows] == ["manager-1 crashes"]
     assert "leader" not in view.verdict.sentence
 
 
@@ -151,7 +151,7 @@ def test_figure_from_one_run_has_two_digits() -> None:
 
     (shown,) = build_run_view(make_result({"failure_matrix": [row]})).matrix.rows
 
-    assert (shown.errors_for, shown.failed_requests) == ("about 190 s", "about 43,000")
+    assert (shown.errors_for.value, shown.failed_requests.value) == ("190 s", "43,000")
 
 
 def test_no_resource_is_named_if_even_the_lowest_load_fails() -> None:

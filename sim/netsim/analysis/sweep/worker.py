@@ -19,11 +19,12 @@ from netsim.results.result import ResultData
 from netsim.results.schema.base import SampledEstimate
 from netsim.results.schema.workloads import WorkloadMetrics
 from netsim.scenario.schema.root import Scenario
+from netsim.scenario.thresholds import RESULT_FIELD_BY_FAILOVER_METRIC
 
 #: Sweeps name metrics as thresholds do. This maps the paths in a result to those names.
 _METRIC_NAME_BY_RESULT_PATH = {metric.path: metric.name for metric in WORKLOAD_METRICS.values()} | {
     "offered_per_s": "offered",
-    "recovered_s": "recovery_time",
+    **{field: name for name, field in RESULT_FIELD_BY_FAILOVER_METRIC.items()},
 }
 
 

@@ -18,13 +18,11 @@ from netsim.report.html.network_layers import (
     sum_latency_by_component,
     sum_latency_by_network_layer,
 )
-from netsim.report.html.tiles import (
-    find_absolute_threshold_for_metric,
-    sort_workloads_by_importance,
-)
+from netsim.report.html.tiles import sort_workloads_by_importance
 from netsim.report.html.utilization import list_busiest_resources
 from netsim.report.presentation.capacity import choose_max_load_significant_digits
 from netsim.report.presentation.events import label_event
+from netsim.report.presentation.verdict import find_absolute_threshold_for_metric
 from netsim.report.text.run_sections import RECOVERY_MILESTONE_LABELS
 from netsim.results.result import ResultData
 from netsim.results.schema.summary import Summary

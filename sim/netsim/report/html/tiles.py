@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from fnmatch import fnmatchcase
 from typing import NamedTuple
 
 from netsim.core.formatting import (
@@ -18,18 +17,18 @@ from netsim.core.prices import format_monthly_cost
 from netsim.report.messages import render
 from netsim.report.presentation.events import name_all_events
 from netsim.report.presentation.failure_matrix import (
+    MAX_SIMILAR_IMPACT_RATIO,
     describe_client_impact,
-    describe_failed_requests,
+    describe_consequence,
     find_worst_node_failure,
-    format_failure_case_name,
-    get_short_cause,
     list_services_that_lose_data,
-    name_single_points_of_failure,
 )
-from netsim.report.presentation.verdict import MIN_ERROR_RATE_IN_VERDICT
+from netsim.report.presentation.verdict import (
+    MIN_ERROR_RATE_IN_VERDICT,
+    find_absolute_threshold_for_metric,
+)
 from netsim.report.presentation.view import EventsView, RunView
 from netsim.results.result import ResultData
-from netsim.results.schema.thresholds import ThresholdResult
 from netsim.results.schema.workloads import WorkloadMetrics
 
 _TILE_TONE_BY_LOAD_STATUS = {"near_capacity": "warning", "overloaded": "bad", "failing": "bad"}
@@ -60,15 +59,6 @@ def sort_workloads_by_importance(result: ResultData) -> dict[str, WorkloadMetric
     return dict(ranked)
 
 
-def find_absolute_threshold_for_metric(result: ResultData, metric: str) -> ThresholdResult | None:
-    """Return the first threshold that sets a fixed limit on a metric like `users.latency.p99`.
-
-    Thresholds that are relative to a baseline are ignored. Return None if no threshold matches.
-    """
-    matching = (each for each in result.thresholds if fnmatchcase(metric, each.metric))
-    return next((each for each in matching if not (each.relative or each.implicit)), None)
-
-
 def list_run_tiles(
     result: ResultData, view: RunView, *, is_pending: bool = False
 ) -> Iterator[StatTile]:
@@ -95,12 +85,21 @@ def list_run_tiles(
     if view.events:
         yield _build_event_tile(result, view.events)
     if is_pending and not summary.failure_matrix:
-        yield StatTile("If a node fails", "…", "simulating")
-    elif result.workload_metrics or not view.events:
+        yield StatTile("Worst node crash", "…", "simulating")
+    elif not view.events or (result.workload_metrics and not _has_worst_crash_as_fault(result)):
         yield _build_node_failure_tile(result)
     if result.price:
         cost = format_monthly_cost(*result.price)
         yield StatTile("Cost per month", cost, format_count(len(result.node_metrics), "node"))
+
+
+def _has_worst_crash_as_fault(result: ResultData) -> bool:
+    """Return whether a crash in the scenario does about as much harm as the worst node crash."""
+    row = find_worst_node_failure(result)
+    if row is None or row.outcome != "recovered":
+        return False
+    failed = (each.failed_requests for each in result.failovers if each.kind == "crash")
+    return (row.failed_requests.value or 0) < MAX_SIMILAR_IMPACT_RATIO * max(failed, default=0)
 
 
 def _list_workload_tiles(result: ResultData, name: str) -> Iterator[StatTile]:
@@ -108,13 +107,14 @@ def _list_workload_tiles(result: ResultData, name: str) -> Iterator[StatTile]:
 
     def build_tile(label: str, metric: str, value: str, detail: str, tone: str = "") -> StatTile:
         label += f" ({name})" if len(result.workload_metrics) > 1 else ""
+        label += " over the whole run" if result.failovers else ""
         if result.summary.is_load_assumed:
             label += f" at {format_rps(result.summary.load_rps)}"
         threshold = find_absolute_threshold_for_metric(result, f"{name}.{metric}")
         if threshold is None:
             return StatTile(label, value, detail, tone)
         limit = format_quantity(threshold.limit, threshold.unit)
-        return StatTile(label, value, f"threshold {limit}", threshold.status)
+        return StatTile(label, value, f"threshold: {limit}", threshold.status)
 
     if workload.speed_bps and workload.transfer_time_s:
         time_s = workload.transfer_time_s.value
@@ -125,21 +125,22 @@ def _list_workload_tiles(result: ResultData, name: str) -> Iterator[StatTile]:
         return
     p50_s, p99_s = (workload.latency_s[percentile].value for percentile in ("p50", "p99"))
     if p99_s is not None:
-        scope = f", including {name_all_events(result)}" if result.failovers else ""
-        median = f"p50 {format_duration(p50_s)}{scope}"
+        median = f"p50 is {format_duration(p50_s)}"
         yield build_tile("p99 latency", "latency.p99", format_duration(p99_s), median)
     if workload.failed or result.price is None:
         detail = f"including {name_all_events(result)}" if result.failovers else "with all nodes up"
         error_rate = workload.error_rate.value
-        tone = "warning" if error_rate and error_rate >= MIN_ERROR_RATE_IN_VERDICT else ""
+        is_high = error_rate and error_rate >= MIN_ERROR_RATE_IN_VERDICT
+        tone = ("bad" if result.status == "fail" else "warning") if is_high else ""
         yield build_tile("Error rate", "errors", format_percent(error_rate), detail, tone)
 
 
 def _build_event_tile(result: ResultData, events: EventsView) -> StatTile:
     worst = events.rows[0]
+    name = worst.event.rpartition(" at ")[0]
+    label = name[:1].upper() + name[1:]
     if not result.workload_metrics:
-        return StatTile(worst.event, worst.result, tone=worst.tone)
-    label = worst.event
+        return StatTile(label, worst.result, tone=worst.tone)
     if worst.failed_requests == "0":
         return StatTile(label, "no errors", worst.other_effects or worst.result, worst.tone)
     is_bad = worst.tone == "bad"
@@ -149,20 +150,15 @@ def _build_event_tile(result: ResultData, events: EventsView) -> StatTile:
 
 
 def _build_node_failure_tile(result: ResultData) -> StatTile:
-    label, row = "If a node fails", find_worst_node_failure(result)
+    label, row = "Worst node crash", find_worst_node_failure(result)
     if row is None:
         note = result.summary.failure_matrix_note
         return StatTile(
             label, "not simulated", render(note) if note else "the failure matrix is off"
         )
-    failed = describe_failed_requests(row)
-    detail = get_short_cause(row) if row.is_ongoing else failed
+    condition, effect = describe_consequence(result, row)
+    detail = f"{effect} {condition}"
     if list_services_that_lose_data(result):
         detail += "; local data is lost"
-    case = (
-        f"losing {nodes}"
-        if (nodes := name_single_points_of_failure(result))
-        else format_failure_case_name(row)
-    )
     tone = "bad" if row.is_ongoing else "good" if row.outcome == "unaffected" else "warning"
-    return StatTile(label, describe_client_impact(row), f"{case}: {detail or failed}", tone)
+    return StatTile(label, describe_client_impact(row), detail, tone)

@@ -1,6 +1,6 @@
 # Names of bottlenecks. Each is a noun phrase that can stand alone or inside a sentence.
 node_cpu: >-
-  CPU on {{ node }}{% if service %} (mostly {{ "background threads of " if is_background }}{{ service }}){% endif %}
+  CPU on {{ node }}{% if service %} (mostly used by {{ "background threads of " if is_background }}{{ service }}){% endif %}
 hypervisor_cpu: CPU on hypervisor {{ hypervisor }}
 cpu_limit: >-
   CPU limit of {{ service }} ({{ replicas | plural("replica") }} x {{ cpus | number }} {{ "CPU" if cpus == 1 else "CPUs" }})
@@ -8,9 +8,9 @@ together: "{{ limits | listed }}"
 open_files: open file limit of {{ service }} (room for {{ connections | plural("connection") }} per replica)
 connections: connection limit of {{ service }} ({{ connections | number }} per replica)
 memory_limit: memory limit of {{ service }} ({{ limit_bytes | bytes }})
-workers: worker pool of {{ service }} ({{ workers | plural("thread") }} per replica)
+workers: thread pool of the {{ service }} service ({{ workers | plural("thread") }} per replica)
 threads: >-
-  {{ "single thread" if threads == 1 else "threads" }} of {{ service }} ({{ threads | plural("CPU") }} per replica)
+  CPU of {{ service }} ({{ "single-threaded, so" if threads == 1 else "its threads can use" }} {{ threads | plural("CPU") }} per replica)
 health_check: health check of {{ service }} ({{ timeout_s | duration }} timeout)
 backlog: listen backlog of {{ service }}
 workload_pool: >-

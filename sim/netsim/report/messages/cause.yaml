@@ -1,13 +1,13 @@
 # Why the swarm did not recover from a fault or an operation. Each entry is a clause without a final
 # period, so that `because` can join a consequence and its reason.
 because: "{{ consequence }}, because {{ reason }}"
-several: "{{ causes | join('; ') }}"
+several: "{{ causes | join('. In addition, ') }}"
 
 # Consequences.
 services_not_replaced: >-
   {{ services | listed(limit=2) }} {{ 'was' if services | length == 1 else 'were' }} not replaced
 tasks_not_replaced: >-
-  {{ missing | number }} of {{ desired | plural('task') }} of {{ services | listed(limit=2) }}
+  {{ missing | number }} of the {{ desired | number }} {{ services | listed(limit=2) }} tasks
   {{ 'was' if missing == 1 else 'were' }} not replaced
 service_without_address: "{{ service }} has no IP address"
 tasks_without_address: >-
@@ -36,18 +36,18 @@ no_available_node: >-
   {% if node %}{{ node }} is not accepting tasks
   {%- elif not constraints %}no other node is available
   {%- else %}no {{ 'available ' if any_node_matches }}node matches {{ constraints | join(' and ') }}
-  {%- endif %} ("{{ docker_error }}")
+  {%- endif %}. Docker reports "{{ docker_error.partition(" (")[0] }}"
 no_fitting_node: >-
   {% if node %}{{ node }} does not have{% else %}no node
   {%- if constraints %} that matches {{ constraints | join(' and ') }}{% endif %} has{% endif %}
-  {{ requirements | join(' and ') }} ("{{ docker_error }}")
+  {{ requirements | join(' and ') }}. Docker reports "{{ docker_error.partition(" (")[0] }}"
 needs_resources: >-
   {% if cpus %}{{ cpus | number }} unreserved CPU{{ 's' if cpus != 1 }}{% endif %}
   {{- ' and ' if cpus and memory_bytes }}
   {%- if memory_bytes %}{{ memory_bytes | bytes }} of unreserved memory{% endif %}
 needs_ports: "port{{ 's' if ports | length > 1 }} {{ ports | listed }} free"
 needs_replica_slot: >-
-  room for another task of {{ service }} under max_replicas_per_node: {{ max_replicas }}
+  room for another {{ service }} task (max_replicas_per_node is {{ max_replicas }})
 no_address: >-
   all {{ addresses | number }} addresses of network {{ network }} are in use
   {{- ' (tasks on a down node keep their addresses)' if held_by_down_node }}
@@ -131,4 +131,4 @@ no_primary: >-
   {%- else %}its members are cut off from the swarm{% endif %}
 run_ended_in_election: the run ended before replica set "{{ replica_set }}" had a new primary
 member_lost: >-
-  replica set "{{ replica_set }}" has lost a member: {{ cause }}
+  replica set "{{ replica_set }}" stays one member short: {{ cause }}

@@ -7,9 +7,9 @@ nodes: >-
   run {{ new }} {{ group ~ " " if group not in ("node", "nodes") }}nodes instead of {{ old }}
 managers: run {{ new }} managers instead of {{ old }}
 replicas: scale {{ service }} from {{ old }} to {{ new }} replicas
-must_be_stateless: This only works if {{ service }} keeps no state of its own.
+must_be_stateless: This requires {{ service }} to be stateless.
 workers: >-
-  raise {{ service }}'s concurrency from {{ old }} to {{ new }} worker threads per replica
+  give each {{ service }} replica {{ new }} threads instead of {{ old }}
 processes: run {{ new }} processes in each replica of {{ service }} instead of {{ old }}
 max_idle: >-
   let {{ client }} keep {{ new }} idle connections to {{ callee }} instead of {{ old }} (max_idle)
@@ -81,8 +81,8 @@ slower_detection: Swarm then also takes longer to replace a task that really han
 healthcheck_test: The check must fail until the task can serve requests.
 two_at_once: The old and the new task then run side by side for a moment.
 retry_budget: A retry budget or a circuit breaker has a similar effect and keeps some retries.
-must_be_idempotent: Requests must be safe to repeat.
-move_data_first: Do this only after moving its data to shared storage, or it starts empty on another node.
+must_be_idempotent: Do this only if the requests are idempotent.
+move_data_first: Move its data to shared storage first. Otherwise, it starts without data on another node.
 traefik_refresh: In Traefik, set providers.swarm.refreshSeconds=1.
 next_limit: >-
   The swarm is then no longer the limit, but the {{ resource }} is. Enlarge that pool only if your

@@ -1,5 +1,5 @@
 # Why a load is not sustained: clauses that start in lower case and have no final period.
-threshold: threshold {{ threshold }} is not met
+threshold: the threshold {{ threshold }} fails
 errors: requests from the "{{ workload }}" workload fail ({{ errors | join(", ") }})
 hard_limit: >-
   requests from the "{{ workload }}" workload fail ({{ errors | join(", ") }}) because a limit is exceeded at

@@ -1,6 +1,6 @@
 # Labels of resources (netsim.network.model.resource_labels): noun phrases without an article.
 cpu: CPU{% if core %} core {{ core }}{% endif %} on {{ node }}
-workers: worker pool of {{ service }}
+workers: thread pool of {{ service }}
 threads: threads of {{ service }}
 cpu_limit: CPU limit of {{ service }}
 connection_pool: connection pool of {{ client }}

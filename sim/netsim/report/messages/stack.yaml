@@ -2,7 +2,7 @@
 
 # Reasons why Docker rejects a stack.
 will_not_deploy: >-
-  docker stack deploy will reject this file.
+  `docker stack deploy` will reject this file.
   {%- if export %} {{ export }}{% endif %}
   {%- if missing_files %} These files are missing: {{ missing_files | listed(limit=3) }}.{% endif %}
   {%- if error %} Line {{ line }}: {{ error }}{% if fix %} {{ fix }}{% endif %}{% endif %}
@@ -58,8 +58,8 @@ pinned_data: >-
   down whenever that node is down.
 local_data: >-
   {{ service }} keeps its data in the local {{ "volume" if is_volume else "directory" }}
-  {{- ' "%s"' % source if source }}. If it moves to another
-  node{{ " with " ~ label if label }}, it starts with no data.
+  {{- ' "%s"' % source if source }}. If Swarm moves it to another
+  node{{ " that matches " ~ label if label }}, it starts with no data.
 shared_volume: >-
   {{ services | listed(limit=3) }} share the local volume "{{ volume }}", but each node has a separate
   copy of it.
@@ -85,8 +85,7 @@ replicas_split_volume: >-
   Replicas on different nodes do not see each other's files.
 single_replica: >-
   {{ services | listed(limit=6) }} {{ "has" if services | length == 1 else "each have" }} a single
-  replica. A node failure takes the service down for 15-21 s plus startup time. The outage
-  is longer if that node is the leader, and does not end if no other node can run the service.
+  replica. If the node with that replica fails, the service is down for at least 15 s.
 open_port: >-
   {{ service }} publishes port {{ ports | listed }} on every node, which exposes
   {{ {"docker": "the Docker API", "queue": "its messages"}.get(role, "its data") }} to anyone who

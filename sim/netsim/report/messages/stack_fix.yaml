@@ -63,9 +63,8 @@ pin_or_share: >-
   Pin {{ services | listed(limit=3) }} to one node (constraints: [node.hostname == NODE]), or use
   shared storage.
 pin_data: >-
-  Move the data to shared storage or replicate it, so that {{ service }} can survive the loss of its
-  node. Until then, pin {{ service }} to one node (constraints: [node.hostname == NODE]), which keeps
-  it with its data but leaves it down while that node is down.
+  Move the data to shared storage, or replicate it. Until then, pin {{ service }} to one node
+  (constraints: [node.hostname == NODE]).
 start_first: >-
   {% if stateless %}Set update_config.order to start-first and add a health check for
   {{ stateless | listed(limit=6) }}.{% endif %}
@@ -82,8 +81,8 @@ share_or_one_replica: "Use shared storage for {{ service }}, or set its replicas
 add_replicas: >-
   {% if stateless %}Set replicas: 2 for {{ stateless | listed(limit=6) }}.{% endif %}
   {{- " " if stateless and stateful }}
-  {%- if stateful %}For {{ stateful | listed(limit=6) }}, use built-in database
-  replication or shared storage. Do not just add replicas: they would not share data.{% endif %}
+  {%- if stateful %}Set up database replication or shared storage for
+  {{ stateful | listed(limit=6) }}. More replicas alone do not help, because they would not share data.{% endif %}
 unpublish_port: >-
   Remove the published port. Other services can reach {{ service }}:{{ port }} anyway. A host
   firewall such as ufw does not protect a published port.

@@ -17,7 +17,7 @@ from netsim.report.presentation.recommendations import list_recommendations
 from netsim.report.presentation.verdict import (
     describe_threshold_scope,
     describe_verdict,
-    explain_failover_metric,
+    explain_run_quantile,
     format_measured_threshold_value,
     format_threshold,
 )
@@ -55,7 +55,7 @@ def build_run_view(result: ResultData) -> RunView:
                 each.status.upper(),
                 format_threshold(each),
                 format_measured_threshold_value(each),
-                explain_failover_metric(each),
+                explain_run_quantile(each),
             )
             for each in result.thresholds
         ],
@@ -68,7 +68,8 @@ def build_run_view(result: ResultData) -> RunView:
         events=describe_events(result),
         matrix=describe_failure_matrix(result),
         recommendations=list_recommendations(result),
-        assumptions=list(capacity.list_assumptions(summary)),
+        assumptions=[capacity.describe_assumption(each) for each in summary.assumptions],
+        assumption_notes=list(capacity.list_assumption_notes(summary)),
         next_step=capacity.describe_next_step(summary),
         findings=list_findings(result.findings),
         not_modeled=list_findings(result.summary.not_modelled),

@@ -14,10 +14,15 @@ from netsim.core.formatting import (
     format_rps,
     join_with_conjunction,
 )
+from netsim.core.messages import Message
 from netsim.importers.stack.draft import EXTERNAL_PROXY_SERVICE_NAME
 from netsim.network.model.resource_labels import resource_label
 from netsim.report.messages import render
-from netsim.report.presentation.phrases import format_max_load, format_rps_range, to_sentence
+from netsim.report.presentation.phrases import (
+    format_max_load,
+    format_rps_range,
+    to_sentence,
+)
 from netsim.report.presentation.view import AssumptionRow, KeyFigure
 from netsim.results.result import ResultData
 from netsim.results.schema.summary import AssumedInput, Capacity, Summary
@@ -28,6 +33,7 @@ MIN_THROTTLED_FRACTION_SHOWN = 0.01
 # A range from uncertain network costs is shown if its ends differ by more than this factor.
 MIN_HIGH_TO_LOW_RATIO_TO_SHOW_RANGE = 1.25
 MAX_NETWORK_RANGES_SHOWN = 8
+MAX_UTILIZATION_FAR_FROM_LIMIT = 0.3
 MEASURED_OVERLOAD_MESSAGE_CODES = ("overload.threshold", "overload.errors")
 # The effect of exceeding a limit that is calculated, because trials are too short to reach it.
 _EXHAUSTION_TEXT_BY_BOTTLENECK_CODE = {
@@ -73,20 +79,21 @@ def describe_max_load(result: ResultData) -> KeyFigure | None:
         headroom = ""
     elif not math.isclose(rps.value or 0.0, factor * summary.load_rps, rel_tol=0.1):
         # The request rate of closed-loop users is not proportional to their number.
-        headroom = f"with {format_number(factor, 2)}x as many virtual users"
+        headroom = f"reached with {format_number(factor, 2)} times as many users"
     elif factor < 1:
-        headroom = f"the current load exceeds this by {format_percent(1 / factor - 1, 2)}"
+        headroom = f"only {format_percent(factor, 2)} of the current load"
     elif factor < 2:
         headroom = f"{format_percent(factor - 1, 2)} headroom"
     else:
         headroom = f"{format_number(factor, 2)}x the current load"
     uncertainty = ""
     if spread is not None and spread.low != spread.high:
-        inputs = "several assumptions are" if summary.assumptions[1:] else "the assumption is"
-        uncertainty = f"(could be {format_rps_range(spread.low, spread.high, 2)} if {inputs} off)"
+        guesses = "all assumptions are" if summary.assumptions[1:] else "the assumption is"
+        possible = format_rps_range(spread.low, spread.high, 2)
+        uncertainty = f"(could be {possible} if {guesses} wrong)"
     elif rps.low is not None and rps.high is not None:
         uncertainty = f"(95% CI {format_rps_range(rps.low, rps.high)})"
-    detail = ", ".join(filter(None, (uncertainty, headroom)))
+    detail = " ".join(filter(None, (headroom, uncertainty)))
     prefix = "about " if summary.assumptions else ""
     return KeyFigure("Max load", prefix + value, detail)
 
@@ -102,19 +109,22 @@ def describe_bottleneck(result: ResultData) -> KeyFigure | None:
     if summary.capacity is not None and summary.capacity.cause is not None:
         utilization = summary.capacity.utilization
         detail = f"{format_percent(utilization, 2)} utilized at {load}" if utilization else ""
+        if utilization and utilization < MAX_UTILIZATION_FAR_FROM_LIMIT:
+            detail = f"only {detail}"
         if utilization and utilization > 1:
             detail = f"{format_percent(utilization - 1, 2)} over capacity at {load}"
         name = summary.capacity.cause.message
-        if name.code == "bottleneck.together" and utilization and utilization <= 1:
-            detail = f"up to {detail}"
-        elif name.code == "bottleneck.cpu_limit" and (utilization or 0) <= 1:
+        if isinstance(limits := name.params.get("limits"), tuple):
+            names = "; ".join(render(each) for each in limits if isinstance(each, Message))
+            return KeyFigure(f"{len(limits)} bottlenecks", names)
+        if name.code == "bottleneck.cpu_limit" and (utilization or 0) <= 1:
             # Bursts are throttled long before the average usage reaches the limit.
             service = result.services.get(str(name.params["service"]))
             if (
                 service
                 and (throttled := service.throttled.value or 0) >= MIN_THROTTLED_FRACTION_SHOWN
             ):
-                detail = f"throttled in {format_percent(throttled, 2)} of periods at {load}"
+                detail = f"throttled in {format_percent(throttled, 2)} of CFS periods at {load}"
         return KeyFigure("Bottleneck", render(name), detail)
     always_fails = summary.capacity is not None and summary.capacity.factor.value == 0
     if busiest.resource is None or not result.workload_metrics or always_fails:
@@ -173,7 +183,7 @@ def list_capacity_notes(result: ResultData) -> Iterator[str]:
         yield f"At the current load, {render(reason)}."
     if capacity is not None:
         if capacity.cause and capacity.cause.message.code == "bottleneck.together":
-            yield "These bottlenecks appear at about the same load, so you need to fix all of them."
+            yield "The bottlenecks appear at about the same load, so you need to fix each of them."
         if capacity.factor.value and (effect := _describe_excess_load(capacity)):
             yield f"Above the max load, {effect}."
         bottleneck = capacity.cause and (capacity.cause.code, capacity.cause.where)
@@ -208,53 +218,48 @@ def _describe_excess_load(capacity: Capacity) -> str | None:
     if limit is None:
         code = capacity.cause.message.code if capacity.cause else ""
         return _EXHAUSTION_TEXT_BY_BOTTLENECK_CODE.get(code)
-    # These two messages include a growth rate, which is valid only for the load of one trial.
-    if limit.code == "overload.backlog":
-        return (
-            f'requests from the "{limit.params["workload"]}" workload pile up '
-            "and latency keeps rising"
-        )
-    if limit.code == "overload.saturated":  # The line on the bottleneck names the resource.
+    # These messages repeat the bottleneck, or have a growth rate that is valid for only one trial.
+    if limit.code in ("overload.backlog", "overload.saturated"):
         return "requests queue up and latency keeps rising"
     if limit.code == "overload.queue":
         return f'the backlog in the "{limit.params["queue"]}" queue keeps growing'
     return render(limit)
 
 
-def list_assumptions(summary: Summary) -> Iterator[AssumptionRow]:
-    """Yield a table row for each assumed input, and for a reverse proxy that netsim has added."""
-    yield from map(_describe_assumption, summary.assumptions)
+def list_assumption_notes(summary: Summary) -> Iterator[str]:
+    """Yield a sentence on the reverse proxy that netsim has added to the stack, if any."""
     if any(each.name == EXTERNAL_PROXY_SERVICE_NAME for each in summary.assumptions):
-        name = EXTERNAL_PROXY_SERVICE_NAME
-        yield AssumptionRow(
-            name,
-            "1 replica",
-            "(stands in for your own reverse proxy)",
-            f"services.{name}",
-            is_prominent=True,
+        yield (
+            "The stack needs a reverse proxy but does not define one, so netsim added the service "
+            f"{EXTERNAL_PROXY_SERVICE_NAME}, with one replica."
         )
 
 
-def _describe_assumption(assumed: AssumedInput) -> AssumptionRow:
+def describe_assumption(assumed: AssumedInput) -> AssumptionRow:
     """Build the report's table row for an input whose value netsim had to assume."""
-    labels = {
-        "cpu_time": f"{assumed.name} CPU time",
-        "cores": "CPUs per node" if assumed.name == "node" else f"CPUs per {assumed.name} node",
-        "load": f"Load ({assumed.name})",
-    }
-    effect = ""
-    if assumed.at_low_per_s is not None:
-        at_low, at_high = (
-            format_rps(rps, 2) for rps in (assumed.at_low_per_s, assumed.at_high_per_s)
-        )
-        effect = f"{at_low} if {assumed.low}; {at_high} if {assumed.high}"
-    return AssumptionRow(
-        labels.get(assumed.kind, assumed.path),
-        assumed.value.replace("/s", " req/s") if assumed.kind == "load" else assumed.value,
-        effect,
-        re.sub(r"\.(exponential|lognormal)\.mean$", "", assumed.path),
-        is_prominent=bool(effect) or assumed.kind != "cpu_time",
+    name, key = assumed.name, re.sub(r"\.(exponential|lognormal)\.mean$", "", assumed.path)
+    label = {
+        "cpu_time": f"CPU/request ({name})",
+        "cores": "CPUs per node" if name == "node" else f"CPUs per {name} node",
+        "load": "Load" if name == "users" else f"Load ({name})",
+    }.get(assumed.kind, key)
+    flag = {f"services.{name}.work.cpu": f"--cpu {name}=TIME", "load.users.rate": "--load N/s"}.get(
+        key, f"--set {key}={'N' if assumed.kind == 'cores' else 'VALUE'}"
     )
+    value, low, high = map(_format_scenario_value, (assumed.value, assumed.low, assumed.high))
+    if assumed.at_low_per_s is None or assumed.at_high_per_s is None:
+        return AssumptionRow(label, value, "", flag, assumed.kind in ("cores", "load"))
+    at_low, at_high = (format_rps(rps, 2) for rps in (assumed.at_low_per_s, assumed.at_high_per_s))
+    unit = " CPUs" if assumed.kind == "cores" else ""
+    effect = f"{at_low} with {low}{unit}, {at_high.removesuffix(' req/s')} with {high}{unit}"
+    return AssumptionRow(label, value, effect, flag, is_prominent=True)
+
+
+def _format_scenario_value(text: str) -> str:
+    """Write a value of the scenario with the units of the report: `10ms` becomes `10 ms`."""
+    if microseconds := re.fullmatch(r"([\d.]+)us", text):
+        return f"{format_number(float(microseconds[1]) / 1000)} ms"
+    return re.sub(r"(?<=\d)(m?s)$", r" \1", re.sub(r"/s$", " req/s", text))
 
 
 def describe_next_step(summary: Summary) -> str:
@@ -264,19 +269,10 @@ def describe_next_step(summary: Summary) -> str:
     """
     for assumed in summary.assumptions[:1]:
         if assumed.at_low_per_s and assumed.at_high_per_s:
-            low, high = sorted((assumed.at_low_per_s, assumed.at_high_per_s))
-            effect = (
-                f"Changing just this value gives a max load of {format_rps_range(low, high, 2)}."
-            )
+            lead = "The assumption that matters most is the"
+            if assumed.kind != "cpu_time":
+                return f"{lead} number of CPUs per node. Set the real one."
             is_extrapolated = any(note.code == "summary.extrapolated" for note in summary.notes)
-            if is_extrapolated and assumed.kind == "cpu_time":
-                return (
-                    f"Measure the CPU time of the {assumed.name} service at a higher load. {effect}"
-                )
-            if assumed.kind == "cpu_time":
-                return (
-                    f"Measure the CPU time per request of the {assumed.name} service "
-                    f"(`netsim import --live`). {effect}"
-                )
-            return f"Set the real number of CPUs per node. {effect}"
+            how = "at a higher load" if is_extrapolated else "with `netsim import --live`"
+            return f'{lead} CPU time per request of "{assumed.name}". Measure it {how}.'
     return ""

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from netsim.core.formatting import (
     MISSING_VALUE_TEXT,
+    format_count,
     format_duration,
     format_number,
     join_with_conjunction,
@@ -20,8 +21,8 @@ from netsim.results.schema.failure_matrix import FailureImpact
 ONGOING_ERRORS_END_OF_RUN_MARGIN_S = 1.0
 # The wording and tone of each outcome, the worst first.
 TEXT_AND_TONE_BY_RECOVERY_STATE: dict[RecoveryState | None, tuple[str, Tone]] = {
-    "not_recovered": ("did not recover", "bad"),
-    "degraded": ("degraded", "warning"),
+    "not_recovered": ("no recovery", "bad"),
+    "degraded": ("partial recovery", "warning"),
     None: ("still recovering at the end", "warning"),
     "recovered": ("recovered", "good"),
 }
@@ -30,39 +31,58 @@ _PLANNED_SERVICE_CHANGE_KINDS = ("update", "rollback", "scale", "reload")
 # A recovery that ends this soon after the last task started is attributed to the tasks.
 _MAX_CONVERGENCE_DELAY_S = 1.0
 _MAX_EVENTS_NAMED = 2
+# Nouns for the most common faults and operations. The others are quoted from the scenario.
+_NOUN_BY_EVENT_KIND = {
+    "crash": "crash",
+    "oom_kill": "out-of-memory crash",
+    "drain": "drain",
+    "activate": "activation",
+    "update": "update",
+    "rollback": "rollback",
+    "scale": "scaling",
+    "link_down": "link failure",
+    "flap": "flapping link",
+    "kill_daemon": "dockerd crash",
+    "restart_vpn": "VPN restart",
+}
 
 
-def label_event(event: FailoverMetrics, quote: str = "") -> str:
-    """Return the text of a fault or operation in the scenario, such as `crash worker-3`.
+def label_event(event: FailoverMetrics, *, in_sentence: bool = False) -> str:
+    """Name a fault or operation, such as `crash of worker-3`.
 
-    `quote` is put before and after the text. An out-of-memory kill does not appear in the scenario,
-    so it gets an unquoted description such as `web's out-of-memory crash`.
+    With `in_sentence`, the name gets an article, or quotes if it is the text of the scenario.
     """
-    if event.kind == "oom_kill":
-        return f"{event.target}'s out-of-memory crash"
-    return f"{quote}{event.fault}{quote}"
+    if noun := _NOUN_BY_EVENT_KIND.get(event.kind):
+        return f"{'the ' * in_sentence}{noun} of {event.target}"
+    return f'"{event.fault}"' if in_sentence else event.fault
 
 
-def format_event(event: FailoverMetrics, quote: str = '"') -> str:
-    """Return the name and the time of a fault or operation: `"crash worker-3" at 5 s`."""
-    return f"{label_event(event, quote)} at {format_duration(event.at_s)}"
+def format_event(event: FailoverMetrics, *, in_sentence: bool = True) -> str:
+    """Return the name and the time of a fault or operation: `the crash of worker-3 at 5 s`."""
+    return f"{label_event(event, in_sentence=in_sentence)} at {format_duration(event.at_s)}"
+
+
+def refer_to_event(result: ResultData, event: FailoverMetrics) -> str:
+    """Name a fault or operation in a sentence, with its time only if the name is ambiguous."""
+    is_repeated = sum(each.fault == event.fault for each in result.failovers) > 1
+    return format_event(event) if is_repeated else label_event(event, in_sentence=True)
 
 
 def name_all_events(result: ResultData) -> str:
-    """List a run's faults and operations as a phrase, such as `"crash worker-3"`.
+    """List a run's faults and operations as a phrase, such as `the crash of worker-3`.
 
     If there are too many to name, return a count such as `5 faults and operations`.
     """
-    names = dict.fromkeys(label_event(event, '"') for event in result.failovers)
+    names = dict.fromkeys(label_event(event, in_sentence=True) for event in result.failovers)
     if len(names) > _MAX_EVENTS_NAMED:
         return f"{len(result.failovers)} faults and operations"
     return join_with_conjunction(names)
 
 
 def format_recovery_outcome(outcome: RecoveryState | None, recovered_s: float | None) -> str:
-    """Describe whether the swarm recovered from a fault, such as `recovered after 19 s`."""
+    """Describe whether the swarm recovered from a fault, such as `recovered in 19 s`."""
     if outcome == "recovered" and recovered_s is not None:
-        return f"recovered after {format_seconds(recovered_s)}"
+        return f"recovered in {format_seconds(recovered_s)}"
     return TEXT_AND_TONE_BY_RECOVERY_STATE[outcome][0]
 
 
@@ -83,33 +103,31 @@ def _describe_recovery(
 
 
 def describe_job_and_session_effects(impact: FailoverMetrics | FailureImpact) -> str:
-    """Describe what a fault or operation did to jobs and sessions. Return "" if it did nothing."""
+    """Return a clause such as `5 jobs were lost`, or "" if no jobs or sessions were affected."""
     parts = []
     if jobs := impact.jobs:
         prefix = "up to " if jobs.is_assumed else ""
         if jobs.lost:
-            parts.append(f"{prefix}{_format_mean_count(jobs.lost, 'job')} lost")
+            parts.append(f"{prefix}{_count_jobs(jobs.lost)} lost")
         if jobs.redelivered:
-            count = _format_mean_count(jobs.redelivered, "job")
             delay = format_duration(jobs.longest_redelivery_s)
-            when = f"after {delay}" if jobs.longest_redelivery_s else "at once"
-            parts.append(f"{prefix}{count} redelivered {when}")
+            when = f"only after {delay}" if jobs.longest_redelivery_s else "at once"
+            parts.append(f"{prefix}{_count_jobs(jobs.redelivered)} redelivered {when}")
         if jobs.cause and jobs.cause.code == "stalled_consumer":
-            parts.append(f"{jobs.cause.where} stops taking jobs")
+            parts.append(f"{jobs.cause.where} stopped taking jobs")
     if sessions := impact.sessions:
-        count = f"{sessions.disconnections:,.0f}"
-        longest = ("over " if sessions.still_disconnected else "up to ") + format_seconds(
-            sessions.max_disconnected_s
+        bound = "more than" if sessions.still_disconnected else "up to"
+        parts.append(
+            f"sessions were disconnected {format_count(sessions.disconnections, 'time')}, "
+            f"for {bound} {format_seconds(sessions.max_disconnected_s)} each "
+            f"(peak: {format_number(sessions.peak_reconnects_per_s)} reconnects/s)"
         )
-        rate = format_number(sessions.peak_reconnects_per_s)
-        parts.append(f"{count} disconnections of {longest}, peak {rate} reconnects/s")
-    return "; ".join(parts)
+    return join_with_conjunction(parts)
 
 
-def _format_mean_count(count: float, noun: str) -> str:
-    return (
-        f"{format_number(count, 2) if count < 10 else f'{count:,.0f}'} {noun}{'s' * (count != 1)}"
-    )
+def _count_jobs(mean_count: float) -> str:
+    count = format_number(mean_count, 2)
+    return f"{count} background job was" if count == "1" else f"{count} background jobs were"
 
 
 def _format_outage(errors_for_s: float | None, observed_s: float) -> str:
@@ -136,7 +154,7 @@ def describe_events(result: ResultData) -> EventsView | None:
         and all(not event.cause or event.cause.message != cause.message for event in events)
     ]
     notes += [
-        f"After {format_event(event)}: {effects}."
+        f"After {refer_to_event(result, event)}, {effects}."
         for event in events
         if (effects := describe_job_and_session_effects(event))
     ]
@@ -145,7 +163,7 @@ def describe_events(result: ResultData) -> EventsView | None:
     scope = f"mean of {runs} runs" if runs > 1 else "1 run"
     rows = [_describe_event(result, event) for event in events]
     return EventsView(
-        scope, rows, notes, [format_event(each, quote="") for each in result.failovers]
+        scope, rows, notes, [format_event(each, in_sentence=False) for each in result.failovers]
     )
 
 
@@ -162,15 +180,17 @@ def _describe_event(result: ResultData, event: FailoverMetrics) -> EventRow:
     if event.outcome == "recovered" and recovered_s is not None and None in samples:
         text += f" in {len(samples) - samples.count(None)} of {len(samples)} runs"
     if event.outcome == "degraded" and event.jobs and event.jobs.lost:
-        text = "degraded (jobs lost)"
+        text = "jobs were lost"
     if event.promoted_s is not None and event.promoted_s.value is not None:
         text = f"new primary after {format_seconds(event.promoted_s.value)}, {text}"
     return EventRow(
-        format_event(event, quote=""),
+        format_event(event, in_sentence=False),
         text,
         _format_outage(event.outage_s.value, result.setup.duration_s - event.at_s),
         f"{event.failed_requests:,.0f}" if result.workload_metrics else MISSING_VALUE_TEXT,
-        f"After {format_event(event)}, {render(event.cause.message)}." if event.cause else "",
+        f"After {refer_to_event(result, event)}, {render(event.cause.message)}."
+        if event.cause
+        else "",
         TEXT_AND_TONE_BY_RECOVERY_STATE[event.outcome][1],
         describe_job_and_session_effects(event),
     )

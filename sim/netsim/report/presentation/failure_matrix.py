@@ -8,11 +8,11 @@ from netsim.core.formatting import (
     format_percent,
     join_with_conjunction,
 )
-from netsim.core.messages import Message
+from netsim.core.messages import Message, Param
 from netsim.report.messages import render
 from netsim.report.presentation.events import describe_job_and_session_effects
 from netsim.report.presentation.phrases import format_seconds, to_sentence
-from netsim.report.presentation.view import FailureMatrixRow, FailureMatrixView, Tone
+from netsim.report.presentation.view import FailureMatrixRow, FailureMatrixView, ImpactFigure, Tone
 from netsim.results.result import ResultData
 from netsim.results.schema.base import SampledEstimate
 from netsim.results.schema.failure_matrix import (
@@ -20,55 +20,56 @@ from netsim.results.schema.failure_matrix import (
     MIN_RUNS_FOR_T_INTERVAL,
     FailureCase,
     FailureImpact,
-    MatrixOutcome,
 )
 
-MAX_LABEL_LENGTH = 34
+MAX_NODE_LABEL_LENGTH = 30
+# Two crashes are shown as one unless their numbers of failed requests differ by this factor.
+MAX_SIMILAR_IMPACT_RATIO = 1.2
 MAX_SKIPPED_CASES_NAMED = 4
 MAX_NODES_NAMED = 3
 MAX_EQUIVALENT_NODES_NAMED = 12
-_TONE_BY_OUTCOME: dict[MatrixOutcome, Tone] = {
-    "not_recovered": "bad",
-    "degraded": "warning",
-    "recovered": "neutral",
-    "unaffected": "good",
-}
-# A few words for a table cell, by cause code. Other codes read well enough as they are.
-_SHORT_TEXT_BY_CAUSE_CODE = {
-    "undetected_node": "detection delay",
-    "dead_connection": "stale connections",
-    "no_majority": "no quorum",
-    "no_suitable_node": "no suitable node",
-    "no_room": "no room for tasks",
-    "no_address": "subnet is full",
-    "not_ready": "tasks not ready",
-    "task_stopped": "abrupt shutdown",
-    "old_list": "stale task list",
-    "grace_period": "tasks killed",
-    "unserved": "errors continue",
-    "dead_sessions": "sessions hang",
-    "memory": "out of memory",
+# How the swarm ends up if the errors stop but it is not as before, by cause code.
+_LASTING_EFFECT_BY_CAUSE_CODE = {
+    "no_majority": "keeps serving without quorum",
+    "jobs_lost": "loses background jobs",
 }
 
 
 def format_failure_case_name(case: FailureCase) -> str:
-    """Name a simulated failure or update in a sentence: `losing worker-1`, `updating web`."""
+    """Name a simulated failure or update in a list: `the crash of worker-1`."""
+    return f"the {'update' if case.kind == 'update' else 'crash'} of {_name_target(case)}"
+
+
+def format_failure_condition(case: FailureCase, *, in_past: bool = False) -> str:
+    """Return a clause for a simulated failure or update, such as `if worker-1 crashes`.
+
+    With `in_past`, the clause is like `when worker-1 crashed`.
+    """
     if case.kind == "update":
-        return f"updating {case.target}"
-    if case.target != LEADER_TARGET:
-        return f"losing {case.target}"
-    return "losing the leader" if case.equivalent[1:] else f"losing the leader {case.equivalent[0]}"
+        return f"when {case.target} {'was' if in_past else 'is'} updated"
+    return f"when {_name_target(case)} crashed" if in_past else f"if {_name_target(case)} crashes"
+
+
+def _name_target(case: FailureCase) -> str:
+    return "the swarm leader" if case.target == LEADER_TARGET else case.target
 
 
 def _list_distinct_rows(result: ResultData) -> list[FailureImpact]:
     """Return the simulated node failures and updates, without a redundant leader failure.
 
-    The failure of the Raft leader is left out if clients never recover from the loss of the same
-    node even when it is not the leader.
+    The failure of the Raft leader is left out if it is not clearly worse than the failure of the
+    same node as a follower.
     """
     rows = result.summary.failure_matrix
-    fatal = {row.target for row in rows if row.kind == "node" and row.is_ongoing}
-    return [row for row in rows if row.target != LEADER_TARGET or fatal.isdisjoint(row.equivalent)]
+    return [row for row in rows if not any(_is_redundant_leader_row(row, each) for each in rows)]
+
+
+def _is_redundant_leader_row(row: FailureImpact, follower: FailureImpact) -> bool:
+    if row.target != LEADER_TARGET or follower.kind != "node" or follower is row:
+        return False
+    failed, reference = (each.failed_requests.value or 0 for each in (row, follower))
+    is_similar = row.outcome == follower.outcome and failed <= MAX_SIMILAR_IMPACT_RATIO * reference
+    return follower.target in row.equivalent and (follower.is_ongoing or is_similar)
 
 
 def find_worst_node_failure(result: ResultData) -> FailureImpact | None:
@@ -83,20 +84,33 @@ def describe_worst_case(result: ResultData) -> str | None:
     row = max(rows, key=_rank_by_client_impact, default=None)
     for each in rows if row and not row.is_ongoing else ():
         if each.outcome == "not_recovered" and each.sessions and each.sessions.still_disconnected:
-            return f"After {format_failure_case_name(each)}, sessions stay disconnected."
+            return to_sentence(f"{format_failure_condition(each)}, sessions stay disconnected")
     if row is None or not round(row.failed_requests.value or 0):
         for each in rows:
             if each.cause and (effects := describe_job_and_session_effects(each)):
-                return f"After {format_failure_case_name(each)}: {effects}."
+                return to_sentence(f"{format_failure_condition(each, in_past=True)}, {effects}")
         return None
-    if not row.is_ongoing:
-        return to_sentence(f"{format_failure_case_name(row)} causes {describe_client_impact(row)}")
-    if nodes := name_single_points_of_failure(result):
-        return f"After losing {nodes}, requests keep failing."
-    consequence = row.cause.message.params.get("consequence") if row.cause else None
-    if isinstance(consequence, Message) and consequence.code == "cause.services_not_replaced":
-        return f"After {format_failure_case_name(row)}, {render(consequence)}."
-    return f"After {format_failure_case_name(row)}, requests keep failing."
+    sentence = ", ".join(describe_consequence(result, row))
+    has_duration = row.kind == "node" and row.errors_for_s.value and not row.is_ongoing
+    return to_sentence(
+        f"{sentence} in {format_seconds(row.errors_for_s.value)}" if has_duration else sentence
+    )
+
+
+def describe_consequence(result: ResultData, row: FailureImpact) -> tuple[str, str]:
+    """Return two clauses, such as `if worker-1 crashes` and `64 requests fail`."""
+    condition = format_failure_condition(row)
+    if row.is_ongoing:
+        nodes = name_single_points_of_failure(result) if row.kind == "node" else ""
+        return f"if {nodes} crashes" if nodes else condition, "requests keep failing"
+    failed = round(round_to_row_precision(row, row.failed_requests.value or 0))
+    about = "about " * _has_too_few_runs_for_interval(row)
+    effects = {0: "no requests fail", 1: "1 request fails"}
+    return condition, effects.get(failed, f"{about}{failed:,} requests fail")
+
+
+def _has_followers(result: ResultData) -> bool:
+    return sum(group.count for group in result.setup.nodes if group.role == "manager") > 1
 
 
 def name_single_points_of_failure(result: ResultData) -> str:
@@ -105,19 +119,20 @@ def name_single_points_of_failure(result: ResultData) -> str:
     Return "any one node" if this is true of all nodes, and "" if it is true of fewer than two.
     """
     groups = result.setup.nodes
-    has_followers = sum(group.count for group in groups if group.role == "manager") > 1
     fatal = {
         node
         for row in result.summary.failure_matrix
         if row.kind == "node" and row.is_ongoing
-        if not (row.target == LEADER_TARGET and has_followers)
+        if not (row.target == LEADER_TARGET and _has_followers(result))
         for node in (row.target, *row.equivalent)
     } - {LEADER_TARGET}
     if len(fatal) <= 1:
         return ""
     if len(fatal) == sum(group.count for group in groups):
         return "any one node"
-    return join_with_conjunction(sorted(fatal), "or", limit=MAX_NODES_NAMED)
+    if len(fatal) > MAX_NODES_NAMED:
+        return f"any of {len(fatal)} nodes (such as {min(fatal)})"
+    return join_with_conjunction(sorted(fatal), "or")
 
 
 def _has_too_few_runs_for_interval(row: FailureImpact) -> bool:
@@ -147,17 +162,8 @@ def describe_client_impact(row: FailureImpact) -> str:
     if row.is_ongoing:
         return "no recovery"
     if row.errors_for_s.value:
-        duration = format_seconds(round_to_row_precision(row, row.errors_for_s.value))
-        return f"{'about ' * _has_too_few_runs_for_interval(row)}{duration} of errors"
-    return describe_failed_requests(row)
-
-
-def describe_failed_requests(row: FailureImpact) -> str:
-    """Describe how many requests fail because of a simulated node failure or update.
-
-    The text is like `120 failed requests`, or `no errors`.
-    """
-    failed = round(round_to_row_precision(row, row.failed_requests.value or 0))
+        return f"{format_seconds(row.errors_for_s.value)} of errors"
+    failed = round(row.failed_requests.value or 0)
     return format_count(failed, "failed request") if failed else "no errors"
 
 
@@ -170,21 +176,28 @@ def describe_failure_matrix(result: ResultData) -> FailureMatrixView:
     distinct = _list_distinct_rows(result)
     addressed = {each.failure_matrix_index for each in summary.recommendations}
     rows = [
-        _describe_row(row)
+        _describe_row(result, row)
         for index, row in enumerate(summary.failure_matrix)
         if row in distinct or index in addressed
     ]
     notes = []
     if names := join_with_conjunction(list_services_that_lose_data(result)):
         notes.append(
-            f"Data loss: after a node failure, the new tasks of {names} start with no data."
+            f"Data loss: if their node fails, {names} restart elsewhere without their local data."
         )
     if names := join_with_conjunction(list_senders_on_lost_nodes(result)):
-        notes.append(f"A lost node also stops the load from {names}. Unsent requests do not count.")
+        notes.append(
+            f"The load comes from {names}, which also stops when its node crashes. "
+            "The real outage is therefore larger than these figures."
+        )
+    if _has_followers(result) and any(row.target == LEADER_TARGET for row in distinct):
+        notes.append(
+            "A crash of the leader does more harm, because a new leader must be elected first."
+        )
     if any(row.equivalent for row in rows):
-        notes.append("Nodes with the same role and tasks share one row.")
-    if any(row.jobs and row.jobs.is_assumed for row in summary.failure_matrix):
-        notes.append("The job rate is unknown, so the job counts assume fully busy workers.")
+        notes.append("Nodes that run the same services as a listed node are omitted.")
+    if any(row.errors_for_s.value for row in distinct):
+        notes.append("Error duration is the total time with an error rate above 1%.")
     notes += (
         f"The update of {row.target} is scaled up from its busiest tasks, which get "
         f"{format_percent(row.simulated_fraction, 2)} of its requests."
@@ -199,72 +212,109 @@ def describe_failure_matrix(result: ResultData) -> FailureMatrixView:
     elif reason:
         skipped = map(format_failure_case_name, summary.failure_matrix_skipped)
         listed = join_with_conjunction(skipped, limit=MAX_SKIPPED_CASES_NAMED)
-        notes.append(f"{to_sentence(reason)} Left out: {listed}.")
+        notes.append(f"{to_sentence(reason)} Not simulated: {listed}.")
     return FailureMatrixView(rows, notes)
 
 
-def _label_row(row: FailureImpact) -> str:
+def _label_row(result: ResultData, row: FailureImpact) -> str:
     """Return the table label of a simulated node failure or update.
 
-    Examples are `update web` and `lose worker-1 (api, web)`. If the names of the node's
+    Examples are `web is updated` and `worker-1 (api, web) crashes`. If the names of the node's
     services make the label too long, their number is shown instead.
     """
     if row.kind == "update":
-        return f"update {row.target}"
-    if row.target == LEADER_TARGET:
-        return f"lose {row.equivalent[0]} while leader"
+        return f"{row.target} is updated"
+    node = row.equivalent[0] if row.target == LEADER_TARGET else row.target
+    leaders = [each for each in _list_distinct_rows(result) if each.target == LEADER_TARGET]
+    verb = "crashes"
+    if _has_followers(result) and any(each.equivalent[0] == node for each in leaders):
+        verb += " as the leader" if row.target == LEADER_TARGET else " as a follower"
     if not row.services:
-        return f"lose {row.target}"
-    named = f"lose {row.target} ({', '.join(row.services)})"
-    counted = f"lose {row.target} ({format_count(len(row.services), 'service')})"
-    return named if len(named) <= max(MAX_LABEL_LENGTH, len(counted)) else counted
+        return f"{node} {verb}"
+    named = f"{node} ({', '.join(row.services)})"
+    counted = f"{node} ({format_count(len(row.services), 'service')})"
+    return f"{named if len(named) <= max(MAX_NODE_LABEL_LENGTH, len(counted)) else counted} {verb}"
 
 
-def get_short_cause(row: FailureImpact) -> str:
-    """Return the cause of a failure's impact in a few words, or "" if it had no impact."""
-    if row.cause and row.cause.message.code == "impact.stale_dns":
-        return "stale DNS cache"
-    code = row.cause.code if row.cause else ""
-    return _SHORT_TEXT_BY_CAUSE_CODE.get(code, code.replace("_", " "))
+def _describe_outcome(row: FailureImpact) -> tuple[str, Tone]:
+    """Return how a failure or update ends, and the color for that text."""
+    is_final = row.outcome == "not_recovered"
+    if row.is_ongoing or (is_final and row.sessions and row.sessions.still_disconnected):
+        return "no recovery", "bad"
+    if row.outcome in ("unaffected", "recovered"):
+        return ("no impact", "good") if row.outcome == "unaffected" else ("recovers", "neutral")
+    if is_final and row.kind == "update":
+        return "update gets stuck", "bad"
+    if row.cause and row.cause.code in _LASTING_EFFECT_BY_CAUSE_CODE:
+        return _LASTING_EFFECT_BY_CAUSE_CODE[row.cause.code], "warning"
+    if is_final or (row.cause and _mentions(row.cause.message, "cause.member_lost")):
+        return "recovers with fewer replicas", "warning"
+    return "stays degraded", "warning"
 
 
-def _describe_row(row: FailureImpact) -> FailureMatrixRow:
-    cause = row.cause
+def _mentions(param: Param, code: str) -> bool:
+    """Return whether a message, or one that is nested in it, has the given code."""
+    if isinstance(param, Message):
+        return param.code == code or _mentions(tuple(param.params.values()), code)
+    return isinstance(param, tuple) and any(_mentions(each, code) for each in param)
+
+
+def _identify_cause(row: FailureImpact) -> tuple[str | None, ...]:
+    if row.cause is None:
+        return ()
+    service = row.cause.where if row.cause.code == "single_replica" and row.kind == "node" else ""
+    return row.kind, row.outcome, row.cause.message.code, service
+
+
+def _describe_cause(row: FailureImpact) -> str:
+    if row.cause is None:
+        return ""
+    text = render(row.cause.message)
+    if row.kind == "update" and row.outcome == "not_recovered" and not row.is_ongoing:
+        return f"{to_sentence(text)} The old tasks keep running."  # The text names the update.
+    return to_sentence(f"{format_failure_condition(row, in_past=True)}, {text}")
+
+
+def _describe_row(result: ResultData, row: FailureImpact) -> FailureMatrixRow:
+    effects = describe_job_and_session_effects(row)
+    outcome, tone = _describe_outcome(row)
     return FailureMatrixRow(
-        label=_label_row(row),
+        label=_label_row(result, row),
         equivalent=join_with_conjunction(
             row.equivalent[row.target == LEADER_TARGET :], limit=MAX_EQUIVALENT_NODES_NAMED
         ),
-        errors_for=_format_impact_with_interval(row, row.errors_for_s, " s"),
-        failed_requests=_format_impact_with_interval(row, row.failed_requests, ""),
-        result=row.outcome.replace("_", " "),
-        short_cause=get_short_cause(row),
-        cause=to_sentence(f"after {format_failure_case_name(row)}, {render(cause.message)}")
-        if cause
-        else "",
-        tone=_TONE_BY_OUTCOME[row.outcome],
+        errors_for=_format_impact(row, row.errors_for_s, " s"),
+        failed_requests=_format_impact(row, row.failed_requests, ""),
+        result=outcome,
+        cause_key=_identify_cause(row),
+        cause=_describe_cause(row),
+        tone=tone,
         error_rates=row.error_rates,
         observed=format_seconds(row.observed_s),
-        other_effects=describe_job_and_session_effects(row),
+        other_effects=effects
+        and to_sentence(f"{format_failure_condition(row, in_past=True)}, {effects}"),
     )
 
 
-def _format_impact_with_interval(row: FailureImpact, estimate: SampledEstimate, unit: str) -> str:
+def _format_impact(row: FailureImpact, estimate: SampledEstimate, unit: str) -> ImpactFigure:
     """Format the error duration or failed request count of a simulated failure or update.
 
-    The text is normally like `35 s (22-48)`, with the confidence interval in parentheses. It is
-    `over 35 s` if the errors outlasted a run, and `about 35 s` if there were too few runs. `unit`
-    is appended to the number, and is " s" or "".
+    The value is like `35 s`, or `over 35 s` if the errors outlasted a run. `unit` is appended to
+    the number, and is " s" or "".
     """
     value, low, high = (
         format_number(round(round_to_row_precision(row, number or 0), 1 if unit else 0), 2)
         for number in (estimate.value, estimate.low, estimate.high)
     )
-    if row.is_ongoing:
-        return f"over {value}{unit}"
-    if estimate.value and _has_too_few_runs_for_interval(row):
-        return f"about {value}{unit}"
-    return f"{value}{unit} ({low}-{high})" if estimate.value else f"0{unit}"
+    if row.is_ongoing or not estimate.value:
+        return ImpactFigure(f"{'over ' * row.is_ongoing}{value}{unit}", "")
+    if value == "0":
+        return ImpactFigure("under 0.1 s" if unit else "under 1", "")
+    if _has_too_few_runs_for_interval(row):
+        return ImpactFigure(
+            value + unit, f"({format_count(len(row.failed_requests.samples), 'run')})"
+        )
+    return ImpactFigure(value + unit, f"({low} to {high})")
 
 
 def list_senders_on_lost_nodes(result: ResultData) -> list[str]:

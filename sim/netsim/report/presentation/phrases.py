@@ -11,9 +11,15 @@ def to_sentence(clause: str) -> str:
     return f"{clause[:1].upper()}{clause[1:]}."
 
 
+def join_range(low: str, high: str) -> str:
+    """Join two formatted quantities, and write a common unit only once: `311 to 363 ms`."""
+    number, _, unit = low.partition(" ")
+    return f"{number if unit and high.endswith(f' {unit}') else low} to {high}"
+
+
 def format_rps_range(low: float, high: float, digits: int = 3) -> str:
     """Format a range of request rates, such as `263 to 315 req/s`."""
-    return f"{format_rps(low, digits).removesuffix(' req/s')} to {format_rps(high, digits)}"
+    return join_range(format_rps(low, digits), format_rps(high, digits))
 
 
 def format_max_load(rps: Estimate, digits: int = 3) -> str:

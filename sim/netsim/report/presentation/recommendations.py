@@ -9,12 +9,13 @@ from netsim.core.formatting import format_count, format_duration, format_number,
 from netsim.core.prices import format_monthly_cost
 from netsim.report.messages import render
 from netsim.report.presentation.capacity import choose_max_load_significant_digits
-from netsim.report.presentation.events import format_event, format_recovery_outcome
+from netsim.report.presentation.events import format_recovery_outcome, refer_to_event
 from netsim.report.presentation.failure_matrix import (
-    format_failure_case_name,
+    format_failure_condition,
     round_to_row_precision,
 )
 from netsim.report.presentation.phrases import format_max_load, to_sentence
+from netsim.report.presentation.verdict import find_absolute_threshold_for_metric
 from netsim.report.presentation.view import RecommendationEffect, RecommendationView
 from netsim.results.result import ResultData
 from netsim.results.schema.summary import Recommendation
@@ -25,8 +26,8 @@ MIN_WORSENING_FACTOR_FOR_TRADE_OFF = 1.05
 MIN_REPORTED_P99_SLOWDOWN_FACTOR = 1.5
 # The effects on jobs and sessions: the section of `Performance`, its field, a caption and a format.
 _JOB_AND_SESSION_EFFECT_FORMATS: tuple[tuple[str, str, str, Callable[[float], str]], ...] = (
-    ("jobs", "lost", "Jobs lost", format_number),
-    ("jobs", "longest_redelivery_s", "Delay until interrupted jobs run again", format_duration),
+    ("jobs", "lost", "Background jobs lost", format_number),
+    ("jobs", "longest_redelivery_s", "Job redelivery time", format_duration),
     ("sessions", "still_disconnected", "Sessions that stay disconnected", format_number),
     ("sessions", "mean_disconnected_s", "Mean time disconnected", format_duration),
     ("sessions", "peak_reconnects_per_s", "Peak reconnects per second", format_number),
@@ -36,14 +37,16 @@ _JOB_AND_SESSION_EFFECT_FORMATS: tuple[tuple[str, str, str, Callable[[float], st
 def list_recommendations(result: ResultData) -> list[RecommendationView]:
     """Describe the recommended changes to the scenario, in the order in which to show them.
 
-    If the cluster can handle the current load, changes that only add capacity come last.
+    If the cluster can handle the current load, changes that only add capacity come after the
+    others. Changes that break a threshold come last.
     """
     summary = result.summary
     is_sustained = summary.load_status in ("ok", "near_capacity")
     ordered = sorted(
         summary.recommendations, key=lambda each: is_sustained and each.goal == "capacity"
     )
-    return [describe_recommendation(result, each) for each in ordered]
+    views = (describe_recommendation(result, each) for each in ordered)
+    return sorted(views, key=lambda view: bool(view.warning))
 
 
 def describe_recommendation(
@@ -51,13 +54,15 @@ def describe_recommendation(
 ) -> RecommendationView:
     """Describe a recommended change and its simulated effects, for display in a report."""
     notes = [render(note) for note in recommendation.notes]
+    before_jobs, after_jobs = recommendation.before.jobs, recommendation.after.jobs
+    if before_jobs and not before_jobs.redelivered and after_jobs and after_jobs.redelivered:
+        delay = format_duration(after_jobs.longest_redelivery_s)
+        notes.append(f"Unfinished jobs are redelivered within {delay}.")
     if recommendation.duration_s is not None:
         duration = format_duration(recommendation.duration_s)
-        notes.append(f"Runs were extended to {duration}, before and after, to see the recovery.")
-    if recommendation.before.sessions and (event := _name_event(result, recommendation)):
-        notes.append(f"The figures are for {event}.")
+        notes.append(f"These figures come from longer runs of {duration}.")
     if recommendation.runs is not None:
-        notes.append(f"The effect is estimated from {format_count(recommendation.runs, 'run')}.")
+        notes.append(f"This change was tested in only {format_count(recommendation.runs, 'run')}.")
     overrides = recommendation.set
     flags = " ".join(f"--set {shlex.quote(f'{key}={value}')}" for key, value in overrides.items())
     command, shell_line = result.manifest.command, flags
@@ -69,15 +74,29 @@ def describe_recommendation(
         if each.before != each.after
     ]
     title = to_sentence(render(recommendation.title))
-    return RecommendationView(title, " ".join(notes), effects, flags, shell_line)
+    warning = _describe_broken_threshold(result, recommendation)
+    return RecommendationView(title, " ".join(notes), effects, flags, shell_line, warning)
 
 
-def _name_event(result: ResultData, recommendation: Recommendation) -> str:
-    """Name the fault, operation or failure matrix case that a change is for, or return ""."""
+def _describe_broken_threshold(result: ResultData, recommendation: Recommendation) -> str:
+    """Return a warning if a change raises the p99 latency above its threshold, or ""."""
+    p99 = find_absolute_threshold_for_metric(result, f"{result.summary.workload}.latency.p99")
+    before_s, after_s = recommendation.before.p99_s, recommendation.after.p99_s
+    if p99 and before_s and after_s and before_s <= p99.limit < after_s:
+        return f"Warning: this change breaks your threshold {p99.text}."
+    return ""
+
+
+def _format_condition(result: ResultData, recommendation: Recommendation) -> str:
+    """Return when a change helps, such as ` if worker-1 crashes`, or "" if it always does."""
     if recommendation.failover_index is not None:
-        return format_event(result.failovers[recommendation.failover_index])
+        return f" after {refer_to_event(result, result.failovers[recommendation.failover_index])}"
     index = recommendation.failure_matrix_index
-    return "" if index is None else format_failure_case_name(result.summary.failure_matrix[index])
+    return (
+        ""
+        if index is None
+        else f" {format_failure_condition(result.summary.failure_matrix[index])}"
+    )
 
 
 def _is_clearly_higher(value: float | None, reference: float | None) -> bool:
@@ -105,37 +124,39 @@ def _iter_recommendation_effects(
             format_percent(after.error_rate),
             _is_clearly_higher(after.error_rate, before.error_rate),
         )
-    label, event = "Failed requests", _name_event(result, recommendation)
+    condition = _format_condition(result, recommendation)
     index = recommendation.failure_matrix_index
     row = None if index is None else result.summary.failure_matrix[index]
-    if event and before.outcome != after.outcome:
+    if condition and before.outcome != after.outcome:
         old, new = (
             format_recovery_outcome(each.outcome, each.recovered_s) for each in (before, after)
         )
-        yield RecommendationEffect(f"After {event}", old, new)
-    elif event:
-        label += f" after {event}"
+        yield RecommendationEffect(f"Result{condition}", old, new)
     if before.failed_requests is not None and after.failed_requests is not None:
         old, new = (
             f"{round_to_row_precision(row, count) if row else count:,.0f}"
             for count in (before.failed_requests, after.failed_requests)
         )
         yield RecommendationEffect(
-            label, old, new, _is_clearly_higher(after.failed_requests, before.failed_requests)
+            f"Failed requests{condition}",
+            old,
+            new,
+            _is_clearly_higher(after.failed_requests, before.failed_requests),
         )
     for section, field, caption, format_value in _JOB_AND_SESSION_EFFECT_FORMATS:
         old_value, new_value = (
             getattr(getattr(each, section), field, 0.0) for each in (before, after)
         )
         is_worse = _is_clearly_higher(new_value, old_value)
-        was_lost = field == "longest_redelivery_s" and before.jobs and not before.jobs.redelivered
-        old = "never" if was_lost and new_value else format_value(old_value)
-        yield RecommendationEffect(caption, old, format_value(new_value), is_worse)
+        if field != "longest_redelivery_s" or (before.jobs and before.jobs.redelivered):
+            yield RecommendationEffect(
+                caption + condition, format_value(old_value), format_value(new_value), is_worse
+            )
     if before.p99_s and after.p99_s:
         is_slower = after.p99_s >= MIN_REPORTED_P99_SLOWDOWN_FACTOR * before.p99_s
         if is_slower or recommendation.goal == "capacity":
             yield RecommendationEffect(
-                "p99",
+                "p99 latency",
                 format_duration(before.p99_s),
                 format_duration(after.p99_s),
                 _is_clearly_higher(after.p99_s, before.p99_s),

@@ -16,10 +16,11 @@ from netsim.core.formatting import (
 from netsim.report.messages import render
 from netsim.report.presentation.events import (
     describe_job_and_session_effects,
-    format_event,
     name_all_events,
+    refer_to_event,
 )
 from netsim.report.presentation.failure_matrix import describe_worst_case
+from netsim.report.presentation.phrases import join_range
 from netsim.report.presentation.view import Verdict
 from netsim.results.result import ResultData
 from netsim.results.schema.thresholds import ThresholdResult
@@ -27,13 +28,16 @@ from netsim.scenario.findings import FINDING_WILL_NOT_DEPLOY
 
 # A workload with at least this error rate is mentioned in the verdict.
 MIN_ERROR_RATE_IN_VERDICT = 0.01
-_LABEL_BY_RUN_QUANTILE = {0.5: "median run", 0.95: "95th percentile of the runs", 1.0: "worst run"}
+_LABEL_BY_RUN_QUANTILE = {
+    0.5: ", in the median run",
+    1.0: ", in the worst run",
+}
 _ALL_NODES_UP = "all nodes up"
 # Threshold metrics that limit failed requests.
 _ERROR_METRIC_SUFFIXES = (".errors", ".failed", ".outage")
 _MEANING_BY_FAILOVER_METRIC = {
     "exit_detected": "the exit is detected",
-    "gossip_removed": "the failed tasks are removed from the load balancer",
+    "rerouted": "all traffic is rerouted",
     "node_down": "the node is marked Down",
     "leader_elected": "a new leader is elected",
     "replaced": "the new tasks are running",
@@ -44,14 +48,30 @@ _MEANING_BY_FAILOVER_METRIC = {
 }
 
 
-def explain_failover_metric(threshold: ThresholdResult) -> str:
-    """Return a sentence that explains a threshold's `failover.*` metric.
+def explain_run_quantile(threshold: ThresholdResult) -> str:
+    """Return a sentence if a threshold uses the default percentile of the runs, or else ""."""
+    is_default = threshold.run_quantile and threshold.run_quantile not in _LABEL_BY_RUN_QUANTILE
+    return (
+        "The times in seconds are pessimistic: 95% of the runs were faster." if is_default else ""
+    )
 
-    Return an empty string for any other metric.
-    """
-    group, *names = threshold.metric.split(".")
+
+def _explain_metric(metric: str) -> str:
+    """Return words that follow a duration and say what it measures, such as ` of errors`."""
+    group, *names = metric.split(".")
+    if names[:1] == ["outage"]:
+        return " of errors"
     meaning = _MEANING_BY_FAILOVER_METRIC.get(names[0]) if group == "failover" and names else None
-    return f"failover.{names[0]} is the time until {meaning}." if meaning else ""
+    return f" until {meaning}" if meaning else ""
+
+
+def find_absolute_threshold_for_metric(result: ResultData, metric: str) -> ThresholdResult | None:
+    """Return the first threshold that sets a fixed limit on a metric like `users.latency.p99`.
+
+    Thresholds that are relative to a baseline are ignored. Return None if no threshold matches.
+    """
+    matching = (each for each in result.thresholds if fnmatchcase(metric, each.metric))
+    return next((each for each in matching if not (each.relative or each.implicit)), None)
 
 
 def format_threshold(threshold: ThresholdResult) -> str:
@@ -63,7 +83,7 @@ def format_threshold(threshold: ThresholdResult) -> str:
 
 
 def format_measured_threshold_value(threshold: ThresholdResult) -> str:
-    """Return what was measured for a threshold, such as `325 ms (95% CI 305 ms to 345 ms)`."""
+    """Return what was measured for a threshold, such as `325 ms (95% CI 305 to 345 ms)`."""
     reason = render(threshold.reason) if threshold.reason else ""
     if threshold.value is None:
         return reason or ("yes" if threshold.status == "pass" else "not measured")
@@ -76,9 +96,10 @@ def format_measured_threshold_value(threshold: ThresholdResult) -> str:
     has_interval = threshold.low is not None and threshold.high is not None
     details = [
         threshold.worst_match,
-        _LABEL_BY_RUN_QUANTILE.get(threshold.run_quantile or 0.0),
-        f"95% CI {low} to {high}" if has_interval and low != high else None,
+        f"95% CI {join_range(low, high)}" if has_interval and low != high else None,
     ]
+    value += _explain_metric(threshold.metric)
+    value += _LABEL_BY_RUN_QUANTILE.get(threshold.run_quantile or 0.0, "")
     text = f"{value} ({'; '.join(filter(None, details))})" if any(details) else value
     if threshold.status != "inconclusive":
         return text
@@ -109,9 +130,9 @@ def explain_differing_throughput_figures(result: ResultData, name: str) -> str:
 def describe_threshold_scope(result: ResultData) -> str:
     """Describe the conditions under which a run's thresholds were checked.
 
-    Examples are `all nodes up` and `run with "crash worker-3"`.
+    Examples are `all nodes up` and `including the crash of worker-3`.
     """
-    scope = f"run with {name_all_events(result)}" if result.failovers else _ALL_NODES_UP
+    scope = f"including {name_all_events(result)}" if result.failovers else _ALL_NODES_UP
     has_matrix = any(each.metric.startswith("failure_matrix.") for each in result.thresholds)
     return f"{scope}, and the failure matrix" if has_matrix else scope
 
@@ -133,20 +154,20 @@ def describe_verdict(result: ResultData) -> Verdict:
         return Verdict("FAIL", f"{sentence} {problem}" if problem else sentence, "bad")
     warning = problem or describe_worst_case(result)
     suffix = f" {warning}" if warning else ""
+    is_alarming = problem or any(row.is_ongoing for row in result.summary.failure_matrix)
     if result.status == "inconclusive":
         sentence = f"{counts['inconclusive']} of {total} could not be decided.{suffix}"
         return Verdict("INCONCLUSIVE", sentence, "warning")
     if result.status == "estimate":
-        sentence = f"No load given, so no pass or fail.{suffix}"
-        return Verdict("ESTIMATE", sentence, "warning" if problem else "neutral")
+        sentence = f"{suffix} To get a PASS or FAIL, specify your load.".lstrip()
+        return Verdict("ESTIMATE", sentence, "warning" if is_alarming else "neutral")
     if result.thresholds:
         scope = describe_threshold_scope(result)
         condition = f" with {scope}" if scope == _ALL_NODES_UP else ""
         sentence = f"{counts['pass']} of {total} met{condition}.{suffix}"
-        return Verdict("PASS", sentence, "warning" if problem else "good")
-    if problem:
-        return Verdict("PASS", f"Only because no thresholds are set.{suffix}", "warning")
-    return Verdict("PASS", f"No thresholds are set, so nothing was checked.{suffix}", "neutral")
+        return Verdict("PASS", sentence, "warning" if is_alarming else "good")
+    sentence = f"No thresholds are set, so nothing was checked.{suffix}"
+    return Verdict("PASS", sentence, "warning" if is_alarming else "neutral")
 
 
 def _iter_run_problem_sentences(result: ResultData) -> Iterator[str]:
@@ -156,24 +177,23 @@ def _iter_run_problem_sentences(result: ResultData) -> Iterator[str]:
         yield "Docker would reject this stack file."
     for event in result.failovers:
         if event.outcome == "not_recovered":
-            yield f"The swarm did not recover from {format_event(event)}."
+            yield f"The swarm did not recover from {refer_to_event(result, event)}."
     rates = {name: each.error_rate.value or 0.0 for name, each in result.workload_metrics.items()}
     worst = max(rates, key=rates.__getitem__, default="")
     if rates.get(worst, 0.0) >= MIN_ERROR_RATE_IN_VERDICT:
         of_workload = f' of workload "{worst}"' if len(rates) > 1 else ""
         metrics = [threshold.metric for threshold in result.thresholds if not threshold.implicit]
         is_unchecked = not any(metric.endswith(_ERROR_METRIC_SUFFIXES) for metric in metrics)
-        caveat = (
-            ", which the thresholds allow" if result.thresholds and result.status == "pass" else ""
-        )
-        if is_unchecked and result.thresholds and result.failovers and result.status == "pass":
-            caveat = f", but errors during {name_all_events(result)} do not count"
-        yield f"{format_percent(rates[worst])} of requests{of_workload} failed{caveat}."
+        failed = f"{format_percent(rates[worst])} of requests{of_workload} failed"
+        if result.failovers:
+            failed = f"Over the whole run, including {name_all_events(result)}, {failed}"
+        is_surprising = is_unchecked and result.thresholds and result.status == "pass"
+        yield f"{failed}, but no threshold limits that." if is_surprising else f"{failed}."
     if summary.load_status == "overloaded":
-        yield "The load is above the max load."
+        yield "The current load exceeds the capacity of the swarm."
     if summary.load_status == "failing":
-        yield "The load is not sustained."
+        yield "The swarm cannot handle the current load."
     for event in result.failovers:
         if event.outcome == "degraded":
-            effects = describe_job_and_session_effects(event)
-            yield f"After {format_event(event)}: {effects or 'the swarm stays degraded'}."
+            name, effects = refer_to_event(result, event), describe_job_and_session_effects(event)
+            yield f"After {name}, {effects or 'the swarm only partly recovered'}."

@@ -37,21 +37,21 @@ class KeyFigure(NamedTuple):
 class ThresholdRow(NamedTuple):
     """A row of the report's threshold table, with a status such as PASS and the measured value.
 
-    `label` explains the metric in plain words. It is empty if the metric needs no explanation.
+    `note` says how the runs were combined. It is empty if the value needs no explanation.
     """
 
     status: str
     threshold: str
     measured: str
-    label: str = ""
+    note: str = ""
 
 
 class EventRow(NamedTuple):
     """The impact of a fault or an operation.
 
     Attributes:
-        event: What happened, such as "crash worker-3 at 5 s".
-        result: How it ended, such as "recovered after 19 s".
+        event: What happened, such as "crash of worker-3 at 5 s".
+        result: How it ended, such as "recovered in 19 s".
         errors_for: How long clients saw errors.
         failed_requests: The number of failed requests per run.
         cause: A sentence that explains the result, or an empty string.
@@ -84,28 +84,39 @@ class EventsView(NamedTuple):
     labels: list[str]
 
 
+class ImpactFigure(NamedTuple):
+    """The mean error duration or number of failed requests in a row of the failure matrix.
+
+    `uncertainty` is the confidence interval in parentheses, or the number of runs if they are too
+    few for one. It can be empty.
+    """
+
+    value: str
+    uncertainty: str
+
+
 class FailureMatrixRow(NamedTuple):
     """A formatted row of the report's table of simulated node failures and updates.
 
     Attributes:
-        label: What was simulated, such as "lose worker-1 (api, web)" or "update web".
-        errors_for: How long clients saw errors, with its confidence interval.
-        failed_requests: The number of failed requests, with its confidence interval.
-        result: The outcome, such as "recovered".
-        short_cause: The cause in a few words, or an empty string.
+        label: What was simulated, such as "worker-1 (api, web) crashes" or "web is updated".
+        errors_for: How long clients saw errors.
+        failed_requests: The number of failed requests.
+        result: The outcome, such as "recovers".
+        cause_key: Equal for rows that have the same explanation, so that one can stand for all.
         cause: The cause as a sentence, or an empty string.
         equivalent: The other nodes that the row stands for.
         tone: How to color the result.
         error_rates: The fraction of requests that failed in each equal time step after the event.
         observed: The total duration of those time steps.
-        other_effects: The effect on jobs and sessions, or an empty string.
+        other_effects: A sentence on the effect on jobs and sessions, or an empty string.
     """
 
     label: str
-    errors_for: str
-    failed_requests: str
+    errors_for: ImpactFigure
+    failed_requests: ImpactFigure
     result: str
-    short_cause: str
+    cause_key: tuple[str | None, ...]
     cause: str
     equivalent: str
     tone: Tone
@@ -132,11 +143,6 @@ class RecommendationEffect(NamedTuple):
     after: str
     is_trade_off: bool = False
 
-    @property
-    def caption(self) -> str:
-        """The label to print, prefixed with "Trade-off:" if the metric gets worse."""
-        return f"Trade-off: {self.label}" if self.is_trade_off else f"{self.label}:"
-
 
 class RecommendationView(NamedTuple):
     """The report text for a recommended change to the scenario and its simulated effects.
@@ -147,6 +153,7 @@ class RecommendationView(NamedTuple):
         effects: The figures that change, including the cost.
         flags: The `--set` options that apply the change, quoted for a shell.
         command: The complete command with these options; only `flags` without a scenario file.
+        warning: A sentence on a threshold that the change breaks, or an empty string.
     """
 
     title: str
@@ -154,24 +161,25 @@ class RecommendationView(NamedTuple):
     effects: list[RecommendationEffect]
     flags: str
     command: str
+    warning: str = ""
 
 
 class AssumptionRow(NamedTuple):
     """A table row for a value that netsim assumed because the stack file does not specify it.
 
     Attributes:
-        input: The name of the input, such as "web CPU time".
+        input: The name of the input, such as "CPU per request (web)".
         assumed: The value that was used.
-        effect: The cluster's maximum load with the lowest and the highest plausible value of the
-            input. Empty if the input matters little.
-        key: The scenario key to pass to `--set` to replace the value.
+        effect: The maximum load with the lowest and the highest plausible value. Empty if the
+            input matters little.
+        flag: The command-line option that replaces the value.
         is_prominent: Whether a short report should show the row.
     """
 
     input: str
     assumed: str
     effect: str
-    key: str
+    flag: str
     is_prominent: bool
 
 
@@ -214,6 +222,7 @@ class RunView(NamedTuple):
         matrix: The failure matrix.
         recommendations: The simulated changes, those against failures first.
         assumptions: The assumed inputs, the most influential first.
+        assumption_notes: Sentences on assumptions that are not values, such as an added proxy.
         next_step: How to replace the most influential assumption, or an empty string.
         findings: The findings by decreasing severity.
         not_modeled: The settings that the simulation leaves out.
@@ -234,6 +243,7 @@ class RunView(NamedTuple):
     matrix: FailureMatrixView
     recommendations: list[RecommendationView]
     assumptions: list[AssumptionRow]
+    assumption_notes: list[str]
     next_step: str
     findings: list[FindingRow]
     not_modeled: list[FindingRow]

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 import shutil
 import textwrap
 from collections.abc import Collection, Sequence
@@ -9,6 +10,9 @@ from collections.abc import Collection, Sequence
 INDENT_COLUMNS = 2
 COLUMN_GAP = "   "
 MIN_OUTPUT_COLUMNS, MAX_OUTPUT_COLUMNS = 60, 100
+# A line does not break inside a short command, between a number and its unit, or inside `key: 1`.
+_UNBREAKABLE_PATTERN = re.compile(r"`[^`]{1,40}`|\d (?:m?s|req/s)\b|\": \d| ==? \S")
+_PLACEHOLDER = "\0"
 
 
 def get_output_width() -> int:
@@ -26,6 +30,7 @@ def wrap(text: str, prefix: str = " " * INDENT_COLUMNS) -> str:
         text: One paragraph.
         prefix: Starts the first line. The other lines are indented by its length.
     """
+    text = _UNBREAKABLE_PATTERN.sub(lambda match: match[0].replace(" ", _PLACEHOLDER), text)
     return textwrap.fill(
         text,
         max(get_output_width(), len(prefix) + 30),
@@ -33,7 +38,7 @@ def wrap(text: str, prefix: str = " " * INDENT_COLUMNS) -> str:
         subsequent_indent=" " * len(prefix),
         break_long_words=False,
         break_on_hyphens=False,
-    )
+    ).replace(_PLACEHOLDER, " ")
 
 
 def format_table(

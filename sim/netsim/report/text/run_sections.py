@@ -14,6 +14,7 @@ from netsim.core.formatting import (
     format_number,
     format_percent,
     format_rps,
+    join_with_conjunction,
 )
 from netsim.core.grouping import group_by_key
 from netsim.report.messages import render
@@ -33,6 +34,7 @@ from netsim.results.schema.workloads import WorkloadMetrics
 MAX_TABLE_ROWS_SHOWN = 8
 MAX_RECOMMENDATIONS_SHOWN = 3
 MAX_FINDINGS_SHOWN = 4
+MAX_CAUSES_SHOWN = 6
 # Unfinished requests get a column if they are at least this fraction of a workload.
 MIN_UNFINISHED_FRACTION_SHOWN = 0.005
 HEADLINE_LATENCY_PERCENTILES = ("p50", "p95", "p99")
@@ -105,24 +107,28 @@ def build_sections(result: ResultData, view: RunView, *, verbose: bool) -> list[
     if main and is_single and _can_omit_workload_table(main) and not (has_events or verbose):
         workloads = []  # The line with the current load says it all.
     assumptions = [row for row in view.assumptions if verbose or row.is_prominent]
+    service_tables = list(list_service_tables(result))
     thresholds = view.thresholds
     if limit and len(thresholds) > limit:
         thresholds = sorted(thresholds, key=lambda row: row.status)  # FAIL comes first.
-    meanings = dict.fromkeys(row.label for row in thresholds[:limit] if row.label)
+    threshold_notes = dict.fromkeys(row.note for row in thresholds[:limit] if row.note)
     sections = [
         TextSection(
             "Assumptions",
-            "not in the stack file; change them with --set KEY=VALUE",
-            _truncate_table(
-                ("Input", "Assumed", "Max load with other values", "Key"),
-                [row[:4] for row in assumptions],
-                hidden=len(view.assumptions) - len(assumptions),
-            ),
+            "values that you did not specify",
+            [
+                *_truncate_table(
+                    ("Input", "Assumed", "Max load with other values", "Set it with"),
+                    [row[:4] for row in assumptions],
+                    hidden=len(view.assumptions) - len(assumptions),
+                ),
+                *view.assumption_notes,
+            ],
         ),
         TextSection(
             "Thresholds",
             view.threshold_scope,
-            [*_truncate_table((), [row[:3] for row in thresholds], limit), *meanings],
+            [*_truncate_table((), [row[:3] for row in thresholds], limit), *threshold_notes],
         ),
         TextSection(
             "Capacity",
@@ -140,7 +146,7 @@ def build_sections(result: ResultData, view: RunView, *, verbose: bool) -> list[
         TextSection("Sessions", "per run", list(list_session_tables(result))),
         TextSection("Services", "", _list_service_load_table(result, verbose=verbose)),
         TextSection("Requests by task", "in all runs", _list_unbalanced_services(result)),
-        TextSection("Jobs, autoscaling and queues", "per run", list(list_service_tables(result))),
+        TextSection(_name_service_tables(service_tables), "mean per run", service_tables),
         *([_build_events_section(view.events, limit)] if view.events else []),
         TextSection(
             "Recovery timeline",
@@ -156,7 +162,7 @@ def build_sections(result: ResultData, view: RunView, *, verbose: bool) -> list[
         ),
         TextSection(
             "Recommendations",
-            "simulated",
+            "simulated" if view.recommendations else "",
             list(_list_recommendations(view, result.summary, verbose=verbose)),
         ),
         TextSection("Findings", "", list(_list_findings(view.findings, verbose=verbose))),
@@ -195,7 +201,7 @@ def _truncate_table(
     """
     hidden += len(rows) - len(rows[:limit])
     blocks: list[SectionContentBlock] = [TextTable(header, rows[:limit], right)] if rows else []
-    return [*blocks, f"{hidden} more not shown (-v lists all)."] if hidden else blocks
+    return [*blocks, f"Use -v to see {hidden} more."] if hidden else blocks
 
 
 def _list_capacity_section_content(
@@ -221,7 +227,7 @@ def _iter_workload_tables(result: ResultData, limit: int | None) -> Iterator[Sec
     """Yield the result tables of request workloads and bulk transfers, and notes on them.
 
     Each table has at most `limit` rows, or all rows if `limit` is None. Requests are counted by
-    their start time, so the succeeded, failed and unfinished rates add up to the offered rate.
+    their start time, so the succeeded, failed and unfinished rates add up to the rate sent.
     """
     measured_s = result.manifest.runs * result.setup.duration_s
     requests: list[tuple[str, WorkloadMetrics]] = []
@@ -236,7 +242,7 @@ def _iter_workload_tables(result: ResultData, limit: int | None) -> Iterator[Sec
             duration = "not finished" if time_s is None else format_duration(time_s)
             transfers.append((name, format_bit_rate(workload.speed_bps.value), duration))
     has_unfinished = any(_has_unfinished_requests(each) for _, each in requests)
-    rate_titles = ("Offered", "Succeeded", "Failed", "Unfinished")[: 4 if has_unfinished else 3]
+    rate_titles = ("Sent", "Succeeded", "Failed", "Unfinished")[: 4 if has_unfinished else 3]
     rows = []
     for name, each in requests:
         counts = (each.sent, each.completed, each.failed, each.sent - each.completed - each.failed)
@@ -251,7 +257,11 @@ def _iter_workload_tables(result: ResultData, limit: int | None) -> Iterator[Sec
         if workload.errors:
             errors = Counter(workload.errors).most_common(3)
             shares = (f"{error} ({format_percent(n / workload.failed, 2)})" for error, n in errors)
-            yield f'Failures of "{name}" by error: {", ".join(shares)}.'
+            yield (
+                f'Errors in workload "{name}": {", ".join(shares)}.'
+                if errors[1:]
+                else f'All failed requests of "{name}" had the error "{errors[0][0]}".'
+            )
         reason = result.null_reasons.get(f"workloads.{name}.latency_s.p99")
         is_missing = workload.latency_s["p99"].value is None
         if reason and is_missing and workload.completed and workload.speed_bps is None:
@@ -333,7 +343,7 @@ def list_service_tables(result: ResultData) -> Iterator[SectionContentBlock]:
             continue  # An imported queue has no publisher.
         lost = sum(each.value or 0.0 for each in (queue.rejected, queue.dropped, queue.lost))
         figures_of_queue = (queue.published, queue.failed, queue.depth["mean"], queue.depth["max"])
-        published, failed, *depths = (format_number(each.value) for each in figures_of_queue)
+        published, failed, *depths = (format_number(each.value, 2) for each in figures_of_queue)
         wait = format_duration(queue.oldest_s.value)
         queues.append((name, published, failed, format_number(lost), *depths, wait))
         if queue.redelivered.value:
@@ -341,16 +351,24 @@ def list_service_tables(result: ResultData) -> Iterator[SectionContentBlock]:
             redeliveries.append((name, format_number(count), format_duration(delay)))
     queue_header = (
         "Queue",
-        "Published",
+        "Messages",
         "Failed",
         "Lost",
-        "Mean depth",
-        "Max depth",
+        "Mean backlog",
+        "Max backlog",
         "Longest wait",
     )
     yield from _truncate_table(queue_header, queues, None, range(1, 7))
     redelivery_header = ("Queue", "Redelivered", "Longest redelivery")
     yield from _truncate_table(redelivery_header, redeliveries, None, (1, 2))
+
+
+def _name_service_tables(tables: Sequence[SectionContentBlock]) -> str:
+    """Return a title for the tables of `list_service_tables`, such as `Jobs and queues`."""
+    subjects = {
+        f"{each.header[0].lower()}s": None for each in tables if isinstance(each, TextTable)
+    }
+    return join_with_conjunction(subjects).capitalize()
 
 
 def list_session_tables(result: ResultData) -> Iterator[SectionContentBlock]:
@@ -395,23 +413,33 @@ def _build_events_section(events: EventsView, limit: int | None) -> TextSection:
     if all(row.failed_requests == MISSING_VALUE_TEXT for row in events.rows):  # There is no load.
         blocks = _truncate_table(("Event", "Result"), [row[:2] for row in events.rows], limit)
     blocks += [row.cause for row in events.rows[:limit] if row.cause]
-    return TextSection("Faults and operations", events.scope, [*blocks, *events.notes])
+    return TextSection("Events in the scenario", events.scope, [*blocks, *events.notes])
 
 
 def _build_matrix_section(matrix: FailureMatrixView, *, verbose: bool) -> TextSection:
-    header = ("Event", "Errors for", "Failed requests", "Result", "Cause")
+    header = ("Event", "Error duration", "Failed requests", "Result")
     limit = None if verbose else MAX_TABLE_ROWS_SHOWN
-    blocks = _truncate_table(header, [row[:5] for row in matrix.rows], limit)
-    blocks += [row.cause for row in matrix.rows[: None if verbose else 1] if row.cause]
-    blocks += matrix.notes
-    effects = [(row.label, row.other_effects) for row in matrix.rows if row.other_effects]
-    blocks += _truncate_table(("Event", "Effect on jobs and sessions"), effects, limit)
+    cells = slice(None if verbose else 1)  # The confidence intervals are details.
+    rows = [
+        (
+            row.label,
+            " ".join(row.errors_for[cells]),
+            " ".join(row.failed_requests[cells]),
+            row.result,
+        )
+        for row in matrix.rows
+    ]
+    blocks = _truncate_table(header, rows, limit, () if verbose else (1, 2))
+    worst_by_cause = {row.cause_key: row for row in matrix.rows[:limit][::-1]}
+    explained = [row for row in matrix.rows if verbose or row in worst_by_cause.values()]
+    causes = [ListEntry("-", row.cause, ()) for row in explained if row.cause]
+    blocks += causes[: None if verbose else MAX_CAUSES_SHOWN]
+    effects = [ListEntry("-", row.other_effects, ()) for row in matrix.rows if row.other_effects]
+    blocks += [*effects[:limit], *matrix.notes]
     alike = [(row.label, row.equivalent) for row in matrix.rows if row.equivalent and verbose]
     blocks += _truncate_table(("Event", "Same result for"), alike)
-    scope = "worst first" if matrix.rows else ""
-    if any("(" in row.failed_requests for row in matrix.rows[:limit]):
-        scope += "; ranges are 95% confidence intervals"
-    return TextSection("Failure matrix", scope, blocks)
+    intervals = "ranges are 95% confidence intervals" if verbose else "-v adds confidence intervals"
+    return TextSection("Failure matrix", f"worst first; {intervals}" if rows else "", blocks)
 
 
 def _list_recovery_milestones(
@@ -419,7 +447,7 @@ def _list_recovery_milestones(
 ) -> Iterator[SectionContentBlock]:
     rows = []
     for event in result.failovers[:limit]:
-        name = format_event(event, quote="")
+        name = format_event(event, in_sentence=False)
         times = (
             (label, getattr(event, field)) for field, label in RECOVERY_MILESTONE_LABELS.items()
         )
@@ -449,14 +477,20 @@ def _list_recommendations(
 ) -> Iterator[SectionContentBlock]:
     shown = view.recommendations[: None if verbose else MAX_RECOMMENDATIONS_SHOWN]
     for number, each in enumerate(shown, 1):
-        effects = [f"{effect.caption} {effect.before} -> {effect.after}" for effect in each.effects]
+        effects = [
+            f"{effect.label}: {effect.before} -> {effect.after}{' (worse)' * effect.is_trade_off}"
+            for effect in each.effects
+        ]
         details: list[str | UnwrappedCommandText] = [
-            *filter(None, [each.note]),
+            *filter(None, [each.warning, each.note]),
             *effects,
             UnwrappedCommandText(each.flags),
         ]
         yield ListEntry(f"{number}.", each.title, details)
-    if not shown and summary.capacity is not None and not summary.is_load_assumed:
+    if not shown and summary.capacity is not None and summary.is_load_assumed:
+        if not any(row.is_prominent and row.fix for row in view.findings):
+            yield "None. netsim recommends more capacity only if you specify your load (--load)."
+    elif not shown and summary.capacity is not None:
         is_needed = summary.load_status != "ok"
         yield (
             "No simulated change helped."

@@ -42,7 +42,12 @@ from netsim.results.thresholds.verdict import (
 )
 from netsim.scenario.problems import Problem, ScenarioError, suggest_valid_names
 from netsim.scenario.schema.root import Scenario
-from netsim.scenario.thresholds import Threshold, has_wildcards, parse_thresholds
+from netsim.scenario.thresholds import (
+    RESULT_FIELD_BY_FAILOVER_METRIC,
+    Threshold,
+    has_wildcards,
+    parse_thresholds,
+)
 
 
 def evaluate_thresholds(
@@ -159,7 +164,7 @@ def _evaluate_threshold(
 
 
 def _evaluate_failover_threshold(threshold: Threshold, metrics: RunMetrics) -> ThresholdResult:
-    milestone = "recovered_s" if threshold.metric == "recovery_time" else f"{threshold.metric}_s"
+    milestone = RESULT_FIELD_BY_FAILOVER_METRIC.get(threshold.metric, f"{threshold.metric}_s")
     if missed := evaluate_missed_milestone(threshold, milestone, metrics.records):
         return missed
     times_s = collect_longest_recovery_step_times_s(metrics.records, milestone)
